@@ -18,7 +18,6 @@ import { fenceMessage, FencingCases, readFenceMessage } from "./fencing/fencing.
 import { livingOf } from "./fencing/race.js";
 import { isolationOf, type IsolationWatch, UNWATCHED } from "./isolation/isolation.js";
 import { cleanupMessage, groupsText, namedGroups, readCleanup } from "./operator-requests.js";
-import { Announcements } from "./ownership/announcements.js";
 import { encodeReport, REPORT_FIELD } from "./ownership/claim-report.js";
 import type { LeftGroup } from "./ownership/group-claim.js";
 import { Groups, type Configuration } from "./ownership/groups.js";
@@ -373,4 +372,42 @@ function restoredEpochs(restored: unknown): ReadonlyMap<string, number> {
     if (Number.isSafeInteger(epoch) && epoch >= 0) epochs.set(key, epoch);
   }
   return epochs;
+}
+
+/** Joins what ownership and placement publish in status messages and save to the disk. When either part changes, both are sent and saved. */
+class Announcements {
+  private fields: Readonly<Record<string, string>> = {};
+  private state: object = {};
+  /** What placement had published and saved at the last step: as text, and by identity. */
+  private published = "{}";
+  private persisted: readonly unknown[] = [];
+
+  /** Sorts the outputs of a step: first what must be saved, then what is published, then the rest. */
+  inOrder(
+    outputs: readonly PolicyOutput[],
+    published: Readonly<Record<string, string>>,
+    persisted: Readonly<Record<string, unknown>>,
+  ): readonly PolicyOutput[] {
+    const text = JSON.stringify(published);
+    const parts = Object.values(persisted);
+    let publishes = text !== this.published;
+    let persists = parts.some((part, index) => part !== this.persisted[index]);
+    this.published = text;
+    this.persisted = parts;
+    const others: PolicyOutput[] = [];
+    for (const output of outputs) {
+      if (output.kind === "publish") {
+        this.fields = output.fields;
+        publishes = true;
+      } else if (output.kind === "state.persist") {
+        this.state = output.state as object;
+        persists = true;
+      } else others.push(output);
+    }
+    return [
+      ...(persists ? [{ kind: "state.persist", state: { ...this.state, ...persisted } } as const] : []),
+      ...(publishes ? [{ kind: "publish", fields: { ...this.fields, ...published } } as const] : []),
+      ...others,
+    ];
+  }
 }

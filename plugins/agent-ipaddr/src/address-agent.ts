@@ -23,7 +23,6 @@ import {
   type Placement,
 } from "./address-placement.js";
 import { ADDRESS_LIMITS } from "./address-timing.js";
-import { endLostConnections } from "./lost-connections.js";
 import type { PlannedMoves } from "./planned-move.js";
 
 /** The agent `ipaddr`. */
@@ -430,4 +429,13 @@ function askOnce(
       reject(error);
     }
   });
+}
+
+/**
+ * Ends the connections of this node's own programs to an address that it has just added. The former owner no longer answers them, so these programs
+ * would hang until their time-outs. Never rejects.
+ */
+async function endLostConnections(network: Network, address: string, log: Logger): Promise<void> {
+  const connections = (await network.sockets.endConnectionsTo?.(address)) ?? 0;
+  if (connections > 0) log.info("address.connections-ended", { address, connections });
 }
