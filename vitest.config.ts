@@ -15,6 +15,22 @@ const patient = { expect: { poll: { timeout: 30_000 } } };
 
 const besideTheCode = ["{core,sdk,witness,sim,daemon}/src", "plugins/*/src"];
 
+/** Tests of whole clusters on a virtual clock. */
+const simulated = [
+  "{sim/src,test/src/sim,test/src/scenarios}/**/*.test.ts",
+  "daemon/src/simulate/simulate.test.ts",
+  "daemon/src/explain/{explain,explanation}.test.ts",
+];
+
+const inOneProcess = {
+  // All files of a worker share the modules that they import: most of the time went into loading them again.
+  isolate: false,
+  // Almost everything that an engine allocates is garbage a moment later.
+  execArgv: ["--max-semi-space-size=64"],
+  // Ends what hangs; a busy machine takes its time.
+  testTimeout: 120_000,
+};
+
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
@@ -25,20 +41,25 @@ export default defineConfig({
         ...shared,
         test: {
           ...patient,
+          ...inOneProcess,
           name: "unit",
           include: [
             ...besideTheCode.map((directory) => `${directory}/**/*.test.ts`),
-            "test/src/{unit,tidy,sim,scenarios,placement}/**/*.test.ts",
+            "test/src/{unit,tidy,placement}/**/*.test.ts",
           ],
-          exclude: ["**/*.{real,long}.test.ts"],
-          // All files of a worker share the modules that they import: most of the time went into loading them again.
-          isolate: false,
-          // Almost everything that a simulated cluster allocates is garbage a moment later.
-          execArgv: ["--max-semi-space-size=64"],
+          exclude: ["**/*.{real,long}.test.ts", ...simulated],
           // Tests that run at the same time do so because they wait.
           maxConcurrency: 40,
-          // Ends what hangs; a busy machine takes its time.
-          testTimeout: 120_000,
+        },
+      },
+      {
+        ...shared,
+        test: {
+          ...patient,
+          ...inOneProcess,
+          name: "simulated",
+          include: simulated,
+          exclude: ["**/*.{real,long}.test.ts"],
         },
       },
       {
@@ -69,7 +90,7 @@ export default defineConfig({
           ...patient,
           // Simulated clusters by the hundred.
           name: "long",
-          include: ["test/src/sim/**/*.long.test.ts"],
+          include: ["test/src/sim/**/*.long.test.ts", "test/src/sim/found.test.ts"],
           env: { SYSTOLE_WHOLE_PEACE: "1" },
           isolate: false,
           testTimeout: 60_000,
@@ -79,11 +100,10 @@ export default defineConfig({
         ...shared,
         test: {
           ...patient,
-          // What `npm test` shows on real hosts, and the lives that once showed a fault.
+          // What `npm test` shows on real hosts.
           name: "gate",
           include: [
             "test/src/{gate,released}/*.gate.ts",
-            "test/src/sim/found.long.test.ts",
             "test/src/lab/{acts,systemd-units}.lab.ts",
             "test/src/interop/gate.interop.ts",
           ],

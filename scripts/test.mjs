@@ -7,11 +7,19 @@ const root = fileURLToPath(new URL("..", import.meta.url));
 
 /** The parts of each set: scripts in package.json with their arguments. */
 const SETS = {
-  gate: ["setup -- --interop", "package", "check", "test:gate", "sim -- --seeds 100 --fresh 50"],
+  gate: [
+    "setup -- --interop",
+    "package",
+    "check",
+    "test:simulated",
+    "test:gate",
+    "sim -- --seeds 100 --fresh 50",
+  ],
   all: [
     "setup -- --comparison",
     "package",
     "check",
+    "test:simulated",
     "test:real",
     "test:long",
     "sim -- --seeds 500 --fresh 100",

@@ -15,7 +15,7 @@ export const LONG: readonly string[] = [
   "plugins/agent-ipaddr/src/planned-move.real.test.ts",
   "test/src/gate/machine.gate.ts",
   "test/src/gate/daemon.gate.ts",
-  "test/src/sim/found.long.test.ts",
+  "test/src/sim/found.test.ts",
   "test/src/gate/debian-package.gate.ts",
   "test/src/interop/gate.interop.ts",
   "test/src/released/stored-data.gate.ts",

@@ -56,7 +56,7 @@ export const ABSENT_CLASSES: readonly AbsentClass[] = [
   {
     name: "Reattach",
     source: "Pacemaker",
-    why: "a daemon does not leave its resources running: `systole stop` moves them to another node first, and a daemon that starts stops resources that an earlier run has left, so that nothing runs twice",
+    why: "it stops all daemons for a while and leaves the resources running. A new daemon adopts them only before a peer may take over, which `test:lab -- restart` tests",
   },
   { name: "RemoteBasic", source: "Pacemaker", why: NO_REMOTE },
   { name: "RemoteStonithd", source: "Pacemaker", why: NO_REMOTE },
