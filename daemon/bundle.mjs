@@ -107,6 +107,8 @@ async function write({ name, entry, groups, form = "esm" }, layout, inOrder) {
     input: { [name]: join(root, entry) },
     external: EXTERNAL,
     platform: "node",
+    // The daemon shares modules with the commands, but parses no command line.
+    treeshake: { moduleSideEffects: [{ test: /\/node_modules\/commander\//, sideEffects: false }] },
     plugins: [name === "run" ? importThroughLoader : linkDaemon, keepModuleUrls(layout), escapeNonAscii],
   });
   const ending = form === "cjs" ? "cjs" : "js";

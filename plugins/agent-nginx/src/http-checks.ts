@@ -1,6 +1,6 @@
 // Checks over HTTP whether nginx works: the page of the parameter `check`, and the page of nginx's module stub_status.
-import { request as httpRequest, type IncomingMessage } from "node:http";
-import { request as httpsRequest } from "node:https";
+import type { IncomingMessage } from "node:http";
+import { createRequire } from "node:module";
 import { isIP } from "node:net";
 import type { Clock, Logger } from "@systole/sdk";
 import type { Listen } from "./listen.js";
@@ -12,6 +12,9 @@ type CheckParameters = Pick<
   "check" | "checkTimeoutMs" | "expectBody" | "expectStatus" | "stubStatus"
 >;
 type ListeningAddress = Pick<Extract<OpenSocket, { kind: "tcp" }>, "address" | "port">;
+
+/** HTTP and TLS are loaded at the first check that needs them, so that the daemon starts sooner and stays smaller. */
+const load = createRequire(import.meta.url);
 
 /** Number of URLs whose last figures are kept. With more, all are forgotten. */
 const MAX_REMEMBERED = 64;
@@ -165,8 +168,8 @@ function get(url: URL, address: string, signal: AbortSignal): Promise<HttpAnswer
       bodyOf(response).then((body) => resolve({ ok: true, status: response.statusCode ?? 0, body }), reject);
     };
     const request = secure
-      ? httpsRequest({ ...options, ...tls }, onResponse)
-      : httpRequest(options, onResponse);
+      ? (load("node:https") as typeof import("node:https")).request({ ...options, ...tls }, onResponse)
+      : (load("node:http") as typeof import("node:http")).request(options, onResponse);
     request.on("error", reject);
     request.end();
   });

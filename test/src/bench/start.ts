@@ -22,6 +22,8 @@ interface StartMeasures {
   readonly firstFrameMs: number;
   /** Processor time of its processes until then. */
   readonly cpuMs: number;
+  /** The same for a later start, which finds the compiled code of the first one. Only for Systole. */
+  readonly laterCpuMs?: number;
   /** Memory of its processes when nothing happens. */
   readonly residentMb: number;
   /** The part of this memory that belongs to the address guard. Only Systole has one. */
@@ -39,6 +41,7 @@ interface StartMeasurement {
 const ROWS = [
   { id: "firstFrameMs", title: "first frame, ms" },
   { id: "cpuMs", title: "CPU until then, ms" },
+  { id: "laterCpuMs", title: "  at a later start" },
   { id: "residentMb", title: "resident, MB" },
   { id: "guardMb", title: "  of that the address guard" },
   { id: "modules", title: "modules" },
@@ -151,7 +154,10 @@ async function measure(implementation: Implementation): Promise<StartMeasures> {
       ...startMeasures,
       residentMb: residentMb(daemons) + guardMb,
       ...(guards.length > 0 && { guardMb }),
-      ...(implementation === "systole" && { modules: await loadedModules(node) }),
+      ...(implementation === "systole" && {
+        laterCpuMs: await cpuOfLaterStart(lab),
+        modules: await loadedModules(node),
+      }),
     };
   } finally {
     process.off("SIGINT", interrupted);
@@ -170,6 +176,13 @@ async function firstFrame(node: LabNode): Promise<Pick<StartMeasures, "firstFram
   });
   const firstFrameMs = monotonicMs() - begunMs;
   return { firstFrameMs, cpuMs: node.daemonProcesses().reduce((sum, one) => sum + cpuMs(one), 0) };
+}
+
+async function cpuOfLaterStart(lab: Lab): Promise<number> {
+  // The host would answer the frames of a running peer with ICMP, which would count as the first frame.
+  await lab.node("master").stop();
+  await lab.node("cluster1").stop();
+  return (await firstFrame(lab.node("master"))).cpuMs;
 }
 
 /** Counts the IPv4 packets that the host has sent. Before the daemon starts, no other program on the host sends any. */
