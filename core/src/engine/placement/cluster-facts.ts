@@ -34,9 +34,11 @@ export function stateOf({ rules, groups, world, record, readySinceMs, scores }: 
     nodes: world.order.map((name): NodeInPlacement => {
       const onlineSinceMs = readySinceMs.get(name);
       const attributes = record.attributes[name];
+      const standing = standingOf(name, world, record);
       return {
         name,
-        standing: standingOf(name, world, record),
+        standing,
+        isUnready: standing === "standby" && record.modes[name] !== "standby",
         ...(onlineSinceMs !== undefined && { onlineSinceMs }),
         ...(attributes !== undefined && { attributes }),
       };

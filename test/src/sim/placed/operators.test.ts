@@ -33,6 +33,15 @@ describe("requests of operators in a cluster with placement rules", () => {
     expect(whereabouts(cluster, "web", "exporter")).toEqual({ web: "alpha", exporter: FIVE.join(" ") });
   });
 
+  it("standby: is the reason of a move only if an operator has set it", () => {
+    const why = () => cluster.view("echo").groups.find(({ key }) => key === "web")?.why;
+    asked("delta", mode("alpha", "standby"));
+    expect(why()).toContain("alpha is in standby");
+    cluster.stop("bravo");
+    cluster.until(() => !cluster.node("bravo").alive && cluster.stable(), 8000, "bravo has left");
+    expect(why()).toContain("bravo is stopping");
+  });
+
   it("standby: lasts when every node restarts", () => {
     asked("delta", mode("alpha", "standby"));
     for (const name of FIVE) cluster.kill(name, true);

@@ -136,6 +136,8 @@ export function whyNowhere(allotted: Allotted, situation: Situation): Reason {
 /** Undefined: the group could run on the node. */
 export function whyNotOn(node: string, { scores }: Allotted, situation: Situation): Reason | undefined {
   const standing = situation.standingOf(node);
+  if (standing === "standby" && situation.state.nodes.find(({ name }) => name === node)?.isUnready === true)
+    return because("node-mode", [node], `${node} is stopping, starting or isolated`);
   const isMode = standing === "standby" || standing === "maintenance";
   if (standing !== "online")
     return because(isMode ? "node-mode" : "node-lost", [node], `${node} ${STANDINGS[standing]}`);

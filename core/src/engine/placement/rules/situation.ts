@@ -149,6 +149,8 @@ export type NodeStanding = "online" | "standby" | "maintenance" | "unreachable" 
 export interface NodeInPlacement {
   readonly name: string;
   readonly standing: NodeStanding;
+  /** The node counts as in `standby` because it is joining, leaving or isolated, and not by request of an operator. */
+  readonly isUnready?: boolean;
   /** Since when the node has been able to run groups without interruption, if known. `failback: { afterMs }` counts from this time. */
   readonly onlineSinceMs?: number;
   /** Added to the attributes in the rules, which they override. */
