@@ -170,7 +170,7 @@ export function mayReach({ supports }: Carrier, node: string | undefined): boole
 }
 
 /** A serial line, which carries lines of text instead of datagrams. */
-function isLine({ supports }: Carrier): boolean {
+export function isLine({ supports }: Carrier): boolean {
   return supports.form === "string";
 }
 

@@ -8,7 +8,7 @@ import {
   type Message,
   type Transport,
 } from "../ports/index.js";
-import { Framing, inFormOf, mayReach, reachesPeers, type FramingInit } from "./framing.js";
+import { Framing, inFormOf, isLine, mayReach, reachesPeers, type FramingInit } from "./framing.js";
 
 export interface Counters {
   readonly framesSent: number;
@@ -67,12 +67,15 @@ export class Media {
    */
   send(message: Message, links: readonly string[] | undefined, to?: string): void {
     if (!this.open) return;
+    const type = textField(message, "t");
+    // Calls between daemons would fill a serial line, and status messages would wait behind them.
+    const isBulk = type === "NS_systole_call";
     const targets = this.init.transports.filter(
       (transport) =>
         (links === undefined ? reachesPeers(transport) : links.includes(transport.medium)) &&
+        !(isBulk && isLine(transport)) &&
         mayReach(transport, to),
     );
-    const type = textField(message, "t");
     const { frames, tooLarge } = this.framing.frames(message, targets);
     if (tooLarge) this.note("message.too-large", { type }, "error");
     const kind = type === "status" ? "pulse" : "word";

@@ -1,12 +1,15 @@
 // Distributes the messages of the resource policy, here called notes, and the fields that nodes publish. Rumours only have the number of a node's
 // last note and the version of its fields. A node that has less fetches the rest from the sender of the rumour, so that large messages spread like
 // rumours.
-import { type Field, type Message, textMessage } from "@systole/sdk";
+import { type Field, type Message, textField, textMessage } from "@systole/sdk";
 import { LIMITS } from "./swim-limits.js";
 import type { Member, Members } from "./members.js";
 import type { Outbox, Content } from "./frames.js";
 import type { Health } from "./failure-detector.js";
 import { readCount, readName, type Rumour, writeName } from "./rumours.js";
+
+/** The number of a note that is sent once to one node and not kept. As in heartbeat, its type begins with `NS_`. */
+const UNNUMBERED = 0;
 
 /** Sends, stores and delivers notes and published fields. */
 export class SharedData {
@@ -37,6 +40,8 @@ export class SharedData {
     const content = noteContent(own, own.notes + 1, note);
     if (!this.outbox.fits(content))
       return this.outbox.event("message.too-large", "error", { to: only, advice: "send less at once" });
+    if (only !== undefined && textField(message, "t")?.startsWith("NS_") === true)
+      return this.outbox.sendExactly(only, noteContent(own, UNNUMBERED, note), "");
     own.notes += 1;
     this.store.keep(own, own.notes, note);
     this.members.markChanged(own);
@@ -103,10 +108,13 @@ export class SharedData {
 
   /** Accepts notes in order, each once. A note that arrives too early is fetched again later. */
   private takeNote(member: Member, { number = 0, only, body }: Content, nowMs: number): void {
-    if (number !== member.notes + 1 || body === undefined) return;
-    member.notes = number;
-    this.store.keep(member, number, { message: body, ...(only !== undefined && { only }) });
-    this.dataArrived(member, nowMs);
+    if (body === undefined) return;
+    if (number !== UNNUMBERED) {
+      if (number !== member.notes + 1) return;
+      member.notes = number;
+      this.store.keep(member, number, { message: body, ...(only !== undefined && { only }) });
+      this.dataArrived(member, nowMs);
+    }
     if (only !== undefined && only !== this.members.own.name) return;
     // Adds the sender's name, as other membership protocols do.
     const isSigned = body.fields.some(({ name }) => name === "src");
