@@ -10,7 +10,7 @@ const SIGNING_PLUGIN = "auth-classic";
 
 export class KeyReload {
   /** crc signed frames until now. It stays accepted while authkeys lists it, for nodes that do not sign with a key yet. */
-  private acceptsCrc: boolean;
+  acceptsCrc: boolean;
 
   /** `started`: the configuration that the daemon started with. */
   constructor(

@@ -16,7 +16,7 @@ export class Reloads {
   constructor(
     private readonly log: Logger,
     private readonly started: GoodConfig,
-    private readonly configuration: RunningConfiguration,
+    readonly configuration: RunningConfiguration,
   ) {}
 
   /** Reads the configuration and the keys again. Never rejects. A part with errors stays as it was, and the answer gives the reason. */
@@ -49,6 +49,12 @@ export class Reloads {
     return this.answerForShared(examined);
   }
 
+  /** Returns a function that tells whether frames with crc are accepted at the moment. */
+  async crcWatch(): Promise<() => boolean> {
+    const keys = await this.keyReload();
+    return () => keys.acceptsCrc;
+  }
+
   /** Why a new daemon with the present files could not go on with the groups that run. Undefined: it could. */
   async obstacleToRestart(): Promise<string | undefined> {
     const { change } = await this.configuration.consider();
@@ -76,9 +82,12 @@ export class Reloads {
   }
 
   private async reloadKeys(handle: ClusterHandle, read: KeysRead): Promise<Answer> {
+    return (await this.keyReload()).reload(handle, read);
+  }
+
+  private async keyReload(): Promise<KeyReload> {
     const { KeyReload: Keys } = await import("../keys/reload-keys.js");
-    this.keys ??= new Keys(this.log, this.started);
-    return this.keys.reload(handle, read);
+    return (this.keys ??= new Keys(this.log, this.started));
   }
 
   /** Nodes that share their configuration change it only by `systole apply`. */
