@@ -8,7 +8,7 @@ import { composeCluster, type ComposeOptions } from "../compose.js";
 import type { Machine } from "../config/local-machine.js";
 import { CLIENT_API } from "../config/model-plugins.js";
 import { isGood, readConfig, type GoodConfig, type LoadedConfig } from "../config/read-config.js";
-import type { Answer, ClusterHandle, ClusterStatus } from "../control/cluster-handle.js";
+import type { Answer, ClusterHandle, ClusterStatus, DaemonRequests } from "../control/cluster-handle.js";
 import { ControlSockets } from "../control/control-server.js";
 import { EXIT_CODES } from "../exit-codes.js";
 import { GroupNames } from "../explain/names.js";
@@ -20,6 +20,7 @@ import { Systemd } from "../host/systemd.js";
 import type { JournalEntry } from "../journal/journal-entry.js";
 import { Journal, keptBy } from "../journal/journal.js";
 import { journalDirectory } from "../journal/read-journal.js";
+import { DaemonServices } from "../peers/daemon-services.js";
 import type { LoadedPlugin } from "../plugins/load-plugins.js";
 import { PluginGuard } from "../plugins/plugin-guard.js";
 import { runningBy, type ExamineRequest } from "../reconfigure/configuration-change.js";
@@ -162,7 +163,8 @@ async function serve(
   };
   const environment = { ...process.env };
   const systemd = Systemd.find(parts.environment ?? process.env, log);
-  const reloads = reloadsOf(loaded, options, parts, outputs);
+  let services: DaemonServices | undefined;
+  const reloads = reloadsOf(loaded, options, parts, outputs, () => services?.configured());
   let reloadWanted = false;
   const reload = () => {
     if (handle === undefined) return void (reloadWanted = true);
@@ -182,7 +184,9 @@ async function serve(
       loaded: pluginsLoaded,
     }));
     const restart = () => replaceDaemon({ ...successionOf(running, reloads, journal), environment });
-    sockets.attach(running, { ...reloads.requests(running), restart });
+    const requests = { ...reloads.requests(running), restart };
+    services = servicesOf(running, requests, reloads, options, outputs);
+    sockets.attach(running, requests, services);
     if (stopping.signal.aborted) void leave();
     else if (reloadWanted) reload();
     const end = await stopSignals.endOf(running);
@@ -197,6 +201,7 @@ async function serve(
     if (sockets !== undefined) journal.logger.error("daemon.failed", { reason: String(error) });
     throw error;
   } finally {
+    await services?.close();
     await closeOutputs(outputs);
     await sockets?.close(result);
     systemd?.close();
@@ -210,11 +215,25 @@ async function closeOutputs({ alerts, journal }: EventOutputs): Promise<void> {
   await journal.close();
 }
 
+function servicesOf(
+  handle: ClusterHandle,
+  requests: DaemonRequests,
+  reloads: Reloads,
+  { haDir, stateDir, runDir }: RunOptions,
+  { journal, log }: EventOutputs,
+): DaemonServices {
+  const directories = { ha: resolve(haDir), state: resolve(stateDir), run: resolve(runDir) };
+  const model = () => reloads.configuration.model;
+  const daemon = { handle, requests, model, directories, log, events: journal.recent };
+  return new DaemonServices(daemon, () => reloads.crcWatch());
+}
+
 function reloadsOf(
   loaded: GoodConfig,
   options: RunOptions,
   { machine }: RunParts,
   { journal, alerts, log }: EventOutputs,
+  reconfigured: () => void,
 ): Reloads {
   const configuration = new RunningConfiguration({
     options: loadOptions(options),
@@ -227,6 +246,7 @@ function reloadsOf(
     holds: (model) => {
       logConfigured(journal, model, "daemon.groups");
       alerts.use(model);
+      reconfigured();
     },
   });
   return new Reloads(log, loaded, configuration);

@@ -1,5 +1,6 @@
 // Schemas of the control socket's answers about keys, fencing and plans, which `--json` prints. The status has its own file, status-schema.ts.
 import { z } from "zod";
+import { CALL_FAILURES } from "../peers/service.js";
 import { FenceCase, StatusDocument } from "../status/status-schema.js";
 
 const Count = z.int().nonnegative();
@@ -169,6 +170,16 @@ const FailureCode = z.enum([
 ]);
 export type FailureCode = z.infer<typeof FailureCode>;
 
+const NodeAnswer = z.union([
+  z.object({ node: z.string(), ok: z.literal(true), value: z.unknown() }),
+  z.object({
+    node: z.string(),
+    ok: z.literal(false),
+    code: z.enum(CALL_FAILURES).catch("failed"),
+    reason: z.string(),
+  }),
+]);
+
 /** Answers are checked against this schema only when the daemon and the command have different versions. */
 export const ControlResponse = z.union([
   z.object({
@@ -181,6 +192,7 @@ export const ControlResponse = z.union([
     fence: FenceDocument.optional(),
     keys: KeyDocument.optional(),
     plan: PlanDocument.optional(),
+    answers: z.array(NodeAnswer).readonly().optional(),
   }),
   z.object({ ok: z.literal(false), code: FailureCode, reason: z.string() }),
 ]);

@@ -4,6 +4,7 @@ import type { GroupView, KeyReport, Logger, OperatorRequest } from "@systole/cor
 import { timeLimit } from "@systole/sdk";
 import { fenceDocument } from "../fencing/fence-document.js";
 import type { RecentEntries } from "../journal/journal.js";
+import type { DaemonServices } from "../peers/daemon-services.js";
 import { statusDocument } from "../status/status-document.js";
 import type { ControlResponse, FailureCode, KeyDocument } from "./answer-schema.js";
 import type { Answer, ClusterHandle, ClusterStatus, DaemonRequests } from "./cluster-handle.js";
@@ -83,8 +84,8 @@ export class ControlServer {
     return control;
   }
 
-  attach(handle: ClusterHandle, requests: DaemonRequests): void {
-    this.attached = { handle, requests };
+  attach(handle: ClusterHandle, requests: DaemonRequests, services?: Attached["services"]): void {
+    this.attached = { handle, requests, services };
   }
 
   /** Sends pending answers, then closes every connection. `systole stop` waits for this, and receives `result`. Idempotent. */
@@ -169,6 +170,12 @@ export class ControlServer {
         const { keys } = handle.status();
         return keys === undefined ? failure("refused", NOT_SEALED) : { ...good, keys: keyDocument(keys) };
       }
+      if (request.command === "call") {
+        const answers = await attached.services?.request(request, this.options.readers !== undefined);
+        return answers === undefined
+          ? failure("refused", "this daemon has no services")
+          : { ...good, answers };
+      }
       if (request.command === "plan")
         return { ...good, plan: await attached.requests.plan(request.systoleYaml) };
       if (isFenceQuestion(request)) {
@@ -241,6 +248,7 @@ function keyDocument({ mode, own, peers, revoked }: KeyReport): KeyDocument {
 interface Attached {
   readonly handle: ClusterHandle;
   readonly requests: DaemonRequests;
+  readonly services: Pick<DaemonServices, "request"> | undefined;
 }
 
 /** The fields of an operation in the log. */
@@ -381,8 +389,8 @@ export class ControlSockets {
     }
   }
 
-  attach(handle: ClusterHandle, requests: DaemonRequests): void {
-    for (const server of this.servers) server.attach(handle, requests);
+  attach(handle: ClusterHandle, requests: DaemonRequests, services?: Attached["services"]): void {
+    for (const server of this.servers) server.attach(handle, requests, services);
   }
 
   /** `result`: the answer to `systole stop`. */

@@ -98,6 +98,16 @@ const NodeEdit = v.variant("kind", [
   v.object({ kind: v.literal("site"), node: Name, site: v.pipe(v.string(), v.maxLength(MAX_SITE)) }),
 ]);
 
+/** Calls a service of the daemons. Absent `nodes`: on all nodes. */
+const CallQuestion = v.object({
+  command: v.literal("call"),
+  service: text(100),
+  input: v.optional(v.unknown()),
+  nodes: v.optional(Names),
+  timeoutMs,
+});
+export type CallQuestion = v.InferOutput<typeof CallQuestion>;
+
 export const ControlRequest = v.variant("command", [
   v.object({ command: v.literal("ping") }),
   /** `look`: the answer waits until disks and quorums have been checked. */
@@ -131,6 +141,7 @@ export const ControlRequest = v.variant("command", [
   v.object({ command: v.literal("stop"), timeoutMs }),
   v.object({ command: v.literal("restart-daemon"), timeoutMs }),
   PlanQuestion,
+  CallQuestion,
   ...CHANGE_OPERATIONS,
   ...FENCE_QUESTIONS,
   ...FENCE_OPERATIONS,
@@ -140,12 +151,12 @@ export type ControlRequest = v.InferOutput<typeof ControlRequest>;
 /** Requests that change something; all others are questions. */
 export type Operation = Exclude<
   ControlRequest,
-  { command: "ping" | "status" | "keys" | "events" | "plan" | FenceQuestion["command"] }
+  { command: "ping" | "status" | "keys" | "events" | "plan" | "call" | FenceQuestion["command"] }
 >;
 
 /**
  * Whether a request changes nothing, so that the readers' socket may answer it. A fence test does not count, because it operates devices, nor a
- * plan, because it loads the plugins that the file names.
+ * plan, because it loads the plugins that the file names. For a call, its service decides.
  */
 export function onlyReads(request: ControlRequest): boolean {
   switch (request.command) {
@@ -153,6 +164,7 @@ export function onlyReads(request: ControlRequest): boolean {
     case "status":
     case "keys":
     case "events":
+    case "call":
     case "fence-list":
     case "fence-status":
     case "fence-history":

@@ -1,0 +1,10 @@
+// Declares `systole drill`.
+import type { Command } from "commander";
+import type { Terminal } from "../commands/terminal.js";
+
+/** `done` receives the exit code. */
+export function addDrillCommands(
+  _program: Command,
+  _terminal: Terminal,
+  _done: (exitCode: number) => void,
+): void {}

@@ -1,0 +1,11 @@
+// The service `update` of the daemon.
+import * as v from "valibot";
+import type { Service } from "../peers/service.js";
+
+const Input = v.object({});
+
+export const updateService: Service<v.InferOutput<typeof Input>> = {
+  input: Input,
+  forReaders: () => false,
+  answer: () => null,
+};
