@@ -248,7 +248,8 @@ class Policy implements PolicyMachine {
         this.ownership.forgetReports(nodes);
         return this.r1?.wasSuspended();
       case "operator.requested":
-        if (input.request.kind === "cleanup") return this.cleanUpAsked(input.id, input.request.name);
+        if (input.request.kind === "cleanup")
+          return this.cleanUpAsked(input.id, input.request.name, input.request.onlyHere);
         if (input.request.kind === "restart")
           return this.restarts.ask(input.id, input.request.name, this.nowMs);
         if (input.request.kind === "stop") this.leave();
@@ -324,14 +325,15 @@ class Policy implements PolicyMachine {
       this.emit({ kind: "message.send", message: fenceMessage(outcome) });
   }
 
-  private cleanUpAsked(id: number, name: string | undefined): void {
+  private cleanUpAsked(id: number, name: string | undefined, onlyHere = false): void {
     const keys = this.cleanUp(name, true);
     if (keys.length === 0) {
       const reason = `there is no group or resource ${name ?? ""}; ${groupsText(this.init.groups)}`;
       return this.emit({ kind: "operator.answered", id, ok: false, reason });
     }
-    this.emit({ kind: "message.send", message: cleanupMessage(name) });
-    const reason = `the failures of ${name ?? keys.join(", ")} are cleared here; the other nodes were told to clear theirs`;
+    if (!onlyHere) this.emit({ kind: "message.send", message: cleanupMessage(name) });
+    const others = onlyHere ? "" : " here; the other nodes were told to clear theirs";
+    const reason = `the failures of ${name ?? keys.join(", ")} are cleared${others}`;
     this.emit({ kind: "operator.answered", id, ok: true, reason });
   }
 

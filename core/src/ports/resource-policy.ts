@@ -54,7 +54,12 @@ export type OperatorRequest =
    * Forgets the failures of a group or a resource on every node; without a name, all failures. Groups that stayed stopped because of them start
    * again.
    */
-  | { readonly kind: "cleanup"; readonly name?: string }
+  | {
+      readonly kind: "cleanup";
+      readonly name?: string;
+      /** The other nodes keep their failures. */
+      readonly onlyHere?: boolean;
+    }
   /**
    * Moves one group, named by its key or one of its resources, to a node; without a node, to the next one that can run it. With the policy
    * `placement` the group stays there until the move is cleared, or for `forMs`.
