@@ -9,7 +9,7 @@ import { EXIT_CODES } from "../exit-codes.js";
 import type { StatusDocument } from "../status/status-schema.js";
 import { harmless, widthOf, type Output, type Terminal } from "./terminal.js";
 
-const DEFAULT_STATE_DIRECTORY = "/var/lib/systole";
+export const DEFAULT_STATE_DIRECTORY = "/var/lib/systole";
 const MAX_TIMEOUT_SECONDS = 3600;
 /** Longer than the daemon's own limit, so that its reason arrives. */
 const DEFAULT_TIMEOUT_SECONDS = 150;
@@ -29,6 +29,19 @@ export const stateDir = () =>
   new Option("--state-dir <dir>", "directory where the daemon keeps its state and journal").default(
     DEFAULT_STATE_DIRECTORY,
   );
+
+export interface OneNode {
+  /** In lower case. Absent: the whole cluster. */
+  readonly node?: string | undefined;
+}
+
+/** Narrows a command for the whole cluster to one node. */
+export const oneNode = (description: string) =>
+  new Option("--node <name>", description).argParser((name) => name.toLowerCase());
+
+/** A point in time, as milliseconds since 1970. */
+export const moment = (flags: string, description: string) =>
+  new Option(flags, description).argParser((text) => parseMoment(text, Date.now()));
 
 /** In seconds. */
 export const timeout = () =>

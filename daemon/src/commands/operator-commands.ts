@@ -2,7 +2,16 @@
 import type { GroupSet, NodeRequest } from "@systole/core/ports";
 import { Argument, InvalidArgumentError, type Command } from "commander";
 import type { StatusOptions } from "../status/status.js";
-import { addOperation, lasting, operate, runDir, type Lasting, type OperateOptions } from "./operate.js";
+import {
+  addOperation,
+  lasting,
+  oneNode,
+  operate,
+  runDir,
+  type Lasting,
+  type OneNode,
+  type OperateOptions,
+} from "./operate.js";
 import type { Terminal } from "./terminal.js";
 
 const groupSet = () =>
@@ -26,6 +35,7 @@ export function addOperatorCommands(
     .description("show problems first, then nodes, links and groups, and why each group is where it is")
     .option("--json", "print JSON, as described in daemon/status.schema.json")
     .option("--check", "show only the problems, and exit with a code for scripts")
+    .addOption(oneNode("show only what this node of the cluster sees"))
     .addOption(runDir())
     .addHelpText("after", STATUS_HELP)
     .action(async (options: StatusOptions) => {
@@ -51,10 +61,11 @@ export function addOperatorCommands(
       done(await operate({ command: "move", group, to: node, forMs: options.for }, options, terminal));
     });
   addRecordCommands(program, terminal, done);
-  operation("restart", "restart a resource of this node, and the resources that start after it")
+  operation("restart", "restart a resource where it runs, and the resources that start after it")
     .argument("<resource-or-group>", "as `systole status` shows it; a group restarts all its resources")
-    .action(async (name: string, options: OperateOptions) => {
-      done(await operate({ command: "restart", name }, options, terminal));
+    .addOption(oneNode("restart it on this node; for a group with copies"))
+    .action(async (name: string, options: OperateOptions & OneNode) => {
+      done(await operate({ command: "restart", name, node: options.node }, options, terminal));
     });
   operation(
     "restart-daemon",
@@ -64,8 +75,9 @@ export function addOperatorCommands(
   });
   operation("cleanup", "clear failures on every node, and start what stayed stopped because of them")
     .argument("[group-or-resource]", "as `systole status` shows it; without it, every group")
-    .action(async (name: string | undefined, options: OperateOptions) => {
-      done(await operate({ command: "cleanup", ...(name !== undefined && { name }) }, options, terminal));
+    .addOption(oneNode("clear only the failures on this node"))
+    .action(async (name: string | undefined, options: OperateOptions & OneNode) => {
+      done(await operate({ command: "cleanup", name, node: options.node }, options, terminal));
     });
   operation("stop", "stop the daemon after it has handed over or stopped its groups").action(
     async (options: OperateOptions) => {

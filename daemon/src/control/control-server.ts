@@ -6,6 +6,7 @@ import { fenceDocument } from "../fencing/fence-document.js";
 import type { RecentEntries } from "../journal/journal.js";
 import type { DaemonServices } from "../peers/daemon-services.js";
 import { statusDocument } from "../status/status-document.js";
+import type { StatusDocument } from "../status/status-schema.js";
 import type { ControlResponse, FailureCode, KeyDocument } from "./answer-schema.js";
 import type { Answer, ClusterHandle, ClusterStatus, DaemonRequests } from "./cluster-handle.js";
 import { Connection, followEvents } from "./connection.js";
@@ -20,6 +21,7 @@ import {
   type Operation,
   type RecordOperation,
 } from "./protocol.js";
+import { localRequest, ownersOf } from "./routed-operations.js";
 import { controlSocketPath, prepareRunDirectory, readerSocketPath } from "./run-directory.js";
 import { claimSocket, type Release } from "./socket-claim.js";
 
@@ -84,7 +86,7 @@ export class ControlServer {
     return control;
   }
 
-  attach(handle: ClusterHandle, requests: DaemonRequests, services?: Attached["services"]): void {
+  attach(handle: ClusterHandle, requests: DaemonRequests, services?: DaemonServices): void {
     this.attached = { handle, requests, services };
   }
 
@@ -160,12 +162,7 @@ export class ControlServer {
       if (attached === undefined)
         return failure("starting", "the daemon is still starting; try again in a moment");
       const { handle } = attached;
-      if (request.command === "status") {
-        const looked = handle.look();
-        // Without `look`, this answer has the results of the previous check.
-        if (request.look === true) await looked;
-        return { ...good, status: statusDocument(handle.status()) };
-      }
+      if (request.command === "status") return { ...good, status: await statusFor(request, attached) };
       if (request.command === "keys") {
         const { keys } = handle.status();
         return keys === undefined ? failure("refused", NOT_SEALED) : { ...good, keys: keyDocument(keys) };
@@ -225,6 +222,19 @@ export class ControlServer {
   }
 }
 
+async function statusFor(
+  { look, peers }: Extract<ControlRequest, { command: "status" }>,
+  { handle, services }: Attached,
+): Promise<StatusDocument> {
+  const looked = handle.look();
+  const own = async (): Promise<StatusDocument> => {
+    // Without `look`, this answer has the results of the previous check.
+    if (look === true) await looked;
+    return statusDocument(handle.status());
+  };
+  return peers === true && services !== undefined ? services.withPeers(own) : own();
+}
+
 /** The document that `systole keys status --json` prints. */
 function keyDocument({ mode, own, peers, revoked }: KeyReport): KeyDocument {
   return {
@@ -248,7 +258,7 @@ function keyDocument({ mode, own, peers, revoked }: KeyReport): KeyDocument {
 interface Attached {
   readonly handle: ClusterHandle;
   readonly requests: DaemonRequests;
-  readonly services: Pick<DaemonServices, "request"> | undefined;
+  readonly services: DaemonServices | undefined;
 }
 
 /** The fields of an operation in the log. */
@@ -261,7 +271,11 @@ function fieldsOf(operation: Operation): Record<string, unknown> {
   };
 }
 
-function perform({ handle, requests }: Attached, operation: Operation, signal: AbortSignal): Promise<Answer> {
+function perform(
+  { handle, requests, services }: Attached,
+  operation: Operation,
+  signal: AbortSignal,
+): Promise<Answer> {
   if (isRecordOperation(operation)) {
     const request = recordRequest(operation, handle.status());
     return "refused" in request
@@ -283,18 +297,14 @@ function perform({ handle, requests }: Attached, operation: Operation, signal: A
       return requests.editNodes(operation, signal);
     case "stop":
       return handle.request({ kind: "stop" }, signal);
-    case "cleanup":
-      return handle.request(
-        { kind: "cleanup", ...(operation.name !== undefined && { name: operation.name }) },
-        signal,
-      );
     case "move": {
       const { group, to, forMs } = operation;
       const optional = { ...(to !== undefined && { to }), ...(forMs !== undefined && { forMs }) };
       return handle.request({ kind: "move", group, ...optional }, signal);
     }
     case "restart":
-      return handle.request({ kind: "restart", name: operation.name }, signal);
+    case "cleanup":
+      return services?.route(operation, signal) ?? handle.request(localRequest(operation), signal);
     case "fence":
     case "fence-confirm":
       return handle.request({ kind: operation.command, node: operation.node }, signal);
@@ -341,11 +351,7 @@ function groupIn({ group }: { readonly group?: string | undefined }): { readonly
 
 /** The node for a ban that names none: the one that runs the group, or the group of that resource. */
 function ownerOf(name: string, groups: readonly GroupView[]): string | { readonly refused: string } {
-  const meant = groups.filter(
-    ({ key, copyOf, resources }) =>
-      key === name || copyOf === name || resources.some((one) => one.name === name),
-  );
-  const owners = [...new Set(meant.flatMap(({ owner }) => owner ?? []))];
+  const owners = ownersOf(name, groups);
   const [owner] = owners;
   if (owner === undefined)
     return {
@@ -389,7 +395,7 @@ export class ControlSockets {
     }
   }
 
-  attach(handle: ClusterHandle, requests: DaemonRequests, services?: Attached["services"]): void {
+  attach(handle: ClusterHandle, requests: DaemonRequests, services?: DaemonServices): void {
     for (const server of this.servers) server.attach(handle, requests, services);
   }
 

@@ -16,7 +16,7 @@ export const IDLE_MS = 10_000;
 export const MAX_GIVEN_CONFIGURATION = 40_000;
 const MAX_PATH = 4096;
 /** Longest time that a request may ask for. */
-const MAX_TIMEOUT_MS = 3_600_000;
+export const MAX_TIMEOUT_MS = 3_600_000;
 /** Names in one change of the list of nodes, and characters of a site. At least the engine's own limits. */
 const MAX_NODES = 100;
 const MAX_SITE = 255;
@@ -98,6 +98,18 @@ const NodeEdit = v.variant("kind", [
   v.object({ kind: v.literal("site"), node: Name, site: v.pipe(v.string(), v.maxLength(MAX_SITE)) }),
 ]);
 
+/** Operations that another node may have to perform. Absent `node`: a restart where the group runs, a cleanup on all nodes. */
+export const RoutedOperation = v.variant("command", [
+  v.object({ command: v.literal("restart"), name: ResourceName, node: v.optional(Name), timeoutMs }),
+  v.object({
+    command: v.literal("cleanup"),
+    name: v.optional(ResourceName),
+    node: v.optional(Name),
+    timeoutMs,
+  }),
+]);
+export type RoutedOperation = v.InferOutput<typeof RoutedOperation>;
+
 /** Calls a service of the daemons. Absent `nodes`: on all nodes. */
 const CallQuestion = v.object({
   command: v.literal("call"),
@@ -110,8 +122,8 @@ export type CallQuestion = v.InferOutput<typeof CallQuestion>;
 
 export const ControlRequest = v.variant("command", [
   v.object({ command: v.literal("ping") }),
-  /** `look`: the answer waits until disks and quorums have been checked. */
-  v.object({ command: v.literal("status"), look: v.optional(v.boolean()) }),
+  /** `look`: the answer waits until disks and quorums have been checked. `peers`: it includes the problems that they report. */
+  v.object({ command: v.literal("status"), look: v.optional(v.boolean()), peers: v.optional(v.boolean()) }),
   v.object({ command: v.literal("keys") }),
   v.object({ command: v.literal("events"), afterSeq: v.optional(Count) }),
   v.object({ command: v.literal("keys-rotate"), timeoutMs }),
@@ -125,17 +137,12 @@ export const ControlRequest = v.variant("command", [
     forMs,
     timeoutMs,
   }),
-  v.object({ command: v.literal("restart"), name: ResourceName, timeoutMs }),
+  ...RoutedOperation.options,
   v.object({
     command: v.literal("node"),
     edit: NodeEdit,
     addresses: v.optional(v.record(Name, v.pipe(v.array(ResourceName), v.maxLength(MAX_ADDRESSES)))),
     stop: v.optional(v.boolean()),
-    timeoutMs,
-  }),
-  v.object({
-    command: v.literal("cleanup"),
-    name: v.optional(ResourceName),
     timeoutMs,
   }),
   v.object({ command: v.literal("stop"), timeoutMs }),

@@ -23,7 +23,8 @@ const SENTENCES: Readonly<Record<string, (fields: Fields, self: string) => strin
   "daemon.failed": ({ reason }) => `could not start or continue: ${text(reason)}`,
   "daemon.replaced": () => "was replaced by a new one, and its groups kept running",
   "daemon.stopped": ({ reason }) => `was stopped: ${text(reason)}`,
-  "operator.requested": ({ kind, ...rest }) => `receives an operator's command: ${request(kind, rest)}`,
+  "operator.requested": ({ kind, from, ...rest }) =>
+    `receives an operator's command${from === undefined ? "" : ` from ${text(from)}`}: ${request(kind, rest)}`,
   "operator.done": ({ kind, reason }) => `has finished ${text(kind)}: ${text(reason)}`,
   "operator.refused": ({ kind, reason }) => `did not finish ${text(kind)}: ${text(reason)}`,
   "group.seen": ({ group, owner, state, role, why }, self) => {

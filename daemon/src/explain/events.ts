@@ -1,4 +1,4 @@
-// `systole events`: prints the entries of the journal, and with --follow new ones as they are written.
+// `systole events`: prints the entries of the journals of all nodes, and with --follow new ones as they are written.
 import { SystoleError } from "@systole/core/errors";
 import {
   clockText,
@@ -12,13 +12,19 @@ import {
 import { pause } from "../commands/until-interrupted.js";
 import { followEvents } from "../control/event-client.js";
 import { EXIT_CODES } from "../exit-codes.js";
+import {
+  followClusterEvents,
+  isOfDaemon,
+  journalsFor,
+  type ClusterEvents,
+  type JournalOptions,
+} from "../journal/cluster-journals.js";
 import { wallMsOf, type JournalEntry } from "../journal/journal-entry.js";
-import { journalDirectory, readJournal } from "../journal/read-journal.js";
+import { inTime, journalDirectory, readJournal } from "../journal/read-journal.js";
+import { unansweredSentences } from "../peers/service.js";
 import { entrySentence } from "./entry-words.js";
 
-export interface EventsOptions {
-  readonly runDir: string;
-  readonly stateDir: string;
+export interface EventsOptions extends JournalOptions {
   /** Milliseconds since 1970. Absent: with `follow` only new entries, else all. */
   readonly since?: number;
   readonly follow?: boolean;
@@ -35,8 +41,24 @@ export async function events(
   signal: AbortSignal,
 ): Promise<number> {
   const reader = new EventReader(options, terminal);
-  const isKept = reader.readKept(options.follow !== true || options.since !== undefined);
-  if (options.follow !== true) return isKept ? EXIT_CODES.ok : EXIT_CODES.error;
+  const { follow = false, since = follow ? Number.POSITIVE_INFINITY : 0 } = options;
+  const cluster = await journalsFor(options, since);
+  if (cluster !== undefined) reader.takeAll({ ...cluster, entries: [...inTime(cluster.journals)] });
+  const isKept = cluster !== undefined || reader.readKept(Number.isFinite(since));
+  if (cluster === undefined && isKept && isOfDaemon(options) && options.node === undefined)
+    reader.warn("no daemon on this machine can ask the other nodes, so their events are missing");
+  if (!follow) return isKept ? EXIT_CODES.ok : EXIT_CODES.error;
+  const ended = new AbortController();
+  const following = AbortSignal.any([signal, ended.signal]);
+  await Promise.all([
+    ...(options.node === undefined ? [followOwn(reader, following)] : []),
+    reader.followCluster(following),
+  ]).finally(() => ended.abort());
+  return EXIT_CODES.ok;
+}
+
+/** This node's entries arrive at once, and also while its daemon starts and stops. */
+async function followOwn(reader: EventReader, signal: AbortSignal): Promise<void> {
   let isWaiting = false;
   while (!signal.aborted) {
     const wasThere = await reader.follow(signal);
@@ -46,11 +68,12 @@ export async function events(
     // The last entries of a daemon that has stopped are only in its journal.
     if (!signal.aborted) reader.readKept(true);
   }
-  return EXIT_CODES.ok;
 }
 
 class EventReader {
-  private lastSeq: number | undefined;
+  /** By node. This node is the first, unless `--node` names another. */
+  private readonly lastSeq = new Map<string, number>();
+  private previous: Omit<ClusterEvents, "entries"> | undefined;
 
   constructor(
     private readonly options: EventsOptions,
@@ -70,16 +93,17 @@ class EventReader {
       return isKept;
     } catch (error) {
       if (!(error instanceof SystoleError)) throw error;
-      if (this.lastSeq === undefined) this.warn(error.message);
+      if (this.lastSeq.size === 0) this.warn(error.message);
       return false;
     }
   }
 
   /** Prints new entries until the daemon stops. Resolves to whether it could be reached. */
   follow(signal: AbortSignal): Promise<boolean> {
+    const [afterSeq] = this.lastSeq.values();
     return followEvents(this.options.runDir, {
       signal,
-      ...(this.lastSeq !== undefined && { afterSeq: this.lastSeq }),
+      ...(afterSeq !== undefined && { afterSeq }),
       received: (line) => {
         if ("entry" in line) this.take(line.entry, true);
         else
@@ -90,11 +114,39 @@ class EventReader {
     });
   }
 
+  async followCluster(signal: AbortSignal): Promise<void> {
+    if (!isOfDaemon(this.options)) return;
+    const { runDir, node, since } = this.options;
+    const query = {
+      nodes: node === undefined ? undefined : [node],
+      sinceMs: since,
+      afterSeq: Object.fromEntries(this.lastSeq),
+    };
+    for await (const found of followClusterEvents(runDir, query, signal)) this.takeAll(found);
+  }
+
+  /** Names a node that does not answer once, and again only after it has answered. */
+  takeAll({ entries, ...found }: ClusterEvents): void {
+    const { previous, lastSeq } = this;
+    const reached = Object.entries(found.afterSeq);
+    // The numbers begin again when a journal is deleted.
+    for (const [node, seq] of reached)
+      if (!lastSeq.has(node) || seq < (previous?.afterSeq[node] ?? 0)) lastSeq.set(node, 0);
+    for (const entry of entries) this.take(entry, true);
+    for (const [node, seq] of reached) lastSeq.set(node, Math.max(seq, lastSeq.get(node) ?? 0));
+    const lost = found.unanswered.filter(
+      ({ node }) => !previous?.unanswered.some((one) => one.node === node),
+    );
+    for (const text of [...unansweredSentences(lost), ...(previous === undefined ? found.warnings : [])])
+      this.warn(harmless(text));
+    this.previous = found;
+  }
+
   private take(entry: JournalEntry, isShown: boolean): void {
-    if (this.lastSeq !== undefined && entry.seq <= this.lastSeq) return;
-    this.lastSeq = entry.seq;
-    const { since, json } = this.options;
-    if (!isShown || (since !== undefined && wallMsOf(entry) < since)) return;
+    const { since = 0, json } = this.options;
+    if (entry.seq <= (this.lastSeq.get(entry.node) ?? 0)) return;
+    this.lastSeq.set(entry.node, entry.seq);
+    if (!isShown || wallMsOf(entry) < since) return;
     const { out } = this.terminal;
     out.write(`${json === true ? JSON.stringify(entry) : entryText(entry, out)}\n`);
   }

@@ -1,6 +1,6 @@
 // Declares `systole explain`, `events` and `monitor`.
-import { Option, type Command } from "commander";
-import { parseMoment, runDir, stateDir } from "../commands/operate.js";
+import type { Command } from "commander";
+import { moment, oneNode, runDir, stateDir } from "../commands/operate.js";
 import type { Terminal } from "../commands/terminal.js";
 import { STOP_OR_HANGUP, untilInterrupted } from "../commands/until-interrupted.js";
 import type { MonitorOptions } from "../status/monitor.js";
@@ -13,13 +13,12 @@ Examples:
   systole explain bravo            show what happened to that node, and the consequences
   systole explain web --at 03:12   show the state at that time
   systole explain web --since 2d   show everything that happened to it in two days
-  systole explain web --journal /tmp/bravo/journal   read a copy of another node's journal as well
+  systole explain web --journal /tmp/bravo/journal   read a copy of a dead node's journal as well
 
 docs/troubleshooting.md is the guide.
 `;
 
-const moment = (flags: string, description: string) =>
-  new Option(flags, description).argParser((text) => parseMoment(text, Date.now()));
+const onlyJournal = () => oneNode("read only the journal of this node of the cluster");
 const since = () => moment("--since <time>", "begin at a time, or so long ago, e.g. 1h");
 
 /** `done` receives the exit code. */
@@ -30,13 +29,17 @@ export function addExplainCommands(
 ): void {
   program
     .command("explain")
-    .description("show why a group is where it is, or what happened to a node, from the journal")
+    .description(
+      "show why a group is where it is, or what happened to a node, from the journals of all nodes",
+    )
     .argument("<group-or-resource-or-node>", "a group, one of its resources, or a node")
     .addOption(moment("--at <time>", 'show the state at that time, e.g. 10:02 or "2026-11-25 10:02:11"'))
     .addOption(since())
     .option("--journal <dir...>", "also read these copies of other nodes' journal directories")
     .option("--json", "print JSON")
+    .addOption(onlyJournal())
     .addOption(stateDir())
+    .addOption(runDir())
     .addHelpText("after", EXPLAIN_HELP)
     .action(async (name: string, options: ExplainOptions) => {
       const { explain } = await import("./explain.js");
@@ -44,10 +47,11 @@ export function addExplainCommands(
     });
   program
     .command("events")
-    .description("show the events in this node's journal; with --follow also new ones")
+    .description("show the events of all nodes; with --follow also new ones")
     .addOption(since())
     .option("--follow", "show new events until Ctrl-C, even across restarts of the daemon")
     .option("--json", "print one JSON object a line")
+    .addOption(onlyJournal())
     .addOption(stateDir())
     .addOption(runDir())
     .action(async (options: EventsOptions) => {

@@ -13,6 +13,12 @@ import {
 import { probeSocket } from "../control/control-client.js";
 import { controlSocketPath } from "../control/run-directory.js";
 import { EXIT_CODES } from "../exit-codes.js";
+import {
+  clusterJournals,
+  journalsFor,
+  type ClusterJournals,
+  type JournalOptions,
+} from "../journal/cluster-journals.js";
 import { wallMsOf } from "../journal/journal-entry.js";
 import {
   isEmptyJournal,
@@ -21,13 +27,13 @@ import {
   lastSignOf,
   readJournal,
 } from "../journal/read-journal.js";
+import { unansweredSentences } from "../peers/service.js";
 import { entrySentence, entryWords } from "./entry-words.js";
-import { explain as explanationOf, knownNames, type Explanation } from "./explanation.js";
+import { explain as explanationOf, knownNames, type Explanation, type Question } from "./explanation.js";
 import { NAMING } from "./names.js";
 import type { Step, Story } from "./stories.js";
 
-export interface ExplainOptions {
-  readonly stateDir: string;
+export interface ExplainOptions extends JournalOptions {
   /** Copies of other nodes' journal directories. */
   readonly journal?: readonly string[];
   /** Milliseconds since 1970. */
@@ -38,11 +44,17 @@ export interface ExplainOptions {
 
 /** Returns the exit code. Throws `STORE_FAILED` when a journal may not be read. */
 export async function explain(name: string, options: ExplainOptions, terminal: Terminal): Promise<number> {
-  const directories = [journalDirectory(options.stateDir), ...(options.journal ?? [])];
-  const journals = directories.map((directory) => ({
-    [Symbol.iterator]: () => readJournal(directory),
-    naming: () => readJournal(directory, NAMING),
-  }));
+  const cluster = await journalsFor(options);
+  const own = journalDirectory(options.stateDir);
+  const directories = [...(cluster === undefined ? [own] : []), ...(options.journal ?? [])];
+  const copied = new Set(directories.map((directory) => lastEntries(directory).at(-1)?.node));
+  const journals = [
+    ...(cluster?.journals.filter(([first]) => !copied.has(first?.node)) ?? []),
+    ...directories.map((directory) => ({
+      [Symbol.iterator]: () => readJournal(directory),
+      naming: () => readJournal(directory, NAMING),
+    })),
+  ];
   const empty = directories.filter(isEmptyJournal);
   if (empty.length > 0) {
     const advice =
@@ -50,11 +62,7 @@ export async function explain(name: string, options: ExplainOptions, terminal: T
     terminal.err.write(`systole explain: there is no journal in ${empty.join(", ")}: ${advice}\n`);
     return EXIT_CODES.error;
   }
-  const explanation = explanationOf(journals, {
-    name,
-    ...(options.at !== undefined && { atMs: options.at }),
-    ...(options.since !== undefined && { sinceMs: options.since }),
-  });
+  const explanation = explanationOf(journals, { name, atMs: options.at, sinceMs: options.since });
   if (explanation === undefined) {
     const known = knownNames(journals).join(", ");
     terminal.err.write(
@@ -62,15 +70,31 @@ export async function explain(name: string, options: ExplainOptions, terminal: T
     );
     return EXIT_CODES.error;
   }
-  const [own = ""] = directories;
-  const ended = options.at === undefined ? await endedDaemon(own, explanation.runDirectories) : undefined;
+  const mayHaveEnded = cluster === undefined && options.at === undefined;
+  const ended = mayHaveEnded ? await endedDaemon(own, explanation.runDirectories) : undefined;
   terminal.out.write(
     options.json === true
-      ? `${JSON.stringify(documentOf(explanation, ended), undefined, 2)}\n`
-      : `${endText(ended, terminal.out)}${explanationText(explanation, terminal.out, widthOf(terminal.out))}`,
+      ? `${JSON.stringify(documentOf(explanation, ended, cluster), undefined, 2)}\n`
+      : `${endText(ended, terminal.out)}${explanationText(explanation, terminal.out, widthOf(terminal.out), cluster)}`,
   );
   return EXIT_CODES.ok;
 }
+
+export type ExplainDocument = ReturnType<typeof documentOf>;
+
+/** The document of `systole explain --json`, also for users of the readers' socket. Undefined: no journal has the name. Throws as `askNodes` does. */
+export async function clusterExplanation(
+  runDirectory: string,
+  question: Question,
+  nodes?: readonly string[],
+): Promise<ExplainDocument | undefined> {
+  const cluster = await clusterJournals(runDirectory, { nodes });
+  const explanation = explanationOf(cluster.journals, question);
+  return explanation && documentOf(explanation, undefined, cluster);
+}
+
+/** What is missing from the journals that were fetched. */
+type Gaps = Pick<ClusterJournals, "unanswered" | "warnings">;
 
 function endText(ended: EndedDaemon | undefined, output: Output): string {
   if (ended === undefined) return "";
@@ -82,10 +106,13 @@ function endText(ended: EndedDaemon | undefined, output: Output): string {
 function documentOf(
   { stories, storiesLeftOut, runDirectories: _internal, ...rest }: Explanation,
   ended: EndedDaemon | undefined,
-): unknown {
+  gaps: Gaps | undefined,
+) {
   return {
     ...(ended !== undefined && { endedDaemon: ended }),
     ...rest,
+    unanswered: gaps?.unanswered ?? [],
+    warnings: gaps?.warnings ?? [],
     ...(storiesLeftOut > 0 && { storiesLeftOut }),
     stories: stories.map(({ steps, leftOut, beganMs, endedMs, unserved }) => ({
       began: new Date(beganMs).toISOString(),
@@ -135,7 +162,12 @@ const MAX_STEPS = 60;
 const CLOCK_WIDTH = "10:02:11.412  ".length;
 
 /** The text for people, with local times, wrapped at `width` columns. */
-export function explanationText(explanation: Explanation, output: Output, width: number): string {
+export function explanationText(
+  explanation: Explanation,
+  output: Output,
+  width: number,
+  gaps?: Gaps,
+): string {
   const { subject, stands, stories, storiesLeftOut } = explanation;
   const name = subject.kind === "group" ? subject.key : subject.name;
   const lines = wrapped(stands ?? `the journal does not show the state of ${name}`, "", "  ", width);
@@ -147,20 +179,15 @@ export function explanationText(explanation: Explanation, output: Output, width:
     );
   return [
     ...head,
-    ...stories.flatMap((story) => storyLines(story, explanation, output, width)),
-    ...remark(explanation, width),
+    ...stories.flatMap((story) => storyLines(story, output, width)),
+    ...remarks(explanation, gaps).flatMap((text) => ["", ...wrapped(harmless(text), "", "", width)]),
   ]
     .map((line) => `${line}\n`)
     .join("");
 }
 
-function storyLines(
-  story: Story,
-  explanation: Explanation,
-  output: Output,
-  width: number,
-): readonly string[] {
-  const { steps, leftOut, beganMs, unserved } = story;
+function storyLines(story: Story, output: Output, width: number): readonly string[] {
+  const { steps, leftOut, beganMs, unserved, seenBy } = story;
   const lines = ["", paint(output, "bold", dayText(beganMs))];
   const left = steps.length - MAX_STEPS;
   const shown = steps.flatMap((step, at) => {
@@ -170,9 +197,8 @@ function storyLines(
   });
   // Events that are noticed only later, such as the last status message of a node, are sorted by their own time.
   lines.push(...shown.toSorted((one, other) => one.ms - other.ms).flatMap((line) => line.lines));
-  const [by = ""] = explanation.seenBy;
   for (const { group, ms } of unserved) {
-    const outage = `${harmless(group)} was not served for ${secondsText(ms)}, as seen by ${by}`;
+    const outage = `${harmless(group)} was not served for ${secondsText(ms)}, as seen by ${seenBy}`;
     lines.push(...wrapped(outage, `${" ".repeat(CLOCK_WIDTH)}= `, " ".repeat(CLOCK_WIDTH + 2), width));
   }
   return lines;
@@ -201,9 +227,12 @@ function linesAt(ms: number, isFirst: boolean, text: string, width: number): Tim
   return { ms, lines: wrapped(harmless(text), `${clockText(ms)}  ${mark}`, indent, width) };
 }
 
-function remark({ seenBy, notAsked }: Explanation, width: number): readonly string[] {
-  if (notAsked.length === 0) return [];
+function remarks({ seenBy, notAsked }: Explanation, gaps: Gaps | undefined): readonly string[] {
+  const { unanswered = [], warnings = [] } = gaps ?? {};
+  if (notAsked.length === 0) return warnings;
+  const seen = `This shows only what ${seenBy.join(", ")} saw`;
+  const reasons = unansweredSentences(unanswered.filter(({ node }) => notAsked.includes(node)));
+  if (gaps !== undefined) return [`${[seen, ...reasons].join("; ")}.`, ...warnings];
   const journals = notAsked.length === 1 ? "a copy of the journal" : "copies of the journals";
-  const text = `This shows only what ${seenBy.join(", ")} saw. To see more, add ${journals} of ${notAsked.join(", ")} with --journal.`;
-  return ["", ...wrapped(harmless(text), "", "", width)];
+  return [`${seen}. To see more, add ${journals} of ${notAsked.join(", ")} with --journal.`];
 }

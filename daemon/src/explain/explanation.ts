@@ -2,6 +2,7 @@
 // read twice, and is never in memory as a whole.
 import { clockText, dayText } from "../commands/terminal.js";
 import { wallMsOf, type JournalEntry } from "../journal/journal-entry.js";
+import { inTime } from "../journal/read-journal.js";
 import { entrySentence } from "./entry-words.js";
 import { GroupNames, namesOf, type JournalNames } from "./names.js";
 import { Stories, type Story, type Subject } from "./stories.js";
@@ -16,9 +17,9 @@ export interface Question {
   /** A group, one of its resources, or a node. */
   readonly name: string;
   /** The time that the question is about. Absent: now. */
-  readonly atMs?: number;
+  readonly atMs?: number | undefined;
   /** Return every story that ended since then. Absent: only the last one. */
-  readonly sinceMs?: number;
+  readonly sinceMs?: number | undefined;
 }
 
 export interface Explanation {
@@ -75,26 +76,6 @@ function namingOf(journal: ReadJournal): Iterable<JournalEntry> {
 export function knownNames(journals: readonly ReadJournal[]): readonly string[] {
   const { groups, nodes } = namesOf(inTime(journals.map(namingOf)));
   return [...groups.keys, ...nodes];
-}
-
-/** Merges the journals by time. Entries of one node keep their order. */
-function* inTime(journals: readonly Iterable<JournalEntry>[]): Generator<JournalEntry> {
-  const readers = journals.map((journal) => journal[Symbol.iterator]());
-  const heads = readers.map((reader) => reader.next());
-  try {
-    for (;;) {
-      let earliest: { readonly at: number; readonly entry: JournalEntry } | undefined;
-      for (const [at, { done, value: entry }] of heads.entries())
-        if (done !== true && (earliest === undefined || entry.time < earliest.entry.time))
-          earliest = { at, entry };
-      if (earliest === undefined) return;
-      yield earliest.entry;
-      const { at } = earliest;
-      heads[at] = readers[at]?.next() ?? { done: true, value: undefined };
-    }
-  } finally {
-    for (const reader of readers) reader.return?.();
-  }
 }
 
 function subjectOf(name: string, { groups, copies, nodes }: JournalNames): Subject | undefined {

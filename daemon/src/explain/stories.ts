@@ -24,12 +24,16 @@ export interface Story {
   readonly endedMs: number;
   /** How long each group was not served meanwhile, as one node saw it. */
   readonly unserved: readonly { readonly group: string; readonly ms: number }[];
+  /** The node that measured `unserved`. */
+  readonly seenBy: string | undefined;
 }
 
 /** Steps that are kept of one story. A longer one keeps its first and last half of them. */
 const STORY_STEPS = 1000;
 /** Steps of all stories together. Beyond that, the oldest stories are left out. */
 const ALL_STEPS = 20_000;
+/** Within this time other nodes hear what a node has done. */
+const ECHO_MS = 2000;
 const MOVES = /^(group\.(claimed|yielded|seen)|resource\.)/;
 
 /** Whether an entry is about the group or one of its copies. */
@@ -94,13 +98,26 @@ class OpenStory {
     this.leftOut += over;
   }
 
-  /** Returns the finished story. `witness`: the node whose view of outages counts. */
-  finished(witness: string | undefined): Story {
+  /** The node of the first cause. */
+  get node(): string | undefined {
+    return this.steps[0]?.entry.node;
+  }
+
+  /** When the fault happened: the death of a node is noticed later. */
+  get faultMs(): number {
+    return Math.min(
+      ...this.steps.map(({ wallMs, entry }) => wallMs - (Number(entry.fields["silentMs"]) || 0)),
+    );
+  }
+
+  finished(): Story {
+    // A node that saw a longer outage has seen more of it.
+    const seenBy = this.spans.toSorted((one, other) => other.ms - one.ms)[0]?.node;
     const place = new Map(this.steps.map(({ at }, index) => [at, index]));
     const steps = this.steps.map(({ entry, causeAt }) => ({ entry, cause: place.get(causeAt ?? -1) }));
-    const unserved = this.spans.flatMap(({ node, group, ms }) => (node === witness ? [{ group, ms }] : []));
+    const unserved = this.spans.flatMap(({ node, group, ms }) => (node === seenBy ? [{ group, ms }] : []));
     const { leftOut, beganMs, endedMs } = this;
-    return { steps, leftOut, beganMs, endedMs, unserved };
+    return { steps, leftOut, beganMs, endedMs, unserved, seenBy };
   }
 }
 
@@ -124,7 +141,6 @@ export class Stories {
   private ended: OpenStory[] = [];
   private leftOut = 0;
   private count = 0;
-  private witness: string | undefined;
 
   /** `sinceMs`: return every story that ended since then; absent: only the last one. */
   constructor(
@@ -139,7 +155,6 @@ export class Stories {
     const at = this.count;
     const wallMs = wallMsOf(entry);
     this.count += 1;
-    this.witness = entry.node;
     if (at % REACH === 0) this.forget(at);
     const cause = this.recent.causeOf({ entry, at, wallMs });
     const spans = this.spans.endedBy(entry);
@@ -166,7 +181,7 @@ export class Stories {
     for (const story of this.open) this.end(story);
     this.keepWanted();
     const stories = this.sinceMs === undefined ? lastOf(this.ended) : this.ended;
-    return { stories: stories.map((story) => story.finished(this.witness)), leftOut: this.leftOut };
+    return { stories: stories.map((story) => story.finished()), leftOut: this.leftOut };
   }
 
   /** Ends stories whose last entry is too old to cause anything. */
@@ -203,17 +218,28 @@ export class Stories {
 
 /** The stories among which `lastOf` may choose, whatever entries follow. */
 function candidates(stories: readonly OpenStory[]): OpenStory[] {
-  const last = [stories.findLast(({ moves }) => moves), stories.findLast(({ acts }) => acts), stories.at(-1)];
+  const last = [stories.findLast(({ moves }) => moves), ...lastActs(stories), stories.at(-1)];
   return stories.filter((story) => last.includes(story));
 }
 
-/** Chooses the last story. One with starts or stops comes before one that only shows how other nodes saw them at the same time. */
+/** Of each node, the last story with starts or stops that began there. */
+function lastActs(stories: readonly OpenStory[]): readonly OpenStory[] {
+  return [...new Map(stories.filter(({ acts }) => acts).map((story) => [story.node, story])).values()];
+}
+
+/** Chooses the last story, with what other nodes did meanwhile. One with starts or stops comes before one that only shows how other nodes saw them at the same time. */
 function lastOf(stories: readonly OpenStory[]): readonly OpenStory[] {
   const last = stories.findLast(({ moves }) => moves);
   const done = stories.findLast(({ acts }) => acts);
   const told =
-    last !== undefined && done !== undefined && done.endedMs >= last.beganMs
+    last !== undefined &&
+    done !== undefined &&
+    done.endedMs + (done.node === last.node ? 0 : ECHO_MS) >= last.beganMs
       ? done
       : (last ?? stories.at(-1));
-  return told === undefined ? [] : [told];
+  if (told === undefined) return [];
+  const meanwhile = lastActs(stories).filter(
+    ({ node, endedMs }) => node !== told.node && endedMs >= told.faultMs,
+  );
+  return [...meanwhile, told].toSorted((one, other) => one.beganMs - other.beganMs);
 }

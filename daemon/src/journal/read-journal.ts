@@ -28,6 +28,26 @@ export function* readJournal(directory: string, mayMatter?: RegExp): Generator<J
   }
 }
 
+/** Merges the journals by time. Entries of one node keep their order. */
+export function* inTime(journals: readonly Iterable<JournalEntry>[]): Generator<JournalEntry> {
+  const readers = journals.map((journal) => journal[Symbol.iterator]());
+  const heads = readers.map((reader) => reader.next());
+  try {
+    for (;;) {
+      let earliest: { readonly at: number; readonly entry: JournalEntry } | undefined;
+      for (const [at, { done, value: entry }] of heads.entries())
+        if (done !== true && (earliest === undefined || entry.time < earliest.entry.time))
+          earliest = { at, entry };
+      if (earliest === undefined) return;
+      yield earliest.entry;
+      const { at } = earliest;
+      heads[at] = readers[at]?.next() ?? { done: true, value: undefined };
+    }
+  } finally {
+    for (const reader of readers) reader.return?.();
+  }
+}
+
 /** Whether there is nothing to read. Throws as `readJournal`. */
 export function isEmptyJournal(directory: string): boolean {
   const entries = readJournal(directory);

@@ -1,9 +1,10 @@
 // How a command calls a service on the nodes of the cluster, through the daemon of this machine.
 import { SystoleError } from "@systole/core/errors";
-import * as v from "valibot";
 import { askReading } from "../control/control-client.js";
 import { EXIT_CODES } from "../exit-codes.js";
 import { DEFAULT_CALL_MS, failure, type NodeAnswer } from "./service.js";
+
+export { checked } from "./service.js";
 
 /** How much longer the command waits than the daemon, so that the daemon's answer arrives. */
 const GRACE_MS = 2000;
@@ -39,16 +40,38 @@ export async function askNodes(
   });
 }
 
-/** Turns an answer whose value does not fit the schema into a failure. */
-export function checked<Value>(
-  answer: NodeAnswer,
-  schema: v.GenericSchema<unknown, Value>,
-): NodeAnswer<Value> {
-  if (!answer.ok) return answer;
-  const parsed = v.safeParse(schema, answer.value);
-  if (parsed.success) return { ...answer, value: parsed.output };
-  return {
-    node: answer.node,
-    ...failure("unsupported", "its answer has an unknown form; run the same version of Systole on all nodes"),
+/** `askNodes` for one node. */
+export async function askNode(
+  runDirectory: string,
+  node: string,
+  service: string,
+  input: unknown,
+  timeoutMs?: number,
+): Promise<NodeAnswer> {
+  const [answer] = await askNodes(runDirectory, service, input, { nodes: [node], timeoutMs });
+  return answer ?? { node, ...failure("failed", "the daemon of this machine sent an empty answer") };
+}
+
+/** Undefined: the daemon of this machine cannot be reached, is starting, or is too old. */
+export async function unlessDaemonIsDown<Value>(asked: Promise<Value>): Promise<Value | undefined> {
+  try {
+    return await asked;
+  } catch (error) {
+    if (error instanceof SystoleError && error.code.startsWith("CONTROL_")) return undefined;
+    throw error;
+  }
+}
+
+/** Maps with four requests under way at most, because the control socket takes few connections. */
+export async function fewAtOnce<Item, Value>(
+  items: readonly Item[],
+  ask: (item: Item) => Promise<Value>,
+): Promise<Value[]> {
+  const values: Value[] = [];
+  const waiting = items.entries();
+  const work = async (): Promise<void> => {
+    for (const [at, item] of waiting) values[at] = await ask(item);
   };
+  await Promise.all(Array.from({ length: 4 }, work));
+  return values;
 }

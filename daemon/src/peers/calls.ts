@@ -2,6 +2,7 @@
 import type { Message, NodeView } from "@systole/core/ports";
 import * as v from "valibot";
 import type { CallQuestion } from "../control/protocol.js";
+import { operateService } from "../control/routed-operations.js";
 import { isRequest, readCallMessage, writeCallMessage, type CallMessage } from "./call-messages.js";
 import { IncomingCalls } from "./incoming-calls.js";
 import { OutgoingCalls, REFUSALS } from "./outgoing-calls.js";
@@ -20,6 +21,9 @@ import {
 export type Services = Readonly<Record<string, () => Promise<Service>>>;
 
 const SERVICES: Services = {
+  status: async () => (await import("../status/cluster-status.js")).statusService,
+  journal: async () => (await import("../journal/journal-service.js")).journalService,
+  operate: () => Promise.resolve(operateService),
   sync: async () => (await import("../sync/sync-service.js")).syncService,
   update: async () => (await import("../update/update-service.js")).updateService,
   drill: async () => (await import("../drill/drill-service.js")).drillService,
@@ -141,7 +145,7 @@ export class Calls {
     signal?.addEventListener("abort", abort);
     const outcome = await new Promise<Outcome>((resolve) => {
       timer = setTimeout(
-        () => resolve(failure("timeout", `no answer within ${timeoutMs / 1000} s`)),
+        () => resolve(failure("timeout", `its daemon needs more than ${timeoutMs / 1000} s`)),
         timeoutMs,
       );
       call.signal.addEventListener("abort", () => resolve(cancelled));

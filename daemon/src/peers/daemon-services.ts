@@ -1,6 +1,10 @@
 // Connects services and their tasks to the running daemon. The code for calls is loaded at the first call.
 import { textField } from "@systole/core/ports";
-import type { CallQuestion } from "../control/protocol.js";
+import type { Answer } from "../control/cluster-handle.js";
+import type { CallQuestion, RoutedOperation } from "../control/protocol.js";
+import { route } from "../control/routed-operations.js";
+import type { ClusterWideStatus } from "../status/cluster-status.js";
+import type { StatusDocument } from "../status/status-schema.js";
 import { syncHook } from "../sync/sync-hook.js";
 import { updateHook } from "../update/update-hook.js";
 import type { Calls } from "./calls.js";
@@ -19,6 +23,7 @@ export class DaemonServices {
   private readonly tasks = new Map<string, DaemonTask>();
   private readonly endWatching: () => void;
   private calls: Promise<Calls> | undefined;
+  private status: ClusterWideStatus | undefined;
   /** Tasks start, change and stop one after the other. */
   private lastChange: Promise<void> = Promise.resolve();
 
@@ -44,6 +49,23 @@ export class DaemonServices {
 
   async request(question: CallQuestion, isReader: boolean): Promise<readonly NodeAnswer[]> {
     return (await this.loaded()).request(question, isReader);
+  }
+
+  /** Adds what the peers report to the status of this node. */
+  async withPeers(own: () => Promise<StatusDocument>): Promise<StatusDocument> {
+    try {
+      const [module] = await Promise.all([import("../status/cluster-status.js"), this.loaded()]);
+      this.status ??= new module.ClusterWideStatus(this.context);
+    } catch (error) {
+      // The code is gone if another version was installed since the daemon started.
+      this.logFailure("status")(error);
+    }
+    return this.status?.completed(own) ?? own();
+  }
+
+  /** Performs the operation on the node that it concerns. */
+  route(operation: RoutedOperation, signal: AbortSignal): Promise<Answer> {
+    return route(operation, this.context, signal);
   }
 
   /** Starts the tasks that the configuration needs now, and informs those that run. */

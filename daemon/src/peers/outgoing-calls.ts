@@ -21,10 +21,7 @@ const LONGEST_REPEAT_MS = 2000;
 /** An older Systole ignores calls, and nothing else tells it from this one. */
 const OPEN_MS = 2000;
 
-export const SILENT = failure(
-  "silent",
-  "its daemon does not answer; it runs an older Systole, or has just failed",
-);
+const SILENT = failure("silent", "the node runs an older Systole, or has just failed");
 export const REFUSALS = {
   busy: failure("busy", "too many calls are under way; try again in a moment"),
   insecure: failure(

@@ -1,7 +1,7 @@
 // What a service is: a named function of the daemon that the daemons of other nodes, and commands, can call with JSON.
 import type { ClusterModel } from "@systole/core";
 import type { Logger } from "@systole/core/ports";
-import type { GenericSchema } from "valibot";
+import * as v from "valibot";
 import type { ClusterHandle, DaemonRequests } from "../control/cluster-handle.js";
 import type { RecentEntries } from "../journal/journal.js";
 
@@ -39,7 +39,7 @@ export interface CallFailure {
 
 export type Outcome<Value = unknown> = { readonly ok: true; readonly value: Value } | CallFailure;
 
-/** The value may come from another version of Systole: `checked` in ask-nodes.ts validates it. */
+/** The value may come from another version of Systole: `checked` validates it. */
 export type NodeAnswer<Value = unknown> = Outcome<Value> & { readonly node: string };
 
 export interface CallOptions {
@@ -78,7 +78,7 @@ export interface ServiceContext extends DaemonContext {
 }
 
 export interface Service<Input = unknown> {
-  readonly input: GenericSchema<unknown, Input>;
+  readonly input: v.GenericSchema<unknown, Input>;
   /** Whether users of the readers' socket may make this call. */
   forReaders(input: Input): boolean;
   /** Returns a JSON value, or a promise of one. It runs in the daemon, so it must not block. The caller receives the message of an error. */
@@ -107,3 +107,37 @@ export const TOO_LARGE = failure(
 
 /** The type of all messages of calls. With `NS_` they have no sequence number, so membership neither keeps nor repeats them. */
 export const CALL_MESSAGE = "NS_systole_call";
+
+/** A node that is missing from an answer for the whole cluster. */
+export interface Unanswered {
+  readonly node: string;
+  /** One of `CALL_FAILURES`. */
+  readonly code: string;
+  readonly reason: string;
+}
+
+export function unansweredAmong(answers: readonly NodeAnswer[]): Unanswered[] {
+  return answers.flatMap((one) => (one.ok ? [] : { node: one.node, code: one.code, reason: one.reason }));
+}
+
+/** One sentence for each reason. */
+export function unansweredSentences(unanswered: readonly Unanswered[]): string[] {
+  return [...new Set(unanswered.map(({ reason }) => reason))].map((reason) => {
+    const nodes = unanswered.filter((one) => one.reason === reason).map(({ node }) => node);
+    return `no answer from ${nodes.join(", ")}: ${reason}`;
+  });
+}
+
+/** Turns an answer whose value does not fit the schema into a failure. */
+export function checked<Value>(
+  answer: NodeAnswer,
+  schema: v.GenericSchema<unknown, Value>,
+): NodeAnswer<Value> {
+  if (!answer.ok) return answer;
+  const parsed = v.safeParse(schema, answer.value);
+  if (parsed.success) return { ...answer, value: parsed.output };
+  return {
+    node: answer.node,
+    ...failure("unsupported", "its answer has an unknown form; run the same version of Systole on all nodes"),
+  };
+}

@@ -46,6 +46,7 @@ const Group = z.object({
       z.object({
         node: z.string(),
         count: Count.describe("failures of all its resources together"),
+        reason: z.string().optional().describe("the last failure, if that node was asked and knows it"),
         exhausted: z.boolean().describe("true: it runs on that node only if no other node can run it"),
       }),
     )
@@ -179,6 +180,7 @@ export const Alert = z.object({
     ),
   name: z.string().describe("a fixed word for programs, such as `group-unserved`"),
   about: z.array(z.string()).describe("names of groups, nodes or services"),
+  node: z.string().optional().describe("the peer that reports it; absent: the answering node"),
   text: z.string().describe("a sentence"),
   advice: z.string().optional().describe("what to do, as a sentence"),
   forMs: Count.optional().describe("how long the problem has lasted, as far as this daemon has seen"),
@@ -198,6 +200,16 @@ export const StatusDocument = z.object({
     ),
   nodes: z.array(Node).describe("the answering node first, ping nodes last"),
   groups: z.array(Group),
+  unanswered: z
+    .array(
+      z.object({
+        node: z.string(),
+        code: z.string().describe("a fixed word, such as `dead`"),
+        reason: z.string(),
+      }),
+    )
+    .optional()
+    .describe("peers whose own problems are missing from `alerts`; absent: no peer was asked"),
   coordinator: z
     .string()
     .nullable()

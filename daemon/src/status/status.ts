@@ -1,4 +1,5 @@
 // `systole status`: requests the status from the daemon and prints it.
+import type { OneNode } from "../commands/operate.js";
 import {
   fitted,
   harmless,
@@ -16,10 +17,12 @@ import {
 } from "../commands/terminal.js";
 import { askReading } from "../control/control-client.js";
 import { EXIT_CODES } from "../exit-codes.js";
+import { askNode } from "../peers/ask-nodes.js";
+import { unansweredSentences } from "../peers/service.js";
 import { alertsIn } from "./alerts.js";
 import type { Alert, StatusDocument } from "./status-schema.js";
 
-export interface StatusOptions {
+export interface StatusOptions extends OneNode {
   readonly runDir: string;
   readonly json?: boolean;
   /** Prints only the alerts, and derives the exit code from them. */
@@ -30,21 +33,39 @@ const TIMEOUT_MS = 5000;
 
 /** Returns the exit code. Throws `CONTROL_UNREACHABLE` when no daemon answers. */
 export async function status(options: StatusOptions, terminal: Terminal): Promise<number> {
-  const answer = await askReading(
-    options.runDir,
-    { command: "status", look: true },
-    { timeoutMs: TIMEOUT_MS },
-  );
-  if (!answer.ok || answer.status === undefined) {
-    terminal.err.write(`systole status: ${answer.reason ?? "the daemon's answer has no status"}\n`);
+  const answer = await (options.node === undefined
+    ? clusterStatus(options.runDir)
+    : nodeStatus(options.runDir, options.node));
+  if (typeof answer === "string") {
+    terminal.err.write(`systole status: ${harmless(answer)}\n`);
     return EXIT_CODES.error;
   }
-  const found: StatusDocument = { ...answer.status, alerts: alertsIn(answer.status) };
+  const found: StatusDocument = { ...answer, alerts: alertsIn(answer) };
   const format = options.check === true ? formatCheck : formatStatus;
   terminal.out.write(
     options.json === true ? `${JSON.stringify(found, undefined, 2)}\n` : format(found, terminal.out),
   );
   return options.check === true ? checkCode(found) : EXIT_CODES.ok;
+}
+
+/** A string is the reason why there is no status. */
+async function clusterStatus(runDirectory: string): Promise<StatusDocument | string> {
+  const answer = await askReading(
+    runDirectory,
+    { command: "status", look: true, peers: true },
+    { timeoutMs: TIMEOUT_MS },
+  );
+  return answer.ok ? (answer.status ?? "the daemon's answer has no status") : answer.reason;
+}
+
+async function nodeStatus(runDirectory: string, node: string): Promise<StatusDocument | string> {
+  const answer = await askNode(runDirectory, node, "status", { part: "document" }, TIMEOUT_MS);
+  if (!answer.ok) return unansweredSentences([answer]).join();
+  const schema = await import("./status-schema.js");
+  return (
+    schema.StatusDocument.safeParse(answer.value).data ??
+    `${node} runs a version whose status has another form`
+  );
 }
 
 export function checkCode({ alerts = [] }: Pick<StatusDocument, "alerts">): number {
@@ -213,9 +234,9 @@ function times(count: number): string {
   return count === 1 ? "once" : `${count} times`;
 }
 
-function rememberedOn({ node, count, exhausted }: NonNullable<Group["failures"]>[number]): string {
+function rememberedOn({ node, count, exhausted, reason }: NonNullable<Group["failures"]>[number]): string {
   const last = exhausted ? "; it runs there only if no other node can run it" : "";
-  return `failed ${times(count)} on ${node}${last} (\`systole cleanup\` clears this)`;
+  return `failed ${times(count)} on ${node}${reason === undefined ? "" : ` (${reason})`}${last} (\`systole cleanup\` clears this)`;
 }
 
 /** Whether this node may serve, what slows it down, and which operators' requests are in force. */
@@ -290,6 +311,11 @@ export function formatStatus(status: StatusDocument, output: Output): string {
   const nodes = [
     heading("  NODE", "STATE", "WHY", "PROTOCOL", "LINKS"),
     ...status.nodes.flatMap((node) => nodeRows(node, status.node)),
+    // The table already shows which nodes are dead.
+    ...unansweredSentences(status.unanswered?.filter(({ code }) => code !== "dead") ?? []).map((text) => ({
+      text,
+      indent: "  ",
+    })),
     ...ownCondition(status),
   ];
   const groups = [

@@ -1,0 +1,88 @@
+// `restart` and `cleanup` for the whole cluster: finds the node that has to act, and the service `operate` by which it is asked.
+import type { GroupView, OperatorRequest } from "@systole/core/ports";
+import * as v from "valibot";
+import { checked, type DaemonContext, type Service } from "../peers/service.js";
+import type { Answer, ClusterStatus } from "./cluster-handle.js";
+import { MAX_TIMEOUT_MS, RoutedOperation } from "./protocol.js";
+
+const PeerAnswer = v.object({
+  ok: v.boolean(),
+  reason: v.string(),
+  mayStillHappen: v.optional(v.boolean(), false),
+});
+
+export const operateService: Service<RoutedOperation> = {
+  input: RoutedOperation,
+  forReaders: () => false,
+  async answer(operation, { handle, log, from, signal }): Promise<Answer> {
+    const { command: kind, name } = operation;
+    const fields = { kind, ...(name !== undefined && { name }), from };
+    log.info("operator.requested", fields);
+    const answer = await handle.request(localRequest(operation), signal);
+    if (answer.ok) log.info("operator.done", { ...fields, reason: answer.reason });
+    else log.warn("operator.refused", { ...fields, code: "refused", reason: answer.reason });
+    return answer;
+  },
+};
+
+export async function route(
+  operation: RoutedOperation,
+  { handle, call }: DaemonContext,
+  signal: AbortSignal,
+): Promise<Answer> {
+  const status = handle.status();
+  const node = operation.node?.toLowerCase() ?? nodeFor(operation, status);
+  if (typeof node !== "string") return node;
+  if (node === status.self) {
+    const answer = await handle.request(localRequest(operation), signal);
+    const isForAll = answer.ok && operation.command === "cleanup" && operation.node === undefined;
+    return isForAll ? { ...answer, reason: `${answer.reason}${notReached(status)}` } : answer;
+  }
+  const answer = checked(
+    await call(node, "operate", operation, { timeoutMs: MAX_TIMEOUT_MS, signal }),
+    PeerAnswer,
+  );
+  if (answer.ok) return { ...answer.value, reason: `on ${node}: ${answer.value.reason}` };
+  const reason = `no answer from ${node}: ${answer.reason}`;
+  if (answer.code === "lost")
+    return { ok: false, reason: `${reason}; \`systole status\` shows the result`, mayStillHappen: true };
+  const runs = answer.code !== "dead" && answer.code !== "unknown-node";
+  return { ok: false, reason: runs ? `${reason}; run the command on ${node}` : reason };
+}
+
+/** This node, unless only others run what is to be restarted. The engine itself sends a cleanup to all nodes. */
+function nodeFor({ command, name }: RoutedOperation, { self, policy }: ClusterStatus): string | Answer {
+  if (command === "cleanup") return self;
+  const owners = ownersOf(name, policy.groups);
+  if (owners.includes(self)) return self;
+  if (owners.length <= 1) return owners[0] ?? self;
+  return { ok: false, reason: `${name} runs on ${owners.join(", ")}; choose one of them with --node` };
+}
+
+function notReached({ nodes }: ClusterStatus): string {
+  const missing = nodes.flatMap(({ name, kind, state, dialect }) => {
+    if (kind !== "normal") return [];
+    if (state === "dead" || state === "init") return `${name} (not heard)`;
+    return dialect === "heartbeat" ? `${name} (runs heartbeat)` : [];
+  });
+  return missing.length === 0 ? "" : `, except ${missing.join(", ")}`;
+}
+
+/** The nodes that run a group, its copies, or the group of a resource. */
+export function ownersOf(name: string, groups: readonly GroupView[]): readonly string[] {
+  const meant = groups.filter(
+    ({ key, copyOf, resources }) =>
+      key === name || copyOf === name || resources.some((one) => one.name === name),
+  );
+  return [...new Set(meant.flatMap(({ owner }) => owner ?? []))];
+}
+
+/** The request to the engine of the node that acts. */
+export function localRequest({ command, name, node }: RoutedOperation): OperatorRequest {
+  if (command === "restart") return { kind: command, name };
+  return {
+    kind: command,
+    ...(name !== undefined && { name }),
+    ...(node !== undefined && { onlyHere: true }),
+  };
+}
