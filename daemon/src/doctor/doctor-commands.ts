@@ -1,11 +1,11 @@
 // Declares `systole doctor`.
 import { Option, type Command } from "commander";
-import { runDir, stateDir } from "../commands/operate.js";
+import { oneNode, runDir, stateDir } from "../commands/operate.js";
 import type { Terminal } from "../commands/terminal.js";
 import type { DoctorOptions } from "./doctor.js";
 
 const AFTER_HELP = `
-Run it as root on each node, also on those that run no group. It changes nothing.
+Run it as root on any node. It examines all nodes, and changes nothing.
 Exit codes are those of \`systole status --check\`: 0 nothing found, 190 something found, 7 a group is not served.
 `;
 
@@ -17,9 +17,9 @@ export function addDoctorCommand(
 ): void {
   program
     .command("doctor")
-    .description("show what will go wrong at the next failover, as far as this node can find out")
+    .description("show what will go wrong at the next failover, on all nodes")
     .addOption(new Option("--ha-dir <dir>", "directory of the configuration files").default("/etc/ha.d"))
-    .option("--node <name>", "name of this node, if `uname -n` prints another")
+    .addOption(oneNode("examine only this node of the cluster"))
     .addOption(stateDir())
     .addOption(runDir())
     .option("--json", "print JSON")
@@ -28,4 +28,9 @@ export function addDoctorCommand(
       const { doctor } = await import("./doctor.js");
       done(await doctor(options, terminal));
     });
+  program.command("examine-node", { hidden: true }).action(async () => {
+    const { examineNode } = await import("./examine-node.js");
+    const { answerDaemon } = await import("../peers/run-beside.js");
+    await answerDaemon(examineNode, terminal);
+  });
 }

@@ -9,7 +9,8 @@ import { FakeDaemon, sampleFencing, sampleStatus } from "../testkit/fake-cluster
 import { recordingTerminal } from "../testkit/recording-terminal.js";
 import { makeHaDirectory, seedMachine, type HaDirectory } from "../testkit/seed-files.js";
 import { MEANINGS, type Finding } from "./daemon-findings.js";
-import { doctor, type DoctorParts } from "./doctor.js";
+import { doctor } from "./doctor.js";
+import type { DoctorParts } from "./examine-node.js";
 import { isClockSynchronised, resourceFindings, spaceOf } from "./machine-findings.js";
 
 let daemon: FakeDaemon;
@@ -60,7 +61,7 @@ describe("systole doctor", () => {
 
   it("shows each problem with its consequence and its remedy", async () => {
     const { out } = await examined({ isClockSynchronised: () => false }, false);
-    expect(out).toContain("master finds 2 problems for the next failover\n");
+    expect(out).toContain("2 problems for the next failover; examined: master\n\nOn master\n");
     expect(out).toContain(`  ! no time server sets the clock of this machine
     the journals of the nodes do not fit together afterwards, and certificates
     may count as expired

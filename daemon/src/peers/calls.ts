@@ -24,6 +24,7 @@ const SERVICES: Services = {
   status: async () => (await import("../status/cluster-status.js")).statusService,
   journal: async () => (await import("../journal/journal-service.js")).journalService,
   operate: () => Promise.resolve(operateService),
+  doctor: async () => (await import("../doctor/doctor-service.js")).doctorService,
   sync: async () => (await import("../sync/sync-service.js")).syncService,
   update: async () => (await import("../update/update-service.js")).updateService,
   drill: async () => (await import("../drill/drill-service.js")).drillService,
