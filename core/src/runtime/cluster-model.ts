@@ -70,6 +70,19 @@ export interface AlertReceiver {
   readonly timeoutMs: number;
 }
 
+/** The files of a group that the daemon keeps equal on all nodes (`sync`). */
+export interface SyncRule {
+  readonly group: string;
+  /** Absolute and sorted. None lies below another. */
+  readonly paths: readonly string[];
+  /** Patterns of names and of absolute paths that each node keeps for itself. */
+  readonly exclude: readonly string[];
+  readonly copy: "auto" | "manual";
+  /** Programs with their arguments: one that tests the files, and one that runs after they were replaced. */
+  readonly test?: readonly string[];
+  readonly reload?: readonly string[];
+}
+
 /** A watchdog device, which resets the machine when it is not fed (`watchdog`). */
 export interface WatchdogUse {
   readonly device: string;
@@ -127,6 +140,8 @@ export interface ClusterModel {
   readonly clientEnvironment?: Readonly<Record<string, string>>;
   /** Absent: none. */
   readonly alerts?: readonly AlertReceiver[];
+  /** Absent: none. */
+  readonly sync?: readonly SyncRule[];
   readonly watchdog?: WatchdogUse;
   /** How fence devices are used. Absent: one at a time, in their order. */
   readonly fencing?: FencingConfig;

@@ -198,6 +198,7 @@ const CHANGEABLE: ReadonlySet<string> = new Set([
   "providers",
   "clientEnvironment",
   "alerts",
+  "sync",
 ] satisfies readonly (keyof ClusterModel)[]);
 
 /** Empty when a node that runs with `before` can apply `after`. A pure function, so that planned changes are checked by the same rules. */

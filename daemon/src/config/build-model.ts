@@ -10,6 +10,7 @@ import {
   type ResourceSpec,
 } from "@systole/core/ports";
 import { alertReceivers } from "../alerts/alerts-config.js";
+import { syncRules } from "../sync/sync-config.js";
 import { fenceDevices, fencingConfig, ownFenceDevices } from "../fencing/fencing-config.js";
 import type { AddressSafety } from "./address-safety.js";
 import type { ResourceMeaning } from "./check-cluster.js";
@@ -174,6 +175,7 @@ function optionalParts(parts: ModelParts): Partial<ClusterModel> {
       clientEnvironment: scriptEnvironment(parts),
     }),
     ...(yaml.alerts !== undefined && { alerts: alertReceivers(yaml.alerts) }),
+    ...(yaml.sync !== undefined && { sync: syncRules(yaml.sync) }),
     ...(cluster.watchdog !== undefined && { watchdog: { device: cluster.watchdog.value, timeoutSeconds } }),
     ...(!cluster.logsRefusedFrames && { logsRefusedFrames: false }),
   };

@@ -5,6 +5,7 @@ import type { ClusterModel } from "@systole/core";
 import type { MembershipTimings } from "@systole/core/ports";
 import { checkAlerts } from "../alerts/alerts-config.js";
 import { checkFencing, checkStonith, fenceDevicePath } from "../fencing/fencing-config.js";
+import { checkSync } from "../sync/sync-config.js";
 import { addressSafety, type AddressSafety } from "./address-safety.js";
 import { buildModel } from "./build-model.js";
 import {
@@ -282,6 +283,7 @@ function checked(reading: Reading, written: Written): LoadedConfig {
     if (options.isElsewhere !== true) checkSealing(sealing, self.name, cluster, systoleYaml.place, found);
     checkReaders(systoleYaml, machine, found);
     checkAlerts(systoleYaml, machine, found);
+    checkSync(systoleYaml, { groups, haDirectory, sealing, machine }, found);
   });
   settingsFile.check((found) => checkAutoJoin(cluster, groups.length, found));
   const hasAddresses = [...resolutions.values()].some(({ agent }) => agent === "ipaddr");
