@@ -184,6 +184,8 @@ export const PROBLEM_CODES = [
   "stonith.not-here",
   "stonith.replaced",
   "stonith.too-many",
+  "sync.not-sealed",
+  "sync.path-refused",
   "time.invalid",
   "time.zero",
   "ttl.invalid",

@@ -68,7 +68,7 @@ export interface Examined {
 export interface Change {
   readonly next: Running;
   readonly groups: readonly GroupChange[];
-  /** Changes of nodes, placement rules and alerts, as a sentence. */
+  /** Changes of nodes, placement rules, alerts and `sync`, as a sentence. */
   readonly rules?: string;
   /** Changes that need a restart. With any of them no other change is taken over either. */
   readonly needsRestart: readonly Problem[];

@@ -3,7 +3,7 @@ import { isSameData } from "@systole/core";
 import { isMap, isNode, isPair, isScalar, isSeq, parseDocument, type Document } from "yaml";
 
 /** Taken over from the agreed text as a whole. */
-const SHARED_KEYS = ["groups", "resources", "constraints", "defaults", "alerts"] as const;
+const SHARED_KEYS = ["groups", "resources", "constraints", "defaults", "alerts", "sync"] as const;
 const AGREED_KEYS = ["nodes", ...SHARED_KEYS] as const;
 
 interface AgreedFileInit {

@@ -213,7 +213,7 @@ function changedGroups(before: ClusterModel, after: ClusterModel): readonly Grou
   ];
 }
 
-/** Changes of nodes, failback, placement rules and alerts, as a sentence; undefined: none. */
+/** Changes of nodes, failback, placement rules, alerts and `sync`, as a sentence; undefined: none. */
 function changedRules(before: ClusterModel, after: ClusterModel): string | undefined {
   const [one, other] = [before.placement, after.placement];
   const added = after.nodes.filter((name) => !before.nodes.includes(name));
@@ -228,6 +228,7 @@ function changedRules(before: ClusterModel, after: ClusterModel): string | undef
       ? []
       : ["weights, sites or attributes of nodes changed"]),
     ...(isSameData(before.alerts, after.alerts) ? [] : ["alerts changed"]),
+    ...(isSameData(before.sync, after.sync) ? [] : ["sync changed"]),
   ];
   return said.length === 0 ? undefined : said.join("; ");
 }

@@ -19,6 +19,8 @@ export interface NginxConfiguration {
   readonly masterProcess: boolean;
   /** Digest of the contents of every file that nginx reads when it loads this configuration. Empty if the main file cannot be read. */
   readonly digest: string;
+  /** The paths of these files. Some may be missing. */
+  readonly files: readonly string[];
 }
 
 /** Largest number of included files. A file counts each time it is included, although it is read only once. */
@@ -53,6 +55,7 @@ export async function readConfiguration(file: string, build: NginxBuild): Promis
     daemon: lastArgument(directives, "daemon") !== "off",
     masterProcess: lastArgument(directives, "master_process") !== "off",
     digest: hash.digest("base64url"),
+    files: [file, ...reading.texts.keys()],
   };
 }
 
@@ -65,6 +68,7 @@ export function unreadConfiguration(file: string, build: NginxBuild): NginxConfi
     daemon: true,
     masterProcess: true,
     digest: "",
+    files: [file],
   };
 }
 

@@ -3,7 +3,7 @@ import { z } from "zod";
 import { Alerts } from "../../alerts/alerts-yaml-schema.js";
 import { Fencing } from "../../fencing/fencing-yaml-schema.js";
 import { Authentication, clusterKeys, Heartbeat, Media } from "./cluster-schema.js";
-import { Failback, placementKeys, Resource, rules } from "./group-schema.js";
+import { Failback, placementKeys, Resource, rules, Sync } from "./group-schema.js";
 import { duration, LIST, mapping, MAPPING, NAME, names } from "./schema-parts.js";
 
 const LEASE = "write `auto`, `off`, or a time in whole seconds such as `2s`";
@@ -178,6 +178,9 @@ export const SystoleYaml = mapping({
     .describe(
       "Agent, parameters and rules of single resources, by their names in `groups` or haresources, e.g. `nginx: { monitor: { every: 5s } }`.",
     ),
+  sync: Sync.optional().describe(
+    "Files that are kept equal on all nodes, by group, e.g. `web: { paths: [/etc/nginx], copy: auto }`.",
+  ),
   heartbeat: Heartbeat.optional().describe(
     "Settings that only matter beside nodes and programs of heartbeat.",
   ),

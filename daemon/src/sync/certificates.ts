@@ -1,0 +1,71 @@
+// Recognises certificates and keys: finds pairs that are half written, and decides what `systole diff` may show of a file.
+import { isUtf8 } from "node:buffer";
+import { createPrivateKey, X509Certificate } from "node:crypto";
+import { realpath, stat } from "node:fs/promises";
+import { buffer } from "node:stream/consumers";
+import { byPath, ifMissing, piecesOf, type Entry, type FileList } from "./file-list.js";
+
+export const MAX_SHOWN_BYTES = 131_072;
+const MAX_CHAIN = 10;
+const BEGIN = "-----BEGIN CERTIFICATE-----";
+const PEM_NAME = /\.(?:pem|crt|cer|key)$/;
+const SECRET_NAME = /\.key$|privkey|passw|secret|credential|\/\.env/i;
+/** Keys in the formats of OpenSSL, OpenVPN, PuTTY, WireGuard, age and JSON, and PEM in base64. */
+const SECRET_TEXT = /PRIVATE KEY|Static key|Private-Lines|Private-?Key|SECRET-KEY|"kty"|LS0tLS1CRUdJTi/i;
+
+/** Returns why the certificates and keys among the `changed` files cannot be used, or undefined. Pairs are found by their names. */
+export async function certificateProblem(files: FileList, changed: FileList): Promise<string | undefined> {
+  const [all, fresh] = [byPath(files), byPath(changed)];
+  for (const { path } of files.filter((entry) => PEM_NAME.test(entry.path))) {
+    const keyPath = [
+      path.replace(/\/(?:cert|fullchain)\.pem$/, "/privkey.pem"),
+      path.replace(/\bcert\.pem$/, "key.pem"),
+      path.replace(PEM_NAME, ".key"),
+    ].find((one) => one !== path && all.has(one));
+    if (!fresh.has(path) && !fresh.has(keyPath ?? path)) continue;
+    const text = await textOf(path);
+    if (text === undefined) continue;
+    if (text.split("-----BEGIN ").length > text.split("-----END ").length) return `${path} is incomplete`;
+    const key = keyPath === undefined ? undefined : await textOf(keyPath);
+    if (key !== undefined && !isPair(text, key)) return `the certificate ${path} does not match the key ${keyPath}`;
+  }
+  return undefined;
+}
+
+async function textOf(path: string): Promise<string | undefined> {
+  const info = await stat(path).catch(ifMissing);
+  if (info?.isFile() !== true || info.size > MAX_SHOWN_BYTES) return undefined;
+  return (await buffer(piecesOf(await realpath(path)))).toString();
+}
+
+function isPair(certificate: string, key: string): boolean {
+  if (certificate === "" || key === "") return certificate === key;
+  try {
+    const [chain, secret] = [certificatesIn(certificate), createPrivateKey({ key, passphrase: "" })];
+    return chain.length === 0 || chain.some((one) => one.checkPrivateKey(secret));
+  } catch {
+    // The key is encrypted or has another format, so only the service can tell.
+    return true;
+  }
+}
+
+function certificatesIn(text: string): readonly X509Certificate[] {
+  try {
+    return text.split(BEGIN, MAX_CHAIN + 1).slice(1).map((rest) => new X509Certificate(BEGIN + rest));
+  } catch {
+    return [];
+  }
+}
+
+/** The text to compare, or why the content must not leave its node. Certificates are described instead. */
+export function shownOf({ path, mode }: Pick<Entry, "path" | "mode">, content: Buffer): { text: string } | { withheld: string } {
+  const text = content.toString();
+  const described = certificatesIn(text).map(
+    ({ subject, subjectAltName, validTo, serialNumber }) =>
+      `certificate for ${subjectAltName ?? subject}\n  valid until ${validTo}\n  serial number ${serialNumber}\n`,
+  );
+  if (described.length > 0) return { text: described.join("") };
+  if (SECRET_NAME.test(path) || SECRET_TEXT.test(text)) return { withheld: "it may contain a key or password" };
+  if ((mode & 0o004) === 0) return { withheld: "not all users may read it" };
+  return isUtf8(content) && !content.includes(0) ? { text } : { withheld: "it is not text" };
+}

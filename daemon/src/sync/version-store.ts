@@ -1,0 +1,166 @@
+// Keeps versions of a group's files in the state directory: each content once under its digest, and a record of which version is in place.
+import { createHash, randomBytes } from "node:crypto";
+import { mkdir, open, readdir, readFile, rename, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { FileStore } from "@systole/core/node";
+import * as v from "valibot";
+import {
+  Count,
+  Digest,
+  digestOf,
+  FileList,
+  fingerprintOf,
+  inDirectory,
+  piecesOf,
+  refusal,
+  type Scope,
+} from "./file-list.js";
+
+export const MAX_KEPT = 10;
+const RECORD = "versions";
+
+/** The files of a node at one time. */
+const Snapshot = v.object({
+  scope: v.object({ paths: v.array(v.string()), exclude: v.array(v.string()) }),
+  files: FileList,
+});
+
+/** Files that a node has tested and offered to the others. */
+export const Version = v.object({
+  /** A version vector: how many versions each store has made up to this one. Clocks play no part. */
+  counts: v.record(v.string(), Count),
+  fingerprint: Digest,
+  /** Digests of the snapshot, and of its scope. */
+  snapshot: Digest,
+  scope: Digest,
+});
+export type Version = v.InferOutput<typeof Version>;
+
+/** Files that are or were on this node. `origin` is for people. */
+export const Kept = v.object({ number: Count, atMs: Count, origin: v.string(), fingerprint: Digest, snapshot: Digest });
+export type Kept = v.InferOutput<typeof Kept>;
+
+const StoreRecord = v.object({
+  /** Random, so that a node that was installed anew does not continue the counts of its predecessor. */
+  id: v.string(),
+  version: v.optional(Version),
+  /** The fingerprint of the files on disk right after `version` was made or put in place. */
+  placed: v.optional(Digest),
+  /** Set while files are being replaced: the snapshot to go back to. */
+  undo: v.optional(Digest),
+  kept: v.array(Kept),
+});
+type StoreRecord = v.InferOutput<typeof StoreRecord>;
+
+/** Whether `one` is `other`, or was made with knowledge of it. */
+export function includes(one: Version | undefined, other: Version | undefined): boolean {
+  return Object.entries(other?.counts ?? {}).every(([id, count]) => (one?.counts[id] ?? 0) >= count);
+}
+
+export function scopeDigest({ paths, exclude }: Scope): string {
+  return digestOf(JSON.stringify([paths, exclude]));
+}
+
+/** Changes must not run at the same time. */
+export class VersionStore {
+  private constructor(
+    readonly contents: string,
+    private readonly records: FileStore,
+    public record: StoreRecord,
+  ) {}
+
+  static async open(directory: string): Promise<VersionStore> {
+    const contents = join(directory, "contents");
+    await mkdir(contents, { recursive: true, mode: 0o700 });
+    const records = new FileStore(directory);
+    const bytes = await records.read(RECORD);
+    const record = bytes && v.parse(StoreRecord, JSON.parse(Buffer.from(bytes).toString()));
+    return new VersionStore(contents, records, record ?? { id: randomBytes(8).toString("hex"), kept: [] });
+  }
+
+  async update(change: Partial<StoreRecord>): Promise<void> {
+    const record = { ...this.record, ...change };
+    // The contents must survive a power failure before the record that names them does.
+    const directory = await open(this.contents, "r");
+    await directory.sync().finally(() => directory.close());
+    await this.records.write(RECORD, Buffer.from(JSON.stringify(record)));
+    this.record = record;
+  }
+
+  /** The counts of a new version that replaces this node's and the `others`. */
+  nextCounts(others: readonly (Version | undefined)[]): Version["counts"] {
+    const { id, version } = this.record;
+    const counts = new Map<string, number>();
+    for (const [key, count] of [version, ...others].flatMap((one) => Object.entries(one?.counts ?? {})))
+      counts.set(key, Math.max(count, counts.get(key) ?? 0));
+    return Object.fromEntries(counts.set(id, (counts.get(id) ?? 0) + 1));
+  }
+
+  /** One file for each content that is not stored yet. */
+  async missing(files: FileList): Promise<FileList> {
+    const stored = new Set(await readdir(this.contents));
+    const wanted = files.filter(({ kind, content }) => kind === "file" && !stored.has(content));
+    return [...new Map(wanted.map((entry) => [entry.content, entry])).values()];
+  }
+
+  /** Stores a content if it has the digest, and throws otherwise. `name` is for the message. */
+  async add(name: string, digest: string, pieces: AsyncIterable<Buffer> | Iterable<Buffer>): Promise<void> {
+    const temporary = join(this.contents, "new");
+    await rm(temporary, { force: true });
+    const hash = createHash("sha256");
+    const file = await open(temporary, "wx", 0o600);
+    try {
+      for await (const piece of pieces) {
+        hash.update(piece);
+        await file.appendFile(piece);
+      }
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+    if (hash.digest("hex") !== digest) throw refusal(`${name} changed while it was copied; try again`);
+    await rename(temporary, join(this.contents, digest));
+  }
+
+  /** Fewer bytes than `length` mean that the content ends there. */
+  async read(digest: string, offset: number, length: number): Promise<Buffer> {
+    const file = await open(join(this.contents, digest), "r");
+    const { buffer, bytesRead } = await file.read(Buffer.alloc(length), 0, length, offset).finally(() => file.close());
+    return buffer.subarray(0, bytesRead);
+  }
+
+  async snapshot(digest: string): Promise<v.InferOutput<typeof Snapshot>> {
+    return v.parse(Snapshot, JSON.parse(await readFile(join(this.contents, digest), "utf8")));
+  }
+
+  /** Saves the files that are on disk, and returns the digest of their snapshot. It lasts until `prune` unless the record names it. */
+  async save(scope: Scope, files: FileList): Promise<string> {
+    for (const { path, content } of await this.missing(files))
+      await inDirectory(path, scope, (pinned) => this.add(path, content, piecesOf(pinned)));
+    const text = Buffer.from(JSON.stringify({ scope: { paths: scope.paths, exclude: scope.exclude }, files }));
+    const digest = digestOf(text);
+    await this.add("the list of files", digest, [text]);
+    return digest;
+  }
+
+  /** The kept versions with one more, unless it equals the last. */
+  keptWith(snapshot: string, files: FileList, origin: string): Kept[] {
+    const { kept } = this.record;
+    const [last, fingerprint] = [kept.at(-1), fingerprintOf(files)];
+    if (last?.fingerprint === fingerprint) return kept;
+    const number = (last?.number ?? 0) + 1;
+    return [...kept, { number, atMs: Date.now(), origin, fingerprint, snapshot }].slice(-MAX_KEPT);
+  }
+
+  /** Removes the contents that neither the record nor the snapshot `spared` needs. */
+  async prune(spared?: string): Promise<void> {
+    const { kept, version, undo } = this.record;
+    const needed = new Set<string>();
+    for (const digest of new Set([...kept.map(({ snapshot }) => snapshot), version?.snapshot, undo, spared])) {
+      if (digest === undefined) continue;
+      needed.add(digest);
+      for (const { content } of (await this.snapshot(digest)).files) needed.add(content);
+    }
+    for (const name of await readdir(this.contents)) if (!needed.has(name)) await rm(join(this.contents, name));
+  }
+}

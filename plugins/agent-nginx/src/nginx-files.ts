@@ -1,0 +1,49 @@
+// Lists, tests and loads the files of an nginx resource, for the part of the daemon that keeps them equal on all nodes.
+import type { Clock, Logger, Processes, ResourceSpec } from "@systole/sdk";
+import { locate, NginxFinder } from "./locate-nginx.js";
+import { SiteControl } from "./nginx-control.js";
+import { readRecord, survey, writeRecord } from "./nginx-state.js";
+
+export { matchesSegment } from "./configuration.js";
+
+const NO_ANSWER = "nginx -V did not answer in time";
+
+export class NginxFiles {
+  readonly #finder: NginxFinder;
+  readonly #control: SiteControl;
+
+  constructor(processes: Processes, log: Logger, clock: Clock) {
+    this.#finder = new NginxFinder(processes);
+    this.#control = new SiteControl(processes, log, clock);
+  }
+
+  /** The configuration with its included files, certificates and keys. */
+  async list(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
+    const located = await locate(resource, this.#finder, signal);
+    return located.ok ? located.site.configuration.files : [];
+  }
+
+  /** Returns why nginx could not start with the files on disk, or undefined. The group's addresses need not be on this node. */
+  async test(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {
+    const located = await locate(resource, this.#finder, signal);
+    if (!located.ok) return NO_ANSWER;
+    return located.problems[0] ?? this.#control.configurationProblem(located.site, false, signal);
+  }
+
+  /** Makes an nginx that serves load changed files; a warm one loads them when it takes over. Returns why it did not, or undefined. */
+  async reload(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {
+    const located = await locate(resource, this.#finder, signal);
+    if (!located.ok) return NO_ANSWER;
+    const { site } = located;
+    const { configuration } = site;
+    const [record, running] = [await readRecord(configuration), await survey(site)];
+    if (running.masters.length === 0 || record?.serving === false || record?.loaded === configuration.digest)
+      return undefined;
+    const refusal = await this.#control.reload(site, running, signal);
+    if (refusal?.ok === false) return refusal.reason;
+    // The group may have moved during the reload.
+    if ((await readRecord(configuration))?.serving === true)
+      await writeRecord(configuration, { serving: true, loaded: configuration.digest });
+    return undefined;
+  }
+}
