@@ -27,7 +27,8 @@ export async function certificateProblem(files: FileList, changed: FileList): Pr
     if (text === undefined) continue;
     if (text.split("-----BEGIN ").length > text.split("-----END ").length) return `${path} is incomplete`;
     const key = keyPath === undefined ? undefined : await textOf(keyPath);
-    if (key !== undefined && !isPair(text, key)) return `the certificate ${path} does not match the key ${keyPath}`;
+    if (key !== undefined && !isPair(text, key))
+      return `the certificate ${path} does not match the key ${keyPath}`;
   }
   return undefined;
 }
@@ -51,21 +52,28 @@ function isPair(certificate: string, key: string): boolean {
 
 function certificatesIn(text: string): readonly X509Certificate[] {
   try {
-    return text.split(BEGIN, MAX_CHAIN + 1).slice(1).map((rest) => new X509Certificate(BEGIN + rest));
+    return text
+      .split(BEGIN, MAX_CHAIN + 1)
+      .slice(1)
+      .map((rest) => new X509Certificate(BEGIN + rest));
   } catch {
     return [];
   }
 }
 
 /** The text to compare, or why the content must not leave its node. Certificates are described instead. */
-export function shownOf({ path, mode }: Pick<Entry, "path" | "mode">, content: Buffer): { text: string } | { withheld: string } {
+export function shownOf(
+  { path, mode }: Pick<Entry, "path" | "mode">,
+  content: Buffer,
+): { text: string } | { withheld: string } {
   const text = content.toString();
   const described = certificatesIn(text).map(
     ({ subject, subjectAltName, validTo, serialNumber }) =>
       `certificate for ${subjectAltName ?? subject}\n  valid until ${validTo}\n  serial number ${serialNumber}\n`,
   );
   if (described.length > 0) return { text: described.join("") };
-  if (SECRET_NAME.test(path) || SECRET_TEXT.test(text)) return { withheld: "it may contain a key or password" };
+  if (SECRET_NAME.test(path) || SECRET_TEXT.test(text))
+    return { withheld: "it may contain a key or password" };
   if ((mode & 0o004) === 0) return { withheld: "not all users may read it" };
   return isUtf8(content) && !content.includes(0) ? { text } : { withheld: "it is not text" };
 }

@@ -20,7 +20,8 @@ const SMALLER = "name fewer files, or add large ones to `exclude` and copy them 
 /** Begins the names of files that are about to be put in place. */
 export const TEMPORARY = ".systole-new-";
 const ALWAYS_EXCLUDED = [`${TEMPORARY}*`, ".*.sw?", "*~", ".#*", ".certbot.lock", "lost+found"];
-const DATABASE_NAME = /^(?:PG_VERSION|ibdata1|aria_log_control|WiredTiger|data\.mdb|MANIFEST-\d{6})$|\.(?:ibd|MYD|aof)$/;
+const DATABASE_NAME =
+  /^(?:PG_VERSION|ibdata1|aria_log_control|WiredTiger|data\.mdb|MANIFEST-\d{6})$|\.(?:ibd|MYD|aof)$/;
 const DATABASE_HEADER = /^(?:SQLite format 3\0|REDIS\d{4})/;
 
 export const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
@@ -174,7 +175,9 @@ export class Accounts {
       const table = this.tables[index] ?? new Map<number, string>();
       for (const [id, known] of table) if (known === name) return id;
       if (/^\d+$/.test(name) && !table.has(Number(name))) return Number(name);
-      throw refusal(`${path} belongs to the ${kind} ${name}, and this node has no ${kind} of that name; create it, or change the owner`);
+      throw refusal(
+        `${path} belongs to the ${kind} ${name}, and this node has no ${kind} of that name; create it, or change the owner`,
+      );
     };
     return [idOf(0, "user"), idOf(1, "group")];
   }

@@ -61,6 +61,12 @@ export class GroupFiles {
     return this.inTurn(service, () => this.scan(service));
   }
 
+  /** Undoes a change that a crash has interrupted. The service may have started with half of it. */
+  async recover(service: Service): Promise<void> {
+    if (this.store.record.undo !== undefined)
+      await this.inTurn(service, () => this.init.programs.run("reload", service));
+  }
+
   /** Resolves when the changes that are under way have ended. */
   async idle(): Promise<void> {
     await this.last;
@@ -78,7 +84,8 @@ export class GroupFiles {
       const { store, programs, self, log } = this.init;
       const { version: last, placed } = store.record;
       const [fingerprint, scope] = [fingerprintOf(files), scopeDigest(service)];
-      if (placed === fingerprint && last?.scope === scope && others.every((one) => includes(last, one))) return;
+      if (placed === fingerprint && last?.scope === scope && others.every((one) => includes(last, one)))
+        return;
       const missing = service.paths.find((root) => !files.some(({ path }) => path === root));
       if (missing !== undefined)
         throw refusal(`${missing} does not exist on ${self}; create it, or remove it from \`sync\``);
@@ -87,13 +94,19 @@ export class GroupFiles {
         (await certificateProblem(files, changesBetween(before, files).changed)) ??
         (await programs.run("test", service));
       if (failure !== undefined)
-        throw refusal(`the files of ${self} fail their test and are not copied until they are corrected: ${failure}`);
+        throw refusal(
+          `the files of ${self} fail their test and are not copied until they are corrected: ${failure}`,
+        );
       await store.prune();
       const snapshot = await store.save(service, files);
       await this.expectUnchanged(service, files);
       const version = { counts: store.nextCounts(others), fingerprint, snapshot, scope };
       const changes = changedNames(before, files);
-      const kept = store.keptWith(snapshot, files, last === undefined ? "first version" : `changed here: ${changes}`);
+      const kept = store.keptWith(
+        snapshot,
+        files,
+        last === undefined ? "first version" : `changed here: ${changes}`,
+      );
       await store.update({ version, placed: fingerprint, kept });
       log.info("sync.version-made", { group: service.group, changes });
     });
@@ -105,17 +118,24 @@ export class GroupFiles {
       const { store, self, log } = this.init;
       const { group } = service;
       if (version.scope !== scopeDigest(service))
-        throw refusal(`the version of ${from} has other \`paths\` or \`exclude\` than ${self}; make \`sync\` the same on all nodes, ${choiceAdvice(group)}`);
+        throw refusal(
+          `the version of ${from} has other \`paths\` or \`exclude\` than ${self}; make \`sync\` the same on all nodes, ${choiceAdvice(group)}`,
+        );
       if (!includes(version, store.record.version))
         throw refusal(`${self} has changes that ${from} does not have; ${choiceAdvice(group)}`);
-      await store.add("the list of files", version.snapshot, fetched(version.snapshot, MAX_FILE_BYTES, fetch));
+      await store.add(
+        "the list of files",
+        version.snapshot,
+        fetched(version.snapshot, MAX_FILE_BYTES, fetch),
+      );
       const { files } = await store.snapshot(version.snapshot);
       await store.prune(version.snapshot);
       checkList(files, service);
       const before = await this.scan(service);
       const losesEdits = this.isEdited(service, before) && fingerprintOf(before) !== version.fingerprint;
       const edits = losesEdits ? changedNames(await this.versionFiles(), before) : "";
-      if (losesEdits && !replacesEdits) throw refusal(`${self} has changes of its own (${edits}); ${choiceAdvice(group)}`);
+      if (losesEdits && !replacesEdits)
+        throw refusal(`${self} has changes of its own (${edits}); ${choiceAdvice(group)}`);
       // Saved first, so that contents which this node has already are not fetched.
       await store.save(service, before);
       for (const { path, content, bytes } of await store.missing(files))
@@ -140,7 +160,9 @@ export class GroupFiles {
       const { group } = service;
       const kept = store.record.kept.find((one) => one.number === number);
       if (kept === undefined)
-        throw refusal(`${self} keeps no version ${number}; \`systole sync ${group} --versions\` lists its versions`);
+        throw refusal(
+          `${self} keeps no version ${number}; \`systole sync ${group} --versions\` lists its versions`,
+        );
       const before = await this.scan(service);
       await this.replace(service, before, await this.filesOf(kept.snapshot, service, before));
       await store.update({ undo: undefined });
@@ -159,7 +181,8 @@ export class GroupFiles {
   private async replace(service: Service, before: FileList, after: FileList): Promise<FileList> {
     const { store, programs, self, log } = this.init;
     if (changedNames(before, after) === "") return before;
-    const failed = (reason: string): Error => refusal(`${self} keeps its files, because the new ones fail their test there: ${reason}`);
+    const failed = (reason: string): Error =>
+      refusal(`${self} keeps its files, because the new ones fail their test there: ${reason}`);
     const replacement = { scope: service, before, after, contents: store.contents };
     const trial = await programs.trial(service, replacement);
     if (trial.kind === "failed") throw failed(trial.reason);
@@ -184,7 +207,13 @@ export class GroupFiles {
     await removeTemporaries(service, before);
     // An operator may have repaired files since the crash.
     if (isAfterCrash)
-      await store.update({ kept: store.keptWith(await store.save(service, before), before, "found here after an interrupted copy") });
+      await store.update({
+        kept: store.keptWith(
+          await store.save(service, before),
+          before,
+          "found here after an interrupted copy",
+        ),
+      });
     const after = await this.filesOf(undo, service, before);
     await placeFiles({ scope: service, before, after, contents: store.contents });
     await store.update({ undo: undefined });
@@ -209,7 +238,9 @@ export class GroupFiles {
   private async expectUnchanged(service: Service, files: FileList): Promise<void> {
     const names = changedNames(files, await this.scan(service));
     if (names !== "")
-      throw refusal(`${names} changed on ${this.init.self} during the test; try again, or add files that always change to \`exclude\``);
+      throw refusal(
+        `${names} changed on ${this.init.self} during the test; try again, or add files that always change to \`exclude\``,
+      );
   }
 
   private scan(service: Service): Promise<FileList> {

@@ -36,7 +36,8 @@ export async function placeFiles({ scope, before, after, contents }: Replacement
   const isDirectory = ({ kind }: Entry): boolean => kind === "directory";
   // A rename cannot turn a directory into a file, nor a file into a directory.
   const remade = changed.filter((one) => isDirectory(one) !== isDirectory(present.get(one.path) ?? one));
-  const isInTheWay = ({ path }: Entry): boolean => remade.some((one) => `${path}/`.startsWith(`${one.path}/`));
+  const isInTheWay = ({ path }: Entry): boolean =>
+    remade.some((one) => `${path}/`.startsWith(`${one.path}/`));
   await removeEntries(before.filter(isInTheWay), scope);
   for (const entry of changed) {
     const ids = accounts.idsOf(entry);

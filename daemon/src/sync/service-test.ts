@@ -11,7 +11,7 @@ import type { Logger, Processes, ResourceSpec } from "@systole/core/ports";
 import { timeLimit } from "@systole/sdk";
 import { byPath, reasonOf } from "./file-list.js";
 import { placeFiles, type Replacement } from "./place-files.js";
-import { isWithin, TRIAL_COMMAND } from "./sync-config.js";
+import { isWithin } from "./sync-config.js";
 
 const PROGRAM = fileURLToPath(new URL("../main.js", import.meta.url));
 const COMMAND_MS = 30_000;
@@ -25,7 +25,9 @@ export interface Service extends SyncRule {
 }
 
 /** `impossible`: this machine does not permit the mounts. */
-export type Trial = { readonly kind: "passed" } | { readonly kind: "failed" | "impossible"; readonly reason: string };
+export type Trial =
+  | { readonly kind: "passed" }
+  | { readonly kind: "failed" | "impossible"; readonly reason: string };
 
 /** A group without `sync` has no paths. */
 export function serviceOf(model: ClusterModel, group: string): Service {
@@ -34,7 +36,6 @@ export function serviceOf(model: ClusterModel, group: string): Service {
   const rule = model.sync?.find((one) => one.group === group);
   return { group, paths: [], exclude: [], copy: "manual", ...rule, nginx };
 }
-
 
 export class ServicePrograms {
   readonly nginx: NginxFiles;
@@ -64,14 +65,17 @@ export class ServicePrograms {
     const { exitCode, stdout, stderr } = await this.processes.run(
       {
         command: "unshare",
-        args: ["--mount", "--propagation", "private", process.execPath, PROGRAM, TRIAL_COMMAND],
+        args: ["--mount", "--propagation", "private", process.execPath, PROGRAM, "test-new-files"],
         input: JSON.stringify([service, replacement]),
         timeoutMs: TRIAL_MS,
       },
       this.signal,
     );
     if (exitCode === 0) return JSON.parse(stdout) as Trial;
-    return { kind: "failed", reason: stderr.trim().slice(-MAX_REASON_CHARACTERS) || "it did not end in time" };
+    return {
+      kind: "failed",
+      reason: stderr.trim().slice(-MAX_REASON_CHARACTERS) || "it did not end in time",
+    };
   }
 }
 
@@ -95,7 +99,9 @@ async function failureOf(
 export async function runTrial(): Promise<Trial> {
   const [service, replacement] = JSON.parse(await text(process.stdin)) as [Service, Replacement];
   const [processes, signal] = [new NodeProcesses(), timeLimit(TRIAL_MS)];
-  const obstacle = await cover(replacement, (...args) => failureOf(processes, ["mount", "-n", ...args], signal));
+  const obstacle = await cover(replacement, (...args) =>
+    failureOf(processes, ["mount", "-n", ...args], signal),
+  );
   if (obstacle !== undefined) return { kind: "impossible", reason: obstacle };
   const programs = new ServicePrograms(processes, signal);
   const reason = await placeFiles(replacement).then(() => programs.run("test", service), reasonOf);
@@ -114,14 +120,19 @@ async function cover(
     await mkdir(dirname(path), { recursive: true });
     directories.add(await realpath(staysDirectory ? path : dirname(path)));
   }
-  const outermost = [...directories].filter((one, _, all) => !all.some((other) => other !== one && isWithin(one, other)));
+  const outermost = [...directories].filter(
+    (one, _, all) => !all.some((other) => other !== one && isWithin(one, other)),
+  );
   const scratch = join(dirname(contents), "trial");
   await mkdir(scratch, { recursive: true });
   let failure = await mount("-t", "tmpfs", "tmpfs", scratch);
-  const mounts = (await readFile("/proc/self/mounts", "utf8")).split("\n").map((line) => line.split(" ")[1] ?? "");
+  const mounts = (await readFile("/proc/self/mounts", "utf8"))
+    .split("\n")
+    .map((line) => line.split(" ")[1] ?? "");
   for (const [index, directory] of outermost.entries()) {
     const hidden = mounts.find((point) => point !== directory && isWithin(point, directory));
-    if (hidden !== undefined) failure ??= `an overlay on ${directory} would hide the file system at ${hidden}`;
+    if (hidden !== undefined)
+      failure ??= `an overlay on ${directory} would hide the file system at ${hidden}`;
     if (failure !== undefined) break;
     const [upper, work] = [join(scratch, `upper${index}`), join(scratch, `work${index}`)];
     await Promise.all([mkdir(upper), mkdir(work)]);

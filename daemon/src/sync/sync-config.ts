@@ -9,9 +9,6 @@ import type { SealingChoice } from "../config/security.js";
 import type { SyncYaml } from "../config/systole-yaml/group-schema.js";
 import type { SystoleSettings } from "../config/systole-yaml/parse-systole-yaml.js";
 
-/** The hidden command that tests new files in a mount namespace. */
-export const TRIAL_COMMAND = "test-new-files";
-
 export const SEAL_ADVICE =
   "run `systole keys new` on each node, copy the .pub files to the other nodes, and raise `security.mode` step by step to `enforce` (docs/security.md)";
 export const DATABASE_ADVICE = "a copy of its files would be damaged; use the database's own replication";
@@ -73,8 +70,8 @@ export function checkSync(
       problems.warning(place("sync", group, key), "yaml.program-missing", message);
     }
   }
-  if (earlier.length > 0 && (sealing.mode === "off" || sealing.mode === "receive-only")) {
-    const message = `files are compared but not copied, because frames are not sealed; ${SEAL_ADVICE}`;
+  if (earlier.length > 0 && sealing.mode !== "enforce") {
+    const message = `files are compared but not copied, because not all frames are sealed; ${SEAL_ADVICE}`;
     problems.warning(place("sync"), "sync.not-sealed", message);
   }
 }

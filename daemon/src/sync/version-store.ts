@@ -37,7 +37,13 @@ export const Version = v.object({
 export type Version = v.InferOutput<typeof Version>;
 
 /** Files that are or were on this node. `origin` is for people. */
-export const Kept = v.object({ number: Count, atMs: Count, origin: v.string(), fingerprint: Digest, snapshot: Digest });
+export const Kept = v.object({
+  number: Count,
+  atMs: Count,
+  origin: v.string(),
+  fingerprint: Digest,
+  snapshot: Digest,
+});
 export type Kept = v.InferOutput<typeof Kept>;
 
 const StoreRecord = v.object({
@@ -125,7 +131,9 @@ export class VersionStore {
   /** Fewer bytes than `length` mean that the content ends there. */
   async read(digest: string, offset: number, length: number): Promise<Buffer> {
     const file = await open(join(this.contents, digest), "r");
-    const { buffer, bytesRead } = await file.read(Buffer.alloc(length), 0, length, offset).finally(() => file.close());
+    const { buffer, bytesRead } = await file
+      .read(Buffer.alloc(length), 0, length, offset)
+      .finally(() => file.close());
     return buffer.subarray(0, bytesRead);
   }
 
@@ -137,7 +145,9 @@ export class VersionStore {
   async save(scope: Scope, files: FileList): Promise<string> {
     for (const { path, content } of await this.missing(files))
       await inDirectory(path, scope, (pinned) => this.add(path, content, piecesOf(pinned)));
-    const text = Buffer.from(JSON.stringify({ scope: { paths: scope.paths, exclude: scope.exclude }, files }));
+    const text = Buffer.from(
+      JSON.stringify({ scope: { paths: scope.paths, exclude: scope.exclude }, files }),
+    );
     const digest = digestOf(text);
     await this.add("the list of files", digest, [text]);
     return digest;
@@ -156,11 +166,17 @@ export class VersionStore {
   async prune(spared?: string): Promise<void> {
     const { kept, version, undo } = this.record;
     const needed = new Set<string>();
-    for (const digest of new Set([...kept.map(({ snapshot }) => snapshot), version?.snapshot, undo, spared])) {
+    for (const digest of new Set([
+      ...kept.map(({ snapshot }) => snapshot),
+      version?.snapshot,
+      undo,
+      spared,
+    ])) {
       if (digest === undefined) continue;
       needed.add(digest);
       for (const { content } of (await this.snapshot(digest)).files) needed.add(content);
     }
-    for (const name of await readdir(this.contents)) if (!needed.has(name)) await rm(join(this.contents, name));
+    for (const name of await readdir(this.contents))
+      if (!needed.has(name)) await rm(join(this.contents, name));
   }
 }
