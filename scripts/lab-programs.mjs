@@ -32,8 +32,13 @@ const INTEROP_PACKAGES = {
 const BROKER_PACKAGES = { mosquitto: "mosquitto", openssl: "openssl" };
 /** Storage for the leases of a witness. */
 const WITNESS_PACKAGES = { etcd: "etcd-server" };
-/** Compared with Systole in docs/safety.md, besides heartbeat; and users of its metrics and its page. */
-const COMPARISON_PACKAGES = { keepalived: "keepalived", prometheus: "prometheus", chromium: "chromium" };
+/** Compared with Systole in docs/safety.md, besides heartbeat; and users of its metrics, its page and its report. */
+const COMPARISON_PACKAGES = {
+  keepalived: "keepalived",
+  prometheus: "prometheus",
+  chromium: "chromium",
+  sos: "sosreport",
+};
 const SYSTEM_DIRECTORIES = ["/usr/local/sbin", "/usr/sbin", "/sbin", "/usr/local/bin", "/usr/bin", "/bin"];
 /** Services that Debian starts when their package is installed. `packageName` is set if it differs from the name of the program. */
 const SERVICES = [

@@ -47,7 +47,7 @@ function addProgram() {
   cpSync(join(root, "build/systole"), join(target, PROGRAM), { recursive: true });
   for (const path of filesBelow(PROGRAM)) if (FOREIGN.test(path)) rmSync(join(target, path));
   // The units lie where systemd looks for them, the monitoring files beside the manual.
-  for (const name of ["monitoring", "systemd"])
+  for (const name of ["monitoring", "sos", "systemd"])
     rmSync(join(target, PROGRAM, name), { recursive: true, force: true });
   mkdirSync(join(target, "usr/bin"), { recursive: true });
   symlinkSync("../lib/systole/bin/systole", join(target, "usr/bin/systole"));
@@ -75,6 +75,7 @@ function controlText() {
 function addSystemFiles() {
   for (const unit of readdirSync(join(source, "systemd")))
     copy(`systemd/${unit}`, `usr/lib/systemd/system/${unit}`);
+  copy("sos/systole.py", "usr/lib/python3/dist-packages/sos/report/plugins/systole.py");
   copy("logrotate", "etc/logrotate.d/systole");
   copy("needrestart.conf", "etc/needrestart/conf.d/systole.conf");
   copy("debian/lintian-overrides", "usr/share/lintian/overrides/systole");
