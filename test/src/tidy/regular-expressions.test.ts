@@ -12,7 +12,13 @@ const BOUNDED: ReadonlyMap<string, string> = new Map([
   ["plugins/agent-lsb/src/status-rule.ts", "lines of at most 500 characters"],
 ]);
 /** Files that build regular expressions at run time, from words without quantifiers or from the name of an option. */
-const BUILT = ["plugins/agent-nginx/src/parameters.ts", "plugins/agent-nginx/src/listening-processes.ts"];
+const BUILT = [
+  // From the options of root and from escaped secrets, never in the daemon.
+  "daemon/src/report/masks.ts",
+  "daemon/src/report/report-commands.ts",
+  "plugins/agent-nginx/src/parameters.ts",
+  "plugins/agent-nginx/src/listening-processes.ts",
+];
 
 const shipped = sources.filter(
   ({ path }) =>
