@@ -21,6 +21,7 @@ import type { ReapOptions } from "./host/leftover-addresses.js";
 import { addKeysCommands } from "./keys/keys-commands.js";
 import { addPluginCommands } from "./plugins/plugin-commands.js";
 import { addChangeCommands } from "./reconfigure/change-commands.js";
+import { addReportCommand } from "./report/report-commands.js";
 import { addSimulateCommands } from "./simulate/simulate-commands.js";
 import { addSyncCommands } from "./sync/sync-commands.js";
 import { addUpdateCommands } from "./update/update-commands.js";
@@ -41,10 +42,11 @@ Examples:
   systole doctor                   show what will go wrong at the next failover
   systole explain web              show which events brought a group where it is
   systole events --follow          show events as they happen
+  systole report                   write one archive of all nodes for support
   systole monitor                  show a live view of the cluster
   systole plan new.yaml            show what a changed file would do; \`systole apply\` applies it
   systole move web                 move one group to another node
-  systole restart nginx            restart one resource on this node
+  systole restart nginx            restart one resource where it runs
   systole ban web bravo            keep a group off a node until \`systole clear web\`
   systole standby                  move all groups of this node to other nodes
   systole node add third           add a node to the cluster
@@ -308,6 +310,7 @@ export function makeProgram(terminal: Terminal, done: Done, first?: string): Com
   addChangeCommands(program, terminal, done);
   addExplainCommands(program, terminal, done);
   addDoctorCommand(program, terminal, done);
+  addReportCommand(program, terminal, done);
   addSyncCommands(program, terminal, done);
   addUpdateCommands(program, terminal, done);
   addDrillCommands(program, terminal, done);

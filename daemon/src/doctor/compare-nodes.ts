@@ -1,8 +1,9 @@
-// What will hurt at the next failover and shows only when nodes are compared: clocks, versions, and nodes that could not be examined.
+// What will hurt at the next failover and shows only when nodes are compared: clocks, versions, files, and nodes that could not be examined.
 import { CLOCKS_APART_MS } from "../journal/cluster-journals.js";
 import { askNodes } from "../peers/ask-nodes.js";
 import type { Unanswered } from "../peers/service.js";
 import { isOfOneNode } from "../status/cluster-status.js";
+import type { Comparison } from "../sync/differing-files.js";
 import { MEANINGS, type Finding } from "./daemon-findings.js";
 import type { Examination } from "./examine-node.js";
 
@@ -107,4 +108,43 @@ function ofVersions(examinations: readonly Examination[]): readonly Finding[] {
       },
     ];
   });
+}
+
+const SHOWN_FILES = 5;
+
+/** Service files that differ between the nodes, or could not be compared or copied. `examined`: other nodes have a finding already. */
+export function fileFindings(
+  { group, isSynced, differences, unanswered, problems }: Comparison,
+  examined: readonly string[],
+): readonly Finding[] {
+  const files = group === undefined ? "the named files" : `the files of ${group}`;
+  const copy = isSynced ? `\`systole sync ${group}\` copies them` : "copy the right ones to the other nodes";
+  const common = {
+    level: "degraded" as const,
+    about: group === undefined ? [...new Set(differences.map(({ path }) => path))] : [group],
+    matters: "after a failover the service may run with another configuration, certificate or content",
+    advice: group === undefined ? copy : `\`systole diff ${group}\` shows the differences; ${copy}`,
+  };
+  const list = differences.slice(0, SHOWN_FILES).map(({ path, reason }) => `${path} (${reason})`);
+  const more = differences.length > SHOWN_FILES ? ` and ${differences.length - SHOWN_FILES} more` : "";
+  return [
+    ...(list.length === 0
+      ? []
+      : [
+          {
+            ...common,
+            name: "files-differ",
+            text: `${files} are not the same on all nodes: ${list.join(", ")}${more}`,
+          },
+        ]),
+    ...problems.map((text) => ({ ...common, name: "files-not-copied", text })),
+    ...unanswered
+      .filter(({ node }) => examined.includes(node))
+      .map(({ node, reason }) => ({
+        ...common,
+        name: "files-not-compared",
+        text: `${files} on ${node} were not compared: ${reason}`,
+        advice: "remove the cause, and run this command again",
+      })),
+  ];
 }

@@ -20,6 +20,12 @@ export function addDoctorCommand(
     .description("show what will go wrong at the next failover, on all nodes")
     .addOption(new Option("--ha-dir <dir>", "directory of the configuration files").default("/etc/ha.d"))
     .addOption(oneNode("examine only this node of the cluster"))
+    .addOption(
+      new Option(
+        "--compare <path...>",
+        "also compare these files or directories between the nodes",
+      ).conflicts("node"),
+    )
     .addOption(stateDir())
     .addOption(runDir())
     .option("--json", "print JSON")

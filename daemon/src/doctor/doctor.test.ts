@@ -8,7 +8,8 @@ import { statusDocument } from "../status/status-document.js";
 import { FakeDaemon, sampleFencing, sampleStatus } from "../testkit/fake-cluster.js";
 import { recordingTerminal } from "../testkit/recording-terminal.js";
 import { makeHaDirectory, seedMachine, type HaDirectory } from "../testkit/seed-files.js";
-import { MEANINGS, type Finding } from "./daemon-findings.js";
+import { compareNodes } from "./compare-nodes.js";
+import { findingOf, MEANINGS, type Finding } from "./daemon-findings.js";
 import { doctor } from "./doctor.js";
 import type { DoctorParts } from "./examine-node.js";
 import { isClockSynchronised, resourceFindings, spaceOf } from "./machine-findings.js";
@@ -176,4 +177,28 @@ it("this machine tells its free space, and whether its clock is synchronised", a
   expect((await spaceOf("/"))?.totalBytes).toBeGreaterThan(0);
   expect(await spaceOf("/nowhere")).toBeUndefined();
   expect(isClockSynchronised()).toBeTypeOf("boolean");
+});
+
+it("compares nodes: versions, clocks beyond the time of a call, and each alert in its place", () => {
+  const findings = ["maintenance", "link-dead"].map((name) =>
+    findingOf({ level: "degraded", name, about: [], text: name }),
+  );
+  const nodes = [
+    { node: "alpha", findings, versions: { systole: "1.0.0", nginx: "1.22" } },
+    { node: "bravo", findings, versions: { systole: "1.0.0", nginx: "1.24" } },
+  ];
+  const slowCall = [
+    { node: "alpha", leastMs: -3000, mostMs: 0 },
+    { node: "bravo", leastMs: 0, mostMs: 3000 },
+  ];
+  const unanswered = [{ node: "charlie", code: "unsupported", reason: "the node runs heartbeat" }];
+  expect(
+    compareNodes(nodes, slowCall, unanswered).map(({ node = "all", text }) => `${node}: ${text}`),
+  ).toEqual([
+    "all: maintenance",
+    "all: charlie was not examined: the node runs heartbeat",
+    "all: nginx has different versions: 1.22 on alpha; 1.24 on bravo",
+    "alpha: link-dead",
+    "bravo: link-dead",
+  ]);
 });

@@ -14,11 +14,14 @@ import {
   type Unanswered,
 } from "../peers/service.js";
 import { checkCode } from "../status/status.js";
-import { clockOffsets, compareNodes } from "./compare-nodes.js";
+import { differingFiles } from "../sync/differing-files.js";
+import { clockOffsets, compareNodes, fileFindings } from "./compare-nodes.js";
 import type { Finding } from "./daemon-findings.js";
 import { Examination, examineNode, ownStatus, PARTS, type DoctorParts } from "./examine-node.js";
 
 export interface DoctorOptions extends NodeDirectories, OneNode {
+  /** Further files and directories to compare. */
+  readonly compare?: readonly string[];
   readonly json?: boolean;
 }
 
@@ -83,11 +86,16 @@ export async function clusterFindings(
     throw new SystoleError("CONTROL_REFUSED", unansweredSentences(unanswered).join(), {
       details: { exitCode: EXIT_CODES.error },
     });
-  const findings = compareNodes(examinations, clocks ?? [], unanswered);
+  const examined = examinations.map(({ node }) => node);
+  const files = examined.length > 1 ? await differingFiles(runDir, options.compare) : [];
+  const findings = [
+    ...compareNodes(examinations, clocks ?? [], unanswered),
+    ...files.flatMap((one) => fileFindings(one, examined)),
+  ];
   return {
     schemaVersion: 1,
     node: status.node,
-    examined: examinations.map(({ node }) => node),
+    examined,
     unanswered,
     findings,
   };

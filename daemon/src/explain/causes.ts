@@ -6,7 +6,7 @@ import { hasCause, isAbout } from "./entry-reason.js";
 /** A cause is searched for among this many earlier entries. */
 export const REACH = 1000;
 /** Older entries are no causes. Starts and operators' requests may take minutes. */
-const WITHIN_MS = 15 * 60_000;
+export const WITHIN_MS = 15 * 60_000;
 
 /** Returns whether `cause` may have caused `entry`. The table has already matched their names, and both are of one node. */
 type Rule = (entry: JournalEntry, cause: JournalEntry) => boolean;
@@ -143,7 +143,7 @@ const RULES: Readonly<Record<string, Rules>> = {
       because("operator", "cleanup"),
       requested("standby", "takeover", "move", "cleanup"),
     ),
-    "group.cleaned-up": both(because("cleanup"), sameGroup),
+    "group.cleaned-up": either(both(because("cleanup"), sameGroup), soon(sameGroup)),
     "daemon.signal": because("node-leaving"),
     "node.changed": isAboutIts("node"),
     "fence.done": isAboutIts("node"),

@@ -52,12 +52,12 @@ it("shows only valid command lines", async () => {
   for (const line of lines) {
     const command = line.replace(/^source <\((.*)\)$/, "$1").replace(/ \| source$/, "");
     const words = [...command.matchAll(/"([^"]*)"|(\S+)/g)].map(([, quoted, bare]) => quoted ?? bare ?? "");
-    // `--follow` would never end. With `--help` a command does nothing, but still refuses an invalid option.
+    // `--follow` would never end, and `report` would write a file. With `--help` a command does nothing, but still refuses an invalid option.
     const terminal = recordingTerminal();
-    const isFollowing = words.includes("--follow");
+    const isNotRun = words.includes("--follow") || words.includes("report");
     const args = words.slice(1);
     const exitCode = await runCommandLine(
-      isFollowing ? [...args, "--help"] : [...args, ...isolatedBy(args)],
+      isNotRun ? [...args, "--help"] : [...args, ...isolatedBy(args)],
       terminal,
     );
     expect([line, exitCode === EXIT_CODES.usage]).toEqual([line, false]);

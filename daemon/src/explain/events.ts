@@ -42,7 +42,7 @@ export async function events(
 ): Promise<number> {
   const reader = new EventReader(options, terminal);
   const { follow = false, since = follow ? Number.POSITIVE_INFINITY : 0 } = options;
-  const cluster = await journalsFor(options, since);
+  const cluster = await journalsFor(options, { sinceMs: since });
   if (cluster !== undefined) reader.takeAll({ ...cluster, entries: [...inTime(cluster.journals)] });
   const isKept = cluster !== undefined || reader.readKept(Number.isFinite(since));
   if (cluster === undefined && isKept && isOfDaemon(options) && options.node === undefined)
@@ -159,7 +159,7 @@ class EventReader {
 const STYLES: Readonly<Record<JournalEntry["level"], Style>> = { info: "dim", warn: "yellow", error: "red" };
 
 /** Time, level, node, the event as a sentence, and its name. */
-function entryText(entry: JournalEntry, output: Output): string {
+export function entryText(entry: JournalEntry, output: Output): string {
   const ms = wallMsOf(entry);
   const level = paint(output, STYLES[entry.level], entry.level.padEnd(5));
   const said = harmless(entrySentence(entry));

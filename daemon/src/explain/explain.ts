@@ -28,6 +28,7 @@ import {
   readJournal,
 } from "../journal/read-journal.js";
 import { unansweredSentences } from "../peers/service.js";
+import { WITHIN_MS } from "./causes.js";
 import { entrySentence, entryWords } from "./entry-words.js";
 import { explain as explanationOf, knownNames, type Explanation, type Question } from "./explanation.js";
 import { NAMING } from "./names.js";
@@ -44,7 +45,8 @@ export interface ExplainOptions extends JournalOptions {
 
 /** Returns the exit code. Throws `STORE_FAILED` when a journal may not be read. */
 export async function explain(name: string, options: ExplainOptions, terminal: Terminal): Promise<number> {
-  const cluster = await journalsFor(options);
+  const question = { name, atMs: options.at, sinceMs: options.since };
+  const cluster = await enoughFor(question, (part) => journalsFor(options, part));
   const own = journalDirectory(options.stateDir);
   const directories = [...(cluster === undefined ? [own] : []), ...(options.journal ?? [])];
   const copied = new Set(directories.map((directory) => lastEntries(directory).at(-1)?.node));
@@ -62,7 +64,7 @@ export async function explain(name: string, options: ExplainOptions, terminal: T
     terminal.err.write(`systole explain: there is no journal in ${empty.join(", ")}: ${advice}\n`);
     return EXIT_CODES.error;
   }
-  const explanation = explanationOf(journals, { name, atMs: options.at, sinceMs: options.since });
+  const explanation = explanationOf(journals, question);
   if (explanation === undefined) {
     const known = knownNames(journals).join(", ");
     terminal.err.write(
@@ -88,9 +90,27 @@ export async function clusterExplanation(
   question: Question,
   nodes?: readonly string[],
 ): Promise<ExplainDocument | undefined> {
-  const cluster = await clusterJournals(runDirectory, { nodes });
+  const cluster = await enoughFor(question, (part) => clusterJournals(runDirectory, { ...part, nodes }));
   const explanation = explanationOf(cluster.journals, question);
   return explanation && documentOf(explanation, undefined, cluster);
+}
+
+const END_CHARACTERS = 256 * 1024;
+
+/** Most questions are about the last move, so whole journals are fetched only if their ends do not show it with all its causes. */
+async function enoughFor<Found extends ClusterJournals | undefined>(
+  question: Question,
+  fetch: (part: { readonly characters?: number }) => Promise<Found>,
+): Promise<Found> {
+  const ends = await fetch({ characters: END_CHARACTERS });
+  if (ends === undefined || ends.wholeSinceMs === 0) return ends;
+  const { stories = [], stands } = explanationOf(ends.journals, question) ?? {};
+  const hasMove = stories.some(({ steps }) =>
+    steps.some(({ entry }) => entry.name.startsWith("resource.") && entry.fields["copyOf"] === undefined),
+  );
+  const neededMs =
+    Math.min(question.sinceMs ?? Date.now(), ...stories.map(({ beganMs }) => beganMs)) - WITHIN_MS;
+  return stands !== undefined && hasMove && neededMs > ends.wholeSinceMs ? ends : fetch({});
 }
 
 /** What is missing from the journals that were fetched. */

@@ -21,6 +21,8 @@ export interface JournalQuery {
   readonly nodes?: readonly string[] | undefined;
   /** Milliseconds since 1970. Default: the whole journal. */
   readonly sinceMs?: number | undefined;
+  /** Of the end of each journal. Default: as many as fit into the memory that all share. */
+  readonly characters?: number;
   /** By node: only later entries are wanted, whatever `sinceMs` says. */
   readonly afterSeq?: Readonly<Record<string, number>>;
 }
@@ -37,6 +39,8 @@ export interface ClusterJournals {
   /** The `afterSeq` with which the next query goes on. */
   readonly afterSeq: Readonly<Record<string, number>>;
   readonly unanswered: readonly Unanswered[];
+  /** No journal was cut after this time; 0: none was cut. */
+  readonly wholeSinceMs: number;
   /** Sentences about journals that were cut, and about clocks that differ. */
   readonly warnings: readonly string[];
 }
@@ -55,16 +59,20 @@ export async function clusterJournals(
     return `the clock of ${page.node} differs from this machine's by ${Math.round(apartMs / 1000)} s, so events may be in a wrong order`;
   });
   const answers = await fewAtOnce(lastPages, (page) =>
-    journalEndingWith(page, runDirectory, query, MAX_CHARACTERS / asked.length),
+    journalEndingWith(page, runDirectory, query, query.characters ?? MAX_CHARACTERS / asked.length),
   );
   const found = answers.flatMap((answer) => (answer.ok ? { node: answer.node, ...answer.value } : []));
   const cut = found
-    .filter(({ isCut }) => isCut)
+    .filter(({ isCut }) => isCut && query.characters === undefined)
     .map(({ node }) => `older events of ${node} are left out; \`--node ${node}\` reads them`);
   return {
     journals: found.map(({ entries }) => entries),
     afterSeq: { ...query.afterSeq, ...Object.fromEntries(found.map(({ node, lastSeq }) => [node, lastSeq])) },
     unanswered: unansweredAmong(answers),
+    wholeSinceMs: Math.max(
+      0,
+      ...found.map(({ isCut, entries: [first] }) => (isCut && first ? wallMsOf(first) : 0)),
+    ),
     warnings: [...clocks, ...cut],
   };
 }
@@ -116,10 +124,10 @@ export function isOfDaemon({ runDir, stateDir }: JournalOptions): boolean {
 /** The journals that a command is asked for. Undefined: it has to read the state directory. Throws when `--node` names a node that cannot be read. */
 export async function journalsFor(
   options: JournalOptions,
-  sinceMs?: number,
+  part: Pick<JournalQuery, "sinceMs" | "characters">,
 ): Promise<ClusterJournals | undefined> {
   const { node, runDir, stateDir } = options;
-  const query = { sinceMs, nodes: node === undefined ? undefined : [node] };
+  const query = { ...part, nodes: node === undefined ? undefined : [node] };
   const found = isOfDaemon(options) ? await unlessDaemonIsDown(clusterJournals(runDir, query)) : undefined;
   if (found !== undefined && found.journals.length > 0) return found;
   if (node === undefined) return undefined;
@@ -134,14 +142,14 @@ export async function journalsFor(
   );
 }
 
-export interface ClusterEvents extends Omit<ClusterJournals, "journals"> {
+export interface ClusterEvents extends Omit<ClusterJournals, "journals" | "wholeSinceMs"> {
   /** In the order of time. */
   readonly entries: readonly JournalEntry[];
 }
 
 /** The entries that `systole events` prints. Throws as `askNodes` does. */
 export async function clusterEvents(runDirectory: string, query: JournalQuery = {}): Promise<ClusterEvents> {
-  const { journals, ...rest } = await clusterJournals(runDirectory, query);
+  const { journals, wholeSinceMs: _cut, ...rest } = await clusterJournals(runDirectory, query);
   return { entries: [...inTime(journals)], ...rest };
 }
 

@@ -17,6 +17,8 @@ import { LineReader } from "../control/line-reader.js";
 import { MAX_REQUEST_BYTES, onlyReads, parseRequest } from "../control/protocol.js";
 import { formatHostCache, parseHostCache } from "../heartbeat/saved-state.js";
 import { formatLogRecord } from "../host/log-line.js";
+import { isRequest, readCallMessage, writeCallMessage, type CallReply } from "../peers/call-messages.js";
+import { IncomingCalls } from "../peers/incoming-calls.js";
 import { Datagrams, PcapStream } from "../wire/captured-packets.js";
 import { readFrame } from "../wire/decode.js";
 import { FakeDaemon } from "./fake-cluster.js";
@@ -351,4 +353,33 @@ const packetTargets = [
   },
 ];
 
-export const doors = [...fileTargets, ...controlTargets, ...packetTargets];
+/** Messages of calls between daemons, one a line. `TICKET` stands for the ticket that was drawn last. */
+const callTarget = {
+  name: "peer-call",
+  promise: "a valid message or none, and at most one reply to each; never an exception",
+  words: ["open", "put", "get", "close", "ready", "taken", "piece", "refused", "TICKET", "4195328", "\n"],
+  seeds: [
+    '{"kind":"open","call":"a"}\n{"kind":"put","call":"a","ticket":"TICKET","turn":1,"at":0,"total":3,"data":"AAAA"}\n{"kind":"get","call":"a","ticket":"TICKET","turn":2,"at":0}',
+    '{"kind":"piece","call":"a","at":0,"total":3,"data":"AAAA"}',
+  ],
+  feed(bytes: Uint8Array): string {
+    const replies: CallReply[] = [];
+    const calls = new IncomingCalls(
+      (reply) => replies.push(reply),
+      () => Promise.resolve({ ok: true, value: null }),
+    );
+    for (const line of textOf(bytes).split("\n", 200)) {
+      const ticket = replies.findLast((reply) => reply.kind === "ready")?.ticket ?? "";
+      const message = readCallMessage(textMessage({ call: line.replace("TICKET", ticket) }));
+      if (message === undefined) continue;
+      assert.equal(JSON.stringify(readCallMessage(writeCallMessage(message))), JSON.stringify(message));
+      const before = replies.length;
+      if (isRequest(message)) calls.heard("bravo", message);
+      assert.ok(replies.length <= before + 1);
+    }
+    calls.close();
+    return [...new Set(replies.map(({ kind }) => kind))].join();
+  },
+};
+
+export const doors = [...fileTargets, ...controlTargets, ...packetTargets, callTarget];

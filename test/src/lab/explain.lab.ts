@@ -26,7 +26,17 @@ describeInLab("systole explain", () => {
   /** Runs `systole events --follow` on cluster1 and collects the names of the events. Returns a function that ends it. */
   function follow(): () => void {
     const since = new Date().toISOString();
-    const command = [process.execPath, LAUNCHER, "events", "--follow", "--since", since, "--json"];
+    const command = [
+      process.execPath,
+      LAUNCHER,
+      "events",
+      "--follow",
+      "--since",
+      since,
+      "--node",
+      "cluster1",
+      "--json",
+    ];
     const child = lab.node("cluster1").host.spawn(command, ["ignore", "pipe", "ignore"]);
     let text = "";
     child.stdout?.on("data", (bytes: Buffer) => {

@@ -162,7 +162,7 @@ function hasEnded(child: ChildProcess): boolean {
 const CLOCK_FILE = "/var/log/clock";
 
 /** Gives the daemon its own clock from its next start on: libfaketime reads the time of day from a file, and monotonic time stays real. */
-export function giveClock(node: LabNode): void {
+export function giveClock(node: LabNode<string>): void {
   turnClock(node, "+0");
   node.environment = {
     ...node.environment,
@@ -174,7 +174,7 @@ export function giveClock(node: LabNode): void {
 }
 
 /** Sets the clock off by e.g. `-1h`; takes effect within a second. */
-export function turnClock(node: LabNode, offset: string): void {
+export function turnClock(node: LabNode<string>, offset: string): void {
   node.write([{ path: CLOCK_FILE, text: `${offset}\n` }]);
 }
 

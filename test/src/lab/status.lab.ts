@@ -74,7 +74,9 @@ describeInLab("systole status --check", () => {
     lab.node("cluster1").write([{ path, text: good.replace("listen 80;", "lissten 80;") }]);
     expect(await checked("cluster1", / is stable /)).toBe(0);
     const doctor = async (node: NodeName): Promise<string> => {
-      const { stdout } = await lab.node(node).host.run([process.execPath, LAUNCHER, "doctor"]);
+      const { stdout } = await lab
+        .node(node)
+        .host.run([process.execPath, LAUNCHER, "doctor", "--node", node]);
       return stdout.replaceAll(/\s+/g, " ");
     };
     expect(await doctor("cluster1")).toMatch(/! nginx cannot run on this node: .*"lissten"/);
