@@ -128,7 +128,8 @@ export class Calls {
     if (node.heardAtMs === undefined) return failure("dead", "the node has not been heard yet");
     if (node.dialect === "heartbeat") return failure("unsupported", "the node runs heartbeat");
     const links = node.links.filter(({ state }) => state === "up");
-    if (links.length > 0 && links.every((link) => /^(serial:|\/)/.test(link.name)))
+    // A serial line is named by the path of its device.
+    if (links.length > 0 && links.every((link) => link.name.startsWith("/")))
       return failure("unsupported", "the node is heard only on a serial line, which is too slow for this");
     return this.isForgeable() ? REFUSALS.insecure : undefined;
   }
