@@ -40,7 +40,7 @@ export function toHeartbeat(
   const keys = keysOf(systoleYaml, places, problems);
   const notes: string[] = [];
   const words = resourceWords(settings, groups, notes);
-  const rest = remaining(text, words);
+  const rest = remaining(text, groups, words);
   return {
     files: [
       { name: "ha.cf", text: haCfText(haCf, settings, problems), mode: 0o644 },
@@ -176,7 +176,11 @@ function authKeysText({ sign, keys }: AuthKeys): string {
 }
 
 /** The systole.yaml that stays beside the three files, with what they cannot express. */
-function remaining(text: string, words: ReadonlyMap<string, string>): string {
+function remaining(
+  text: string,
+  groups: readonly WrittenGroup[],
+  words: ReadonlyMap<string, string>,
+): string {
   const document: Document = parseDocument(text);
   for (const key of HEARTBEAT_KEYS) document.delete(key);
   if (document.get("policy") === PLACEMENT) document.delete("policy");
@@ -191,6 +195,13 @@ function remaining(text: string, words: ReadonlyMap<string, string>): string {
       document.setIn(["resources", word], resource);
       document.deleteIn(path);
     }
+  }
+  // In haresources a group has the name of its first resource.
+  for (const { key, resources } of groups) {
+    const files: unknown = document.getIn(["sync", key], true);
+    if (files === undefined) continue;
+    document.deleteIn(["sync", key]);
+    document.setIn(["sync", words.get(resources[0]?.text ?? "")], files);
   }
   const isEmpty = Object.keys((document.toJS() as object | null) ?? {}).length === 0;
   return isEmpty ? "" : document.toString({ lineWidth: 0 });
