@@ -68,8 +68,8 @@ export function shownOf(
 ): { text: string } | { withheld: string } {
   const text = content.toString();
   const described = certificatesIn(text).map(
-    ({ subject, subjectAltName, validTo, serialNumber }) =>
-      `certificate for ${subjectAltName ?? subject}\n  valid until ${validTo}\n  serial number ${serialNumber}\n`,
+    ({ subject, subjectAltName, validTo, fingerprint256 }) =>
+      `certificate for ${subjectAltName ?? subject}\n  valid until ${validTo}\n  SHA-256 ${fingerprint256.replaceAll(":", "")}\n`,
   );
   if (described.length > 0) return { text: described.join("") };
   if (SECRET_NAME.test(path) || SECRET_TEXT.test(text))

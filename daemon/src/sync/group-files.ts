@@ -9,14 +9,13 @@ import {
   MAX_FILE_BYTES,
   refusal,
   Scanner,
+  type Entry,
   type FileList,
 } from "./file-list.js";
 import { placeFiles, removeTemporaries } from "./place-files.js";
 import type { Service, ServicePrograms } from "./service-test.js";
+import { MAX_PIECES, PIECE_BYTES, type Piece } from "./sync-calls.js";
 import { includes, scopeDigest, type Version, type VersionStore } from "./version-store.js";
-
-/** The most that one call fetches. */
-export const PIECE_BYTES = 65_536;
 
 interface GroupFilesInit {
   readonly self: string;
@@ -31,8 +30,7 @@ export interface Offer {
   readonly version: Version;
   /** Whether changes on this node that are in no version may be replaced. They are kept in any case. */
   readonly replacesEdits: boolean;
-  /** Fetches `PIECE_BYTES` of a content from the peer, or the rest of it. */
-  readonly fetch: (digest: string, offset: number) => Promise<Buffer>;
+  readonly fetch: (pieces: Piece[]) => Promise<readonly Buffer[]>;
 }
 
 export function choiceAdvice(group: string): string {
@@ -49,6 +47,8 @@ export function changedNames(before: FileList, after: FileList): string {
 /** Changes run one after the other, and throw `SYNC_REFUSED` or an error of the file system. */
 export class GroupFiles {
   readonly store: VersionStore;
+  /** The service has failed to load the files that are in place. */
+  needsReload = false;
   private readonly scanner = new Scanner();
   private last: Promise<unknown> = Promise.resolve();
 
@@ -138,17 +138,15 @@ export class GroupFiles {
         throw refusal(`${self} has changes of its own (${edits}); ${choiceAdvice(group)}`);
       // Saved first, so that contents which this node has already are not fetched.
       await store.save(service, before);
-      for (const { path, content, bytes } of await store.missing(files))
-        await store.add(path, content, fetched(content, bytes, fetch));
+      await this.fetchContents(await store.missing(files), fetch);
       const after = await this.replace(service, before, files);
       const changes = changedNames(before, after);
       const kept = store.keptWith(version.snapshot, after, `from ${from}${changes && `: ${changes}`}`);
       await store.update({ version, placed: fingerprintOf(after), undo: undefined, kept });
-      if (changes === "") return "";
-      log.info("sync.received", { group, from, changes });
+      if (changes !== "") log.info("sync.received", { group, from, changes });
       const advice = `change files on the serving node; \`systole sync ${group} --versions\` lists the replaced ones`;
       if (losesEdits) log.warn("sync.edits-replaced", { group, edits, advice });
-      await this.reload(service);
+      if (changes !== "" || this.needsReload) await this.reload(service);
       return changes;
     });
   }
@@ -175,6 +173,20 @@ export class GroupFiles {
   async versionFiles(): Promise<FileList> {
     const { version } = this.store.record;
     return version === undefined ? [] : (await this.store.snapshot(version.snapshot)).files;
+  }
+
+  /** Small files share a call, and large ones need several. */
+  private async fetchContents(files: FileList, fetch: Offer["fetch"]): Promise<void> {
+    const isSmall = ({ bytes }: Entry): boolean => bytes <= PIECE_BYTES / MAX_PIECES;
+    const small = files.filter(isSmall);
+    while (small.length > 0) {
+      const batch = small.splice(0, MAX_PIECES);
+      const pieces = await fetch(batch.map(({ content, bytes }) => ({ digest: content, offset: 0, bytes })));
+      for (const [index, { path, content }] of batch.entries())
+        await this.store.add(path, content, pieces.slice(index, index + 1));
+    }
+    for (const { path, content, bytes } of files.filter((entry) => !isSmall(entry)))
+      await this.store.add(path, content, fetched(content, bytes, fetch));
   }
 
   /** Returns the files on disk. The change is undone unless the caller clears `undo` in the same turn. */
@@ -229,8 +241,9 @@ export class GroupFiles {
     ].toSorted((one, other) => (one.path < other.path ? -1 : 1));
   }
 
-  private async reload(service: Service): Promise<void> {
+  async reload(service: Service): Promise<void> {
     const failure = await this.init.programs.run("reload", service);
+    this.needsReload = failure !== undefined;
     if (failure !== undefined)
       throw refusal(`${this.init.self} has the new files, but its service did not load them: ${failure}`);
   }
@@ -260,7 +273,7 @@ export class GroupFiles {
 
 async function* fetched(digest: string, maxBytes: number, fetch: Offer["fetch"]): AsyncGenerator<Buffer> {
   for (let offset = 0; offset < maxBytes; offset += PIECE_BYTES) {
-    const piece = await fetch(digest, offset);
+    const [piece = Buffer.alloc(0)] = await fetch([{ digest, offset, bytes: PIECE_BYTES }]);
     yield piece;
     if (piece.length !== PIECE_BYTES) return;
   }

@@ -12,6 +12,7 @@ import {
   State,
   valueOf,
   type Cause,
+  type Piece,
   type Question,
   type Results,
 } from "./sync-calls.js";
@@ -25,6 +26,8 @@ const MAX_RESTLESS_LOOKS = 30;
 export interface GroupSyncInit extends Pick<DaemonContext, "call" | "isSealed" | "log"> {
   readonly self: string;
   readonly files: GroupFiles;
+  /** Aborts when the daemon stops. */
+  readonly signal: AbortSignal;
   /** As the configuration has it now. */
   readonly service: () => Service;
   readonly serves: () => boolean;
@@ -64,6 +67,22 @@ export class GroupSync {
     }
   }
 
+  async answer(
+    question: Exclude<Question, { ask: "groups" | "list" | "show" }>,
+    from: string,
+  ): Promise<unknown> {
+    const { store, needsReload } = this.files;
+    if (question.ask === "state")
+      return { version: store.record.version, kept: store.record.kept, needsReload };
+    if (question.ask === "take") return this.take(from, question.version, question.cause);
+    if (question.ask === "send") return this.send(question.cause, question.restore);
+    this.expectSealed();
+    const pieces: string[] = [];
+    for (const { digest, offset, bytes } of question.pieces)
+      pieces.push((await store.read(digest, offset, bytes)).toString("base64"));
+    return pieces;
+  }
+
   /** Copies this node's files to all peers for an operator. */
   async send(cause: Cause, restore?: number): Promise<Results> {
     const service = this.init.service();
@@ -73,18 +92,22 @@ export class GroupSync {
   }
 
   /** Fetches a version from a peer and puts it in place. Returns what has changed. */
-  take(from: string, version: Version, cause: Cause): Promise<string> {
+  private take(from: string, version: Version, cause: Cause): Promise<string> {
     const service = this.init.service();
-    const fetch = async (digest: string, offset: number): Promise<Buffer> => {
+    const fetch = async (pieces: Piece[]): Promise<readonly Buffer[]> => {
       this.expectSealed();
-      const answer = await this.ask(from, { ask: "piece", group: service.group, digest, offset }, v.string());
-      return Buffer.from(valueOf(answer), "base64");
+      const answer = await this.ask(
+        from,
+        { ask: "fetch", group: service.group, pieces },
+        v.array(v.string()),
+      );
+      return valueOf(answer).map((piece) => Buffer.from(piece, "base64"));
     };
     const replacesEdits = cause === "choice" || (cause === "auto" && !this.init.serves());
     return this.files.take(service, { from, version, replacesEdits, fetch });
   }
 
-  expectSealed(): void {
+  private expectSealed(): void {
     if (!this.init.isSealed())
       throw refusal(
         `files are only copied over sealed frames, and ${this.init.self} is not in the mode enforce; ${SEAL_ADVICE}`,
@@ -160,7 +183,8 @@ export class GroupSync {
     if (cause === "auto" && unknown.length === 0) await this.expectIntended(service, files);
     await this.files.publish(service, files, all);
     this.wasInStep = this.init.serves();
-    return "is the source";
+    if (this.files.needsReload) await this.files.reload(service);
+    return "its files are the source";
   }
 
   /** Throws for changes that only an operator may have copied. */
@@ -187,12 +211,9 @@ export class GroupSync {
     if (!state.ok) return { node, ok: false, reason: state.reason };
     const service = this.init.service();
     const { version } = this.files.store.record;
+    const isDone = includes(state.value.version, version) && !state.value.needsReload;
     const same = { node, ok: true, reason: "has the same files" };
-    if (
-      version?.scope !== scopeDigest(service) ||
-      (cause === "auto" && includes(state.value.version, version))
-    )
-      return same;
+    if (version?.scope !== scopeDigest(service) || (cause === "auto" && isDone)) return same;
     const answer = await this.ask(node, { ask: "take", group: service.group, version, cause }, v.string());
     if (!answer.ok) return { node, ok: false, reason: answer.reason };
     return answer.value === "" ? same : { node, ok: true, reason: `updated ${answer.value}` };
@@ -203,7 +224,7 @@ export class GroupSync {
     question: Question,
     schema: v.GenericSchema<unknown, Value>,
   ): Promise<NodeAnswer<Value>> {
-    const timeoutMs = question.ask === "take" ? COPY_MS : undefined;
+    const timeoutMs = question.ask === "state" ? undefined : COPY_MS;
     return checked(await this.init.call(node, "sync", question, { timeoutMs }), schema);
   }
 
@@ -211,7 +232,7 @@ export class GroupSync {
   private report(problem: string | undefined): void {
     const [before, now] = [this.problem, problem].map((text) => text?.replaceAll(/\d+/g, ""));
     this.problem = problem;
-    if (before === now) return;
+    if (before === now || this.init.signal.aborted) return;
     const { group } = this.init.service();
     if (problem === undefined) this.init.log.info("sync.recovered", { group });
     else this.init.log.warn("sync.failed", { group, reason: problem });

@@ -1,5 +1,6 @@
 // Replaces the files below the paths of a rule. All new files are written beside the old ones first and then renamed, so that a full disk replaces
-// none of them, and a certificate and its key change within milliseconds of each other.
+// none of them, and a certificate and its key change right after each other.
+import { createHash } from "node:crypto";
 import { constants } from "node:fs";
 import { lchown, mkdir, open, readdir, rename, rm, rmdir, symlink, unlink } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
@@ -12,6 +13,7 @@ import {
   ifMissing,
   inDirectory,
   piecesOf,
+  refusal,
   TEMPORARY,
   type Entry,
   type FileList,
@@ -87,7 +89,13 @@ async function prepare(
     : open(temporary, "wx", 0o600));
   try {
     if (kind === "file") {
-      for await (const piece of piecesOf(join(contents, content))) await file.appendFile(piece);
+      const [stored, hash] = [join(contents, content), createHash("sha256")];
+      for await (const piece of piecesOf(stored)) {
+        hash.update(piece);
+        await file.appendFile(piece);
+      }
+      if (hash.digest("hex") !== content)
+        throw refusal(`the kept copy of ${path} is damaged; check the disk, and delete ${stored}`);
       await file.utimes(new Date(), new Date(modifiedMs));
     }
     await file.chown(uid, gid);

@@ -4,7 +4,7 @@ import type { NodeAnswer } from "../peers/service.js";
 import { Count, Digest, FileList, refusal } from "./file-list.js";
 import { Kept, Version } from "./version-store.js";
 
-/** The largest group needs about two minutes on a quiet network. */
+/** How long a node waits for a peer to fetch and test a version. The peer goes on afterwards. */
 export const COPY_MS = 600_000;
 
 /** Files of one node whose contents `systole diff` shows. */
@@ -12,6 +12,18 @@ export const MAX_SHOWN_FILES = 20;
 
 const group = v.string();
 const Path = v.pipe(v.string(), v.startsWith("/"));
+
+/** The most that one call fetches. */
+export const PIECE_BYTES = 262_144;
+export const MAX_PIECES = 32;
+
+const Piece = v.object({ digest: Digest, offset: Count, bytes: Count });
+export type Piece = v.InferOutput<typeof Piece>;
+const Pieces = v.pipe(
+  v.array(Piece),
+  v.maxLength(MAX_PIECES),
+  v.check((all) => all.reduce((sum, { bytes }) => sum + bytes, 0) <= PIECE_BYTES),
+);
 
 export const Question = v.variant("ask", [
   v.object({ ask: v.literal("groups") }),
@@ -24,7 +36,7 @@ export const Question = v.variant("ask", [
   }),
   v.object({ ask: v.literal("show"), group, paths: v.pipe(v.array(Path), v.maxLength(MAX_SHOWN_FILES)) }),
   v.object({ ask: v.literal("state"), group }),
-  v.object({ ask: v.literal("piece"), group, digest: Digest, offset: Count }),
+  v.object({ ask: v.literal("fetch"), group, pieces: Pieces }),
   /** The called node fetches this version from the caller. */
   v.object({
     ask: v.literal("take"),
@@ -55,7 +67,11 @@ export type Groups = v.InferOutput<typeof Groups>;
 export const Listing = v.object({ files: v.optional(FileList), problem: v.optional(v.string()) });
 export const Shown = v.array(v.union([v.object({ text: v.string() }), v.object({ withheld: v.string() })]));
 export type Shown = v.InferOutput<typeof Shown>;
-export const State = v.object({ version: v.optional(Version), kept: v.array(Kept) });
+export const State = v.object({
+  version: v.optional(Version),
+  kept: v.array(Kept),
+  needsReload: v.boolean(),
+});
 
 /** What a copy did on each node. */
 export const Results = v.array(v.object({ node: v.string(), ok: v.boolean(), reason: v.string() }));

@@ -18,7 +18,7 @@ import {
   Scanner,
   type FileList,
 } from "./file-list.js";
-import { GroupFiles, PIECE_BYTES } from "./group-files.js";
+import { GroupFiles } from "./group-files.js";
 import { GroupSync } from "./group-sync.js";
 import { serviceOf, ServicePrograms } from "./service-test.js";
 import { Question, type Groups, type Shown } from "./sync-calls.js";
@@ -80,19 +80,7 @@ class SyncTask implements DaemonTask {
       const problem = (await this.groups.get(group ?? ""))?.problem;
       return { problem, ...(fingerprintOf(files) !== unless && { files }) };
     }
-    const sync = await this.syncOf(question.group);
-    const { store } = sync.files;
-    switch (question.ask) {
-      case "state":
-        return { version: store.record.version, kept: store.record.kept };
-      case "piece":
-        sync.expectSealed();
-        return (await store.read(question.digest, question.offset, PIECE_BYTES)).toString("base64");
-      case "take":
-        return sync.take(from, question.version, question.cause);
-      case "send":
-        return sync.send(question.cause, question.restore);
-    }
+    return (await this.syncOf(question.group)).answer(question, from);
   }
 
   private lookAfter(group: string, pauseMs: number): void {
@@ -131,7 +119,8 @@ class SyncTask implements DaemonTask {
     const { self } = model();
     const name = `${group.replaceAll(/[^\w-]/g, "_").slice(0, 64)}-${digestOf(group).slice(0, 8)}`;
     const store = await VersionStore.open(join(directories.state, "sync", name));
-    const files = new GroupFiles({ self, store, programs: this.programs, log, signal: this.stopping.signal });
+    const { signal } = this.stopping;
+    const files = new GroupFiles({ self, store, programs: this.programs, log, signal });
     const service = () => serviceOf(model(), group);
     await files.recover(service());
     const serves = () => this.sourceOf(group) === self;
@@ -141,7 +130,7 @@ class SyncTask implements DaemonTask {
         .nodes.filter(
           (node) => node.kind === "normal" && node.name !== self && mayRun(model(), group, node.name),
         );
-    return new GroupSync({ self, files, service, serves, peers, log, call, isSealed });
+    return new GroupSync({ self, files, service, serves, peers, log, call, isSealed, signal });
   }
 
   /** The node that serves the group. Of a group with copies: the promoted one, or else the first that runs. */

@@ -10,6 +10,7 @@ import {
   digestOf,
   FileList,
   fingerprintOf,
+  ifMissing,
   inDirectory,
   piecesOf,
   refusal,
@@ -174,7 +175,8 @@ export class VersionStore {
     ])) {
       if (digest === undefined) continue;
       needed.add(digest);
-      for (const { content } of (await this.snapshot(digest)).files) needed.add(content);
+      for (const { content } of (await this.snapshot(digest).catch(ifMissing))?.files ?? [])
+        needed.add(content);
     }
     for (const name of await readdir(this.contents))
       if (!needed.has(name)) await rm(join(this.contents, name));

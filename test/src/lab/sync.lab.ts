@@ -1,0 +1,215 @@
+// Three nodes with nginx keep their files equal: a renewed certificate reaches all of them, and broken or stale files reach none.
+import { X509Certificate } from "node:crypto";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { CLUSTER_ADDRESS, nginxConf } from "./cluster-files.js";
+import { describeInLab } from "./in-lab.js";
+import { ManyNodes } from "./many-nodes.js";
+import { LAUNCHER } from "./programs.js";
+import { monotonicMs, waitFor } from "./wait.js";
+
+const NAMES = ["alpha", "bravo", "charlie"];
+const ADDRESSES = new Map(NAMES.map((name, index) => [name, `10.10.180.${String(101 + index)}`]));
+const YAML = "/etc/ha.d/systole.yaml";
+const CONF = "/etc/nginx/nginx.conf";
+const TLS = "/etc/nginx/tls";
+const CERTIFICATE = `${TLS}/live/fullchain.pem`;
+const PAGE = "/var/www/html/index.html";
+const GOOD = nginxConf().replace(
+  "listen 80;",
+  `listen ${CLUSTER_ADDRESS}:443 ssl;
+    ssl_certificate ${CERTIFICATE};
+    ssl_certificate_key ${TLS}/live/privkey.pem;
+    include local.conf;`,
+);
+const SYSTOLE_YAML = `timings: { keepalive: 500ms, warntime: 2s, deadtime: 3s, initdead: 60s }
+nodes:
+${NAMES.map((name) => `  ${name}: { address: ${ADDRESSES.get(name) ?? ""} }\n`).join("")}media: [{ unicast: { interface: eth0 } }]
+authentication: { method: sha1, key: { file: cluster.key } }
+security: { mode: "off" }
+plugins: [{ use: quorum-majority }]
+quorum: [majority]
+groups:
+  web: { resources: [${CLUSTER_ADDRESS}/24/eth0, nginx], prefer: [alpha, bravo], failback: auto }
+`;
+const SYNC = "sync: { web: { paths: [/etc/nginx, /var/www/html], exclude: [local.conf], copy: manual } }\n";
+
+describeInLab("equal files on three nodes", () => {
+  let lab: ManyNodes;
+  const read = (name: string, path: string): string => lab.node(name).read(path);
+  const write = (name: string, path: string, text: string): void => lab.node(name).write([{ path, text }]);
+  const logOf = (name: string): string => read(name, "/var/log/daemon.log");
+  const serialOn = (name: string): number =>
+    Number(new X509Certificate(read(name, CERTIFICATE)).serialNumber);
+  const until = (what: string, holds: () => boolean | Promise<boolean>) =>
+    waitFor(what, holds, {
+      timeoutMs: 60_000,
+      everyMs: 100,
+      describe: () => NAMES.map((name) => lab.node(name).logTail()).join("\n\n"),
+    });
+
+  async function run(name: string, command: readonly string[], exitCode = 0): Promise<string> {
+    const { code, stdout, stderr } = await lab.node(name).host.run(command, "", 160_000);
+    const output = stdout + stderr;
+    expect({ code, output }).toEqual({ code: exitCode, output });
+    return output;
+  }
+  const shell = (name: string, script: string) => run(name, ["sh", "-ec", script]);
+  const systole = (name: string, words: string, exitCode = 0) =>
+    run(name, [process.execPath, LAUNCHER, ...words.split(" ")], exitCode);
+
+  /** As certbot does: new files in archive, and then the links in live. */
+  const renew = (name: string, serial: number, links = "fullchain privkey") =>
+    shell(
+      name,
+      `mkdir -p ${TLS}/archive ${TLS}/live; cd ${TLS}/archive
+      openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=example.com -set_serial ${serial} \
+        -keyout privkey${serial}.pem -out fullchain${serial}.pem 2>/dev/null
+      for one in ${links}; do ln -sf ../archive/\${one}${serial}.pem ../live/$one.pem; done`,
+    );
+
+  const serves = (name: string, serial: number) =>
+    until(`${name} to serve the certificate ${serial}`, async () => {
+      const script = `timeout 3 openssl s_client -connect ${CLUSTER_ADDRESS}:443 | openssl x509 -noout -serial`;
+      const owner = (await lab.status("charlie"))?.groups[0]?.owner;
+      return (
+        owner === name &&
+        (await lab.node("charlie").host.run(["sh", "-c", script])).stdout === `serial=0${serial}\n`
+      );
+    });
+
+  beforeAll(async () => {
+    lab = await ManyNodes.open(ADDRESSES, SYSTOLE_YAML);
+    for (const name of NAMES) {
+      write(name, CONF, GOOD);
+      write(name, "/etc/nginx/local.conf", name === "charlie" ? "gzip on;\n" : "");
+      write(name, "/var/log/nginx/error.log", "");
+      await renew(name, 1);
+      await systole(name, "keys new");
+      const key = `/etc/ha.d/keys/${name}.pub`;
+      for (const other of NAMES) write(other, key, read(name, key));
+    }
+    write("alpha", PAGE, "first\n");
+    await lab.start();
+    await serves("alpha", 1);
+  });
+
+  it("compares the files of nginx without `sync` and without sealed frames, but shows no content", async () => {
+    const shown = await systole("bravo", "diff web", 2);
+    expect(shown).toContain(`${CERTIFICATE}: differs between alpha and bravo`);
+    expect(shown).toContain("local.conf: differs between alpha and charlie");
+    expect(shown).not.toMatch(/nginx\.conf|gzip/);
+  });
+
+  it("copies nothing before frames are sealed, and says how to seal them", async () => {
+    write("alpha", YAML, SYSTOLE_YAML + SYNC);
+    expect(await systole("alpha", "check")).toContain("systole keys new");
+    await systole("alpha", "apply");
+    expect(await systole("bravo", "sync web", 1)).toContain("systole keys new");
+    expect(read("bravo", PAGE)).toBe("");
+    for (const name of NAMES) {
+      await lab.node(name).losePower(CLUSTER_ADDRESS);
+      write(name, YAML, read(name, YAML).replace(/mode: \S+/, "mode: enforce"));
+    }
+    await until("the daemons to end", () => NAMES.every((name) => !lab.node(name).isLaunched()));
+    await lab.start();
+    await serves("alpha", 1);
+  });
+
+  it("shows changed lines but no key, and copies on request with owners and modes", async () => {
+    write("bravo", CONF, GOOD.replace("1024", "512"));
+    await shell("alpha", `chmod 640 ${PAGE}; chgrp www-data ${PAGE} || true`);
+    const shown = await systole("charlie", "diff web", 2);
+    expect(shown).toContain("+events { worker_connections 512; }");
+    expect(shown).not.toContain(read("alpha", `${TLS}/live/privkey.pem`).split("\n")[2]);
+    await systole("charlie", "sync web");
+    expect(await systole("charlie", "diff")).toBe("web: the files are equal on alpha, bravo, charlie\n");
+    const stat = `stat -c '%U %G %a %Y' ${PAGE} ${TLS}/archive/privkey1.pem`;
+    expect(await shell("bravo", stat)).toBe(await shell("alpha", stat));
+    expect(read("charlie", "/etc/nginx/local.conf")).toBe("gzip on;\n");
+  });
+
+  it("has a renewed certificate on all nodes within seconds", async () => {
+    write("alpha", YAML, read("alpha", YAML).replace("copy: manual", "copy: auto"));
+    await systole("alpha", "apply");
+    await renew("alpha", 2);
+    const sinceMs = monotonicMs();
+    await until("the certificate on all nodes", () => NAMES.every((name) => serialOn(name) === 2));
+    expect(monotonicMs() - sinceMs).toBeLessThan(20_000);
+  });
+
+  it("waits for the key of a new certificate", async () => {
+    await renew("alpha", 3, "fullchain");
+    await until("the refusal", () => logOf("alpha").includes("does not match the key"));
+    expect(NAMES.map(serialOn)).toEqual([3, 2, 2]);
+    await shell("alpha", `ln -sf ../archive/privkey3.pem ${TLS}/live/privkey.pem`);
+    await until("the certificate on all nodes", () => NAMES.every((name) => serialOn(name) === 3));
+  });
+
+  it("does not copy a broken configuration, and restores the last good one", async () => {
+    write("alpha", CONF, GOOD.replace("listen", "lissten"));
+    await until("the refusal", () => /sync\.failed.*lissten/.test(logOf("alpha")));
+    expect(await systole("bravo", "sync web", 1)).toContain('unknown directive "lissten"');
+    expect(await systole("bravo", "diff web", 2)).toContain("The last copy has failed");
+    expect([read("bravo", CONF), read("charlie", CONF)]).toEqual([GOOD, GOOD]);
+    const [last] = (await systole("alpha", "sync web --versions")).match(/(?<=^ +)\d+/gm)?.slice(-1) ?? [];
+    await systole("alpha", `sync web --restore ${last}`);
+    expect(read("alpha", CONF)).toBe(GOOD);
+  });
+
+  it("does not touch the files of a node on which the new ones would fail", async () => {
+    const stat = `stat -c '%i %z' ${CONF}`;
+    const before = await shell("charlie", stat);
+    write("alpha", CONF, GOOD.replace("include", "gzip off; include"));
+    await until("the refusal", () => /charlie keeps its files.*duplicate/.test(logOf("alpha")));
+    expect(read("bravo", CONF)).toContain("gzip off");
+    expect(await shell("charlie", stat)).toBe(before);
+    write("charlie", "/etc/nginx/local.conf", "");
+    await until("another attempt", () => read("charlie", CONF).includes("gzip off"));
+  });
+
+  it("gives newer files to a node that returns and takes the group back", async () => {
+    await lab.node("alpha").losePower(CLUSTER_ADDRESS);
+    await serves("bravo", 3);
+    expect(await systole("bravo", "diff web", 1)).toContain("alpha was not compared");
+    await renew("bravo", 4);
+    await until("the certificate on charlie", () => serialOn("charlie") === 4);
+    await lab.node("alpha").start();
+    await serves("alpha", 4);
+    expect(NAMES.map(serialOn)).toEqual([4, 4, 4]);
+  });
+
+  it("copies and deletes many files, and a large one, while all nodes stay alive", async () => {
+    const before = NAMES.map((name) => logOf(name).length);
+    await shell(
+      "alpha",
+      "cd /var/www; mkdir new; head -c 3000000 /dev/urandom >new/large; seq 300 | split -l1 - new/; mv new html",
+    );
+    await systole("alpha", "sync web");
+    const sum = "cat /var/www/html/new/* | sha256sum";
+    expect(await shell("charlie", sum)).toBe(await shell("alpha", sum));
+    lab.node("alpha").remove("/var/www/html/new");
+    await until("the deletion", () => NAMES.every((name) => !lab.node(name).has("/var/www/html/new")));
+    expect(NAMES.map((name, index) => logOf(name).slice(before[index])).join()).not.toContain("to=dead");
+  });
+
+  it("undoes a copy that a power failure has interrupted, and then repeats it", async () => {
+    await shell("alpha", "cd /var/www; mkdir new; seq 300 | split -l1 - new/; mv new html");
+    await waitFor("the copy to begin", () => lab.node("bravo").has("/var/www/html/new"), {
+      timeoutMs: 120_000,
+      everyMs: 2,
+    });
+    await lab.node("bravo").losePower(CLUSTER_ADDRESS);
+    await until("the daemon to end", () => !lab.node("bravo").isLaunched());
+    await lab.node("bravo").start();
+    await until(
+      "the second copy",
+      () => logOf("bravo").split("sync.undone")[1]?.includes("sync.received") === true,
+    );
+    const list = "ls -AR /var/www/html | sha256sum";
+    expect(await shell("bravo", list)).toBe(await shell("alpha", list));
+  });
+
+  afterAll(async () => {
+    expect(await lab.close()).toEqual([]);
+  });
+});
