@@ -134,6 +134,9 @@ const SENTENCES: Readonly<Record<string, (fields: EventFields, self: string) => 
     `records for the whole cluster: ${text(what)} (version ${text(version)})`,
   "record.replaced": ({ by, version, lost, instead }) =>
     `takes the newer cluster record of ${text(by)} (version ${text(version)}); lost: ${text(lost) || "nothing"}; new: ${text(instead) || "nothing"}`,
+  "sync.received": ({ group, from, changes }) =>
+    `receives files of ${text(group)} from ${text(from)}: ${text(changes)}`,
+  "sync.failed": ({ group, reason }) => `cannot copy the files of ${text(group)}: ${text(reason)}`,
   "record.unusable": ({ why, advice }) =>
     `cannot use the cluster record on its disk: ${text(why)}; ${text(advice)}`,
   "record.refused": ({ from, why }) => `refuses the cluster record of ${text(from)}: ${text(why)}`,
