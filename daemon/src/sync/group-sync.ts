@@ -50,20 +50,24 @@ export class GroupSync {
     this.files = init.files;
   }
 
-  /** Called about every second with `copy: auto`. Copies files that have not changed since the last call. Never rejects. */
+  /** Called about every second. With `copy: auto` it copies files that have not changed since the last call. Never rejects. */
   async watch(): Promise<void> {
     const service = this.init.service();
+    const serves = this.init.serves();
     try {
-      if (this.init.serves()) return await this.watchServing(service);
+      if (service.copy === "manual") return;
+      if (serves) return await this.watchServing(service);
       this.problem = undefined;
       this.last.situation = "";
       if (!this.wasInStep) return;
       // A change in the last second before the group moved is still copied.
-      await this.round("auto", await this.files.list(service)).finally(() => (this.wasInStep = false));
+      await this.round("auto", await this.files.list(service));
     } catch (error) {
       this.report(reasonOf(error));
       // The next look must clear a problem that has gone.
       if (this.last.pauseLooks === 0) this.last.situation = "";
+    } finally {
+      this.wasInStep &&= serves;
     }
   }
 

@@ -89,7 +89,7 @@ class SyncTask implements DaemonTask {
       const rule = this.context.model().sync?.find((one) => one.group === group);
       if (rule === undefined) return void this.timers.delete(group);
       const sync = await this.syncOf(group);
-      if (rule.copy === "auto") await sync.watch();
+      await sync.watch();
       this.lookAfter(group, LOOK_PAUSE_MS + PAUSE_PER_FILE_MS * sync.seen.length);
     };
     const failed = (error: unknown): void => {

@@ -155,6 +155,17 @@ describe("copies between two nodes", () => {
     expect((await on("alpha").send("request"))[1]?.reason).toContain("did not load them");
   });
 
+  it("do not begin on a former serving node when `copy` becomes auto", async () => {
+    const { world, watch } = await pair();
+    world.serving = "bravo";
+    write("alpha", "page", "edited");
+    for (const copy of ["manual", "auto"] as const) {
+      service = { ...service, copy };
+      await watch("alpha");
+    }
+    expect(read("bravo")).toBe("one");
+  });
+
   it("are undone at the start after a crash", async () => {
     const { on, start } = await pair();
     const { store } = on("bravo").files;
