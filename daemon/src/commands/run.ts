@@ -184,9 +184,7 @@ async function serve(
       loaded: pluginsLoaded,
     }));
     const restart = () => replaceDaemon({ ...successionOf(running, reloads, journal), environment });
-    const requests = { ...reloads.requests(running), restart };
-    services = servicesOf(running, requests, reloads, options, outputs);
-    sockets.attach(running, requests, services);
+    services = attach(sockets, running, restart, reloads, options, outputs);
     if (stopping.signal.aborted) void leave();
     else if (reloadWanted) reload();
     const end = await stopSignals.endOf(running);
@@ -194,10 +192,7 @@ async function serve(
     result = answerToStop(running.status(), end);
     return end.exitCode;
   } catch (error) {
-    if (stopping.signal.aborted && handle === undefined && sockets !== undefined) {
-      log.info("daemon.stopped", { reason: "stopped while starting" });
-      return EXIT_CODES.ok;
-    }
+    if (stopping.signal.aborted && handle === undefined && sockets !== undefined) return stoppedEarly(log);
     if (sockets !== undefined) journal.logger.error("daemon.failed", { reason: String(error) });
     throw error;
   } finally {
@@ -209,23 +204,33 @@ async function serve(
   }
 }
 
+function stoppedEarly(log: Logger): number {
+  log.info("daemon.stopped", { reason: "stopped while starting" });
+  return EXIT_CODES.ok;
+}
+
 /** Called while this daemon still holds the socket, because the next one goes on with the alerts that are left. */
 async function closeOutputs({ alerts, journal }: EventOutputs): Promise<void> {
   await alerts.close();
   await journal.close();
 }
 
-function servicesOf(
+/** From now on commands and peers are answered. */
+function attach(
+  sockets: ControlSockets,
   handle: ClusterHandle,
-  requests: DaemonRequests,
+  restart: DaemonRequests["restart"],
   reloads: Reloads,
   { haDir, stateDir, runDir }: RunOptions,
   { journal, log }: EventOutputs,
 ): DaemonServices {
   const directories = { ha: resolve(haDir), state: resolve(stateDir), run: resolve(runDir) };
   const model = () => reloads.configuration.model;
+  const requests = { ...reloads.requests(handle), restart };
   const daemon = { handle, requests, model, directories, log, events: journal.recent };
-  return new DaemonServices(daemon, () => reloads.crcWatch());
+  const services = new DaemonServices(daemon, () => reloads.crcWatch());
+  sockets.attach(handle, requests, services);
+  return services;
 }
 
 function reloadsOf(

@@ -13,7 +13,7 @@ describeInLab("systole explain", () => {
   let endFollowing: () => void;
 
   beforeAll(async () => {
-    lab = await Lab.open({ implementation: "systole" });
+    lab = await Lab.open({ implementation: "systole", variant: { deadtimeSeconds: 3, initdeadSeconds: 6 } });
     await Promise.all(NODE_NAMES.map((name) => lab.node(name).start()));
     await settledOn(lab, "master");
     endFollowing = follow();
