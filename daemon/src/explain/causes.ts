@@ -61,6 +61,7 @@ const ofItself: Rule = (entry) => field(entry, "node") === entry.node;
 const ownedHere: Rule = (entry, cause) => field(cause, "owner") === entry.node;
 const ownedElsewhere: Rule = (entry, cause) => field(cause, "owner") !== entry.node;
 const isDead: Rule = (entry) => field(entry, "to") === "dead";
+const isStopping: Rule = (entry) => field(entry, "state") === "stopping";
 const mayNotServe: Rule = (_entry, cause) => field(cause, "serves") === false;
 const mayServe: Rule = (_entry, cause) => field(cause, "serves") === true;
 
@@ -168,7 +169,7 @@ const RULES: Readonly<Record<string, Rules>> = {
   "group.restarted": { "operator.requested": requested("restart") },
   "group.seen": {
     ...OF_A_DEATH,
-    "group.claimed": either(both(sameGroup, same("owner")), otherGroup),
+    "group.claimed": either(both(sameGroup, either(same("owner"), soon(isStopping))), otherGroup),
     "group.seen": either(both(sameGroup, same("owner")), otherGroup),
     "resource.failed": sameGroup,
     "resource.start-failed": sameGroup,
@@ -200,7 +201,8 @@ const RULES: Readonly<Record<string, Rules>> = {
     "resource.started": sameGroup,
   },
   "resource.stopped": {
-    "group.claimed": both(sameGroup, ownedElsewhere),
+    // The new owner may stop resources too, before it starts them.
+    "group.claimed": both(sameGroup, either(ownedElsewhere, soon(always))),
     "group.seen": both(
       sameGroup,
       either(ownedElsewhere, (_entry, cause) => hasCause(cause, "start-order")),
@@ -225,11 +227,13 @@ const RULES: Readonly<Record<string, Rules>> = {
   "daemon.stopped": { "operator.requested": requested("stop"), "daemon.signal": always },
 };
 
-/** Cause and entry are of one node. A claim is the exception: another node may claim a group for the node that then starts it. */
+/** Cause and entry are of one node. There are two exceptions: other nodes follow a claim, and see what the owner of a group does. */
 function isOfOneNode(entry: JournalEntry, cause: JournalEntry): boolean {
-  return (
-    entry.node === cause.node || (cause.name === "group.claimed" && cause.fields["owner"] === entry.node)
-  );
+  if (entry.node === cause.node) return true;
+  const seesOwner = entry.name === "group.seen" && field(entry, "owner") === cause.node;
+  if (cause.name !== "group.claimed") return seesOwner && soon(sameGroup)(entry, cause);
+  const follows = entry.name === "group.seen" || entry.name === "resource.stopped";
+  return ownedHere(entry, cause) || (follows && soon(sameGroup)(entry, cause));
 }
 
 /** An entry with its place among all entries. */

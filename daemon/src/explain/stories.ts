@@ -167,7 +167,12 @@ export class Stories {
     let shownAt = cause?.shownAt;
     if (isPart(entry, this.subject)) {
       if (story.spans.length < STORY_STEPS) story.spans.push(...spans);
-      if (isShown(entry, cause?.entry)) {
+      const isBystander =
+        entry.name === "group.seen" &&
+        cause !== undefined &&
+        entry.fields["owner"] !== entry.node &&
+        !story.steps.some((step) => step.entry.node === entry.node);
+      if (!isBystander && isShown(entry, cause?.entry)) {
         story.add({ entry, at, wallMs, causeAt: shownAt });
         shownAt = at;
       }

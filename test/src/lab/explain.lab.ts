@@ -2,7 +2,7 @@
 // effect, `systole events` follows it all, and a restart of the daemon loses nothing.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { CLUSTER_ADDRESS, NODE_NAMES } from "./cluster-files.js";
-import { closeLab, describeInLab, PATIENCE_MS, settledOn, systole } from "./in-lab.js";
+import { closeLab, describeInLab, joined, PATIENCE_MS, settledOn, systole } from "./in-lab.js";
 import { Lab } from "./lab.js";
 import { LAUNCHER } from "./programs.js";
 import { waitFor } from "./wait.js";
@@ -16,6 +16,7 @@ describeInLab("systole explain", () => {
     lab = await Lab.open({ implementation: "systole", variant: { deadtimeSeconds: 3, initdeadSeconds: 6 } });
     await Promise.all(NODE_NAMES.map((name) => lab.node(name).start()));
     await settledOn(lab, "master");
+    await joined(lab, "cluster1");
     endFollowing = follow();
   });
   afterAll(async () => {
@@ -101,6 +102,7 @@ describeInLab("systole explain", () => {
   });
 
   it("shows that an operator moved a group and restarted a resource", async () => {
+    await joined(lab, "cluster1");
     expect(await systole(lab, "cluster1", "move", "nginx", "cluster1")).toContain("runs on cluster1");
     await explains(
       "nginx",
