@@ -8,7 +8,7 @@ import { composeCluster, type ComposeOptions } from "../compose.js";
 import type { Machine } from "../config/local-machine.js";
 import { CLIENT_API } from "../config/model-plugins.js";
 import { isGood, readConfig, type GoodConfig, type LoadedConfig } from "../config/read-config.js";
-import type { Answer, ClusterHandle, ClusterStatus } from "../control/cluster-handle.js";
+import type { Answer, ClusterHandle, ClusterStatus, DaemonRequests } from "../control/cluster-handle.js";
 import { ControlSockets } from "../control/control-server.js";
 import { EXIT_CODES } from "../exit-codes.js";
 import { GroupNames } from "../explain/names.js";
@@ -20,6 +20,7 @@ import { Systemd } from "../host/systemd.js";
 import type { JournalEntry } from "../journal/journal-entry.js";
 import { Journal, keptBy } from "../journal/journal.js";
 import { journalDirectory } from "../journal/read-journal.js";
+import { DaemonServices } from "../peers/daemon-services.js";
 import type { LoadedPlugin } from "../plugins/load-plugins.js";
 import { PluginGuard } from "../plugins/plugin-guard.js";
 import { runningBy, type ExamineRequest } from "../reconfigure/configuration-change.js";
@@ -162,7 +163,8 @@ async function serve(
   };
   const environment = { ...process.env };
   const systemd = Systemd.find(parts.environment ?? process.env, log);
-  const reloads = reloadsOf(loaded, options, parts, outputs);
+  let services: DaemonServices | undefined;
+  const reloads = reloadsOf(loaded, options, parts, outputs, () => services?.configured());
   let reloadWanted = false;
   const reload = () => {
     if (handle === undefined) return void (reloadWanted = true);
@@ -182,7 +184,7 @@ async function serve(
       loaded: pluginsLoaded,
     }));
     const restart = () => replaceDaemon({ ...successionOf(running, reloads, journal), environment });
-    sockets.attach(running, { ...reloads.requests(running), restart });
+    services = attach(sockets, running, restart, reloads, options, outputs);
     if (stopping.signal.aborted) void leave();
     else if (reloadWanted) reload();
     const end = await stopSignals.endOf(running);
@@ -190,18 +192,21 @@ async function serve(
     result = answerToStop(running.status(), end);
     return end.exitCode;
   } catch (error) {
-    if (stopping.signal.aborted && handle === undefined && sockets !== undefined) {
-      log.info("daemon.stopped", { reason: "stopped while starting" });
-      return EXIT_CODES.ok;
-    }
+    if (stopping.signal.aborted && handle === undefined && sockets !== undefined) return stoppedEarly(log);
     if (sockets !== undefined) journal.logger.error("daemon.failed", { reason: String(error) });
     throw error;
   } finally {
+    await services?.close();
     await closeOutputs(outputs);
     await sockets?.close(result);
     systemd?.close();
     endListening();
   }
+}
+
+function stoppedEarly(log: Logger): number {
+  log.info("daemon.stopped", { reason: "stopped while starting" });
+  return EXIT_CODES.ok;
 }
 
 /** Called while this daemon still holds the socket, because the next one goes on with the alerts that are left. */
@@ -210,11 +215,30 @@ async function closeOutputs({ alerts, journal }: EventOutputs): Promise<void> {
   await journal.close();
 }
 
+/** From now on commands and peers are answered. */
+function attach(
+  sockets: ControlSockets,
+  handle: ClusterHandle,
+  restart: DaemonRequests["restart"],
+  reloads: Reloads,
+  { haDir, stateDir, runDir }: RunOptions,
+  { journal, log }: EventOutputs,
+): DaemonServices {
+  const directories = { ha: resolve(haDir), state: resolve(stateDir), run: resolve(runDir) };
+  const model = () => reloads.configuration.model;
+  const requests = { ...reloads.requests(handle), restart };
+  const daemon = { handle, requests, model, directories, log, events: journal.recent };
+  const services = new DaemonServices(daemon, () => reloads.crcWatch());
+  sockets.attach(handle, requests, services);
+  return services;
+}
+
 function reloadsOf(
   loaded: GoodConfig,
   options: RunOptions,
   { machine }: RunParts,
   { journal, alerts, log }: EventOutputs,
+  reconfigured: () => void,
 ): Reloads {
   const configuration = new RunningConfiguration({
     options: loadOptions(options),
@@ -227,6 +251,7 @@ function reloadsOf(
     holds: (model) => {
       logConfigured(journal, model, "daemon.groups");
       alerts.use(model);
+      reconfigured();
     },
   });
   return new Reloads(log, loaded, configuration);

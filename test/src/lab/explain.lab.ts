@@ -2,7 +2,7 @@
 // effect, `systole events` follows it all, and a restart of the daemon loses nothing.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { CLUSTER_ADDRESS, NODE_NAMES } from "./cluster-files.js";
-import { closeLab, describeInLab, PATIENCE_MS, settledOn, systole } from "./in-lab.js";
+import { closeLab, describeInLab, joined, PATIENCE_MS, settledOn, systole } from "./in-lab.js";
 import { Lab } from "./lab.js";
 import { LAUNCHER } from "./programs.js";
 import { waitFor } from "./wait.js";
@@ -13,9 +13,10 @@ describeInLab("systole explain", () => {
   let endFollowing: () => void;
 
   beforeAll(async () => {
-    lab = await Lab.open({ implementation: "systole" });
+    lab = await Lab.open({ implementation: "systole", variant: { deadtimeSeconds: 3, initdeadSeconds: 6 } });
     await Promise.all(NODE_NAMES.map((name) => lab.node(name).start()));
     await settledOn(lab, "master");
+    await joined(lab, "cluster1");
     endFollowing = follow();
   });
   afterAll(async () => {
@@ -26,7 +27,17 @@ describeInLab("systole explain", () => {
   /** Runs `systole events --follow` on cluster1 and collects the names of the events. Returns a function that ends it. */
   function follow(): () => void {
     const since = new Date().toISOString();
-    const command = [process.execPath, LAUNCHER, "events", "--follow", "--since", since, "--json"];
+    const command = [
+      process.execPath,
+      LAUNCHER,
+      "events",
+      "--follow",
+      "--since",
+      since,
+      "--node",
+      "cluster1",
+      "--json",
+    ];
     const child = lab.node("cluster1").host.spawn(command, ["ignore", "pipe", "ignore"]);
     let text = "";
     child.stdout?.on("data", (bytes: Buffer) => {
@@ -91,6 +102,7 @@ describeInLab("systole explain", () => {
   });
 
   it("shows that an operator moved a group and restarted a resource", async () => {
+    await joined(lab, "cluster1");
     expect(await systole(lab, "cluster1", "move", "nginx", "cluster1")).toContain("runs on cluster1");
     await explains(
       "nginx",
