@@ -87,6 +87,10 @@ function stageOf(nodes: readonly ConfiguredNode[], seed: number, agentsTakeMs: n
   };
   const cluster = new SimulatedCluster(plan, seed);
   cluster.operationMs = agentsTakeMs;
+  // Agents rate all nodes the same, so the rules decide which copy is promoted.
+  for (const { promotable, resources } of model.placement?.groups ?? [])
+    for (const { name } of promotable === undefined ? [] : resources)
+      for (const node of model.nodes) cluster.promotionScores.set(`${node} ${name}`, 1);
   const witness = quorumsOf(model).includes(WITNESS) ? witnessOf(model) : undefined;
   witness?.attach(cluster);
   for (const name of quorumsOf(model)) {
