@@ -1,0 +1,106 @@
+// Tests both agents with simulated commands and a clock that the test sets.
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { Processes, ResourceSpec } from "@systole/sdk";
+import { RecordingLogger } from "@systole/sdk/testkit";
+import { expect, it, onTestFinished } from "vitest";
+import { CommandAgent } from "./command-agent.js";
+import { Shell, StateFiles } from "./shell.js";
+import { TrackAgent, type TrackParts } from "./track-agent.js";
+
+const { signal } = new AbortController();
+const resourceWith = (parameters: Record<string, string>): ResourceSpec => ({
+  name: "a/b",
+  args: [],
+  parameters,
+});
+
+/** Commands in `failing` exit with 1. Each look at the clock takes a second. */
+function setUp(): TrackParts & { readonly ran: string[]; readonly failing: Set<string> } {
+  const directory = mkdtempSync(join(tmpdir(), "systole-commands-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const ran: string[] = [];
+  const failing = new Set(["false"]);
+  const processes: Processes = {
+    run({ env }) {
+      const text = env?.["SYSTOLE_COMMAND"] ?? "";
+      ran.push(text);
+      return Promise.resolve({
+        exitCode: Number(failing.has(text)),
+        signal: null,
+        stdout: "",
+        stderr: "",
+        timedOut: false,
+        elapsedMs: 0,
+      });
+    },
+  };
+  const log = new RecordingLogger();
+  let nowMs = 0;
+  return {
+    ran,
+    failing,
+    log,
+    shell: new Shell(processes, log),
+    states: new StateFiles(directory),
+    clock: { nowMs: () => (nowMs += 1000) },
+    links: { list: () => Promise.resolve([]) },
+  };
+}
+
+it("a command starts and stops once, also across daemons, and its notification may fail", async () => {
+  const { shell, states, ran } = setUp();
+  const resource = resourceWith({ start: "up", stop: "down", "on-start": "false" });
+  for (const action of ["start", "start", "stop", "stop"] as const)
+    expect(await new CommandAgent(shell, states)[action](resource, signal)).toMatchObject({ ok: true });
+  expect(ran).toEqual(["up", "false", "down"]);
+});
+
+it.each(["start", "monitor"])("a command has failed if its %s fails", async (parameter) => {
+  const { shell, states } = setUp();
+  const agent = new CommandAgent(shell, states);
+  const resource = resourceWith({ [parameter]: "false" });
+  await agent.start(resource, signal);
+  expect(await agent.status(resource, signal)).toMatchObject({ state: "failed" });
+});
+
+it.each([
+  ["true", "5", "false", 20_005],
+  ["false", "5", "false", 20_000],
+  ["false", "-5", "false", 19_995],
+  ["true", "5", "true", 19_995],
+  ["false", "0", "false", -1],
+  ["true", "0", "true", -1],
+])(
+  "the check %s with weight %s and reverse %s scores %i",
+  async (command, weight, reverse, promotionScore) => {
+    const resource = resourceWith({ "a.command": command, "a.weight": weight, "a.reverse": reverse });
+    expect(await new TrackAgent(setUp()).start(resource, signal)).toMatchObject({ promotionScore });
+  },
+);
+
+it("a check changes after `fall` or `rise` results in a row, and notifies once", async () => {
+  const parts = setUp();
+  const agent = new TrackAgent(parts);
+  const resource = resourceWith({
+    "a.command": ".",
+    "a.fall": "2",
+    "a.rise": "3",
+    "on-fault": "F",
+    "on-backup": "B",
+  });
+  await agent.start(resource, signal);
+  for (const result of "-+--++++") {
+    parts.failing[result === "-" ? "add" : "delete"](".");
+    await agent.status(resource, signal);
+  }
+  expect(parts.ran.join("")).toBe(".B....F...B.");
+});
+
+it("wrong parameters of checks are named", async () => {
+  const problems = await new TrackAgent(setUp()).validate(
+    resourceWith({ "a.command": "x", "a.wieght": "1" }),
+  );
+  expect(problems.join("\n")).toMatch(/^a.wieght: .*\n.*promotable/);
+});

@@ -1,0 +1,80 @@
+// Runs the operator's shell commands, and records which resources are started, because commands alone cannot tell.
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Logger, OperationResult, Processes, ResourceSpec } from "@systole/sdk";
+
+export type Failure = Extract<OperationResult, { ok: false }>;
+
+const LONGEST_MS = 600_000;
+/** A slower notification continues in the background, so that it cannot hold up a failover. */
+const NOTIFY_WAIT_MS = 2000;
+const SHOWN_CHARACTERS = 300;
+
+export const ABORTED: Failure = { ok: false, kind: "timeout", reason: "the operation was cancelled" };
+
+export class Shell {
+  constructor(
+    private readonly processes: Processes,
+    private readonly log: Logger,
+  ) {}
+
+  /** Resolves to undefined if the command exits with 0, or if there is none. */
+  async run(
+    text: string | undefined,
+    signal: AbortSignal,
+    timeoutMs = LONGEST_MS,
+  ): Promise<Failure | undefined> {
+    if (signal.aborted) return ABORTED;
+    if (text === undefined) return undefined;
+    // The text is no argument of the shell: a check such as `pgrep -f nginx` would find the shell itself.
+    const request = {
+      command: "sh",
+      args: ["-c", 'eval "$SYSTOLE_COMMAND"'],
+      env: { SYSTOLE_COMMAND: text },
+    };
+    try {
+      const result = await this.processes.run({ ...request, timeoutMs }, signal);
+      if (result.timedOut) return { ok: false, kind: "timeout", reason: "the command did not end in time" };
+      if (result.exitCode === 0) return undefined;
+      const end = `the command ended with ${result.signal ?? `exit code ${result.exitCode}`}`;
+      const output = (result.stderr || result.stdout).trim().slice(-SHOWN_CHARACTERS);
+      return { ok: false, kind: "error", reason: output === "" ? end : `${end}: ${output}` };
+    } catch (error) {
+      return { ok: false, kind: "error", reason: String(error) };
+    }
+  }
+
+  /** Runs the command in this parameter. A failure is only logged. */
+  async notify({ name, parameters }: ResourceSpec, parameter: string): Promise<void> {
+    const run = async (): Promise<void> => {
+      const failure = await this.run(parameters[parameter], new AbortController().signal);
+      if (failure !== undefined)
+        this.log.warn("command.notification-failed", { resource: name, parameter, reason: failure.reason });
+    };
+    let timer: NodeJS.Timeout | undefined;
+    await Promise.race([run(), new Promise((resolve) => (timer = setTimeout(resolve, NOTIFY_WAIT_MS)))]);
+    clearTimeout(timer);
+  }
+}
+
+/** One word for each started resource, in a file, so that the next daemon can adopt or stop the resource. */
+export class StateFiles {
+  constructor(private readonly directory: string) {}
+
+  read(resource: ResourceSpec): string | undefined {
+    return existsSync(this.path(resource)) ? readFileSync(this.path(resource), "utf8") : undefined;
+  }
+
+  write(resource: ResourceSpec, state: string): void {
+    mkdirSync(this.directory, { recursive: true, mode: 0o700 });
+    writeFileSync(this.path(resource), state);
+  }
+
+  remove(resource: ResourceSpec): void {
+    rmSync(this.path(resource), { force: true });
+  }
+
+  private path({ name }: ResourceSpec): string {
+    return join(this.directory, `${encodeURIComponent(name)}.state`);
+  }
+}

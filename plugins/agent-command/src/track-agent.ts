@@ -1,0 +1,194 @@
+// The agent `track`: runs health checks on every node, and reports their result as the promotion score. Groups that are bound to the promoted copy
+// therefore run on the healthiest node, and never move to a node whose checks fail.
+import { existsSync } from "node:fs";
+import type { Clock, Logger, NetworkLinks, OperationResult, ResourceAgent, ResourceSpec } from "@systole/sdk";
+import * as v from "valibot";
+import { ABORTED, type Shell, type StateFiles } from "./shell.js";
+
+const MAX_CHECKS = 64;
+const MAX_WEIGHT = 254;
+/** Keeps the score above zero with any weights, because a negative score forbids the node. */
+const BASE_SCORE = 20_000;
+const NOTIFICATIONS = new Set(["on-backup", "on-fault", "on-stop"]);
+
+function numberFrom(least: number, most: number) {
+  const advice = `write a number from ${least} to ${most}`;
+  return v.pipe(
+    v.string(),
+    v.transform(Number),
+    v.number(advice),
+    v.minValue(least, advice),
+    v.maxValue(most, advice),
+  );
+}
+
+const Check = v.pipe(
+  v.strictObject(
+    {
+      command: v.optional(v.string()),
+      interface: v.optional(v.string()),
+      weight: v.optional(numberFrom(-MAX_WEIGHT, MAX_WEIGHT), "0"),
+      reverse: v.optional(v.picklist(["true", "false"], "write true or false")),
+      interval: v.optional(numberFrom(0.1, 86_400), "1"),
+      timeout: v.optional(numberFrom(0.1, 86_400)),
+      rise: v.optional(numberFrom(1, 1000), "1"),
+      fall: v.optional(numberFrom(1, 1000), "1"),
+    },
+    "write the name of a check, a dot, and command, interface, weight, reverse, interval, timeout, rise or fall",
+  ),
+  v.check(
+    (check) => (check.command === undefined) !== (check.interface === undefined),
+    "a check needs either a command or an interface",
+  ),
+);
+type Check = v.InferOutput<typeof Check>;
+const Checks = v.pipe(
+  v.map(v.string(), Check),
+  v.maxSize(MAX_CHECKS, `at most ${MAX_CHECKS} checks are possible`),
+);
+
+/** Parameters are `CHECK.KEY`. */
+function checksOf({ parameters }: ResourceSpec): v.SafeParseResult<typeof Checks> {
+  const checks = new Map<string, Record<string, string>>();
+  for (const [parameter, value] of Object.entries(parameters)) {
+    if (NOTIFICATIONS.has(parameter)) continue;
+    const dot = parameter.lastIndexOf(".");
+    const name = dot < 0 ? "check" : parameter.slice(0, dot);
+    checks.set(name, { ...checks.get(name), [parameter.slice(dot + 1)]: value });
+  }
+  return v.safeParse(Checks, checks);
+}
+
+interface Health {
+  readonly passes: boolean;
+  /** Results in a row that contradict `passes`. */
+  readonly contrary: number;
+  readonly dueAtMs: number;
+}
+
+export interface TrackParts {
+  readonly shell: Shell;
+  readonly states: StateFiles;
+  readonly log: Logger;
+  readonly clock: Pick<Clock, "nowMs">;
+  readonly links: Pick<NetworkLinks, "list">;
+}
+
+export class TrackAgent implements ResourceAgent {
+  readonly supports = { announce: false, promote: true };
+  /** By resource, then by check. */
+  private readonly health = new Map<string, Map<string, Health>>();
+
+  constructor(private readonly parts: TrackParts) {}
+
+  start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+    return this.update(resource, this.parts.states.read(resource) === "promoted", signal);
+  }
+
+  status(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+    if (this.parts.states.read(resource) === undefined)
+      return Promise.resolve({ ok: true, state: "stopped" });
+    return this.start(resource, signal);
+  }
+
+  promote(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+    return this.update(resource, true, signal);
+  }
+
+  demote(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+    return this.update(resource, false, signal);
+  }
+
+  async stop(resource: ResourceSpec): Promise<OperationResult> {
+    const { states, shell } = this.parts;
+    if (states.read(resource) !== undefined) await shell.notify(resource, "on-stop");
+    states.remove(resource);
+    this.health.delete(resource.name);
+    return { ok: true, state: "stopped" };
+  }
+
+  validate(resource: ResourceSpec): Promise<readonly string[]> {
+    const problems = (checksOf(resource).issues ?? []).map(
+      (issue) => `${v.getDotPath(issue) ?? "parameters"}: ${issue.message}`,
+    );
+    if (resource.promotable === undefined) problems.push("its group needs `promotable: {}`");
+    return Promise.resolve(problems);
+  }
+
+  async remarks(resource: ResourceSpec): Promise<readonly string[]> {
+    const checks = checksOf(resource);
+    const known = new Set((await this.parts.links.list()).map(({ name }) => name));
+    return [...(checks.success ? checks.output : [])].flatMap(
+      ([name, { interface: device, command = "" }]) => {
+        const [program] = /^\/[\w./-]+(?= |$)/.exec(command) ?? [];
+        if (program !== undefined && !existsSync(program))
+          return [`the check ${name} fails, because this node has no ${program}`];
+        return device === undefined || known.has(device)
+          ? []
+          : [`the check ${name} fails, because this node has no interface ${device}`];
+      },
+    );
+  }
+
+  /** Runs the checks that are due, records the state, and notifies of a new one. */
+  private async update(
+    resource: ResourceSpec,
+    isPromoted: boolean,
+    signal: AbortSignal,
+  ): Promise<OperationResult> {
+    const { states, shell } = this.parts;
+    const checks = checksOf(resource);
+    if (!checks.success) return { ok: false, kind: "error", reason: checks.issues[0].message };
+    const points = await Promise.all(
+      [...checks.output].map(async ([name, check]) =>
+        pointsOf(check, await this.passes(resource.name, name, check, signal)),
+      ),
+    );
+    if (signal.aborted) return ABORTED;
+    const promotionScore = Math.max(-1, Math.round(points.reduce((sum, one) => sum + one, BASE_SCORE)));
+    const unpromoted = promotionScore < 0 ? "fault" : "backup";
+    const state = isPromoted ? "promoted" : unpromoted;
+    if (states.read(resource) !== state) {
+      states.write(resource, state);
+      if (!isPromoted) await shell.notify(resource, `on-${state}`);
+    }
+    return { ok: true, state: "running", promotionScore, ...(isPromoted && { role: "promoted" }) };
+  }
+
+  /** The first result counts at once, later ones after `rise` or `fall` of them in a row. */
+  private async passes(resource: string, name: string, check: Check, signal: AbortSignal): Promise<boolean> {
+    const { clock, log } = this.parts;
+    const all = this.health.get(resource) ?? new Map<string, Health>();
+    this.health.set(resource, all);
+    const before = all.get(name);
+    if (before !== undefined && clock.nowMs() < before.dueAtMs) return before.passes;
+    const reason = await this.failureOf(check, signal);
+    if (signal.aborted) return false;
+    const result = reason === undefined;
+    const contrary = before === undefined || before.passes === result ? 0 : before.contrary + 1;
+    const counts = contrary === 0 || contrary >= (result ? check.rise : check.fall);
+    const passes = counts ? result : !result;
+    const dueAtMs = clock.nowMs() + (check.command === undefined ? 0 : check.interval * 1000);
+    all.set(name, { passes, contrary: counts ? 0 : contrary, dueAtMs });
+    if (passes === (before?.passes ?? true)) return passes;
+    if (reason === undefined) log.info("track.check-passed", { resource, check: name });
+    else log.warn("track.check-failed", { resource, check: name, reason });
+    return passes;
+  }
+
+  private async failureOf(check: Check, signal: AbortSignal): Promise<string | undefined> {
+    const { shell, links } = this.parts;
+    if (check.interface === undefined)
+      return (await shell.run(check.command, signal, (check.timeout ?? check.interval) * 1000))?.reason;
+    const found = (await links.list()).find(({ name }) => name === check.interface);
+    return found?.up === true && found.running ? undefined : `${check.interface} has no link`;
+  }
+}
+
+/** A positive weight counts while the check passes, a negative one while it fails. Without a weight, a failure forbids the node. */
+function pointsOf({ weight, reverse }: Check, passes: boolean): number {
+  const isReversed = reverse === "true";
+  if (weight === 0) return passes === isReversed ? Number.NEGATIVE_INFINITY : 0;
+  if (passes !== weight > 0) return 0;
+  return isReversed ? -weight : weight;
+}
