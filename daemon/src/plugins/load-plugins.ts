@@ -19,6 +19,7 @@ const BUILT_IN_PLUGINS: Readonly<Record<string, () => Promise<unknown>>> = {
   "agent-lsb": () => import("@systole/agent-lsb"),
   "agent-nginx": () => import("@systole/agent-nginx"),
   "agent-ocf": () => import("@systole/agent-ocf"),
+  "agent-command": () => import("@systole/agent-command"),
   "agent-systemd": () => import("@systole/agent-systemd"),
   "api-heartbeat": () => import("@systole/api-heartbeat"),
   "auth-classic": () => import("@systole/auth-classic"),
