@@ -28,7 +28,7 @@ import { addWireCommands } from "./wire/wire-commands.js";
 const AFTER_HELP = `
 Examples:
   systole init                     write a first configuration; asks for what it needs
-  systole convert                  write systole.yaml from heartbeat's three files
+  systole convert                  write systole.yaml from the files of heartbeat, keepalived or Pacemaker
   systole check                    check the configuration, and show what each resource resolves to
   systole config explain KEY       show what a key of systole.yaml means
   systole simulate --kill NODE     show what the cluster would do if a node failed
@@ -222,15 +222,24 @@ function addConfigCommands(program: Command, terminal: Terminal, done: Done): vo
 function addConvertCommand(program: Command, terminal: Terminal, done: Done): void {
   program
     .command("convert")
-    .description("convert heartbeat's three files to systole.yaml, or back")
+    .description("convert a configuration of heartbeat, keepalived or Pacemaker to systole.yaml")
+    .argument(
+      "[files...]",
+      "keepalived.conf of each node; or cib.xml, the output of `pcs config` or of `crm configure show`, and corosync.conf. Without files: heartbeat's, in --ha-dir",
+    )
+    .option(
+      "--nodes <list>",
+      "with files: the nodes as NAME or NAME=ADDRESS, with commas, in the order of their keepalived.conf",
+    )
+    .option("--interface <list>", "with files: the interface of each network between the nodes, with commas")
     .addOption(new Option("--ha-dir <dir>", "directory of the configuration files").default("/etc/ha.d"))
     .option("--node <name>", "name of the node that the files belong to, if not this machine")
     .option("--to-heartbeat", "convert systole.yaml to ha.cf, haresources and authkeys")
     .option("--out <dir>", "directory to write to; without it, the main file is printed")
     .option("--force", "replace existing files")
-    .action(async (options: ConvertOptions) => {
-      const { convert } = await import("./convert/convert.js");
-      done(convert(options, terminal));
+    .action(async (files: string[], options: ConvertOptions) => {
+      const { convert, convertFiles } = await import("./convert/convert.js");
+      done(files.length === 0 ? convert(options, terminal) : await convertFiles(files, options, terminal));
     });
 }
 

@@ -1,5 +1,6 @@
-// `systole convert`: heartbeat's three files become systole.yaml, or systole.yaml becomes heartbeat's three files.
-import { closeSync, mkdirSync, openSync, writeSync } from "node:fs";
+// `systole convert`: the files of heartbeat, keepalived or Pacemaker become systole.yaml, or systole.yaml becomes heartbeat's three files.
+import { randomBytes } from "node:crypto";
+import { closeSync, existsSync, fchmodSync, mkdirSync, openSync, writeSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { formatProblem, harmless, paint, summary, type Terminal } from "../commands/terminal.js";
 import { ConfigFile, shownLine, splitLines } from "../config/config-file.js";
@@ -11,12 +12,18 @@ import { selfName } from "../config/read-config.js";
 import { parseAuthKeys } from "../config/signing-keys.js";
 import { parseSystoleYaml } from "../config/systole-yaml/parse-systole-yaml.js";
 import { EXIT_CODES } from "../exit-codes.js";
+import { KEY_FILE } from "./draft.js";
+import { Unreadable } from "./statement.js";
 import { toHeartbeat } from "./to-heartbeat.js";
 import { toYaml, type Converted, type WrittenFile } from "./to-yaml.js";
 
 export interface ConvertOptions {
   readonly haDir: string;
   readonly node?: string;
+  /** `NAME` or `NAME=ADDRESS`, with commas. */
+  readonly nodes?: string;
+  /** Names with commas. */
+  readonly interface?: string;
   readonly toHeartbeat?: boolean;
   /** A directory for the files; without it the main one goes to stdout. */
   readonly out?: string;
@@ -33,6 +40,8 @@ export function convert(
   terminal: Terminal,
   machine: Machine = thisMachine(),
 ): number {
+  if (options.nodes !== undefined || options.interface !== undefined)
+    return wrongUsage("--nodes and --interface need files of keepalived or Pacemaker; name them", terminal);
   const haDirectory = resolve(options.haDir);
   const { name } = selfName(haDirectory, options.node, machine);
   const outcome = options.toHeartbeat === true ? backwards(haDirectory, name) : forwards(haDirectory, name);
@@ -42,7 +51,43 @@ export function convert(
     terminal.err.write(`systole: not converted, the configuration has ${summary(outcome.problems)}.\n`);
     return EXIT_CODES.notConfigured;
   }
-  const { files, notes } = outcome.converted;
+  return deliver(outcome.converted, options, terminal);
+}
+
+/** Converts files of keepalived or Pacemaker. Resolves to the same exit codes as `convert`. */
+export async function convertFiles(
+  paths: readonly string[],
+  options: ConvertOptions,
+  terminal: Terminal,
+  machine: Machine = thisMachine(),
+): Promise<number> {
+  if (options.toHeartbeat === true)
+    return wrongUsage(
+      "--to-heartbeat takes no files; give the directory of systole.yaml with --ha-dir",
+      terminal,
+    );
+  const { convertSources, readSource, surroundingsOf } = await import("./sources.js");
+  const surroundings = surroundingsOf(options, machine);
+  if (typeof surroundings === "string") return wrongUsage(surroundings, terminal);
+  try {
+    const { files, notes } = convertSources(paths.map(readSource), surroundings);
+    // Other nodes may use an existing key already.
+    const hasKey = options.out !== undefined && existsSync(join(options.out, KEY_FILE));
+    const key = { name: KEY_FILE, text: `${randomBytes(32).toString("hex")}\n`, mode: 0o600 };
+    return deliver({ files: hasKey ? files : [...files, key], notes }, options, terminal);
+  } catch (error) {
+    if (!(error instanceof Unreadable)) throw error;
+    terminal.err.write(`systole: not converted: ${harmless(error.message)}\n`);
+    return EXIT_CODES.notConfigured;
+  }
+}
+
+function wrongUsage(message: string, { err }: Terminal): number {
+  err.write(`systole: ${harmless(message)}\n`);
+  return EXIT_CODES.usage;
+}
+
+function deliver({ files, notes }: Converted, options: ConvertOptions, terminal: Terminal): number {
   const code = options.out === undefined ? show(files, terminal) : write(files, options, terminal);
   for (const note of notes)
     terminal.err.write(`${paint(terminal.err, "yellow", "note:")} ${harmless(note)}\n`);
@@ -117,6 +162,8 @@ function write(
     const path = join(out, file.name);
     try {
       const descriptor = openSync(path, mode, file.mode);
+      // A file that is replaced would keep its mode.
+      if (file.mode === 0o600) fchmodSync(descriptor, file.mode);
       writeSync(descriptor, file.text);
       closeSync(descriptor);
     } catch (error) {

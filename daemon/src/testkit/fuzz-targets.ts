@@ -19,6 +19,7 @@ import { formatHostCache, parseHostCache } from "../heartbeat/saved-state.js";
 import { formatLogRecord } from "../host/log-line.js";
 import { Datagrams, PcapStream } from "../wire/captured-packets.js";
 import { readFrame } from "../wire/decode.js";
+import { conversionTargets } from "./foreign-files.js";
 import { FakeDaemon } from "./fake-cluster.js";
 
 const SECRET = "Xq9Zv7Kp";
@@ -351,4 +352,4 @@ const packetTargets = [
   },
 ];
 
-export const doors = [...fileTargets, ...controlTargets, ...packetTargets];
+export const doors = [...fileTargets, ...conversionTargets, ...controlTargets, ...packetTargets];

@@ -1,0 +1,175 @@
+// Converts Pacemaker's fence devices and fencing levels. Passwords go into files of their own.
+import { join } from "node:path";
+import { unlessEmpty, type Mapping } from "../draft.js";
+import { numberIn, SECRET_NAME, type Statement } from "../statement.js";
+import type { Primitive } from "./cib-resources.js";
+import { Attributes, parseTime, parseTimeout, roleOf, type NodeAttributes } from "./cib-values.js";
+import type { PacemakerFiles } from "./corosync.js";
+
+/** Agents of management controllers, which switch one machine and take no plug. */
+const WITHOUT_PLUG = /^fence_(ipmilan|ilo(?!_moonshot)|idrac|imm|drac$|redfish|amt|rsa|rsb|alom|hpilo|dummy)/;
+/** Parameters that Pacemaker reads itself. */
+const OF_PACEMAKER = /^(pcmk_|(action|priority|provides|stonith-timeout)$)/;
+
+export function addFencing(
+  files: PacemakerFiles,
+  primitives: readonly Primitive[],
+  nodes: NodeAttributes,
+): void {
+  const { properties, draft } = files;
+  const isEnabled = (properties.flag("stonith-enabled") ?? properties.flag("fencing-enabled")) !== false;
+  const usable = primitives.filter(({ element, meta, type }) => {
+    if (!isEnabled || roleOf(meta.get("target-role")?.first) === "stopped")
+      element.report(
+        "Fencing or this device is disabled, so the device was left out. To use it, enable it, and convert again.",
+      );
+    else if (type.endsWith("sbd"))
+      element.report(
+        "SBD was left out, because its daemon runs with Corosync. Use a power switch or a hypervisor (docs/fencing.md), or a witness and `watchdog`.",
+      );
+    else return true;
+    return false;
+  });
+  if (usable.length === 0) {
+    if (isEnabled)
+      draft.todo(
+        "Pacemaker required fencing, but no device was converted, so Systole takes over without it. Add a device before you run shared disks or databases (docs/fencing.md).",
+      );
+    for (const [name, keys] of draft.resources) {
+      if (keys["on-fail"] !== "fence") continue;
+      keys["on-fail"] = "stop";
+      draft.todo(
+        `${name} has \`on-fail: stop\`, because there is no fence device. Write \`fence\` again when you have added one.`,
+      );
+    }
+    return;
+  }
+  const ofNodes = new Map([...nodes.keys()].map((name): [string, Mapping] => [name, {}]));
+  for (const use of ["fence-agents", "fence-stonith"]) {
+    const own = usable.filter(({ type }) => type.startsWith("fence_") === (use === "fence-agents"));
+    if (own.length > 0)
+      draft.plugins.push({
+        use,
+        with: { devices: new Map(own.map((one) => [one.element.first, deviceOf(one, ofNodes, files)])) },
+      });
+  }
+  const names = usable.map(({ element }) => element.first);
+  addLevels(files.cib, names, nodes, ofNodes);
+  draft.settings.fence = names;
+  draft.settings.fencing = {
+    action: properties.get("stonith-action")?.as((text) =>
+      new Map([
+        ["reboot", "reset"],
+        ["off", "off"],
+        ["poweroff", "off"],
+      ]).get(text),
+    ),
+    timeout: properties.get("stonith-timeout")?.as(parseTimeout),
+    "priority-delay": properties.get("priority-fencing-delay")?.as(parseTimeout),
+    nodes: unlessEmpty(Object.fromEntries([...ofNodes].map(([name, keys]) => [name, unlessEmpty(keys)]))),
+  };
+}
+
+function deviceOf(
+  { element, definitions, containers, type }: Primitive,
+  ofNodes: ReadonlyMap<string, Mapping>,
+  files: PacemakerFiles,
+): Mapping {
+  for (const op of definitions.flatMap((one) => one.all("op")))
+    op.report("Systole does not monitor fence devices. Run `systole fence test NODE` from a timer.");
+  const attributes = Attributes.of("instance_attributes", ...definitions, ...containers);
+  const given = attributes.pairs((name) => !OF_PACEMAKER.test(name));
+  if (!type.startsWith("fence_")) return { type, parameters: withSecretFiles(element.first, given, files) };
+  const plug = given.get("plug") ?? given.get("port");
+  given.delete("plug");
+  given.delete("port");
+  const plugs = plugsOf(attributes, plug);
+  const takesPlug = attributes.get("pcmk_host_argument")?.first !== "none" && !WITHOUT_PLUG.test(type);
+  if (!takesPlug && plug !== undefined && !given.has("ip") && !given.has("ipaddr") && !ofNodes.has(plug))
+    given.set("ip", plug);
+  const hosts = [...plugs].filter(([node]) => ofNodes.has(node));
+  if (
+    hosts.length < plugs.size ||
+    (hosts.length === 0 && !takesPlug) ||
+    hosts.some(([, one]) => one.includes(","))
+  )
+    files.draft.todo(
+      "Check `hosts` of this device: it must name each node that it fences, with one plug (plugins/fence-agents/README.md).",
+      element,
+    );
+  for (const [node] of hosts) {
+    const delay = attributes.get("pcmk_delay_base")?.as(parseTime);
+    if (delay !== undefined && delay !== "0s") Object.assign(ofNodes.get(node) ?? {}, { delay });
+  }
+  return {
+    agent: type,
+    parameters: withSecretFiles(element.first, given, files),
+    hosts: unlessEmpty(Object.fromEntries(hosts.map(([node, one]) => [node, takesPlug ? one : {}]))),
+  };
+}
+
+/** The plug of each node. A fixed plug counts for all nodes of the device; without a list, it is taken as the name of the node. */
+function plugsOf(attributes: Attributes, fixed: string | undefined): ReadonlyMap<string, string> {
+  const listed = attributes.get("pcmk_host_list")?.first.split(/[\s,;]+/) ?? [];
+  const mapped = attributes.get("pcmk_host_map")?.first.split(/[\s;]+/) ?? [];
+  const entries =
+    unlessEmpty([...listed, ...mapped].filter((entry) => entry !== "")) ??
+    (fixed === undefined ? [] : [fixed]);
+  return new Map(
+    entries.map((entry) => {
+      const [node = ""] = entry.split(/[:=]/);
+      return [node.toLowerCase(), fixed ?? (entry.slice(node.length + 1) || node)];
+    }),
+  );
+}
+
+/** Replaces each password by the path of a new file. */
+export function withSecretFiles(
+  owner: string,
+  values: ReadonlyMap<string, string>,
+  { draft, around }: PacemakerFiles,
+): Mapping | undefined {
+  const entries = [...values].map(([key, value]): [string, unknown] => {
+    if (!SECRET_NAME.test(key) || value === "") return [key, value];
+    const name = `${owner}.${key}.secret`.replaceAll(/[^\w.-]/g, "_");
+    draft.secrets.push({ name, text: `${value}\n`, mode: 0o600 });
+    return [key, { file: join(around.haDirectory, name) }];
+  });
+  return unlessEmpty(Object.fromEntries(entries));
+}
+
+function addLevels(
+  cib: Statement,
+  known: readonly string[],
+  nodes: NodeAttributes,
+  ofNodes: ReadonlyMap<string, Mapping>,
+): void {
+  const levels = cib.all("fencing-level").flatMap((level) => {
+    const [target, attribute, value, pattern] = [
+      "target",
+      "target-attribute",
+      "target-value",
+      "target-pattern",
+    ].map((key) => level.value(key));
+    const targets = [...nodes].filter(([name, attributes]) =>
+      attribute === undefined
+        ? name === (target?.toLowerCase() ?? name)
+        : attributes.get(attribute) === value,
+    );
+    const devices = level.value("devices")?.split(",") ?? [""];
+    if (pattern !== undefined || targets.length === 0 || !devices.every((device) => known.includes(device)))
+      return (
+        level.report(
+          "This level has a pattern, an unknown node, or a device that was left out. Write it under `fencing.nodes.NAME.levels`.",
+        ) ?? []
+      );
+    return [{ index: level.one("index")?.as(numberIn(0, 1000)) ?? 0, targets: new Map(targets), devices }];
+  });
+  levels.sort((one, other) => one.index - other.index);
+  for (const [name, keys] of ofNodes)
+    keys["levels"] = unlessEmpty(
+      levels
+        .filter(({ targets }) => targets.has(name))
+        .map(({ devices }) => (devices.length === 1 ? devices[0] : devices)),
+    );
+}
