@@ -1,32 +1,11 @@
 // Follows docs/migrate.md line by line: a heartbeat cluster becomes a Systole cluster, and goes back.
-import { readFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { NodeName } from "../lab/cluster-files.js";
 import { closeLab, describeInLab, PATIENCE_MS, runNamedAct } from "../lab/in-lab.js";
 import type { LabNode } from "../lab/lab-node.js";
 import { Lab } from "../lab/lab.js";
+import { runPrinted, stepsOf } from "../lab/page-steps.js";
 import type { Implementation } from "../lab/programs.js";
-import { LabError, waitFor } from "../lab/wait.js";
-
-const PAGE = readFileSync(fileURLToPath(new URL("../../../docs/migrate.md", import.meta.url)), "utf8");
-
-interface Step {
-  readonly name: string;
-  readonly nodes: readonly NodeName[];
-  readonly lines: readonly string[];
-}
-
-/** The shell blocks after a marker `<!-- step: NAME on NODE, NODE -->`. */
-function stepsOf(page: string): readonly Step[] {
-  return [...page.matchAll(/<!-- step: (.+) on (.+) -->\n```sh\n([^`]*)```/g)].map(
-    ([, name = "", nodes = "", text = ""]) => ({
-      name,
-      nodes: nodes.split(", ") as NodeName[],
-      lines: text.trimEnd().split("\n"),
-    }),
-  );
-}
+import { LabError } from "../lab/wait.js";
 
 /** The lab takes the part of the service manager. Every other command runs as printed, until it prints the text in its comment. */
 async function follow(node: LabNode, line: string, path: string): Promise<void> {
@@ -41,18 +20,7 @@ async function follow(node: LabNode, line: string, path: string): Promise<void> 
     node.become(service as Implementation);
     return node.start();
   }
-  const [command = "", word = ""] = line.split(/\s+# /);
-  const script = ["bash", "-c", `PATH=${path}:$PATH\n${command}`];
-  let said: unknown;
-  await waitFor(
-    `"${line}" on ${node.name}`,
-    async () => {
-      const answer = await node.host.run(script, "", PATIENCE_MS);
-      said = answer;
-      return word === "" ? answer.code === 0 : answer.stdout.includes(word);
-    },
-    { timeoutMs: PATIENCE_MS, everyMs: 300, describe: () => JSON.stringify(said) },
-  );
+  await runPrinted(node, line, path);
 }
 
 describeInLab("docs/migrate.md", () => {
@@ -69,7 +37,7 @@ describeInLab("docs/migrate.md", () => {
     if (reason !== undefined) throw new LabError(reason);
   });
 
-  const steps = stepsOf(PAGE);
+  const steps = stepsOf("migrate.md");
 
   it("has eight steps", () => {
     expect(steps.length).toBe(8);
