@@ -32,14 +32,22 @@ const INTEROP_PACKAGES = {
 const BROKER_PACKAGES = { mosquitto: "mosquitto", openssl: "openssl" };
 /** Storage for the leases of a witness. */
 const WITNESS_PACKAGES = { etcd: "etcd-server" };
-/** Compared with Systole in docs/safety.md, besides heartbeat; and users of its metrics and its page. */
-const COMPARISON_PACKAGES = { keepalived: "keepalived", prometheus: "prometheus", chromium: "chromium" };
+/** Compared with Systole in docs/safety.md, besides heartbeat; replaced by it in migrations; and users of its metrics and its page. */
+const COMPARISON_PACKAGES = {
+  keepalived: "keepalived",
+  corosync: "corosync",
+  pacemakerd: "pacemaker",
+  prometheus: "prometheus",
+  chromium: "chromium",
+};
 const SYSTEM_DIRECTORIES = ["/usr/local/sbin", "/usr/sbin", "/sbin", "/usr/local/bin", "/usr/bin", "/bin"];
 /** Services that Debian starts when their package is installed. `packageName` is set if it differs from the name of the program. */
 const SERVICES = [
   { name: "nginx", pidFile: "/run/nginx.pid" },
   { name: "mosquitto", pidFile: "/run/mosquitto/mosquitto.pid" },
   { name: "prometheus", pidFile: "/run/prometheus/prometheus.pid" },
+  { name: "corosync", pidFile: "/run/corosync.pid" },
+  { name: "pacemaker", pidFile: "/run/pacemakerd.pid" },
   { name: "etcd", packageName: "etcd-server", pidFile: "/run/etcd.pid" },
 ];
 

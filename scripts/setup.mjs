@@ -4,7 +4,7 @@
 //   --lab          also installs the programs that the labs need
 //   --broker       as --lab, and an MQTT broker
 //   --interop      as --broker, and heartbeat
-//   --comparison   as --interop, and keepalived, Prometheus and Chromium
+//   --comparison   as --interop, and keepalived, Pacemaker, Prometheus and Chromium
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
