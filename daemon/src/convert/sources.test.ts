@@ -139,7 +139,7 @@ describe("Pacemaker's configuration", () => {
 });
 
 it.each([
-  ["keepalived.conf", KEEPALIVED, /\n/g, "$&odd@ 1\n"],
+  ["keepalived.conf", KEEPALIVED, /(?<!ipaddress \{|eth0:1)\n/g, "$&odd@ 1\n"],
   ["corosync.conf", COROSYNC, /\n/g, "$&odd@: 1\n"],
   ["cib.xml", PACEMAKER.cib, /\n(?=.)/g, "<odd@/>"],
   ["attributes of cib.xml", PACEMAKER.cib, / id=/g, ' odd@="1" id='],

@@ -219,6 +219,7 @@ export const conversionTargets = [
   },
 ].map(({ beside = [], words, ...target }) => ({
   ...target,
+  seeds: [...target.seeds, "neither format"],
   words: [...words, "\n", '"', "__proto__"],
   promise: "valid YAML, or a refusal that names the file",
   slow: true,

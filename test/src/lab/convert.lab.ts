@@ -5,7 +5,9 @@ import { setTimeout as pause } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { settled } from "./acts.js";
 import { CLUSTER1, CLUSTER_ADDRESS, GATEWAY, MASTER, NODE_NAMES, type NodeName } from "./cluster-files.js";
+import { sendSignal } from "./host.js";
 import { closeLab, describeInLab, joined, systole } from "./in-lab.js";
+import type { LabNode } from "./lab-node.js";
 import { Lab } from "./lab.js";
 import { runPrinted, stepsOf } from "./page-steps.js";
 import { PROGRAMS, type ClusterProgram } from "./programs.js";
@@ -31,6 +33,13 @@ async function open(former: ClusterProgram): Promise<void> {
   }
 }
 
+/** A check that is just starting still looks like the daemon, so every such process gets the signal. */
+async function stop(node: LabNode): Promise<void> {
+  if (node.implementation !== "systole") return void (await node.stop());
+  for (const { pid } of node.daemonProcesses()) sendSignal(pid, "SIGTERM");
+  return expect.poll(() => node.isLaunched(), WAIT).toBe(false);
+}
+
 /** Runs the steps of one name. The lab takes the part of the service manager and of scp. */
 async function follow(page: string, step: string, former: ClusterProgram): Promise<void> {
   const path = lab.writeEnterProgram().replace(/enter$/, "bin");
@@ -46,7 +55,7 @@ async function follow(page: string, step: string, former: ClusterProgram): Promi
       (place.startsWith("cluster1:") ? lab.node("cluster1") : node).outside(place.replace("cluster1:", ""));
     if (program === "scp") cpSync(outside(from), outside(to), { recursive: true });
     else if (program !== "systemctl") await runPrinted(node, line, path, WAIT.timeout);
-    else if (action === "disable") await node.stop();
+    else if (action === "disable") await stop(node);
     else {
       node.become(to === "systole" ? "systole" : former);
       await node.start();

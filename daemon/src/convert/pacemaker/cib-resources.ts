@@ -215,7 +215,7 @@ function agentKeys(
       element,
     );
   if (agentClass === "service" || agentClass === "systemd") return { agent: `systemd:${type}` };
-  if (type.startsWith("/"))
+  if (agentClass === "lsb" && type.startsWith("/"))
     draft.todo(
       "Systole looks for this script in /etc/init.d. Put a link to it there on every node.",
       element,
