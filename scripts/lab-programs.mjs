@@ -32,9 +32,11 @@ const INTEROP_PACKAGES = {
 const BROKER_PACKAGES = { mosquitto: "mosquitto", openssl: "openssl" };
 /** Storage for the leases of a witness. */
 const WITNESS_PACKAGES = { etcd: "etcd-server" };
-/** Compared with Systole in docs/safety.md, besides heartbeat; and users of its metrics, its page and its report. */
+/** Compared with Systole in docs/safety.md, besides heartbeat; replaced by it in migrations; and users of its metrics, its page and its report. */
 const COMPARISON_PACKAGES = {
   keepalived: "keepalived",
+  corosync: "corosync",
+  pacemakerd: "pacemaker",
   prometheus: "prometheus",
   chromium: "chromium",
   sos: "sosreport",
@@ -45,6 +47,8 @@ const SERVICES = [
   { name: "nginx", pidFile: "/run/nginx.pid" },
   { name: "mosquitto", pidFile: "/run/mosquitto/mosquitto.pid" },
   { name: "prometheus", pidFile: "/run/prometheus/prometheus.pid" },
+  { name: "corosync", pidFile: "/run/corosync.pid" },
+  { name: "pacemaker", pidFile: "/run/pacemakerd.pid" },
   { name: "etcd", packageName: "etcd-server", pidFile: "/run/etcd.pid" },
 ];
 

@@ -21,6 +21,7 @@ import { isRequest, readCallMessage, writeCallMessage, type CallReply } from "..
 import { IncomingCalls } from "../peers/incoming-calls.js";
 import { Datagrams, PcapStream } from "../wire/captured-packets.js";
 import { readFrame } from "../wire/decode.js";
+import { conversionTargets } from "./foreign-files.js";
 import { FakeDaemon } from "./fake-cluster.js";
 
 const SECRET = "Xq9Zv7Kp";
@@ -382,4 +383,4 @@ const callTarget = {
   },
 };
 
-export const doors = [...fileTargets, ...controlTargets, ...packetTargets, callTarget];
+export const doors = [...fileTargets, ...conversionTargets, ...controlTargets, ...packetTargets, callTarget];
