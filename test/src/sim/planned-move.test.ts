@@ -56,6 +56,13 @@ describe("a planned move", () => {
     expect([cluster.serving(), idle()]).toEqual([[next], []]);
   });
 
+  it("keeps what the next node has prepared when that node makes the claim itself", () => {
+    cluster.move("cluster1", "10.0.0.1", "cluster1");
+    cluster.until(() => isServedBy("cluster1") && idle().length === 0, SOON_MS, "the group has moved");
+    expect(moves()).not.toContain("cluster1 stop nginx");
+    expect(moves()).toContain("master warm 10.0.0.1");
+  });
+
   it("returns the group in the same way when its home node is back", () => {
     cluster.stop("master");
     cluster.until(() => isServedBy("cluster1"), SOON_MS, "master has left");

@@ -369,7 +369,8 @@ class GroupDecisions {
     const facts = group.facts(nowMs, askable ? answer : this.answerOfOthers);
     const decision = delayed(decideGroup(facts, world, this.init.director), group, world);
     group.settle(decision, nowMs);
-    group.runner.handOver(partOf(group, world), nowMs);
+    // Between the end of the wait and the new claim this node would have no part, and would stop what it has prepared.
+    if (decision.claim === undefined) group.runner.handOver(partOf(group, world), nowMs);
     if (decision.asks === true) for (const { elsewhere } of this.groups) elsewhere.ask(nowMs);
     if (decision.yieldTo !== undefined) {
       const { owner, epoch } = decision.yieldTo;

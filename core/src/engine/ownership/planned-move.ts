@@ -8,7 +8,13 @@ import type { Decision, GroupClaim, PlannedMove } from "./group-claim.js";
 import { isLive, isReady, type Peer, peerOf, type World } from "./world.js";
 
 /** Only these moves wait. A group that has failed, or that users cannot reach, moves at once. */
-const PLANNED: ReadonlySet<GroupCause> = new Set<GroupCause>(["operator", "failback", "node-leaving"]);
+const PLANNED: ReadonlySet<GroupCause> = new Set<GroupCause>([
+  "operator",
+  "failback",
+  "node-leaving",
+  "node-mode",
+  "placement",
+]);
 
 /** Returns the decision, with the group's planned move: its claim is left out while the new node prepares. */
 export function delayed(decision: Decision, group: GroupClaim, world: World): Decision {
