@@ -188,7 +188,7 @@ const ADVICE =
   "Write a time such as `10:02` or `2026-11-25 10:02:11`, or how long ago: `30s`, `15m`, `1h`, `2d`.";
 
 /** Parses a duration into whole milliseconds. */
-function parseSpan(text: string): number {
+export function parseSpan(text: string): number {
   const [, amount, unit = ""] = SPAN.exec(text) ?? [];
   const ms = Math.round(Number(amount) * (UNIT_MS[unit] ?? Number.NaN));
   if (ms > 0 && Number.isSafeInteger(ms)) return ms;

@@ -189,7 +189,7 @@ function questionsOf(model: ClusterModel): Question[] {
   return [...questions.values()];
 }
 
-async function agentsOf(
+export async function agentsOf(
   model: ClusterModel,
   names: readonly string[],
 ): Promise<ReadonlyMap<string, ResourceAgent>> {
