@@ -1,4 +1,17 @@
-// Starts the daemon's task for `update` when it is needed.
+// Lets a new daemon go on with an update or a drill, and keep the time of a planned drill.
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import type { DaemonHook } from "../peers/service.js";
 
-export const updateHook: DaemonHook = () => undefined;
+/** Names in the state directory. A job that has ended has another name, so that a daemon loads nothing for it. */
+export const STORED = { openJob: "job", endedJob: "last-job", plannedDrill: "planned-drill" } as const;
+
+export const updateHook: DaemonHook = (context) => {
+  const has = (name: string): boolean => existsSync(join(context.directories.state, name));
+  if (!has(STORED.openJob) && !has(STORED.plannedDrill)) return undefined;
+  return (async () => {
+    const keeper = await (await import("./update-service.js")).keeperOf(context);
+    const planner = await (await import("../drill/drill-service.js")).plannerOf(context);
+    return { stop: () => [keeper, planner].forEach((task) => task.stop()) };
+  })();
+};

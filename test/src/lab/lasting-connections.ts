@@ -3,6 +3,7 @@ import type { ChildProcess } from "node:child_process";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { CLUSTER_ADDRESS, NODE_NAMES } from "./cluster-files.js";
+import type { Host } from "./host.js";
 import type { Lab } from "./lab.js";
 import { monotonicMs, waitFor } from "./wait.js";
 
@@ -40,8 +41,13 @@ export class LastingConnections {
       const path = "/var/www/html/download";
       await lab.node(name).host.must(["truncate", "-s", String(downloadBytes), path]);
     }
-    const command = [process.execPath, PROGRAM, CLUSTER_ADDRESS, "/download"];
-    return new LastingConnections(lab.clientHost.spawn(command, ["pipe", "pipe", "inherit"]));
+    return LastingConnections.from(lab.clientHost, CLUSTER_ADDRESS);
+  }
+
+  /** For nodes that have the file to download already. */
+  static from(client: Host, address: string): LastingConnections {
+    const command = [process.execPath, PROGRAM, address, "/download"];
+    return new LastingConnections(client.spawn(command, ["pipe", "pipe", "inherit"]));
   }
 
   close(): void {

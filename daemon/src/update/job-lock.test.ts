@@ -1,0 +1,104 @@
+import { describe, expect, it } from "vitest";
+import { JobClient } from "./job-client.js";
+import { JobLock, RESERVATION_MS } from "./job-lock.js";
+import { changed, halted, JOB_LIMITS, type Job, type UpdateOrder } from "./job.js";
+
+const NODES = ["alpha", "bravo", "charlie"];
+const ORDER: UpdateOrder = {
+  kind: "update",
+  command: ["true"],
+  nodes: NODES,
+  reboot: "never",
+  commandMs: 1,
+  rebootMs: 1,
+};
+
+function cluster() {
+  const world = { nowMs: 0, dead: "", refusing: "", isWorking: false };
+  const parts = {
+    nowMs: () => world.nowMs,
+    save: async () => undefined,
+    isWorking: async () => world.isWorking,
+  };
+  const locks = new Map(
+    NODES.map((node) => [
+      node,
+      new JobLock({ ...parts, refusal: () => (node === world.refusing ? "no" : undefined) }),
+    ]),
+  );
+  const lockOf = (node: string): JobLock => locks.get(node) as JobLock;
+  const on = (from: string): JobClient =>
+    new JobClient((request, nodes = [...new Set([from, ...NODES])]) =>
+      Promise.all(
+        nodes.map((node) =>
+          (node === world.dead ? Promise.reject(new Error("dead")) : lockOf(node).answer(request, from)).then(
+            (value) => ({ node, ok: true, value }) as const,
+            (error: Error) => ({ node, ok: false, code: "failed", reason: error.message }) as const,
+          ),
+        ),
+      ),
+    );
+  const begin = (by: string) => on(by).begin({ order: ORDER, by, node: "alpha", ignore: [] });
+  return { world, lockOf, jobs: on("alpha"), begin, begun: async () => (await begin("alpha")) as Job };
+}
+
+describe("the lock of updates and drills", () => {
+  it("goes to exactly one of several operators", async () => {
+    const results = await Promise.all(NODES.map(cluster().begin));
+    expect(results.map((result) => typeof result).toSorted()).toEqual(["object", "string", "string"]);
+  });
+
+  it("needs every node, and is free again after a refusal", async () => {
+    const { world, begin } = cluster();
+    world.dead = "bravo";
+    expect(await begin("alpha")).toBe("every node must answer; bravo: dead");
+    Object.assign(world, { dead: "", refusing: "charlie" });
+    await expect(begin("alpha")).rejects.toThrow("charlie: no");
+    world.refusing = "";
+    expect(await begin("bravo")).toMatchObject({ state: "running" });
+  });
+
+  it("forgets the reservation of a command that died", async () => {
+    const { world, lockOf, begin } = cluster();
+    await lockOf("bravo").answer({ action: "reserve", job: await cluster().begun() }, "alpha");
+    expect(await begin("charlie")).toContain("is under way");
+    world.nowMs += RESERVATION_MS;
+    expect(await begin("charlie")).toMatchObject({ state: "running" });
+  });
+
+  it("accepts no command that the node was not asked about", async () => {
+    const { jobs, begun } = cluster();
+    const job = await begun();
+    const other = { ...changed(job, {}), order: { ...ORDER, command: ["false"] } };
+    expect((await jobs.write(other)).failures).toHaveLength(3);
+    await jobs.write({ ...other, state: "done" });
+    expect((await jobs.write({ ...other, round: 9 })).newest?.state).toBe("done");
+    expect((await jobs.write({ ...other, number: 2 })).failures).toHaveLength(3);
+  });
+
+  it("keeps a stop against later progress, until an operator continues", async () => {
+    const { jobs, begun, begin } = cluster();
+    const job = changed(await begun(), { step: "reboot" });
+    await jobs.write(halted(job, "late"));
+    expect((await jobs.write({ ...job, revision: 99 })).newest?.state).toBe("stopped");
+    expect(await begin("bravo")).toContain("has stopped at alpha");
+    expect((await jobs.write(changed(job, { round: 1 }))).newest?.state).toBe("running");
+  });
+
+  it("is free after an abandonment that a node has missed, when its command has ended", async () => {
+    const { world, jobs, begun, begin } = cluster();
+    const job = await begun();
+    world.dead = "bravo";
+    await jobs.write(changed(job, { state: "abandoned" }));
+    Object.assign(world, { dead: "", isWorking: true });
+    expect(await begin("bravo")).toContain("still runs a step");
+    world.isWorking = false;
+    expect(await begin("bravo")).toMatchObject({ number: 2 });
+  });
+
+  it("keeps only the last lines", async () => {
+    let job = await cluster().begun();
+    for (let line = 0; line < 2 * JOB_LIMITS.lines; line += 1) job = changed(job, {}, "x".repeat(5000));
+    expect(JSON.stringify(halted(job, "x".repeat(99_999))).length).toBeLessThan(25_000);
+  });
+});

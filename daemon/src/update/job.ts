@@ -1,0 +1,135 @@
+// A job is an update or a drill. Every node keeps a copy of the latest one, and a job that has not ended is the lock of the cluster.
+import * as v from "valibot";
+
+/** A job must fit into one request of the control socket. */
+export const JOB_LIMITS = { lines: 50, lineLength: 300, problemLength: 3000, commandLength: 4000 } as const;
+
+const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const Text = v.pipe(v.string(), v.maxLength(JOB_LIMITS.commandLength));
+const Texts = v.pipe(v.array(Text), v.readonly());
+
+// Objects are loose: during an update of Systole, older daemons pass on the fields of newer ones.
+const UpdateOrder = v.looseObject({
+  kind: v.literal("update"),
+  command: v.pipe(v.array(Text), v.minLength(1), v.readonly()),
+  /** In the order of their turns. */
+  nodes: Texts,
+  reboot: v.picklist(["if-needed", "always", "never"]),
+  commandMs: Count,
+  rebootMs: Count,
+});
+export type UpdateOrder = v.InferOutput<typeof UpdateOrder>;
+
+export const Fault = v.picklist(["move", "kill-daemon", "cut-link", "stop-service"]);
+
+const DrillOrder = v.looseObject({
+  kind: v.literal("drill"),
+  fault: Fault,
+  group: Text,
+  /** The node that runs the group and gets the fault. */
+  owner: Text,
+  /** The node that runs the client and writes the report. */
+  observer: Text,
+  /** The client uses the first that answers. */
+  urls: Texts,
+  faultMs: Count,
+  resource: v.optional(Text),
+  maxGapMs: v.optional(Count),
+});
+export type DrillOrder = v.InferOutput<typeof DrillOrder>;
+
+const Gap = v.looseObject({ gapMs: Count, requests: Count, failed: Count, slowestMs: Count });
+export type Gap = v.InferOutput<typeof Gap>;
+
+export const Measured = v.looseObject({
+  url: Text,
+  takenOverBy: v.optional(Text),
+  fault: Gap,
+  back: v.optional(Gap),
+});
+export type Measured = v.InferOutput<typeof Measured>;
+
+export const Job = v.looseObject({
+  id: v.pipe(v.string(), v.uuid()),
+  /** Grows with each job. */
+  number: Count,
+  /** Grows when an operator continues the job. */
+  round: Count,
+  /** Grows with each change. */
+  revision: Count,
+  /** The node on which the operator gave the command. */
+  by: Text,
+  beganAtMs: Count,
+  /** Never changes. */
+  order: v.variant("kind", [UpdateOrder, DrillOrder]),
+  /** Names of findings that do not stop the job. */
+  ignore: Texts,
+  /** `stopped`: an update waits for an operator. `refused`: nothing was changed. */
+  state: v.picklist(["running", "stopped", "done", "failed", "refused", "abandoned"]),
+  /** The node whose turn it is, its step, and the time after which the daemons stop waiting for the next step. */
+  node: Text,
+  step: Text,
+  withinMs: Count,
+  lines: v.array(v.looseObject({ revision: Count, atMs: Count, text: Text })),
+  problem: v.optional(Text),
+  measured: v.optional(Measured),
+});
+export type Job = v.InferOutput<typeof Job>;
+export type JobChange = Partial<
+  Pick<Job, "state" | "node" | "step" | "withinMs" | "problem" | "measured" | "round" | "ignore">
+>;
+
+export const JobRequest = v.variant("action", [
+  /** `id`: answer with this job even if the next one has just begun. */
+  v.object({ action: v.literal("read"), id: v.optional(Text) }),
+  v.object({ action: v.picklist(["reserve", "release", "write"]), job: Job }),
+]);
+export type JobRequest = v.InferOutput<typeof JobRequest>;
+
+/** `busy`: why the lock is not free. */
+export const JobAnswer = v.object({ job: v.optional(Job), busy: v.optional(v.string()) });
+export type JobAnswer = v.InferOutput<typeof JobAnswer>;
+
+export function hasEnded({ state }: Job): boolean {
+  return state !== "running" && state !== "stopped";
+}
+
+/** An end or a stop counts more than any progress that a node has made without knowing of it. */
+export function isNewer(job: Job, than: Job | undefined): boolean {
+  if (than === undefined) return true;
+  const ranks: readonly ((one: Job) => number)[] = [
+    ({ number }) => number,
+    (one) => Number(hasEnded(one)),
+    ({ round }) => round,
+    ({ state }) => Number(state === "stopped"),
+    ({ revision }) => revision,
+  ];
+  return (ranks.map((rank) => rank(job) - rank(than)).find((difference) => difference !== 0) ?? 0) > 0;
+}
+
+/** The next revision. `line` says what has happened. */
+export function changed(job: Job, change: JobChange, line?: string): Job {
+  const revision = job.revision + 1;
+  const added =
+    line === undefined ? [] : [{ revision, atMs: Date.now(), text: line.slice(0, JOB_LIMITS.lineLength) }];
+  const next = { ...job, ...change, revision, lines: [...job.lines, ...added].slice(-JOB_LIMITS.lines) };
+  return { ...next, problem: next.problem?.slice(0, JOB_LIMITS.problemLength) };
+}
+
+/** After a problem an update keeps the lock, so that no further node gets the same update. A drill ends. */
+export function halted(job: Job, problem: string): Job {
+  const { order, step, node, round } = job;
+  const isUntouched = step === "check" && round === 0 && (order.kind === "drill" || order.nodes[0] === node);
+  return changed(job, {
+    problem,
+    state: isUntouched ? "refused" : order.kind === "update" ? "stopped" : "failed",
+  });
+}
+
+/** Why a job that has not ended keeps another one from beginning. */
+export function busyText({ order, by, node, state }: Job): string {
+  if (order.kind === "drill")
+    return `a drill of ${order.group}, started on ${by}, is under way; \`systole drill --follow\` shows it`;
+  const how = state === "stopped" ? "has stopped" : "is under way";
+  return `an update, started on ${by}, ${how} at ${node}; \`systole update --status\` shows it`;
+}

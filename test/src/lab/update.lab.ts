@@ -1,0 +1,200 @@
+// `systole update` on real daemons with nginx, whose hosts reboot.
+import { readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { afterAll, beforeAll, beforeEach, expect, it, vi } from "vitest";
+import { nginxConf } from "./cluster-files.js";
+import { describeInLab } from "./in-lab.js";
+import { LastingConnections } from "./lasting-connections.js";
+import {
+  HEARTBEAT_FILES,
+  placementFiles,
+  program,
+  RebootingLab,
+  THREE,
+  TWO,
+  WEB,
+  type Name,
+} from "./rebooting-lab.js";
+import { monotonicMs, waitFor } from "./wait.js";
+
+vi.setConfig({ testTimeout: 480_000 });
+
+const RUNS = "/var/log/runs";
+/** Records each run, and ends nginx as the upgrade of its package would. */
+const UPGRADE = program(
+  "upgrade",
+  `echo "$SYSTOLE_NODE" >> ${RUNS}
+[ ! -e /run/nginx.pid ] || nginx -s stop
+[ ! -e /run/broken ] || { echo "E: no space left" >&2; exit 100; }
+[ "$1" != kernel ] || touch /run/reboot-required`,
+);
+const inCheckout = (path: string): string => fileURLToPath(new URL(`../../../${path}`, import.meta.url));
+
+let cluster: RebootingLab;
+const runs = (names: readonly Name[]): string =>
+  names
+    .map((name) => cluster.lab.node(name).read(RUNS))
+    .join("")
+    .trim()
+    .replaceAll("\n", " ");
+const until = (what: string, isSo: () => boolean): Promise<unknown> =>
+  waitFor(what, isSo, { timeoutMs: 120_000, everyMs: 100 });
+
+function withCluster(names: readonly Name[], files: typeof HEARTBEAT_FILES): void {
+  beforeAll(async () => void (cluster = await RebootingLab.open(names, [...files, UPGRADE])));
+  beforeEach(() => {
+    cluster.reboots.length = 0;
+    for (const name of names) cluster.lab.node(name).remove(RUNS);
+  });
+  afterAll(() => cluster.close());
+}
+
+/** What users lose during `work`: requests on new connections, downloads, and a kept connection. */
+async function lossesDuring(work: () => Promise<void>): Promise<readonly unknown[]> {
+  const attempts = cluster.lab.askAlways(WEB);
+  const lasting = LastingConnections.from(cluster.lab.client, WEB);
+  try {
+    await until("the first answers", () => attempts.length > 100);
+    await lasting.downloadAgain();
+    await work();
+  } finally {
+    lasting.close();
+    for (const { pid, commandLine } of cluster.lab.client.processes())
+      if (commandLine.includes("/client.js")) process.kill(pid);
+  }
+  process.stdout.write(`${attempts.length} requests\n`);
+  expect(attempts.some(({ answeredBy }) => answeredBy === "bravo")).toBe(true);
+  return [
+    ...attempts.filter(({ answeredBy }) => answeredBy === undefined),
+    ...lasting.cutBetween(0, monotonicMs()),
+  ];
+}
+
+describeInLab("an update of three nodes with placement", () => {
+  withCluster(THREE, placementFiles("manual"));
+
+  it("reboots each, the starting node too, and users lose nothing", async () => {
+    const losses = await lossesDuring(async () => {
+      // Each of these commands dies with its host.
+      expect(await cluster.run("bravo", "update", "--", "upgrade", "kernel")).toContain("charlie is updated");
+      expect(await cluster.run("charlie", "update", "--follow")).toMatch(/^0: .*the update is done/);
+    });
+    expect(losses).toEqual([]);
+    expect(cluster.reboots).toEqual(["charlie", "bravo", "alpha"]);
+    expect(runs(THREE)).toBe("alpha bravo charlie");
+    await cluster.servedBy("alpha");
+    expect(await cluster.run("alpha", "status", "--check")).toMatch(/^0/);
+  });
+
+  it("stops at a failed command, keeps the lock, continues, and leaves a node in standby that was so", async () => {
+    await cluster.run("charlie", "node", "standby");
+    cluster.lab.node("bravo").write([{ path: "/run/broken", text: "" }]);
+    expect(await cluster.run("alpha", "update", "--nodes", "bravo,charlie", "--", "upgrade")).toMatch(
+      /^1: .*stopped at bravo.*exit code 100.*E: no space left.*not begun: charlie bravo is in standby/,
+    );
+    expect(await cluster.run("charlie", "drill")).toMatch(/^1: .*has stopped at bravo/);
+    cluster.lab.node("bravo").remove("/run/broken");
+    expect(await cluster.run("charlie", "update", "--continue")).toMatch(
+      /^0: .*charlie is updated, and stays in standby/,
+    );
+    expect(runs(THREE)).toBe("bravo bravo charlie");
+    expect(await cluster.lab.statusOn("alpha")).toHaveProperty("record.modes", { charlie: "standby" });
+    expect(cluster.reboots).toEqual([]);
+  });
+
+  it("does not take the last node that is online out of service", async () => {
+    await cluster.run("bravo", "node", "standby");
+    expect(await cluster.run("alpha", "update", "--local", "--", "upgrade")).toMatch(
+      /^1: .*nothing was changed: no node would serve web without alpha/,
+    );
+    for (const name of THREE) await cluster.run(name, "node", "online");
+  });
+
+  it("stops when a node does not come back, and a node that returns after it was abandoned does not go on", async () => {
+    cluster.boots = false;
+    expect(
+      await cluster.run("alpha", "update", "--reboot-timeout", "10s", "--", "upgrade", "kernel"),
+    ).toMatch(/^1: .*bravo is not back from its reboot/);
+    expect(await cluster.run("charlie", "update", "--abandon")).toMatch(/^0: .*systole node online bravo/);
+    expect(await cluster.run("alpha", "update", "--", "upgrade")).toMatch(
+      /^1: .*every node must answer; bravo/,
+    );
+    await cluster.lab.restorePower("bravo");
+    await until("bravo to learn of the end", () => !cluster.lab.node("bravo").has("/var/lib/systole/job"));
+    expect(await cluster.run("bravo", "update", "--status", "--json")).toContain('"state": "abandoned"');
+    expect(runs(THREE)).toBe("bravo");
+  });
+});
+
+describeInLab("an update of two nodes with heartbeat's files", () => {
+  withCluster(TWO, HEARTBEAT_FILES);
+
+  it("runs as the hook of unattended-upgrades on both at once, one after the other, and only if there are upgrades", async () => {
+    const standIn = `[ "$1" = --dry-run ] || exec upgrade\n[ ! -e ${RUNS} ] || echo "No packages found that can be upgraded unattended and no pending auto-removals"`;
+    for (const name of TWO) cluster.lab.node(name).write([program("unattended-upgrade", standIn)]);
+    const hook = [
+      "env",
+      "SYSTOLE_UPDATE_OPTIONS=--wait 5m",
+      inCheckout("packaging/unattended-upgrades/unattended-upgrade"),
+    ];
+    const onBoth = () => Promise.all(TWO.map((name) => cluster.lab.node(name).host.run(hook, "", 300_000)));
+    const results = await onBoth();
+    expect(results).toMatchObject([{ code: 0 }, { code: 0 }]);
+    expect(results.filter(({ stderr }) => stderr.startsWith("waiting: an update"))).toHaveLength(1);
+    expect(await onBoth()).toEqual(TWO.map(() => ({ code: 0, stdout: "", stderr: "" })));
+    expect(runs(TWO)).toBe("alpha bravo");
+  });
+
+  it("runs a peer's command only with permission, and then users lose nothing", async () => {
+    expect(await cluster.run("alpha", "update", "--", "upgrade")).toMatch(
+      /^1: .*bravo: it runs no commands for other nodes/,
+    );
+    for (const name of TWO) cluster.lab.node(name).write([{ path: "/etc/ha.d/allow-updates", text: "" }]);
+    const losses = await lossesDuring(async () => {
+      await cluster.run("alpha", "update", "--reboot", "always", "--", "upgrade");
+      expect(await cluster.run("bravo", "update", "--follow")).toMatch(/^0: .*the update is done/);
+    });
+    expect(losses).toEqual([]);
+    expect(cluster.reboots).toEqual(["bravo", "alpha"]);
+    await cluster.servedBy("alpha");
+  });
+
+  it("does not reboot a node whose service the command has broken", async () => {
+    const command = ["sed", "-i", "s/listen/lissten/", "/etc/nginx/nginx.conf"];
+    expect(await cluster.run("alpha", "update", "--reboot", "always", "--", ...command)).toMatch(
+      /^1: .*stopped at bravo.*lissten/,
+    );
+    expect(cluster.reboots).toEqual([]);
+    cluster.lab.node("bravo").write([{ path: "/etc/nginx/nginx.conf", text: nginxConf() }]);
+    await cluster.run("alpha", "update", "--abandon");
+  });
+
+  it("does not repeat a command that a reboot has interrupted", async () => {
+    expect(await cluster.run("alpha", "update", "--", "sh", "-c", "upgrade; reboot; sleep 60")).toMatch(
+      /^1: .*Its result is unknown/,
+    );
+    expect(runs(TWO)).toBe("bravo");
+    await cluster.run("alpha", "update", "--abandon");
+  });
+
+  it("replaces the daemons when the command installs another version of Systole", async () => {
+    const manifest = inCheckout("daemon/package.json");
+    const text = readFileSync(manifest, "utf8").replace(/"version": "[^"]*"/, '"version": "9.9.9"');
+    for (const name of TWO) cluster.lab.node(name).write([{ path: "/var/www/package.json", text }]);
+    expect(
+      await cluster.run(
+        "alpha",
+        "update",
+        "--wait",
+        "30s",
+        "--",
+        "mount",
+        "--bind",
+        "/var/www/package.json",
+        manifest,
+      ),
+    ).toMatch(/^0/);
+    for (const name of TWO)
+      expect(cluster.lab.node(name).logTail(500)).toMatch(/daemon.starting .*version=9.9.9/);
+  });
+});
