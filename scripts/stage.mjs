@@ -164,6 +164,7 @@ function isUpToDate() {
     "bin",
     "packaging/monitoring",
     "packaging/systemd",
+    "packaging/unattended-upgrades",
     "LICENSE",
     "package.json",
     "node_modules/.package-lock.json",
@@ -199,7 +200,7 @@ async function makeTree(forOthers) {
   await writeBundle({ directory: target, placeOf: (name) => `node_modules/@systole/${basename(name)}` });
   cpSync(join(root, "bin"), join(target, "bin"), { recursive: true });
   cpSync(join(root, "LICENSE"), join(target, "LICENSE"));
-  for (const name of ["monitoring", "systemd"])
+  for (const name of ["monitoring", "systemd", "unattended-upgrades"])
     cpSync(join(root, "packaging", name), join(target, name), { recursive: true });
   const { name, version, description, license, engines } = manifestOf(root);
   const manifest = {

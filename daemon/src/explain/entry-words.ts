@@ -34,6 +34,15 @@ const SENTENCES: Readonly<Record<string, (fields: Fields, self: string) => strin
   "group.restarted": ({ resource, group }) => `restarts ${text(resource ?? group)}`,
   "fence.device-done": ({ node, device, tookMs }) =>
     `has fenced ${text(node)}${device === undefined ? "" : ` with ${text(device)}`}${span(tookMs)}`,
+  "update.started": ({ by, program, node }) =>
+    `sees an update with ${text(program)}, started on ${text(by)}, begin at ${text(node)}`,
+  "update.stopped": ({ node, reason }) => `sees the update stop at ${text(node)}: ${text(reason)}`,
+  "update.ended": ({ result }) => `sees the update end: ${text(result)}`,
+  "drill.started": ({ by, group, fault }) =>
+    `sees a drill of ${text(group)} (${text(fault)}), started on ${text(by)}`,
+  "drill.passed": ({ group, gapMs }) =>
+    `sees the drill of ${text(group)} pass with a gap of ${text(gapMs)} ms`,
+  "drill.failed": ({ result, reason }) => `sees a drill end as ${text(result)}: ${text(reason)}`,
   "alert.test": () => "tests its alerts: nothing has happened",
   "alert.failed": ({ event, receiver, reason }) =>
     `could not send an alert about ${text(event)} (${text(receiver)}): ${text(reason)}`,

@@ -2,7 +2,8 @@
 import { expect, it } from "vitest";
 import { sources, textOf } from "./repository.js";
 
-const REPORTERS = /^(core\/src\/(engine|runtime)|plugins\/membership-swim\/src)\//;
+const REPORTERS =
+  /^(core\/src\/(engine|runtime)|daemon\/src\/(update|drill)|plugins\/membership-swim\/src)\//;
 const NAME = `"([a-z0-9]+\\.[a-z][a-z-]*)"`;
 /** How the code reports an event: by a function that is named after it, or as an object with a name and a level. */
 const REPORTS = [
@@ -10,6 +11,7 @@ const REPORTS = [
   new RegExp(`raise\\([^"]*(?:"(?:debug|info|warn|error)"[^"]*)+${NAME}(?: : ${NAME})?`, "g"),
   new RegExp(`\\{\\s*name: ${NAME},\\s*level`, "g"),
   new RegExp(`const name = [^;]*\\? ${NAME} : ${NAME}`, "g"),
+  /log\.(?:info|warn)\("((?:update|drill)\.[a-z]+)"/g,
 ];
 
 function reported(): readonly string[] {
