@@ -8,7 +8,7 @@ import { timeLimit } from "@systole/sdk";
 import { messageOf, refusal } from "../update/job-client.js";
 import type { Gap, Measured } from "../update/job.js";
 
-export const REQUEST_EVERY_MS = 20;
+const REQUEST_EVERY_MS = 20;
 /** TCP repeats a lost first packet after this time, so a later answer would hide a loss. */
 const ANSWER_MS = 1000;
 
@@ -74,7 +74,7 @@ export class DrillClient {
         .some((one) => one?.address === this.address);
     const [wasLocal, sentMs] = [hasAddress(), performance.now()];
     const ok = await request(this.url, this.address).then(
-      () => true,
+      () => performance.now() - sentMs < ANSWER_MS,
       () => false,
     );
     this.attempts.push({ sentMs, doneMs: performance.now(), ok, isLocal: wasLocal || hasAddress() });

@@ -6,7 +6,7 @@ import { clockText, dayText, tableText, WIDTH, wrappedText, type Output } from "
 import type { DaemonContext } from "../peers/service.js";
 import { Fault, Measured, type DrillOrder, type Gap, type Job } from "../update/job.js";
 
-export const MAX_REPORTS = 50;
+const MAX_REPORTS = 50;
 
 const DrillReport = v.object({
   schemaVersion: v.literal(1),

@@ -53,7 +53,7 @@ export async function observe(worker: Worker, order: DrillOrder): Promise<void> 
 async function check(worker: Worker, { fault, group, owner, observer }: DrillOrder): Promise<Owners> {
   const { place, daemon, job } = worker;
   await worker.publish({}, `${observer} checks that the cluster can do without ${owner}`);
-  requireNone(await doctorObstacles(place), job.ignore);
+  requireNone(await doctorObstacles(place, "cluster"), job.ignore);
   const status = await daemon.settled();
   const owners = ownersIn(status);
   if (owners[group] !== owner) throw refusal(`${group} has just left ${owner}; try again`);

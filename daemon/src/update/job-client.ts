@@ -4,8 +4,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { SystoleError } from "@systole/core/errors";
 import { clockText, harmless, type Output } from "../commands/terminal.js";
 import { EXIT_CODES } from "../exit-codes.js";
-import { askNodes, checked } from "../peers/ask-nodes.js";
-import type { NodeAnswer } from "../peers/service.js";
+import { askNodes } from "../peers/ask-nodes.js";
+import { checked, type NodeAnswer } from "../peers/service.js";
 import { busyText, halted, hasEnded, isNewer, JobAnswer, type Job, type JobRequest } from "./job.js";
 
 /** Time limit of a step that neither runs the operator's command nor reboots. Longer than all its own limits together. */

@@ -4,7 +4,7 @@ import type { ProcessResult } from "@systole/core/ports";
 import * as v from "valibot";
 import type { StatusDocument } from "../status/status-schema.js";
 import { refusal } from "./job-client.js";
-import { placeOptions, PROGRAM, type Place } from "./worker-process.js";
+import { directoryOptions, PROGRAM, type Place } from "./worker-process.js";
 
 const PROGRAM_MS = 120_000;
 const MAX_OUTPUT_BYTES = 16 * 1024 * 1024;
@@ -16,6 +16,8 @@ const HARMLESS: readonly string[] = [
   "daemon-outdated",
   "fence-device-untried",
   "node-standby",
+  "clocks-differ",
+  "versions-differ",
 ];
 
 const Obstacle = v.object({ name: v.string(), text: v.string(), node: v.optional(v.string()) });
@@ -48,8 +50,9 @@ export function runSystole(args: readonly string[]): Promise<ProcessResult> {
   return runProgram(process.execPath, [PROGRAM, ...args]);
 }
 
-export async function doctorObstacles(place: Place): Promise<readonly Obstacle[]> {
-  const { stdout, stderr } = await runSystole(["doctor", "--json", ...placeOptions(place)]);
+export async function doctorObstacles(place: Place, scope: "cluster" | "node"): Promise<readonly Obstacle[]> {
+  const only = scope === "node" ? ["--node", place.node] : [];
+  const { stdout, stderr } = await runSystole(["doctor", "--json", ...only, ...directoryOptions(place)]);
   const parsed = v.safeParse(Findings, stdout);
   if (!parsed.success)
     throw refusal(`\`systole doctor\` failed on ${place.node}: ${stderr.trim() || "it did not end in time"}`);

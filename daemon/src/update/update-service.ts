@@ -12,7 +12,7 @@ import { STORED } from "./update-hook.js";
 import {
   oncePerDaemon,
   placeOf,
-  placeOptions,
+  directoryOptions,
   readStored,
   startDetached,
   writeStored,
@@ -123,7 +123,10 @@ class JobKeeper {
     const place = placeOf(this.context);
     if (job.node !== place.node || this.starts >= MAX_STARTS || (await this.isWorking())) return;
     this.starts += 1;
-    const pid = await startDetached([WORKER_COMMAND, ...placeOptions(place)], place);
+    const pid = await startDetached(
+      [WORKER_COMMAND, "--node", place.node, ...directoryOptions(place)],
+      place,
+    );
     await writeFile(this.pidPath(), String(pid), { mode: 0o600 });
   }
 

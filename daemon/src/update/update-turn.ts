@@ -65,7 +65,7 @@ export class UpdateTurn {
   private async check(): Promise<void> {
     const { worker, node } = this;
     await worker.publish({}, `${node} checks that the cluster can do without it`);
-    requireNone(await doctorObstacles(worker.place), [...worker.job.ignore, "group-moving"]);
+    requireNone(await doctorObstacles(worker.place, "cluster"), [...worker.job.ignore, "group-moving"]);
     const status = await worker.daemon.settled();
     const mode = status.record?.modes[node];
     if (mode === "maintenance")
@@ -175,7 +175,7 @@ export class UpdateTurn {
     const { daemon, place, job } = this.worker;
     await daemon.settled();
     await untilClear(
-      async () => void requireNone(await doctorObstacles(place), job.ignore),
+      async () => void requireNone(await doctorObstacles(place, "node"), job.ignore),
       RECOVERY_MS,
       RETRY_MS,
     );

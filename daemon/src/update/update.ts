@@ -67,11 +67,7 @@ export async function update(
 }
 
 /** Nodes with the fewest groups come first, so that a bad update shows where it costs least. */
-export function orderOf(
-  command: readonly string[],
-  options: UpdateOptions,
-  status: StatusDocument,
-): UpdateOrder {
+function orderOf(command: readonly string[], options: UpdateOptions, status: StatusDocument): UpdateOrder {
   if (JSON.stringify(command).length > JOB_LIMITS.commandLength)
     throw refusal(
       `the command is longer than ${JOB_LIMITS.commandLength} characters; put it into a script on each node`,

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Store } from "@systole/core/ports";
 import * as v from "valibot";
+import type { NodeDirectories } from "../peers/run-beside.js";
 import type { DaemonContext } from "../peers/service.js";
 
 /** The installed program, which may be newer than this process. */
@@ -15,19 +16,16 @@ export const PROGRAM = fileURLToPath(new URL("../main.js", import.meta.url));
 const MAX_LOG_BYTES = 8 * 1024 * 1024;
 
 /** The node of a worker and the directories of its daemon. */
-export interface Place {
+export interface Place extends NodeDirectories {
   readonly node: string;
-  readonly haDir: string;
-  readonly stateDir: string;
-  readonly runDir: string;
 }
 
 export function placeOf({ directories, model }: DaemonContext): Place {
   return { node: model().self, haDir: directories.ha, stateDir: directories.state, runDir: directories.run };
 }
 
-export function placeOptions({ node, haDir, stateDir, runDir }: Place): readonly string[] {
-  return ["--node", node, "--ha-dir", haDir, "--state-dir", stateDir, "--run-dir", runDir];
+export function directoryOptions({ haDir, stateDir, runDir }: Place): readonly string[] {
+  return ["--ha-dir", haDir, "--state-dir", stateDir, "--run-dir", runDir];
 }
 
 /** The output of workers and of the commands that they run. */

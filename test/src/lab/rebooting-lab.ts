@@ -14,7 +14,7 @@ export const THREE: readonly Name[] = ["alpha", "bravo", "charlie"];
 export const TWO: readonly Name[] = ["alpha", "bravo"];
 
 /** Programs that the hosts find first. */
-export const PROGRAMS = "/var/www/programs";
+const PROGRAMS = "/var/www/programs";
 const BOOT_ID = "/var/www/boot-id";
 const ASKED = "/run/reboot-asked";
 

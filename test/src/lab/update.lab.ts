@@ -24,7 +24,7 @@ const RUNS = "/var/log/runs";
 const UPGRADE = program(
   "upgrade",
   `echo "$SYSTOLE_NODE" >> ${RUNS}
-[ ! -e /run/nginx.pid ] || nginx -s stop
+[ ! -s /run/nginx.pid ] || nginx -s stop
 [ ! -e /run/broken ] || { echo "E: no space left" >&2; exit 100; }
 [ "$1" != kernel ] || touch /run/reboot-required`,
 );
