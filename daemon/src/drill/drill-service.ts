@@ -6,7 +6,7 @@ import type { DaemonContext, Service } from "../peers/service.js";
 import { statusDocument } from "../status/status-document.js";
 import { JobClient, messageOf, refusal } from "../update/job-client.js";
 import type { DrillOrder, Job } from "../update/job.js";
-import { STORED } from "../update/update-hook.js";
+import { STORED } from "../update/stored-names.js";
 import { oncePerDaemon, readStored, writeStored } from "../update/worker-process.js";
 import { DrillRequest, planDrill } from "./drill-plan.js";
 import { keepReport, momentText, readReports, type DrillReport } from "./drill-report.js";

@@ -2,9 +2,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { DaemonHook } from "../peers/service.js";
-
-/** Names in the state directory. A job that has ended has another name, so that a daemon loads nothing for it. */
-export const STORED = { openJob: "job", endedJob: "last-job", plannedDrill: "planned-drill" } as const;
+import { STORED } from "./stored-names.js";
 
 export const updateHook: DaemonHook = (context) => {
   const has = (name: string): boolean => existsSync(join(context.directories.state, name));

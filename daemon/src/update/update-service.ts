@@ -8,7 +8,7 @@ import { keepReport, reportOf } from "../drill/drill-report.js";
 import type { DaemonContext, Service } from "../peers/service.js";
 import { JobLock } from "./job-lock.js";
 import { halted, hasEnded, Job, JobAnswer, JobRequest } from "./job.js";
-import { STORED } from "./update-hook.js";
+import { STORED } from "./stored-names.js";
 import {
   oncePerDaemon,
   placeOf,

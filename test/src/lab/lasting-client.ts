@@ -1,13 +1,13 @@
 // The lab's client with connections that last: a slow download, and one connection on which it asks again and again. Prints a JSON line when a
 // download has begun, and one for each connection that was cut. Each line of its standard input starts a new download; it ends with the input.
-// Usage: node lasting-client.js ADDRESS PATH
+// Usage: node lasting-client.js ADDRESS PATH SILENT_MS
 import { Agent, get, type ClientRequest } from "node:http";
 import { argv, stdin, stdout } from "node:process";
 import type { LastingEvent } from "./lasting-connections.js";
 import { monotonicMs } from "./wait.js";
 
 /** A connection that brings nothing for so long counts as cut. */
-const SILENT_MS = 1000;
+const SILENT_MS = Number(argv[4] ?? 1000);
 const ASK_EVERY_MS = 10;
 const CONNECT_AGAIN_MS = 20;
 

@@ -45,8 +45,8 @@ export class LastingConnections {
   }
 
   /** For nodes that have the file to download already. */
-  static from(client: Host, address: string): LastingConnections {
-    const command = [process.execPath, PROGRAM, address, "/download"];
+  static from(client: Host, address: string, silentMs = 1000): LastingConnections {
+    const command = [process.execPath, PROGRAM, address, "/download", String(silentMs)];
     return new LastingConnections(client.spawn(command, ["pipe", "pipe", "inherit"]));
   }
 

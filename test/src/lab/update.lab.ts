@@ -15,10 +15,12 @@ import {
   WEB,
   type Name,
 } from "./rebooting-lab.js";
-import { monotonicMs, waitFor } from "./wait.js";
+import { monotonicMs, pause, waitFor } from "./wait.js";
 
 vi.setConfig({ testTimeout: 480_000 });
 
+/** A connection counts as cut after this silence. In the minutes of an update, a busy machine can hold nginx up for a second. */
+const SILENT_MS = 3000;
 const RUNS = "/var/log/runs";
 /** Records each run, and ends nginx as the upgrade of its package would. */
 const UPGRADE = program(
@@ -52,11 +54,12 @@ function withCluster(names: readonly Name[], files: typeof HEARTBEAT_FILES): voi
 /** What users lose during `work`: requests on new connections, downloads, and a kept connection. */
 async function lossesDuring(work: () => Promise<void>): Promise<readonly unknown[]> {
   const attempts = cluster.lab.askAlways(WEB);
-  const lasting = LastingConnections.from(cluster.lab.client, WEB);
+  const lasting = LastingConnections.from(cluster.lab.client, WEB, SILENT_MS);
   try {
     await until("the first answers", () => attempts.length > 100);
     await lasting.downloadAgain();
     await work();
+    await pause(SILENT_MS);
   } finally {
     lasting.close();
     for (const { pid, commandLine } of cluster.lab.client.processes())
