@@ -26,7 +26,7 @@ import { createHeartbeat } from "./heartbeat-node/heartbeat-node.js";
 
 /** The engine of a node: Systole's own, or a modelled heartbeat. */
 export type NodeEngine = Pick<Engine, "step" | "deadline" | "view"> &
-  Partial<Pick<Engine, "snapshot" | "resume" | "preview" | "continuation">>;
+  Partial<Pick<Engine, "snapshot" | "resume" | "preview" | "plan" | "continuation">>;
 
 /** The values with which a daemon starts. */
 export interface NodeLife {

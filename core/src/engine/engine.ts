@@ -11,6 +11,8 @@ import {
   type NodeView,
   type PlacementRules,
   type PlannedAction,
+  type OperatorRequest,
+  type RequestPlan,
   type PolicyInput,
   type PolicyMachine,
   type PolicyOutput,
@@ -96,6 +98,8 @@ export interface Engine {
   view(): ClusterView;
   /** As `PolicyMachine.preview`. Undefined: this policy has no rules of placement. */
   preview(placement: PlacementRules): readonly PlannedAction[] | undefined;
+  /** As `PolicyMachine.plan`. */
+  plan(request: OperatorRequest): RequestPlan | undefined;
   /** The complete state as versioned JSON. */
   snapshot(): unknown;
   /**
@@ -214,6 +218,10 @@ class ComposedEngine implements Engine {
 
   preview(placement: PlacementRules): readonly PlannedAction[] | undefined {
     return this.init.policy.preview?.(placement);
+  }
+
+  plan(request: OperatorRequest): RequestPlan | undefined {
+    return this.init.policy.plan?.(request, this.init.membership.view());
   }
 
   snapshot(): unknown {

@@ -6,6 +6,8 @@ import type {
   NodeView,
   PlacementRules,
   PlannedAction,
+  OperatorRequest,
+  RequestPlan,
   PolicyInit,
   PolicyInput,
   PolicyMachine,
@@ -144,6 +146,10 @@ class Policy implements PolicyMachine {
 
   preview(rules: PlacementRules): readonly PlannedAction[] | undefined {
     return this.placement.preview(rules);
+  }
+
+  plan(request: OperatorRequest, nodes: readonly NodeView[]): RequestPlan | undefined {
+    return this.r1 === undefined ? this.placement.plan(request, this.owned(nodes)) : undefined;
   }
 
   violations(): readonly string[] {

@@ -311,6 +311,9 @@ export interface PlannedAction {
   readonly why: string;
 }
 
+/** What a request of an operator would cause now, or the reason why it would be refused. */
+export type RequestPlan = { readonly actions: readonly PlannedAction[] } | { readonly refused: string };
+
 export interface PolicyMachine {
   /** `nodes` is the present view of membership. */
   step(input: PolicyInput, nodes: readonly NodeView[], nowMs: number): readonly PolicyOutput[];
@@ -319,6 +322,8 @@ export interface PolicyMachine {
   view(nodes: readonly NodeView[]): PolicyView;
   /** The actions to which other rules of placement would lead now. Changes nothing. Absent or undefined: this policy has no rules. */
   preview?(placement: PlacementRules): readonly PlannedAction[] | undefined;
+  /** The plan for a request. Changes nothing. Absent or undefined: this policy cannot tell. */
+  plan?(request: OperatorRequest, nodes: readonly NodeView[]): RequestPlan | undefined;
   /** Violated invariants, as sentences. If there are any, the node must release all resources and exit. */
   violations(): readonly string[];
   /** Versioned JSON. */

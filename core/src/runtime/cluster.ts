@@ -16,6 +16,7 @@ import {
   type OperatorRequest,
   type PlacementRules,
   type PlannedAction,
+  type RequestPlan,
   type Plugin,
   type QuorumCheck,
   type Sealer,
@@ -67,6 +68,8 @@ export interface Cluster {
   readonly fencing: FenceDesk;
   /** The actions that would follow from these rules. Changes nothing. Undefined: the groups are not placed by rules. */
   preview(placement: PlacementRules): readonly PlannedAction[] | undefined;
+  /** As `PolicyMachine.plan`. */
+  plan(request: OperatorRequest): RequestPlan | undefined;
   /**
    * Applies a configuration with other groups, resources or rules of placement. Unchanged resources keep running. Throws a `SystoleError` with
    * `details.obstacles` when the change requires a restart of the node; then nothing has changed. `agreed`: the text in the cluster record that is
@@ -252,6 +255,10 @@ class RunningCluster implements Cluster {
 
   preview(placement: PlacementRules): ReturnType<Cluster["preview"]> {
     return this.engine.preview(placement);
+  }
+
+  plan(request: OperatorRequest): RequestPlan | undefined {
+    return this.engine.plan(request);
   }
 
   async reconfigure(model: ClusterModel, plugins: readonly Plugin[], agreed?: string): Promise<void> {

@@ -158,6 +158,10 @@ export class ResumedEngine implements Engine {
     return this.engine.preview(placement);
   }
 
+  plan(...request: Parameters<Engine["plan"]>): ReturnType<Engine["plan"]> {
+    return this.engine.plan(...request);
+  }
+
   snapshot(): unknown {
     return this.engine.snapshot();
   }

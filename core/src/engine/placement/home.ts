@@ -4,6 +4,7 @@ import type {
   GroupSpec,
   OperatorRequest,
   PlannedAction,
+  RequestPlan,
   PolicyInit,
   PolicyInput,
   PolicyOutput,
@@ -17,6 +18,7 @@ import type { GroupClaim, GroupFacts, NextClaim } from "../ownership/group-claim
 import { hasLookedFor, heardElsewhere, isJoining, isReady, peerOf, type World } from "../ownership/world.js";
 import type { OperationInit } from "../runner/operation.js";
 import { Runner } from "../runner/runner.js";
+import { inSequence, restartPlan, type Step } from "./request-plan.js";
 import type { Configured, Director, Owned, PlacementStrategy } from "./strategy.js";
 import { LIMITS } from "../limits.js";
 
@@ -72,6 +74,20 @@ export class HomeStrategy implements PlacementStrategy {
 
   deadline(): number {
     return this.moves.deadline();
+  }
+
+  plan(request: OperatorRequest, { groups, world, view }: Owned): RequestPlan | undefined {
+    if (request.kind === "restart") return restartPlan(request.name, view().groups, []);
+    if (request.kind !== "standby" && request.kind !== "takeover" && request.kind !== "move")
+      return undefined;
+    const plan = planMoves(request, groups, world());
+    if (!("moves" in plan)) return plan.ok ? { actions: [] } : { refused: plan.reason };
+    return inSequence(
+      plan.moves.flatMap(({ group: { spec, claim }, to }): Step[] => {
+        const start: Step = { kind: "start", group: spec.key, node: to, why: "an operator moves it" };
+        return claim.owner === undefined ? [start] : [{ ...start, kind: "stop", node: claim.owner }, start];
+      }),
+    );
   }
 
   preview(): readonly PlannedAction[] | undefined {

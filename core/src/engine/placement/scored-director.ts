@@ -6,6 +6,7 @@ import type {
   PlacementRules,
   PolicyOutput,
   RecordChange,
+  RequestPlan,
 } from "../../ports/index.js";
 import type { Claim } from "../ownership/claim-report.js";
 import { because, joined, type Reason } from "../reason.js";
@@ -28,7 +29,7 @@ import {
   type PlacementAction,
   type PlacementState,
 } from "./rules/index.js";
-import { type Situation, situationOf } from "./rules/situation.js";
+import { isMust, type Situation, situationOf } from "./rules/situation.js";
 import { placeOf, promotedBy } from "./copies.js";
 import { assignmentBlocker, isReadyNode, type Known, stateOf } from "./cluster-facts.js";
 import { obstacleTo } from "./recorded-wishes.js";
@@ -227,6 +228,38 @@ export class ScoredDirector implements Director {
   preview(rules: PlacementRules): readonly PlacementAction[] {
     if (this.world === undefined) return [];
     return place(rules, this.stateBy(rules, this.groups, this.world)).actions;
+  }
+
+  /** The plan for the change that results in `record`. Any node can compute it. */
+  planChange(change: RecordChange, record: ClusterRecord): RequestPlan {
+    const { world } = this;
+    if (world === undefined || this.writer() === undefined)
+      return { refused: "no node can decide where groups run at the moment" };
+    const rules = this.init.rules();
+    const state = this.stateBy(rules, this.groups, world, record);
+    const refused = obstacleTo(change, { rules, state, record });
+    return refused === undefined ? { actions: place(rules, state).actions } : { refused };
+  }
+
+  /** The plan for forgetting the failures of a group. Undefined: no group would move, but the owner may still start one again. */
+  planCleanup(name: string | undefined): RequestPlan | undefined {
+    const rules = this.init.rules();
+    const resources = rules.groups.find((group) => group.name === name)?.resources;
+    if (this.world === undefined || this.writer() === undefined || resources === undefined) return undefined;
+    const state = this.stateBy(rules, this.groups, this.world);
+    const failures = state.failures.filter(({ resource }) => !resources.some((one) => one.name === resource));
+    const { actions } = place(rules, { ...state, failures });
+    return actions.length === 0 ? undefined : { actions };
+  }
+
+  /** The groups that must stop before this one can, in the order in which they stop. */
+  followersOf(name: string, seen = new Set<string>()): readonly string[] {
+    seen.add(name);
+    return this.situation().starts.flatMap((one) =>
+      one.after === name && isMust(one) && !seen.has(one.start)
+        ? [...this.followersOf(one.start, seen), one.start]
+        : [],
+    );
   }
 
   /** Why the change that results in `record` cannot take effect now. Undefined: it can, or this node does not decide. */

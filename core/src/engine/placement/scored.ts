@@ -8,6 +8,7 @@ import {
   type OperatorRequest,
   type PlacementRules,
   type PlannedAction,
+  type RequestPlan,
   type PolicyInit,
   type PolicyInput,
   type PolicyOutput,
@@ -24,6 +25,7 @@ import type { OperationInit } from "../runner/operation.js";
 import type { Runner } from "../runner/runner.js";
 import { groupViews, OwnGroups, withCopies } from "./copies.js";
 import { judgeChange, recordedBy, RecordRequests } from "./recorded-wishes.js";
+import { restartPlan } from "./request-plan.js";
 import { ScoredDirector } from "./scored-director.js";
 import type { Configured, Owned, PlacementStrategy } from "./strategy.js";
 
@@ -166,6 +168,19 @@ export class ScoredStrategy implements PlacementStrategy {
 
   preview(rules: PlacementRules): readonly PlannedAction[] {
     return this.director.preview(rules);
+  }
+
+  plan(request: OperatorRequest, { view }: Owned): RequestPlan | undefined {
+    const { director } = this;
+    const record = this.keeper.record();
+    const { groups } = this.view(view());
+    if (request.kind === "restart")
+      return restartPlan(request.name, groups, director.followersOf(request.name));
+    if (request.kind === "cleanup") return director.planCleanup(request.name);
+    const change = recordedBy(request, this.init.self, () => groups);
+    if (change === undefined || "refused" in change) return change;
+    const judged = judgeChange(change, this.rules, record);
+    return "refused" in judged ? judged : director.planChange(judged, changedRecord(record, judged));
   }
 
   /** Refuses changes that cannot take effect now, because they would take effect later, after the operator was told that they are refused. */

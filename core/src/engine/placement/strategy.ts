@@ -5,6 +5,8 @@ import type {
   NodeView,
   PlacementRules,
   PlannedAction,
+  OperatorRequest,
+  RequestPlan,
   PolicyInit,
   PolicyInput,
   PolicyView,
@@ -73,4 +75,6 @@ export interface PlacementStrategy {
   deadline(): number;
   /** The actions to which other rules would lead now. Changes nothing. Undefined: this placement has no rules. */
   preview(rules: PlacementRules): readonly PlannedAction[] | undefined;
+  /** As `PolicyMachine.plan`. */
+  plan(request: OperatorRequest, owned: Owned): RequestPlan | undefined;
 }
