@@ -5,6 +5,7 @@ export {
   DEFAULT_FENCING_RULES,
   predecessors,
   readSavedNodes,
+  RECOVERY_DEFAULTS,
   savedNodes,
   type ClusterView,
   type RulesPath,

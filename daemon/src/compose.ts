@@ -216,6 +216,7 @@ function handleOf(
     fencing: cluster.fencing,
     editNodes: (request) => cluster.editNodes(request),
     preview: (placement) => cluster.preview(placement),
+    planRequest: (request) => cluster.plan(request),
     reconfigure: async (model, agreed) => {
       const { loaded, model: named } = await pluginsOf(model);
       const plugins = loaded.map(({ plugin }) => plugin);

@@ -1,7 +1,7 @@
 // Commands that request an operation from the running daemon, such as `systole standby`: their options, the request and the result. Each returns when
 // the operation is done.
 import { InvalidArgumentError, Option, type Command } from "commander";
-import { askDaemon, askReading } from "../control/control-client.js";
+import { askDaemon, askOperating, askReading } from "../control/control-client.js";
 import type { ControlResponse } from "../control/answer-schema.js";
 import { endsDaemon, type Operation } from "../control/protocol.js";
 import { controlSocketPath, DEFAULT_RUN_DIRECTORY } from "../control/run-directory.js";
@@ -96,8 +96,8 @@ export async function operate(
   const timeoutMs = Math.round(options.timeout * 1000);
   const beganMs = performance.now();
   const endProgress = showProgress(options.runDir, terminal.err);
-  const received = await askDaemon(
-    controlSocketPath(options.runDir),
+  const received = await askOperating(
+    options.runDir,
     { ...request, timeoutMs },
     { timeoutMs: timeoutMs + CLIENT_GRACE_MS, untilClosed: endsDaemon(request) },
   ).finally(endProgress);

@@ -278,7 +278,13 @@ async function openSockets(
   { journal, alerts, log }: EventOutputs,
 ): Promise<ControlSockets> {
   const version = daemonVersion();
-  const shared = { version, log, readers: security.readers, events: journal.recent };
+  const shared = {
+    version,
+    log,
+    readers: security.readers,
+    operators: security.operators,
+    events: journal.recent,
+  };
   const sockets = await ControlSockets.open({ runDirectory, ...shared });
   journal.begin();
   // `systole explain` reads only the journal, so the nodes and groups are written into it.

@@ -92,6 +92,8 @@ export interface SecurityChoice {
   readonly allowsCrc: boolean;
   /** The id of the group that may read the status; undefined: only root. */
   readonly readers: number | undefined;
+  /** The id of the group that may move and restart groups; absent: only root. */
+  readonly operators?: number | undefined;
 }
 
 interface SecurityCircumstances {
@@ -107,10 +109,11 @@ interface SecurityCircumstances {
 /** Whether crc may sign, and the group that may read the status. */
 export function securityChoice(circumstances: SecurityCircumstances): SecurityChoice {
   const { settings, machine } = circumstances;
-  const readers = settings.settings.security?.readers;
+  const { readers, operators } = settings.settings.security ?? {};
   return {
     allowsCrc: allowsCrc(circumstances),
     readers: readers === undefined ? undefined : machine.groupId(readers),
+    ...(operators !== undefined && { operators: machine.groupId(operators) }),
   };
 }
 
@@ -131,14 +134,19 @@ export function checkCrc(keys: AuthKeys, isAllowed: boolean, problems: Problems)
   problems.error(WHOLE_FILE, "authkeys.crc-refused", message);
 }
 
-/** Checks that the group for readers exists on this machine. */
+/** Checks that the groups for readers and operators exist on this machine. */
 export function checkReaders(
   { settings: { security }, place }: SystoleSettings,
   machine: Machine,
   problems: Problems,
 ): void {
-  const readers = security?.readers;
-  if (readers === undefined || machine.groupId(readers) !== undefined) return;
-  const message = `this machine has no group ${readers}; create it with \`groupadd ${readers}\`, or delete the line`;
-  problems.error(place("security", "readers"), "yaml.group-unknown", message);
+  for (const key of ["readers", "operators"] as const) {
+    const group = security?.[key];
+    if (group === undefined || machine.groupId(group) !== undefined) continue;
+    const message = `this machine has no group ${group}; create it with \`groupadd ${group}\`, or delete the line`;
+    problems.error(place("security", key), "yaml.group-unknown", message);
+  }
+  if (security?.operators === undefined || security.readers !== undefined) return;
+  const message = "operators must be readers too; name a group as `readers`, and add the operators to it";
+  problems.error(place("security", "operators"), "yaml.group-unknown", message);
 }

@@ -12,6 +12,7 @@ import type {
   PlannedAction,
   PolicyView,
   QuorumCheck,
+  RequestPlan,
   SelfView,
 } from "@systole/core/ports";
 import type { NodeEdit } from "../reconfigure/edit-nodes.js";
@@ -83,6 +84,8 @@ export interface ClusterHandle {
   editNodes(request: NodeRequest): Promise<Answer>;
   /** Returns the actions that these rules would cause, and changes nothing. Undefined: the policy places no groups by rules. */
   preview(placement: PlacementRules): readonly PlannedAction[] | undefined;
+  /** Returns what a request would cause now, and changes nothing. Undefined: the policy cannot tell. */
+  planRequest(request: OperatorRequest): RequestPlan | undefined;
   /**
    * Replaces the groups, resources and placement rules. Throws a `SystoleError`, and changes nothing, when it cannot.
    * `agreed`: the configuration text in the cluster record that this change applies.

@@ -1,4 +1,5 @@
 // The client of the control socket: sends one request to the daemon and waits for its answer.
+import { existsSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { SystoleError } from "@systole/core/errors";
 import { EXIT_CODES } from "../exit-codes.js";
@@ -6,7 +7,7 @@ import { daemonVersion } from "../version.js";
 import type { ControlResponse } from "./answer-schema.js";
 import { LineReader } from "./line-reader.js";
 import type { ControlRequest } from "./protocol.js";
-import { controlSocketPath, readerSocketPath } from "./run-directory.js";
+import { controlSocketPath, operatorSocketPath, readerSocketPath } from "./run-directory.js";
 
 /** Longest line of an answer: the status of many groups needs this much. */
 export const MAX_RESPONSE_BYTES = 8 * 1024 * 1024;
@@ -84,13 +85,30 @@ export async function askReading(
   try {
     return await askDaemon(controlSocketPath(runDirectory), request, options);
   } catch (error) {
-    const isRefused =
-      error instanceof SystoleError && error.details["exitCode"] === EXIT_CODES.insufficientPrivileges;
-    if (!isRefused) throw error;
+    if (!isDenied(error)) throw error;
     return await askDaemon(readerSocketPath(runDirectory), request, options).catch(() =>
       Promise.reject(error),
     );
   }
+}
+
+/** Requests an operation over root's socket, or, where this user lacks the permission, over the operators' socket. Throws as `askDaemon` does. */
+export async function askOperating(
+  runDirectory: string,
+  request: ControlRequest,
+  options: AskOptions,
+): Promise<ControlResponse> {
+  try {
+    return await askDaemon(controlSocketPath(runDirectory), request, options);
+  } catch (error) {
+    const path = operatorSocketPath(runDirectory);
+    if (!isDenied(error) || !existsSync(path)) throw error;
+    return await askDaemon(path, request, options);
+  }
+}
+
+function isDenied(error: unknown): boolean {
+  return error instanceof SystoleError && error.details["exitCode"] === EXIT_CODES.insufficientPrivileges;
 }
 
 /** Sends the request and resolves with the line of the answer. */

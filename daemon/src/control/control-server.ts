@@ -1,4 +1,4 @@
-// The server of the control socket: answers questions and performs operations. A second socket, for members of a group, only answers questions.
+// The server of the control socket: answers questions and performs operations. Sockets for groups of users accept fewer requests.
 import { createServer, type Server, type Socket } from "node:net";
 import type { GroupView, KeyReport, Logger, OperatorRequest } from "@systole/core/ports";
 import { timeLimit } from "@systole/sdk";
@@ -14,15 +14,22 @@ import {
   endsDaemon,
   isFenceQuestion,
   isRecordOperation,
+  isRoutine,
   MAX_CONNECTIONS,
   MAX_FOLLOWERS,
   onlyReads,
   type ControlRequest,
   type Operation,
   type RecordOperation,
+  type RoutineOperation,
 } from "./protocol.js";
 import { localRequest, ownersOf } from "./routed-operations.js";
-import { controlSocketPath, prepareRunDirectory, readerSocketPath } from "./run-directory.js";
+import {
+  controlSocketPath,
+  operatorSocketPath,
+  prepareRunDirectory,
+  readerSocketPath,
+} from "./run-directory.js";
 import { claimSocket, type Release } from "./socket-claim.js";
 
 const DEFAULT_TIMEOUT_MS = 180_000;
@@ -38,6 +45,8 @@ interface ControlServerOptions {
   readonly log: Logger;
   /** The id of a group whose members may connect, and may only ask questions. Absent: only root may connect, and every request is accepted. */
   readonly readers?: number;
+  /** That group may also request routine operations. */
+  readonly mayOperate?: boolean;
   /** Absent: clients cannot follow events. */
   readonly events?: RecentEntries;
 }
@@ -151,10 +160,11 @@ export class ControlServer {
   private async respond(request: ControlRequest): Promise<ControlResponse> {
     try {
       const good = this.accepted();
-      if (this.options.readers !== undefined && !onlyReads(request))
+      const { readers, mayOperate = false } = this.options;
+      if (readers !== undefined && !onlyReads(request) && !(mayOperate && isRoutine(request)))
         return failure(
           "not-permitted",
-          "this user may only read the state; run the command as the daemon's user, usually root",
+          `this user may only ${mayOperate ? "move and restart groups" : "read the state"}; run the command as the daemon's user, usually root`,
         );
       if (request.command === "ping") return good;
       if (request.command === "events") return this.mayFollow() ?? good;
@@ -276,8 +286,10 @@ function perform(
   operation: Operation,
   signal: AbortSignal,
 ): Promise<Answer> {
-  if (isRecordOperation(operation)) {
-    const request = recordRequest(operation, handle.status());
+  const isRouted = operation.command === "restart" || operation.command === "cleanup";
+  if (isRouted && services !== undefined) return services.route(operation, signal);
+  if (isRecordOperation(operation) || isRoutine(operation)) {
+    const request = policyRequest(operation, handle.status());
     return "refused" in request
       ? Promise.resolve({ ok: false, reason: request.refused })
       : handle.request(request, signal);
@@ -297,29 +309,28 @@ function perform(
       return requests.editNodes(operation, signal);
     case "stop":
       return handle.request({ kind: "stop" }, signal);
-    case "move": {
-      const { group, to, forMs } = operation;
-      const optional = { ...(to !== undefined && { to }), ...(forMs !== undefined && { forMs }) };
-      return handle.request({ kind: "move", group, ...optional }, signal);
-    }
-    case "restart":
-    case "cleanup":
-      return services?.route(operation, signal) ?? handle.request(localRequest(operation), signal);
     case "fence":
     case "fence-confirm":
       return handle.request({ kind: operation.command, node: operation.node }, signal);
-    case "standby":
-    case "takeover":
-      return handle.request({ kind: operation.command, set: operation.set }, signal);
   }
 }
 
 /** The request to the policy for an operation, or a message that says why it is refused. */
-function recordRequest(
-  operation: RecordOperation,
+export function policyRequest(
+  operation: RecordOperation | RoutineOperation,
   { self, policy }: Pick<ClusterStatus, "self" | "policy">,
 ): OperatorRequest | { readonly refused: string } {
   switch (operation.command) {
+    case "move": {
+      const { group, to, forMs } = operation;
+      return { kind: "move", group, ...(to !== undefined && { to }), ...(forMs !== undefined && { forMs }) };
+    }
+    case "restart":
+    case "cleanup":
+      return localRequest(operation);
+    case "standby":
+    case "takeover":
+      return { kind: operation.command, set: operation.set };
     case "ban": {
       const { group, node = ownerOf(group, policy.groups), forMs: lastsMs } = operation;
       if (typeof node !== "string") return node;
@@ -363,7 +374,7 @@ function ownerOf(name: string, groups: readonly GroupView[]): string | { readonl
   };
 }
 
-// The two sockets.
+// The sockets.
 
 interface ControlSocketsOptions {
   readonly runDirectory: string;
@@ -371,26 +382,32 @@ interface ControlSocketsOptions {
   readonly log: Logger;
   /** The id of the group whose members may ask questions; undefined: only root may. */
   readonly readers: number | undefined;
+  /** The id of the group whose members may request routine operations. They reach the directory as readers. */
+  readonly operators?: number | undefined;
   /** Absent: clients cannot follow events. */
   readonly events?: RecentEntries;
 }
 
-/** The socket for root, which accepts every request, and the one for members of a group, which only answers questions. */
+/** The socket for root, which accepts every request, and those for readers and operators. */
 export class ControlSockets {
   private constructor(private readonly servers: readonly ControlServer[]) {}
 
   /** Throws `CONTROL_REFUSED`, and leaves nothing open, when the directory is not safe or a daemon already listens there. */
   static async open(options: ControlSocketsOptions): Promise<ControlSockets> {
-    const { runDirectory, version, log, readers, events } = options;
+    const { runDirectory, version, log, readers, operators, events } = options;
     const common = { version, log, ...(events !== undefined && { events }) };
     prepareRunDirectory(runDirectory, readers);
     const root = await ControlServer.open({ path: controlSocketPath(runDirectory), ...common });
     if (readers === undefined) return new ControlSockets([root]);
+    const servers = [root];
     try {
-      const path = readerSocketPath(runDirectory);
-      return new ControlSockets([root, await ControlServer.open({ path, ...common, readers })]);
+      servers.push(await ControlServer.open({ path: readerSocketPath(runDirectory), ...common, readers }));
+      const path = operatorSocketPath(runDirectory);
+      if (operators !== undefined)
+        servers.push(await ControlServer.open({ path, ...common, readers: operators, mayOperate: true }));
+      return new ControlSockets(servers);
     } catch (error) {
-      await root.close();
+      await new ControlSockets(servers).close();
       throw error;
     }
   }

@@ -201,6 +201,24 @@ export function onlyReads(request: ControlRequest): boolean {
   }
 }
 
+const ROUTINE = [
+  "standby",
+  "takeover",
+  "move",
+  "ban",
+  "clear",
+  "restart",
+  "cleanup",
+  "maintenance",
+  "node-mode",
+] as const;
+export type RoutineOperation = Extract<Operation, { command: (typeof ROUTINE)[number] }>;
+
+/** Whether a request only decides where and when configured groups run, so that the operators' socket may accept it. */
+export function isRoutine(request: ControlRequest): request is RoutineOperation {
+  return ROUTINE.some((command) => command === request.command);
+}
+
 /** After the answer, the client waits until the daemon has ended. */
 export function endsDaemon({ command }: Pick<ControlRequest, "command">): boolean {
   return command === "stop" || command === "restart-daemon";

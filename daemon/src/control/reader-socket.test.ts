@@ -8,7 +8,12 @@ import { FakeCluster, recordingLogger } from "../testkit/fake-cluster.js";
 import { askDaemon, askReading } from "./control-client.js";
 import { ControlSockets } from "./control-server.js";
 import { onlyReads, type ControlRequest } from "./protocol.js";
-import { controlSocketPath, prepareRunDirectory, readerSocketPath } from "./run-directory.js";
+import {
+  controlSocketPath,
+  operatorSocketPath,
+  prepareRunDirectory,
+  readerSocketPath,
+} from "./run-directory.js";
 
 const READERS = 54_321;
 const MEMBER = { uid: 60_001, gid: READERS };
@@ -40,8 +45,14 @@ afterEach(async () => {
   rmSync(directory, { recursive: true });
 });
 
-async function open(readers?: number): Promise<void> {
-  sockets = await ControlSockets.open({ runDirectory: run(), version: "1", log: recordingLogger(), readers });
+async function open(readers?: number, operators?: number): Promise<void> {
+  sockets = await ControlSockets.open({
+    runDirectory: run(),
+    version: "1",
+    log: recordingLogger(),
+    readers,
+    operators,
+  });
   const answer = () => cluster.changeKeys({ kind: "rotate" });
   sockets.attach(cluster, {
     plan: () => Promise.reject(new Error("not part of this test")),
@@ -141,3 +152,21 @@ function spawnAs({ uid, gid }: { uid: number; gid: number }, args: readonly stri
     ...args,
   ]);
 }
+
+describe.skipIf(cannotBecomeOthers)("the operators' socket", () => {
+  it("is closed to readers, moves groups, and refuses what needs root", async () => {
+    await open(READERS, READERS + 1);
+    const path = operatorSocketPath(run());
+    expect(await asUser(MEMBER, path, { command: "cleanup" })).toBe("EACCES");
+    const forRoot: readonly ControlRequest[] = [
+      { command: "apply" },
+      { command: "plan" },
+      { command: "stop" },
+      { command: "keys-rotate" },
+      { command: "fence-confirm", node: "cluster1" },
+    ];
+    for (const request of forRoot)
+      expect(await askDaemon(path, request, ASK)).toMatchObject({ code: "not-permitted" });
+    expect(await askDaemon(path, { command: "move", group: "web" }, ASK)).toMatchObject({ ok: true });
+  });
+});

@@ -16,6 +16,11 @@ export function readerSocketPath(runDirectory: string): string {
   return join(runDirectory, "status.sock");
 }
 
+/** The socket for members of the operators' group; it also accepts requests that move and restart groups. */
+export function operatorSocketPath(runDirectory: string): string {
+  return join(runDirectory, "operate.sock");
+}
+
 /**
  * Creates the directory if it is missing, and gives members of the group `readers` access to it. Throws `CONTROL_REFUSED` when
  * another user could create a socket in it.

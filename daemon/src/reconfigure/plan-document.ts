@@ -60,7 +60,7 @@ function placedSteps(
 }
 
 /** Sorted so that each action comes after those it waits for. */
-function inOrder(actions: readonly PlannedAction[]): readonly PlannedAction[] {
+export function inOrder(actions: readonly PlannedAction[]): readonly PlannedAction[] {
   const waiting = new Map(actions.map((action) => [action.id, action]));
   const ordered: PlannedAction[] = [];
   while (waiting.size > 0) {

@@ -183,6 +183,10 @@ export class FakeCluster implements ClusterHandle {
     return Promise.resolve(this.answerEdit(request));
   }
 
+  planRequest(): undefined {
+    return undefined;
+  }
+
   preview(placement: PlacementRules): readonly PlannedAction[] | undefined {
     return this.plan?.(placement);
   }

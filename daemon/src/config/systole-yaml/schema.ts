@@ -65,6 +65,13 @@ const Security = mapping({
     .describe(
       "Group of the system whose members may run `systole status` and other commands that change nothing. Without it, only root may.",
     ),
+  operators: z
+    .string("write the name of a group")
+    .min(1, "write the name of a group")
+    .optional()
+    .describe(
+      "Group of the system whose members may move, ban and restart groups, and set standby and maintenance. They must be in `readers` too.",
+    ),
 });
 
 export const SYSTOLE_YAML_LIMITS = {
