@@ -15,3 +15,6 @@ export { statusDocument } from "./status/status-document.js";
 export { StatusDocument, statusJsonSchema } from "./status/status-schema.js";
 export { EXIT_CODES, exitCodeOf } from "./exit-codes.js";
 export { openLog, type OpenLog } from "./host/log.js";
+export type { Fencing, WebAccess } from "./web/page-api.js";
+export type { Action, Preview, Settings, Simulation } from "./web/page-questions.js";
+export type { EventList, StoryList } from "./web/page-stories.js";

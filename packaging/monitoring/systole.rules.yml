@@ -63,6 +63,13 @@ groups:
         annotations:
           summary: "{{ $labels.group }} has moved {{ $value | humanize }} times within an hour."
           description: "`systole explain {{ $labels.group }}` shows why."
+      - alert: SystoleConfigurationsDiffer
+        expr: count by (job) (count by (job, digest) (systole_config_info)) > 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The nodes run with different configurations."
+          description: "Compare the nodes, groups and times in their files, then run `systole reload` or `systole apply`."
       - alert: SystoleAttention
         expr: max by (code) (systole_attention) == 1
         for: 10m

@@ -1,77 +1,152 @@
-// What the page knows of the cluster: the latest status, how old it is, and the latest events.
+// The data of the page: the latest status and its age, the latest events, and single requests to `systole web`.
 import type { StatusDocument } from "@systole/daemon";
 import { useEffect, useState } from "preact/hooks";
 
 /** Events bring most changes at once; this finds the others. */
 const ASK_EVERY_MS = 2000;
-const ANSWER_MS = 4000;
+const STATUS_MS = 4000;
+/** Longer than the server's own limits, so that its reason arrives. */
+const ANSWER_MS = 180_000;
 /** An event is often the first of several. */
-const SOON_MS = 150;
-/** After this time without an answer, what is shown counts as old. */
-export const STALE_MS = 6000;
-const MAX_EVENTS = 40;
+const SOON_MS = 200;
+/** A status of this age counts as old. */
+const STALE_MS = 6000;
+const MAX_EVENTS = 8;
+const AFTER_CHANGE_MS = 3000;
+
+/** Counts events and actions, after which answers may be out of date. */
+let changes = 0;
+
+export type Answer<Value> =
+  | { readonly value: Value; readonly problem?: undefined }
+  | { readonly value?: undefined; readonly problem: string };
+
+/** Browsers refuse a relative address when that of the page contains a password. */
+function addressOf(path: string): URL {
+  return new URL(`api/${path}`, location.origin + location.pathname);
+}
+
+/** Sends a request, as POST if it has a body. Never rejects. */
+export async function ask<Value>(path: string, body?: object, timeoutMs = ANSWER_MS): Promise<Answer<Value>> {
+  const post = body && {
+    method: "POST",
+    body: JSON.stringify(body),
+    headers: { "content-type": "application/json" },
+  };
+  try {
+    const response = await fetch(addressOf(path), { ...post, signal: AbortSignal.timeout(timeoutMs) });
+    if (path === "actions") changes += 1;
+    if (response.ok) return { value: (await response.json()) as Value };
+    const isJson = response.headers.get("content-type")?.includes("json") === true;
+    return {
+      problem: isJson ? ((await response.json()) as { reason: string }).reason : await response.text(),
+    };
+  } catch {
+    return { problem: "`systole web` does not answer" };
+  }
+}
+
+/** The answer at `path`, renewed regularly and after changes while the page is visible. Undefined: none has arrived yet. */
+export function useAnswer<Value>(path: string, everyMs: number): Answer<Value> | undefined {
+  const [last, setLast] = useState<{ path: string; answer: Answer<Value> }>();
+  useEffect(() => {
+    let next: ReturnType<typeof setTimeout> | undefined;
+    let hasEnded = false;
+    let asked = { changes, atMs: 0 };
+    const renew = async (): Promise<void> => {
+      const isDue = !document.hidden && (asked.changes !== changes || Date.now() >= asked.atMs + everyMs);
+      if (isDue) asked = { changes, atMs: Date.now() };
+      const answer = isDue ? await ask<Value>(path) : undefined;
+      if (answer?.problem !== undefined) asked.atMs = 0;
+      if (hasEnded) return;
+      if (answer !== undefined) setLast({ path, answer });
+      next = setTimeout(() => void renew(), AFTER_CHANGE_MS);
+    };
+    void renew();
+    return () => {
+      hasEnded = true;
+      clearTimeout(next);
+    };
+  }, [path, everyMs]);
+  return last?.path === path ? last.answer : undefined;
+}
 
 /** An event as `systole events` shows it. */
 export interface Told {
-  readonly seq: number;
   readonly time: string;
-  readonly level: "info" | "warn" | "error";
+  readonly level: string;
   readonly text: string;
 }
 
 export interface Cluster {
   readonly status: StatusDocument | undefined;
-  /** How long ago the status arrived, in milliseconds. */
+  /** How long ago the status arrived. */
   readonly ageMs: number;
-  /** Why there is no new status. */
+  /** Why the status may no longer be true. Undefined: it is fresh, or the first one is on its way. */
   readonly problem: string | undefined;
   /** The latest first. */
   readonly events: readonly Told[];
 }
 
 export function useCluster(): Cluster {
-  const [answer, setAnswer] = useState<{ status?: StatusDocument; atMs: number; problem?: string }>({
-    atMs: 0,
+  const [known, setKnown] = useState<Omit<Cluster, "ageMs"> & { atMs: number }>({
+    status: undefined,
+    problem: undefined,
+    events: [],
+    atMs: Date.now(),
   });
-  const [events, setEvents] = useState<readonly Told[]>([]);
-  const [nowMs, setNowMs] = useState(performance.now());
   useEffect(() => {
     let soon: ReturnType<typeof setTimeout> | undefined;
-    const ask = async (): Promise<void> => {
+    let isAsking = false;
+    let events: readonly Told[] = [];
+    const renew = async (): Promise<void> => {
       soon = undefined;
-      const found = await latestStatus();
-      setAnswer((before) => ({ ...before, ...found }));
-      setNowMs(performance.now());
+      // The age grows while an answer is awaited.
+      if (isAsking) return setKnown((before) => ({ ...before }));
+      isAsking = true;
+      const { value: status, problem } = await ask<StatusDocument>("status", undefined, STATUS_MS);
+      isAsking = false;
+      // The wall clock also counts the time in which a phone or laptop sleeps.
+      setKnown((before) => ({ ...before, events, problem, ...(status && { status, atMs: Date.now() }) }));
     };
-    const regularly = setInterval(() => void ask(), ASK_EVERY_MS);
-    const stream = new EventSource("api/events?recent=40");
-    stream.addEventListener("told", ({ data }: MessageEvent<string>) => {
-      setEvents((before) => withEvent(before, JSON.parse(data) as Told));
-      soon ??= setTimeout(() => void ask(), SOON_MS);
+    const regularly = setInterval(() => void renew(), ASK_EVERY_MS);
+    const endFollowing = followEvents((latest) => {
+      events = latest;
+      soon ??= setTimeout(() => void renew(), SOON_MS);
     });
-    void ask();
+    void renew();
     return () => {
       clearInterval(regularly);
       clearTimeout(soon);
-      stream.close();
+      endFollowing();
     };
   }, []);
-  return { status: answer.status, ageMs: nowMs - answer.atMs, problem: answer.problem, events };
+  const ageMs = Date.now() - known.atMs;
+  return {
+    ...known,
+    ageMs,
+    problem: known.problem ?? (ageMs > STALE_MS ? "the answer is overdue" : undefined),
+  };
 }
 
-async function latestStatus(): Promise<{ status?: StatusDocument; atMs?: number; problem?: string }> {
-  try {
-    const response = await fetch("api/status", { signal: AbortSignal.timeout(ANSWER_MS) });
-    const body = (await response.json()) as StatusDocument & { readonly reason?: string };
-    if (!response.ok) return { problem: body.reason ?? `the answer has the status ${response.status}` };
-    return { status: body, atMs: performance.now(), problem: "" };
-  } catch {
-    return { problem: "`systole web` does not answer" };
-  }
-}
-
-/** After an interruption an event can come twice. */
-function withEvent(events: readonly Told[], event: Told): readonly Told[] {
-  if (events.some(({ seq }) => seq === event.seq)) return events;
-  return [event, ...events].toSorted((one, other) => other.seq - one.seq).slice(0, MAX_EVENTS);
+/** A hidden page closes its stream, because a browser has only six connections to a server for all its tabs. Returns a function that ends this. */
+function followEvents(changed: (latest: readonly Told[]) => void): () => void {
+  let stream: EventSource | undefined;
+  const connect = (): void => {
+    stream?.close();
+    if (document.hidden) return;
+    let latest: readonly Told[] = [];
+    stream = new EventSource(addressOf(`events?recent=${MAX_EVENTS}`));
+    stream.addEventListener("told", ({ data }: MessageEvent<string>) => {
+      latest = [JSON.parse(data) as Told, ...latest].slice(0, MAX_EVENTS);
+      changes += 1;
+      changed(latest);
+    });
+  };
+  connect();
+  document.addEventListener("visibilitychange", connect);
+  return () => {
+    document.removeEventListener("visibilitychange", connect);
+    stream?.close();
+  };
 }

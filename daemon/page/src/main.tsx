@@ -1,232 +1,162 @@
-// The page of `systole web`: problems first, then which node serves each group, the nodes and their links, and what has happened.
-import type { StatusDocument } from "@systole/daemon";
-import { render, type ComponentChildren } from "preact";
-import { useEffect } from "preact/hooks";
-import { STALE_MS, useCluster, type Told } from "./cluster.js";
+// The frame of the page of `systole web`: navigation, the summary of the cluster, and the view that the address names.
+import type { Action, StatusDocument } from "@systole/daemon";
+import { render, type VNode } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { ActionDialog, ProposeAction } from "./actions.js";
+import { useCluster, type Cluster, type Told } from "./cluster.js";
+import { Badge, counted, durationText, Words } from "./elements.js";
+import { GroupView } from "./group.js";
+import { Links } from "./links.js";
+import { Now } from "./now.js";
+import { groupsOf, type State } from "./states.js";
+import { Story } from "./story.js";
+import { WhatIf } from "./what-if.js";
 
-type Group = StatusDocument["groups"][number];
-type Node = StatusDocument["nodes"][number];
-type Alert = NonNullable<StatusDocument["alerts"]>[number];
+const VIEWS = new Map([
+  ["", "Now"],
+  ["story", "Story"],
+  ["links", "Links and quorum"],
+  ["what-if", "What if"],
+]);
+const SIGNS = { good: "✔", warn: "!", bad: "✖", quiet: "?" } as const;
 
-function Page() {
-  const { status, ageMs, problem, events } = useCluster();
-  const isStale = ageMs > STALE_MS;
-  const summary = summaryOf(status?.alerts ?? []);
+interface Route {
+  readonly view: string;
+  readonly name: string;
+}
+
+/** An address that names no view leads to "Now". */
+function currentRoute(): Route {
+  const [, view = "", ...rest] = location.hash.split("/");
+  try {
+    return {
+      view: VIEWS.has(view) || view === "group" ? view : "",
+      name: decodeURIComponent(rest.join("/")),
+    };
+  } catch {
+    return { view: "", name: "" };
+  }
+}
+
+function useRoute(): Route {
+  const [route, setRoute] = useState(currentRoute);
   useEffect(() => {
-    document.title = `${status === undefined || isStale ? "?" : summary.sign} Systole`;
-  });
-  if (status === undefined)
-    return (
-      <main>
-        <h1>Systole</h1>
-        <p role="status">
-          {problem === undefined ? (
-            "Asking the daemon …"
+    const changed = (): void => setRoute(currentRoute());
+    addEventListener("hashchange", changed);
+    return () => removeEventListener("hashchange", changed);
+  }, []);
+  // The keyboard and screen readers continue at the top of the new view.
+  useEffect(() => {
+    if (location.hash !== "") document.querySelector("main")?.focus();
+    scrollTo(0, 0);
+  }, [route.view]);
+  return route;
+}
+
+function summaryOf({ status, problem }: Cluster): State {
+  if (problem !== undefined) return ["The state is not known", "quiet"];
+  if (status === undefined) return ["Asking the daemon …", "quiet"];
+  const { node, alerts = [], isolation } = status;
+  const groups = groupsOf(status);
+  const unserved = groups.filter(({ isServed }) => !isServed);
+  // Peers that this node does not hear may serve the groups.
+  if (isolation?.serves === false) return [`${node} must not serve; look at another node`, "bad"];
+  if (unserved.length > 0) {
+    const subject =
+      unserved.length === 1 ? `${unserved[0]?.name} is` : `${unserved.length} of ${groups.length} groups are`;
+    return [`${subject} not served`, alerts.some(({ level }) => level === "outage") ? "bad" : "warn"];
+  }
+  return alerts.length === 0
+    ? ["Every group is served", "good"]
+    : [`Every group is served, with ${counted(alerts.length, "problem")}`, "warn"];
+}
+
+function Page(): VNode {
+  const cluster = useCluster();
+  const { status, ageMs, problem, events } = cluster;
+  const route = useRoute();
+  const [action, setAction] = useState<Action>();
+  const [summary, tone] = summaryOf(cluster);
+  useEffect(() => void (document.title = `${SIGNS[tone]} Systole`), [tone]);
+  return (
+    <ProposeAction.Provider value={setAction}>
+      <Header view={route.view} node={status?.node} />
+      <main tabIndex={-1}>
+        <div class="row spread" role="status">
+          {route.view === "" ? (
+            <h1>
+              <span class={`sign ${tone}`} aria-hidden="true">
+                {SIGNS[tone]}
+              </span>
+              {summary}
+            </h1>
           ) : (
-            <Words text={`No answer from the daemon: ${problem}`} />
+            <>
+              <h1>{VIEWS.get(route.view) ?? route.name}</h1>
+              <a href="#/">
+                <Badge state={[`Now: ${summary}`, tone]} />
+              </a>
+            </>
           )}
-        </p>
-      </main>
-    );
-  return (
-    <main class={isStale ? "stale" : ""}>
-      <div role="status">
-        <h1 class={isStale ? "" : summary.style}>
-          {isStale ? `No answer for ${Math.round(ageMs / 1000)} s. What follows is old.` : summary.text}
-        </h1>
-      </div>
-      <p class="quiet">{isStale ? `Reason: ${problem ?? "unknown"}.` : `As ${status.node} sees it.`}</p>
-      <Problems alerts={status.alerts ?? []} />
-      <Groups status={status} />
-      <Nodes status={status} />
-      <Events events={events} />
-    </main>
-  );
-}
-
-function summaryOf(alerts: readonly Alert[]): { text: string; style: string; sign: string } {
-  if (alerts.some(({ level }) => level === "outage"))
-    return { text: "A group is not served", style: "bad", sign: "✖" };
-  if (alerts.length > 0)
-    return { text: "Every group is served, but a problem needs an operator", style: "warn", sign: "!" };
-  return { text: "Every group is served", style: "good", sign: "✔" };
-}
-
-function Section({ title, children }: { readonly title: string; readonly children: ComponentChildren }) {
-  return (
-    <section aria-label={title}>
-      <h2>{title}</h2>
-      {children}
-    </section>
-  );
-}
-
-function Problems({ alerts }: { readonly alerts: readonly Alert[] }) {
-  if (alerts.length === 0) return null;
-  return (
-    <Section title="Problems">
-      <ul>
-        {alerts.map(({ level, name, text, advice }) => (
-          <li key={`${name} ${text}`}>
-            <span class={`state ${level === "outage" ? "bad" : "warn"}`}>{level}</span> {text}
-            {advice !== undefined && (
-              <div class="quiet">
-                → <Words text={advice} />
-              </div>
+        </div>
+        {problem !== undefined && (
+          <p class="note warn">
+            {status !== undefined && (
+              <strong>No answer for {durationText(ageMs)}; the state below is old. </strong>
             )}
-          </li>
+            Reason: <Words text={problem} />. Other nodes may still serve: open the page of one of them.
+          </p>
+        )}
+        <div class={problem === undefined ? "" : "stale"}>
+          {status !== undefined && <View {...route} status={status} events={events} />}
+        </div>
+      </main>
+      {action !== undefined && status !== undefined && (
+        <ActionDialog
+          action={action}
+          status={status}
+          isStale={problem !== undefined}
+          closed={() => setAction(undefined)}
+        />
+      )}
+    </ProposeAction.Provider>
+  );
+}
+
+function Header({ view, node }: { view: string; node: string | undefined }): VNode {
+  return (
+    <header>
+      <strong>Systole</strong>
+      <nav aria-label="Views">
+        {[...VIEWS].map(([name, title]) => (
+          <a key={name} href={`#/${name}`} aria-current={name === view ? "page" : undefined}>
+            {title}
+          </a>
         ))}
-      </ul>
-    </Section>
+      </nav>
+      {node !== undefined && <span class="quiet">as {node} sees it</span>}
+    </header>
   );
 }
 
-/** Shows `commands` in a sentence as code. */
-function Words({ text }: { readonly text: string }) {
-  return (
-    <>{text.split("`").map((part, index) => (index % 2 === 1 ? <code key={index}>{part}</code> : part))}</>
-  );
-}
-
-const RUNS: Readonly<Record<Group["state"], readonly [word: string, style: string]>> = {
-  started: ["serves", "good"],
-  starting: ["starts", "warn"],
-  stopping: ["stops", "warn"],
-  failed: ["failed", "bad"],
-  unknown: ["unknown", "bad"],
-  stopped: ["", ""],
-};
-
-function Groups({ status: { groups, nodes } }: { readonly status: StatusDocument }) {
-  const members = nodes
-    .filter(({ kind }) => kind === "normal")
-    .toSorted((a, b) => a.name.localeCompare(b.name));
-  const names = [...new Set(groups.map(({ key, copyOf = key }) => copyOf))];
-  return (
-    <Section title="Groups">
-      <div class="wide" tabIndex={0}>
-        <table>
-          <thead>
-            <tr>
-              <th>group</th>
-              {members.map(({ name }) => (
-                <th key={name}>{name}</th>
-              ))}
-              <th>why</th>
-            </tr>
-          </thead>
-          <tbody>
-            {names.map((name) => {
-              const parts = groups.filter(({ key, copyOf }) => key === name || copyOf === name);
-              return (
-                <tr key={name}>
-                  <th scope="row">{name}</th>
-                  {members.map((member) => (
-                    <Place key={member.name} node={member.name} parts={parts} />
-                  ))}
-                  <td class="quiet">
-                    {parts[0]?.why} <code>systole explain {name}</code>
-                  </td>
-                </tr>
-              );
-            })}
-          </tbody>
-        </table>
-      </div>
-    </Section>
-  );
-}
-
-/** What a node does with a group, of which it has one copy at most here. */
-function Place({ node, parts }: { readonly node: string; readonly parts: readonly Group[] }) {
-  const here = parts.find(({ owner }) => owner === node);
-  const [word, style] = RUNS[here?.state ?? "stopped"];
-  const text = here?.role === "promoted" ? `${word}, promoted` : word;
-  return <td class={`state ${style}`}>{text === "" ? <span class="quiet">–</span> : text}</td>;
-}
-
-const NODE_STYLES: Readonly<Record<Node["state"], string>> = {
-  active: "good",
-  ping: "good",
-  init: "warn",
-  up: "warn",
-  dead: "bad",
-};
-
-function Nodes({ status: { nodes, record, quorums = [] } }: { readonly status: StatusDocument }) {
-  return (
-    <Section title="Nodes and links">
-      <div class="wide" tabIndex={0}>
-        <table>
-          <thead>
-            <tr>
-              <th>node</th>
-              <th>state</th>
-              <th>heard over</th>
-            </tr>
-          </thead>
-          <tbody>
-            {nodes.map(({ name, kind, state, links, late }, index) => (
-              <tr key={name}>
-                <th scope="row">{name}</th>
-                <td>
-                  <span class={`state ${NODE_STYLES[state]}`}>
-                    {kind === "ping" && state === "ping" ? "answers" : state}
-                  </span>
-                  {record?.modes[name] !== undefined && `, in ${record.modes[name]}`}
-                </td>
-                <td>
-                  {index === 0 ? (
-                    <span class="quiet">this node</span>
-                  ) : (
-                    links.map((link) => <Link key={link.name} {...link} />)
-                  )}
-                  {late !== undefined && (
-                    <span class="quiet">
-                      {late.times} messages late, up to {late.longestMs} ms
-                    </span>
-                  )}
-                </td>
-              </tr>
-            ))}
-            {quorums.map(({ name, answers, reason }) => (
-              <tr key={`quorum ${name}`}>
-                <th scope="row">{name}</th>
-                <td class={`state ${answers ? "good" : "bad"}`}>{answers ? "answers" : "silent"}</td>
-                <td class="quiet">{reason ?? "quorum"}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      </div>
-    </Section>
-  );
-}
-
-function Link({ name, state }: Node["links"][number]) {
-  return (
-    <span class={state === "up" ? "" : "state bad"}>{state === "up" ? `${name} ` : `not over ${name} `}</span>
-  );
-}
-
-const LEVELS = { info: "", warn: "warn", error: "bad" } as const;
-
-function Events({ events }: { readonly events: readonly Told[] }) {
-  return (
-    <Section title="What happened">
-      {events.length === 0 && <p class="quiet">Nothing yet.</p>}
-      <ul>
-        {events.map(({ seq, time, level, text }) => (
-          <li key={seq}>
-            <time class="quiet" dateTime={time}>
-              {new Date(time).toLocaleString()}
-            </time>{" "}
-            <span class={LEVELS[level]}>{text}</span>
-          </li>
-        ))}
-      </ul>
-    </Section>
-  );
+function View({
+  view,
+  name,
+  status,
+  events,
+}: Route & { status: StatusDocument; events: readonly Told[] }): VNode {
+  switch (view) {
+    case "group":
+      return <GroupView name={name} status={status} />;
+    case "story":
+      return <Story name={name} status={status} />;
+    case "links":
+      return <Links status={status} />;
+    case "what-if":
+      return <WhatIf status={status} />;
+    default:
+      return <Now status={status} events={events} />;
+  }
 }
 
 render(<Page />, document.body);

@@ -25,6 +25,7 @@ const SERVICES: Services = {
   journal: async () => (await import("../journal/journal-service.js")).journalService,
   operate: () => Promise.resolve(operateService),
   doctor: async () => (await import("../doctor/doctor-service.js")).doctorService,
+  page: async () => (await import("../web/page-service.js")).pageService,
   sync: async () => (await import("../sync/sync-service.js")).syncService,
   update: async () => (await import("../update/update-service.js")).updateService,
   drill: async () => (await import("../drill/drill-service.js")).drillService,

@@ -3,7 +3,7 @@ import { InvalidArgumentError, Option, type Command } from "commander";
 import type { Terminal } from "../commands/terminal.js";
 import { untilInterrupted } from "../commands/until-interrupted.js";
 import type { SimulateOptions } from "./simulate.js";
-import { parseStep, SIMULATE_DEFAULTS, SIMULATE_LIMITS, type Deed, type Step } from "./steps.js";
+import { SIMULATE_DEFAULTS, SIMULATE_LIMITS, type Deed, type Step } from "./steps.js";
 
 const AFTER_HELP = `
 Examples:
@@ -31,6 +31,21 @@ function number(what: string, most: number): (text: string) => number {
     if (/^\d+(\.\d+)?$/.test(text) && value > 0 && value <= most) return value;
     throw new InvalidArgumentError(`Write ${what}, more than 0 and at most ${most}.`);
   };
+}
+
+/** Parses `master`, `master@30` and `master,cluster1@30`. Throws what commander shows. */
+export function parseStep(deed: Deed, text: string): Step {
+  const [written = "", seconds, ...more] = text.split("@");
+  const names = written.split(",").map((name) => name.trim().toLowerCase());
+  const wanted = deed === "cut" ? "two names with a comma between them" : "one name";
+  if (more.length > 0 || names.length !== (deed === "cut" ? 2 : 1) || names.includes(""))
+    throw new InvalidArgumentError(
+      `Write ${wanted}, followed by "@SECONDS" if the fault is to happen later.`,
+    );
+  if (seconds === undefined) return { deed, names };
+  if (!/^\d+(\.\d+)?$/.test(seconds) || Number(seconds) > SIMULATE_LIMITS.atSeconds)
+    throw new InvalidArgumentError(`Write seconds after the "@", at most ${SIMULATE_LIMITS.atSeconds}.`);
+  return { deed, names, atSeconds: Number(seconds) };
 }
 
 /** The options for faults, each with its argument and description. */

@@ -5,7 +5,7 @@ import { runCommandLine } from "../cli.js";
 import { recordingTerminal } from "../testkit/recording-terminal.js";
 import { makeHaDirectory, SEED_HA_CF, seedMachine, type HaDirectory } from "../testkit/seed-files.js";
 import { simulate, type SimulateOptions } from "./simulate.js";
-import { parseStep } from "./steps.js";
+import { parseStep } from "./simulate-commands.js";
 
 /** The ha.cf of the seed with short times. */
 const QUICK = SEED_HA_CF.replace("keepalive 2", "keepalive 200ms")

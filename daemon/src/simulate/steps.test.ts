@@ -1,6 +1,7 @@
 // Tests how `systole simulate` parses and orders the requested faults, and which combinations it refuses.
 import { describe, expect, it } from "vitest";
-import { inOrder, objectionTo, parseStep, type Step } from "./steps.js";
+import { parseStep } from "./simulate-commands.js";
+import { inOrder, objectionTo, type Step } from "./steps.js";
 
 describe("requested faults", () => {
   it.each<readonly [Parameters<typeof parseStep>, Step]>([

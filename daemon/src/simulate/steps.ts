@@ -1,5 +1,4 @@
-// The faults that `systole simulate` is asked for: parses `master`, `master@30` and `master,cluster1@30`, and checks their order. Also its limits.
-import { InvalidArgumentError } from "commander";
+// The faults that `systole simulate` is asked for: their order, whether they are possible, and their limits.
 
 export const SIMULATE_LIMITS = {
   lives: 10_000_000,
@@ -22,7 +21,8 @@ export const SIMULATE_DEFAULTS = {
   agentsTakeSeconds: 0.5,
 } as const;
 
-export type Deed = "kill" | "power-off" | "cut" | "isolate" | "freeze" | "stop" | "standby";
+export const DEEDS = ["kill", "power-off", "cut", "isolate", "freeze", "stop", "standby"] as const;
+export type Deed = (typeof DEEDS)[number];
 
 export interface Step {
   readonly deed: Deed;
@@ -34,21 +34,6 @@ export interface Step {
 
 export interface TimedStep extends Step {
   readonly atMs: number;
-}
-
-/** Throws what commander shows. */
-export function parseStep(deed: Deed, text: string): Step {
-  const [written = "", seconds, ...more] = text.split("@");
-  const names = written.split(",").map((name) => name.trim().toLowerCase());
-  const wanted = deed === "cut" ? "two names with a comma between them" : "one name";
-  if (more.length > 0 || names.length !== (deed === "cut" ? 2 : 1) || names.includes(""))
-    throw new InvalidArgumentError(
-      `Write ${wanted}, followed by "@SECONDS" if the fault is to happen later.`,
-    );
-  if (seconds === undefined) return { deed, names };
-  if (!/^\d+(\.\d+)?$/.test(seconds) || Number(seconds) > SIMULATE_LIMITS.atSeconds)
-    throw new InvalidArgumentError(`Write seconds after the "@", at most ${SIMULATE_LIMITS.atSeconds}.`);
-  return { deed, names, atSeconds: Number(seconds) };
 }
 
 /** In the order in which they happen. */

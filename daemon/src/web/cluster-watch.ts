@@ -4,9 +4,11 @@ import { askReading } from "../control/control-client.js";
 import type { FenceDocument } from "../control/answer-schema.js";
 import { followEvents } from "../control/event-client.js";
 import { wallMsOf, type JournalEntry } from "../journal/journal-entry.js";
+import { askNode } from "../peers/ask-nodes.js";
 import { alertsIn } from "../status/alerts.js";
 import type { StatusDocument } from "../status/status-schema.js";
 import { MoveCounters } from "./move-counters.js";
+import type { PageQuestion, Settings } from "./page-questions.js";
 
 /** A daemon that does not answer for so long counts as not working. */
 const ANSWER_MS = 2000;
@@ -34,27 +36,53 @@ export class ClusterWatch {
   readonly #startedMs = Date.now();
   readonly #listeners = new Set<Listener>();
   #recent: readonly JournalEntry[] = [];
-  #asked: { readonly answer: Promise<Seen>; readonly atMs: number } | undefined;
+  /** By whether peers were asked too. */
+  readonly #asked = new Map<boolean, { readonly answer: Promise<Seen>; readonly atMs: number }>();
   #devices: Devices | undefined;
+  #devicesListed: Promise<void> | undefined;
   #devicesAskedMs = Number.NEGATIVE_INFINITY;
   readonly counters = new MoveCounters();
 
   constructor(private readonly runDirectory: string) {}
 
-  /** Rejects with `CONTROL_UNREACHABLE` or `CONTROL_REFUSED` if no daemon answers in time. */
-  seen(): Promise<Seen> {
+  /** Rejects with `CONTROL_UNREACHABLE` or `CONTROL_REFUSED` if no daemon answers in time. `peers`: with the problems that they report. */
+  seen(peers = false): Promise<Seen> {
     const nowMs = performance.now();
-    if (this.#asked === undefined || nowMs - this.#asked.atMs > FRESH_MS)
-      this.#asked = { answer: this.#ask(), atMs: nowMs };
-    return this.#asked.answer;
+    const last = this.#asked.get(peers);
+    if (last !== undefined && nowMs - last.atMs <= FRESH_MS) return last.answer;
+    const answer = this.#askForStatus(peers);
+    this.#asked.set(peers, { answer, atMs: nowMs });
+    return answer;
   }
 
-  async #ask(): Promise<Seen> {
-    const answer = await askReading(this.runDirectory, { command: "status" }, { timeoutMs: ANSWER_MS });
+  async #askForStatus(peers: boolean): Promise<Seen> {
+    const answer = await askReading(
+      this.runDirectory,
+      { command: "status", peers },
+      { timeoutMs: ANSWER_MS },
+    );
     if (!answer.ok || answer.status === undefined)
       throw new Error(answer.reason ?? "the daemon's answer has no status");
     const { status, version, pid } = answer;
     return { status: { ...status, alerts: alertsIn(status) }, version, pid };
+  }
+
+  /** Asks the service `page` of this node's daemon. Rejects with the reason if there is no answer. */
+  async ask(question: PageQuestion, timeoutMs: number): Promise<unknown> {
+    const { node } = (await this.seen()).status;
+    const answer = await askNode(this.runDirectory, node, "page", question, timeoutMs);
+    if (!answer.ok) throw new Error(answer.reason);
+    return answer.value;
+  }
+
+  async settings(): Promise<Settings> {
+    return (await this.ask({ kind: "settings" }, ANSWER_MS)) as Settings;
+  }
+
+  /** As `devices`, but waits for the first list. */
+  async listedDevices(): Promise<Devices | undefined> {
+    if (this.devices() === undefined) await this.#devicesListed;
+    return this.#devices;
   }
 
   /** The fence devices as the daemon has listed them last. Undefined: not known yet. */
@@ -62,7 +90,7 @@ export class ClusterWatch {
     const nowMs = performance.now();
     if (nowMs - this.#devicesAskedMs >= DEVICES_EVERY_MS) {
       this.#devicesAskedMs = nowMs;
-      void this.#askForDevices();
+      this.#devicesListed = this.#askForDevices();
     }
     return this.#devices;
   }

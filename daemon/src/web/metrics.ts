@@ -2,6 +2,7 @@
 import type { StatusDocument } from "../status/status-schema.js";
 import type { Seen } from "./cluster-watch.js";
 import { flag, type Family, type Sample } from "./exposition.js";
+import type { Settings } from "./page-questions.js";
 
 type Node = StatusDocument["nodes"][number];
 type Group = StatusDocument["groups"][number];
@@ -26,12 +27,17 @@ export function servesHere({ node, groups }: StatusDocument, name: string): bool
 /** The states of a node as labels: what its peers see, and what an operator has asked of it. */
 const NODE_STATES = ["init", "up", "active", "dead", "standby", "maintenance"] as const;
 
-export function nodeMetrics({ status, version, pid }: Seen): readonly Family[] {
+export function nodeMetrics({ status, version, pid }: Seen, settings?: Settings): readonly Family[] {
   const { node, health, isolation, quorums = [] } = status;
   return [
     gauge("systole_build_info", "The version of the daemon; always 1.", [
       { labels: { node, version }, value: 1 },
     ]),
+    gauge(
+      "systole_config_info",
+      "A digest of the nodes, groups, rules and times, which all nodes should share; always 1.",
+      settings === undefined ? [] : [{ labels: { digest: settings.digest }, value: 1 }],
+    ),
     gauge("systole_daemon_pid", "The process id of the daemon.", [{ value: pid }]),
     gauge(
       "systole_group_serving",

@@ -2,6 +2,7 @@
 // made for these names go on working.
 import type { StatusDocument } from "../status/status-schema.js";
 import { flag, type Family, type Sample } from "./exposition.js";
+import type { Settings } from "./page-questions.js";
 
 type Group = StatusDocument["groups"][number];
 type Resource = Group["resources"][number];
@@ -16,8 +17,13 @@ const ROLES: Readonly<Record<Resource["state"], string>> = {
   unknown: "stopped",
 };
 
-export function pacemakerMetrics(status: StatusDocument, fencing: boolean | undefined): readonly Family[] {
+export function pacemakerMetrics(
+  status: StatusDocument,
+  fencing: boolean | undefined,
+  settings?: Settings,
+): readonly Family[] {
   const { isolation, record } = status;
+  const members = status.nodes.filter(({ kind }) => kind === "normal");
   return [
     gauge("pacemaker_nodes", "The nodes of the cluster; one line for each status", nodeSamples(status)),
     gauge(
@@ -26,6 +32,16 @@ export function pacemakerMetrics(status: StatusDocument, fencing: boolean | unde
       status.groups.flatMap((group) => resourceSamples(group, status)),
     ),
     gauge("pacemaker_fail_count", "Remembered failures, by node and resource", failCounts(status)),
+    gauge(
+      "pacemaker_migration_threshold",
+      "Failures after which a resource leaves a node",
+      Object.entries(settings?.migrationThresholds ?? {}).flatMap(([resource, count]) =>
+        members.map(({ name: node }) => ({
+          labels: { node, resource },
+          value: count || Number.POSITIVE_INFINITY,
+        })),
+      ),
+    ),
     gauge(
       "pacemaker_location_constraints",
       "Groups that `systole move` and `systole ban` keep on a node or off it",
@@ -46,6 +62,16 @@ export function pacemakerMetrics(status: StatusDocument, fencing: boolean | unde
       { value: flag(isolation?.serves !== false) },
     ]),
     gauge("corosync_quorum_votes", "Votes in the cluster; one line for each kind", votes(status)),
+    gauge(
+      "corosync_member_votes",
+      "The votes of each active node",
+      members
+        .filter(({ state }) => state === "active")
+        .map(({ name, weight = 100 }) => ({
+          labels: { node: name, local: String(name === status.node) },
+          value: weight / 100,
+        })),
+    ),
     gauge("corosync_ring_errors", "Links over which a living node is not heard", [
       { value: ringErrors(status) },
     ]),

@@ -8,11 +8,23 @@ const SCRIPT = "text/javascript; charset=utf-8";
 const own = (name: string): string => fileURLToPath(new URL(`../../page/${name}`, import.meta.url));
 const installed = (name: string): string => createRequire(import.meta.url).resolve(name);
 
+const MODULES = [
+  "actions",
+  "cluster",
+  "elements",
+  "group",
+  "links",
+  "main",
+  "now",
+  "states",
+  "story",
+  "what-if",
+];
+
 /** By path. index.html tells the browser by which names the modules import each other. */
 const FILES: Readonly<Record<string, readonly [type: string, place: () => string]>> = {
   "/page/page.css": ["text/css; charset=utf-8", () => own("page.css")],
-  "/page/main.js": [SCRIPT, () => own("dist/main.js")],
-  "/page/cluster.js": [SCRIPT, () => own("dist/cluster.js")],
+  ...Object.fromEntries(MODULES.map((name) => [`/page/${name}.js`, [SCRIPT, () => own(`dist/${name}.js`)]])),
   "/page/preact.js": [SCRIPT, () => installed("preact")],
   "/page/preact-hooks.js": [SCRIPT, () => installed("preact/hooks")],
   "/page/preact-jsx.js": [SCRIPT, () => installed("preact/jsx-runtime")],

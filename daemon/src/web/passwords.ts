@@ -8,7 +8,7 @@ const MAX_REMEMBERED = 100;
 /** The hash of a random password. It makes a check of an unknown name take as long as that of a known one. */
 const NOBODY = "$2b$10$qtrI9wRVW0OZn6LSy6juHOPdjBGyNlb2kDDKOudG3PbSuxXvJ22My";
 
-export type Admission = "admitted" | "refused" | "busy";
+export type Admission = { readonly user: string } | "refused" | "busy";
 
 export class Passwords {
   /** Digests of credentials that were right, with the hash that they matched. */
@@ -24,13 +24,13 @@ export class Passwords {
       /^([^:]*):([^]*)$/.exec(Buffer.from(sent, "base64").toString("utf8")) ?? [];
     const hash = users.get(name);
     const digest = createHash("sha256").update(sent).digest("hex");
-    if (hash !== undefined && this.#right.get(digest) === hash) return "admitted";
+    if (hash !== undefined && this.#right.get(digest) === hash) return { user: name };
     if (this.#waiting >= MAX_WAITING) return "busy";
     if (!(await this.#inTurn(() => compare(password, hash ?? NOBODY))) || hash === undefined)
       return "refused";
     if (this.#right.size >= MAX_REMEMBERED) this.#right.clear();
     this.#right.set(digest, hash);
-    return "admitted";
+    return { user: name };
   }
 
   #inTurn(check: () => Promise<boolean>): Promise<boolean> {

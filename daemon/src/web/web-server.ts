@@ -1,17 +1,17 @@
-// Serves what `systole web` offers over HTTP: health checks, metrics, the status and the events of the cluster. It only reads.
+// Serves what `systole web` offers over HTTP: health checks, metrics, the status and events of the cluster, and the page.
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { createServer as createTlsServer, Server as TlsServer } from "node:https";
 import { isIP, type AddressInfo } from "node:net";
 import { hostname } from "node:os";
+import { TLSSocket } from "node:tls";
 import type { ClusterWatch, Seen } from "./cluster-watch.js";
-import { harmless } from "../commands/terminal.js";
-import { entrySentence } from "../explain/entry-words.js";
-import type { JournalEntry } from "../journal/journal-entry.js";
 import { exposition, EXPOSITION_TYPE, flag, type Family } from "./exposition.js";
 import { condition, liveness, readiness, serving, type Verdict } from "./health-checks.js";
 import { groupNames, nodeMetrics } from "./metrics.js";
 import { pacemakerMetrics } from "./pacemaker-metrics.js";
+import type { PageApi } from "./page-api.js";
 import { pageFile, startPage } from "./page-files.js";
+import { toldOf } from "./page-stories.js";
 import { Passwords } from "./passwords.js";
 import type { WebConfig, WebConfigFile } from "./web-config.js";
 
@@ -38,7 +38,8 @@ const HEADERS = {
   "cache-control": "no-store",
   "content-security-policy": "default-src 'none'; frame-ancestors 'none'",
   "cross-origin-resource-policy": "same-origin",
-  "referrer-policy": "no-referrer",
+  // With `no-referrer`, some browsers hide the origin of the page's own requests.
+  "referrer-policy": "same-origin",
   "x-content-type-options": "nosniff",
   "x-frame-options": "deny",
 };
@@ -63,6 +64,7 @@ interface Page {
 
 export interface WebServerInit {
   readonly watch: ClusterWatch;
+  readonly api: PageApi;
   readonly config: Pick<WebConfigFile, "current">;
   /** Names by which clients may call the server, besides addresses and this machine's own names. */
   readonly hosts: readonly string[];
@@ -112,10 +114,14 @@ export class WebServer {
     const config = this.#config();
     const send = (page: Page): void => answer(response, page, config.headers, request.method);
     try {
-      const path = new URL(request.url ?? "/", "http://host.invalid").pathname;
-      const refusal = await this.#refusal(request, config);
-      if (refusal !== undefined) send(refusal);
-      else if (path !== "/api/events" || request.method !== "GET")
+      const url = new URL(request.url ?? "/", "http://host.invalid");
+      const path = url.pathname;
+      const admitted = this.#refusal(request, path) ?? (await this.#admit(request, config));
+      if (!("user" in admitted)) send(admitted);
+      else if (this.init.api.methodOf(path) !== undefined) {
+        const { status, value } = await this.init.api.answer(request, url, admitted.user);
+        send({ status, type: JSON_TYPE, body: lineOf(value) });
+      } else if (path !== "/api/events" || request.method !== "GET")
         send(await this.#page(path, request.headers.accept ?? ""));
       else if (this.#streams < MAX_STREAMS) this.#stream(request, response, config.headers);
       else send(text(503, `${MAX_STREAMS} clients follow the events, which is the limit`));
@@ -124,22 +130,35 @@ export class WebServer {
     }
   }
 
-  async #refusal(
-    { method = "GET", headers }: IncomingMessage,
-    { users }: WebConfig,
-  ): Promise<Page | undefined> {
-    if (method !== "GET" && method !== "HEAD" && method !== "OPTIONS")
-      return { ...text(405, "this server only answers questions"), headers: { allow: "GET, HEAD, OPTIONS" } };
+  #refusal({ method = "GET", headers }: IncomingMessage, path: string): Page | undefined {
+    const methods = this.init.api.methodOf(path) === "POST" ? ["POST"] : ["GET", "HEAD", "OPTIONS"];
+    const allow = methods.join(", ");
+    if (!methods.includes(method))
+      return { ...text(405, `this address accepts only ${allow}`), headers: { allow } };
     const host = nameIn(headers.host);
     if (host !== undefined && isIP(host) === 0 && !this.#hosts.has(host))
       return text(
         421,
         `this server does not answer for the name ${JSON.stringify(host)}; add it with --allow-host`,
       );
-    if (users.size === 0) return undefined;
-    switch (await this.#passwords.check(headers.authorization, users)) {
-      case "admitted":
-        return undefined;
+    return undefined;
+  }
+
+  /** The user, or the answer that refuses the client. Without passwords, the user is the common name of a verified client certificate. */
+  async #admit(
+    { headers, socket }: IncomingMessage,
+    { users }: WebConfig,
+  ): Promise<Page | { readonly user: string | undefined }> {
+    if (users.size === 0)
+      return {
+        user:
+          socket instanceof TLSSocket && socket.authorized
+            ? socket.getPeerCertificate().subject?.CN
+            : undefined,
+      };
+    const admission = await this.#passwords.check(headers.authorization, users);
+    if (typeof admission === "object") return admission;
+    switch (admission) {
       case "busy":
         return { ...text(503, "too many passwords are being checked"), headers: { "retry-after": "1" } };
       case "refused":
@@ -172,7 +191,7 @@ export class WebServer {
     if (path !== "/api/status" && verdictOf === undefined)
       return text(404, `there is no ${path}; the page / lists all addresses`);
     try {
-      const seen = await this.init.watch.seen();
+      const seen = await this.init.watch.seen(path === "/api/status");
       return verdictOf === undefined
         ? { status: 200, type: JSON_TYPE, body: lineOf(seen.status) }
         : verdictPage(verdictOf(seen));
@@ -193,10 +212,11 @@ export class WebServer {
     };
     if (seen === undefined) return [up];
     const devices = watch.devices();
+    const settings = await watch.settings().catch(() => undefined);
     const copied = new Set(seen.status.groups.flatMap(({ copyOf }) => copyOf ?? []));
     return [
       up,
-      ...nodeMetrics(seen),
+      ...nodeMetrics(seen, settings),
       {
         name: "systole_fence_device_up",
         type: "gauge",
@@ -207,7 +227,7 @@ export class WebServer {
         })),
       },
       ...watch.counters.families(groupNames(seen.status).filter((name) => !copied.has(name))),
-      ...pacemakerMetrics(seen.status, devices === undefined ? undefined : devices.length > 0),
+      ...pacemakerMetrics(seen.status, devices === undefined ? undefined : devices.length > 0, settings),
     ];
   }
 
@@ -234,12 +254,6 @@ export class WebServer {
       end();
     });
   }
-}
-
-/** The event for people. */
-function toldOf(entry: JournalEntry): Readonly<Record<string, unknown>> {
-  const { seq, time, level } = entry;
-  return { seq, time, level, text: harmless(entrySentence(entry)) };
 }
 
 /** After which event a stream begins: the last one that the client has, or `?recent=N` before the latest. Undefined: only new events. */

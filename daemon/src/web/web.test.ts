@@ -41,7 +41,7 @@ interface Got {
 }
 
 /** Unlike `fetch`, it can send any `Host`. */
-function get(url: string, headers: Record<string, string> = {}, method = "GET"): Promise<Got> {
+function get(url: string, headers: Record<string, string> = {}, method = "GET", sent?: string): Promise<Got> {
   return new Promise((resolve, reject) => {
     request(url, { headers, method, agent: false }, (response) => {
       let body = "";
@@ -51,7 +51,7 @@ function get(url: string, headers: Record<string, string> = {}, method = "GET"):
       );
     })
       .on("error", reject)
-      .end();
+      .end(sent);
   });
 }
 
@@ -139,6 +139,50 @@ it("streams events, and goes on after the last one that a browser has", async ()
   events.add({ seq: 1, time, node: "master", level: "info", name: "group.claimed", fields });
   expect(await first).toMatch(/id: 1\ndata: \{"seq":1/);
   expect(await received("0")).toMatch(/id: 1\ndata: /);
+});
+
+describe("actions", () => {
+  const MOVE = JSON.stringify({ command: "move", group: "web", to: "cluster1" });
+  const as = (user: string) => ({
+    authorization: `Basic ${btoa(`${user}:secret`)}`,
+    "content-type": "application/json",
+  });
+
+  async function serveWithUsers(operator: readonly string[]): Promise<string> {
+    await daemon.open();
+    const webConfig = join(daemon.directory, "web.yml");
+    const hash = hashSync("secret", 4);
+    writeFileSync(webConfig, `basic_auth_users:\n  alice: ${hash}\n  prometheus: ${hash}\n`);
+    return `${await serve({ webConfig, operator })}/api/actions`;
+  }
+
+  it("are refused unless operators are named", async () => {
+    expect(await get(await serveWithUsers([]), as("alice"), "POST", MOVE)).toMatchObject({ status: 403 });
+  });
+
+  it("reach the daemon only as routine requests that an operator sends from the page itself", async () => {
+    const url = await serveWithUsers(["alice"]);
+    const statusOf = async (headers: object, body = MOVE) =>
+      (await get(url, { ...as("alice"), ...headers }, "POST", body)).status;
+    expect(await statusOf({ authorization: "" })).toBe(401);
+    expect(await statusOf(as("prometheus"))).toBe(403);
+    expect(await statusOf({ "sec-fetch-site": "same-site" })).toBe(403);
+    for (const origin of ["http://other.example", "http://127.0.0.1:1", "null"])
+      expect(await statusOf({ origin })).toBe(403);
+    expect(await statusOf({ "content-type": "text/plain" })).toBe(415);
+    expect(await statusOf({}, MOVE.padEnd(20_000))).toBe(413);
+    for (const body of ["{", "null", '{"command":"stop"}', '{"command":"apply"}', '{"command":"move"}'])
+      expect(await statusOf({}, body)).toBe(400);
+    expect(await get(`${url}?command=cleanup`, as("alice"))).toMatchObject({ status: 405 });
+    expect(daemon.cluster.requests).toEqual([]);
+    expect(await statusOf({ origin: new URL(url).origin })).toBe(200);
+    expect(daemon.cluster.requests).toEqual([{ kind: "move", group: "web", to: "cluster1" }]);
+  });
+
+  it("need a password on localhost too", async () => {
+    const options = { runDir: daemon.runDirectory, listen: "127.0.0.1:0", operator: ["alice"] };
+    expect(await web(options, recordingTerminal(), ending.signal)).toBe(64);
+  });
 });
 
 describe("who may ask", () => {

@@ -3,7 +3,8 @@ import { isIP } from "node:net";
 import { harmless, type Terminal } from "../commands/terminal.js";
 import { EXIT_CODES } from "../exit-codes.js";
 import { ClusterWatch } from "./cluster-watch.js";
-import { admitsEverybody, WebConfigFile } from "./web-config.js";
+import { PageApi } from "./page-api.js";
+import { admitsEverybody, WebConfigFile, type WebConfig } from "./web-config.js";
 import { WebServer } from "./web-server.js";
 
 export interface WebOptions {
@@ -11,6 +12,7 @@ export interface WebOptions {
   readonly listen: string;
   readonly webConfig?: string;
   readonly allowHost?: readonly string[];
+  readonly operator?: readonly string[];
 }
 
 const PLACE = /^(?:\[([0-9a-fA-F:.]+)\]|([^:\s]*)):(\d{1,5})$/;
@@ -35,8 +37,15 @@ export async function web(options: WebOptions, { out, err }: Terminal, signal: A
     if (config.current().tls === undefined)
       say("passwords cross the network in clear text; add tls_server_config to the web configuration file");
   }
+  const operators = options.operator ?? [];
+  const objection = objectionTo(operators, config.current());
+  if (objection !== undefined) {
+    say(objection);
+    return EXIT_CODES.usage;
+  }
   const watch = new ClusterWatch(options.runDir);
-  const server = new WebServer({ watch, config, hosts: options.allowHost ?? [] });
+  const api = new PageApi({ watch, runDirectory: options.runDir, signal, operators, say });
+  const server = new WebServer({ watch, api, config, hosts: options.allowHost ?? [] });
   try {
     out.write(`systole web listens on ${await server.listen(Number(port), address)}\n`);
   } catch (error) {
@@ -46,6 +55,16 @@ export async function web(options: WebOptions, { out, err }: Terminal, signal: A
   await watch.follow(signal, say);
   await server.close();
   return EXIT_CODES.ok;
+}
+
+function objectionTo(operators: readonly string[], config: WebConfig): string | undefined {
+  if (operators.length > 0 && admitsEverybody(config))
+    return "--operator needs a password or a certificate, because every user of this machine could act otherwise; add --web-config FILE";
+  const unknown = operators.find((name) => config.users.size > 0 && !config.users.has(name));
+  return (
+    unknown &&
+    `--operator ${unknown}: the web configuration file has no such user; add it to basic_auth_users`
+  );
 }
 
 function isLoopback(address: string): boolean {

@@ -1,0 +1,86 @@
+// The states of groups and nodes as the page names them. A colour never stands without a word.
+import type { StatusDocument } from "@systole/daemon";
+
+export type Copy = StatusDocument["groups"][number];
+export type Node = StatusDocument["nodes"][number];
+export type Tone = "good" | "warn" | "bad" | "quiet";
+export type State = readonly [word: string, tone: Tone];
+
+export interface Group {
+  readonly name: string;
+  /** One for an ordinary group. */
+  readonly copies: readonly Copy[];
+  readonly isServed: boolean;
+  /** The nodes on which it runs. */
+  readonly servers: readonly string[];
+  readonly why: string;
+}
+
+export function groupsOf({ groups }: StatusDocument): readonly Group[] {
+  const byName = new Map<string, Copy[]>();
+  for (const copy of groups) {
+    const name = copy.copyOf ?? copy.key;
+    byName.set(name, [...(byName.get(name) ?? []), copy]);
+  }
+  return [...byName].map(([name, copies]) => {
+    const started = copies.filter(({ state }) => state === "started");
+    const serving = started.find(({ promotable, role }) => promotable === undefined || role === "promoted");
+    const servers = [...new Set(started.flatMap(({ owner }) => owner ?? []))];
+    return { name, copies, isServed: serving !== undefined, servers, why: (serving ?? copies[0])?.why ?? "" };
+  });
+}
+
+/** The nodes that can run groups, in the same order on the page of every node. */
+export function membersOf({ nodes }: StatusDocument): readonly Node[] {
+  return nodes
+    .filter(({ kind }) => kind === "normal")
+    .toSorted((one, other) => one.name.localeCompare(other.name, "en", { numeric: true }));
+}
+
+export const RUN_STATES: Readonly<Record<Copy["state"], State>> = {
+  started: ["running", "good"],
+  starting: ["starting", "warn"],
+  stopping: ["stopping", "warn"],
+  failed: ["failed", "bad"],
+  unknown: ["unknown", "bad"],
+  stopped: ["stopped", "quiet"],
+};
+
+/** The state of a group on one node. Undefined: the node has nothing to do with it. */
+export function stateOn(
+  { name, copies }: Group,
+  node: string,
+  { record }: StatusDocument,
+): State | undefined {
+  const here = copies.find(({ owner, state }) => owner === node && state !== "stopped");
+  if (here?.role === "promoted") return ["promoted", "good"];
+  if (here?.state === "started" && here.promotable === undefined) return ["serves", "good"];
+  if (here !== undefined) return RUN_STATES[here.state];
+  if (copies.some(({ failures }) => failures?.some((one) => one.node === node)))
+    return ["has failed", "warn"];
+  const isBanned = record?.wishes.some(
+    (one) => one.kind === "ban" && one.group === name && one.node === node,
+  );
+  return isBanned === true ? ["banned", "quiet"] : undefined;
+}
+
+export function nodeState({ name, state, reason }: Node, { record }: StatusDocument): State {
+  if (state === "dead" && reason === "stopped") return ["stopped", "warn"];
+  if (state === "dead") return ["not heard", "bad"];
+  if (state === "init") return ["not heard yet", "warn"];
+  if (state === "up") return ["starting", "warn"];
+  const mode = record?.modes[name];
+  return mode === undefined ? ["online", "good"] : [mode, "warn"];
+}
+
+/** The alerts that name a group, one of its copies or one of its resources. */
+export function alertsAbout(
+  { name, copies }: Group,
+  { alerts = [] }: Pick<StatusDocument, "alerts">,
+): typeof alerts {
+  const names = new Set([
+    name,
+    ...copies.flatMap(({ key, resources }) => [key, ...resources.map((one) => one.name)]),
+  ]);
+  return alerts.filter(({ about }) => about.some((one) => names.has(one)));
+}
