@@ -1,5 +1,6 @@
 // The program behind `npm run demo`: causes six faults and changes in a real cluster of two nodes with nginx, and shows which node answers a client
 // meanwhile, and how many open connections are cut.
+import { spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import {
@@ -9,12 +10,14 @@ import {
   type Implementation,
   Lab,
   LabError,
+  type LabWeb,
   LastingConnections,
   monotonicMs,
   NODE_NAMES,
   type NodeName,
   pause,
   runAct,
+  startWeb,
   type ViewFile,
 } from "@systole/test/lab";
 import {
@@ -31,6 +34,8 @@ import {
 interface DemoOptions {
   /** Leave the cluster running afterwards. */
   readonly keep: boolean;
+  /** Show the page of `systole web`. */
+  readonly web: boolean;
   /** The cluster software. heartbeat and keepalived are there for comparison. */
   readonly implementation: Implementation;
   /** File for the strip as an SVG image. */
@@ -40,6 +45,7 @@ interface DemoOptions {
 
 const USAGE = `npm run demo [-- OPTIONS]
   --keep                          leave the cluster running afterwards, so that you can try commands
+  --web                           as --keep, and open the page of the cluster in a browser
   --with systole|heartbeat|keepalived   cluster software to run (default systole)
   --svg FILE                      also write the strip as an SVG image
 `;
@@ -50,6 +56,7 @@ function parseOptions(args: readonly string[]): DemoOptions {
     args: [...args],
     options: {
       keep: { type: "boolean", default: false },
+      web: { type: "boolean", default: false },
       with: { type: "string", default: "systole" },
       svg: { type: "string" },
       help: { type: "boolean", default: false },
@@ -59,7 +66,15 @@ function parseOptions(args: readonly string[]): DemoOptions {
   if (implementation !== "systole" && implementation !== "heartbeat" && implementation !== "keepalived") {
     throw new TypeError(`--with ${implementation}: choose systole, heartbeat or keepalived`);
   }
-  return { keep: values.keep, implementation, svg: values.svg, help: values.help };
+  if (values.web && implementation !== "systole")
+    throw new TypeError(`--web: ${implementation} has no page; remove --with`);
+  return {
+    keep: values.keep || values.web,
+    web: values.web,
+    implementation,
+    svg: values.svg,
+    help: values.help,
+  };
 }
 
 /** The files of this example for each node, with their paths on a real machine. */
@@ -143,8 +158,11 @@ async function main(): Promise<number> {
   });
   const interrupted = new AbortController();
   for (const name of ["SIGINT", "SIGTERM"] as const) process.once(name, () => interrupted.abort());
+  let web: LabWeb | undefined;
   try {
+    if (options.web) web = await openPage(lab);
     const ok = await showActs(lab, options, interrupted.signal);
+    if (web !== undefined) screen.line(`The page stays at ${web.url}`);
     if (options.keep) await keepCluster(lab, screen, paint, interrupted.signal);
     return ok ? 0 : 1;
   } catch (error) {
@@ -152,9 +170,24 @@ async function main(): Promise<number> {
     return 130;
   } finally {
     if (interrupted.signal.aborted) screen.line();
+    await web?.close();
     const left = await lab.close();
     for (const one of left) screen.line(`left behind: ${one}`);
   }
+}
+
+/** The page is that of cluster1, because most faults of the demo happen to master. */
+async function openPage(lab: Lab): Promise<LabWeb> {
+  const web = await startWeb(lab.node("cluster1"));
+  screen.line(`Watch the cluster in a browser: ${web.url}`);
+  screen.line();
+  const hasDesktop = (process.env.DISPLAY ?? process.env.WAYLAND_DISPLAY) !== undefined;
+  // If no browser opens, the address above is enough.
+  if (hasDesktop && process.stdout.isTTY)
+    spawn("xdg-open", [web.url], { stdio: "ignore", detached: true })
+      .on("error", () => undefined)
+      .unref();
+  return web;
 }
 
 /** Returns whether the expected node answered at the end of every act. */

@@ -5,6 +5,7 @@ import { readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, it } from "vitest";
 import { describeInLab } from "./in-lab.js";
+import { openBrowser } from "./page-lab.js";
 import { DIRECTORY_PREFIX, labParent } from "./requirements.js";
 
 const DEMO = fileURLToPath(new URL("../../../examples/two-node-nginx/dist/demo.js", import.meta.url));
@@ -15,18 +16,22 @@ interface Ended {
   readonly text: string;
 }
 
-/** Runs the demo, and sends it Ctrl-C when it has printed `interruptAt`. */
-async function runDemo(args: readonly string[], interruptAt?: string): Promise<Ended> {
+/** Runs the demo, and sends it Ctrl-C when it has printed `interruptAt` and `before` has ended. */
+async function runDemo(
+  args: readonly string[],
+  interruptAt?: string,
+  before?: (text: string) => Promise<void>,
+): Promise<Ended> {
   const child = spawn(process.execPath, [DEMO, ...args], { stdio: ["ignore", "pipe", "inherit"] });
   let text = "";
-  let interrupted = false;
+  let interrupted: Promise<unknown> | undefined;
   child.stdout.on("data", (chunk: Buffer) => {
     text += chunk.toString("utf8");
-    if (interrupted || interruptAt === undefined || !text.includes(interruptAt)) return;
-    interrupted = true;
-    child.kill("SIGINT");
+    if (interrupted !== undefined || interruptAt === undefined || !text.includes(interruptAt)) return;
+    interrupted = Promise.resolve(before?.(text)).finally(() => child.kill("SIGINT"));
   });
   const [code] = (await once(child, "close")) as [number | null];
+  await interrupted;
   return { pid: child.pid ?? -1, code, text };
 }
 
@@ -47,6 +52,21 @@ describeInLab("npm run demo", () => {
   it("ends at once on Ctrl-C, and leaves nothing behind", async () => {
     const { pid, code } = await runDemo([], "cold start");
     expect(code).toBe(130);
+    expect(leftBy(pid)).toEqual([]);
+  });
+
+  it("with --web serves a page on which the group can be moved", async () => {
+    const { page, close } = await openBrowser();
+    const { pid, code } = await runDemo(["--web"], "The cluster is running", async (text) => {
+      await page.goto(/The page stays at (\S+)/.exec(text)?.[1] ?? "");
+      await page.getByRole("link", { name: "10.10.180.220/24/eth0:0", exact: true }).click();
+      await page.getByText("served by master").waitFor();
+      await page.getByText("Move here").click();
+      await page.getByText("start 10.10.180.220/24/eth0:0 on cluster1").waitFor();
+      await page.getByRole("button", { name: "to cluster1" }).click();
+      await page.getByText("served by cluster1").waitFor();
+    }).finally(close);
+    expect(code).toBe(0);
     expect(leftBy(pid)).toEqual([]);
   });
 

@@ -22,6 +22,7 @@ export { Host, type CommandResult } from "./host.js";
 export { Lab, type LabOptions } from "./lab.js";
 export { LastingConnections } from "./lasting-connections.js";
 export { LabBroker } from "./lab-broker.js";
+export { startWeb, type LabWeb } from "./lab-web.js";
 export type { LabNode } from "./lab-node.js";
 export type { HostProcess } from "./host.js";
 export { DIRECTORY_PREFIX, labParent, removeAbandoned, requireAbility } from "./requirements.js";

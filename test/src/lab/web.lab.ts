@@ -1,13 +1,11 @@
-// `systole web` on two real nodes, asked with a password: by a browser while the group moves, and by Prometheus, whose alert fires when no node serves
-// the group.
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+// `systole web` on two real nodes, asked with a password by Prometheus, whose alert fires when no node serves the group.
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { NODE_NAMES } from "./cluster-files.js";
-import { closeLab, describeInLab, openStarted, settledOn } from "./in-lab.js";
+import { closeLab, describeInLab, openStarted, settledOn, systole } from "./in-lab.js";
 import type { Lab } from "./lab.js";
 import { LAUNCHER } from "./programs.js";
 import { waitFor } from "./wait.js";
@@ -23,7 +21,7 @@ scrape_configs:
     basic_auth: { username: prometheus, password: secret }
     static_configs: [{ targets: [${TARGETS.join(", ")}] }]
 `;
-const BROWSER = fileURLToPath(new URL("../../dist/lab/page-client.js", import.meta.url));
+const BOARD = new URL("../../../packaging/monitoring/grafana-dashboard.json", import.meta.url);
 const NGINX_CONF = "/etc/nginx/nginx.conf";
 
 describeInLab("systole web", () => {
@@ -31,9 +29,8 @@ describeInLab("systole web", () => {
   let directory: string;
 
   beforeAll(async () => {
-    for (const program of ["prometheus", "chromium"])
-      if (!existsSync(`/usr/bin/${program}`))
-        throw new Error(`${program} is not installed: run \`npm run setup -- --comparison\``);
+    if (!existsSync("/usr/bin/prometheus"))
+      throw new Error("prometheus is not installed: run `npm run setup -- --comparison`");
     directory = mkdtempSync(join(tmpdir(), "systole-prometheus-"));
     writeFileSync(join(directory, "prometheus.yml"), PROMETHEUS);
     lab = await openStarted({ implementation: "systole" });
@@ -63,24 +60,6 @@ describeInLab("systole web", () => {
       describe: () => shown,
     });
 
-  it("shows in a browser which node serves the group, and never an old state as a good one", async () => {
-    const command = [process.execPath, BROWSER, `http://${TARGETS[1]}/`, "prometheus", "secret"];
-    const browser = lab.clientHost.spawn(command, ["pipe", "pipe", "inherit"]);
-    let page = "";
-    if (browser.stdout !== null) createInterface(browser.stdout).on("line", (line) => (page = line));
-    const until = (what: string, expected: RegExp): Promise<unknown> =>
-      waitFor(what, () => expected.test(page) || undefined, { timeoutMs: 60_000, describe: () => page });
-    // The columns are cluster1 and master.
-    await until("master serves", /"✔ Systole".*–\\tserves/);
-    await lab.node("master").stop();
-    await until("cluster1 serves", /"! Systole".*serves\\t–/);
-    await lab.node("cluster1").stop();
-    await until("the state to be old", /"\? Systole".*No answer for \d+ s/);
-    browser.stdin?.end();
-    await Promise.all(NODE_NAMES.map((name) => lab.node(name).start()));
-    expect(await settledOn(lab, "master")).toBe("master");
-  });
-
   it("tells Prometheus which node serves the group", async () => {
     const query = encodeURIComponent("sum by (group) (systole_group_serving)");
     await until("one node serves", `query?query=${query}`, /"value":\[[\d.]+,"1"\]/);
@@ -92,15 +71,41 @@ describeInLab("systole web", () => {
     expect(await ask("rules")).not.toContain('"health":"err"');
   });
 
+  it("has the same digest of the configuration on both nodes, although their ha.cf differ in an address", async () => {
+    const query = encodeURIComponent("count by (digest) (systole_config_info)");
+    expect(await ask(`query?query=${query}`)).toMatch(/"value":\[[\d.]+,"2"\]/);
+  });
+
   it("makes its alert fire when no node can serve the group", async () => {
+    await systole(lab, "master", "standby");
+    await settledOn(lab, "cluster1");
     for (const name of NODE_NAMES) lab.node(name).write([{ path: NGINX_CONF, text: "broken\n" }]);
-    await lab.node("master").host.must(["pkill", "-x", "nginx"]);
+    await lab.node("cluster1").host.must(["sh", "-c", "kill $(cat /run/nginx.pid)"]);
     const firing = /"SystoleGroupUnserved"[^}]*}[^]*"state":"firing"/;
     await until("the alert", "alerts", firing);
     expect(await ask("alerts")).toContain("systole explain");
   });
 
-  it("has alert rules that Prometheus accepts", async () => {
+  it("has data for every query of the Grafana board, after a move and a failure", async () => {
+    const { panels } = JSON.parse(readFileSync(BOARD, "utf8")) as {
+      panels: { targets?: { expr: string }[] }[];
+    };
+    const queries = panels.flatMap(({ targets = [] }) =>
+      targets.map(({ expr }) => expr.replace(/\$__\w+/, "5m")),
+    );
+    expect(queries.length).toBeGreaterThan(10);
+    for (const query of queries) await until(query, `query?query=${encodeURIComponent(query)}`, /"value":/);
+  });
+
+  it("has every metric that the alert rules use", async () => {
+    const known = await ask("metadata");
+    const used = readFileSync(RULES, "utf8").match(/systole_\w+/g) ?? ["no metric"];
+    expect(used.filter((name) => !known.includes(`"${name}"`))).toEqual([]);
+  });
+
+  it("has alert rules that fire for their faults, and not for a healthy cluster", async () => {
+    const tests = fileURLToPath(new URL("alert-rules.yml", import.meta.url));
+    expect(await lab.clientHost.must(["promtool", "test", "rules", tests])).toContain("SUCCESS");
     expect(await lab.clientHost.must(["promtool", "check", "rules", RULES])).toContain("SUCCESS");
   });
 });

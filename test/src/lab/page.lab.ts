@@ -1,0 +1,198 @@
+// The page of `systole web` in Chromium, used as an operator would while a real cluster fails behind it. The tests of a cluster build on each other.
+import type { Locator, Page } from "playwright-core";
+import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
+import { describeInLab } from "./in-lab.js";
+import { openPageLab, type PageLab } from "./page-lab.js";
+import { LAUNCHER } from "./programs.js";
+
+const BROKEN = "/etc/ha.d/store.broken";
+const PATIENTLY = { timeout: 60_000, interval: 250 };
+
+let lab: PageLab;
+let page: Page;
+
+function withCluster(groups?: string): void {
+  const errors: string[] = [];
+  beforeAll(async () => {
+    lab = await openPageLab(groups);
+    ({ page } = lab);
+    page.on("pageerror", ({ message }) => errors.push(message));
+  }, 240_000);
+  afterEach(() => expect(errors).toEqual([]));
+  afterAll(() => lab.close());
+}
+
+const region = (name: string): Locator => page.getByRole("region", { name });
+const row = (name: string): Locator => page.getByRole("row", { name: new RegExp(`^${name}\\b`) });
+const button = (name: string): Locator => page.getByRole("button", { name, exact: true });
+const textOf = (locator: Locator) =>
+  expect.poll(async () => (await locator.allInnerTexts()).join("\n"), PATIENTLY);
+
+async function follow(...links: readonly string[]): Promise<void> {
+  for (const name of links) await page.getByRole("link", { name, exact: true }).click();
+}
+
+async function planSteps(): Promise<readonly string[]> {
+  await page.locator(".plan").waitFor();
+  return page.locator(".plan strong").allInnerTexts();
+}
+
+async function confirm(title: string): Promise<void> {
+  await button(title).click();
+  await textOf(page.getByRole("dialog")).toContain("Done:");
+  await page.keyboard.press("Escape");
+}
+
+async function pressWithKeyboard(target: Locator): Promise<void> {
+  await target.waitFor();
+  const focused = target.and(page.locator(":focus"));
+  for (let tabs = 0; tabs < 40 && (await focused.count()) === 0; tabs += 1) await page.keyboard.press("Tab");
+  expect(await focused.count()).toBe(1);
+  await page.keyboard.press("Enter");
+}
+
+async function ownerOf(group: string): Promise<unknown> {
+  return (await lab.cluster.status("bravo"))?.groups.find(({ key }) => key === group)?.owner;
+}
+
+describeInLab("the page", () => {
+  withCluster();
+
+  it("moves a group with the keyboard alone, after showing the plan and the command", async () => {
+    await textOf(row("db")).toMatch(/–\s+serves\s+–/);
+    await pressWithKeyboard(page.getByRole("link", { name: "db", exact: true }));
+    await pressWithKeyboard(row("charlie").getByText("Move here"));
+    expect(await planSteps()).toEqual([
+      "stop web on alpha",
+      "stop db on bravo",
+      "start db on charlie",
+      "start web on alpha",
+    ]);
+    await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
+    await pressWithKeyboard(button("Copy"));
+    await button("Copied").waitFor();
+    expect(await page.evaluate("navigator.clipboard.readText()")).toBe("systole move db charlie");
+    expect(await ownerOf("db")).toBe("bravo");
+    await pressWithKeyboard(button("Move db to charlie"));
+    await textOf(page.getByRole("dialog")).toContain("Done: db runs on charlie");
+    await page.keyboard.press("Escape");
+    expect(await ownerOf("db")).toBe("charlie");
+  });
+
+  it("does not carry out an action whose plan has changed", async () => {
+    await row("charlie").getByText("Ban").click();
+    expect(await planSteps()).toContain("start db on bravo");
+    for (const node of ["alpha", "bravo"])
+      await lab.cluster.node("bravo").host.must([process.execPath, LAUNCHER, "ban", "db", node]);
+    await button("Ban db from charlie").click();
+    await textOf(page.getByRole("dialog")).toMatch(
+      /Afterwards no node serves web, db[^]*the plan has changed/,
+    );
+    await page.keyboard.press("Escape");
+    expect(await ownerOf("db")).toBe("charlie");
+    await button("Clear moves and bans …").click();
+    await confirm("Clear moves and bans of db");
+    expect(await ownerOf("db")).toBe("bravo");
+  });
+
+  it("restarts a group that runs on another node", async () => {
+    await button("Restart …").click();
+    expect(await planSteps()).toContain("start db on bravo");
+    await confirm("Restart db");
+    await textOf(region("Latest change")).toContain("bravo has started store");
+  });
+
+  it("says what broke, as plain text, and offers the remedy", async () => {
+    await follow("Now");
+    for (const node of lab.cluster.nodes.values())
+      node.write([{ path: BROKEN, text: "<b>disk</b> is full\n" }]);
+    await textOf(page.locator("h1")).toContain("2 of 3 groups are not served");
+    await textOf(region("Problems")).toMatch(/<b>disk<\/b> is full[^]*systole cleanup db/);
+    await page.getByText("Clear failures …").first().click();
+    for (const node of lab.cluster.nodes.values()) node.remove(BROKEN);
+    await confirm("Clear failures of db");
+    await expect.poll(() => page.title(), PATIENTLY).toBe("✔ Systole");
+  });
+
+  it("predicts a failover, then shows it and tells its story from the journals of the living nodes", async () => {
+    await follow("What if");
+    await button("Simulate").click();
+    await textOf(region("What happens")).toMatch(/web\s+alpha\s+charlie\s+[\d.]+ s/);
+    await follow("Now");
+    await lab.cluster.node("alpha").losePower("10.10.180.20");
+    await textOf(row("web")).toMatch(/–\s+–\s+serves/);
+    await textOf(region("Problems")).toMatch(/alpha is not heard\s+What to do/);
+    await follow("web", "Earlier changes");
+    await textOf(region("Changes of web")).toMatch(
+      /journals of (bravo, charlie|charlie, bravo)[^]*bravo declares alpha dead[^]*charlie has started nginx/,
+    );
+    await follow("Story");
+    await textOf(region("Events, the latest first")).toContain("bravo declares alpha dead");
+    await follow("Links and quorum");
+    await textOf(region("Peers")).toMatch(/alpha[^]*eth0 silent[^]*bravo[^]*eth0 up/);
+  });
+
+  it("explains why a move to a dead node is not possible", async () => {
+    await follow("Now", "web");
+    await row("alpha").getByText("Move here").click();
+    await textOf(page.getByRole("dialog")).toContain("Not possible now: web cannot run on alpha");
+    expect(await button("Move web to alpha").isDisabled()).toBe(true);
+    await page.keyboard.press("Escape");
+  });
+
+  it("fits a phone in every view", async () => {
+    await page.setViewportSize({ width: 360, height: 700 });
+    for (const link of ["Story", "Links and quorum", "What if", "Now", "web"]) {
+      await follow(link);
+      await textOf(page.locator("main")).not.toContain("Asking");
+      expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(360);
+    }
+  });
+
+  it("shows nothing in green while its daemon does not answer", async () => {
+    await follow("Now");
+    const colourOf = (selector: string) =>
+      page.evaluate(`getComputedStyle(document.querySelector("${selector}")).color`);
+    expect(await colourOf("main .good")).not.toBe(await colourOf(".quiet"));
+    lab.cluster.node("charlie").freeze();
+    onTestFinished(() => lab.cluster.node("charlie").thaw());
+    await textOf(page.locator("main")).toMatch(/No answer for [\d.]+ s/);
+    expect(await colourOf("main .good")).toBe(await colourOf(".quiet"));
+  });
+});
+
+describeInLab("the page with 250 groups", () => {
+  const each = (line: (index: number) => string): string =>
+    Array.from({ length: 250 }, (_, index) => `  ${line(index)}\n`).join("");
+  const groups = each(
+    (index) => `g${index}: { resources: [r${index}], prefer: [${index % 2 === 0 ? "alpha" : "charlie"}] }`,
+  );
+  const resources = each(
+    (index) =>
+      `r${index}: { agent: "heartbeat:service", arguments: [r${index}], monitor: { every: ${index === 200 ? 1 : 600}s } }`,
+  );
+  withCluster(`timings: { keepalive: 2s, deadtime: 30s }\ngroups:\n${groups}resources:\n${resources}`);
+
+  it("shows the first ones, and finds the others", async () => {
+    const names = region("Groups").getByRole("link");
+    expect(await names.count()).toBe(25);
+    await page.getByLabel("Filter groups").fill("R249");
+    await textOf(names).toBe("g249");
+    await page.getByLabel("Filter groups").fill("");
+    await button("Show all 250").click();
+    await expect.poll(() => names.count(), PATIENTLY).toBe(250);
+  });
+
+  it("plans the standby of a node", async () => {
+    await page.getByRole("listitem", { name: "charlie" }).getByText("Standby").click();
+    await textOf(page.getByRole("dialog")).toMatch(/stop g\d+ on charlie[^]*Show all \d{3}/);
+    await page.keyboard.press("Escape");
+  });
+
+  it("puts a broken group first", async () => {
+    for (const node of lab.cluster.nodes.values())
+      node.write([{ path: "/etc/ha.d/r200.broken", text: "broken\n" }]);
+    await textOf(region("Groups").getByRole("rowheader").first()).toContain("g200 not served");
+    expect(await page.title()).not.toBe("✔ Systole");
+  });
+});
