@@ -13,6 +13,8 @@ const SOON_MS = 200;
 const STALE_MS = 6000;
 const MAX_EVENTS = 8;
 const AFTER_CHANGE_MS = 3000;
+/** The pause after a slow answer is this many times as long, so that an open page does not keep the nodes busy. */
+const REST_FACTOR = 4;
 
 /** Counts events and actions, after which answers may be out of date. */
 let changes = 0;
@@ -54,15 +56,17 @@ export function useAnswer<Value>(path: string, everyMs: number): Answer<Value> |
     let hasEnded = false;
     let asked = { changes, atMs: 0 };
     const renew = async (): Promise<void> => {
+      const beganMs = Date.now();
       const isDue = !document.hidden && (asked.changes !== changes || Date.now() >= asked.atMs + everyMs);
       if (isDue) asked = { changes, atMs: Date.now() };
       const answer = isDue ? await ask<Value>(path) : undefined;
       if (answer?.problem !== undefined) asked.atMs = 0;
       if (hasEnded) return;
       if (answer !== undefined) setLast({ path, answer });
-      next = setTimeout(() => void renew(), AFTER_CHANGE_MS);
+      next = setTimeout(() => void renew(), Math.max(AFTER_CHANGE_MS, REST_FACTOR * (Date.now() - beganMs)));
     };
-    void renew();
+    // Arrow keys in a list pass many paths.
+    next = setTimeout(() => void renew(), SOON_MS);
     return () => {
       hasEnded = true;
       clearTimeout(next);

@@ -93,8 +93,8 @@ export function Stories({ name, since }: { name: string; since?: string }): VNod
     <>
       <Sources {...answer.value} />
       {shown.length === 0 && <p>The journals have no change in this period.</p>}
-      {shown.map(({ beganMs, unservedMs, steps, leftOut }) => (
-        <article key={beganMs}>
+      {shown.map(({ beganMs, unservedMs, steps, leftOut }, index) => (
+        <article key={index}>
           <h3>
             {timeText(beganMs)}{" "}
             {unservedMs > 0 && <Badge state={[`outage of ${durationText(unservedMs)}`, "warn"]} />}

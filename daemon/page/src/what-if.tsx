@@ -35,14 +35,23 @@ interface Fault {
   readonly other: string;
 }
 
-export function WhatIf({ status }: { status: StatusDocument }): VNode {
+/** The options of `systole simulate`, with their arguments. */
+function stepsOf(faults: readonly Fault[]): readonly { deed: string; of: string }[] {
+  return faults.map(({ deed, node, other }, index) => ({
+    deed,
+    of: `${node}${deed === "cut" ? `,${other}` : ""}${index > 0 ? `@${index * APART_SECONDS}` : ""}`,
+  }));
+}
+
+/** Everything from which a node can be cut off. */
+function useEnds(status: StatusDocument): readonly string[] {
   const quorums = useAnswer<Settings>("settings", 60_000)?.value?.quorums ?? [];
+  return [...status.nodes.map(({ name }) => name), ...quorums.filter((name) => name !== "majority"), "users"];
+}
+
+export function WhatIf({ status }: { status: StatusDocument }): VNode {
   const nodes = membersOf(status).map(({ name }) => name);
-  const ends = [
-    ...status.nodes.map(({ name }) => name),
-    ...quorums.filter((name) => name !== "majority"),
-    "users",
-  ];
+  const ends = useEnds(status);
   const faultOf = (node = status.node): Fault => ({
     deed: "power-off",
     node,
@@ -50,10 +59,7 @@ export function WhatIf({ status }: { status: StatusDocument }): VNode {
   });
   const [faults, setFaults] = useState<readonly Fault[]>([faultOf(status.groups[0]?.home)]);
   const [run, setRun] = useState<{ faults: readonly Fault[]; answer?: Answer<Simulation> }>();
-  const steps = faults.map(({ deed, node, other }, index) => ({
-    deed,
-    of: `${node}${deed === "cut" ? `,${other}` : ""}${index > 0 ? `@${index * APART_SECONDS}` : ""}`,
-  }));
+  const steps = stepsOf(faults);
   const isRunning = run !== undefined && run.answer === undefined;
   const simulate = async (): Promise<void> => {
     if (isRunning) return;

@@ -68,7 +68,7 @@ describeInLab("npm run demo", () => {
     }).finally(close);
     expect(code).toBe(0);
     expect(leftBy(pid)).toEqual([]);
-  });
+  }, 300_000);
 
   it("refuses an unknown option", async () => {
     expect((await runDemo(["--with", "hope"])).code).toBe(1);

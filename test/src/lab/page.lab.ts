@@ -25,8 +25,10 @@ function withCluster(groups?: string): void {
 const region = (name: string): Locator => page.getByRole("region", { name });
 const row = (name: string): Locator => page.getByRole("row", { name: new RegExp(`^${name}\\b`) });
 const button = (name: string): Locator => page.getByRole("button", { name, exact: true });
-const textOf = (locator: Locator) =>
-  expect.poll(async () => (await locator.allInnerTexts()).join("\n"), PATIENTLY);
+
+function textOf(locator: Locator): ReturnType<typeof expect.poll<string>> {
+  return expect.poll(async () => (await locator.allInnerTexts()).join("\n"), PATIENTLY);
+}
 
 async function follow(...links: readonly string[]): Promise<void> {
   for (const name of links) await page.getByRole("link", { name, exact: true }).click();
@@ -108,6 +110,7 @@ describeInLab("the page", () => {
       node.write([{ path: BROKEN, text: "<b>disk</b> is full\n" }]);
     await textOf(page.locator("h1")).toContain("2 of 3 groups are not served");
     await textOf(region("Problems")).toMatch(/<b>disk<\/b> is full[^]*systole cleanup db/);
+    await textOf(row("db")).toMatch(/(has failed\s+){3}/);
     await page.getByText("Clear failures …").first().click();
     for (const node of lab.cluster.nodes.values()) node.remove(BROKEN);
     await confirm("Clear failures of db");
@@ -122,6 +125,7 @@ describeInLab("the page", () => {
     await lab.cluster.node("alpha").losePower("10.10.180.20");
     await textOf(row("web")).toMatch(/–\s+–\s+serves/);
     await textOf(region("Problems")).toMatch(/alpha is not heard\s+What to do/);
+    expect(await ownerOf("web")).toBe("charlie");
     await follow("web", "Earlier changes");
     await textOf(region("Changes of web")).toMatch(
       /journals of (bravo, charlie|charlie, bravo)[^]*bravo declares alpha dead[^]*charlie has started nginx/,
@@ -186,6 +190,7 @@ describeInLab("the page with 250 groups", () => {
   it("plans the standby of a node", async () => {
     await page.getByRole("listitem", { name: "charlie" }).getByText("Standby").click();
     await textOf(page.getByRole("dialog")).toMatch(/stop g\d+ on charlie[^]*Show all \d{3}/);
+    expect(await planSteps()).toHaveLength(12);
     await page.keyboard.press("Escape");
   });
 

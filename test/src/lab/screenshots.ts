@@ -4,7 +4,7 @@ import { openPageLab } from "./page-lab.js";
 
 const { cluster, page, close } = await openPageLab();
 
-/** Chromium's own protocol can write WebP, which is a third of the size of PNG. */
+/** Chromium's own protocol can write WebP, which is smaller than PNG. */
 async function save(name: string): Promise<void> {
   const browser = await page.context().newCDPSession(page);
   const { data } = await browser.send("Page.captureScreenshot", { format: "webp", quality: 85 });

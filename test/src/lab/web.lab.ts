@@ -97,10 +97,13 @@ describeInLab("systole web", () => {
     for (const query of queries) await until(query, `query?query=${encodeURIComponent(query)}`, /"value":/);
   });
 
-  it("has every metric that the alert rules use", async () => {
+  it("has every metric that the alert rules use, except for the witness and fence device that this cluster lacks", async () => {
     const known = await ask("metadata");
-    const used = readFileSync(RULES, "utf8").match(/systole_\w+/g) ?? ["no metric"];
-    expect(used.filter((name) => !known.includes(`"${name}"`))).toEqual([]);
+    const used = readFileSync(RULES, "utf8").match(/systole_\w+/g) ?? [];
+    expect(used.filter((name) => !known.includes(`"${name}"`))).toEqual([
+      "systole_witness_up",
+      "systole_fence_device_up",
+    ]);
   });
 
   it("has alert rules that fire for their faults, and not for a healthy cluster", async () => {
