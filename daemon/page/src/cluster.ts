@@ -35,8 +35,10 @@ export async function ask<Value>(path: string, body?: object, timeoutMs = ANSWER
     body: JSON.stringify(body),
     headers: { "content-type": "application/json" },
   };
+  const limit = new AbortController();
+  const timer = setTimeout(() => limit.abort(), timeoutMs);
   try {
-    const response = await fetch(addressOf(path), { ...post, signal: AbortSignal.timeout(timeoutMs) });
+    const response = await fetch(addressOf(path), { ...post, signal: limit.signal });
     if (path === "actions") changes += 1;
     if (response.ok) return { value: (await response.json()) as Value };
     const isJson = response.headers.get("content-type")?.includes("json") === true;
@@ -45,6 +47,8 @@ export async function ask<Value>(path: string, body?: object, timeoutMs = ANSWER
     };
   } catch {
     return { problem: "`systole web` does not answer" };
+  } finally {
+    clearTimeout(timer);
   }
 }
 
