@@ -26,6 +26,7 @@ const SERVICES: Services = {
   operate: () => Promise.resolve(operateService),
   doctor: async () => (await import("../doctor/doctor-service.js")).doctorService,
   report: async () => (await import("../report/report-service.js")).reportService,
+  page: async () => (await import("../web/page-service.js")).pageService,
   sync: async () => (await import("../sync/sync-service.js")).syncService,
   update: async () => (await import("../update/update-service.js")).updateService,
   drill: async () => (await import("../drill/drill-service.js")).drillService,
