@@ -1,5 +1,5 @@
 // The guard process removes addresses of a real interface when the daemon is silent, and only then. Needs root.
-import { spawn, type ChildProcess } from "node:child_process";
+import { execFileSync, spawn, type ChildProcess } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import type { Logger } from "@systole/sdk";
@@ -222,6 +222,23 @@ describe.skipIf(!canMakeHosts)("the guard's process", () => {
     expect(isRealTime || Number(stat[16]) < 0).toBe(true);
     await guard.close();
     await eventually("its end", () => !isAlive(pid));
+  });
+
+  it("does not block its processor when it collects garbage", async () => {
+    const guard = new ProcessGuard({ backend: "auto" }, recorder([]));
+    guard.open(AFTER_MS);
+    await eventually("the guard to watch", () => guard.view()?.state === "watching");
+    const { pid = 0 } = guard.view() ?? {};
+    const [, processor = "0"] =
+      /Cpus_allowed_list:\s(\d+)/.exec(readFileSync("/proc/self/status", "utf8")) ?? [];
+    execFileSync("taskset", ["--all-tasks", "--cpu-list", "--pid", processor, String(pid)]);
+    const processorMs = () => Number(readFileSync(`/proc/${pid}/schedstat`, "utf8").split(" ")[0]) / 1e6;
+    const beforeMs = processorMs();
+    // V8 collects the garbage of an idle process after eight seconds.
+    await pause(10_000);
+    const usedMs = processorMs() - beforeMs;
+    await guard.close();
+    expect(usedMs).toBeLessThan(400);
   });
 
   it("runs in the daemon's service if it cannot be started outside of it", async () => {

@@ -244,6 +244,8 @@ const MEMORY_FLAGS = [
   "--no-sparkplug",
   "--max-lazy",
   "--v8-pool-size=0",
+  // Otherwise the garbage collector waits in a busy loop for a thread of ordinary priority. With real-time priority that blocks a processor for a second.
+  "--single-threaded",
   "--no-warnings",
 ] as const;
 
