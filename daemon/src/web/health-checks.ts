@@ -36,11 +36,13 @@ export function readiness({ status }: Seen): Verdict {
   return mode === undefined ? yes(`${node} can run groups`) : no(`${node} is in ${mode}`);
 }
 
-/** `/health`: every group is served, on this node or another. Problems without an outage are listed, and do not change the answer. */
+/** `/health`: every group is served, on this node or another, or is moving. Problems without an outage are listed, and do not change the answer. */
 export function condition({ status }: Seen): Verdict {
   const alerts = status.alerts.map(({ level, name, text }) => ({ level, name, text }));
-  const outage = alerts.find(({ level }) => level === "outage");
+  const outage = alerts.find(({ level, name }) => level === "outage" || name === "group-left-alone");
   if (outage !== undefined) return no(outage.text, { alerts });
+  const move = alerts.find(({ name }) => name === "group-moving");
+  if (move !== undefined) return yes(move.text, { alerts });
   return yes(
     alerts.length === 0 ? "every group is served" : "every group is served, but a problem needs an operator",
     {

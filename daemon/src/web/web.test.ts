@@ -4,6 +4,7 @@ import { request } from "node:http";
 import { join } from "node:path";
 import { hashSync } from "bcryptjs";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { EMPTY_RECORD } from "@systole/core/ports";
 import { RecentEntries } from "../journal/journal.js";
 import { FakeDaemon, placedStatus, sampleStatus } from "../testkit/fake-cluster.js";
 import { recordingTerminal } from "../testkit/recording-terminal.js";
@@ -94,6 +95,12 @@ describe("health checks", () => {
     };
     await expect.poll(async () => (await get(`${url}/health`)).status).toBe(503);
     expect(await get(`${url}/ready`)).toMatchObject({ status: 200 });
+    const { current } = daemon.cluster;
+    const record = { ...EMPTY_RECORD, maintenance: [group.key] };
+    daemon.cluster.current = { ...current, policy: { ...current.policy, record } };
+    await expect
+      .poll(() => get(`${url}/health`))
+      .toMatchObject({ status: 503, body: expect.stringContaining("in maintenance") as string });
   });
 
   it("answer 503 with the reason while no daemon runs", async () => {
