@@ -90,7 +90,11 @@ export default defineConfig({
           ...patient,
           // Simulated clusters by the hundred.
           name: "long",
-          include: ["test/src/sim/**/*.long.test.ts", "daemon/src/**/*.long.test.ts", "test/src/sim/found.test.ts"],
+          include: [
+            "test/src/sim/**/*.long.test.ts",
+            "daemon/src/**/*.long.test.ts",
+            "test/src/sim/found.test.ts",
+          ],
           env: { SYSTOLE_WHOLE_PEACE: "1" },
           isolate: false,
           testTimeout: 60_000,

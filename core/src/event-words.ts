@@ -140,6 +140,14 @@ const SENTENCES: Readonly<Record<string, (fields: EventFields, self: string) => 
   "record.unusable": ({ why, advice }) =>
     `cannot use the cluster record on its disk: ${text(why)}; ${text(advice)}`,
   "record.refused": ({ from, why }) => `refuses the cluster record of ${text(from)}: ${text(why)}`,
+  "self.cut-off": ({ interfaces }) => `is cut off: there is no link on ${text(interfaces)}`,
+  "self.reconnected": () => "has a link again",
+  "self.late": ({ lateMs }) => `could not work for ${secondsText(Number(lateMs))}`,
+  "self.suspended": ({ suspendedMs }) => `was suspended for ${secondsText(Number(suspendedMs))}`,
+  "self.steal": ({ begins }) =>
+    `${begins === true ? "loses" : "no longer loses"} processor time to its hypervisor`,
+  "self.pressure": ({ begins }) =>
+    begins === true ? "is busy: programs wait for a processor" : "is no longer busy",
   "node.name-taken": () => "hears another node with its own name",
   "node.uuid-copied": ({ node, uuidOf }) =>
     `finds that ${text(node)} has the same identity as ${text(uuidOf)}`,

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { simulate } from "../simulate/simulate.js";
-import { parseStep } from "../simulate/steps.js";
+import { parseStep } from "../simulate/simulate-commands.js";
 import type { WhatIf } from "../simulate/what-if.js";
 import { KEEPALIVED } from "../testkit/foreign-files.js";
 import { recordingTerminal } from "../testkit/recording-terminal.js";
