@@ -59,6 +59,11 @@ export const CLONES: readonly Situation[] = [
     constraints: [{ kind: "together", names: ["c", "web"] }],
   },
   {
+    title: "a clone keeps its copy on a node that a group together with it must not use",
+    groups: { c: ON_EACH_NODE, web: { prefer: ["bravo"], never: ["alpha"] } },
+    constraints: [{ kind: "together", names: ["c", "web"] }],
+  },
+  {
     title: "a group starts after a clone, and one copy is restarted",
     groups: { c: ON_EACH_NODE, web: {} },
     constraints: [{ kind: "start-after", after: "c", start: "web" }],

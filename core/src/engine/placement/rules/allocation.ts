@@ -15,7 +15,7 @@ import {
   type Scores,
 } from "./node-scores.js";
 import { STANDINGS } from "./outcome.js";
-import { beyondReach, compareNames, type RunningInstance, type Situation } from "./situation.js";
+import { isClone, beyondReach, compareNames, type RunningInstance, type Situation } from "./situation.js";
 
 export interface Allotted {
   readonly group: PlacementGroup;
@@ -109,7 +109,10 @@ export class Allocation {
       const first = this.done.get(bond.names[0]);
       if (first !== undefined) sum = boundTo(sum, bond, placesOf(first, bond), this.situation);
     }
-    return withFollowers(sum, group.name, this.followers);
+    // A clone with a copy for every node has no choice to make, and keeps its copies where the groups that run with it cannot run.
+    const isEverywhere = isClone(group) && (group.clone?.max ?? Infinity) >= this.situation.nodes.length;
+    const isOnlyFollowed = this.followers.of(group.name).every(({ kind }) => kind === "together");
+    return isEverywhere && isOnlyFollowed ? sum : withFollowers(sum, group.name, this.followers);
   }
 
   private locationOf(group: PlacementGroup): Location {
