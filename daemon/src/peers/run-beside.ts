@@ -1,14 +1,13 @@
 // Runs the slow part of a service in a process of its own, because reading the configuration or the logs would block the daemon.
 import { json } from "node:stream/consumers";
-import { fileURLToPath } from "node:url";
 import { NodeProcesses } from "@systole/core/node";
 import type { Terminal } from "../commands/terminal.js";
 import { posixSpawn } from "../host/posix-spawn.js";
+import { PROGRAM } from "../version.js";
 import { MAX_BODY_BYTES, type ServiceContext } from "./service.js";
 
 export const BESIDE_MS = 120_000;
 const MAX_PROCESSES = 4;
-const PROGRAM = fileURLToPath(new URL("../main.js", import.meta.url));
 
 /** The directories of a node, as the options of a command have them. */
 export interface NodeDirectories {

@@ -1,17 +1,15 @@
 // Examines a changed configuration in a separate process. Reading the files and loading the plugins in the daemon would block it for longer than
 // `deadtime`.
 import { spawn } from "node:child_process";
-import { fileURLToPath } from "node:url";
 import { SystoleError } from "@systole/core/ports";
 import { timeLimit } from "@systole/sdk";
+import { PROGRAM } from "../version.js";
 import { EXAMINE_COMMAND } from "./change-commands.js";
 import type { Examined, ExamineRequest } from "./configuration-change.js";
 
 /** Limits of the process: it is killed after this time, or when it prints more than this. */
 const EXAMINE_MS = 25_000;
 const MAX_EXAMINED_CHARACTERS = 16 * 1024 * 1024;
-
-const PROGRAM = fileURLToPath(new URL("../main.js", import.meta.url));
 
 /** Throws `CONFIG_INVALID` if the process fails, with the end of its stderr as the reason. */
 export function examineBeside(request: ExamineRequest): Promise<Examined> {

@@ -3,8 +3,9 @@ import { NodeProcesses } from "@systole/core/node";
 import type { ProcessResult } from "@systole/core/ports";
 import * as v from "valibot";
 import type { StatusDocument } from "../status/status-schema.js";
+import { PROGRAM } from "../version.js";
 import { refusal } from "./job-client.js";
-import { directoryOptions, PROGRAM, type Place } from "./worker-process.js";
+import { directoryOptions, type Place } from "./worker-process.js";
 
 const PROGRAM_MS = 120_000;
 const MAX_OUTPUT_BYTES = 16 * 1024 * 1024;

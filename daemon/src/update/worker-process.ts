@@ -3,14 +3,11 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { open } from "node:fs/promises";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import type { Store } from "@systole/core/ports";
 import * as v from "valibot";
 import type { NodeDirectories } from "../peers/run-beside.js";
 import type { DaemonContext } from "../peers/service.js";
-
-/** The installed program, which may be newer than this process. */
-export const PROGRAM = fileURLToPath(new URL("../main.js", import.meta.url));
+import { PROGRAM } from "../version.js";
 
 /** A longer log is emptied when the next process starts. */
 const MAX_LOG_BYTES = 8 * 1024 * 1024;

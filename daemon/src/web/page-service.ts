@@ -1,7 +1,6 @@
 // The service `page` of the daemon. It answers the questions of `systole web` that need the engine, or files that only root may read.
 import { createHash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { RECOVERY_DEFAULTS, type ClusterModel } from "@systole/core";
 import { NodeProcesses } from "@systole/core/node";
 import type { ClusterHandle } from "../control/cluster-handle.js";
@@ -10,9 +9,9 @@ import { EXIT_CODES } from "../exit-codes.js";
 import { posixSpawn } from "../host/posix-spawn.js";
 import { MAX_BODY_BYTES, type Service, type ServiceContext } from "../peers/service.js";
 import { inOrder } from "../reconfigure/plan-document.js";
+import { PROGRAM } from "../version.js";
 import { PageQuestion, SIMULATION_MS, type Action, type Preview, type Settings } from "./page-questions.js";
 
-const PROGRAM = fileURLToPath(new URL("../main.js", import.meta.url));
 const SIMULATION_HEAP_MB = 512;
 /** After a plan, the next one waits this many times as long as it took, so that readers cannot keep the daemon busy. */
 const PLAN_REST_FACTOR = 10;

@@ -1,6 +1,5 @@
 // Events and explanations of all nodes, as the sentences that the page shows.
 import { resolve } from "node:path";
-import { fileURLToPath } from "node:url";
 import { NodeProcesses } from "@systole/core/node";
 import * as v from "valibot";
 import { parseMoment } from "../commands/operate.js";
@@ -11,8 +10,8 @@ import { clusterJournals } from "../journal/cluster-journals.js";
 import type { JournalEntry } from "../journal/journal-entry.js";
 import { inTime } from "../journal/read-journal.js";
 import { unansweredSentences } from "../peers/service.js";
+import { PROGRAM } from "../version.js";
 
-const PROGRAM = fileURLToPath(new URL("../main.js", import.meta.url));
 const EXPLAIN_MS = 60_000;
 const MAX_EXPLANATION_BYTES = 64 * 1024 * 1024;
 const MAX_EVENTS = 500;
