@@ -227,6 +227,7 @@ function addConfigCommands(program: Command, terminal: Terminal, done: Done): vo
 function addConvertCommand(program: Command, terminal: Terminal, done: Done): void {
   program
     .command("convert")
+    .usage("[options]\n       systole convert [options] <files...>")
     .description("convert a configuration of heartbeat, keepalived or Pacemaker to systole.yaml")
     .argument(
       "[files...]",
