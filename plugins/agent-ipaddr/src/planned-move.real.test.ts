@@ -9,8 +9,8 @@ const GUARD_MS = 700;
 const PATIENT_GUARD_MS = 5000;
 /** For tests without connections. */
 const SHORT_DRAIN_MS = 1000;
-/** Time for the client to open its connections. */
-const BEGIN_MS = 300;
+/** Longer than two moves take on a busy machine. */
+const LONG_DRAIN_MS = 60_000;
 /** SYSTOLE_MOVES changes the number. */
 const MOVES = Number(process.env["SYSTOLE_MOVES"] ?? 3);
 const stopped = { ok: true, state: "stopped" };
@@ -42,7 +42,6 @@ describe.skipIf(!canMakeSegment).each([
       for (let move = 0; move < MOVES; move += 1) {
         const [from, to] = move % 2 === 0 ? (["a", "b"] as const) : (["b", "a"] as const);
         const client = await segment.start("c", "ask", address);
-        await pause(BEGIN_MS);
         expect(await nodes[to].ask(`warm ${resource}`)).toEqual({ ...stopped, idle: true });
         expect(await nodes[from].ask(`warm ${resource}`)).toEqual({ ...stopped, idle: true });
         expect(await nodes[to].ask(`start ${resource}`)).toEqual(running);
@@ -79,11 +78,10 @@ describe.skipIf(!canMakeSegment)("a move back while the former owner still has c
   it("cuts none, also if the first questions for the owner are lost", async () => {
     await segment.start("a", "serve", "a");
     await segment.start("b", "serve", "b");
-    const a = await segment.start("a", "node", String(PATIENT_GUARD_MS));
-    const b = await segment.start("b", "node", String(PATIENT_GUARD_MS));
+    const a = await segment.start("a", "node", String(PATIENT_GUARD_MS), String(LONG_DRAIN_MS));
+    const b = await segment.start("b", "node", String(PATIENT_GUARD_MS), String(LONG_DRAIN_MS));
     expect(await a.ask(`start ${RESOURCE}`)).toEqual(running);
     const first = await segment.start("c", "ask", ADDRESS);
-    await pause(BEGIN_MS);
     for (const [node, action] of [
       [b, "warm"],
       [a, "warm"],
@@ -91,7 +89,6 @@ describe.skipIf(!canMakeSegment)("a move back while the former owner still has c
     ] as const)
       await node.ask(`${action} ${RESOURCE}`);
     const second = await segment.start("c", "ask", ADDRESS);
-    await pause(BEGIN_MS);
     segment.loseQuestions("b", "a");
     for (const [node, action] of [
       [a, "warm"],
@@ -118,7 +115,6 @@ describe.skipIf(!canMakeSegment)("a former owner that is frozen for longer than 
     const b = await segment.start("b", "node", String(PATIENT_GUARD_MS));
     expect(await a.ask(`start ${RESOURCE}`)).toEqual(running);
     const client = await segment.start("c", "ask", ADDRESS);
-    await pause(BEGIN_MS);
     await b.ask(`warm ${RESOURCE}`);
     await a.ask(`warm ${RESOURCE}`);
     a.child.kill("SIGSTOP");

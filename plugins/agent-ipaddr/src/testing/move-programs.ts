@@ -101,7 +101,12 @@ async function serve(name: string): Promise<void> {
   process.stdout.write("ready\n");
 }
 
-async function askAgain(host: string, agent: http.Agent, end: AbortSignal): Promise<Counts> {
+async function askAgain(
+  host: string,
+  agent: http.Agent,
+  end: AbortSignal,
+  began: () => void,
+): Promise<Counts> {
   const counts = { answered: 0, lost: 0, longestGapMs: 0, by: {} as Record<string, number> };
   let lastMs = performance.now();
   for (let left = LAST_REQUESTS; left > 0; left -= end.aborted ? 1 : 0) {
@@ -113,6 +118,7 @@ async function askAgain(host: string, agent: http.Agent, end: AbortSignal): Prom
       counts.longestGapMs = Math.max(counts.longestGapMs, Math.round(nowMs - lastMs));
       lastMs = nowMs;
       counts.answered += 1;
+      if (counts.answered === 1) began();
       counts.by[name] = (counts.by[name] ?? 0) + 1;
     }
     await new Promise((resolve) => setTimeout(resolve, 2));
@@ -153,20 +159,24 @@ async function watchOwners(address: string, owners: string[], signal: AbortSigna
   await network.stop?.(timeLimit(DEAD_MS));
 }
 
-/** Asks until the download has ended and a line was read. */
+/** Asks until the download has ended and a line was read. Is ready when both kinds of requests were answered. */
 async function ask(host: string): Promise<void> {
   const owners: string[] = [];
   const told = new AbortController();
   const done = new AbortController();
   const watched = watchOwners(host, owners, done.signal);
   while (owners.length === 0) await new Promise((resolve) => setTimeout(resolve, 10));
-  process.stdout.write("ready\n");
+  let waiting = 2;
+  const began = (): void => {
+    waiting -= 1;
+    if (waiting === 0) process.stdout.write("ready\n");
+  };
   const download = get(host, "/big", new http.Agent());
   void Promise.all([download, once(process.stdin, "data")]).then(() => told.abort());
   const [big, kept, fresh] = await Promise.all([
     download,
-    askAgain(host, new http.Agent({ keepAlive: true, maxSockets: 1 }), told.signal),
-    askAgain(host, new http.Agent(), told.signal),
+    askAgain(host, new http.Agent({ keepAlive: true, maxSockets: 1 }), told.signal, began),
+    askAgain(host, new http.Agent(), told.signal, began),
   ]);
   done.abort();
   await watched;
