@@ -19,6 +19,7 @@ const HARMLESS: readonly string[] = [
   "node-standby",
   "clocks-differ",
   "versions-differ",
+  "files-differ",
 ];
 
 const Obstacle = v.object({ name: v.string(), text: v.string(), node: v.optional(v.string()) });
