@@ -46,6 +46,8 @@ const Problems = v.object({
   alerts: v.array(PeerAlert),
   /** The last failure of groups whose failures the node remembers. */
   failures: v.array(v.object({ group: v.string(), reason: v.string() })),
+  /** Groups whose open connections the node still serves after a planned move. */
+  drains: v.optional(v.array(v.string()), []),
 });
 type Problems = v.InferOutput<typeof Problems>;
 
@@ -58,8 +60,10 @@ export const statusService: Service<v.InferOutput<typeof Input>> = {
     const looked = context.handle.look();
     await (part === "document" ? looked : Promise.race([looked, after(LOOK_MS, undefined, { ref: false })]));
     const status = statusDocument(context.handle.status());
-    if (part === "document") return status;
-    return { alerts: status.alerts?.filter(isOfOneNode) ?? [], failures: lastFailures(status, context) };
+    const own = { alerts: [], failures: lastFailures(status, context), drains: drainsIn(status) };
+    if (part === "document")
+      return { ...status, groups: withDrains(status.groups, new Map([[status.node, own]])) };
+    return { ...own, alerts: status.alerts?.filter(isOfOneNode) ?? [] };
   },
 };
 
@@ -75,6 +79,30 @@ function lastFailures({ node, groups }: StatusDocument, { events }: DaemonContex
   });
 }
 
+/** When the nodes agree that a peer serves a group, this node can only be stopping resources that it has kept for open connections. */
+function drainsIn({ node, stable, groups, operations = [] }: StatusDocument): string[] {
+  if (!stable) return [];
+  const stopping = new Set(
+    operations.filter(({ action }) => action === "stop").map(({ resource }) => resource),
+  );
+  return groups
+    .filter(({ owner, state, copyOf }) => owner !== node && state === "started" && copyOf === undefined)
+    .filter(({ resources }) => resources.some(({ name }) => stopping.has(name)))
+    .map(({ key }) => key);
+}
+
+function withDrains(
+  groups: StatusDocument["groups"],
+  problems: ReadonlyMap<string, Problems>,
+): StatusDocument["groups"] {
+  return groups.map((group) => {
+    const notes = [...problems]
+      .filter(([, { drains }]) => drains.includes(group.key))
+      .map(([node]) => `${node} drains: it serves older connections until they end or \`drain\` is over`);
+    return { ...group, why: [group.why, ...notes].join("; ") };
+  });
+}
+
 export class ClusterWideStatus {
   private readonly underWay = new Map<string, Promise<NodeAnswer<Problems>>>();
   /** By node: why it left the last question unanswered. */
@@ -86,7 +114,7 @@ export class ClusterWideStatus {
     const { self, nodes } = this.context.handle.status();
     const peers = nodes.filter(({ name, kind }) => kind === "normal" && name !== self);
     const [status, ...answers] = await Promise.all([own(), ...peers.map(({ name }) => this.inTime(name))]);
-    const value = { alerts: [], failures: lastFailures(status, this.context) };
+    const value = { alerts: [], failures: lastFailures(status, this.context), drains: drainsIn(status) };
     return merged(status, [{ node: self, ok: true, value }, ...answers]);
   }
 
@@ -131,5 +159,5 @@ function merged(status: StatusDocument, answers: readonly NodeAnswer<Problems>[]
     });
     return failures === undefined ? group : { ...group, failures };
   });
-  return { ...status, alerts, groups, unanswered: unansweredAmong(answers) };
+  return { ...status, alerts, groups: withDrains(groups, problems), unanswered: unansweredAmong(answers) };
 }

@@ -30,7 +30,10 @@ describeInLab("a planned move", () => {
         await joined(lab, from);
         await lasting.downloadAgain();
         const startMs = monotonicMs();
+        expect(await systole(lab, from, "status", "--json")).not.toContain(`${from} drains`);
         await systole(lab, from, "standby");
+        const asked = move < MOVES / 2 ? from : to;
+        await expect.poll(() => systole(lab, asked, "status")).toMatch(new RegExp(`${from}\\s+drains`));
         expect(await settledOn(lab, to)).toBe(to);
         const movedMs = monotonicMs();
         await pause(Math.max(0, DOWNLOAD_MS - (movedMs - startMs)));
