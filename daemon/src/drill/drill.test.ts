@@ -91,7 +91,7 @@ describe("the plan of a drill", () => {
     ).toThrow("will be fenced");
   });
 
-  it("refuses what cannot work", () => {
+  it("refuses an unknown group, a client on the owner, and the stop of an unmonitored service", () => {
     expect(() => plan({ name: "web" })).toThrow("the groups are db");
     expect(() => plan({ from: "alpha" })).toThrow("another node than alpha");
     expect(() => plan({ fault: "stop-service" }, {}, { monitorEveryMs: 0 })).toThrow("not monitored");

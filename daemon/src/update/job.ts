@@ -107,7 +107,7 @@ export function isNewer(job: Job, than: Job | undefined): boolean {
   return (ranks.map((rank) => rank(job) - rank(than)).find((difference) => difference !== 0) ?? 0) > 0;
 }
 
-/** The next revision. `line` says what has happened. */
+/** The next revision. `line` describes the step for the operator. */
 export function changed(job: Job, change: JobChange, line?: string): Job {
   const revision = job.revision + 1;
   const added =
