@@ -88,6 +88,18 @@ describe.skipIf(!canMakeHosts)("features of the native back end only", () => {
     expect(() => open("eth0", "fd77::1")).toThrow(failed);
   });
 
+  it("delivers echo replies to a sender that is too busy to return to the event loop", async () => {
+    const echo = await network.sockets.openEcho(4, AbortSignal.timeout(5000));
+    const replies: number[] = [];
+    echo.onReply(({ sequence }) => replies.push(sequence));
+    for (let sequence = 1; sequence <= 200 && replies.length === 0; sequence += 1) {
+      await echo.send("10.77.0.2", sequence, new Uint8Array(20));
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
+    }
+    await echo.close();
+    expect(replies[0]).toBe(1);
+  });
+
   it.each(["0\t0", "1\t0"])("receives echo replies with ping_group_range %j", async (range) => {
     hosts.ip(`netns exec ${hosts.left} sysctl -qw net.ipv4.ping_group_range=${range}`);
     const echo = await network.sockets.openEcho(4, AbortSignal.timeout(5000));

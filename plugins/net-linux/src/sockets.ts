@@ -86,6 +86,8 @@ export class NativeEcho implements EchoSocket {
 
   /** Rejects with `TRANSPORT_SEND_FAILED`. */
   async send(address: string, sequence: number, data: Uint8Array): Promise<void> {
+    // A busy daemon keeps sending, but may not return to its event loop for seconds. Unread replies would make the host seem dead.
+    this.#drain();
     const { libc, fd, family } = this.#socket;
     const doing = `send an echo request to ${address}`;
     const ip = parseIp(address);
