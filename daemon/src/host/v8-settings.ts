@@ -1,0 +1,43 @@
+// Sets V8, the JavaScript engine, to save memory while the daemon is idle, and to save time while it is busy.
+
+/** Node's own modules that every daemon uses. */
+const BUILT_IN = ["assert", "cluster", "crypto", "dns", "fs/promises", "perf_hooks", "timers/promises", "vm"];
+
+/** The heap for new objects stays small, and the optimising compiler does not run. Together they would take 10 MB. */
+const IDLE = "--semi-space-growth-factor=1 --max-optimized-bytecode-size=0";
+/** V8's defaults. With a small heap, a daemon that starts 250 groups spends a third of its time collecting garbage. */
+const BUSY = "--semi-space-growth-factor=2 --max-optimized-bytecode-size=61440";
+/** V8's other threads have ordinary priority. On a busy machine the daemon would wait for them in every collection. */
+const COLLECT_ALONE = "--no-parallel-scavenge";
+
+/** The daemon is busy if it has worked for this share of an interval. */
+const BUSY_SHARE = 0.15;
+const INTERVAL_MS = 1000;
+
+let timer: NodeJS.Timeout | undefined;
+
+function setFlags(flags: string): void {
+  process.getBuiltinModule("node:v8").setFlagsFromString(flags);
+}
+
+/** Call this before the daemon's code is loaded. The first interval does not count, because it contains the start. */
+export function adaptV8ToLoad(): void {
+  // After a change of V8's flags, Node must compile its own modules instead of using the compiled code that it contains.
+  for (const name of BUILT_IN) process.getBuiltinModule(name);
+  setFlags(`${IDLE} ${COLLECT_ALONE}`);
+  let flags = IDLE;
+  let before: ReturnType<typeof performance.eventLoopUtilization> | undefined;
+  timer = setInterval(() => {
+    const share = before === undefined ? 0 : performance.eventLoopUtilization(before).utilization;
+    before = performance.eventLoopUtilization();
+    const wanted = share >= BUSY_SHARE ? BUSY : IDLE;
+    if (wanted !== flags) setFlags(wanted);
+    flags = wanted;
+  }, INTERVAL_MS).unref();
+}
+
+/** Returns to the flags with which a daemon starts. V8 accepts saved code only with the flags that were set when it was saved. */
+export function stopAdaptingV8(): void {
+  clearInterval(timer);
+  setFlags(IDLE);
+}
