@@ -149,15 +149,21 @@ class ComposedEngine implements Engine {
     // Whether this node was late must be known before it judges the silence of others.
     this.judge(this.condition?.begin(nowMs), now);
     this.take(input, now);
+    // The policy may leave its decisions until the last of several results. A node that has left takes no further input.
+    const moreFollow = input.kind === "agent.reported" && input.moreFollow === true;
+    if (!moreFollow || this.left !== undefined) this.conclude();
+    this.condition?.end(this.dueMs, nowMs);
+    const { effects } = this;
+    this.effects = [];
+    return effects;
+  }
+
+  private conclude(): void {
     this.check();
     this.dueMs =
       this.halted || this.left !== undefined
         ? Number.POSITIVE_INFINITY
         : Math.min(this.init.membership.deadline(), this.init.policy.deadline());
-    this.condition?.end(this.dueMs, nowMs);
-    const { effects } = this;
-    this.effects = [];
-    return effects;
   }
 
   private take(input: EngineInput, now: Moment): void {

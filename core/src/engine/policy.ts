@@ -94,6 +94,13 @@ class Policy implements PolicyMachine {
 
   step(input: PolicyInput, nodes: readonly NodeView[], nowMs: number): readonly PolicyOutput[] {
     this.nowMs = nowMs;
+    if (input.kind === "agent.reported" && input.moreFollow === true && this.r1 === undefined) {
+      for (const { runner, elsewhere } of this.groups.all) {
+        runner.report(input.id, input.result, nowMs);
+        elsewhere.report(input.id, input.result, nowMs);
+      }
+      return [];
+    }
     const owned = this.owned(nodes);
     // Requests that concern placement, the cluster record, and changes of the configuration.
     const left = this.r1 === undefined ? this.placement.handle(input, owned, nowMs) : input;

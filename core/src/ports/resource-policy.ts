@@ -118,7 +118,13 @@ export type PolicyInput =
     }
   | { readonly kind: "message.delivered"; readonly from: string; readonly message: Message }
   | { readonly kind: "status.heard"; readonly from: string; readonly message: Message }
-  | { readonly kind: "agent.reported"; readonly id: number; readonly result: OperationResult }
+  | {
+      readonly kind: "agent.reported";
+      readonly id: number;
+      readonly result: OperationResult;
+      /** Another result follows at once. The policy may leave its decisions and outputs until then. */
+      readonly moreFollow?: boolean;
+    }
   | {
       readonly kind: "fence.reported";
       readonly id: number;

@@ -77,6 +77,10 @@ export class Operations {
     return this.enqueue(order, new AbortController());
   }
 
+  isBusy(): boolean {
+    return this.underWay.size > 0;
+  }
+
   /** Operations that are running or waiting, the oldest first. */
   views(): readonly OperationView[] {
     const nowMs = this.init.clock.nowMs();

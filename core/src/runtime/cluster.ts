@@ -42,6 +42,7 @@ import {
 import type { ClusterHost, NodeServices } from "./node-services.js";
 import { Notifications } from "./notifications.js";
 import { Quorums } from "./quorums.js";
+import { ResultBatches } from "./result-batches.js";
 import { RunningAgents, RunningConfiguration } from "./running-configuration.js";
 import { nextIdentity, readState, StateWriter, type Identity } from "./saved-state.js";
 import { SelfWatch } from "./self-watch.js";
@@ -182,13 +183,7 @@ class RunningCluster implements Cluster {
     this.nodeNames = namesOf(this.engine.view());
     this.agents = new RunningAgents(composed, host, services);
     this.configuration = new RunningConfiguration(model, this.agents);
-    this.operations = new Operations({
-      clock: host.clock,
-      node: model.self,
-      resources: this.configuration.targets,
-      report: (id, result) => this.driver.input({ kind: "agent.reported", id, result }),
-      done: (event) => this.record(event),
-    });
+    this.operations = this.composeOperations();
     this.fencingOthers = this.composeFencing(restored.fencing);
     this.quorums = this.composeQuorums();
     this.selfWatch = this.watchOverSelf();
@@ -304,6 +299,23 @@ class RunningCluster implements Cluster {
       nodes: () => otherNodes(this.engine.view(), model.self),
       event: (event) => this.tell(event),
       report: (id, result, how) => this.driver.input({ kind: "fence.reported", id, result, how }),
+    });
+  }
+
+  private composeOperations(): Operations {
+    const { host, model } = this;
+    const results = new ResultBatches({
+      clock: host.clock,
+      resourceCount: () => this.operations.resources.size,
+      expectsMore: () => this.operations.isBusy(),
+      input: (input) => this.driver.input(input),
+    });
+    return new Operations({
+      clock: host.clock,
+      node: model.self,
+      resources: this.configuration.targets,
+      report: (id, result) => results.add(id, result),
+      done: (event) => this.record(event),
     });
   }
 

@@ -14,6 +14,7 @@ export class JournalWatcher {
   private readonly unservedGroups = new UnservedGroups();
   private readonly listeners: { readonly name: string; readonly told: () => void }[] = [];
   private cluster: Pick<Cluster, "view"> | undefined;
+  private lastGroups: readonly GroupView[] | undefined;
 
   constructor(
     private readonly journal: Pick<Journal, "tell"> | undefined,
@@ -61,6 +62,9 @@ export class JournalWatcher {
   private look(): void {
     if (this.cluster === undefined) return;
     const { groups } = this.cluster.view();
+    // One step of the engine can cause an event for each group. The view is the same for all of them.
+    if (groups === this.lastGroups) return;
+    this.lastGroups = groups;
     this.unservedGroups.look(groups, this.clock.nowMs());
     if (this.journal !== undefined) for (const event of this.groups.changes(groups)) this.journal.tell(event);
   }

@@ -1,10 +1,10 @@
 // `npm run bench:groups` measures what many groups cost. Two daemons have half of the groups each: how long does the start of all groups take, what
 // do the daemons use when nothing happens, and how long does a takeover of one half take? Usage: node groups.js [--groups N,...] [--rest SECONDS]
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { place } from "@systole/core/engine";
 import { LabError, monotonicMs, pause, waitFor, type LabNode } from "../lab/index.js";
-import { ManyNodes } from "../lab/many-nodes.js";
+import { openManyGroups, runningOn } from "../lab/many-groups.js";
 import { LAUNCHER } from "../lab/programs.js";
 import { rulesFor, stateFor } from "../placement/situation.js";
 
@@ -13,16 +13,6 @@ const NODES = new Map([
   ["bravo", "10.10.180.222"],
 ]);
 const TIMEOUT_MS = 900_000;
-
-/** An init script that only creates a file, so that agents take almost no time. */
-const LIGHT_SCRIPT = `#!/bin/sh
-f=/run/light/$1
-case $2 in
-start) : > $f ;;
-stop) rm -f $f ;;
-status) if [ -e $f ]; then echo running; else echo stopped; exit 3; fi ;;
-esac
-`;
 
 interface Measures {
   readonly groups: number;
@@ -43,37 +33,12 @@ interface Measures {
   readonly failoverS: number;
 }
 
-function configurationOf(groups: number): string {
-  const names = Array.from({ length: groups }, (_, index) => `g${String(index)}`);
-  const [first, second] = [...NODES.keys()];
-  return [
-    "cluster: many-groups",
-    "timings: { keepalive: 200ms, deadtime: 2s }",
-    "nodes:",
-    ...[...NODES].map(([name, address]) => `  ${name}: { address: ${address} }`),
-    "media: [{ unicast: { interface: eth0 } }]",
-    "authentication: { method: sha1, key: { file: cluster.key } }",
-    "groups:",
-    ...names.map(
-      (name, index) =>
-        `  ${name}: { resources: [r-${name}], prefer: [${String(index % 2 === 0 ? first : second)}], failback: auto }`,
-    ),
-    "resources:",
-    ...names.map((name) => `  r-${name}: { agent: "heartbeat:light", arguments: [${name}] }`),
-    "",
-  ].join("\n");
-}
-
 async function measure(groups: number, restMs: number): Promise<Measures> {
-  const lab = await ManyNodes.open(NODES, configurationOf(groups));
+  const lab = await openManyGroups(NODES, groups);
   const interrupted = (): void => void lab.close().finally(() => process.exit(130));
   process.once("SIGINT", interrupted);
   try {
     const nodes = [...lab.nodes.values()];
-    for (const node of nodes) {
-      node.write([{ path: "/etc/ha.d/resource.d/light", text: LIGHT_SCRIPT, mode: 0o755 }]);
-      await node.host.run(["mkdir", "-p", "/run/light"]);
-    }
     const checkCpuS = await cpuOfCheckS(nodes);
     const running = (): number => nodes.reduce((sum, node) => sum + runningOn(node), 0);
     const startS = await secondsUntil(
@@ -143,11 +108,6 @@ function cpuOfChainS(groups: number): number {
   place(rulesFor(situation), stateFor(situation));
   const { user, system } = process.cpuUsage(before);
   return (user + system) / 1e6;
-}
-
-function runningOn(node: LabNode<string>): number {
-  const directory = `/proc/${String(node.host.pid)}/root/run/light`;
-  return existsSync(directory) ? readdirSync(directory).length : 0;
 }
 
 /** Processor time of all threads of the daemons, without the agents. */

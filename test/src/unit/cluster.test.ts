@@ -94,7 +94,7 @@ function model(self: string, key = "Hello!"): ClusterModel {
   };
 }
 
-async function start(self: string, key?: string): Promise<TestNode> {
+async function start(self: string, key?: string, changes: Partial<ClusterModel> = {}): Promise<TestNode> {
   const running = new Set<string>();
   const pulsesMs: number[] = [];
   const log = new RecordingLogger();
@@ -107,7 +107,7 @@ async function start(self: string, key?: string): Promise<TestNode> {
     randomBytes: (count) => new Uint8Array(count).fill(self.length),
   };
   const plugins = [authClassic, memoryPlugin(self, running, pulsesMs)];
-  const cluster = await createCluster(model(self, key), plugins, host);
+  const cluster = await createCluster({ ...model(self, key), ...changes }, plugins, host);
   await cluster.start(new AbortController().signal);
   return { cluster, log, running, pulsesMs };
 }
@@ -140,6 +140,23 @@ describe("a cluster of two nodes", () => {
     expect(await answer).toEqual({ ok: true, reason: "address runs on cluster1" });
     expect([...cluster1.running]).toEqual(["address"]);
     expect([...master.running]).toEqual([]);
+  });
+
+  it("starts and hands over 200 groups with a few status messages, not one for each group", async () => {
+    const names = Array.from({ length: 200 }, (_, index) => `service${index}`);
+    const many = {
+      groups: names.map((name) => ({ key: name, home: "master", resources: [{ name, agent: "memory" }] })),
+      resources: names.map((name) => ({ name, args: [], parameters: {} })),
+    };
+    const master = await start("master", undefined, many);
+    const cluster1 = await start("cluster1", undefined, many);
+    await pass(1500);
+    expect(master.running.size).toBe(200);
+    const answer = master.cluster.request({ kind: "standby", set: "all" });
+    await pass(1500);
+    expect(await answer).toMatchObject({ ok: true });
+    expect([master.running.size, cluster1.running.size]).toEqual([0, 200]);
+    expect(master.pulsesMs.length).toBeLessThan(100);
   });
 
   it("calls the pulse listeners of plugins at every keepalive, until the node stops", async () => {

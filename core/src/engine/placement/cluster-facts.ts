@@ -28,6 +28,18 @@ export interface Known {
 /** Only a coordinator calls this, and a coordinator has quorum. */
 export function stateOf({ rules, groups, world, record, readySinceMs, scores }: Known): PlacementState {
   const promotions = groups.filter(({ spec }) => promotedBy(spec.key) !== undefined);
+  const running: RunningInstance[] = [];
+  const failures: FailureRecord[] = [];
+  for (const group of groups) {
+    let stuckOn: string | undefined;
+    for (const node of world.order) {
+      const report = reportOn(group, node, world);
+      if (report?.state === "failed") stuckOn ??= node;
+      if (report?.failures.some((count) => count > 0))
+        failures.push(...failuresOf(group, node, report, rules));
+    }
+    running.push(...runningOf(group, stuckOn, promotions, { world, record }));
+  }
   return {
     nowMs: world.nowMs,
     quorum: true,
@@ -43,9 +55,9 @@ export function stateOf({ rules, groups, world, record, readySinceMs, scores }: 
         ...(attributes !== undefined && { attributes }),
       };
     }),
-    running: groups.flatMap((group) => runningOf(group, promotions, world, record)),
+    running,
     waiting: groups.filter((group) => isWaiting(group, world)).map(({ spec }) => spec.key),
-    failures: groups.flatMap((group) => failuresOf(group, rules, world)),
+    failures,
     wishes: record.wishes.map(({ kind, group, node }) => ({ kind, group, node })),
     promotion: [...scores].flatMap(([node, said]) =>
       Object.entries(said).map(([group, score]) => ({ group, node, score })),
@@ -90,19 +102,18 @@ function standingOf(name: string, world: World, { modes }: ClusterRecord): NodeS
 /** Returns the node that owns the group, or the one on which it cannot be stopped. */
 function runningOf(
   group: GroupClaim,
+  stuckOn: string | undefined,
   promotions: readonly GroupClaim[],
-  world: World,
-  record: ClusterRecord,
+  { world, record }: Pick<Known, "world" | "record">,
 ): readonly RunningInstance[] {
   const { spec, claim } = group;
   if (promotedBy(spec.key) !== undefined) return [];
   const name = spec.copyOf ?? spec.key;
   const instance = spec.copyOf === undefined ? 0 : world.order.indexOf(spec.home);
-  const stuck = world.order.find((node) => reportOn(group, node, world)?.state === "failed");
-  const node = stuck ?? claim.owner;
+  const node = stuckOn ?? claim.owner;
   if (node === undefined || isDownInMaintenance(group, node, world, record)) return [];
   const isPromoted = promotions.some((one) => promotedBy(one.spec.key) === name && one.claim.owner === node);
-  const condition = stuck === undefined ? {} : ({ condition: "stuck" } as const);
+  const condition = stuckOn === undefined ? {} : ({ condition: "stuck" } as const);
   return [{ group: name, instance, node, role: isPromoted ? "promoted" : "started", ...condition }];
 }
 
@@ -119,18 +130,19 @@ function isDownInMaintenance(
 }
 
 /** Nodes remove expired failures themselves, so all reported failures count. */
-function failuresOf(group: GroupClaim, rules: PlacementRules, world: World): readonly FailureRecord[] {
+function failuresOf(
+  group: GroupClaim,
+  node: string,
+  report: GroupReport,
+  rules: PlacementRules,
+): readonly FailureRecord[] {
   const rule = rules.groups.find(({ name }) => name === (group.spec.copyOf ?? group.spec.key));
-  return world.order.flatMap((node) => {
-    const report = reportOn(group, node, world);
-    if (report === undefined) return [];
-    const counted = (rule?.resources ?? []).flatMap(({ name }, index): readonly FailureRecord[] => {
-      const count = report.failures[index] ?? 0;
-      return count === 0 ? [] : [{ node, resource: name, count, lastAtMs: Number.POSITIVE_INFINITY }];
-    });
-    const [first, ...others] = counted;
-    return report.failed && first !== undefined ? [{ ...first, start: true }, ...others] : counted;
+  const counted = (rule?.resources ?? []).flatMap(({ name }, index): readonly FailureRecord[] => {
+    const count = report.failures[index] ?? 0;
+    return count === 0 ? [] : [{ node, resource: name, count, lastAtMs: Number.POSITIVE_INFINITY }];
   });
+  const [first, ...others] = counted;
+  return report.failed && first !== undefined ? [{ ...first, start: true }, ...others] : counted;
 }
 
 /** What must be waited for before a group can be given to any node. Undefined: nothing. */

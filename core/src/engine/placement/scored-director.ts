@@ -406,22 +406,25 @@ function assignmentOf(
   const kept = promotions.filter((group) => raisedFor(group).some(isOwn(group)));
   const others = promotions.filter((group) => !kept.includes(group));
   const taken = new Set<PlacedInstance>();
+  const byGroup = new Map<string, PlacedInstance[]>(instances.map(({ group }) => [group, []]));
+  for (const instance of instances) byGroup.get(instance.group)?.push(instance);
   return new Map([
     ...groups
       .filter((group) => !promotions.includes(group))
-      .map((group) => assigned(group, placesFor(group, instances), instances, new Set())),
+      .map((group) => assigned(group, placesFor(group, byGroup), instances, new Set())),
     ...kept.map((group) => assigned(group, raisedFor(group).filter(isOwn(group)), instances, taken)),
     ...others.map((group) => assigned(group, raisedFor(group), instances, taken)),
   ]);
 }
 
 /** For a copy only the instances on its own node count: the second copy gets the second instance. */
-function placesFor({ spec }: GroupClaim, instances: readonly PlacedInstance[]): readonly PlacedInstance[] {
+function placesFor(
+  { spec }: GroupClaim,
+  byGroup: ReadonlyMap<string, readonly PlacedInstance[]>,
+): readonly PlacedInstance[] {
   const { key, copyOf, home } = spec;
-  const own = instances.filter(
-    ({ group, node }) => group === (copyOf ?? key) && (copyOf === undefined || node === home),
-  );
-  return copyOf === undefined ? own : own.slice(placeOf(spec) - 1);
+  const own = byGroup.get(copyOf ?? key) ?? [];
+  return copyOf === undefined ? own : own.filter(({ node }) => node === home).slice(placeOf(spec) - 1);
 }
 
 /** Takes the first instance that no other claim has taken. */

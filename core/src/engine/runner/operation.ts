@@ -105,9 +105,7 @@ export class CurrentOperation {
 
 /** What determines the state of a group as a whole. */
 interface GroupFactors {
-  readonly states: readonly RunState[];
-  /** Every started resource was started by the runner since the group was last told to run. */
-  readonly confirmed: boolean;
+  readonly members: readonly Member[];
   readonly shouldRun: boolean;
   /** The group was running, and a failed resource is being restarted. */
   readonly recovering: boolean;
@@ -115,13 +113,24 @@ interface GroupFactors {
   readonly stuck: boolean;
 }
 
-export function groupState({ states, confirmed, shouldRun, recovering, stuck }: GroupFactors): RunState {
-  if (states.every((state) => state === "stopped")) return shouldRun && recovering ? "starting" : "stopped";
-  if (states.every((state) => state === "started")) {
+/** Called several times for each group in each step, so it looks at each resource only once. */
+export function groupState({ members, shouldRun, recovering, stuck }: GroupFactors): RunState {
+  let stopped = 0;
+  let started = 0;
+  let unknown = 0;
+  let confirmed = true;
+  for (const member of members) {
+    if (member.state === "stopped") stopped += 1;
+    else if (member.state === "started") started += 1;
+    else if (member.state === "unknown") unknown += 1;
+    confirmed &&= member.confirmed;
+  }
+  if (stopped === members.length) return shouldRun && recovering ? "starting" : "stopped";
+  if (started === members.length) {
     if (!shouldRun) return "stopping";
     return confirmed ? "started" : "starting";
   }
   if (stuck) return "failed";
-  if (states.every((state) => state === "unknown" || state === "stopped")) return "unknown";
+  if (stopped + unknown === members.length) return "unknown";
   return shouldRun ? "starting" : "stopping";
 }

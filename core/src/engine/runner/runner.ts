@@ -284,8 +284,7 @@ export class Runner {
   state(): RunState {
     if (this.adoption.underWay) return "started";
     return groupState({
-      states: this.members.map((member) => member.state),
-      confirmed: this.members.every(({ confirmed }) => confirmed),
+      members: this.members,
       shouldRun: this.shouldRun(),
       recovering: this.recovery.underWay(),
       stuck: this.stuck(),

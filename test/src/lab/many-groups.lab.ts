@@ -1,0 +1,44 @@
+// Three real daemons with as many groups as a cluster can have. The work for the groups must not keep a node from hearing its peers.
+import { expect, it, onTestFinished } from "vitest";
+import { describeInLab } from "./in-lab.js";
+import { openManyGroups, runningOn } from "./many-groups.js";
+import { waitFor } from "./wait.js";
+
+const GROUPS = 1000;
+const NODES = new Map([
+  ["alpha", "10.10.180.221"],
+  ["bravo", "10.10.180.222"],
+  ["charlie", "10.10.180.223"],
+]);
+const PATIENCE_MS = 300_000;
+
+describeInLab("1000 groups with rules of placement", () => {
+  it(
+    "all start, and the survivors stop none when the coordinator is lost",
+    { timeout: 2 * PATIENCE_MS },
+    async () => {
+      const lab = await openManyGroups(NODES, GROUPS, "policy: placement\n");
+      onTestFinished(async () => expect(await lab.close()).toEqual([]));
+      const allRunOn = (names: readonly string[]) =>
+        waitFor(
+          `all groups to run on ${names.join(", ")}`,
+          () => names.reduce((sum, name) => sum + runningOn(lab.node(name)), 0) === GROUPS,
+          { timeoutMs: PATIENCE_MS, everyMs: 500, describe: () => lab.node("bravo").logTail() },
+        );
+      const survivors = ["bravo", "charlie"];
+
+      await lab.start();
+      await allRunOn([...NODES.keys()]);
+      await lab.node("alpha").losePower(NODES.get("alpha") ?? "");
+      await allRunOn(survivors);
+
+      for (const name of survivors) {
+        const log = lab.node(name).logTail(Infinity);
+        expect(log.match(/node\.changed node=\w+ from=\w+ to=dead/g)).toEqual([
+          "node.changed node=alpha from=active to=dead",
+        ]);
+        expect(log.slice(log.indexOf("to=dead")).match(/resource\.stopped .*/g)).toBeNull();
+      }
+    },
+  );
+});
