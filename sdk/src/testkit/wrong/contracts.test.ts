@@ -1,6 +1,6 @@
 // Checks that each contract accepts a correct implementation, and detects intentionally wrong ones with the expected cases.
 import { haresourcesPolicy, heartbeatMembership } from "@systole/core/engine";
-import { describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { CONTRACT_PORTS, contractFor, type ContractPort, type ContractSubjects } from "../contracts.js";
 import { authenticators } from "./authenticators.js";
 import { missedBy, unusedCases, failedCases, type ContractTrial } from "./contract-trial.js";
@@ -45,8 +45,11 @@ function testContract<Port extends ContractPort>(port: Port): void {
   });
 }
 
-// Run at the same time, because most tests wait for implementations that hang.
+// The contracts have time limits. On a virtual clock a busy machine does not exceed them, and an implementation that hangs costs no time.
+beforeAll(() => void vi.useFakeTimers().setTimerTickMode("nextTimerAsync"));
+afterAll(() => void vi.useRealTimers());
+
 for (const port of CONTRACT_PORTS)
-  describe.concurrent(`the contract of ${port}`, () => {
+  describe(`the contract of ${port}`, () => {
     testContract(port);
   });
