@@ -117,6 +117,8 @@ describeInLab("the Debian package", () => {
   it.runIf(mayBootSystemd)("serves after `systole init` and `systemctl enable --now systole`", async () => {
     const nodes = ["--node", "alone=10.99.0.1", "--node", "other=10.99.0.2", "--ping", "10.99.0.1"];
     must("systole", "init", "--yes", ...nodes, "--interface", "eth0", "--address", `${ADDRESS}/24`);
+    // A new daemon must adopt the groups within deadtime, and a busy machine needs seconds to start one.
+    must("sh", "-c", "echo 'timings: { deadtime: 10s }' >> /etc/ha.d/systole.yaml");
     must("systemctl", "enable", "--now", "systole");
     const serves = await waitFor("the address", () => holdsAddress() || undefined, {
       timeoutMs: PATIENCE_MS,
