@@ -45,6 +45,7 @@ export class Driver {
   private cancelTimer: (() => void) | undefined;
   private readonly queue: EngineInput[] = [];
   private stepping = false;
+  private started = false;
   private stopped = false;
   private readonly answers = new Map<number, (answer: Answer) => void>();
   private lastRequest = 0;
@@ -56,6 +57,7 @@ export class Driver {
   ) {}
 
   start(): void {
+    this.started = true;
     this.input({ kind: "tick" });
   }
 
@@ -67,9 +69,11 @@ export class Driver {
     this.answers.clear();
   }
 
-  /** May be called while an effect is carried out: the input is then queued. */
+  /** May be called while an effect is carried out: the input is then queued. Before `start`, only requests are taken. */
   input(input: EngineInput): void {
-    if (this.stopped) return;
+    // A medium delivers frames while other plugins still start. The engine would answer with a status message that lacks the policy's fields, and
+    // the peers would take this node for one that runs heartbeat.
+    if (this.stopped || (!this.started && input.kind !== "operator.requested")) return;
     this.queue.push(input);
     if (this.stepping) return;
     this.stepping = true;

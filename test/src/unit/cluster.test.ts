@@ -23,7 +23,18 @@ interface TestNode {
 let clock: VirtualClock;
 let hub: MemoryHub;
 
-function memoryPlugin(node: string, running: Set<string>, pulsesMs: number[]): Plugin {
+/** A medium that delivers frames at once, and needs `startMs` to finish its start. */
+function medium(node: string, startMs: number): ReturnType<MemoryHub["transport"]> {
+  const transport = hub.transport(node, "eth0");
+  const open = transport.start.bind(transport);
+  transport.start = async (signal) => {
+    await open(signal);
+    if (startMs > 0) await new Promise<void>((resolve) => clock.wakeAt(clock.nowMs() + startMs, resolve));
+  };
+  return transport;
+}
+
+function memoryPlugin(node: string, running: Set<string>, pulsesMs: number[], mediumStartMs: number): Plugin {
   const answer = (name: string): OperationResult => ({
     ok: true,
     state: running.has(name) ? "running" : "stopped",
@@ -32,7 +43,7 @@ function memoryPlugin(node: string, running: Set<string>, pulsesMs: number[]): P
     name: "memory",
     runtimes: ["node"],
     register(host) {
-      host.provide(Transport, "memory", { inject: [], create: () => hub.transport(node, "eth0") });
+      host.provide(Transport, "memory", { inject: [], create: () => medium(node, mediumStartMs) });
       host.provide(ResourceAgent, "memory", {
         inject: [Pulse],
         create: (pulse) => {
@@ -94,7 +105,12 @@ function model(self: string, key = "Hello!"): ClusterModel {
   };
 }
 
-async function start(self: string, key?: string, changes: Partial<ClusterModel> = {}): Promise<TestNode> {
+async function start(
+  self: string,
+  key?: string,
+  changes: Partial<ClusterModel> = {},
+  mediumStartMs = 0,
+): Promise<TestNode> {
   const running = new Set<string>();
   const pulsesMs: number[] = [];
   const log = new RecordingLogger();
@@ -106,7 +122,7 @@ async function start(self: string, key?: string, changes: Partial<ClusterModel> 
     processes: { run: () => Promise.reject(new Error("no programs here")) },
     randomBytes: (count) => new Uint8Array(count).fill(self.length),
   };
-  const plugins = [authClassic, memoryPlugin(self, running, pulsesMs)];
+  const plugins = [authClassic, memoryPlugin(self, running, pulsesMs, mediumStartMs)];
   const cluster = await createCluster({ ...model(self, key), ...changes }, plugins, host);
   await cluster.start(new AbortController().signal);
   return { cluster, log, running, pulsesMs };
@@ -140,6 +156,17 @@ describe("a cluster of two nodes", () => {
     expect(await answer).toEqual({ ok: true, reason: "address runs on cluster1" });
     expect([...cluster1.running]).toEqual(["address"]);
     expect([...master.running]).toEqual([]);
+  });
+
+  it("does not take a node for heartbeat that hears its peer before its plugins have started", async () => {
+    const master = await start("master");
+    await pass(2500);
+    const starting = start("cluster1", undefined, {}, 300);
+    await pass(1000);
+    await starting;
+    expect(master.log.of("protocol.chosen")).toEqual([]);
+    expect(master.cluster.view()).toMatchObject({ stable: true, groups: [{ owner: "master", epoch: 1 }] });
+    expect(master.cluster.view().nodes[1]).toMatchObject({ state: "active", dialect: "systole" });
   });
 
   it("starts and hands over 200 groups with a few status messages, not one for each group", async () => {
