@@ -272,7 +272,13 @@ function systoleEngine(design: Design, self: string, life: NodeLife, carriers: r
     restored: life.policy,
     ...(left !== undefined && { continues: { state: left.policy, atMs } }),
   });
-  return createEngine({ self, membership, policy, timings: { keepaliveMs, deadMs } });
+  return createEngine({
+    self,
+    membership,
+    policy,
+    timings: { keepaliveMs, deadMs },
+    formerStatusAtMs: life.continues?.atMs,
+  });
 }
 
 /** Returns the group with agents that can prepare a start. */

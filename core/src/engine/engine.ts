@@ -85,6 +85,8 @@ export interface EngineInit {
   readonly policy: PolicyMachine;
   /** Thresholds for judging whether this node itself runs late. Absent: it is not judged. */
   readonly timings?: ConditionTimings;
+  /** When the daemon that this one follows sent its last status message. Absent: this daemon begins anew. */
+  readonly formerStatusAtMs?: number | undefined;
 }
 
 export interface Engine {
@@ -138,7 +140,7 @@ class ComposedEngine implements Engine {
   #seen: ClusterView | undefined;
 
   constructor(private readonly init: EngineInit) {
-    this.condition = init.timings === undefined ? undefined : new SelfCondition(init.timings);
+    this.condition = init.timings && new SelfCondition(init.timings, init.formerStatusAtMs);
   }
 
   step(input: EngineInput, nowMs: number, wallMs: number): readonly EngineEffect[] {

@@ -37,7 +37,15 @@ export class SelfCondition {
   private worst = { lateMs: 0, atMs: Number.NEGATIVE_INFINITY };
   private lateTimes = 0;
 
-  constructor(private readonly timings: ConditionTimings) {}
+  /** `formerStatusAtMs`: as in `EngineInit`. The first step is then late when the peers may have declared this node dead. */
+  constructor(
+    private readonly timings: ConditionTimings,
+    formerStatusAtMs?: number,
+  ) {
+    if (formerStatusAtMs === undefined) return;
+    this.saidAtMs = formerStatusAtMs;
+    this.dueMs = formerStatusAtMs + timings.deadMs - timings.keepaliveMs;
+  }
 
   /** At the beginning of each step. Returns a judgement when the step is more than one keepalive late. */
   begin(nowMs: number): SelfJudgement | undefined {

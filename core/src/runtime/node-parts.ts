@@ -272,7 +272,7 @@ export function composeEngine(parts: EngineParts): Engine {
     restored: restored.policy,
     ...(predecessor !== undefined && { continues: predecessor.policy }),
   });
-  return createEngine({ self, membership, policy, timings });
+  return createEngine({ self, membership, policy, timings, formerStatusAtMs: predecessor?.statusAtMs });
 }
 
 /** Names of the media except ping media, in the order of the configuration. */

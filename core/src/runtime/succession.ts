@@ -26,6 +26,8 @@ interface Left extends Continuation {
 /** The daemon that this one follows. */
 export interface Predecessor {
   readonly generation: number;
+  /** When it sent its last status message. */
+  readonly statusAtMs: number;
   readonly membership: FormerDaemon;
   readonly policy: FormerDaemon;
 }
@@ -37,7 +39,12 @@ export function predecessorOf(succession: Succession | undefined, clock: Clock):
   const { generation, silentMs, membership, policy } = left;
   if (taken.agoMs + silentMs >= succession.withinMs) return undefined;
   const atMs = clock.nowMs() - taken.agoMs;
-  return { generation, membership: { state: membership, atMs }, policy: { state: policy, atMs } };
+  return {
+    generation,
+    statusAtMs: atMs - silentMs,
+    membership: { state: membership, atMs },
+    policy: { state: policy, atMs },
+  };
 }
 
 /** Prepares everything for a daemon that follows this one. */

@@ -69,6 +69,19 @@ it("a daemon that comes back too late begins anew", () => {
   expect(cluster.holders(ADDRESS)).toHaveLength(1);
 });
 
+it("a daemon that stands still for deadtime before its first step does not trust its old claims", () => {
+  // With so slow a guard the new daemon goes on although the peer has taken over.
+  const { cluster, changes } = guarded({ guardAfterMs: 10 * DEAD_MS, isolation: "hold" });
+  cluster.kill("master");
+  cluster.until(() => cluster.holders("nginx").includes("cluster1"), 3 * DEAD_MS, "the peer takes over");
+  cluster.cut("master", "cluster1");
+  cluster.start("master");
+  cluster.run(DEAD_MS / 2);
+  expect(changes).toContain("master: master up active continued");
+  expect(cluster.view("master").isolation).toMatchObject({ rule: "returned", serves: false });
+  expect(cluster.holders("nginx")).toEqual(["cluster1"]);
+});
+
 it("starts nothing that has stopped meanwhile before it has heard its peers", () => {
   const { cluster, done } = guarded();
   cluster.kill("master");
