@@ -1,12 +1,13 @@
 // Commands that request an operation from the running daemon, such as `systole standby`: their options, the request and the result. Each returns when
 // the operation is done.
 import { InvalidArgumentError, Option, type Command } from "commander";
-import { askDaemon, askOperating, askReading } from "../control/control-client.js";
+import { askOperating, askReading } from "../control/control-client.js";
 import type { ControlResponse } from "../control/answer-schema.js";
 import { endsDaemon, type Operation } from "../control/protocol.js";
-import { controlSocketPath, DEFAULT_RUN_DIRECTORY } from "../control/run-directory.js";
+import { DEFAULT_RUN_DIRECTORY } from "../control/run-directory.js";
 import { EXIT_CODES } from "../exit-codes.js";
 import type { StatusDocument } from "../status/status-schema.js";
+import { restartDaemon } from "./restart-daemon.js";
 import { harmless, widthOf, type Output, type Terminal } from "./terminal.js";
 
 export const DEFAULT_STATE_DIRECTORY = "/var/lib/systole";
@@ -95,18 +96,21 @@ export async function operate(
 ): Promise<number> {
   const timeoutMs = Math.round(options.timeout * 1000);
   const beganMs = performance.now();
-  const endProgress = showProgress(options.runDir, terminal.err);
-  const received = await askOperating(
-    options.runDir,
-    { ...request, timeoutMs },
-    { timeoutMs: timeoutMs + CLIENT_GRACE_MS, untilClosed: endsDaemon(request) },
-  ).finally(endProgress);
+  const ask = (): Promise<ControlResponse> => {
+    const endProgress = showProgress(options.runDir, terminal.err);
+    return askOperating(
+      options.runDir,
+      { ...request, timeoutMs },
+      { timeoutMs: timeoutMs + CLIENT_GRACE_MS, untilClosed: endsDaemon(request) },
+    ).finally(endProgress);
+  };
+  const received = await (request.command === "restart-daemon"
+    ? restartDaemon(ask, options.runDir, timeoutMs)
+    : ask());
   const answer =
-    received.ok && request.command === "restart-daemon"
-      ? await newDaemon(options.runDir, Math.min(timeoutMs, START_MS))
-      : received.ok && received.resultFollows === true
-        ? ({ ok: false, code: "refused", reason: ENDED } as const)
-        : received;
+    received.ok && received.resultFollows === true
+      ? ({ ok: false, code: "refused", reason: ENDED } as const)
+      : received;
   const reason = answer.reason ?? "done";
   if (options.json === true) {
     const tookMs = Math.round(performance.now() - beganMs);
@@ -115,28 +119,6 @@ export async function operate(
   if (answer.ok) return EXIT_CODES.ok;
   terminal.err.write(`systole ${typed(request)}: ${harmless(reason)}\n`);
   return answer.code === "timeout" ? EXIT_CODES.timeout : EXIT_CODES.error;
-}
-
-/** Waits until the daemon that follows another one serves. */
-async function newDaemon(runDirectory: string, withinMs: number): Promise<ControlResponse> {
-  const untilMs = performance.now() + withinMs;
-  while (performance.now() < untilMs) {
-    const path = controlSocketPath(runDirectory);
-    const answer = await askDaemon(path, { command: "status" }, { timeoutMs: TIMEOUT_MS }).catch(
-      () => undefined,
-    );
-    if (answer?.ok === true) return hasAdopted(answer);
-    await new Promise((resolve) => setTimeout(resolve, NEXT_TRY_MS));
-  }
-  const reason = "the daemon has ended, and the new one does not answer; its log has the reason";
-  return { ok: false, code: "refused", reason };
-}
-
-function hasAdopted({ version, status, ...answer }: ControlResponse & { ok: true }): ControlResponse {
-  if (status?.nodes[0]?.reason === "continued")
-    return { ...answer, version, reason: `version ${version} runs now, and has adopted the groups` };
-  const reason = `version ${version} runs now, but started too late to adopt the groups; \`systole status\` shows where they run`;
-  return { ok: false, code: "refused", reason };
 }
 
 /** The command as the user typed it. */
@@ -149,9 +131,6 @@ function typed(request: Operation): string {
 
 // Progress, on one line that is overwritten; only on a terminal.
 
-/** A daemon that does not answer after this time has not started. */
-const START_MS = 30_000;
-const NEXT_TRY_MS = 50;
 const EVERY_MS = 500;
 const TIMEOUT_MS = 1000;
 const CLEAR_LINE = "\r\u001B[K";
