@@ -3,10 +3,10 @@ import { execFileSync, spawn, type ChildProcess } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import type { Logger } from "@systole/sdk";
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { LinuxNetwork } from "../linux-network.js";
 import { TwoHosts, canMakeHosts, eventually } from "../testing/two-hosts.js";
-import { GUARD_LIMITS, type GuardOrder, monotonicMs, orderLine } from "./guard-protocol.js";
+import { GUARD_LIMITS, type GuardOrder, monotonicMs, orderLine, RELIEF_SIGNAL } from "./guard-protocol.js";
 import { ProcessGuard } from "./process-guard.js";
 
 const PROGRAM = fileURLToPath(new URL("../../dist/guard/guard-program.js", import.meta.url));
@@ -192,6 +192,21 @@ describe.skipIf(!canMakeHosts).each(["native", "programs"] as const)(
       await eventually("the former guard to end", () => former?.signalCode === "SIGKILL");
       expect(await held()).toBe(2);
     });
+
+    it.skipIf(isSecond)(
+      "gets no sign of life from a new daemon before its first status message",
+      async () => {
+        const next = new ProcessGuard({ backend }, recorder(entries));
+        const kill = vi.spyOn(process, "kill").mockReturnValue(true);
+        onTestFinished(() => kill.mockRestore());
+        next.open(AFTER_MS);
+        const atOpen = [...kill.mock.calls];
+        next.feed();
+        await next.close();
+        expect(atOpen).toEqual([]);
+        expect(kill).toHaveBeenCalledWith(started[0]?.pid, RELIEF_SIGNAL);
+      },
+    );
 
     it.skipIf(isSecond)("removes addresses that are still held when the daemon closes it", async () => {
       clearInterval(beating);

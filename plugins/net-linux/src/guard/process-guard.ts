@@ -57,8 +57,8 @@ export class ProcessGuard implements AddressGuard {
 
   open(afterMs: number): void {
     this.#afterMs = afterMs;
+    // They get no sign of life yet: the peers count this node's silence until its first status message, and so must the guards.
     this.#former = { pids: guardsHere(), atMs: monotonicMs() };
-    this.#signalFormer(RELIEF_SIGNAL);
     this.#begin();
   }
 
