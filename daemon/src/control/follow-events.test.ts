@@ -96,8 +96,10 @@ it("refuses more than the permitted number of followers, and still answers other
   expect(one.lines()[0]).toMatchObject({ ok: false, code: "busy" });
   expect(await daemon.talk('{"command":"ping"}\n')).toContain('"ok":true');
   all[0]?.socket.destroy();
-  await new Promise((resolve) => setTimeout(resolve, 50));
-  const next = follower();
-  await until(() => next.lines().length === 1);
-  expect(next.lines()[0]).toMatchObject({ ok: true });
+  const answerToNext = async () => {
+    const next = follower();
+    await until(() => next.lines().length === 1);
+    return next.lines()[0];
+  };
+  await expect.poll(answerToNext).toMatchObject({ ok: true });
 });

@@ -112,7 +112,8 @@ it("counts entries that cannot be written, logs the failure once, and continues 
   const journal = opened(path);
   journal.tell(event("lost"));
   journal.tell(event("lost"));
-  await new Promise((resolve) => setTimeout(resolve, 50));
+  // Only the first failure is logged, so nothing public shows that the second write has failed too.
+  await journal["writing"];
   rmSync(path);
   journal.tell(event("kept"));
   await journal.close();

@@ -72,12 +72,12 @@ describe("systole monitor", () => {
     const terminal = recordingTerminal();
     const enough = new AbortController();
     const ended = monitor({ runDir: daemon.runDirectory }, terminal, enough.signal);
+    await expect.poll(() => terminal.written.out).toContain("GROUP");
     await new Promise((resolve) => setTimeout(resolve, 1300));
     expect(terminal.written.out.match(/GROUP/g)).toHaveLength(1);
     daemon.cluster.current = sampleStatus({ owner: "cluster1" });
-    await new Promise((resolve) => setTimeout(resolve, 1300));
+    await expect.poll(() => terminal.written.out).toContain("cluster1 (home master)");
     expect(terminal.written.out.match(/GROUP/g)).toHaveLength(2);
-    expect(terminal.written.out).toContain("cluster1 (home master)");
     enough.abort();
     expect(await ended).toBe(0);
   });
@@ -87,10 +87,9 @@ describe("systole monitor", () => {
     const terminal = recordingTerminal();
     const enough = new AbortController();
     const ended = monitor({ runDir: daemon.runDirectory }, terminal, enough.signal);
-    await new Promise((resolve) => setTimeout(resolve, 300));
+    await expect.poll(() => terminal.written.out).toContain("no daemon answers at");
     enough.abort();
     expect(await ended).toBe(0);
-    expect(terminal.written.out).toContain("no daemon answers at");
     daemon = new FakeDaemon();
   });
 });

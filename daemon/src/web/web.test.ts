@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { request } from "node:http";
 import { join } from "node:path";
 import { hashSync } from "bcryptjs";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { EMPTY_RECORD } from "@systole/core/ports";
 import { RecentEntries } from "../journal/journal.js";
 import { FakeDaemon, placedStatus, sampleStatus } from "../testkit/fake-cluster.js";
@@ -123,12 +123,15 @@ it("gives the status as the command line does", async () => {
 
 it("streams events, and goes on after the last one that a browser has", async () => {
   const events = new RecentEntries();
+  const follows = vi.spyOn(events, "listen");
   await daemon.open(true, events);
   const url = await serve();
+  let isStreaming = false;
   const received = (lastId?: string): Promise<string> =>
     new Promise((resolve, reject) => {
       const headers = lastId === undefined ? {} : { "last-event-id": lastId };
       const stream = request(`${url}/api/events`, { headers, agent: false }, (response) => {
+        isStreaming = true;
         let text = "";
         response.setEncoding("utf8").on("data", (part: string) => {
           text += part;
@@ -140,7 +143,7 @@ it("streams events, and goes on after the last one that a browser has", async ()
       stream.on("error", reject).end();
     });
   const first = received();
-  await new Promise((resolve) => setTimeout(resolve, 300));
+  await expect.poll(() => isStreaming && follows.mock.calls.length > 0).toBe(true);
   const time = new Date().toISOString();
   const fields = { group: "web", owner: "master" };
   events.add({ seq: 1, time, node: "master", level: "info", name: "group.claimed", fields });
