@@ -77,3 +77,19 @@ describe("two nodes that served on both sides of a cut", () => {
     expect(runs("master")).toBe(true);
   });
 });
+
+describe("an isolated node that is heard, and hears again just as its peer takes over", () => {
+  const TRAVEL_MS = 60;
+
+  it.each(["on", "off"] as const)("never serves beside that peer, auto_failback %s", (failback) => {
+    for (let cutMs = DEAD_MS / 2; cutMs < 1.5 * DEAD_MS; cutMs += TRAVEL_MS / 3) {
+      cluster = bootServing({ failback, pingNodes: ["gateway"], isolation: "release" });
+      cluster.network.travelMs = [TRAVEL_MS, TRAVEL_MS];
+      cluster.cuts.add("cluster1>master").add("master>gateway");
+      cluster.run(cutMs);
+      cluster.cuts.clear();
+      expect(watch(DEAD_MS, twoServe), `after a cut of ${cutMs} ms`).toBe(0);
+      expect(cluster.serving()).toHaveLength(1);
+    }
+  });
+});

@@ -149,6 +149,16 @@ describe("starting a group", () => {
     });
   });
 
+  it("renews an old claim first, because the confirmation of a peer may be as old as the claim", () => {
+    expect(decideGroup(facts({ isOld: true }), world())).toEqual({ renews: true, wish: "stop" });
+    expect(decideGroup(facts({ isOld: true, runningHere: true }), world())).toEqual({ wish: "run" });
+  });
+
+  it("does not renew a claim while a peer runs the group", () => {
+    const peers = [peer({ run: "started" })];
+    expect(decideGroup(facts({ isOld: true }), world({ peers })).renews).toBeUndefined();
+  });
+
   it("is refused after an operator's move if the silent owner may still run it and this node may not take over", () => {
     const standing = {
       rule: "frozen",

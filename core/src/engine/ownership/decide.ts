@@ -4,6 +4,7 @@
 // 3. An owner that leaves, fails, or reaches fewer ping nodes claims the group for another node.
 // 4. When the owner of a claim is gone, the first suitable node claims the group for itself.
 // 5. If two nodes run a group, the one that its peer cannot hear stops it; if they hear each other, the one with the lower claim does.
+// 6. A node that was isolated, suspended or restarted renews its claim before it starts the group, so that older confirmations do not count.
 import { LIMITS } from "../limits.js";
 import { because, joined, type Reason } from "../reason.js";
 import { runsThere, sameClaim } from "./claim-report.js";
@@ -47,7 +48,16 @@ export function decideGroup(group: GroupFacts, world: World, director: Director)
       ? { wish: "stop", waiting: blocker }
       : { wish: "run", waiting, comesDown: true };
   }
+  if (mustRenew(group, world)) return { renews: true, wish: "stop" };
   return { wish: "run", ...(claim === undefined ? {} : claim) };
+}
+
+/**
+ * A peer may start the group without this node's confirmation while it counts this node as isolated, and its reports from before that moment still
+ * confirm the old claim. A peer that confirms a renewed claim has heard that this node is back.
+ */
+function mustRenew({ isOld, runningHere }: GroupFacts, world: World): boolean {
+  return isOld && !runningHere && world.peers.some(isLive);
 }
 
 function isolated({ standing }: World): Reason {
@@ -258,8 +268,8 @@ function startBlocker(group: GroupFacts, world: World): Reason | undefined {
       return because("node-joining", [name], `${name} has not reported its groups yet`);
     if (reported.state !== "stopped")
       return because("unheard", [name], `${name} has not stopped it yet (${reported.state})`);
-    // An isolated peer that cannot hear this node cannot confirm the claim. It starts nothing before it hears this node again. `deafFromMs` gives a
-    // peer that has just come back time to hear this node.
+    // An isolated peer that cannot hear this node cannot confirm the claim. It starts nothing before this node has confirmed a newer claim
+    // (`mustRenew`). `deafFromMs` gives a peer that has just come back time to hear this node.
     const cannotKnow = isAlone(peer) && world.nowMs >= (peer.deafFromMs ?? Number.POSITIVE_INFINITY);
     if (!cannotKnow && !sameClaim(reported.claim, group.claim))
       return because("unheard", [name], `${name} has not confirmed the new owner yet`);

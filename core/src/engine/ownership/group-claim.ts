@@ -114,6 +114,11 @@ export class GroupClaim {
     this.failbackAtMs = undefined;
   }
 
+  /** Raises the epoch of the claim, so that the peers must confirm it again. Its owner and its reason stay. */
+  renew(): void {
+    this.claim = { ...this.claim, epoch: this.epoch() + 1 };
+  }
+
   accept(claim: Claim, why: Reason): void {
     this.own(claim);
     this.down = undefined;
@@ -329,6 +334,8 @@ interface NewClaim {
 export interface Decision {
   /** A claim to make. */
   readonly claim?: NewClaim;
+  /** This node's own claim is old and must be renewed. */
+  readonly renews?: boolean;
   /** Another node's claim that wins, and that this node accepts. */
   readonly yieldTo?: Claim;
   readonly wish: "run" | "stop";

@@ -64,6 +64,9 @@ export class Ownership {
       gaveWay,
       hasGivenWay: to.length > 0,
     };
+    // Peers may take the groups that this node has reported as stopped while it is isolated.
+    if (!this.standing.serves)
+      for (const group of this.groups) if (group.runner.state() === "stopped") group.distrustClaim();
     this.standing = this.init.isolation.step(nodes, watched, nowMs);
     this.accusations.addUnheard(() => this.world(nodes, nowMs), nodes);
     this.accusations.advance(this.standing, ours < this.groups.length, nodes, nowMs);
@@ -383,6 +386,10 @@ class GroupDecisions {
           `the partition healed, and a newer claim gives it to ${owner ?? "no node"}`,
         ),
       );
+      return true;
+    }
+    if (decision.renews === true && decision.claim === undefined) {
+      group.renew();
       return true;
     }
     if (decision.claim !== undefined) {
