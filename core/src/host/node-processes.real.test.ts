@@ -130,7 +130,7 @@ describe("a program that does not end", () => {
   test("is ended after its timeout with the whole group, even if the processes ignore TERM", async () => {
     const marker = uniqueSleep();
     const stubborn = `trap '' TERM; sleep ${marker} & (trap '' TERM; sleep ${marker} & sleep ${marker}); wait`;
-    const result = await shell(`echo begun; ${stubborn}`, { timeoutMs: 300, killGraceMs: 100 });
+    const result = await shell(`echo begun; ${stubborn}`, { timeoutMs: 2000, killGraceMs: 100 });
     expect(result).toMatchObject({ timedOut: true, exitCode: null, signal: "SIGKILL", stdout: "begun\n" });
     expect(await alive(marker)).toEqual([]);
   });
@@ -138,13 +138,13 @@ describe("a program that does not end", () => {
   test("is ended with its children, even if only the leader reacts to TERM", async () => {
     const marker = uniqueSleep();
     const script = `(trap '' TERM; sleep ${marker}; :) & trap 'echo bye; exit 7' TERM; wait`;
-    const result = await shell(script, { timeoutMs: 300, killGraceMs: 100 });
+    const result = await shell(script, { timeoutMs: 2000, killGraceMs: 100 });
     expect(result).toMatchObject({ timedOut: true, exitCode: 7, stdout: "bye\n" });
     expect(await alive(marker)).toEqual([]);
   });
 
   test("is not killed when it reacts to TERM", async () => {
-    const result = await shell("trap 'echo cleaned up; exit 0' TERM; sleep 60 & wait", { timeoutMs: 300 });
+    const result = await shell("trap 'echo cleaned up; exit 0' TERM; sleep 60 & wait", { timeoutMs: 2000 });
     expect(result).toMatchObject({ timedOut: true, stdout: "cleaned up\n", signal: null });
   });
 

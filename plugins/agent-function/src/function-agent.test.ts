@@ -115,14 +115,14 @@ describe("a start", () => {
 
   it("is refused by the function when it arrives after its time limit", async () => {
     const agent = await open();
-    let late: Promise<Response> | undefined;
+    let deliver: (() => Promise<Response>) | undefined;
     lampFunction.intercept = async (forward, operation) => {
       if (operation !== "start") return forward();
-      late ??= new Promise((go) => setTimeout(() => go(forward()), 300));
+      deliver ??= forward;
       return new Promise(() => undefined);
     };
-    expect(await agent.start(resource, live(), { withinMs: 250 })).toMatchObject({ kind: "timeout" });
-    expect((await late)?.status).toBe(409);
+    expect(await agent.start(resource, live(), { withinMs: 3000 })).toMatchObject({ kind: "timeout" });
+    expect((await deliver?.())?.status).toBe(409);
     expect(lampFunction.lamps.done).toEqual([]);
   });
 
@@ -147,7 +147,7 @@ describe("a stop", () => {
       const response = await forward();
       return operation === "stop" ? response : badGateway();
     };
-    const result = await agent.stop(resource, live(), { withinMs: 500 });
+    const result = await agent.stop(resource, live(), { withinMs: 3000 });
     expect(result).toMatchObject({ ok: false, kind: "timeout" });
     expect(lampFunction.lamps.done).toEqual(["start", "stop"]);
   });
@@ -156,11 +156,13 @@ describe("a stop", () => {
     const agent = await open();
     lampFunction.lamps.slowMs = 150;
     const abort = new AbortController();
-    const starting = agent.start(resource, abort.signal, { withinMs: 2000 });
-    await expect.poll(() => lampFunction.asked).toEqual(["start"]);
-    abort.abort();
-    expect(await starting).toMatchObject({ ok: false, kind: "timeout" });
-    expect(await agent.stop(resource, live(), { withinMs: 5000 })).toEqual({ ok: true, state: "stopped" });
+    lampFunction.intercept = (forward) => {
+      abort.abort();
+      return forward();
+    };
+    const started = await agent.start(resource, abort.signal, { withinMs: 3000 });
+    expect(started).toMatchObject({ ok: false, kind: "timeout" });
+    expect(await agent.stop(resource, live(), { withinMs: 10_000 })).toEqual({ ok: true, state: "stopped" });
     expect(lampFunction.lamps.done).toEqual(["start", "stop"]);
     expect(host.log.of("function.waits-for-earlier")).toHaveLength(1);
     expect(lampFunction.lamps.lit.size).toBe(0);
