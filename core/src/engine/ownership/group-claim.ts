@@ -198,8 +198,10 @@ export class GroupClaim {
     return this.rivals.size > 0;
   }
 
+  /** A peer has died or left. If it passed the claim on, it no longer connects this node with the owner; any other node can pass on the next one. */
   forget(peer: string): void {
     this.rivals.delete(peer);
+    if (peer !== this.claim.owner) this.secondHandAtMs = undefined;
   }
 
   /** A node that is known to be off runs nothing. */
