@@ -198,7 +198,10 @@ export class GroupClaim {
     return this.rivals.size > 0;
   }
 
-  /** A peer has died or left. If it passed the claim on, it no longer connects this node with the owner; any other node can pass on the next one. */
+  /**
+   * A peer has died or left. Any peer but the owner may be the one that passed the claim on, so the claim no longer counts as second-hand. The next
+   * claim that a peer passes on counts again.
+   */
   forget(peer: string): void {
     this.rivals.delete(peer);
     if (peer !== this.claim.owner) this.secondHandAtMs = undefined;

@@ -64,7 +64,8 @@ export class Ownership {
       gaveWay,
       hasGivenWay: to.length > 0,
     };
-    // Peers may take the groups that this node has reported as stopped while it is isolated.
+    // Peers may take the groups that this node has reported as stopped while it is isolated. This uses the standing of the previous step, so that it
+    // also covers a claim that arrives with the message that ends the isolation.
     if (!this.standing.serves)
       for (const group of this.groups) if (group.runner.state() === "stopped") group.distrustClaim();
     this.standing = this.init.isolation.step(nodes, watched, nowMs);
@@ -388,6 +389,7 @@ class GroupDecisions {
       );
       return true;
     }
+    // A move that an operator requested makes a new claim anyway.
     if (decision.renews === true && decision.claim === undefined) {
       group.renew();
       return true;
