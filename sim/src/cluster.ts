@@ -2,7 +2,7 @@
 // can be made to fail. One seed decides every random choice.
 import type { Carrier } from "@systole/core";
 import type { ClusterView, EngineInput } from "@systole/core/engine";
-import type { NodeRequest, OperatorRequest, ResourceAction, SelfObserved } from "@systole/core/ports";
+import type { NodeRequest, OperatorRequest, AgentAction, SelfObserved } from "@systole/core/ports";
 import { SimulationLog } from "./observer.js";
 import {
   type AgentTrouble,
@@ -261,7 +261,7 @@ export class SimulatedCluster extends SimulationLog {
   }
 
   /** The fault of an agent for one action; undefined: the agent works. */
-  troubleOf(node: string, resource: string, action: ResourceAction): AgentTrouble | undefined {
+  troubleOf(node: string, resource: string, action: AgentAction): AgentTrouble | undefined {
     return this.failures.size === 0 ? undefined : this.failures.get(`${node} ${resource} ${action}`);
   }
 

@@ -163,6 +163,8 @@ function resultOf(
       }
       break;
     case "announce":
+    case "drain":
+    case "adopt":
       break;
   }
   return {

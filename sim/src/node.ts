@@ -1,7 +1,7 @@
 // One simulated machine: the real engine and framing of its node, its clocks, its disk, and the resources that run on it.
 import type { Carrier, Framing, Opened } from "@systole/core";
 import type { Continuation } from "@systole/core/engine";
-import type { ResourceAction } from "@systole/core/ports";
+import type { AgentAction } from "@systole/core/ports";
 import type { Frame } from "./network.js";
 import { type NodeEngine, type NodeLife, type NodePlan, SIM_LIMITS } from "./cluster-plan.js";
 
@@ -9,7 +9,7 @@ import { type NodeEngine, type NodeLife, type NodePlan, SIM_LIMITS } from "./clu
 export interface Operation {
   readonly id: number;
   readonly resource: string;
-  readonly action: ResourceAction;
+  readonly action: AgentAction;
   readonly sinceMs: number;
   /** See `OperationOptions.handover`. */
   readonly handover: boolean;

@@ -1,7 +1,7 @@
 // The interface through which checks observe a simulated cluster, and the record of what has happened in it.
 import type { Opened } from "@systole/core";
 import type { EngineEffect, EngineInput } from "@systole/core/engine";
-import type { EngineEvent, ResourceAction } from "@systole/core/ports";
+import type { EngineEvent, AgentAction } from "@systole/core/ports";
 import type { Frame } from "./network.js";
 import type { SimNode } from "./node.js";
 import { SIM_LIMITS } from "./cluster-plan.js";
@@ -11,9 +11,9 @@ export interface Observer {
   /** An engine has handled an input, and its effects were carried out. */
   stepped?(node: SimNode, input: EngineInput, effects: readonly EngineEffect[]): void;
   /** An agent begins an operation. */
-  ordered?(node: SimNode, resource: string, action: ResourceAction): void;
+  ordered?(node: SimNode, resource: string, action: AgentAction): void;
   /** An agent has ended an operation. */
-  done?(node: SimNode, resource: string, action: ResourceAction, ok: boolean): void;
+  done?(node: SimNode, resource: string, action: AgentAction, ok: boolean): void;
   /** A frame leaves a node, on one medium. */
   sent?(node: SimNode, bytes: Uint8Array): void;
   /** A node has opened a frame, and now gives the messages in it to the engine. */
@@ -51,13 +51,13 @@ export class SimulationLog {
       this.events.push({ atMs: this.nowMs, node: node.name, event });
   }
 
-  operationStarted(node: SimNode, resource: string, action: ResourceAction): void {
+  operationStarted(node: SimNode, resource: string, action: AgentAction): void {
     if (this.operations.length < SIM_LIMITS.remembered)
       this.operations.push(`${node.name} ${action} ${resource}`);
     for (const observer of this.observers) observer.ordered?.(node, resource, action);
   }
 
-  operationEnded(node: SimNode, resource: string, action: ResourceAction, ok: boolean): void {
+  operationEnded(node: SimNode, resource: string, action: AgentAction, ok: boolean): void {
     for (const observer of this.observers) observer.done?.(node, resource, action, ok);
   }
 

@@ -28,6 +28,9 @@ export type ResourceAction =
   | "promote"
   | "demote";
 
+/** Every operation of an agent. `drain` has the node's time limit of `stop`, and `adopt` that of `start`. */
+export type AgentAction = ResourceAction | "drain" | "adopt";
+
 /** `running`: it works completely. `stopped`: nothing of it runs on this node. `failed`: a part of it runs, or it does not work. */
 export type ResourceState = "running" | "stopped" | "failed";
 
@@ -73,8 +76,8 @@ export interface StopOptions extends OperationOptions {
 
 /**
  * Manages one kind of resource. All operations are idempotent: a start of a running resource and a stop of a stopped one succeed. There is at most
- * one operation at a time for a resource. When `signal` aborts, end the operation with all its processes, and return `timeout`. Failures of
- * the outside world are results, not exceptions.
+ * one operation at a time for a resource, except for `drain`. When `signal` aborts, end the operation with all its processes, and return `timeout`.
+ * Failures of the outside world are results, not exceptions.
  */
 export interface ResourceAgent {
   readonly supports: {
@@ -99,6 +102,21 @@ export interface ResourceAgent {
    * ends this too. A failure is harmless. Only with `supports.warm`, or for a planned move with `supports.handover`.
    */
   warm?(resource: ResourceSpec, signal: AbortSignal, options?: OperationOptions): Promise<OperationResult>;
+  /**
+   * Called after a planned move, when another node gets the new connections. It starts and stops nothing, and its result is ignored.
+   *
+   * An address (`supports.announce`) returns when its last connection has ended and every byte is delivered, or when its own time limit is reached.
+   * That ends the drain: the `signal` of all services aborts, and resources that no longer serve a group are stopped.
+   *
+   * A service makes its clients end their kept connections between two requests, and goes on accepting new ones, because it may serve other
+   * addresses. Other operations of the resource may run meanwhile. Absent: the service only keeps running.
+   */
+  drain?(resource: ResourceSpec, signal: AbortSignal, options?: OperationOptions): Promise<OperationResult>;
+  /**
+   * A new daemon goes on with a resource that the last one has started and that `status` has found. Restores what `start` keeps in memory, and changes
+   * nothing that runs. Absent: the agent keeps nothing in memory.
+   */
+  adopt?(resource: ResourceSpec, signal: AbortSignal, options?: OperationOptions): Promise<OperationResult>;
   /**
    * Asks the network, not another node, whether another host serves this resource now: `running` with a `reason` that names the host, or `stopped`
    * when no host answers. Must change nothing and return within seconds. Used before a node that has never heard a peer starts the resource. Only

@@ -6,7 +6,7 @@ import type { Message } from "./message.js";
 import type { PlacementRules } from "./placement-rules.js";
 import { token, type Token } from "./plugin.js";
 import type { NamedQuorumAnswer, QuorumQuestion } from "./quorum.js";
-import type { OperationResult, RecoveryRules, ResourceAction } from "./resource-agent.js";
+import type { AgentAction, OperationResult, RecoveryRules, ResourceAction } from "./resource-agent.js";
 
 /** A resource of a group: its name in the configuration, and the agent that manages it. */
 export interface GroupMember {
@@ -16,8 +16,10 @@ export interface GroupMember {
   readonly rules?: Partial<RecoveryRules>;
   /** The agent can prepare it for a quick start while it is stopped (`supports.warm`). */
   readonly canWarm?: boolean;
-  /** It can run on two nodes while its group moves (`supports.handover`). */
+  /** It may run on two nodes while its group moves: as configured, or else as its agent says (`supports.handover`). */
   readonly canHandOver?: boolean;
+  /** Clients reach the services through it (`supports.announce`). */
+  readonly isAddress?: boolean;
   /** The agent can ask the network whether another host serves it (`supports.elsewhere`). */
   readonly tellsElsewhere?: boolean;
   /** The agent can promote it (`supports.promote`). */
@@ -164,7 +166,7 @@ export interface Reconfigured {
 /** An operation for an agent. */
 export interface AgentOrder {
   readonly resource: string;
-  readonly action: ResourceAction;
+  readonly action: AgentAction;
   readonly timeoutMs: number;
   /** For a stop: another node may run the resource already, so the stop must not wait for anything. Absent: false. */
   readonly urgent?: boolean;

@@ -7,7 +7,7 @@ import {
   type Logger,
   type OperationOptions,
   type OperationResult,
-  type ResourceAction,
+  type AgentAction,
   type ResourceAgent,
   type ResourceSpec,
 } from "../ports/index.js";
@@ -34,7 +34,7 @@ export interface OperationsInit {
 /** A requested operation that has not ended yet. */
 export interface OperationView {
   readonly resource: string;
-  readonly action: ResourceAction;
+  readonly action: AgentAction;
   /** Time since the request. */
   readonly forMs: number;
   /** Time limit, counted from the beginning of the operation. */
@@ -206,7 +206,7 @@ export async function stopAllResources(
 
 /** An operation that is waiting or running. */
 interface Turn {
-  readonly action: ResourceAction;
+  readonly action: AgentAction;
   /** Another node may run the resource already. */
   readonly urgent: boolean;
   /** Time limit, counted from the beginning of the operation. It may wait for its turn just as long. */
@@ -221,7 +221,7 @@ const GRACE_MS = 5000;
 /** Operations that may wait for one resource. The engine requests one at a time, and announcements may be added. */
 const MAX_WAITING = 16;
 /** The order in which waiting operations begin, the most important first. */
-const RANKS: readonly ResourceAction[] = [
+const RANKS: readonly AgentAction[] = [
   "demote",
   "stop",
   "start",
@@ -309,7 +309,7 @@ export class ResourceQueue {
     });
   }
 
-  #silence(by: ResourceAction): void {
+  #silence(by: AgentAction): void {
     const turns = [this.#current, ...this.#waiting.map(({ turn }) => turn)];
     for (const turn of turns)
       if (turn?.action === "announce" || turn?.action === "elsewhere")

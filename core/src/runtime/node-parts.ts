@@ -207,7 +207,8 @@ function knowingAbilities(composed: Agents): (member: GroupMember) => GroupMembe
     return {
       ...member,
       canWarm: warm,
-      canHandOver: handover,
+      canHandOver: member.canHandOver ?? handover,
+      isAddress: supports.announce,
       tellsElsewhere: elsewhere,
       canPromote: promote,
       silentStatus,

@@ -103,7 +103,10 @@ function groupSpecs({ groups, resolutions, yaml }: ModelParts): readonly GroupSp
     const members = resources.flatMap((word) => {
       const resolution = resolutions.get(word.text);
       const name = names.get(word) ?? word.text;
-      return resolution === undefined ? [] : [withRules({ name, agent: resolution.agent }, yaml)];
+      if (resolution === undefined) return [];
+      const canHandOver = yaml.resources?.[word.text]?.handover;
+      const member = { name, agent: resolution.agent, ...(canHandOver !== undefined && { canHandOver }) };
+      return [withRules(member, yaml)];
     });
     const [first] = members;
     return first === undefined ? [] : [{ key: key ?? first.name, home: node.text, resources: members }];

@@ -86,7 +86,18 @@ const Node = z.object({
 
 const UnderWay = z.object({
   resource: z.string(),
-  action: z.enum(["start", "stop", "status", "announce", "warm", "elsewhere", "promote", "demote"]),
+  action: z.enum([
+    "start",
+    "stop",
+    "status",
+    "announce",
+    "warm",
+    "elsewhere",
+    "promote",
+    "demote",
+    "drain",
+    "adopt",
+  ]),
   forMs: Count.describe("time since the operation was requested"),
   timeoutMs: Count.describe("time after which the operation is aborted"),
 });

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { ClassicAuthenticator } from "@systole/auth-classic";
 import type { ClusterModel } from "@systole/core";
-import type { EngineEvent, ResourceAction } from "@systole/core/ports";
+import type { EngineEvent, AgentAction } from "@systole/core/ports";
 import {
   clusterOf,
   designedPlan,
@@ -67,7 +67,7 @@ export class SimulatedJournals implements Observer {
     this.actionStartMs.set(`${name} ${resource}`, this.cluster.nowMs);
   }
 
-  done(node: SimNode, resource: string, action: ResourceAction, ok: boolean): void {
+  done(node: SimNode, resource: string, action: AgentAction, ok: boolean): void {
     if (!ok || (action !== "start" && action !== "stop")) return;
     const tookMs = Math.round(this.cluster.nowMs - (this.actionStartMs.get(`${node.name} ${resource}`) ?? 0));
     const name = action === "start" ? "resource.started" : "resource.stopped";

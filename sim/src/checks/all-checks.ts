@@ -1,7 +1,7 @@
 // Combines all checks that observe a simulated cluster, and contains those of single nodes: the order of starts and stops, growing epochs, forgotten
 // resources, and limits.
 import type { EngineEffect, EngineInput } from "@systole/core/engine";
-import type { ResourceAction } from "@systole/core/ports";
+import type { AgentAction } from "@systole/core/ports";
 import type { SimulatedCluster } from "../cluster.js";
 import type { Surroundings } from "../lives/scene.js";
 import type { Observer } from "../observer.js";
@@ -56,7 +56,7 @@ class OrderCheck implements Observer {
     for (const key of this.reported.keys()) if (key.startsWith(`${node.name} `)) this.reported.delete(key);
   }
 
-  ordered(node: SimNode, resource: string, action: ResourceAction): void {
+  ordered(node: SimNode, resource: string, action: AgentAction): void {
     const neighbours = neighboursOf(this.groups, resource);
     if (neighbours === undefined) return;
     const { before, after } = neighbours;
@@ -71,7 +71,7 @@ class OrderCheck implements Observer {
     }
   }
 
-  done(node: SimNode, resource: string, action: ResourceAction, ok: boolean): void {
+  done(node: SimNode, resource: string, action: AgentAction, ok: boolean): void {
     const key = `${node.name} ${resource}`;
     if (!ok) return;
     if (action === "start") this.reported.set(key, "runs");

@@ -2,7 +2,7 @@
 // cut off or stood still has as long as it needs to stop. Without fencing and quorum it must hold once the network has been whole for a while, and so
 // it is for resources that a heartbeat has started although another node owns them.
 import type { EngineInput } from "@systole/core/engine";
-import type { GroupSpec, ResourceAction } from "@systole/core/ports";
+import type { GroupSpec, AgentAction } from "@systole/core/ports";
 import { hasCopies } from "./claimed-groups.js";
 import type { SimulatedCluster } from "../cluster.js";
 import type { Surroundings } from "../lives/scene.js";
@@ -41,7 +41,7 @@ export class OwnerCheck implements Observer {
     if (node.plan.isHeartbeat === true) this.startedWrongly.clear();
   }
 
-  done(node: SimNode, resource: string, action: ResourceAction, ok: boolean): void {
+  done(node: SimNode, resource: string, action: AgentAction, ok: boolean): void {
     const isMove = ok && (action === "start" || action === "stop");
     if (isMove && node.plan.isHeartbeat === true) this.noteWrongStart(node, resource, action === "start");
     if (ok && action === "start" && this.replayVictims.believesReplay(node))
@@ -126,7 +126,7 @@ export class AllowedOverlap implements Observer {
     if (kind === "standby" || kind === "takeover") this.wholeSinceMs = Number.POSITIVE_INFINITY;
   }
 
-  done(node: SimNode, resource: string, action: ResourceAction, ok: boolean): void {
+  done(node: SimNode, resource: string, action: AgentAction, ok: boolean): void {
     if (action !== "stop") return;
     if (ok && this.failedStops.delete(`${node.name} ${resource}`))
       this.stoppedLateAtMs.set(node.name, this.cluster.nowMs);

@@ -1,5 +1,5 @@
 // Checks that a cluster keeps its placement rules: where groups may run, which groups must be apart, and which start after others.
-import type { PlacementConstraint, PlacementGroup, ResourceAction } from "@systole/core/ports";
+import type { PlacementConstraint, PlacementGroup, AgentAction } from "@systole/core/ports";
 import type { SimulatedCluster } from "../cluster.js";
 import type { SimNode } from "../node.js";
 import type { Observer } from "../observer.js";
@@ -29,7 +29,7 @@ export class PlacementCheck implements Observer {
     ];
   }
 
-  ordered(node: SimNode, resource: string, action: ResourceAction): void {
+  ordered(node: SimNode, resource: string, action: AgentAction): void {
     const [allowedNode, , startAfter] = this.checks;
     if (action !== "start") return;
     allowedNode.starts(node, resource);

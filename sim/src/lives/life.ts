@@ -2,7 +2,7 @@
 // to the faults and nodes that make it fail.
 import type { Opened } from "@systole/core";
 import type { EngineEffect, EngineInput } from "@systole/core/engine";
-import { type Authenticator, type Message, type ResourceAction, textField } from "@systole/core/ports";
+import { type Authenticator, type Message, type AgentAction, textField } from "@systole/core/ports";
 import { allChecks } from "../checks/all-checks.js";
 import { type Complaint, Complaints } from "../checks/complaints.js";
 import type { SimulatedCluster } from "../cluster.js";
@@ -111,11 +111,11 @@ class Fingerprint implements Observer {
     }
   }
 
-  ordered(node: SimNode, resource: string, action: ResourceAction): void {
+  ordered(node: SimNode, resource: string, action: AgentAction): void {
     this.addText(`${node.name} ${resource} ${action}`);
   }
 
-  done(node: SimNode, resource: string, action: ResourceAction, ok: boolean): void {
+  done(node: SimNode, resource: string, action: AgentAction, ok: boolean): void {
     this.addText(`${node.name} ${resource} ${action} ${ok}`);
   }
 

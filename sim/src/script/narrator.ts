@@ -1,7 +1,7 @@
 // Describes the life of a simulated cluster in sentences: what nodes decide and why, which resources start and stop, and which node serves each
 // group.
 import type { EngineEffect, EngineInput } from "@systole/core/engine";
-import type { EngineEvent, GroupSpec, ResourceAction } from "@systole/core/ports";
+import type { EngineEvent, GroupSpec, AgentAction } from "@systole/core/ports";
 import { isCounted, secondsText, wordsFor, wordsForCounted } from "@systole/core/words";
 import type { SimulatedCluster } from "../cluster.js";
 import { SIM_LIMITS } from "../cluster-plan.js";
@@ -53,7 +53,7 @@ export class Narrator implements Observer {
     }
   }
 
-  done({ name }: SimNode, resource: string, action: ResourceAction, ok: boolean): void {
+  done({ name }: SimNode, resource: string, action: AgentAction, ok: boolean): void {
     if (ok && action === "start") this.add(name, `has started ${resource}`);
     if (ok && action === "stop") this.add(name, `has stopped ${resource}`);
   }

@@ -1,5 +1,5 @@
 // A daemon that is killed and replaced in time costs nothing: the new one goes on with the groups that run.
-import type { ResourceAction } from "@systole/core/ports";
+import type { AgentAction } from "@systole/core/ports";
 import { expect, it } from "vitest";
 import {
   bootServing,
@@ -19,7 +19,7 @@ function guarded(options: SimOptions = {}) {
   const done: string[] = [];
   const changes: string[] = [];
   cluster.observers.push({
-    done: ({ name }, resource, action: ResourceAction) => void done.push(`${name} ${action} ${resource}`),
+    done: ({ name }, resource, action: AgentAction) => void done.push(`${name} ${action} ${resource}`),
     stepped: ({ name }, _input, effects) => {
       for (const effect of effects) {
         if (effect.kind !== "event" || effect.event.name !== "node.changed") continue;

@@ -72,11 +72,17 @@ export const Resource = mapping({
     .describe(
       "Named parameters for the agent, e.g. `{ drain: 5s }`. The agent receives each value as it is written here.",
     ),
+  handover: z
+    .boolean("write true or false")
+    .optional()
+    .describe(
+      "`true`: the resource may run on two nodes for a moment, so that a planned move cuts no connection. Never set it for a disk or a database. Default: `true` for addresses and for the agents `nginx` and `haproxy`.",
+    ),
   ...rules,
 });
 
 export type ResourceYaml = z.infer<typeof Resource>;
-export type ResourceRules = Omit<ResourceYaml, "parameters" | "agent" | "arguments">;
+export type ResourceRules = Omit<ResourceYaml, "parameters" | "agent" | "arguments" | "handover">;
 
 const MOST_SCORE = MUST_SCORE;
 const MAX_CONSTRAINTS = 2000;
