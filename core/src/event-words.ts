@@ -86,6 +86,7 @@ const SENTENCES: Readonly<Record<string, (fields: EventFields, self: string) => 
   "group.yielded": ({ group, to }) => `stops ${text(group)}: the claim of ${text(to)} is newer`,
   "group.moved-after-failures": ({ group, to }) =>
     `cannot keep ${text(group)} running, and gives it to ${text(to)}`,
+  "group.not-handed-over": ({ group, why }) => `cannot keep the connections of ${text(group)}: ${text(why)}`,
   "group.start-failed": ({ group, reason }) => `cannot run ${text(group)}: ${text(reason)}`,
   "group.elsewhere": ({ group, why }) => `does not start ${text(group)}: ${text(why)}`,
   "group.elsewhere-gone": ({ group }) => `finds that no other host answers for ${text(group)} any more`,

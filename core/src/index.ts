@@ -4,6 +4,7 @@ export {
   contradictionsIn,
   DEFAULT_FENCING_RULES,
   predecessors,
+  undisturbed,
   readSavedNodes,
   RECOVERY_DEFAULTS,
   savedNodes,

@@ -286,7 +286,6 @@ function withWarmStart(group: GroupSpec): GroupSpec {
   const resources = group.resources.map((member) => ({
     ...member,
     canWarm: member.tellsElsewhere !== true,
-    canHandOver: true,
   }));
   return { ...group, resources };
 }

@@ -37,6 +37,8 @@ export class SimulatedCluster extends SimulationLog {
   operationMs = 10;
   /** How long an agent takes for any other operation, such as a status. */
   lookMs = 1;
+  /** How long the connections of an address last after a planned move. */
+  drainMs = 700;
   private readonly timeline = new Timeline();
   private readonly randomSource: Random;
   private readonly inputs: DaemonInputs;

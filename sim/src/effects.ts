@@ -84,8 +84,16 @@ function startOperation(cluster: SimulatedCluster, node: SimNode, id: number, or
   const { resource, action, timeoutMs, handover = false } = order;
   cluster.operationStarted(node, resource, action);
   const operation: Operation = { id, resource, action, sinceMs: cluster.nowMs, handover, ended: false };
-  const mustWait = [...node.operations.values()].some((other) => other.resource === resource);
+  const mustWait = [...node.operations.values()].some(
+    (other) => other.resource === resource && other.action !== "drain",
+  );
   node.operations.set(id, operation);
+  if (action === "drain") {
+    const isAddress = guardedAddresses(cluster.plan).includes(resource);
+    return cluster.later(isAddress ? cluster.drainMs : cluster.lookMs, () =>
+      endOperation(cluster, node, operation, undefined),
+    );
+  }
   // A resource that was prepared for a planned move runs already.
   const isLong = action === "stop" || (action === "start" && !node.idle.has(resource));
   const takesMs = isLong ? cluster.operationMs : cluster.lookMs;
@@ -162,11 +170,17 @@ function resultOf(
         node.running.delete(resource);
       }
       break;
+    case "adopt":
+      // As in the agent of addresses: the guard may have removed one since its status was checked.
+      if (guardedAddresses(cluster.plan).includes(resource)) node.running.add(resource);
+      break;
     case "announce":
     case "drain":
-    case "adopt":
       break;
   }
+  // The agent of a service does not know whether it serves its group.
+  if (action === "status" && node.idle.has(resource) && !guardedAddresses(cluster.plan).includes(resource))
+    return { ok: true, state: "running" };
   return {
     ok: true,
     state: node.running.has(resource) ? "running" : "stopped",

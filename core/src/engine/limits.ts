@@ -26,8 +26,12 @@ export const LIMITS = {
   stopRetries: 10,
   stopRetryMs: 1000,
   stuckStopRetryMs: 30_000,
-  /** A planned move waits at most this long for the new node to prepare the group. */
-  prepareMs: 10_000,
+  /** In a planned change, the old node waits at most this long for the new one to prepare the group, and again to start it. */
+  handoverMs: 60_000,
+  /** A node that leaves waits at most this long for the coordinator to give its groups to other nodes. */
+  claimMs: 5000,
+  /** A claim that takes a group from a node with Systole 1.0 waits at most this long for the new node to prepare the group. */
+  olderOwnerMs: 10_000,
   /** Pause before a failed start is tried again on this node when no other node can run the group. */
   startRetryMs: 30_000,
   /** Pause before the second restart of a failing resource. It doubles with each further failure, up to `longestHoldDownMs`. */

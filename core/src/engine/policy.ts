@@ -3,6 +3,7 @@
 //   runner/     starts, monitors and stops the resources        isolation/  decides whether this node may serve while it does not hear the others
 //   fencing/    fences silent nodes before their groups are taken   r1/         speaks heartbeat 3.0.6's own protocol while a peer runs it
 import type {
+  FormerDaemon,
   NodeView,
   PlacementRules,
   PlannedAction,
@@ -81,7 +82,7 @@ class Policy implements PolicyMachine {
       emit,
       followers: director,
     });
-    if (init.continues !== undefined) this.adopt(init.continues.state as Readonly<Record<string, LeftGroup>>);
+    if (init.continues !== undefined) this.adopt(init.continues);
     this.ownership = new Ownership({
       policy: configuration,
       groups: this.groups.all,
@@ -122,6 +123,11 @@ class Policy implements PolicyMachine {
     } else {
       // heartbeat's protocol works without isolation, but fencing by this node depends on it.
       this.isolation.step(nodes, UNWATCHED, nowMs, true);
+      // It has no planned changes either.
+      for (const { runner } of this.groups.all) {
+        const stage = runner.handover.hasIdle() ? "cut" : "none";
+        if (stage !== runner.handover.stage) runner.enter(stage, undefined, Infinity, nowMs);
+      }
       this.r1.step(left, nodes, nowMs);
     }
     this.fencing.keepOnly(nodes);
@@ -163,11 +169,11 @@ class Policy implements PolicyMachine {
   }
 
   snapshot(): unknown {
-    return { version: 3, besideHeartbeat: this.r1 !== undefined, state: writeState(this, []) };
+    return { version: 4, besideHeartbeat: this.r1 !== undefined, state: writeState(this, []) };
   }
 
   resume(snapshot: unknown): void {
-    const state = stateIn(snapshot, 3);
+    const state = stateIn(snapshot, 4);
     if ((snapshot as { readonly besideHeartbeat?: unknown }).besideHeartbeat === true)
       this.r1 = this.bridge(false);
     readState(this, state, []);
@@ -182,10 +188,11 @@ class Policy implements PolicyMachine {
     return Object.fromEntries(this.groups.all.map((group) => [group.spec.key, group.left()]));
   }
 
-  private adopt(left: Readonly<Record<string, LeftGroup>>): void {
+  private adopt({ state, atMs }: FormerDaemon): void {
+    const left = state as Readonly<Record<string, LeftGroup>>;
     for (const group of this.groups.all) {
       const former = left[group.spec.key];
-      if (former !== undefined) group.adopt(former);
+      if (former !== undefined) group.adopt(former, atMs);
     }
   }
 

@@ -278,8 +278,8 @@ describe("a service that several groups use", () => {
 
   beforeEach(() => {
     services = new SharedServices();
-    services.started(spec, "httpd");
-    services.started(spec, "httpd#2");
+    services.use(spec, "httpd", "serves");
+    services.use(spec, "httpd#2", "serves");
   });
 
   it("is stopped with the last group that uses it", () => {

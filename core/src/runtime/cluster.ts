@@ -229,7 +229,8 @@ class RunningCluster implements Cluster {
   async depart(): Promise<Answer> {
     await this.state.settled();
     await this.nodeState.settled();
-    const [busy] = this.operations.views();
+    // The next daemon repeats checks and drains.
+    const busy = this.operations.views().find(({ action }) => action !== "status" && action !== "drain");
     if (busy !== undefined)
       return {
         ok: false,

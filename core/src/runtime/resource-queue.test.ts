@@ -1,7 +1,7 @@
 // Operations of many resources begin a few at a time, the most important first.
 import { expect, it } from "vitest";
 import type { OperationResult } from "../ports/index.js";
-import { Admission, type Applicant, ResourceQueue } from "./agent-operations.js";
+import { Admission, type Applicant, ResourceQueue } from "./resource-queue.js";
 
 /** Queues 100 operations. Those in `first` are the most important ones. Returns in which order they begin. */
 function crowd(first: readonly number[] = []) {

@@ -2,7 +2,14 @@
 // in, plain data out, because a process of its own does it.
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { isSameData, isSameResource, predecessors, specOf, type ClusterModel } from "@systole/core";
+import {
+  isSameData,
+  isSameResource,
+  predecessors,
+  specOf,
+  undisturbed,
+  type ClusterModel,
+} from "@systole/core";
 import { SystoleError, type GroupMember, type GroupSpec, type PlacementRules } from "@systole/core/ports";
 import type { Terminal } from "../commands/terminal.js";
 import { ConfigFile, readConfigFile } from "../config/config-file.js";
@@ -248,22 +255,32 @@ function changeOf(
   after: ClusterModel,
 ): readonly GroupChange[] | undefined {
   const named = group.key === origin.key ? {} : { before: origin.key };
-  const differences = group.resources.map((member, index) =>
-    differenceOf(member, origin.resources[index], before, after),
-  );
-  const found = differences.findIndex((difference) => difference !== undefined);
-  const from = found === -1 ? group.resources.length : found;
-  const left = origin.resources.slice(from);
-  if (found !== -1 || left.length > 0) {
-    const stops = left.map(({ name }) => name).toReversed();
-    const starts = group.resources.slice(from).map(({ name }) => name);
-    const why = differences[from] ?? `${left.map(({ name }) => name).join(", ")} was removed from the group`;
-    return [{ group: group.key, ...named, kind: "changed", stops, starts, why }];
+  const isSame = (former: GroupMember, member: GroupMember): boolean =>
+    differenceOf(member, former, before, after) === undefined;
+  const kept = undisturbed(withAddresses(origin), withAddresses(group), isSame);
+  const added = group.resources.filter(({ name }) => !kept.has(name));
+  const starts = added.map(({ name }) => name);
+  const stops = origin.resources.flatMap(({ name }) => (kept.has(name) ? [] : [name])).toReversed();
+  if (stops.length > 0 || starts.length > 0) {
+    const removed = stops.filter((name) => !starts.includes(name)).toReversed();
+    const why = [
+      ...(removed.length > 0 ? [`${removed.join(", ")} was removed from the group`] : []),
+      ...added.flatMap((member) => differenceOf(member, memberOf(origin, member), before, after) ?? []),
+    ].join("; ");
+    return [{ group: group.key, ...named, kind: "changed", stops, starts, why: why || "its order changed" }];
   }
   const why = quietly(group, origin, before, after);
   return why === undefined
     ? undefined
     : [{ group: group.key, ...named, kind: "changed", stops: [], starts: [], why }];
+}
+
+function withAddresses({ resources }: GroupSpec): readonly GroupMember[] {
+  return resources.map((member) => ({ ...member, isAddress: member.agent === "ipaddr" }));
+}
+
+function memberOf({ resources }: GroupSpec, { name }: GroupMember): GroupMember | undefined {
+  return resources.find((member) => member.name === name);
 }
 
 /** Why a resource must be restarted; undefined: it continues. */
@@ -273,7 +290,7 @@ function differenceOf(
   before: ClusterModel,
   after: ClusterModel,
 ): string | undefined {
-  if (former?.name !== name) return `${name} was added or moved in the group`;
+  if (former === undefined) return `${name} was added to the group`;
   if (former.agent !== agent) return `the agent of ${name} changed`;
   const [one, other] = [before, after].map((model) => specOf(model, name));
   if (one === undefined || other === undefined || isSameResource(one, other)) return undefined;
@@ -292,7 +309,7 @@ function quietly(
   after: ClusterModel,
 ): string | undefined {
   const tuned = group.resources.filter(
-    ({ rules }, index) => !isSameData(rules, origin.resources[index]?.rules),
+    (member) => !isSameData(member.rules, memberOf(origin, member)?.rules),
   );
   const [one, other] = [
     before.placement?.groups.find(({ name }) => name === origin.key),

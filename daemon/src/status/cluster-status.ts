@@ -79,15 +79,14 @@ function lastFailures({ node, groups }: StatusDocument, { events }: DaemonContex
   });
 }
 
-/** When the nodes agree that a peer serves a group, this node can only be stopping resources that it has kept for open connections. */
-function drainsIn({ node, stable, groups, operations = [] }: StatusDocument): string[] {
-  if (!stable) return [];
-  const stopping = new Set(
-    operations.filter(({ action }) => action === "stop").map(({ resource }) => resource),
+/** The groups that have left this node, whose older connections it still serves. */
+function drainsIn({ node, groups, operations = [] }: StatusDocument): string[] {
+  const draining = new Set(
+    operations.filter(({ action }) => action === "drain").map(({ resource }) => resource),
   );
   return groups
     .filter(({ owner, state, copyOf }) => owner !== node && state === "started" && copyOf === undefined)
-    .filter(({ resources }) => resources.some(({ name }) => stopping.has(name)))
+    .filter(({ resources }) => resources.some(({ name }) => draining.has(name)))
     .map(({ key }) => key);
 }
 

@@ -104,6 +104,8 @@ function unrestIn({ nodes, stable, why, operations = [] }: StatusDocument): stri
   const absent = nodes.find(({ kind, state }) => kind === "normal" && state !== "active");
   if (absent !== undefined) return `${absent.name} is not active in the cluster`;
   if (!stable) return `the cluster does not come to rest: ${why}`;
-  const stop = operations.find(({ action }) => action === "stop");
-  return stop && `${stop.resource} is still stopping`;
+  const last = operations.find(({ action }) => action === "drain" || action === "stop");
+  return (
+    last && `${last.resource} ${last.action === "drain" ? "still has connections" : "is still stopping"}`
+  );
 }

@@ -7,6 +7,7 @@ import type { Surroundings } from "../lives/scene.js";
 import type { Observer } from "../observer.js";
 import type { Complaints } from "./complaints.js";
 import { ReplayVictims, OwnerCheck, AllowedOverlap } from "./owners.js";
+import { HandoverCheck } from "./handover.js";
 import { LateServiceCheck } from "./liveness.js";
 import { PlacementCheck } from "./placement.js";
 import { UntrustedFrameCheck } from "./untrusted-frames.js";
@@ -27,6 +28,7 @@ export function allChecks(
     replayVictims,
     new OwnerCheck(cluster, around, overlap, replayVictims, complaints),
     new OrderCheck(cluster, complaints),
+    new HandoverCheck(cluster, complaints),
     new EpochCheck(cluster, complaints),
     new UntrustedFrameCheck(cluster, complaints),
     new LimitCheck(cluster, complaints),
@@ -66,7 +68,8 @@ class OrderCheck implements Observer {
       if (left.length > 0) this.complain(node, `stops ${resource} before ${left.join(", ")}`);
     }
     if (action === "start") {
-      const missing = before.filter((name) => stateOf(name) === undefined);
+      // A prepared address is there already.
+      const missing = before.filter((name) => stateOf(name) === undefined && !node.idle.has(name));
       if (missing.length > 0) this.complain(node, `starts ${resource} before ${missing.join(", ")}`);
     }
   }

@@ -82,6 +82,7 @@ export interface Scene {
 }
 
 const NAMES = ["alpha", "bravo", "charlie", "delta", "echo", "foxtrot", "golf", "hotel", "india"] as const;
+const ADDRESS = { agent: GUARDED_AGENT, tellsElsewhere: true, isAddress: true, canHandOver: true } as const;
 const AROUND: readonly Surroundings[] = ["nothing", "ping", "fencing", "witness", "majority"];
 /** Pairs of keepalive and deadtime, in milliseconds. */
 const TIMINGS = [
@@ -114,14 +115,14 @@ function groupsOf(random: Random, nodes: readonly string[]): readonly GroupSpec[
     key: "web",
     home: nodes[0] ?? "",
     resources: [
-      { name: "web", agent: "ipaddr", rules, tellsElsewhere: true },
-      { name: "nginx", agent: "nginx", rules },
+      { name: "web", ...ADDRESS, rules },
+      { name: "nginx", agent: "nginx", rules, canHandOver: true },
     ],
   };
   const mail: GroupSpec = {
     key: "mail",
     home: nodes[1] ?? "",
-    resources: [{ name: "mail", agent: "ipaddr", rules, tellsElsewhere: true }],
+    resources: [{ name: "mail", ...ADDRESS, rules }],
   };
   return random.chance(0.7) ? [web, mail] : [web];
 }
@@ -151,6 +152,8 @@ const COUNTS = [3, 3, 3, 3, 3, 3, 5, 5, 5, 9] as const;
 const PLACED_AROUND: readonly Surroundings[] = ["majority", "majority", "witness", "fencing", "nothing"];
 const PLACED_GROUPS = ["db", "cache", "queue", "batch", "index"] as const;
 const CLONES: readonly string[] = ["exporter", "proxy"];
+/** Services that may run on two nodes during a planned change. */
+const STATELESS: readonly string[] = ["nginx", "cache", "batch", "index"];
 const PROMOTABLE = "store";
 const MOST_CONSTRAINTS = 4;
 
@@ -168,11 +171,11 @@ export function placedScene(random: Random): Scene {
     groups: Object.fromEntries(places),
     constraints: [],
   };
-  for (let left = random.below(MOST_CONSTRAINTS + 1); left > 0; left -= 1) {
-    const more = {
-      ...placement,
-      constraints: [...placement.constraints, constraintOf(random, groups)],
-    };
+  const chosen = Array.from({ length: random.below(MOST_CONSTRAINTS + 1) }, () =>
+    constraintOf(random, groups),
+  );
+  for (const constraint of [...chosen, ...usualConstraints(random, groups)]) {
+    const more = { ...placement, constraints: [...placement.constraints, constraint] };
     // The daemon refuses rules that contradict each other.
     if (contradictionsIn(rulesIn(scene, more)).length === 0) placement = more;
   }
@@ -212,13 +215,13 @@ function rulesIn(
 function placedGroups(random: Random, nodes: readonly string[]): readonly GroupSpec[] {
   const home = nodes[0] ?? "";
   const rules = { monitorEveryMs: random.pick([1000, 3000]), failureTimeoutMs: 10_000 };
-  const address = (name: string): GroupMember => ({
+  const address = (name: string): GroupMember => ({ name, ...ADDRESS, rules });
+  const service = (name: string): GroupMember => ({
     name,
-    agent: GUARDED_AGENT,
+    agent: name,
     rules,
-    tellsElsewhere: true,
+    canHandOver: STATELESS.includes(name),
   });
-  const service = (name: string): GroupMember => ({ name, agent: name, rules });
   const others = PLACED_GROUPS.slice(0, random.below(Math.min(PLACED_GROUPS.length, nodes.length) + 1));
   const clones = random.chance(0.5) ? CLONES.slice(0, 1 + random.below(CLONES.length)) : [];
   const store = { name: PROMOTABLE, agent: PROMOTING_AGENT, rules, canPromote: true };
@@ -271,6 +274,17 @@ function constraintOf(random: Random, groups: readonly GroupSpec[]): PlacementCo
     { kind: "together", names: [first, second], ...score, ...by, ...beside },
     { kind: "apart", names: [first, second], ...score, ...by },
   ]);
+}
+
+/** The layouts that people run most: an address beside a proxy, and the address of a primary. */
+function usualConstraints(random: Random, groups: readonly GroupSpec[]): readonly PlacementConstraint[] {
+  return [{ after: "proxy" }, { after: PROMOTABLE, role: "promoted" as const }]
+    .filter(({ after }) => groups.some(({ key }) => key === after) && random.chance(0.6))
+    .flatMap(({ after, ...role }): readonly PlacementConstraint[] => {
+      const start = random.pick(["web", "mail"]);
+      const order = random.chance(0.5) ? [{ kind: "start-after", start, after, ...role } as const] : [];
+      return [{ kind: "together", names: [after, start], ...role }, ...order];
+    });
 }
 
 function shuffled(random: Random, items: readonly string[]): readonly string[] {

@@ -7,7 +7,7 @@ const GROUP: GroupSpec = {
   key: "10.0.0.1",
   home: "master",
   resources: [
-    { name: "10.0.0.1", agent: "ipaddr", canHandOver: true },
+    { name: "10.0.0.1", agent: "ipaddr", canHandOver: true, isAddress: true },
     { name: "nginx", agent: "nginx", canHandOver: true },
   ],
 };
@@ -34,13 +34,15 @@ describe("a planned move", () => {
   it("prepares the next node, moves the group, and then ends what still runs on the last node", () => {
     cluster.request("master", "standby");
     cluster.until(() => isServedBy("cluster1") && idle().length === 0, SOON_MS, "the group has moved");
-    expect(moves().slice(0, 8)).toEqual([
+    expect(moves().slice(0, 10)).toEqual([
       "cluster1 warm 10.0.0.1",
       "cluster1 warm nginx",
       "master warm 10.0.0.1",
       "master warm nginx",
-      "cluster1 start 10.0.0.1",
       "cluster1 start nginx",
+      "cluster1 start 10.0.0.1",
+      "master drain 10.0.0.1",
+      "master drain nginx",
       "master stop nginx",
       "master stop 10.0.0.1",
     ]);

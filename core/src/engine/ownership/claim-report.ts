@@ -70,8 +70,10 @@ export interface NodeReport {
   readonly givesWayTo?: readonly string[];
   /** Groups that the reporting node has prepared to take over. Undefined: its version cannot prepare groups. */
   readonly prepared?: readonly string[];
-  /** By group: the node to which the reporting node moves it as soon as that node is prepared. */
+  /** By group: the node that the reporting node invites to prepare it. */
   readonly moves?: ReadonlyMap<string, string>;
+  /** Groups that serve users there although they are not `started`, so that their followers run on. Undefined: it has version 1.0 or older. */
+  readonly serves?: readonly string[];
   readonly groups: ReadonlyMap<string, GroupReport>;
 }
 
@@ -124,6 +126,7 @@ export function sameReport(one: NodeReport, other: NodeReport): boolean {
     return false;
   if (!sameItems(one.prepared ?? [], other.prepared ?? []) || !sameMoves(one.moves, other.moves))
     return false;
+  if (!sameItems(one.serves ?? [], other.serves ?? [])) return false;
   for (const [key, group] of one.groups) {
     const before = other.groups.get(key);
     if (before === undefined || !sameGroup(group, before)) return false;
@@ -178,6 +181,7 @@ function encode(report: NodeReport, withReasons: boolean): string {
     ...left,
     prepared,
     ...next,
+    serves: report.serves,
     groups,
   });
 }
@@ -217,6 +221,7 @@ export function decodeReport(message: Message): NodeReport | undefined {
     ...(givesWayTo.length > 0 && { givesWayTo }),
     ...(Array.isArray(value["prepared"]) && { prepared: namesIn(value["prepared"]) }),
     ...(Array.isArray(value["moves"]) && { moves: movesIn(value["moves"]) }),
+    ...(Array.isArray(value["serves"]) && { serves: namesIn(value["serves"]) }),
     groups,
   };
 }

@@ -1,5 +1,5 @@
 // The rules of claims, as one pure function of what this node knows:
-// 1. A node runs a group only while the highest claim that it knows names it as the owner.
+// 1. A node runs a group only while the highest claim that it knows names it as the owner, or until it has handed the group over.
 // 2. It starts the group only when every living node has confirmed that claim and has stopped the group, and only if isolation permits it.
 // 3. An owner that leaves, fails, or reaches fewer ping nodes claims the group for another node.
 // 4. When the owner of a claim is gone, the first suitable node claims the group for itself.
@@ -25,7 +25,7 @@ export function decideGroup(group: GroupFacts, world: World, director: Director)
   if (claim !== undefined && "owner" in claim) return { claim, wish: group.runningHere ? "run" : "stop" };
   if (group.claim.owner !== world.self || world.leaving) {
     const waiting = group.runningHere ? director.reasonToKeepRunning(group.key) : undefined;
-    if (waiting !== undefined) return { wish: "run", waiting };
+    if (waiting !== undefined) return { wish: "run", waiting, comesDown: true };
     return { wish: "stop", ...(claim === undefined ? {} : claim) };
   }
   const againAtMs = group.failedAtMs === undefined ? 0 : group.failedAtMs + LIMITS.startRetryMs;

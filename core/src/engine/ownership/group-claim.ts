@@ -7,6 +7,8 @@ import type {
   PolicyInit,
   PolicyOutput,
 } from "../../ports/index.js";
+import type { LeftHandover } from "../runner/handover.js";
+import { UNMONITORED } from "../runner/member.js";
 import type { Runner } from "../runner/runner.js";
 import {
   type Claim,
@@ -28,6 +30,9 @@ export interface LeftGroup {
   readonly runs: boolean;
   readonly holders: readonly string[];
   readonly cannotStopOn: readonly string[];
+  /** Resources that run although their status has never said so. Absent: none. */
+  readonly unmonitored?: readonly string[];
+  readonly handover?: LeftHandover;
 }
 
 export class GroupClaim {
@@ -39,7 +44,7 @@ export class GroupClaim {
   failbackAtMs: number | undefined;
   why: Reason = because("first-start", [], "first start");
   waiting: Reason | undefined;
-  /** The new owner prepares to take the group over. A new claim ends this. */
+  /** A claim that waits because the owner has an older version (older-owners.ts). A new claim ends this. */
   move: PlannedMove | undefined;
   /** Why the group stays stopped on every node under this claim, as a sentence. */
   down: string | undefined;
@@ -79,16 +84,22 @@ export class GroupClaim {
   left(): LeftGroup {
     const { claim, why, holders, cannotStopOn } = this;
     const runs = this.runningHere();
-    return { claim, why, runs, holders: [...holders], cannotStopOn: [...cannotStopOn] };
+    const unmonitored = this.runner
+      .resources()
+      .flatMap((one) => (one.reason === UNMONITORED ? [one.name] : []));
+    const handover = this.runner.handover.left();
+    const rare = { ...(unmonitored.length > 0 && { unmonitored }), ...(handover && { handover }) };
+    return { claim, why, runs, holders: [...holders], cannotStopOn: [...cannotStopOn], ...rare };
   }
 
-  /** Goes on where an earlier daemon of this node has ended. Called before the first step. */
-  adopt({ claim, why, runs, holders, cannotStopOn }: LeftGroup): void {
+  /** Goes on where an earlier daemon of this node has ended, at `atMs`. Called before the first step. */
+  adopt({ claim, why, runs, holders, cannotStopOn, unmonitored, handover }: LeftGroup, atMs: number): void {
     this.claim = claim;
     this.why = why;
     for (const node of holders) this.holders.add(node);
     for (const node of cannotStopOn) this.cannotStopOn.add(node);
-    if (runs) this.runner.adopt();
+    if (runs) this.runner.adopt(unmonitored);
+    if (handover !== undefined) this.runner.handover.adopt(handover, atMs + LIMITS.handoverMs);
   }
 
   /** This node was suspended or isolated: another node may have taken the group meanwhile. */
@@ -265,6 +276,11 @@ export class GroupClaim {
     // A change of `comesDown` concerns other groups on this node, so everything is decided again at once.
     this.againAtMs = comesDown === this.comesDown ? (againAtMs ?? Number.POSITIVE_INFINITY) : nowMs;
     this.comesDown = comesDown;
+  }
+
+  /** The node that this one invites to prepare the group. */
+  invites(): string | undefined {
+    return this.runner.handover.stage === "offered" ? this.claim.owner : this.move?.to;
   }
 
   report(): GroupReport {

@@ -58,7 +58,7 @@ export class Groups {
     for (const claim of this.all.filter(({ isRetired }) => isRetired)) {
       // With heartbeat's protocol no claim stops the group.
       claim.runner.want("stop", nowMs);
-      const hasStopped = claim.runner.wanted() === "stop" && claim.runner.state() === "stopped";
+      const hasStopped = claim.runner.wanted() === "stop" && claim.runner.hasStoppedEverything();
       if (hasStopped) this.all.splice(this.all.indexOf(claim), 1);
     }
     return this.all.length < before;

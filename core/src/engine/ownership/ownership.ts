@@ -22,7 +22,8 @@ import type { Director } from "../placement/strategy.js";
 import { LIMITS } from "../limits.js";
 import { because, type Reason } from "../reason.js";
 import { decideGroup } from "./decide.js";
-import { delayed, partOf, planMove } from "./planned-move.js";
+import { delayed, planMove } from "./older-owners.js";
+import { PlannedChanges } from "./planned-change.js";
 import type { Runner } from "../runner/runner.js";
 
 export class Ownership {
@@ -58,7 +59,7 @@ export class Ownership {
     const ours = this.groups.filter(({ claim }) => claim.owner === this.init.policy.self).length;
     const { by: gaveWay, to } = this.givingWay;
     const watched = {
-      idle: ours === 0,
+      idle: ours === 0 && !this.groups.some((group) => group.runningHere()),
       deaf: this.reports.notHearingThisNode(nowMs),
       leaving: this.reports.leaving,
       gaveWay,
@@ -103,6 +104,7 @@ export class Ownership {
   violations(): readonly string[] {
     return this.groups
       .filter((group) => group.runningHere() && group.claim.owner !== this.init.policy.self)
+      .filter(({ runner }) => !runner.handover.isIn("offered", "demoting"))
       .filter(({ spec }) => this.init.director.reasonToKeepRunning(spec.key) === undefined)
       .map(
         (group) =>
@@ -136,7 +138,7 @@ export class Ownership {
     this.verdicts.claimed(group);
   }
 
-  /** Moves a group to a node, as soon as that node is prepared. */
+  /** Gives a group to a node. */
   move(group: GroupClaim, to: string, why: Reason, world: World): void {
     group.move = planMove(group, { owner: to, why }, world, true);
     if (group.move === undefined) this.claim(group, to, why);
@@ -245,10 +247,14 @@ export class Ownership {
       unheard,
       ...(quorum !== undefined && { quorum: quorum ? "answers" : "silent" }),
       givesWayTo: this.givingWay.to,
-      prepared: this.groups.filter(({ runner }) => runner.handover.isPrepared()).map(({ spec }) => spec.key),
+      prepared: this.verdicts.changes.prepared(),
       moves: new Map(
-        this.groups.flatMap(({ spec, move }) => (move === undefined ? [] : [[spec.key, move.to]])),
+        this.groups.flatMap((group) => {
+          const to = group.invites();
+          return to === undefined ? [] : [[group.spec.key, to]];
+        }),
       ),
+      serves: this.groups.filter(({ runner }) => runner.keepsServing()).map(({ spec }) => spec.key),
       groups,
     });
   }
@@ -335,11 +341,18 @@ class ReportPublisher {
 class GroupDecisions {
   /** For groups that have no address of their own. */
   private answerOfOthers: ElsewhereAnswer | undefined;
+  readonly changes: PlannedChanges;
 
   constructor(
     private readonly groups: readonly GroupClaim[],
     private readonly init: Pick<OwnershipInit, "director" | "emit">,
-  ) {}
+  ) {
+    this.changes = new PlannedChanges({
+      groups,
+      terms: () => init.director.handoverTerms(),
+      emit: init.emit,
+    });
+  }
 
   /** Called once in each step. */
   decideAll(world: World, nowMs: number): void {
@@ -347,9 +360,10 @@ class GroupDecisions {
       this.groups.map(({ elsewhere }) => elsewhere),
       nowMs,
     );
-    // Where groups depend on each other, the claim on a later group may change the decision for an earlier one.
-    const { rounds } = this.init.director;
-    for (let round = 0, changed = true; changed && round < rounds; round += 1)
+    this.changes.update();
+    // The first round does not act on new claims, because what a group does next depends on where the others go.
+    let changed = this.groups.map((group) => this.decide(group, world, nowMs)).includes(true);
+    for (let round = 0; changed && round < LIMITS.decisionRounds; round += 1)
       changed = this.groups.map((group) => this.settle(group, world, nowMs)).includes(true);
   }
 
@@ -371,10 +385,10 @@ class GroupDecisions {
   private decide(group: GroupClaim, world: World, nowMs: number): boolean {
     const { askable, answer } = group.elsewhere;
     const facts = group.facts(nowMs, askable ? answer : this.answerOfOthers);
-    const decision = delayed(decideGroup(facts, world, this.init.director), group, world);
+    const byClaims = delayed(decideGroup(facts, world, this.init.director), group, world);
+    const isSettled = byClaims.claim === undefined && byClaims.yieldTo === undefined && !byClaims.renews;
+    const decision = isSettled ? this.changes.advance(group, byClaims, world) : byClaims;
     group.settle(decision, nowMs);
-    // Between the end of the wait and the new claim this node would have no part, and would stop what it has prepared.
-    if (decision.claim === undefined) group.runner.handOver(partOf(group, world), nowMs);
     if (decision.asks === true) for (const { elsewhere } of this.groups) elsewhere.ask(nowMs);
     if (decision.yieldTo !== undefined) {
       const { owner, epoch } = decision.yieldTo;

@@ -10,7 +10,8 @@ import type {
 import { type NodeReport, sameClaim } from "./claim-report.js";
 import { because, joined, type Reason } from "../reason.js";
 import type { GroupClaim } from "./group-claim.js";
-import { isAlone, isLive, type World } from "./world.js";
+import { preparing } from "./planned-change.js";
+import { isAlone, isLive, type Peer, type World } from "./world.js";
 
 type Reports = ReadonlyMap<string, NodeReport>;
 
@@ -44,7 +45,8 @@ function firstUnrest(groups: readonly GroupClaim[], reports: Reports, world: Wor
   for (const group of groups) {
     const { key } = group.spec;
     const here = group.runner.state();
-    if (group.move !== undefined) return `${key}: ${group.move.to} prepares to take it over`;
+    const next = group.invites() ?? invitedBy(world.peers, key);
+    if (next !== undefined) return `${key}: ${preparing(next).text}`;
     if (group.conflict !== undefined) return `${key}: two nodes run it, and one of them is about to stop it`;
     if (moving(here)) return `${key} is ${here} on ${world.self}${noted(group.runner.note())}`;
     for (const peer of world.peers.filter(isLive)) {
@@ -60,6 +62,10 @@ function firstUnrest(groups: readonly GroupClaim[], reports: Reports, world: Wor
       return `${key} is about to start on ${group.claim.owner}`;
   }
   return undefined;
+}
+
+function invitedBy(peers: readonly Peer[], key: string): string | undefined {
+  return peers.find((peer) => isLive(peer) && peer.report?.moves?.has(key))?.report?.moves?.get(key);
 }
 
 function noted(reason: string | undefined): string {

@@ -12,8 +12,9 @@ import {
 } from "../../ports/index.js";
 import { movesAfter } from "./rules/node-scores.js";
 import { isClone } from "./rules/situation.js";
+import type { Wish } from "../runner/maintenance.js";
 import type { OperationInit } from "../runner/operation.js";
-import { Runner, type RunnerInit, type Wish } from "../runner/runner.js";
+import { Runner, type RunnerInit } from "../runner/runner.js";
 
 const PROMOTED = "!promoted";
 
@@ -182,7 +183,7 @@ class PromotionRunner extends Runner {
 
   override adopt(): void {
     this.raisedBy.add(this.key);
-    this.copy.promotion.wish("promoted");
+    this.copy.promotion.adopt();
   }
 
   override wanted(): Wish {

@@ -15,6 +15,7 @@ import { type Answer, groupsText, namedGroups, PendingRequests } from "../operat
 import { because, joined } from "../reason.js";
 import { mayRunUnheard, ownerGone, rivalFor, takeoverBlocker } from "../ownership/decide.js";
 import type { GroupClaim, GroupFacts, NextClaim } from "../ownership/group-claim.js";
+import { UNCONSTRAINED } from "../ownership/planned-change.js";
 import { hasLookedFor, heardElsewhere, isJoining, isReady, peerOf, type World } from "../ownership/world.js";
 import type { OperationInit } from "../runner/operation.js";
 import { Runner } from "../runner/runner.js";
@@ -98,7 +99,6 @@ export class HomeStrategy implements PlacementStrategy {
 /** Groups are independent of each other, and heartbeat's rule applies to each separately. */
 export function homeDirector(): Director {
   return {
-    rounds: 1,
     restarts: new Map(),
     stopBlocker: () => undefined,
     update: () => undefined,
@@ -106,6 +106,7 @@ export function homeDirector(): Director {
     runBlocker: () => undefined,
     reasonToKeepRunning: () => undefined,
     newOwnerWaits: () => false,
+    handoverTerms: () => UNCONSTRAINED,
   };
 }
 

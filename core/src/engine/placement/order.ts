@@ -3,7 +3,7 @@
 import { MUST_SCORE, type ClusterRecord, type PlacementGroup } from "../../ports/index.js";
 import { because, type Reason } from "../reason.js";
 import type { GroupClaim } from "../ownership/group-claim.js";
-import { isLive, type World } from "../ownership/world.js";
+import { isLive, peerOf, type World } from "../ownership/world.js";
 import { siteValue, worthOf } from "./rules/colocation.js";
 import { isMust, isOnEachNode, type Situation, type StartAfter } from "./rules/situation.js";
 import { promotedBy } from "./copies.js";
@@ -53,7 +53,7 @@ export class Order {
       if (others.some((other) => this.isUp(other))) continue;
       for (const later of this.followersOf(group, one)) {
         const node = this.world.order.find(
-          (at) => this.isStillOn(later, at, isMust(one)) && !this.isMaintained(later, at),
+          (at) => this.holdsUp(later, at, one) && !this.isMaintained(later, at),
         );
         if (node === undefined) continue;
         const text = `${one.start}, which starts after it, has not stopped on ${node} yet`;
@@ -66,6 +66,19 @@ export class Order {
     return raised === undefined ? undefined : this.stopBlocker(raised);
   }
 
+  /**
+   * The follower has not stopped on that node. Resources that it has left running for a handover count too, but do not delay a demotion; nor do the
+   * addresses that must outlast one.
+   */
+  private holdsUp(later: GroupClaim, node: string, one: StartAfter): boolean {
+    const { runner } = later;
+    const isThere = this.isStillOn(later, node, isMust(one));
+    if (node !== this.world.self) return isThere;
+    const mayStay = runner.wanted() === "stop" || runner.handover.servesByItself();
+    if (mayStay && runner.handover.awaitsDemotion()) return false;
+    return isThere || (isMust(one) && one.role === undefined && runner.handover.hasIdle());
+  }
+
   private promotable(name: string): Reason | undefined {
     const copy = this.groups.find((one) => nameOf(one) === name && one.runner.state() === "started");
     // If the copy is to stop, the groups that start after its promotion stop first.
@@ -76,9 +89,11 @@ export class Order {
 
   private waitsFor(group: GroupClaim, one: StartAfter): Reason | undefined {
     const needed = this.neededBy(group, one);
-    const runsOnOwner = needed.some((other) => this.isUp(other));
+    const runs = needed.some(
+      (other) => this.isUp(other) || (group.runningHere() && this.keepsServing(other)),
+    );
     const { after } = one;
-    if (isMust(one) && !runsOnOwner)
+    if (isMust(one) && !runs)
       return because("start-order", [after], `it starts only after ${after}, which does not run`);
     const coming = group.runningHere() ? undefined : needed.find((other) => this.isAboutToStart(other));
     return coming === undefined
@@ -87,48 +102,71 @@ export class Order {
   }
 
   /** The groups that `group` can depend on. Between two clones, each copy depends on the one on its own node. */
-  private neededBy(group: GroupClaim, one: StartAfter): readonly GroupClaim[] {
+  neededBy(group: GroupClaim, one: StartAfter): readonly GroupClaim[] {
     const needed = this.groups.filter((other) => isNeeded(other, one));
     return this.isOnEachNode(one) ? needed.filter((other) => nodeOf(other) === nodeOf(group)) : needed;
   }
 
-  private followersOf(group: GroupClaim, one: StartAfter): readonly GroupClaim[] {
+  followersOf(group: GroupClaim, one: StartAfter): readonly GroupClaim[] {
     const followers = this.groups.filter((other) => nameOf(other) === one.start);
     return this.isOnEachNode(one) ? followers.filter((other) => nodeOf(other) === nodeOf(group)) : followers;
   }
 
-  private isOnEachNode({ start, after }: StartAfter): boolean {
+  isOnEachNode({ start, after }: StartAfter): boolean {
     return isOnEachNode(this.ruleOf(start), this.ruleOf(after));
   }
 
-  private ruleOf(name: string): PlacementGroup | undefined {
+  ruleOf(name: string): PlacementGroup | undefined {
     return this.situation.groups.find((group) => group.name === name);
   }
 
   /** The group runs on its owner, and is not about to stop. */
-  private isUp(group: GroupClaim): boolean {
+  isUp(group: GroupClaim): boolean {
     const { owner } = group.claim;
     if (owner === undefined || !isReadyNode(owner, this.world)) return false;
     return reportOn(group, owner, this.world)?.state === "started";
   }
 
-  private isAboutToStart(group: GroupClaim): boolean {
-    const { owner } = group.claim;
-    if (owner === undefined || !isReadyNode(owner, this.world) || this.isUp(group)) return false;
-    if (this.isMaintained(group, owner)) return false;
+  /** The group is not up, but followers that run need not stop: it is handed over without interruption, or its owner has not reported yet. */
+  keepsServing(group: GroupClaim): boolean {
+    const { runner, spec, claim } = group;
+    const owner = peerOf(this.world, claim.owner ?? "");
+    if (runner.keepsServing() || (owner?.state === "active" && owner.report === undefined)) return true;
+    // A node that does not hand the group over reports it as stopping, unless its version is older.
+    const isWhole = spec.copyOf === undefined && runner.handover.isWhole();
+    if (isWhole && group.report().state === "started") return true;
+    return this.world.peers.filter(isLive).some(({ report }) => {
+      if (report?.serves === undefined) return false;
+      return (
+        report.serves.includes(spec.key) || (isWhole && report.groups.get(spec.key)?.state === "started")
+      );
+    });
+  }
+
+  isAboutToStart(group: GroupClaim): boolean {
+    return this.isDue(group) && this.runBlocker(group) === undefined;
+  }
+
+  /** The group does not run on its owner, which will start it when the order allows. */
+  isDue(group: GroupClaim): boolean {
+    const { owner = "" } = group.claim;
+    if (!this.isToRun(group) || this.isUp(group)) return false;
     const report = reportOn(group, owner, this.world);
-    const isHopeless = report?.failed === true || report?.down === true || report?.state === "failed";
-    return !isHopeless && this.runBlocker(group) === undefined;
+    return report?.failed !== true && report?.down !== true && report?.state !== "failed";
+  }
+
+  isInStandby(): boolean {
+    return this.record.modes[this.world.self] === "standby";
   }
 
   /** The group is in maintenance on that node, so nothing will stop it there, and waiting for that would never end. */
-  private isMaintained(group: GroupClaim, node: string): boolean {
+  isMaintained(group: GroupClaim, node: string): boolean {
     const { maintenance, modes } = this.record;
     return maintenance === "cluster" || maintenance.includes(nameOf(group)) || modes[node] === "maintenance";
   }
 
   /** `anyhow`: the group counts while it is in any state but stopped; otherwise only while it is stopping. */
-  private isStillOn(group: GroupClaim, node: string, anyhow: boolean): boolean {
+  isStillOn(group: GroupClaim, node: string, anyhow: boolean): boolean {
     const peer = this.world.peers.find(({ name }) => name === node);
     if (peer !== undefined && !isLive(peer)) return false;
     const state = reportOn(group, node, this.world)?.state ?? "stopped";
@@ -170,7 +208,8 @@ export class Order {
       if (value === undefined) continue;
       const near = this.world.order.filter((node) => siteValue(node, bond.by, this.situation) === value);
       for (const one of this.groups.filter((candidate) => nameOf(candidate) === other)) {
-        const node = near.find((at) => this.isStillOn(one, at, true));
+        const isIdle = (at: string): boolean => at === this.world.self && one.runner.handover.hasIdle();
+        const node = near.find((at) => this.isStillOn(one, at, true) || isIdle(at));
         if (node !== undefined)
           return because("apart", [other, node], `${other}, from which it is kept apart, is on ${node} yet`);
       }
@@ -189,6 +228,6 @@ function nodeOf({ spec, claim }: GroupClaim): string | undefined {
   return spec.copyOf === undefined ? claim.owner : spec.home;
 }
 
-function nameOf({ spec }: GroupClaim): string {
+export function nameOf({ spec }: GroupClaim): string {
   return spec.copyOf ?? spec.key;
 }

@@ -125,16 +125,15 @@ function outcomeOf(change: RecordChange, groups: readonly GroupView[]): Answer {
     }
     case "wish": {
       const { kind, group: name, node } = change.wish;
-      const meant = groups.filter(
-        ({ key, copyOf, resources }) =>
-          key === name || copyOf === name || resources.some((resource) => resource.name === name),
-      );
+      const named = viewsOf(name, groups);
+      const promotes = kind === "move" && named.some(({ promotable }) => promotable);
+      const meant = promotes ? named.filter(({ role }) => role === "promoted") : named;
       const owners = meant.flatMap(({ owner }) => owner ?? []);
       const where = owners.length === 0 ? "nowhere" : `on ${owners.join(", ")}`;
       const ok = kind === "ban" || meant.some(({ owner, state }) => owner === node && state === "started");
       return {
         ok,
-        reason: `${name} runs ${where}${ok ? "" : `: ${meant[0]?.why ?? "it is not known why"}`}`,
+        reason: `${name} ${promotes ? "is promoted" : "runs"} ${where}${ok ? "" : `: ${meant[0]?.why ?? "it is not known why"}`}`,
       };
     }
     case "clear":
@@ -147,6 +146,14 @@ function outcomeOf(change: RecordChange, groups: readonly GroupView[]): Answer {
     case "configuration":
       return { ok: true, reason: "it is recorded on every node" };
   }
+}
+
+/** The group, or its copies. `name` may be that of a resource. */
+function viewsOf(name: string, groups: readonly GroupView[]): readonly GroupView[] {
+  return groups.filter(
+    ({ key, copyOf, resources }) =>
+      key === name || copyOf === name || resources.some((resource) => resource.name === name),
+  );
 }
 
 function modeOutcome(
@@ -193,16 +200,25 @@ export function recordedBy(
   }
 }
 
-/** A move without a target bans the group from the node where it runs, so that it goes to the next one. */
+/** A move without a target bans the group from the node where it runs, so that it goes to the next one. A primary goes to its only standby. */
 function moved(
   { group, to, forMs }: Extract<OperatorRequest, { readonly kind: "move" }>,
   groups: readonly GroupView[],
 ): RecordChange | { readonly refused: string } {
   const lasts = forMs === undefined ? {} : { forMs };
   if (to !== undefined) return { kind: "wish", wish: { kind: "move", group, node: to, ...lasts } };
-  const isMeant = ({ key, resources }: GroupView): boolean =>
-    key === group || resources.some(({ name }) => name === group);
-  const node = groups.find(isMeant)?.owner;
+  const meant = viewsOf(group, groups);
+  if (meant.some(({ copyOf }) => copyOf !== undefined)) {
+    const spare = meant.filter(({ promotable, role, state }) => promotable && !role && state === "started");
+    const [only] = spare;
+    if (only !== undefined && spare.length === 1)
+      return { kind: "wish", wish: { kind: "move", group, node: only.home, ...lasts } };
+    const advice = meant[0]?.promotable
+      ? `move ${group} NODE\` promotes the copy on one`
+      : `ban ${group} NODE\` keeps it from one`;
+    return { refused: `${group} runs on many nodes; \`systole ${advice}` };
+  }
+  const node = meant[0]?.owner;
   if (node === undefined)
     return { refused: `${group} runs nowhere, so it cannot be moved away; name a node` };
   return { kind: "wish", wish: { kind: "ban", group, node, ...lasts } };
@@ -263,7 +279,7 @@ function moveProblem(
 ): Refusal | undefined {
   if (never?.includes(node) === true)
     return { refused: `${name} is never to run on ${node}: its configuration says so` };
-  if (clone !== undefined || promotable !== undefined)
+  if (clone !== undefined && promotable === undefined)
     return {
       refused: `${name} runs on many nodes, and is not moved; \`systole ban ${name} NODE\` keeps it from one`,
     };
@@ -295,7 +311,14 @@ export function obstacleTo(change: RecordChange, changed: Changed): string | und
   if (standing === "standby" && record.modes[node] === undefined) return undefined;
   const why = whyNotPlaced(rules, state, group, node);
   if (why === undefined) return undefined;
-  return whyItStays(changed, { group }) ?? `${group} cannot run on ${node}: ${why}`;
+  return (
+    whyItStays(changed, { group }) ??
+    `${group} cannot ${isPromotable(group, rules) ? "be promoted" : "run"} on ${node}: ${why}`
+  );
+}
+
+function isPromotable(group: string, { groups }: PlacementRules): boolean {
+  return groups.some(({ name, promotable }) => name === group && promotable !== undefined);
 }
 
 /** Why the first matching group that is in maintenance cannot move. */

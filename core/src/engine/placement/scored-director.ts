@@ -34,7 +34,8 @@ import { placeOf, promotedBy } from "./copies.js";
 import { assignmentBlocker, isReadyNode, type Known, stateOf } from "./cluster-facts.js";
 import { obstacleTo } from "./recorded-wishes.js";
 import { Order } from "./order.js";
-import { LIMITS } from "../limits.js";
+import { HandoverOrder } from "./handover-order.js";
+import { type HandoverTerms, UNCONSTRAINED } from "../ownership/planned-change.js";
 
 export interface DirectorInit {
   readonly rules: () => PlacementRules;
@@ -49,8 +50,6 @@ export interface DirectorInit {
 const RESTARTED = because("operator", [], "an operator restarts it");
 
 export class ScoredDirector implements Director {
-  /** Groups depend on each other, so a claim on one may change the decision for another. */
-  readonly rounds = LIMITS.decisionRounds;
   coordinator: string | undefined;
   /** Groups on this node that an operator restarts, each after the groups that start after it have stopped. */
   readonly restarts = new Map<string, "waits" | "begun">();
@@ -62,6 +61,7 @@ export class ScoredDirector implements Director {
   // Caches, which are not part of the snapshot.
   #byKey: ReadonlyMap<string, GroupClaim> | undefined;
   #order: Order | undefined;
+  #handoverOrder: HandoverOrder | undefined;
   #situated:
     | { readonly rules: PlacementRules; readonly record: ClusterRecord; readonly situation: Situation }
     | undefined;
@@ -73,6 +73,7 @@ export class ScoredDirector implements Director {
     this.world = world;
     this.#byKey = undefined;
     this.#order = new Order(groups, world, this.situation(), this.init.record());
+    this.#handoverOrder = new HandoverOrder(this.#order, groups, world, this.situation());
     this.noteReady(world);
     const coordinator = coordinatorOf(world);
     if (coordinator !== this.coordinator) {
@@ -140,7 +141,11 @@ export class ScoredDirector implements Director {
 
   stopBlocker(key: string): Reason | undefined {
     const group = this.find(key);
-    return group === undefined ? undefined : this.order()?.stopBlocker(group);
+    return group && (this.order()?.stopBlocker(group) ?? this.#handoverOrder?.holdsCopy(group));
+  }
+
+  handoverTerms(): HandoverTerms {
+    return this.#handoverOrder ?? UNCONSTRAINED;
   }
 
   /** Why a group does not run on its owner, another node, as far as this node can tell. */

@@ -127,7 +127,7 @@ export class ScoredStrategy implements PlacementStrategy {
     const followed = Math.min(this.follows, ...[...this.told.values()].map((one) => one.follows));
     this.requests.advance(
       { settled: this.settled || (coordinator?.settled ?? 0), followed },
-      owned.view,
+      () => this.view(owned.view()),
       nowMs,
     );
   }
@@ -199,7 +199,7 @@ export class ScoredStrategy implements PlacementStrategy {
 
   /** Returns whether the request was handled as a change of the record. */
   private requested(id: number, request: OperatorRequest, owned: Owned, nowMs: number): boolean {
-    const recorded = recordedBy(request, this.init.self, () => owned.view().groups);
+    const recorded = recordedBy(request, this.init.self, () => this.view(owned.view()).groups);
     if (recorded === undefined) return false;
     if ("refused" in recorded) this.requests.refuse(id, recorded.refused);
     else this.requests.ask(id, recorded, nowMs);

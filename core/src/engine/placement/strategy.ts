@@ -12,6 +12,7 @@ import type {
   PolicyView,
 } from "../../ports/index.js";
 import type { GroupClaim, GroupFacts, NextClaim } from "../ownership/group-claim.js";
+import type { HandoverTerms } from "../ownership/planned-change.js";
 import type { World } from "../ownership/world.js";
 import type { OperationInit } from "../runner/operation.js";
 import type { Followers } from "../runner/restarts.js";
@@ -20,8 +21,6 @@ import type { Reason } from "../reason.js";
 
 /** Answers ownership's questions about each group in every step. */
 export interface Director extends Followers {
-  /** How often groups are decided in one step at most. More than once when groups depend on each other. */
-  readonly rounds: number;
   /** Called before groups are decided. */
   update(groups: readonly GroupClaim[], world: World): void;
   /** The claim that this node must make for a group, or what must be waited for. Undefined: the group is where it should be. */
@@ -32,6 +31,8 @@ export interface Director extends Followers {
   reasonToKeepRunning(key: string): Reason | undefined;
   /** The group's new owner is another node, which waits for this one to stop it, although this node is in maintenance. */
   newOwnerWaits(key: string): boolean;
+  /** What the constraints between groups demand of a planned change. */
+  handoverTerms(): HandoverTerms;
 }
 
 /** The parts of the configuration that decide where groups run. */
@@ -45,7 +46,7 @@ export interface Owned {
   readonly groups: readonly GroupClaim[];
   /** What this node knows now. */
   readonly world: () => World;
-  /** Moves a group to a node, as soon as that node is prepared. */
+  /** Gives a group to a node. */
   readonly move: (group: GroupClaim, to: string, why: Reason) => void;
   readonly view: () => PolicyView;
 }

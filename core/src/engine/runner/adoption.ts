@@ -1,21 +1,32 @@
 // A group that an earlier daemon of this node has left running. It counts as started while its resources are checked and given to their agents again.
+// Nothing is started: some agents demote a primary at `start`, or send a mail.
 import type { Member } from "./member.js";
 import type { NextStep } from "./operation.js";
 
 export class Adoption {
   underWay = false;
+  private unmonitored: readonly string[] = [];
 
   constructor(private readonly members: readonly Member[]) {}
+
+  /** `unmonitored`: names of resources that run although their status has never said so. */
+  begin(unmonitored: readonly string[]): void {
+    this.underWay = true;
+    this.unmonitored = unmonitored;
+  }
+
+  isUnmonitored({ name }: Member): boolean {
+    return this.underWay && this.unmonitored.includes(name);
+  }
 
   /** The next step of the adoption, which goes on in maintenance too. Undefined: no group is being adopted, or the adoption is complete. */
   next(): NextStep {
     if (!this.underWay) return undefined;
     const unseen = this.members.find(({ state }) => state === "unknown");
     if (unseen !== undefined) return [unseen, "look"];
-    // A start changes nothing for a resource that runs. It tells the agent to watch over it.
     const unwatched = this.members.find(({ confirmed }) => !confirmed);
     this.underWay = unwatched !== undefined;
-    return unwatched && [unwatched, "start"];
+    return unwatched && [unwatched, "adopt"];
   }
 
   /**

@@ -1,48 +1,136 @@
-// The resources of one group during a planned move. Before the group moves, the next node starts the resources that can run on two nodes at once, such
-// as nginx. The last node keeps them running for open connections, and stops them when the next node has started the group.
+// What the stages of a planned change mean for the resources of one group. ownership/planned-change.ts has the stages, and decides which one applies.
+// A resource is idle while it runs without serving its group: prepared on the new node, or released on the old one.
 import type { OperationResult } from "../../ports/index.js";
 import type { Member } from "./member.js";
-import type { NextStep, Operation } from "./operation.js";
+import type { CurrentOperation, NextStep, Operation } from "./operation.js";
 
-/** `next`: the group is about to move to this node. `last`: it leaves this node, and its next node is prepared but has not started it yet. */
-export type HandoverPart = "next" | "last" | "none";
+export type Stage =
+  | "none"
+  | "awaiting-claim"
+  | "demoting"
+  | "offered"
+  | "released"
+  | "draining"
+  | "stopping"
+  | "cut"
+  | "invited"
+  | "preparing";
+
+/** What the next daemon of this node needs to go on with a planned change. */
+export interface LeftHandover {
+  readonly stage: Stage;
+  readonly to: string | undefined;
+  /** Names of the idle resources. */
+  readonly idle: readonly string[];
+}
 
 export class Handover {
-  part: HandoverPart = "none";
+  stage: Stage = "none";
+  /** The owner of the group when the stage began. */
+  to: string | undefined;
+  /** The time limit of the stage. */
+  untilMs = Number.POSITIVE_INFINITY;
+  private isDraining = false;
+  /** The `drain` operations that have not ended, by id: whether each is that of an address. */
+  private readonly drains = new Map<number, boolean>();
 
-  constructor(private readonly members: readonly Member[]) {}
+  constructor(
+    private readonly members: readonly Member[],
+    private readonly operation: CurrentOperation,
+  ) {}
 
-  /** Returns whether something has changed. */
-  change(part: HandoverPart): boolean {
-    if (part === this.part) return false;
-    if (part === "next" || this.part === "next") for (const member of this.members) member.prepared = false;
-    this.part = part;
-    return true;
+  isIn(...stages: readonly Stage[]): boolean {
+    return stages.includes(this.stage);
+  }
+
+  enter(stage: Stage, to: string | undefined, untilMs: number): void {
+    Object.assign(this, { stage, to, untilMs });
+    for (const member of this.members) member.prepared = false;
+    this.operation.cancel(["prepare"]);
+    this.drain(stage === "draining");
+  }
+
+  /** Begins or ends the drain of all resources that run. They drain at the same time, beside the group's other operations. */
+  drain(on: boolean): void {
+    if (on === this.isDraining) return;
+    this.isDraining = on;
+    for (const id of this.drains.keys()) this.operation.cancelUntracked(id);
+    this.drains.clear();
+    for (const member of on ? this.members : []) {
+      const runs = member.isIdle || (member.state === "started" && !member.isAddress);
+      if (runs) this.drains.set(this.operation.runUntracked(member, "drain"), member.isAddress);
+    }
+  }
+
+  /** Returns whether the operation that has ended was a drain of this group. */
+  drained(id: number): boolean {
+    return this.drains.delete(id);
+  }
+
+  /** An address of the group is being handed over, and has not drained yet. */
+  hasConnections(): boolean {
+    if (this.stage === "draining") return [...this.drains.values()].includes(true);
+    return this.isIn("awaiting-claim", "offered", "released") && this.hasAddress();
+  }
+
+  /** An address of the group can be handed over. */
+  hasAddress(): boolean {
+    return this.able().some(({ isAddress }) => isAddress);
+  }
+
+  hasIdle(): boolean {
+    return this.members.some(({ isIdle }) => isIdle);
+  }
+
+  /** The first resource that cannot run on two nodes. It and those after it stop before they start elsewhere. */
+  firstUnable(): string | undefined {
+    return this.members[this.able().length]?.name;
+  }
+
+  /** The group has resources, and all of them can run on two nodes, so a planned move does not interrupt it. */
+  isWhole(): boolean {
+    return this.members.length > 0 && this.firstUnable() === undefined;
+  }
+
+  /** The connections of its addresses end at a service of its own, which can be handed over. */
+  servesByItself(): boolean {
+    return this.isWhole() && this.members.some(({ isAddress }) => !isAddress);
   }
 
   /** Also true when an agent could not prepare its resource: the move does not wait for it. */
   isPrepared(): boolean {
     return (
-      this.part === "next" &&
+      this.stage === "preparing" &&
       this.members.every(({ state }) => state === "stopped") &&
       this.able().every(({ prepared }) => prepared)
     );
   }
 
+  /** The resource is one of the addresses at the head of the group, which stay until the primary is demoted. */
+  keeps(member: Member): boolean {
+    const upTo = this.members.slice(0, this.members.indexOf(member) + 1);
+    return this.stage === "demoting" && upTo.every(({ isAddress }) => isAddress);
+  }
+
+  /** Nothing runs but what must outlast the demotion. */
+  awaitsDemotion(): boolean {
+    const isReady = (member: Member): boolean => member.state === "stopped" || this.keeps(member);
+    return this.stage === "demoting" && (this.servesByItself() || this.members.every(isReady));
+  }
+
   /** The next step of a stopped group. */
   next(): NextStep {
-    if (this.part === "next") {
-      const unprepared = this.able().find(({ prepared }) => !prepared);
-      return unprepared && [unprepared, "prepare"];
-    }
-    if (this.part === "last") return undefined;
-    const idle = this.members.findLast(({ isIdle }) => isIdle);
+    const unprepared = this.stage === "preparing" ? this.able().find(({ prepared }) => !prepared) : undefined;
+    if (unprepared !== undefined) return [unprepared, "prepare"];
+    const idle = this.isIn("stopping", "cut") ? this.members.findLast(({ isIdle }) => isIdle) : undefined;
     return idle && [idle, "quit"];
   }
 
-  /** Some resources run on without serving, and others were stopped, such as the address: no client is connected any more. */
-  isCut(): boolean {
-    return this.members.some(({ isIdle }) => isIdle) && !this.members.every(({ isIdle }) => isIdle);
+  /** A prepared address is started after the services, so that it attracts no clients if one of them does not start. Undefined: the usual order. */
+  nextToStart(): Member | undefined {
+    const isPreparedAddress = ({ isAddress, isIdle, prepared }: Member): boolean =>
+      isAddress && isIdle && prepared;
+    return this.able().find((member) => !member.isStarted() && !isPreparedAddress(member));
   }
 
   /**
@@ -51,7 +139,7 @@ export class Handover {
    */
   nextToRelease(last: Member): Member | undefined {
     const able = this.able();
-    if (this.part !== "last" || !able.includes(last) || able.some(({ mustStop }) => mustStop))
+    if (this.stage !== "released" || !able.includes(last) || able.some(({ mustStop }) => mustStop))
       return undefined;
     return able.find(({ state }) => state === "started");
   }
@@ -60,8 +148,8 @@ export class Handover {
   ended({ member, step, cancelled }: Operation, result: OperationResult): void {
     if (step === "prepare") {
       member.prepared = !cancelled;
-      // An operation that was cancelled may have started it all the same.
-      member.isIdle = result.ok || cancelled;
+      // A service may run in part after a failure. The agent of an address says whether it has added it.
+      member.isIdle = cancelled || !member.isAddress || (result.ok && result.idle === true);
       return;
     }
     const isReleased = result.ok && result.state === "stopped";
@@ -71,12 +159,17 @@ export class Handover {
     member.state = isReleased ? "stopped" : "started";
   }
 
-  /** The resource was started for the group, or stopped. */
-  forget(member: Member): void {
-    if (member.state === "started" && this.part === "next") this.part = "none";
-    member.isIdle = false;
-    member.prepared = false;
-    member.mustStop = false;
+  /** Undefined: no planned change is under way. */
+  left(): LeftHandover | undefined {
+    const { stage, to } = this;
+    const idle = this.members.filter(({ isIdle }) => isIdle).map(({ name }) => name);
+    return stage === "none" ? undefined : { stage, to, idle };
+  }
+
+  /** Called before the first step. A drain begins anew, once the resources are checked. */
+  adopt({ stage, to, idle }: LeftHandover, untilMs: number): void {
+    if (stage !== "draining") Object.assign(this, { stage, to, untilMs });
+    for (const member of this.members) member.isIdle = idle.includes(member.name);
   }
 
   /** The resources before the first one that cannot run on two nodes, because the resources after it need it. */

@@ -24,7 +24,8 @@ export class Member {
   readonly rules: RecoveryRules;
   readonly failures: FailureCount;
   readonly canWarm: boolean;
-  readonly canHandOver: boolean;
+  readonly isAddress: boolean;
+  canHandOver: boolean;
   state: RunState = "unknown";
   reason: string | undefined;
   /** The runner has started it since the group was last told to run. A resource that was only found running has not announced its address. */
@@ -52,6 +53,7 @@ export class Member {
     this.rules = rulesOf(spec);
     this.failures = new FailureCount(this.rules);
     this.canWarm = spec.canWarm === true;
+    this.isAddress = spec.isAddress === true;
     this.canHandOver = spec.canHandOver === true;
     this.silentStatus = spec.silentStatus === true;
     const { monitorEveryMs } = this.rules;
@@ -67,19 +69,42 @@ export class Member {
   /** Processes a status. Returns true when it does not report "running" and never has, so that it must be ignored. */
   noteStatus(result: OperationResult): boolean {
     if (!result.ok) return false;
-    this.isIdle = result.idle === true;
+    // Most agents of services do not know that theirs is idle, and report it as running.
+    this.isIdle = result.idle === true || (this.isIdle && !this.isAddress && result.state !== "stopped");
     if (result.state === "running") this.seenRunning = true;
     return this.silentStatus && !this.seenRunning;
   }
 
+  /** Whether a status that `noteStatus` has processed means that the resource does not serve its group. */
+  isFoundStopped(result: OperationResult): boolean {
+    return result.ok && (result.state === "stopped" || this.isIdle);
+  }
+
+  isStarted(): boolean {
+    return this.state === "started" && this.confirmed;
+  }
+
+  /** A start or a stop has succeeded. */
+  settle(state: "started" | "stopped"): void {
+    this.state = state;
+    this.confirmed = state === "started";
+    this.reason = undefined;
+    this.ignored = false;
+    this.warmed = false;
+    this.isIdle = false;
+    this.prepared = false;
+    this.mustStop = false;
+  }
+
   /** Infinity while the resource is not monitored. */
   nextMonitorMs(): number {
-    return this.state === "started" && this.confirmed ? this.monitorAtMs : Number.POSITIVE_INFINITY;
+    return this.isStarted() ? this.monitorAtMs : Number.POSITIVE_INFINITY;
   }
 
   /** Applies changed rules to a resource that keeps running. Its failures stay counted. */
   changeRules(spec: GroupMember, nowMs: number): void {
-    const { rules, everyMs } = new Member(spec);
+    const { rules, everyMs, canHandOver } = new Member(spec);
+    this.canHandOver = canHandOver;
     Object.assign(this.rules, rules);
     if (everyMs === this.everyMs) return;
     this.everyMs = everyMs;

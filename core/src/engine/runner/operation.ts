@@ -1,5 +1,5 @@
 // The operation that is running for a group. There is at most one; it can be cancelled, and is answered exactly once.
-import type { AgentOrder, PolicyOutput, ResourceAction, RunState } from "../../ports/index.js";
+import type { AgentAction, AgentOrder, PolicyOutput, ResourceAction, RunState } from "../../ports/index.js";
 import type { Member } from "./member.js";
 
 /**
@@ -10,6 +10,7 @@ export type Step =
   | "look"
   | "monitor"
   | "start"
+  | "adopt"
   | "stop"
   | "warm"
   | "prepare"
@@ -21,10 +22,11 @@ export type Step =
 export type NextStep = readonly [Member, Step] | undefined;
 
 /** The action of the agent in each step. */
-const ACTIONS: Readonly<Record<Step, ResourceAction>> = {
+const ACTIONS: Readonly<Record<Step, AgentAction>> = {
   look: "status",
   monitor: "status",
   start: "start",
+  adopt: "adopt",
   stop: "stop",
   warm: "warm",
   prepare: "warm",
@@ -85,19 +87,31 @@ export class CurrentOperation {
     this.init.emit({ kind: "agent.cancel", id: current.id });
   }
 
-  /** Runs an action beside the current operation. Its result is ignored. */
-  runUntracked(member: Member, action: ResourceAction): void {
-    this.ask(member, action, this.init.nextId());
+  /** Runs an action beside the current operation. Returns its id; its result is ignored. */
+  runUntracked(member: Member, action: AgentAction): number {
+    const id = this.init.nextId();
+    this.ask(member, action, id);
+    return id;
+  }
+
+  cancelUntracked(id: number): void {
+    this.init.emit({ kind: "agent.cancel", id });
+  }
+
+  /** A drain does not have the resource's own limit of a stop, which may be short. */
+  private timeoutOf({ rules }: Member, action: AgentAction): number {
+    if (action === "drain") return this.init.timeoutMs.stop;
+    const limited = action === "adopt" ? "start" : action;
+    return rules.operationTimeoutMs[limited] ?? this.init.timeoutMs[limited];
   }
 
   private ask(
     member: Member,
-    action: ResourceAction,
+    action: AgentAction,
     id: number,
     { urgent = false, restarts = false, handover = false }: Partial<AgentOrder> = {},
   ): void {
-    const timeoutMs = member.rules.operationTimeoutMs[action] ?? this.init.timeoutMs[action];
-    const order = { id, resource: member.name, action, timeoutMs };
+    const order = { id, resource: member.name, action, timeoutMs: this.timeoutOf(member, action) };
     const how = { ...(urgent && { urgent }), ...(restarts && { restarts }), ...(handover && { handover }) };
     this.init.emit({ kind: "agent.run", ...order, ...how });
   }

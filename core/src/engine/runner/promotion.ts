@@ -1,6 +1,6 @@
 // Decides which resources of a group are promoted and demoted on this node. Resources are promoted in order after all of them have started, and
 // demoted in the reverse order before any of them stops.
-import type { EngineEvent, GroupSpec, OperationResult } from "../../ports/index.js";
+import { type EngineEvent, type GroupSpec, MUST_SCORE, type OperationResult } from "../../ports/index.js";
 import type { Member } from "./member.js";
 import type { Operation } from "./operation.js";
 import type { MemberEvent, Recovery } from "./recovery.js";
@@ -66,6 +66,12 @@ export class Promotion {
     return true;
   }
 
+  /** An earlier daemon of this node has left the group promoted. That counts until a status says otherwise. */
+  adopt(): void {
+    this.wished = "promoted";
+    for (const { name } of this.members) this.standings.set(name, "promoted");
+  }
+
   /** The group should stop, which ends the request for a role. */
   forgetWish(): void {
     this.wished = "started";
@@ -88,6 +94,9 @@ export class Promotion {
 
   /** How suitable this node is for promoting the group: the lowest score that an agent reports. Undefined: none reports a score. */
   score(): number | undefined {
+    // An adopted primary must not lose its place before its agents were asked.
+    if (this.role() === "promoted" && this.members.some(({ state }) => state === "unknown"))
+      return MUST_SCORE - 1;
     return this.scores.size === 0 ? undefined : Math.min(...this.scores.values());
   }
 
@@ -136,7 +145,7 @@ export class Promotion {
   handleResult(operation: Operation, result: OperationResult, nowMs: number): OperationResult | undefined {
     const { member, step, cancelled } = operation;
     if (!this.standings.has(member.name)) return result;
-    this.learnScore(member, result);
+    if (step !== "adopt") this.learnScore(member, result);
     switch (step) {
       case "promote":
         this.promoted(operation, result, nowMs);
@@ -144,6 +153,8 @@ export class Promotion {
       case "demote":
         this.demoted(member, result, nowMs);
         return undefined;
+      case "adopt":
+        return result;
       case "monitor":
         return cancelled ? undefined : this.monitored(member, result, nowMs);
       default:

@@ -208,7 +208,8 @@ export function faultOf(result: OperationResult): string | undefined {
   if (!result.ok)
     return result.kind === "timeout" ? `its monitor timed out: ${result.reason}` : result.reason;
   if (result.state === "running") return undefined;
-  return result.state === "stopped"
-    ? "it is not running any more"
-    : (result.reason ?? "it runs, and does not work");
+  return (
+    result.reason ??
+    (result.state === "stopped" ? "it is not running any more" : "it runs, and does not work")
+  );
 }

@@ -1,11 +1,35 @@
-// Changes the resources of a group while it runs. Resources before the first difference keep running; those after it are replaced once they have
+// Changes the resources of a group while it runs. Resources that do not depend on the change keep running; the others are replaced once they have
 // stopped.
 import type { GroupMember, OperationResult } from "../../ports/index.js";
 import { Member } from "./member.js";
 
+type Named = Pick<GroupMember, "name" | "isAddress">;
+
+/**
+ * The names of the resources that keep running when a group changes. A resource depends on the services before it, and on no address: addresses come
+ * and go by themselves. `isSame`: the definition of the resource has not changed.
+ */
+export function undisturbed<Before extends Named, After extends Named>(
+  before: readonly Before[],
+  after: readonly After[],
+  isSame: (one: Before, other: After) => boolean,
+): ReadonlySet<string> {
+  const kept = new Set<string>();
+  const services = (members: readonly Named[]): readonly string[] =>
+    members.filter(({ isAddress }) => isAddress !== true).map(({ name }) => name);
+  for (const [index, member] of after.entries()) {
+    const formerIndex = before.findIndex(({ name }) => name === member.name);
+    const former = before[formerIndex];
+    if (former === undefined || !isSame(former, member)) continue;
+    const [needed, needs] = [services(before.slice(0, formerIndex)), services(after.slice(0, index))];
+    if (needed.length === needs.length && needs.every((name) => kept.has(name))) kept.add(member.name);
+  }
+  return kept;
+}
+
 export class Replacement {
-  /** The new resources, which replace all from index `from` on. */
-  private next: { readonly from: number; readonly members: readonly Member[] } | undefined;
+  /** All resources of the changed group. Those of `members` that are not among them must stop first. */
+  private next: readonly Member[] | undefined;
   /** Resources that a change has added and that have never run here, by name. */
   private readonly untried = new Map<string, GroupMember>();
 
@@ -14,43 +38,56 @@ export class Replacement {
 
   /**
    * Plans the change to `resources`. `former`: resources whose definition changed under the same name, and the name that each old one has until it
-   * has stopped. Returns the index of the first resource that must stop. Undefined: none.
+   * has stopped. Returns whether a resource must stop or start.
    */
-  plan(
-    resources: readonly GroupMember[],
-    former: Readonly<Record<string, string>>,
-    nowMs: number,
-  ): number | undefined {
-    const from = this.firstDifference(resources, former);
-    for (const [index, spec] of resources.slice(0, from).entries()) {
-      if (this.untried.has(spec.name)) this.untried.set(spec.name, spec);
-      else this.members[index]?.changeRules(spec, nowMs);
-    }
-    this.next = undefined;
-    if (from === this.members.length && from === resources.length) return undefined;
-    for (const member of this.members.slice(from)) {
+  plan(resources: readonly GroupMember[], former: Readonly<Record<string, string>>, nowMs: number): boolean {
+    const kept = undisturbed(
+      this.members,
+      resources,
+      (member, spec) =>
+        !this.replaces(member) && member.agent === spec.agent && !Object.hasOwn(former, spec.name),
+    );
+    this.next = resources.map((spec) => {
+      const member = kept.has(spec.name) ? this.members.find(({ name }) => name === spec.name) : undefined;
+      const isUntried = member === undefined || this.untried.has(spec.name);
+      if (isUntried) this.untried.set(spec.name, spec);
+      else member.changeRules(spec, nowMs);
+      // Until a new resource has run once, a failure only leads to another attempt, whatever its rules say.
+      return member ?? new Member({ ...spec, rules: { ...spec.rules, onFail: "restart" } });
+    });
+    const replaced = this.members.filter((member) => this.replaces(member));
+    for (const member of replaced) {
       member.name = former[member.name] ?? member.name;
       if ((member.warmed || member.isIdle) && member.state === "stopped") member.state = "stopping";
     }
-    const added = resources.slice(from);
-    for (const spec of added) this.untried.set(spec.name, spec);
-    // Until a new resource has run once, a failure only leads to another attempt, whatever its rules say.
-    const members = added.map((spec) => new Member({ ...spec, rules: { ...spec.rules, onFail: "restart" } }));
-    this.next = { from, members };
-    return from;
+    if (replaced.length > 0 || kept.size < resources.length) return true;
+    this.complete();
+    return false;
   }
 
-  /** Undefined: nothing is being replaced. */
-  stopsFrom(): number | undefined {
-    return this.next?.from;
+  isUnderWay(): boolean {
+    return this.next !== undefined;
+  }
+
+  /** The resource must stop because of a change. */
+  replaces(member: Member): boolean {
+    return this.next?.includes(member) === false;
+  }
+
+  /** Some resources run, and the others are addresses that a change removes or adds. */
+  changesOnlyAddresses(): boolean {
+    const changing = this.members.filter((member) => !member.isStarted());
+    const isChanged = (member: Member): boolean => this.replaces(member) || this.untried.has(member.name);
+    if (changing.length === 0 || changing.length === this.members.length) return false;
+    return changing.every((member) => member.isAddress && isChanged(member));
   }
 
   /** Replaces the resources if the old ones have stopped. Returns whether it did. */
   complete(): boolean {
     const { next } = this;
     if (next === undefined) return false;
-    if (this.members.some(({ state }, index) => index >= next.from && state !== "stopped")) return false;
-    this.members.splice(next.from, this.members.length, ...next.members);
+    if (this.members.some((member) => this.replaces(member) && member.state !== "stopped")) return false;
+    this.members.splice(0, this.members.length, ...next);
     this.next = undefined;
     return true;
   }
@@ -66,17 +103,5 @@ export class Replacement {
     this.untried.delete(member.name);
     member.changeRules(spec, nowMs);
     return undefined;
-  }
-
-  private firstDifference(
-    resources: readonly GroupMember[],
-    former: Readonly<Record<string, string>>,
-  ): number {
-    const stays = this.members.slice(0, this.next?.from);
-    const index = stays.findIndex(({ name, agent }, at) => {
-      const spec = resources[at];
-      return spec?.name !== name || spec.agent !== agent || Object.hasOwn(former, name);
-    });
-    return index === -1 ? stays.length : index;
   }
 }

@@ -10,7 +10,8 @@ import type {
 } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import { Adoption } from "./adoption.js";
-import { Handover, type HandoverPart } from "./handover.js";
+import { Handover, type Stage } from "./handover.js";
+import { Maintenance, type Wish } from "./maintenance.js";
 import { Member, type StartFailure } from "./member.js";
 import {
   CurrentOperation,
@@ -22,8 +23,6 @@ import {
 import { Promotion, type Role } from "./promotion.js";
 import { faultOf, Recovery, stuckText } from "./recovery.js";
 import { Replacement } from "./replacement.js";
-
-export type Wish = "run" | "stop";
 
 export interface RunnerInit extends OperationInit {
   readonly group: GroupSpec;
@@ -49,15 +48,7 @@ export class Runner {
   private readonly replacement: Replacement;
   readonly handover: Handover;
   private readonly adoption: Adoption;
-
-  // Maintenance.
-  private inMaintenance = false;
-  /** The group had to stop although it is in maintenance. It is treated as if it were not, until it has been started here again. */
-  private hadToStop = false;
-  /** The last request during maintenance, which is carried out when maintenance ends. */
-  private later: { readonly wish: Wish; readonly urgent: boolean } | undefined;
-  /** Resources that may have been started or stopped by hand: their status is checked before anything else is done. */
-  private readonly doubted = new Set<string>();
+  private readonly maintenance: Maintenance;
 
   constructor(private readonly init: RunnerInit) {
     const { group } = init;
@@ -66,7 +57,8 @@ export class Runner {
     // The state before this node restarted is unknown: each resource is checked, and stopped if it runs, before anything else.
     this.members = group.resources.map((resource) => new Member(resource));
     this.replacement = new Replacement(this.members);
-    this.handover = new Handover(this.members);
+    this.handover = new Handover(this.members, this.operation);
+    this.maintenance = new Maintenance(this.members);
     this.adoption = new Adoption(this.members);
     const event = this.event.bind(this);
     this.recovery = new Recovery(this.members, event, init.movesAfter);
@@ -74,7 +66,7 @@ export class Runner {
     if (init.promotable === true) this.promotion.enable(group);
     this.promotion.follow(this.members);
     // All resources are checked before the first one is stopped, because a promoted one must be demoted first.
-    if (this.promotion.isPossible()) this.requireStatusOfAll();
+    if (this.promotion.isPossible()) this.maintenance.doubtAll();
   }
 
   /**
@@ -86,12 +78,12 @@ export class Runner {
     if (wish === "stop") this.promotion.forgetWish();
     const wasMaintained = this.isMaintained();
     if (wasMaintained && !(wish === "stop" && urgent && !["stopped", "unknown"].includes(this.state()))) {
-      this.later = { wish, urgent };
+      this.maintenance.later = { wish, urgent };
       return;
     }
     if (wasMaintained) {
-      this.hadToStop = true;
-      this.later = undefined;
+      this.maintenance.hadToStop = true;
+      this.maintenance.later = undefined;
       this.retryAtMs = undefined;
     }
     this.changeWish(wish, nowMs, urgent);
@@ -100,9 +92,9 @@ export class Runner {
   }
 
   /** An earlier daemon of this node has left the group running. Called before the first step. */
-  adopt(): void {
+  adopt(unmonitored: readonly string[] = []): void {
     this.wish = "run";
-    this.adoption.underWay = true;
+    this.adoption.begin(unmonitored);
   }
 
   private changeWish(wish: Wish, nowMs: number, urgent: boolean): void {
@@ -142,38 +134,37 @@ export class Runner {
    * normally. Afterwards the status of each resource is checked first: one that was stopped by hand has not failed, and is started again.
    */
   setMaintenance(on: boolean, nowMs: number): void {
-    if (on === this.inMaintenance) return;
-    this.inMaintenance = on;
-    this.hadToStop = false;
+    if (on === this.maintenance.isOn) return;
+    this.maintenance.isOn = on;
+    this.maintenance.hadToStop = false;
     if (on) return this.operation.cancel(["monitor"]);
-    this.requireStatusOfAll();
+    this.maintenance.doubtAll();
     this.stopFailures = 0;
     this.retryAtMs = undefined;
     // The failed resource may have been repaired during maintenance.
     if (this.recovery.underWay()) this.recovery.allStopped();
-    const { later } = this;
-    this.later = undefined;
+    const { later } = this.maintenance;
+    this.maintenance.later = undefined;
     if (later !== undefined) this.changeWish(later.wish, nowMs, later.urgent);
     this.advance(nowMs);
   }
 
   isMaintained(): boolean {
-    return this.inMaintenance && !this.hadToStop;
+    return this.maintenance.applies();
   }
 
   /**
-   * Changes the resources of the group. Resources before the first difference keep running; those after it are stopped before the new ones replace
-   * them. `former`: see `Reconfigured`.
+   * Changes the resources of the group. Those that depend on the change are stopped before the new ones replace them.
+   * `former`: see `Reconfigured`.
    */
   change(group: GroupSpec, former: Readonly<Record<string, string>>, nowMs: number): void {
     const { key, resources } = group;
     this.key = key;
     this.promotion.rename(former);
     if (this.init.promotable === true) this.promotion.enable(group);
-    const from = this.replacement.plan(resources, former, nowMs);
-    if (from === undefined) return;
+    if (!this.replacement.plan(resources, former, nowMs)) return;
     const { current } = this.operation;
-    if (current !== undefined && this.members.indexOf(current.member) >= from)
+    if (current !== undefined && this.replacement.replaces(current.member))
       this.operation.cancel(["start", "monitor", "warm"]);
     // The change may have repaired something, so a resource that is held down is retried. No resource has an empty name: the failure counts stay.
     this.cleanup("", nowMs);
@@ -199,7 +190,7 @@ export class Runner {
   /** Returns true when the report belongs to this group. */
   report(id: number, result: OperationResult, nowMs: number): boolean {
     const operation = this.operation.end(id);
-    if (operation === undefined) return false;
+    if (operation === undefined) return this.handover.drained(id);
     const left = this.promotion.handleResult(operation, result, nowMs);
     if (left !== undefined) this.settle(operation, left, nowMs);
     this.advance(nowMs);
@@ -212,16 +203,25 @@ export class Runner {
     for (const member of this.members) this.operation.runUntracked(member, "announce");
   }
 
-  /** Begins or ends this node's part in a planned move; see `Handover`. */
-  handOver(part: HandoverPart, nowMs: number): void {
-    if (!this.handover.change(part)) return;
-    if (part !== "next") this.operation.cancel(["prepare"]);
+  /** Enters a stage of a planned change; see `Handover`. */
+  enter(stage: Stage, to: string | undefined, untilMs: number, nowMs: number): void {
+    this.handover.enter(stage, to, untilMs);
     this.advance(nowMs);
   }
 
-  /** No resource runs, not even one that does not serve the group. */
+  /** No resource runs, not even one that does not serve the group, and none is being prepared. */
   hasStoppedEverything(): boolean {
-    return this.state() === "stopped" && !this.members.some(({ isIdle }) => isIdle);
+    return (
+      this.state() === "stopped" && !this.handover.hasIdle() && this.operation.current?.step !== "prepare"
+    );
+  }
+
+  /** Users are served although the group is not `started`: it is handed over, or only its addresses change. */
+  keepsServing(): boolean {
+    const { handover } = this;
+    if (this.wish === "stop") return handover.stage === "released" && handover.isWhole();
+    if (this.recovery.underWay()) return false;
+    return handover.stage === "preparing" ? handover.isWhole() : this.replacement.changesOnlyAddresses();
   }
 
   /** Prepares a stopped group for a quick start. Called whenever this node is active and may run the group later. */
@@ -278,7 +278,7 @@ export class Runner {
   }
 
   wanted(): Wish {
-    return this.later?.wish ?? this.wish;
+    return this.maintenance.later?.wish ?? this.wish;
   }
 
   state(): RunState {
@@ -300,33 +300,27 @@ export class Runner {
   }
 
   private advance(nowMs: number): void {
-    if (this.hadToStop && this.wanted() === "run" && this.state() === "started") this.hadToStop = false;
+    if (this.maintenance.hadToStop && this.wanted() === "run" && this.state() === "started")
+      this.maintenance.hadToStop = false;
     if (this.operation.isRunning()) return;
-    const adopted = this.adoption.next();
-    if (adopted !== undefined) return this.operation.begin(...adopted);
-    if (this.isMaintained()) return this.lookOnce();
-    if (this.retryAtMs !== undefined && nowMs < this.retryAtMs) return;
+    const check = this.adoption.next() ?? (this.isMaintained() ? this.maintenance.nextStep() : undefined);
+    if (check !== undefined) return this.operation.begin(...check);
+    if (this.isMaintained() || nowMs < (this.retryAtMs ?? nowMs)) return;
     const restarts = this.shouldRun();
-    const next = restarts ? this.nextUp(nowMs) : (this.nextDown(0) ?? this.handover.next());
-    const urgent = this.urgent || this.handover.isCut();
+    const next = restarts ? this.nextUp(nowMs) : (this.nextDown(() => true) ?? this.handover.next());
+    const urgent = this.urgent || this.handover.stage === "cut";
     if (next !== undefined) this.operation.begin(...next, { urgent, restarts });
-  }
-
-  /** A daemon that starts during maintenance checks each resource once, because no other node starts a group that may run here. */
-  private lookOnce(): void {
-    const unseen = this.members.find(({ state }) => state === "unknown");
-    if (unseen !== undefined) this.operation.begin(unseen, "look");
   }
 
   /** The next step while the group should run: check, demote, stop what must be restarted or replaced, start, promote, monitor. */
   private nextUp(nowMs: number): NextStep {
-    const look = this.nextLook();
+    const look = this.maintenance.nextLook();
     if (look !== undefined) return look;
     const promoted = this.promotion.nextToDemote();
     if (promoted !== undefined) return [promoted, "demote"];
-    const replacesFrom = this.replacement.stopsFrom();
-    const next =
-      (replacesFrom === undefined ? undefined : this.nextDown(replacesFrom)) ?? this.nextStart(nowMs);
+    const { replacement } = this;
+    const down = replacement.isUnderWay() ? this.nextDown((one) => replacement.replaces(one)) : undefined;
+    const next = down ?? this.nextStart(nowMs);
     if (next !== undefined && next[1] !== "monitor") return next;
     const unpromoted = this.nextPromotion();
     if (unpromoted === undefined || nowMs < (this.promotion.heldUntilMs() ?? nowMs)) return next;
@@ -336,11 +330,11 @@ export class Runner {
 
   private nextStart(nowMs: number): NextStep {
     const from = this.recovery.stopsFrom();
-    const down = from === undefined ? undefined : this.nextDown(from);
+    const down = from === undefined ? undefined : this.nextDown((_, index) => index >= from);
     if (down !== undefined) return down;
     this.recovery.allStopped();
     if (!this.recovery.isHeldDown(nowMs)) {
-      const member = this.members.find(({ state, confirmed }) => state !== "started" || !confirmed);
+      const member = this.handover.nextToStart() ?? this.members.find((one) => !one.isStarted());
       if (member !== undefined) return [member, member.state === "unknown" ? "look" : "start"];
       this.startFailure = undefined;
       this.recovery.done(nowMs);
@@ -349,67 +343,57 @@ export class Runner {
     return due && [due, "monitor"];
   }
 
-  /** The next step for stopping the resources from index `from` on: check, demote, stop; then the changed resources replace them. */
-  private nextDown(from: number): NextStep {
-    const look = this.nextLook();
+  /** The next step for stopping some resources: check, demote, stop; then the changed resources replace them. */
+  private nextDown(isMeant: (member: Member, index: number) => boolean): NextStep {
+    const look = this.maintenance.nextLook();
     if (look !== undefined) return look;
-    const promoted = this.members.findLast(
-      (member, index) => index >= from && this.promotion.mayBePromoted(member),
-    );
+    const promoted = this.members.filter(isMeant).findLast((member) => this.promotion.mayBePromoted(member));
     if (promoted !== undefined) return [promoted, "demote"];
-    const stop = this.nextStop(from);
+    const stop = this.nextStop(this.members.filter(isMeant));
     if (stop !== undefined || !this.replacement.complete()) return stop;
     this.promotion.follow(this.members);
-    return this.nextStop(from);
+    return this.nextStop(this.members.filter(isMeant));
   }
 
-  private nextStop(from: number): NextStep {
-    const member = this.members.findLast(({ state }, index) => index >= from && state !== "stopped");
+  private nextStop(members: readonly Member[]): NextStep {
+    const member = members.findLast(({ state }) => state !== "stopped");
     if (member === undefined) return undefined;
     if (member.state === "unknown") return [member, "look"];
-    const released = this.shouldRun() || this.urgent ? undefined : this.handover.nextToRelease(member);
+    if (this.shouldRun() || this.urgent) return [member, "stop"];
+    if (this.handover.keeps(member)) return undefined;
+    const released = this.handover.nextToRelease(member);
     return released === undefined ? [member, "stop"] : [released, "release"];
   }
 
-  private nextLook(): NextStep {
-    const member = this.members.findLast(({ name }) => this.doubted.has(name));
-    return member && [member, "look"];
-  }
-
   private nextPromotion(): Member | undefined {
-    const runs = this.members.every(({ state, confirmed }) => state === "started" && confirmed);
+    const runs = this.members.every((member) => member.isStarted());
     return this.shouldRun() && runs ? this.promotion.nextToPromote() : undefined;
-  }
-
-  private requireStatusOfAll(): void {
-    for (const { name } of this.members) this.doubted.add(name);
   }
 
   private settle(operation: Operation, result: OperationResult, nowMs: number): void {
     const { member, step, cancelled } = operation;
     switch (step) {
       case "look":
-        if (this.doubted.delete(member.name)) this.foundAfterMaintenance(member, result, nowMs);
+        if (this.maintenance.looked(member)) this.foundAfterMaintenance(member, result, nowMs);
         else this.foundAtStart(member, result, nowMs);
         if (this.adoption.fails(member)) this.wish = "stop";
         return;
       case "monitor":
         return cancelled ? undefined : this.recovery.monitored(member, result, nowMs);
       case "warm":
-        if (!result.ok && !cancelled)
-          this.event("resource.warm-failed", "warn", member, { reason: result.reason });
-        return;
       case "prepare":
       case "release":
-        return this.handover.ended(operation, result);
+        if (!result.ok && !cancelled)
+          this.event("resource.warm-failed", "warn", member, { reason: result.reason });
+        return step === "warm" ? undefined : this.handover.ended(operation, result);
       default:
         return this.ended(operation, result, nowMs);
     }
   }
 
   private foundAtStart(member: Member, result: OperationResult, nowMs: number): void {
-    member.state = result.ok && result.state === "stopped" ? "stopped" : "started";
-    member.noteStatus(result);
+    const runsUnseen = member.noteStatus(result) && this.adoption.isUnmonitored(member);
+    member.state = member.isFoundStopped(result) && !runsUnseen ? "stopped" : "started";
     if (result.ok || result.kind !== "not-here") return;
     member.state = "stopped"; // A resource that this node cannot run does not run here.
     this.startFailed(member, result, nowMs);
@@ -420,7 +404,7 @@ export class Runner {
     const unseen = member.noteStatus(result);
     member.scheduleMonitor(nowMs);
     if (unseen && member.state === "started") return;
-    if (result.ok && result.state === "stopped") {
+    if (member.isFoundStopped(result)) {
       member.state = "stopped";
       member.confirmed = false;
       member.reason = undefined;
@@ -438,14 +422,10 @@ export class Runner {
     const failure =
       step === "start" && !cancelled ? this.replacement.firstStartFailed(member, result, nowMs) : undefined;
     if (failure !== undefined) return this.recovery.monitorFailed(member, failure, nowMs);
+    const starts = step === "start" || step === "adopt";
     if (result.ok) {
-      member.state = step === "start" ? "started" : "stopped";
-      member.confirmed = step === "start";
-      member.reason = undefined;
-      member.ignored = false;
-      member.warmed = false;
-      this.handover.forget(member);
-      if (step === "start") member.scheduleMonitor(nowMs, true);
+      member.settle(starts ? "started" : "stopped");
+      if (starts) member.scheduleMonitor(nowMs, true);
       else this.stopFailures = 0;
       return;
     }
@@ -453,7 +433,7 @@ export class Runner {
     member.reason = result.reason;
     // A cancelled operation is repeated at once.
     if (cancelled) return;
-    if (step === "start") this.startFailed(member, result, nowMs);
+    if (starts) this.startFailed(member, result, nowMs);
     else this.stopFailed(member, result.reason, nowMs);
   }
 

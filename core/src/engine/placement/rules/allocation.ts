@@ -8,6 +8,7 @@ import {
   keptDown,
   type Location,
   locationOf,
+  MOVED,
   NO_SCORE,
   type NodeScore,
   plus,
@@ -360,7 +361,11 @@ function isAllowed(_group: PlacementGroup, { runs }: Slot, { state, rules }: Sit
 }
 
 function ownScore(group: PlacementGroup, node: string, situation: Situation): NodeScore {
-  return plus(plus(NO_SCORE, fitness(group, node, situation) ?? -1), preferenceFor(group, node));
+  const own = plus(plus(NO_SCORE, fitness(group, node, situation) ?? -1), preferenceFor(group, node));
+  const isMoved = situation.wishes.some(
+    (one) => one.kind === "move" && one.group === group.name && one.node === node,
+  );
+  return isMoved ? plus(own, MOVED) : own;
 }
 
 /** The promotion score that the agent reports for a node. Undefined: there is none, or the node is not suitable. */

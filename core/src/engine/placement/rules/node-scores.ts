@@ -54,7 +54,7 @@ function withWishes(score: NodeScore, group: PlacementGroup, node: string, { wis
   return here.reduce(
     (sum, { kind }) =>
       kind === "move"
-        ? plus(sum, MUST_SCORE)
+        ? plus(sum, MOVED)
         : plus(sum, -MUST_SCORE, because("operator", [node], `an operator has banned it from ${node}`)),
     score,
   );
@@ -117,6 +117,8 @@ function partOf(score: number, factor: number): number {
 }
 
 export const NO_SCORE: NodeScore = { score: 0, rest: 0 };
+/** The node of an operator's move. It also wins among the nodes that a constraint has made mandatory, such as all those with a copy of a clone. */
+export const MOVED: NodeScore = { score: MUST_SCORE, rest: 10 * MUST_SCORE };
 
 /** Returns `one` plus `part` times `added`. `barred`: why `added` excludes the node; the reason of `one` takes precedence. */
 export function plus(one: NodeScore, added: number | NodeScore, barred?: Reason, part = 1): NodeScore {

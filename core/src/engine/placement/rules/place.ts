@@ -46,10 +46,24 @@ export function whyNotPlaced(
   const allotted = all.find((one) => one.group.name === group);
   if (allotted === undefined) return undefined;
   const there = allotted.slots.find((slot) => slot.node === node);
-  if (there !== undefined) return blocked.get(there)?.text;
+  if (there !== undefined) return blocked.get(there)?.text ?? whyNotPromoted(allotted, node, state);
   const [elsewhere] = allotted.slots;
   const other = elsewhere && whyThere(allotted, elsewhere, situation);
   return (whyNotOn(node, allotted, situation) ?? other ?? whyNowhere(allotted, situation)).text;
+}
+
+/** A promotable group is placed where it is promoted. */
+function whyNotPromoted(
+  { group, slots, promotion }: Allotted,
+  node: string,
+  state: PlacementState,
+): string | undefined {
+  const promoted = slots.filter(({ instance }) => promotion.promoted.has(instance)).map((slot) => slot.node);
+  if (group.promotable === undefined || promoted.includes(node)) return undefined;
+  const score = state.promotion.find((one) => one.group === group.name && one.node === node)?.score ?? -1;
+  return score < 0
+    ? `its agent does not allow a promotion there, for example because the copy is not up to date`
+    : `a group that runs with the promoted copy cannot run there, or was moved to another node; \`systole status\` lists moves and bans`;
 }
 
 function instancesOf(allotted: Allotted, blocked: Blocked, situation: Situation): readonly PlacedInstance[] {

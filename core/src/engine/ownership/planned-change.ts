@@ -1,0 +1,264 @@
+// The one sequence of a planned change. It begins whenever a healthy group runs on a node that leaves, or that its claim no longer names, whatever
+// the cause and whichever placement has made the claim. Each node derives its stage from claims and reports; no message belongs to the sequence.
+//
+// On the old node:
+//   stage           what holds                                                   it ends when
+//   awaiting-claim  the node leaves, and still serves                            the coordinator has named a new owner
+//   demoting        a primary is demoted here; its addresses answer              the demotion is over
+//   offered         it serves, and invites the new owner (`moves`)               that node is prepared
+//   released        addresses are silent, services run; reported as stopped      the new owner has started the group
+//   draining        the same; older connections end                              the last byte of all bound addresses is delivered
+//   stopping        an ordinary stop, after a drain or without a handover        nothing of the group runs
+//   cut             what is left stops at once, without a drain                  the same
+// On the new node:
+//   invited         it waits for the groups that this one needs here             they run, or are prepared
+//   preparing       services run, addresses are silent (`prepared`)              the group has started
+//
+// Invariants:
+// 1. Claims keep their meaning: the new owner starts the group, and so answers for its addresses, only after the old one has reported it stopped.
+// 2. Only resources that may run on two nodes (`canHandOver`) are prepared or released.
+// 3. Whatever serves the connections of an address, in its group or in a bound one, runs until that address has drained.
+// 4. No node prepares an address while the primary that it belongs to may still be promoted elsewhere: it would capture the replication.
+// 5. A node that leaves prepares nothing, and gives up what it has prepared. An isolated node cuts.
+// 6. Every wait for another node has a time limit, after which the group stops in the ordinary way.
+import type { PolicyOutput } from "../../ports/index.js";
+import { LIMITS } from "../limits.js";
+import { because, type Reason } from "../reason.js";
+import type { Stage } from "../runner/handover.js";
+import type { Decision, GroupClaim } from "./group-claim.js";
+import { isLive, isReady, peerOf, type World } from "./world.js";
+
+/** What the constraints between groups demand of the sequence. */
+export interface HandoverTerms {
+  /** Another node makes the claims for a node that leaves. */
+  readonly claimsComeLater: boolean;
+  /** Why a group that leaves this node must not run on here, as a sentence. Undefined: it may. */
+  obstacle(group: GroupClaim): string | undefined;
+  /** Whether the primary to which the group belongs is still being demoted here. Undefined: it belongs to none. */
+  demotion(group: GroupClaim): "pending" | "over" | undefined;
+  /** Everything that the group needs on this node runs or is prepared, or will not come. */
+  mayPrepare(group: GroupClaim): boolean;
+  /** Constraints join the groups, so one of them may serve the connections of the other's addresses. */
+  areBound(one: GroupClaim, other: GroupClaim): boolean;
+  /** A group that starts after this one has yet to stop here. */
+  awaitsFollower(group: GroupClaim): boolean;
+}
+
+export const UNCONSTRAINED: HandoverTerms = {
+  claimsComeLater: false,
+  obstacle: () => undefined,
+  demotion: () => undefined,
+  mayPrepare: () => true,
+  areBound: () => false,
+  awaitsFollower: () => false,
+};
+
+interface PlannedChangesInit {
+  readonly groups: readonly GroupClaim[];
+  readonly terms: () => HandoverTerms;
+  readonly emit: (output: PolicyOutput) => void;
+}
+
+export class PlannedChanges {
+  /** The groups that have a stage. A cache, which is not part of the snapshot. */
+  #underWay = new Set<GroupClaim>();
+
+  constructor(private readonly init: PlannedChangesInit) {}
+
+  /** Called before the groups are decided. */
+  update(): void {
+    this.#underWay = new Set(this.init.groups.filter(({ runner }) => runner.handover.stage !== "none"));
+  }
+
+  /** Moves the group to its next stage. Returns `decision` as that stage changes it. */
+  advance(group: GroupClaim, decision: Decision, world: World): Decision {
+    const { runner } = group;
+    const { handover } = runner;
+    const { nowMs } = world;
+    const stage = this.nextStage(group, decision, world);
+    const isNew = stage !== handover.stage;
+    if (isNew) {
+      this.#underWay.add(group);
+      runner.enter(stage, group.claim.owner, nowMs + limitOf(stage), nowMs);
+    }
+    handover.drain(stage === "draining" || this.servesDrain(group));
+    if (stage === "none" && !isNew) return decision;
+    // Other groups may wait for this stage, so everything is decided again at once.
+    const untilMs = handover.untilMs > nowMs ? handover.untilMs : Infinity;
+    const againAtMs = isNew ? nowMs : Math.min(untilMs, decision.againAtMs ?? Infinity);
+    return { ...decisionIn(stage, group, decision), againAtMs };
+  }
+
+  /** Bound groups count as prepared together, so that the old node releases them together. */
+  prepared(): readonly string[] {
+    const isPrepared = (group: GroupClaim): boolean => group.runner.handover.isPrepared();
+    const isLagging = (group: GroupClaim): boolean =>
+      group.runner.handover.isIn("invited", "preparing") && !group.runningHere() && !isPrepared(group);
+    return [...this.#underWay]
+      .filter((group) => isPrepared(group) && !this.isBoundTo(group, isLagging))
+      .map(({ spec }) => spec.key);
+  }
+
+  private nextStage(group: GroupClaim, decision: Decision, world: World): Stage {
+    const { handover } = group.runner;
+    if (!world.active || !world.standing.serves) return handover.hasIdle() ? "cut" : "none";
+    const stays = group.claim.owner === world.self && !world.leaving;
+    if (stays && decision.wish === "run")
+      return handover.isIn("preparing") && group.runner.state() !== "started" ? "preparing" : "none";
+    if (group.runningHere()) return stays ? "none" : this.whileServing(group, decision, world);
+    if (isInvited(group, world))
+      return handover.isIn("preparing") || this.init.terms().mayPrepare(group) ? "preparing" : "invited";
+    const startsSoon = stays && group.failedAtMs === undefined && group.down === undefined;
+    if (startsSoon && handover.isIn("preparing", "released") && world.nowMs < handover.untilMs)
+      return handover.stage;
+    return this.afterServing(group, world);
+  }
+
+  /** The group runs here, and must leave. */
+  private whileServing(group: GroupClaim, decision: Decision, world: World): Stage {
+    const { handover } = group.runner;
+    if (handover.isIn("stopping") || !isPlanned(group, world)) return "stopping";
+    const terms = this.init.terms();
+    const demotion = terms.demotion(group);
+    if (demotion === "pending" && group.spec.resources[0]?.isAddress === true) return "demoting";
+    const { owner } = group.claim;
+    if (owner === undefined || (world.leaving && !world.peers.some(isReady))) return "stopping";
+    if (owner === world.self && !terms.claimsComeLater) return "stopping";
+    const obstacle =
+      demotion !== undefined && !handover.servesByItself()
+        ? "it follows a primary, which cannot run on two nodes"
+        : (ownObstacle(group, world) ?? terms.obstacle(group));
+    if (obstacle !== undefined) {
+      this.reportCut(group, obstacle);
+      return "stopping";
+    }
+    if (owner === world.self) return "awaiting-claim";
+    const isPrepared = peerOf(world, owner)?.report?.prepared?.includes(group.spec.key) === true;
+    // Resources that really stop must wait for the groups that start after them.
+    if (!isPrepared || !(handover.isWhole() || decision.wish === "stop")) return "offered";
+    const unable = handover.firstUnable();
+    if (unable !== undefined) this.reportCut(group, unableText(unable));
+    return "released";
+  }
+
+  /** The group does not serve here, and is not about to. */
+  private afterServing(group: GroupClaim, world: World): Stage {
+    const { runner } = group;
+    const { handover } = runner;
+    const terms = this.init.terms();
+    if (handover.isIn("demoting") && terms.demotion(group) === "pending") return "demoting";
+    if (!handover.hasIdle() && !handover.isIn("released")) return "none";
+    if (handover.isIn("stopping", "cut")) return handover.stage;
+    const obstacle = handover.isIn("released", "draining") ? terms.obstacle(group) : undefined;
+    if (obstacle !== undefined) {
+      this.reportCut(group, obstacle);
+      return "cut";
+    }
+    if (handover.isIn("released") && awaitsStart(group, world)) return "released";
+    if (!handover.isIn("draining")) return runner.state() === "stopped" ? "draining" : "none";
+    const isNeeded = (one: GroupClaim): boolean => one.runner.handover.hasConnections();
+    const waits = isNeeded(group) || this.isBoundTo(group, isNeeded) || terms.awaitsFollower(group);
+    return waits ? "draining" : "stopping";
+  }
+
+  /** A copy of a clone serves the connections of a bound address that drains. */
+  private servesDrain(group: GroupClaim): boolean {
+    if (this.#underWay.size === 0 || group.spec.copyOf === undefined || !group.runningHere()) return false;
+    return this.isBoundTo(group, ({ runner: { handover } }) => {
+      return handover.isIn("draining") && handover.hasConnections();
+    });
+  }
+
+  private isBoundTo(group: GroupClaim, matches: (other: GroupClaim) => boolean): boolean {
+    const terms = this.init.terms();
+    for (const other of this.#underWay) if (terms.areBound(group, other) && matches(other)) return true;
+    return false;
+  }
+
+  /** Only groups with an address have connections to lose. */
+  private reportCut({ spec }: GroupClaim, why: string): void {
+    if (!spec.resources.some(({ isAddress }) => isAddress)) return;
+    const fields = { group: spec.key, why };
+    this.init.emit({ kind: "event", event: { name: "group.not-handed-over", level: "warn", fields } });
+  }
+}
+
+function limitOf(stage: Stage): number {
+  if (stage === "awaiting-claim") return LIMITS.claimMs;
+  if (stage === "offered" || stage === "released") return LIMITS.handoverMs;
+  // The new node outwaits both stages of the old one.
+  return stage === "preparing" ? 2 * LIMITS.handoverMs : Infinity;
+}
+
+function decisionIn(stage: Stage, { claim, runner }: GroupClaim, decision: Decision): Decision {
+  const { owner } = claim;
+  const demoted = because("stop-order", [], "its addresses stay until the primary is demoted");
+  switch (stage) {
+    case "awaiting-claim":
+      return { wish: "run", waiting: because("node-leaving", [owner], "it runs until another node gets it") };
+    case "offered":
+      return { wish: "run", waiting: preparing(owner) };
+    case "demoting":
+      return runner.handover.servesByItself()
+        ? { wish: "run", waiting: demoted }
+        : { waiting: demoted, ...decision };
+    case "released":
+      return decision.wish === "run" ? { wish: "stop" } : decision;
+    default:
+      return decision;
+  }
+}
+
+export function preparing(node: string | undefined): Reason {
+  return because("placement", [node], `${node} prepares to take it over`);
+}
+
+/** A group that has failed here, that users cannot reach, or that another node runs already, stops at once. */
+function isPlanned(group: GroupClaim, { self }: World): boolean {
+  const { runner, claim, why, spec } = group;
+  if (spec.copyOf !== undefined || spec.resources.length === 0 || group.isRetired) return false;
+  if (runner.state() !== "started" || runner.isMaintained()) return false;
+  if (group.isContested() || group.down !== undefined) return false;
+  return claim.owner === self || !isEmergency(why, self);
+}
+
+/** Whether the reason of a claim says that the group does not work on `node`. */
+export function isEmergency({ cause, about }: Reason, node: string): boolean {
+  if (cause === "failed") return about.includes(node);
+  return ["pings", "unheard", "partition-healed", "isolation", "fencing"].includes(cause);
+}
+
+/** Why the group cannot be handed over, apart from constraints. */
+function ownObstacle({ spec, claim, runner: { handover } }: GroupClaim, world: World): string | undefined {
+  const [first] = spec.resources;
+  if (first !== undefined && first.canHandOver !== true) return unableText(first.name);
+  const { owner = "" } = claim;
+  const report = peerOf(world, owner)?.report;
+  if (report !== undefined && report.prepared === undefined)
+    return `the version of Systole on ${owner} cannot prepare it`;
+  if (world.nowMs < handover.untilMs) return undefined;
+  if (handover.isIn("offered")) return `${owner} has not prepared it within ${LIMITS.handoverMs / 1000} s`;
+  return handover.isIn("awaiting-claim") && owner === world.self
+    ? `no other node was given it within ${LIMITS.claimMs / 1000} s`
+    : undefined;
+}
+
+function unableText(resource: string): string {
+  return `${resource} must stop before it starts on another node; if it may run on two nodes for a moment, set \`handover: true\` for it`;
+}
+
+function isInvited({ spec, move, isRetired }: GroupClaim, { self, peers, leaving }: World): boolean {
+  if (leaving || isRetired) return false;
+  return (
+    move?.to === self || peers.some((peer) => isLive(peer) && peer.report?.moves?.get(spec.key) === self)
+  );
+}
+
+/** The node to which the group was released has not started it yet, and still may. If that node has died, the group may come back here. */
+function awaitsStart({ spec, claim, runner: { handover } }: GroupClaim, world: World): boolean {
+  const peer = peerOf(world, claim.owner ?? "");
+  if (peer === undefined || peer.name !== handover.to || world.nowMs >= handover.untilMs) return false;
+  if (!isLive(peer)) return !world.leaving;
+  const { report } = peer;
+  return report === undefined || (report.ready && report.groups.get(spec.key)?.state !== "started");
+}

@@ -1,0 +1,41 @@
+// Maintenance of one group on this node: nothing is started or stopped, and requests are kept until it ends.
+import type { Member } from "./member.js";
+import type { NextStep } from "./operation.js";
+
+export type Wish = "run" | "stop";
+
+export class Maintenance {
+  isOn = false;
+  /** The group had to stop although it is in maintenance. It is treated as if it were not, until it has been started here again. */
+  hadToStop = false;
+  /** The last request during maintenance, which is carried out when maintenance ends. */
+  later: { readonly wish: Wish; readonly urgent: boolean } | undefined;
+  /** Resources that may have been started or stopped by hand: their status is checked before anything else is done. */
+  private readonly doubted = new Set<string>();
+
+  constructor(private readonly members: readonly Member[]) {}
+
+  applies(): boolean {
+    return this.isOn && !this.hadToStop;
+  }
+
+  doubtAll(): void {
+    for (const { name } of this.members) this.doubted.add(name);
+  }
+
+  nextLook(): NextStep {
+    const member = this.members.findLast(({ name }) => this.doubted.has(name));
+    return member && [member, "look"];
+  }
+
+  /** The status of the resource is known now. Returns whether it was in doubt. */
+  looked({ name }: Member): boolean {
+    return this.doubted.delete(name);
+  }
+
+  /** A daemon that starts during maintenance checks each resource once, because no other node starts a group that may run here. */
+  nextStep(): NextStep {
+    const unseen = this.members.find(({ state }) => state === "unknown");
+    return unseen && [unseen, "look"];
+  }
+}
