@@ -136,6 +136,11 @@ export interface NetworkSockets {
    * host that is gone. Resolves to their number; to 0 if the kernel cannot do that. Never rejects. Absent on platforms without support.
    */
   endConnectionsTo?(address: string): Promise<number>;
+  /**
+   * Ends the TCP connections whose end on this host is `address`, and their other ends if these are on this host too. The peers get a reset if the host
+   * still has the address. Resolves to their number; to 0 if the kernel cannot do that. Never rejects. Absent on platforms without support.
+   */
+  endConnectionsOf?(address: string): Promise<number>;
 }
 
 /** Where packets of open TCP connections go: the host that answered for the address before. */
@@ -146,28 +151,46 @@ export interface FormerOwner {
   readonly withinMs: number;
 }
 
+/** What the rules of an address say about its planned move. */
+export interface HandoverState {
+  readonly silent: boolean;
+  /** Of a silent address: the host that answered for it when this host prepared to take it over. */
+  readonly ownerMac?: string;
+  /** Packets are still passed on, to this host and for this long. */
+  readonly former?: FormerOwner;
+}
+
 type AddressPlace = Pick<AddressSpec, "address" | "interface">;
 
 /**
  * Lets two hosts have an address during a planned move while only one of them answers for it. The other one is silent: it answers no question for the
- * address (ARP, neighbour discovery), announces nothing, and uses the address in no question of its own. Methods throw `ADDRESS_FAILED` with the
- * reason, or `INTERFACE_NOT_FOUND`.
+ * address (ARP, neighbour discovery), announces nothing, and uses the address in no question of its own. Rules that another program deletes
+ * are restored. Methods throw `ADDRESS_FAILED` with the reason, or `INTERFACE_NOT_FOUND`.
  */
 export interface AddressHandover {
   /** Why this host cannot do all this, such as `cannot use nftables: …`. Undefined: it can. Changes nothing. */
   obstacle(place: AddressPlace): Promise<string | undefined>;
   /** Sends an ARP request or a neighbour solicitation for the address. Resolves to the hardware address that answers; undefined if none does. */
   ownerOf(place: AddressPlace): Promise<string | undefined>;
-  /** Also stops running announcements. Call it before the address is added. */
-  silence(place: AddressPlace): Promise<void>;
+  /** Also stops running announcements. Call it before the address is added. `ownerMac` is stored for `recover`. */
+  silence(place: AddressPlace, ownerMac?: string): Promise<void>;
   /** Ends the silence. With `former`, TCP packets of connections that did not begin on this host go to the former owner. */
   answer(place: AddressPlace, former?: FormerOwner): Promise<void>;
   /** Removes all rules for the address. Call it after a silent address was removed. */
   forget(address: string): Promise<void>;
   /** The addresses for which this host has rules, for example after a crash. */
   known(): Promise<readonly { readonly address: string; readonly silent: boolean }[]>;
-  /** The number of open TCP connections to the address on this host. */
+  /** Reads the rules that an earlier process has left for the address, and keeps them from now on. Undefined: there are none. */
+  recover?(place: AddressPlace): Promise<HandoverState | undefined>;
+  /** The number of TCP connections between the address on this host and other hosts that are open, or have bytes left to deliver. */
   connections(address: string): Promise<number>;
+  /** Whether a packet for the address was passed on to the former owner within the last seconds. */
+  isForwarding?(address: string): Promise<boolean>;
+  /**
+   * Ends each of `connections` at a moment when it is between two requests. Resolves to the number of those that it has ended, as soon as none is left,
+   * `withinMs` have passed or `signal` aborts; to 0 at once if this host cannot do that.
+   */
+  endBetweenRequests?(address: string, withinMs: number, signal: AbortSignal): Promise<number>;
 }
 
 /** The kernel's network. */

@@ -10,7 +10,6 @@ import {
   type ResourceAgent,
   type ResourceSpec,
   type ResourceState,
-  type StopOptions,
   SystoleError,
 } from "@systole/sdk";
 import type { AddressKeeper } from "./address-keeper.js";
@@ -23,6 +22,7 @@ import {
   type Placement,
 } from "./address-placement.js";
 import { ADDRESS_LIMITS } from "./address-timing.js";
+import { askSegment } from "./ask-segment.js";
 import type { PlannedMoves } from "./planned-move.js";
 
 /** The agent `ipaddr`. */
@@ -58,7 +58,7 @@ export class AddressAgent implements ResourceAgent {
     const wanted = wantedAddress(resource);
     if (!wanted.ok) return failed("error", wanted.problem);
     return await answering(async () => {
-      await this.#recall(wanted.value.address);
+      await this.#recover(wanted.value.address);
       const host = await this.#look();
       const { here, elsewhere } = findAddress(wanted.value, host);
       if (elsewhere[0] !== undefined) return failed("error", heldElsewhere(wanted.value, elsewhere[0]));
@@ -83,7 +83,7 @@ export class AddressAgent implements ResourceAgent {
       if (change === "added") {
         this.#log.info("address.added", { ...spec });
         if (signal.aborted) {
-          await this.#keeper.letGo(spec.address);
+          await this.#keeper.stopKeeping(spec.address);
           await this.#network.addresses.remove(spec);
           this.#keeper.removed(spec.address);
           this.#started.delete(spec.address);
@@ -99,27 +99,22 @@ export class AddressAgent implements ResourceAgent {
     });
   }
 
-  async stop(
-    resource: ResourceSpec,
-    signal: AbortSignal,
-    { urgent = false, withinMs = Number.POSITIVE_INFINITY }: StopOptions = {},
-  ): Promise<OperationResult> {
+  async stop(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     const wanted = wantedAddress(resource);
     if (signal.aborted) return failed("timeout", `removing ${resource.name} was cancelled before it began`);
     // An address that cannot be parsed was never added.
     if (!wanted.ok) return succeeded("stopped");
     return await answering(async () => {
-      await this.#recall(wanted.value.address);
-      if (!urgent)
-        await this.#moves?.drain(wanted.value.address, signal, withinMs - ADDRESS_LIMITS.removalMs);
-      if (signal.aborted)
-        return failed("timeout", `waiting for the connections of ${wanted.value.address} was cancelled`);
+      await this.#recover(wanted.value.address);
       const host = await this.#look();
       const before = everywhere(wanted.value, host);
       const own = before.find((held) => this.#isOfMachine(held, host));
       if (own !== undefined && this.#started.has(own.address)) return failed("error", isMachineAddress(own));
       if (own !== undefined) return succeeded("stopped");
-      await this.#keeper.letGo(wanted.value.address);
+      await this.#keeper.stopKeeping(wanted.value.address);
+      // Only now can a reset reach the users, who then connect to the next owner at once.
+      if (this.#moves?.isSilent(wanted.value.address) === true)
+        await this.#endOwnConnections(wanted.value.address);
       for (const held of before) {
         const change = await this.#network.addresses.remove(held).catch(absentWithoutInterface);
         if (change === "removed")
@@ -136,8 +131,42 @@ export class AddressAgent implements ResourceAgent {
           `${left.address} was removed from ${left.interface}, but another program added it again; find and stop that program`,
         );
       }
+      await this.#endOwnConnections(wanted.value.address);
       await this.#removed(wanted.value.address);
       return succeeded("stopped");
+    });
+  }
+
+  /** Keeps the address again, with lease and guard. It is not announced: no host has to learn anything. */
+  async adopt(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+    const found = await this.status(resource, signal);
+    const wanted = wantedAddress(resource);
+    if (!wanted.ok || !found.ok || found.state !== "running") return found;
+    return await answering(async () => {
+      const [held] = findAddress(wanted.value, await this.#look()).here;
+      if (held === undefined) return succeeded("stopped");
+      if (this.#started.has(held.address)) return found;
+      this.#started.set(
+        held.address,
+        await this.#keeper.hold(specOf(held), this.#moves?.hasRules(held.address)),
+      );
+      return found;
+    });
+  }
+
+  async drain(
+    resource: ResourceSpec,
+    signal: AbortSignal,
+    { withinMs = Number.POSITIVE_INFINITY }: OperationOptions = {},
+  ): Promise<OperationResult> {
+    const wanted = wantedAddress(resource);
+    if (!wanted.ok) return failed("error", wanted.problem);
+    return await answering(async () => {
+      await this.#recover(wanted.value.address);
+      await this.#moves?.drain(wanted.value.address, signal, withinMs - ADDRESS_LIMITS.drainMarginMs);
+      return signal.aborted
+        ? failed("timeout", `waiting for the connections of ${wanted.value.address} was cancelled`)
+        : await this.status(resource, signal);
     });
   }
 
@@ -146,7 +175,7 @@ export class AddressAgent implements ResourceAgent {
     if (signal.aborted) return failed("timeout", `checking ${resource.name} was cancelled before it began`);
     if (!wanted.ok) return failed("error", wanted.problem);
     return await answering(async () => {
-      await this.#recall(wanted.value.address);
+      await this.#recover(wanted.value.address);
       if (this.#moves?.isSilent(wanted.value.address) === true)
         return { ...succeeded("stopped"), idle: true };
       const trouble = this.#keeper.troubleOf(wanted.value.address);
@@ -161,10 +190,7 @@ export class AddressAgent implements ResourceAgent {
       // The cluster has not started the resource, and the machine's own address does not count as a running one.
       if (!this.#started.has(held.address) && this.#isOfMachine(held, host)) return succeeded("stopped");
       const up = host.interfaces.some((one) => one.name === held.interface && one.up);
-      if (!up)
-        return broken(
-          `interface ${held.interface} is down; enable it with \`ip link set ${held.interface} up\``,
-        );
+      if (!up) return broken(isDown(held.interface));
       return held.duplicate === true ? broken(usedByOtherHost(held)) : succeeded("running");
     });
   }
@@ -238,14 +264,21 @@ export class AddressAgent implements ResourceAgent {
     if (!wanted.ok) return failed("error", wanted.problem);
     if (!handover) return await this.status(resource, signal);
     return await answering(async () => {
-      await this.#recall(wanted.value.address);
+      await this.#recover(wanted.value.address);
       const host = await this.#look();
       const { here, elsewhere } = findAddress(wanted.value, host);
       const [held] = here;
-      const canMove = elsewhere.length === 0 && (held === undefined || !this.#isOfMachine(held, host));
       const placement = held === undefined ? await this.#place(wanted.value, host) : placeOf(held, host);
-      if (!canMove || !placement.ok || !placement.link.up || placement.link.loopback)
-        return await this.status(resource, signal);
+      const obstacle =
+        (elsewhere[0] && heldElsewhere(wanted.value, elsewhere[0])) ??
+        (held !== undefined && this.#isOfMachine(held, host)
+          ? isMachineAddress(held)
+          : linkObstacle(placement));
+      if (obstacle !== undefined) {
+        const name = placement.ok ? placement.link.name : (wanted.value.interface ?? "");
+        moves.logObstacle({ address: wanted.value.address, interface: name }, obstacle);
+      }
+      if (obstacle !== undefined || !placement.ok) return await this.status(resource, signal);
       const { spec } = placement;
       if (held !== undefined && !moves.isSilent(spec.address)) await moves.release(spec);
       else if (await moves.prepare(spec)) {
@@ -260,7 +293,8 @@ export class AddressAgent implements ResourceAgent {
     const wanted = wantedAddress(resource);
     if (!wanted.ok) return [];
     const placement = await this.#place(wanted.value, await this.#look());
-    if (!placement.ok || !placement.link.up || placement.link.loopback) return [];
+    if (!placement.ok || !placement.link.up) return [];
+    if (placement.link.loopback) return [`a planned move cuts open connections, because ${ON_LOOPBACK}`];
     const obstacle = await this.#network.handover?.obstacle(placement.spec);
     return obstacle === undefined
       ? []
@@ -272,10 +306,16 @@ export class AddressAgent implements ResourceAgent {
   }
 
   /** An address that this process has not added may be silent since an earlier daemon. */
-  async #recall(address: string): Promise<void> {
+  async #recover(address: string): Promise<void> {
     if (this.#moves === undefined || this.#started.has(address)) return;
     const held = (await this.#network.addresses.list()).find((one) => one.address === address);
-    if (held !== undefined) await this.#moves.recall(held);
+    if (held !== undefined) await this.#moves.recover(specOf(held));
+  }
+
+  /** Without the address they get no answer any more, and would hang until their time-outs: a demoted database that has connected to itself, too. */
+  async #endOwnConnections(address: string): Promise<void> {
+    const connections = (await this.#network.sockets.endConnectionsOf?.(address)) ?? 0;
+    if (connections > 0) this.#log.info("address.connections-ended", { address, connections });
   }
 
   async #removed(address: string): Promise<void> {
@@ -312,15 +352,31 @@ export class AddressAgent implements ResourceAgent {
 function placeOf(held: HeldAddress, host: HostView): Placement {
   const link = host.interfaces.find((one) => one.name === held.interface);
   if (link === undefined) return { ok: false, reason: `interface ${held.interface} no longer exists` };
-  const { address, prefixLength, interface: name, label, broadcast } = held;
-  const spec: AddressSpec = {
+  return { ok: true, spec: specOf(held), link };
+}
+
+function specOf({ address, prefixLength, interface: name, label, broadcast }: HeldAddress): AddressSpec {
+  return {
     address,
     prefixLength,
     interface: name,
     ...(label !== undefined && { label }),
     ...(broadcast !== undefined && { broadcast }),
   };
-  return { ok: true, spec, link };
+}
+
+const ON_LOOPBACK =
+  "the address is on the loopback interface, where no other node can pass packets on; move it to a network interface, or set `addresses: { drain: 0s }`";
+
+/** Why an address in this place cannot be handed over. */
+function linkObstacle(placement: Placement): string | undefined {
+  if (!placement.ok) return placement.reason;
+  if (placement.link.loopback) return ON_LOOPBACK;
+  return placement.link.up ? undefined : isDown(placement.link.name);
+}
+
+function isDown(name: string): string {
+  return `interface ${name} is down; enable it with \`ip link set ${name} up\``;
 }
 
 /** All places of the address on this node, including interfaces to which another program has moved it: after a stop it must be on none. */
@@ -381,54 +437,6 @@ function failed(kind: "timeout" | "not-here" | "error", reason: string): Operati
 
 function text(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
-}
-
-interface Segment {
-  readonly network: Network;
-  readonly clock: Clock;
-}
-
-/**
- * Asks the network segment whether another host has the address, with an ARP probe or a neighbour solicitation that is repeated because one may be
- * lost. Resolves to the hardware address of a host that answers or asks for the address itself, or to undefined if there is none or `signal` aborts.
- */
-async function askSegment(
-  { network, clock }: Segment,
-  spec: AddressSpec,
-  signal: AbortSignal,
-): Promise<string | undefined> {
-  for (let question = 0; question < ADDRESS_LIMITS.questions; question += 1) {
-    if (signal.aborted) break;
-    const mac = await askOnce({ network, clock }, spec, signal);
-    if (mac !== undefined) return mac;
-  }
-  return undefined;
-}
-
-/** Watching for claims also sends a question. */
-function askOnce(
-  { network, clock }: Segment,
-  spec: AddressSpec,
-  signal: AbortSignal,
-): Promise<string | undefined> {
-  return new Promise((resolve, reject) => {
-    let endListening = (): void => undefined;
-    const settle = (mac?: string): void => {
-      cancelWait();
-      signal.removeEventListener("abort", giveUp);
-      endListening();
-      resolve(mac);
-    };
-    const giveUp = (): void => settle();
-    const cancelWait = clock.wakeAt(clock.nowMs() + ADDRESS_LIMITS.questionMs, giveUp);
-    signal.addEventListener("abort", giveUp, { once: true });
-    try {
-      endListening = network.addresses.watchClaims(spec, ({ mac }) => settle(mac));
-    } catch (error) {
-      settle();
-      reject(error);
-    }
-  });
 }
 
 /**

@@ -29,6 +29,9 @@ interface Kept {
   change?: Promise<void>;
 }
 
+/** A silent address with a lease. */
+type Silent = Pick<Kept, "spec" | "renewedMs" | "change">;
+
 export interface KeeperInit {
   readonly network: Network;
   readonly pulse: Pulse;
@@ -41,6 +44,7 @@ export class AddressKeeper implements Startable {
   readonly #init: KeeperInit;
   /** By address: a node has each address only once. */
   readonly #kept = new Map<string, Kept>();
+  readonly #silent = new Map<string, Silent>();
   readonly #downInterfaces = new Set<string>();
   /** Removes the addresses if this process cannot. */
   #guard: AddressGuard | undefined;
@@ -66,12 +70,12 @@ export class AddressKeeper implements Startable {
   async stop(): Promise<void> {
     for (const end of this.#ends) end();
     this.#ends = [];
-    for (const address of this.#kept.keys()) await this.letGo(address);
+    for (const address of [...this.#kept.keys(), ...this.#silent.keys()]) await this.stopKeeping(address);
   }
 
   /** Adds the address with its lease, and keeps it from now on. `hasRules`: see `GuardedAddress`. Throws the network's errors. */
   async hold(spec: AddressSpec, hasRules = false): Promise<"added" | "present"> {
-    await this.letGo(spec.address);
+    await this.stopKeeping(spec.address);
     const nowMs = this.#init.clock.nowMs();
     this.#guard?.hold({ ...spec, hasRules });
     const result = await this.#add(spec).catch((error: unknown) => {
@@ -90,19 +94,24 @@ export class AddressKeeper implements Startable {
   }
 
   /**
-   * Adds an address that is silent, or goes on with one that has become silent. It is guarded, but not restored, announced or defended against other
-   * hosts, and its lease is `withinMs`. Throws the network's errors.
+   * Adds an address that is silent, or goes on with one that has become silent. It is guarded, but not announced or defended against other hosts.
+   * Its lease is `withinMs`, so that its connections outlast a daemon that hangs. Throws the network's errors.
    */
   async holdSilently(spec: AddressSpec, withinMs: number): Promise<void> {
-    await this.letGo(spec.address);
+    await this.stopKeeping(spec.address);
     this.#guard?.hold({ ...spec, hasRules: true, silent: true });
-    const isLeased = this.#init.config.leaseMs !== undefined;
-    const lifetimeMs = Math.ceil(withinMs / 1000) * 1000;
-    await this.#init.network.addresses.add(isLeased ? { ...spec, lifetimeMs } : spec);
+    const { network, clock, config } = this.#init;
+    if (config.leaseMs === undefined) return void (await network.addresses.add(spec));
+    const leased = { ...spec, lifetimeMs: Math.ceil(withinMs / 1000) * 1000 };
+    await network.addresses.add(leased);
+    this.#silent.set(spec.address, { spec: leased, renewedMs: clock.nowMs() });
   }
 
   /** Stops keeping the address, without removing it. Resolves when no pending change can add it again. */
-  async letGo(address: string): Promise<void> {
+  async stopKeeping(address: string): Promise<void> {
+    const silent = this.#silent.get(address);
+    this.#silent.delete(address);
+    if (silent?.change !== undefined) await silent.change;
     const kept = this.#kept.get(address);
     if (kept === undefined) return;
     this.#kept.delete(address);
@@ -130,6 +139,7 @@ export class AddressKeeper implements Startable {
     const silentMs = nowMs - (this.#lastPulseMs ?? nowMs);
     this.#lastPulseMs = nowMs;
     this.#guard?.feed();
+    for (const silent of this.#silent.values()) this.#renewSilent(silent, nowMs);
     if (this.#removedAfterMs() === undefined) return;
     for (const kept of this.#kept.values()) {
       if (kept.givenUp !== undefined) continue;
@@ -137,6 +147,12 @@ export class AddressKeeper implements Startable {
       else if (this.#isDue(kept, nowMs, silentMs))
         this.#change(kept, () => this.#renew(kept, nowMs, silentMs));
     }
+  }
+
+  #renewSilent(silent: Silent, nowMs: number): void {
+    if (nowMs - silent.renewedMs < (silent.spec.lifetimeMs ?? 0) / ADDRESS_LIMITS.renewalsPerLease) return;
+    silent.renewedMs = nowMs;
+    this.#change(silent, async () => void (await this.#init.network.addresses.add(silent.spec)));
   }
 
   /** After this long without signs of life, the kernel or the guard removes the addresses. Undefined: never. */
@@ -261,7 +277,7 @@ export class AddressKeeper implements Startable {
   }
 
   /** Makes one change of an address at a time. A failed change is tried again at the next sign of life. */
-  #change(kept: Kept, perform: () => Promise<void>): void {
+  #change(kept: Kept | Silent, perform: () => Promise<void>): void {
     if (kept.change !== undefined) return;
     kept.change = perform()
       .catch((error: unknown) =>
@@ -301,7 +317,7 @@ export class AddressKeeper implements Startable {
   }
 }
 
-function whereOf({ spec }: Kept): { readonly address: string; readonly interface: string } {
+function whereOf({ spec }: Kept | Silent): { readonly address: string; readonly interface: string } {
   return { address: spec.address, interface: spec.interface };
 }
 

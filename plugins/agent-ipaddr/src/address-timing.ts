@@ -19,7 +19,7 @@ export interface AddressConfig {
 const DEFAULT_DEAD_MS = 30_000;
 const SECOND_MS = 1000;
 
-/** The daemon ends a stop after 60 s, so this is the longest time that leaves it some seconds. */
+/** The daemon ends a drain after 60 s, so this is the longest time that leaves it some seconds. */
 const MOST_DRAIN_MS = 50_000;
 
 /** Accepts `undefined` and `{ leaseMs?, guardMs?, deadMs?, probe?, drainMs? }`. */
@@ -99,8 +99,12 @@ export const ADDRESS_LIMITS = {
   /** Default of `drainMs`, and how often the former owner looks whether its connections have ended. */
   drainMs: 30_000,
   lookAgainMs: 250,
-  /** A stop that waits for connections keeps this much of its time for the removal. */
-  removalMs: 5000,
-  /** A silent address may wait this much longer than `drainMs` for its next step. After that its lease ends, if it has one. */
+  /** In this last part of a drain, at most a third of it, connections are ended when they are between two requests. */
+  closingMs: 3000,
+  /** A drain ends this long before the time limit of its operation. */
+  drainMarginMs: 1000,
+  /** The former owner begins its drain when it hears that the next one serves. The next one forwards packets this much longer than `drainMs`. */
+  drainBeginsWithinMs: 15_000,
+  /** The lease of a silent address is this much longer than `drainMs`. */
   silentMs: 60_000,
 } as const;

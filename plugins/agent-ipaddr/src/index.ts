@@ -8,6 +8,8 @@ import {
   Network,
   Pulse,
   ResourceAgent,
+  type Startable,
+  token,
 } from "@systole/sdk";
 import { AddressAgent } from "./address-agent.js";
 import { ADDRESS_LIMITS, AddressConfig } from "./address-timing.js";
@@ -16,6 +18,9 @@ import { PlannedMoves } from "./planned-move.js";
 
 export type { AddressConfig } from "./address-timing.js";
 export { parseAddressText, type Parsed, type WantedAddress } from "./address-text.js";
+
+/** A part of its own, so that it is stopped with the daemon. It has no `moves` where addresses are not handed over. */
+const Moves = token<Startable & { readonly moves: PlannedMoves | undefined }>("ipaddr-moves", 1);
 
 const agentIpaddr = definePlugin({
   name: "agent-ipaddr",
@@ -27,17 +32,19 @@ const agentIpaddr = definePlugin({
       inject: [Network, Pulse, Clock, Logger],
       create: (network, pulse, clock, log) => new AddressKeeper({ network, pulse, clock, log, config }),
     });
-    host.provide(ResourceAgent, "ipaddr", {
+    host.provide(Moves, "moves", {
       inject: [Network, Keeper, Logger, Clock],
-      create: (network, keeper, log, clock) => {
-        const { probe = true, drainMs = ADDRESS_LIMITS.drainMs } = config;
-        const { handover } = network;
+      create: ({ handover }, keeper, log, clock) => {
+        const { drainMs = ADDRESS_LIMITS.drainMs } = config;
         const moves =
-          handover === undefined || drainMs === 0
-            ? undefined
-            : new PlannedMoves({ handover, keeper, clock, log, drainMs });
-        return new AddressAgent(network, keeper, log, probe ? clock : undefined, moves);
+          handover && drainMs > 0 ? new PlannedMoves({ handover, keeper, clock, log, drainMs }) : undefined;
+        return { moves, start: () => Promise.resolve(), stop: async () => await moves?.close() };
       },
+    });
+    host.provide(ResourceAgent, "ipaddr", {
+      inject: [Network, Keeper, Logger, Clock, Moves],
+      create: (network, keeper, log, clock, { moves }) =>
+        new AddressAgent(network, keeper, log, config.probe === false ? undefined : clock, moves),
     });
     host.provide(AgentCatalogue, "ipaddr", { inject: [], create: () => addressCatalogue });
   },

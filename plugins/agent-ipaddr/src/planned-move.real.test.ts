@@ -1,8 +1,9 @@
 // Planned moves between two hosts with the network of Linux, in front of a client with a download, a kept connection and new connections. Needs root,
 // and the built programs.
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { Answers } from "./testing/move-programs.js";
-import { canMakeSegment, type HostProgram, Segment } from "./testing/segment.js";
+import { execFileSync } from "node:child_process";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import type { Answers, Counts } from "./testing/move-programs.js";
+import { canMakeSegment, type HostName, type HostProgram, Segment } from "./testing/segment.js";
 
 const GUARD_MS = 700;
 /** Longer than a busy machine delays a node that owns the address. */
@@ -45,15 +46,17 @@ describe.skipIf(!canMakeSegment).each([
         expect(await nodes[to].ask(`warm ${resource}`)).toEqual({ ...stopped, idle: true });
         expect(await nodes[from].ask(`warm ${resource}`)).toEqual({ ...stopped, idle: true });
         expect(await nodes[to].ask(`start ${resource}`)).toEqual(running);
-        const drained = nodes[from].ask(`stop ${resource}`);
+        const drained = nodes[from].ask(`drain ${resource}`);
         const answers = (await client.ask("end")) as Answers;
         expect(answers).toMatchObject({ missing: 0, kept: { lost: 0 }, fresh: { lost: 0 } });
         // The kept connection stays with its node, new ones go to the new owner, and never do both answer for the address.
         expect(Object.keys(answers.kept.by)).toEqual([from]);
         expect(Object.keys(answers.fresh.by)).toEqual([from, to]);
         expect(answers.owners).toEqual([segment.mac(from), segment.mac(to)]);
-        expect(await drained).toEqual(stopped);
+        expect(await drained).toEqual({ ...stopped, idle: true });
+        expect(await nodes[from].ask(`stop ${resource}`)).toEqual(stopped);
         expect(segment.rules(from)).toBe("");
+        expect(nodes[from].complaints).not.toMatch(/not-handed-over|rules-|drain-expired/u);
         expect(segment.ip(from, "address show eth0")).not.toContain(`${address}/`);
       }
     },
@@ -147,11 +150,114 @@ describe.skipIf(!canMakeSegment)("a planned move in which a node crashes", () =>
       await expect.poll(() => isClean(dead)).toBe(true);
       expect(await nodes[survivor].ask(`start ${RESOURCE}`)).toEqual(running);
       expect(await segment.owner(ADDRESS)).toBe(segment.mac(survivor));
-      // The rules that pass connections on end by themselves.
-      await expect.poll(() => segment.rules(survivor)).toBe("");
       expect(await nodes[survivor].ask(`stop ${RESOURCE}`)).toEqual(stopped);
       expect(isClean(survivor)).toBe(true);
       nodes[survivor].child.stdin?.end();
     },
   );
 });
+
+describe.skipIf(!canMakeSegment)("the drain", () => {
+  const segment = new Segment();
+  const nothingLost = { missing: 0, kept: { lost: 0 }, fresh: { lost: 0 } };
+  beforeEach(() => segment.build());
+  afterEach(() => segment.remove());
+
+  const daemon = (host: HostName, drainMs = LONG_DRAIN_MS, backend = "auto"): Promise<HostProgram> =>
+    segment.start(host, "node", String(PATIENT_GUARD_MS), String(drainMs), backend);
+  async function node(host: HostName, drainMs?: number, backend?: string): Promise<HostProgram> {
+    const [, program] = await Promise.all([
+      segment.start(host, "serve", host),
+      daemon(host, drainMs, backend),
+    ]);
+    return program;
+  }
+  async function move(from: HostProgram, to: HostProgram, resource = RESOURCE): Promise<void> {
+    expect(await to.ask(`warm ${resource}`)).toMatchObject({ idle: true });
+    expect(await from.ask(`warm ${resource}`)).toMatchObject({ idle: true });
+    expect(await to.ask(`start ${resource}`)).toEqual(running);
+  }
+
+  it("ends busy kept connections between two requests, and not before its last seconds", async () => {
+    const [a, b] = await Promise.all([node("a", 3000), node("b", 3000)]);
+    await a.ask(`start ${RESOURCE}`);
+    const client = await segment.start("c", "keep", ADDRESS, "50");
+    await move(a, b);
+    await a.ask(`drain ${RESOURCE}`);
+    await a.ask(`stop ${RESOURCE}`);
+    for (const { lost, by } of (await client.ask("end")) as Counts[])
+      expect([lost, Object.keys(by)]).toEqual([0, ["a", "b"]]);
+    expect(a.complaints).toMatch(/address\.drained .*"tookMs":[2-9]\d{3},"ended":10/u);
+  });
+
+  it("does not wait for connections with both ends on this node, which end with the address", async () => {
+    const [a, b] = await Promise.all([node("a"), node("b")]);
+    await a.ask(`start ${RESOURCE}`);
+    const local = await segment.start("a", "keep", ADDRESS, "50");
+    await move(a, b);
+    await a.ask(`drain ${RESOURCE}`);
+    await a.ask(`stop ${RESOURCE}`);
+    // A request that hangs ends after 3 s.
+    for (const { longestGapMs } of (await local.ask("end")) as Counts[])
+      expect(longestGapMs).toBeLessThan(3000);
+    expect(a.complaints).toMatch(/address\.connections-ended/u);
+  });
+
+  it("outlasts reloads of the firewall on both nodes, and new daemons", async () => {
+    const [a, b] = await Promise.all([node("a"), node("b")]);
+    await a.ask(`start ${RESOURCE}`);
+    const older = await segment.start("c", "ask", ADDRESS);
+    await move(a, b);
+    const newer = await segment.start("c", "ask", ADDRESS);
+    const reload = async (host: HostName, program: HostProgram): Promise<void> => {
+      segment.run(host, "nft", "flush", "ruleset");
+      await expect.poll(() => program.complaints).toContain("address.rules-restored");
+    };
+    await Promise.all([reload("a", a), reload("b", b)]);
+    const [nextA, nextB] = await Promise.all([daemon("a"), daemon("b")]);
+    for (const { child } of [a, b]) child.kill("SIGSTOP");
+    for (const { child } of [a, b]) killWithChildren(child.pid);
+    await expect.poll(() => segment.rules("a") + segment.rules("b")).not.toContain("_owned");
+    expect(await nextA.ask(`status ${RESOURCE}`)).toEqual({ ...stopped, idle: true });
+    expect(await nextB.ask(`adopt ${RESOURCE}`)).toEqual(running);
+    await Promise.all([reload("a", nextA), reload("b", nextB)]);
+    const answers = (await Promise.all([older.ask("end"), newer.ask("end")])) as Answers[];
+    expect(answers).toMatchObject([
+      { ...nothingLost, owners: [segment.mac("a"), segment.mac("b")] },
+      { ...nothingLost, owners: [segment.mac("b")] },
+    ]);
+  });
+
+  it("goes on while the address moves to a third node, and the second one removes it", async () => {
+    const [a, b, d] = await Promise.all([node("a"), node("b"), node("d")]);
+    await a.ask(`start ${RESOURCE}`);
+    const client = await segment.start("c", "ask", ADDRESS);
+    await move(a, b);
+    await move(b, d);
+    expect(await b.ask(`stop ${RESOURCE}`)).toEqual(stopped);
+    const answers = (await client.ask("end")) as Answers;
+    expect(answers).toMatchObject({ missing: 0, kept: { lost: 0 } });
+    expect(Object.keys(answers.kept.by)).toEqual(["a"]);
+    b.child.stdin?.end();
+    await expect.poll(() => segment.rules("b")).toBe("");
+  });
+
+  it.each([
+    [ADDRESS, RESOURCE],
+    ["fd77::10", "fd77::10/64/eth0"],
+  ])("of %s works on a next node without koffi", async (address, resource) => {
+    const [a, b] = await Promise.all([node("a"), node("b", LONG_DRAIN_MS, "programs")]);
+    await a.ask(`start ${resource}`);
+    const client = await segment.start("c", "keep", address, "10");
+    await move(a, b, resource);
+    for (const { lost, by } of (await client.ask("end")) as Counts[])
+      expect([lost, Object.keys(by)]).toEqual([0, ["a"]]);
+    expect(segment.rules("b")).toContain(`ether daddr set ${segment.mac("a")}`);
+  });
+});
+
+/** The children first: a guard that outlives its daemon would remove the address. */
+function killWithChildren(pid: number | undefined): void {
+  const children = execFileSync("ps", ["-o", "pid=", "--ppid", String(pid)], { encoding: "utf8" });
+  for (const one of [...children.trim().split(/\s+/u), pid]) process.kill(Number(one), "SIGKILL");
+}

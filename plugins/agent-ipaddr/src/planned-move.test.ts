@@ -13,6 +13,7 @@ const ADDRESS = "10.0.0.100";
 const VIP: ResourceSpec = { name: "vip", args: [`${ADDRESS}/24/eth0`], parameters: {} };
 const PEER = "02:00:00:00:00:02";
 const DRAIN_MS = 10_000;
+const FORWARD_MS = DRAIN_MS + ADDRESS_LIMITS.drainBeginsWithinMs;
 const stopped = { ok: true, state: "stopped" };
 const idle = { ...stopped, idle: true };
 const running = { ok: true, state: "running" };
@@ -24,6 +25,7 @@ describe("an address in a planned move", () => {
   let guard: FakeGuard;
   let clock: VirtualClock;
   let log: RecordingLogger;
+  let pulse: MemoryPulse;
   let agent: AddressAgent;
 
   beforeEach(async () => {
@@ -34,8 +36,9 @@ describe("an address in a planned move", () => {
     network.guard = guard;
     clock = new VirtualClock();
     log = new RecordingLogger();
-    const config = { guardMs: 700, deadMs: 1000 };
-    const keeper = new AddressKeeper({ network, pulse: new MemoryPulse(), clock, log, config });
+    pulse = new MemoryPulse();
+    const config = { guardMs: 700, leaseMs: 2000, deadMs: 4000 };
+    const keeper = new AddressKeeper({ network, pulse, clock, log, config });
     await keeper.start(signal);
     const moves = new PlannedMoves({ handover, keeper, clock, log, drainMs: DRAIN_MS });
     agent = new AddressAgent(network, keeper, log, undefined, moves);
@@ -43,6 +46,13 @@ describe("an address in a planned move", () => {
 
   const warm = async (options = { handover: true }): Promise<unknown> =>
     await agent.warm?.(VIP, signal, options);
+  /** Lets time pass in the steps in which a drain looks at its connections. */
+  const pass = async (ms: number): Promise<void> => {
+    for (let left = ms; left > 0; left -= ADDRESS_LIMITS.lookAgainMs) {
+      await settled();
+      clock.advance(ADDRESS_LIMITS.lookAgainMs);
+    }
+  };
   const isHeld = (): boolean => network.held.some(({ address }) => address === ADDRESS);
   /** Returns the calls since it was called last. */
   const calls = (): readonly string[] => network.calls.splice(0);
@@ -63,7 +73,7 @@ describe("an address in a planned move", () => {
         `answer ${ADDRESS} ${PEER}`,
         `announce ${ADDRESS} eth0`,
       ]);
-      clock.advance(DRAIN_MS);
+      clock.advance(FORWARD_MS);
       await settled();
       expect(calls()).toEqual([`forget ${ADDRESS}`]);
       expect(await agent.status(VIP, signal)).toEqual(running);
@@ -81,10 +91,11 @@ describe("an address in a planned move", () => {
       handover.reason = "nft is not installed";
       expect(await warm()).toEqual(stopped);
       expect(calls()).toEqual([`silence ${ADDRESS}`, `forget ${ADDRESS}`]);
-      expect(log.entries.map(({ event }) => event)).toEqual(["address.not-handed-over"]);
+      expect(log.entries.map(({ event }) => event)).toContain("address.not-handed-over");
       handover.ownerMac = undefined;
       expect(await warm()).toEqual(stopped);
       expect(calls()).toEqual([]);
+      expect(log.entries.at(-1)?.fields).toMatchObject({ error: expect.stringContaining("no host on eth0") });
       expect([...guard.held]).toEqual([]);
       expect(await agent.start(VIP, signal)).toEqual(running);
       expect(calls()).toEqual([`add ${ADDRESS} eth0`, `announce ${ADDRESS} eth0`]);
@@ -104,30 +115,44 @@ describe("an address in a planned move", () => {
       calls();
     });
 
-    it("falls silent, and is removed when its connections have ended", async () => {
+    it("falls silent, drains until its connections have ended, and is then removed", async () => {
       expect(await warm()).toEqual(idle);
       expect([...handover.silent]).toEqual([ADDRESS]);
       handover.open = 1;
-      const removed = agent.stop(VIP, signal);
-      await settled();
-      clock.advance(ADDRESS_LIMITS.lookAgainMs);
-      await settled();
-      expect(isHeld()).toBe(true);
+      const drained = agent.drain(VIP, signal);
+      await pass(1000);
       handover.open = 0;
-      clock.advance(ADDRESS_LIMITS.lookAgainMs);
-      expect(await removed).toEqual(stopped);
-      expect(isHeld()).toBe(false);
+      await pass(ADDRESS_LIMITS.lookAgainMs);
+      expect(await drained).toEqual(idle);
+      expect(log.entries.at(-1)).toMatchObject({ event: "address.drained" });
+      expect(await agent.stop(VIP, signal)).toEqual(stopped);
       expect(calls().slice(-2)).toEqual([`remove ${ADDRESS} eth0`, `forget ${ADDRESS}`]);
     });
 
-    it("is removed with open connections when the drain is over, or at once by an urgent stop", async () => {
-      handover.open = 1;
+    it("counts the time limit from the beginning of the drain, and logs what it cuts", async () => {
+      handover.open = 3;
       await warm();
-      clock.advance(DRAIN_MS);
+      clock.advance(180_000);
+      const drained = agent.drain(VIP, signal);
+      await pass(DRAIN_MS);
+      await drained;
+      expect(log.entries.at(-1)).toMatchObject({
+        event: "address.drain-expired",
+        fields: { cut: 3, tookMs: DRAIN_MS },
+      });
       expect(await agent.stop(VIP, signal)).toEqual(stopped);
-      await agent.start(VIP, signal);
+      expect(isHeld()).toBe(false);
+    });
+
+    it("has its lease renewed while it is silent, and not after its removal", async () => {
       await warm();
-      expect(await agent.stop(VIP, signal, { urgent: true })).toEqual(stopped);
+      calls();
+      clock.advance(DRAIN_MS);
+      pulse.beat();
+      expect(calls()).toEqual([`add ${ADDRESS} eth0`]);
+      await agent.stop(VIP, signal);
+      clock.advance(DRAIN_MS);
+      pulse.beat();
       expect(isHeld()).toBe(false);
     });
 
@@ -135,7 +160,7 @@ describe("an address in a planned move", () => {
       handover.open = 1;
       await warm();
       const abort = new AbortController();
-      const waiting = agent.stop(VIP, abort.signal);
+      const waiting = agent.drain(VIP, abort.signal);
       await settled();
       abort.abort();
       expect(await waiting).toMatchObject({ ok: false, kind: "timeout" });
@@ -159,7 +184,7 @@ describe("an address in a planned move", () => {
       await warm();
       await agent.start(VIP, signal);
       const released = warm();
-      clock.advance(DRAIN_MS);
+      clock.advance(FORWARD_MS);
       await released;
       await settled();
       expect([...handover.silent]).toEqual([ADDRESS]);
@@ -179,8 +204,26 @@ describe("an address in a planned move", () => {
     network.held = [{ address: ADDRESS, family: 4, prefixLength: 24, interface: "eth0", owner: "systole" }];
     handover.silent.add(ADDRESS);
     expect(await agent.status(VIP, signal)).toEqual(idle);
+    expect([...guard.held]).toEqual([ADDRESS]);
+    expect(calls()).toEqual([`add ${ADDRESS} eth0`]);
     expect(await agent.stop(VIP, signal)).toEqual(stopped);
     expect(calls()).toEqual([`remove ${ADDRESS} eth0`, `forget ${ADDRESS}`]);
+  });
+
+  it("is adopted with lease and guard, without an announcement, and only if it is there", async () => {
+    expect(await agent.adopt(VIP, signal)).toEqual(stopped);
+    expect(calls()).toEqual([]);
+    network.held = [{ address: ADDRESS, family: 4, prefixLength: 24, interface: "eth0", owner: "systole" }];
+    expect(await agent.adopt(VIP, signal)).toEqual(running);
+    expect(calls()).toEqual([`add ${ADDRESS} eth0`]);
+    expect([...guard.held]).toEqual([ADDRESS]);
+  });
+
+  it("is not handed over on the loopback interface, and says so", async () => {
+    const local = { ...VIP, args: [`${ADDRESS}/32/lo`] };
+    expect(await agent.warm?.(local, signal, { handover: true })).toEqual(stopped);
+    expect(log.entries.at(-1)).toMatchObject({ event: "address.not-handed-over" });
+    expect(await agent.remarks?.(local, signal)).toEqual([expect.stringContaining("loopback")]);
   });
 
   it("needs no preparation before a move is planned", async () => {

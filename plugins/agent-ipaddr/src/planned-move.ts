@@ -1,5 +1,25 @@
-// An address in a planned move. For a moment two nodes have it: the next owner before it answers for the address, and the former owner until its open
-// connections have ended. The one that does not answer is silent.
+// An address in a planned move. For a while two nodes have it: the next owner before it answers for the address, and the former owner until its open
+// connections have ended. A node that has the address and does not answer for it (ARP, neighbour discovery) is silent.
+//
+// | state    | the node                                        | left by                | for      |
+// |----------|-------------------------------------------------|------------------------|----------|
+// | absent   | does not have the address                       | `prepare`              | prepared |
+// | prepared | is silent, and knows the owner                  | `answer`               | serving  |
+// |          |                                                 | `removed`              | absent   |
+// | serving  | answers for the address                         | `release`              | released |
+// |          |                                                 | `removed`              | absent   |
+// | released | is silent; `drain` waits for its connections    | `removed`              | absent   |
+// |          |                                                 | `answer`: no next node | serving  |
+// |          |                                                 | `prepare`: a move back | prepared |
+//
+// From `prepared` to `serving` the node begins to forward packets of older connections to the former owner. That has its own time limit and goes on
+// in every state, because the address may move to a third node while the first one still drains.
+//
+// Invariants:
+// - The rules that keep the address silent are there before it is added, and go after it is removed.
+// - Whatever a new daemon must know is in the rules, and `recover` reads it.
+// - Changes of one address run one after another, so that the end of one move does not undo the silence of the next.
+// - A handover that does not happen is logged as `address.not-handed-over`.
 import type { AddressHandover, AddressSpec, Clock, FormerOwner, Logger } from "@systole/sdk";
 import type { AddressKeeper } from "./address-keeper.js";
 import { ADDRESS_LIMITS } from "./address-timing.js";
@@ -12,190 +32,238 @@ export interface PlannedMovesInit {
   readonly drainMs: number;
 }
 
-interface Silent {
-  readonly spec: AddressSpec;
-  /** The hardware address of the node that answered last. Undefined: this node did. */
-  readonly ownerMac?: string;
-  /** When the open connections of this node are ended. */
-  readonly untilMs: number;
+interface Move {
+  spec: AddressSpec;
+  state: "absent" | "prepared" | "serving" | "released";
+  /** In `prepared`: the hardware address of the node that answers. */
+  ownerMac?: string | undefined;
+  forwarding?: { readonly toMac: string; readonly cancelEnd: () => void } | undefined;
+  lastChange: Promise<unknown>;
 }
 
 export class PlannedMoves {
   readonly #init: PlannedMovesInit;
   /** By address. */
-  readonly #silent = new Map<string, Silent>();
-  /** Addresses that this node answers for while it passes connections on. The functions cancel the end of that. */
-  readonly #passing = new Map<string, () => void>();
-  /** The last change of an address's rules. Changes run one after another, so that the end of one move does not undo the silence of the next. */
-  readonly #last = new Map<string, Promise<unknown>>();
-  readonly #recalled = new Set<string>();
+  readonly #moves = new Map<string, Move>();
 
   constructor(init: PlannedMovesInit) {
     this.#init = init;
   }
 
+  /** Removes the rules of addresses that are gone. Those of other addresses are left to the guard, or to a new daemon. */
+  async close(): Promise<void> {
+    for (const move of this.#moves.values()) {
+      move.forwarding?.cancelEnd();
+      if (move.state === "absent") await this.#inTurn(move.spec, () => this.#endForwarding(move));
+    }
+  }
+
   isSilent(address: string): boolean {
-    return this.#silent.has(address);
+    const state = this.#moves.get(address)?.state;
+    return state === "prepared" || state === "released";
   }
 
   /** Whether this host may have rules for the address. */
   hasRules(address: string): boolean {
-    return this.isSilent(address) || this.#passing.has(address);
+    return this.isSilent(address) || this.#moves.get(address)?.forwarding !== undefined;
   }
 
   /** Called for an address that this process has not added: an earlier daemon may have ended in the middle of a planned move. */
-  recall(spec: AddressSpec): Promise<void> {
-    return this.#inTurn(spec.address, async () => {
-      if (this.#recalled.has(spec.address)) return;
-      this.#recalled.add(spec.address);
-      const known = (await this.#try(spec, () => this.#init.handover.known())) ?? [];
-      const found = known.find(({ address }) => address === spec.address);
-      if (found?.silent === true) this.#silent.set(spec.address, { spec, untilMs: this.#drainedMs() });
-      else if (found !== undefined) this.#pass(spec);
+  async recover(spec: AddressSpec): Promise<void> {
+    const known = this.#moves.get(spec.address);
+    if (known !== undefined) return void (await known.lastChange);
+    await this.#inTurn(spec, async (move) => {
+      const found = await this.#attempt(spec, async () => await this.#init.handover.recover?.(spec));
+      move.state = "serving";
+      if (found?.former !== undefined) this.#forwardFor(move, found.former);
+      if (found?.silent !== true) return;
+      move.ownerMac = found.ownerMac;
+      move.state = found.ownerMac === undefined ? "released" : "prepared";
+      await this.#attempt(spec, () => this.#holdSilently(spec));
     });
   }
 
   /** Prepares this node to take the address over. Returns false and changes nothing if it can only take the address when the owner has removed it. */
-  async prepare(spec: AddressSpec): Promise<boolean> {
-    const ownerMac = await this.#try(spec, () => this.#init.handover.ownerOf(spec));
-    if (ownerMac === undefined) return this.isSilent(spec.address);
-    return await this.#inTurn(spec.address, () => this.#prepareFor(spec, ownerMac));
-  }
-
-  async #prepareFor(spec: AddressSpec, ownerMac: string): Promise<boolean> {
+  prepare(spec: AddressSpec): Promise<boolean> {
     const { handover, keeper } = this.#init;
-    const done = await this.#try(spec, async () => {
-      await handover.silence(spec);
-      await keeper.holdSilently(spec, this.#silentMs());
-      return true;
+    return this.#inTurn(spec, async (move) => {
+      const wasSilent = this.isSilent(spec.address);
+      const owner = await this.#attempt(spec, async () => ({ mac: await handover.ownerOf(spec) }));
+      if (owner?.mac === undefined) {
+        if (owner !== undefined && !wasSilent) this.logObstacle(spec, noOwner(spec));
+        return wasSilent;
+      }
+      const isPrepared = await this.#attempt(spec, async () => {
+        await handover.silence(spec, owner.mac);
+        await this.#holdSilently(spec);
+        return true;
+      });
+      if (isPrepared === true) {
+        move.state = "prepared";
+        move.ownerMac = owner.mac;
+      } else if (!wasSilent) {
+        // The rules would keep the address silent after an ordinary start.
+        keeper.removed(spec.address);
+        await this.#forget(move).catch(() => undefined);
+      }
+      return isPrepared === true;
     });
-    if (done === true) this.#silent.set(spec.address, { spec, ownerMac, untilMs: this.#drainedMs() });
-    else if (!this.isSilent(spec.address)) await this.#removeUnanswered(spec);
-    return done === true;
   }
 
-  /** Stops answering for an address, and keeps its connections. Returns false if this node answers as before. */
-  release(spec: AddressSpec): Promise<boolean> {
-    return this.#inTurn(spec.address, () => this.#release(spec));
-  }
-
-  async #release(spec: AddressSpec): Promise<boolean> {
+  /** Stops answering for an address, and keeps its connections. If that is not possible, this node answers as before. */
+  release(spec: AddressSpec): Promise<void> {
     const { handover, keeper } = this.#init;
-    // From here on nothing announces the address again.
-    await keeper.letGo(spec.address);
-    const isSilent = await this.#try(spec, async () => {
-      await handover.silence(spec);
-      return true;
+    return this.#inTurn(spec, async (move) => {
+      // From here on nothing announces the address again.
+      await keeper.stopKeeping(spec.address);
+      const isSilent = await this.#attempt(spec, () => handover.silence(spec).then(() => true));
+      if (isSilent !== true) return void (await keeper.hold(spec, this.hasRules(spec.address)));
+      move.state = "released";
+      // Without a longer lease its connections end early, which is no reason to answer again.
+      await this.#attempt(spec, () => this.#holdSilently(spec));
     });
-    if (isSilent !== true) {
-      await keeper.hold(spec, this.hasRules(spec.address));
-      return false;
-    }
-    this.#silent.set(spec.address, { spec, untilMs: this.#drainedMs() });
-    // Without a longer lease its connections end early, which is no reason to answer again.
-    await this.#try(spec, () => keeper.holdSilently(spec, this.#silentMs()));
-    return true;
   }
 
   /** Called when this node holds the address as its owner, before it announces it. Throws the network's errors. */
   answer(spec: AddressSpec): Promise<void> {
-    return this.#inTurn(spec.address, () => this.#answer(spec));
-  }
-
-  async #answer(spec: AddressSpec): Promise<void> {
-    const silent = this.#silent.get(spec.address);
-    if (silent === undefined) return;
     const { handover, drainMs } = this.#init;
-    const { ownerMac: mac } = silent;
-    const former: FormerOwner | undefined = mac === undefined ? undefined : { mac, withinMs: drainMs };
-    try {
-      await handover.answer(spec, former);
-    } catch (error) {
-      // Older connections are cut then, but the address works.
-      this.#tell(spec, error);
-      await handover.answer(spec);
-    }
-    this.#silent.delete(spec.address);
-    if (former !== undefined || this.#passing.has(spec.address)) this.#pass(spec);
+    return this.#inTurn(spec, async (move) => {
+      const withinMs = drainMs + ADDRESS_LIMITS.drainBeginsWithinMs;
+      const former = move.ownerMac === undefined ? undefined : { mac: move.ownerMac, withinMs };
+      const forwards =
+        former && (await this.#attempt(spec, () => handover.answer(spec, former).then(() => former)));
+      if (forwards !== undefined) this.#forwardFor(move, forwards);
+      // Where forwarding has failed, older connections are cut, but the address works.
+      else if (this.isSilent(spec.address)) await handover.answer(spec);
+      move.state = "serving";
+      move.ownerMac = undefined;
+    });
   }
 
-  /** Removes the rules that pass connections on when the drain is over. */
-  #pass(spec: AddressSpec): void {
-    const { clock, drainMs } = this.#init;
-    this.#passing.get(spec.address)?.();
-    const end = (): void => void this.#inTurn(spec.address, () => this.#endPassing(spec));
-    this.#passing.set(spec.address, clock.wakeAt(clock.nowMs() + drainMs, end));
-  }
-
-  /** Waits until the connections of a silent address have ended, the drain is over, `withinMs` have passed or `signal` aborts. */
+  /**
+   * Waits until the connections of a silent address have ended, `drainMs` or `withinMs` have passed, or `signal` aborts. In the last seconds it ends
+   * connections that are between two requests.
+   */
   async drain(address: string, signal: AbortSignal, withinMs = Number.POSITIVE_INFINITY): Promise<void> {
-    const { handover, clock } = this.#init;
-    const untilMs = Math.min(this.#silent.get(address)?.untilMs ?? 0, clock.nowMs() + withinMs);
-    while (clock.nowMs() < untilMs && !signal.aborted) {
-      if ((await handover.connections(address)) === 0) return;
-      await new Promise<void>((resolve) => {
-        const settle = (): void => {
-          cancel();
-          signal.removeEventListener("abort", settle);
-          resolve();
-        };
-        const cancel = clock.wakeAt(clock.nowMs() + ADDRESS_LIMITS.lookAgainMs, settle);
-        signal.addEventListener("abort", settle, { once: true });
-      });
+    const { handover, clock, log } = this.#init;
+    if (!this.isSilent(address)) return;
+    const beganMs = clock.nowMs();
+    const drainMs = Math.max(0, Math.min(this.#init.drainMs, withinMs));
+    const closingMs = Math.min(ADDRESS_LIMITS.closingMs, drainMs / 3);
+    let ended = 0;
+    if (!(await this.#waitUntilUnused(address, beganMs + drainMs - closingMs, signal))) {
+      ended = (await handover.endBetweenRequests?.(address, closingMs, signal)) ?? 0;
+      await this.#waitUntilUnused(address, beganMs + drainMs, signal);
     }
+    if (signal.aborted) return;
+    const cut = await handover.connections(address);
+    const fields = { address, tookMs: Math.round(clock.nowMs() - beganMs), ended };
+    if (cut === 0) log.info("address.drained", fields);
+    else
+      log.warn("address.drain-expired", {
+        ...fields,
+        cut,
+        advice: "if they need more time, raise addresses.drain",
+      });
   }
 
-  /** Called after the address was removed. */
-  removed(address: string): Promise<void> {
-    return this.#inTurn(address, () => this.#removed(address));
+  /** Called after the address was removed. Throws the network's errors. */
+  async removed(address: string): Promise<void> {
+    const { handover } = this.#init;
+    const spec = this.#moves.get(address)?.spec;
+    if (spec === undefined) return;
+    await this.#inTurn(spec, async (move) => {
+      const toMac = this.isSilent(address) ? move.forwarding?.toMac : undefined;
+      const ownerMac = toMac && (await handover.ownerOf(spec).catch(() => undefined));
+      // A third node has the address, and reaches the first one's connections only through this one.
+      if (ownerMac !== undefined && ownerMac !== toMac) await handover.answer(spec);
+      else if (this.hasRules(address)) await this.#forget(move);
+      move.state = "absent";
+      move.ownerMac = undefined;
+    });
   }
 
-  async #removed(address: string): Promise<void> {
-    this.#passing.get(address)?.();
-    if (!this.hasRules(address)) return;
-    await this.#init.handover.forget(address);
-    this.#silent.delete(address);
-    this.#passing.delete(address);
+  /** Logs why a planned move of the address cuts its connections. */
+  logObstacle({ address, interface: name }: Pick<AddressSpec, "address" | "interface">, error: string): void {
+    this.#init.log.warn("address.not-handed-over", { address, interface: name, error });
   }
 
-  async #endPassing(spec: AddressSpec): Promise<void> {
-    // If it is silent again, its rules go with the address.
-    if (this.isSilent(spec.address) || !this.#passing.delete(spec.address)) return;
-    await this.#try(spec, () => this.#init.handover.forget(spec.address));
+  /** Resolves to true if the wait has ended before `untilMs`. Connections that this node forwards count too: it may be about to leave the cluster. */
+  async #waitUntilUnused(address: string, untilMs: number, signal: AbortSignal): Promise<boolean> {
+    const { handover, clock } = this.#init;
+    const isUsed = async (): Promise<boolean> =>
+      (await handover.connections(address)) > 0 ||
+      (this.#moves.get(address)?.forwarding !== undefined &&
+        (await handover.isForwarding?.(address)) === true);
+    while (!signal.aborted && this.isSilent(address) && (await isUsed())) {
+      if (clock.nowMs() >= untilMs) return false;
+      await sleepUntil(clock, Math.min(untilMs, clock.nowMs() + ADDRESS_LIMITS.lookAgainMs), signal);
+    }
+    return true;
   }
 
-  /** An address that could not be added leaves rules that would keep it silent after an ordinary start. */
-  async #removeUnanswered(spec: AddressSpec): Promise<void> {
-    this.#init.keeper.removed(spec.address);
-    await this.#try(spec, () => this.#init.handover.forget(spec.address));
+  /** The kernel ends the forwarding by itself. Its rules are removed then. */
+  #forwardFor(move: Move, { mac, withinMs }: FormerOwner): void {
+    const { clock } = this.#init;
+    move.forwarding?.cancelEnd();
+    const end = async (): Promise<void> => {
+      if (move.forwarding === forwarding) await this.#endForwarding(move);
+    };
+    const cancelEnd = clock.wakeAt(clock.nowMs() + withinMs, () => void this.#inTurn(move.spec, end));
+    const forwarding = { toMac: mac, cancelEnd };
+    move.forwarding = forwarding;
   }
 
-  #inTurn<Result>(address: string, change: () => Promise<Result>): Promise<Result> {
-    const result = (this.#last.get(address) ?? Promise.resolve()).then(change);
-    const ended = result.catch(() => undefined);
-    this.#last.set(address, ended);
+  async #endForwarding(move: Move): Promise<void> {
+    if (move.forwarding === undefined) return;
+    // The rules of a silent address go with the address.
+    if (!this.isSilent(move.spec.address)) await this.#attempt(move.spec, () => this.#forget(move));
+    else move.forwarding = undefined;
+  }
+
+  async #forget(move: Move): Promise<void> {
+    await this.#init.handover.forget(move.spec.address);
+    move.forwarding?.cancelEnd();
+    move.forwarding = undefined;
+  }
+
+  #holdSilently(spec: AddressSpec): Promise<void> {
+    return this.#init.keeper.holdSilently(spec, this.#init.drainMs + ADDRESS_LIMITS.silentMs);
+  }
+
+  #inTurn<Result>(spec: AddressSpec, change: (move: Move) => Promise<Result>): Promise<Result> {
+    const move = this.#moves.get(spec.address) ?? { spec, state: "absent", lastChange: Promise.resolve() };
+    this.#moves.set(spec.address, move);
+    move.spec = spec;
+    const result = move.lastChange.then(() => change(move));
+    move.lastChange = result.catch(() => undefined);
     return result;
   }
 
-  async #try<Result>(spec: AddressSpec, change: () => Promise<Result>): Promise<Result | undefined> {
+  /** Logs a failure, and resolves to undefined then. */
+  async #attempt<Result>(spec: AddressSpec, change: () => Promise<Result>): Promise<Result | undefined> {
     try {
       return await change();
     } catch (error) {
-      this.#tell(spec, error);
+      this.logObstacle(spec, error instanceof Error ? error.message : String(error));
       return undefined;
     }
   }
+}
 
-  #tell({ address, interface: name }: AddressSpec, error: unknown): void {
-    const text = error instanceof Error ? error.message : String(error);
-    this.#init.log.warn("address.not-handed-over", { address, interface: name, error: text });
-  }
+function noOwner({ address, interface: name }: AddressSpec): string {
+  return `no host on ${name} answers for ${address}, so its connections cannot be passed on; put the nodes into one network segment, and let ARP and neighbour discovery through`;
+}
 
-  #drainedMs(): number {
-    return this.#init.clock.nowMs() + this.#init.drainMs;
-  }
-
-  #silentMs(): number {
-    return this.#init.drainMs + ADDRESS_LIMITS.silentMs;
-  }
+/** An abort ends the wait. */
+function sleepUntil(clock: Clock, atMs: number, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const wake = (): void => {
+      cancel();
+      signal.removeEventListener("abort", wake);
+      resolve();
+    };
+    const cancel = clock.wakeAt(atMs, wake);
+    signal.addEventListener("abort", wake, { once: true });
+  });
 }

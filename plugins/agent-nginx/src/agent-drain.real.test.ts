@@ -1,10 +1,21 @@
 // Tests that a planned stop lets downloads finish within its time limit, and serves new requests meanwhile.
+import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
 import { get, type IncomingMessage } from "node:http";
+import { connect, type Socket } from "node:net";
 import { join } from "node:path";
 import { NodeClock, NodeProcesses } from "@systole/core/node";
 import { describe, expect, test } from "vitest";
-import { nginxFixture, live, mayUseNginx, nginxOf, page, running, stopped } from "./testing/nginx-site.js";
+import {
+  nginxFixture,
+  live,
+  mayUseNginx,
+  nginxOf,
+  page,
+  running,
+  stopped,
+  workersOf,
+} from "./testing/nginx-site.js";
 
 const BYTES = 60_000;
 
@@ -42,11 +53,11 @@ describe.runIf(mayUseNginx)("a stop with drain", () => {
     expect(await nginxOf(fixture.site.directory)).toEqual([]);
   });
 
-  test("needs no parameter after a planned move", async () => {
-    const download = await slowDownload(40_000);
+  test("does not drain again after a planned move", async () => {
+    const download = await slowDownload(2000);
     expect(await handOver()).toEqual(stopped);
-    expect(await stop()).toEqual(stopped);
-    expect(await download()).toBe(BYTES);
+    expect(await stop({ drain: "50s" })).toEqual(stopped);
+    expect(await download()).toBeLessThan(BYTES);
   });
 
   test("serves new requests until it ends", async () => {
@@ -112,5 +123,51 @@ describe.runIf(mayUseNginx)("a stop with drain", () => {
     expect(await stop()).toEqual(stopped);
     expect(await download()).toBeLessThan(BYTES);
     expect(await nginxOf(fixture.site.directory)).toEqual([]);
+  });
+});
+
+async function ask(socket: Socket): Promise<Socket> {
+  socket.write("GET / HTTP/1.1\r\nHost: test\r\n\r\n");
+  await once(socket, "data");
+  return socket;
+}
+
+describe.runIf(mayUseNginx)("the drain of a planned move", () => {
+  const keptConnection = (): Promise<Socket> => ask(connect(fixture.site.port, "127.0.0.1"));
+
+  test("closes kept connections when none is busy any more, and goes on accepting", async () => {
+    await start();
+    const [idle, busy] = [await keptConnection(), await keptConnection()];
+    await handOver();
+    const drained = fixture.agent.drain(fixture.resource(), live());
+    for (let request = 0; request < 30; request += 1) {
+      await new Promise((resolve) => setTimeout(resolve, 50));
+      await ask(busy);
+    }
+    expect([idle.closed, busy.closed]).toEqual([false, false]);
+    expect(await drained).toEqual(stopped);
+    await expect.poll(() => [idle.closed, busy.closed]).toEqual([true, true]);
+    expect(await page(fixture.site.port)).toBe("hello\n");
+  });
+
+  test("does not load a configuration that was changed meanwhile", async () => {
+    await start();
+    const idle = await keptConnection();
+    const drained = fixture.agent.drain(fixture.resource(), live());
+    await fixture.site.configure({ server: "location = / { return 200 edited; }" });
+    await drained;
+    expect(await page(fixture.site.port)).toBe("hello\n");
+    expect(fixture.warnings()).toContain("its configuration was changed and not loaded yet");
+    idle.destroy();
+  });
+
+  test("ends when it is aborted, and a new daemon adopts the same processes", async () => {
+    await start();
+    const workers = await workersOf(fixture.site.directory);
+    expect(await fixture.agent.drain(fixture.resource(), AbortSignal.timeout(300))).toMatchObject({
+      kind: "timeout",
+    });
+    expect(await fixture.newAgent().adopt(fixture.resource(), live())).toEqual(running);
+    expect(await workersOf(fixture.site.directory)).toEqual(workers);
   });
 });

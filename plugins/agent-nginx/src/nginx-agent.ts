@@ -10,6 +10,7 @@ import type {
   StopOptions,
 } from "@systole/sdk";
 import { Checks, unservedChecks } from "./http-checks.js";
+import { connectionsOn } from "./idle-connections.js";
 import { pause, SiteControl } from "./nginx-control.js";
 import { locate, type Located, NginxFinder } from "./locate-nginx.js";
 import { nonlocalProblem } from "./listen.js";
@@ -29,10 +30,8 @@ import {
 /** Time limit for the checks to pass after nginx has started, and the pause between attempts. */
 const CHECKS_PASS_WITHIN_MS = 10_000;
 const CHECKS_EVERY_MS = 50;
-/** How long requests in progress may take after a planned move, when another node serves the new ones. */
-const DRAIN_AFTER_MOVE_MS = 30_000;
-/** What the end of nginx after a drain takes at most. */
-const END_MS = 2000;
+/** How often a drain looks at the connections. */
+const DRAIN_POLL_MS = 250;
 const RUNNING: OperationResult = { ok: true, state: "running" };
 const STOPPED: OperationResult = { ok: true, state: "stopped" };
 const IDLE: OperationResult = { ...STOPPED, idle: true };
@@ -54,6 +53,7 @@ interface Observation extends Survey {
  */
 export class NginxAgent implements ResourceAgent {
   readonly supports = { announce: false, warm: true, handover: true };
+  readonly #processes: Processes;
   readonly #log: Logger;
   readonly #clock: Clock;
   readonly #finder: NginxFinder;
@@ -62,6 +62,7 @@ export class NginxAgent implements ResourceAgent {
   readonly #loaded: LoadedConfigurations;
 
   constructor(processes: Processes, log: Logger, clock: Clock) {
+    this.#processes = processes;
     this.#log = log;
     this.#clock = clock;
     this.#finder = new NginxFinder(processes);
@@ -93,13 +94,14 @@ export class NginxAgent implements ResourceAgent {
   stop(resource: ResourceSpec, signal: AbortSignal, options: StopOptions = {}): Promise<OperationResult> {
     return this.#located(resource, signal, async (located) => {
       const { site, parameters } = located;
-      const skipReason = await this.#reasonNotToDrain(located, options);
-      if (parameters.drainMs > 0 && skipReason !== undefined)
-        this.#log.warn("nginx.drain-skipped", { why: skipReason });
       const before = await this.#observe(located);
-      const drainMs = before.forGroup ? parameters.drainMs : drainAfterMove(parameters.drainMs, options);
-      if (before.state === "running" && skipReason === undefined)
-        await this.#control.drain(before, drainMs, signal);
+      // After a planned move the drain is over already.
+      if (parameters.drainMs > 0 && before.forGroup) {
+        const why =
+          options.urgent === true ? "another node may serve already" : reasonNotToReload(located, before);
+        if (why !== undefined) this.#log.warn("nginx.drain-skipped", { why });
+        else if (before.state === "running") await this.#control.drain(before, parameters.drainMs, signal);
+      }
       if (signal.aborted) return timeout("nginx was still finishing requests");
       return (await this.#control.end(site, signal)) ?? STOPPED;
     });
@@ -153,6 +155,34 @@ export class NginxAgent implements ResourceAgent {
     });
   }
 
+  /**
+   * Closes the kept connections as soon as all of them are idle, by replacing the workers. Old workers close a kept connection at once, even if its
+   * next request is under way, so busy ones are left to `keepalive_requests`, which ends them with `Connection: close`.
+   */
+  drain(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+    return this.#located(resource, signal, async ({ site }) => {
+      for (;;) {
+        const connections = await connectionsOn(site.configuration.listens, this.#processes, signal);
+        if (signal.aborted) return timeout("nginx still had busy connections");
+        if (connections === "idle") return await this.#closeIdleConnections(resource, signal);
+        if (connections === "unknown")
+          return this.#skipDrain("`ss` does not list its connections; install iproute2");
+        await pause(DRAIN_POLL_MS, this.#clock, signal);
+      }
+    });
+  }
+
+  /** The record beside the pid file has all that a start leaves. An nginx that this agent has not started gets one. */
+  adopt(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+    return this.#located(resource, signal, async (located) => {
+      const { state, forGroup, record } = await this.#observe(located);
+      if (state !== "running" || !forGroup) return await this.status(resource, signal);
+      return record === undefined
+        ? await this.#recordServing(located, located.site.configuration.digest)
+        : RUNNING;
+    });
+  }
+
   async validate(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
     const located = await locate(resource, this.#finder, signal);
     if (!located.ok) return located.answer.ok ? [] : [located.answer.reason];
@@ -187,6 +217,22 @@ export class NginxAgent implements ResourceAgent {
     });
   }
 
+  /** Reads the configuration again, because it may have changed during the drain. */
+  #closeIdleConnections(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+    return this.#located(resource, signal, async (located) => {
+      const observed = await this.#observe(located);
+      const why = reasonNotToReload(located, observed);
+      if (why !== undefined) return this.#skipDrain(why);
+      if (observed.state === "running") await this.#control.retireWorkers(observed, signal);
+      return { ok: true, state: observed.forGroup ? observed.state : "stopped" };
+    });
+  }
+
+  #skipDrain(why: string): OperationResult {
+    this.#log.warn("nginx.drain-skipped", { why });
+    return failed(`idle connections of nginx stay open, because ${why}`);
+  }
+
   async #observe({ site, parameters }: Located): Promise<Observation> {
     const record = await readRecord(site.configuration);
     const forGroup = parameters.warm ? record?.serving === true : record?.serving !== false;
@@ -202,14 +248,6 @@ export class NginxAgent implements ResourceAgent {
     if (observed.state !== "running") return observed;
     const why = await this.#checks.problem(parameters, observed.own, signal);
     return why === undefined ? observed : { ...observed, state: "failed", why };
-  }
-
-  async #reasonNotToDrain({ site }: Located, { urgent }: StopOptions): Promise<string | undefined> {
-    if (urgent === true) return "another node may serve already";
-    const loaded = (await readRecord(site.configuration))?.loaded;
-    // Draining would load the configuration from disk, which no operator has requested yet.
-    const changed = loaded !== undefined && loaded !== site.configuration.digest;
-    return changed ? "its configuration was changed and not loaded yet" : undefined;
   }
 
   /** Waits until the checks pass. Returns undefined when they do. */
@@ -239,9 +277,10 @@ export class NginxAgent implements ResourceAgent {
   }
 }
 
-/** The time limit of the stop must not end before the drain. */
-function drainAfterMove(drainMs: number, { withinMs = Number.POSITIVE_INFINITY }: StopOptions): number {
-  return Math.max(0, Math.min(drainMs || DRAIN_AFTER_MOVE_MS, withinMs - END_MS));
+/** New workers would load the configuration from disk, which no operator has requested yet. */
+function reasonNotToReload({ site }: Located, { record }: Observation): string | undefined {
+  const isChanged = record !== undefined && record.loaded !== site.configuration.digest;
+  return isChanged ? "its configuration was changed and not loaded yet" : undefined;
 }
 
 /** A configuration that is refused or not loaded is reported again after this time. */

@@ -71,17 +71,20 @@ export class SiteControl {
   /**
    * Waits until requests in progress are finished, for at most `withinMs`. New requests are still served, because the address is still on this node.
    */
-  async drain({ masters: [master] }: Survey, withinMs: number, signal: AbortSignal): Promise<void> {
-    if (master === undefined || withinMs === 0) return;
+  async drain(running: Survey, withinMs: number, signal: AbortSignal): Promise<void> {
     const startedAt = this.#clock.nowMs();
-    const retired = await replaceWorkers(master, this.#clock, signal);
-    if (retired === undefined) {
-      this.#log.warn("nginx.drain-skipped", { why: "its master does not replace its workers" });
-      return;
-    }
+    const retired = await this.retireWorkers(running, signal);
     const leftMs = withinMs - (this.#clock.nowMs() - startedAt);
     const left = await survivors(retired, leftMs, this.#clock, signal);
     if (left.length > 0) this.#log.warn("nginx.drain-ended", { withinMs, workersLeft: left.length });
+  }
+
+  /** Replaces the workers, and returns the old ones. They close their idle connections at once, and the others after their requests. */
+  async retireWorkers({ masters: [master] }: Survey, signal: AbortSignal): Promise<readonly NginxProcess[]> {
+    const retired = master && (await replaceWorkers(master, this.#clock, signal));
+    if (retired === undefined && !signal.aborted)
+      this.#log.warn("nginx.drain-skipped", { why: "its master does not replace its workers" });
+    return retired ?? [];
   }
 
   /** Ends every process of the site. Returns undefined when none is left. With `graceMs` 0 only SIGKILL is used. */

@@ -1,30 +1,35 @@
-// Keeps an address silent on one of two hosts that have it during a planned move, with Debian's program `nft`. Each step is one call of it.
-import { readFile } from "node:fs/promises";
+// The port `AddressHandover` on Linux: keeps an address silent on one of two hosts that have it during a planned move, and forwards older connections.
 import type {
   AddressHandover,
   FormerOwner,
+  HandoverState,
   HeldAddress,
+  Logger,
   NetworkAddresses,
-  NetworkInterface,
   NetworkLinks,
 } from "@systole/sdk";
+import { announcementKey, type Announcements } from "./announcements.js";
 import {
-  answerRules,
-  type Connection,
-  noRules,
-  parseConnections,
+  type Forwarding,
+  forwardingRules,
+  parseExpiresMs,
+  parseMacAfter,
   parseTables,
-  passageRules,
+  type Purpose,
+  type Silence,
   silenceRules,
+  tableName,
+  trackingRules,
 } from "./handover-rules.js";
-import { checkAddress, type IpAddress, parseIp, sameNetwork } from "./ip-address.js";
-import { type ProgramResult, runProgram } from "./ip-command.js";
+import { HandoverTables } from "./handover-tables.js";
+import { checkAddress, type CheckedAddress, type IpAddress, parseIp, sameNetwork } from "./ip-address.js";
 import { addressFailed, interfaceNotFound } from "./network-errors.js";
+import { changeRules, listRules } from "./nft.js";
+import { openConnections } from "./tcp-connections.js";
 
-/** How often the segment is asked for the owner of an address, how long it has to answer each time, and how often the answer is looked for. */
+/** How often the segment is asked for the owner of an address, and how long it has to answer each time. */
 const QUESTIONS = 4;
 const ANSWER_WITHIN_MS = 300;
-const LOOK_AGAIN_MS = 10;
 /** A hardware address that no host has, for a trial of the rules. */
 const NOBODY = "02:00:00:00:00:00";
 
@@ -33,26 +38,35 @@ interface Place {
   readonly interface: string;
 }
 
-export interface HandoverInit {
-  readonly addresses: () => Pick<NetworkAddresses, "list">;
-  readonly links: () => Pick<NetworkLinks, "list">;
-  /** Ends the running announcements of an address. */
-  readonly hush: (place: Place) => void;
+/** What a handover needs of a back end. */
+export interface HandoverBackEnd {
+  readonly addresses: NetworkAddresses;
+  readonly links: NetworkLinks;
+  readonly announcements: Announcements;
+  /** Asks the segment once, from the address `sender`. Resolves to the hardware address that answers. */
+  askOwner(address: CheckedAddress, sender: IpAddress, withinMs: number): Promise<string | undefined>;
+  /** Calls `listener` when a table of nftables may have been deleted. Returns a function that ends this. */
+  watchTables(listener: () => void): () => void;
+  endBetweenRequests(ip: IpAddress, withinMs: number, signal: AbortSignal): Promise<number>;
 }
 
 export class LinuxHandover implements AddressHandover {
-  readonly #init: HandoverInit;
+  readonly #backEnd: () => HandoverBackEnd;
+  readonly #tables: HandoverTables;
 
-  constructor(init: HandoverInit) {
-    this.#init = init;
+  constructor(backEnd: () => HandoverBackEnd, log: Logger) {
+    this.#backEnd = backEnd;
+    this.#tables = new HandoverTables((listener) => backEnd().watchTables(listener), log);
   }
 
   async obstacle(place: Place): Promise<string | undefined> {
     const { ip } = checked(place);
     try {
-      const rules = silenceRules(ip, await this.#otherAddress(place, ip));
-      const passage = await this.#passage(place, ip, { mac: NOBODY, withinMs: 1000 }, []);
-      await change("use nftables for addresses", rules + passage, "trial");
+      const silence = silenceRules(ip, await this.#silence(place, NOBODY), "lasting");
+      const forwarding = await this.#forwarding(place, { mac: NOBODY, withinMs: 1000 });
+      const forward =
+        trackingRules(ip, forwarding, "lasting") + forwardingRules(ip, forwarding, [], "lasting");
+      await changeRules("use nftables for addresses", silence + forward, "trial");
       return undefined;
     } catch (error) {
       return error instanceof Error ? error.message : String(error);
@@ -60,71 +74,86 @@ export class LinuxHandover implements AddressHandover {
   }
 
   async ownerOf(place: Place): Promise<string | undefined> {
-    checked(place);
+    const sender = checked({ ...place, address: await this.#otherAddress(place) }).ip;
     // A question or its answer can be lost, and a busy owner answers late.
     for (let question = 0; question < QUESTIONS; question += 1) {
-      const mac = await this.#askForOwner(place);
+      const mac = await this.#backEnd().askOwner(checked(place), sender, ANSWER_WITHIN_MS);
       if (mac !== undefined) return mac;
     }
     return undefined;
   }
 
-  async #askForOwner({ address, interface: name }: Place): Promise<string | undefined> {
-    // An entry that exists may be older than the last move.
-    const commands = `neigh flush to ${address} dev ${name}\nneigh replace ${address} dev ${name} use\n`;
-    await runProgram("ip", ["-batch", "-"], undefined, commands);
-    const endMs = performance.now() + ANSWER_WITHIN_MS;
-    while (performance.now() < endMs) {
-      const { stdout } = await runProgram("ip", ["neigh", "show", address, "dev", name]);
-      const mac = / lladdr ((?:[0-9a-f]{2}:){5}[0-9a-f]{2}) /u.exec(stdout)?.[1];
-      if (mac !== undefined) return mac;
-      await new Promise((resolve) => setTimeout(resolve, LOOK_AGAIN_MS));
-    }
-    return undefined;
-  }
-
-  async silence(place: Place): Promise<void> {
-    const { ip } = checked(place);
-    await change(`silence ${place.address}`, silenceRules(ip, await this.#otherAddress(place, ip)));
-    this.#init.hush(place);
+  async silence(place: Place, ownerMac?: string): Promise<void> {
+    await this.#tables.silence(checked(place).ip, await this.#silence(place, ownerMac));
+    this.#backEnd().announcements.cancel(announcementKey(place));
   }
 
   async answer(place: Place, former?: FormerOwner): Promise<void> {
-    const { ip } = checked(place);
-    const passage =
-      former === undefined ? "" : await this.#passage(place, ip, former, await openConnections(ip));
-    await change(`answer for ${place.address}`, answerRules(ip) + passage);
+    await this.#tables.answer(checked(place).ip, former && (await this.#forwarding(place, former)));
   }
 
   async forget(address: string): Promise<void> {
-    await forgetRules([address]);
+    const ip = parseIp(address);
+    if (ip !== undefined) await this.#tables.forget(ip);
   }
 
   async known(): Promise<readonly { readonly address: string; readonly silent: boolean }[]> {
-    // Without the program there are no rules.
-    const result = await runNft(["list", "tables"]).catch(() => undefined);
-    return result?.exitCode === 0 ? parseTables(result.stdout) : [];
+    return parseTables(await listRules("tables"));
+  }
+
+  async recover(place: Place): Promise<HandoverState | undefined> {
+    const { ip, address } = checked(place);
+    const silent = (await this.known()).find((one) => one.address === address)?.silent;
+    if (silent === undefined) return undefined;
+    const ownerMac = parseMacAfter("elements = { ", await listPart("set", ip, "silence", "present"));
+    const mac = parseMacAfter("ether daddr set ", await listPart("chain", ip, "forwarding", "send"));
+    const withinMs = parseExpiresMs(await listPart("set", ip, "forwarding", "open"));
+    const former = mac === undefined || withinMs === 0 ? undefined : { mac, withinMs };
+    if (!silent && former === undefined) return void (await this.#tables.forget(ip));
+    const silence = silent ? await this.#silence(place, ownerMac) : undefined;
+    await this.#tables.adopt(ip, silence, former && (await this.#forwarding(place, former)));
+    return { silent, ...(ownerMac !== undefined && { ownerMac }), ...(former && { former }) };
   }
 
   async connections(address: string): Promise<number> {
     const ip = parseIp(address);
-    return ip === undefined ? 0 : (await openConnections(ip)).length;
+    return ip === undefined ? 0 : (await openConnections(ip)).filter(({ isLocal }) => !isLocal).length;
   }
 
-  async #passage(
-    { interface: name }: Place,
-    ip: IpAddress,
-    former: FormerOwner,
-    own: readonly Connection[],
-  ): Promise<string> {
-    const link = (await this.#init.links().list()).find((one) => one.name === name);
+  async isForwarding(address: string): Promise<boolean> {
+    const ip = parseIp(address);
+    return ip !== undefined && parseExpiresMs(await listPart("set", ip, "forwarding", "forwarded")) > 0;
+  }
+
+  async endBetweenRequests(address: string, withinMs: number, signal: AbortSignal): Promise<number> {
+    const ip = parseIp(address);
+    if (ip === undefined) return 0;
+    // A kernel without sock_diag does not list its sockets.
+    return await this.#backEnd()
+      .endBetweenRequests(ip, withinMs, signal)
+      .catch(() => 0);
+  }
+
+  /** Stops watching the rules, and leaves them in the kernel. */
+  close(): Promise<void> {
+    return this.#tables.close();
+  }
+
+  async #silence(place: Place, ownerMac: string | undefined): Promise<Silence> {
+    return { sender: await this.#otherAddress(place), ...(ownerMac !== undefined && { ownerMac }) };
+  }
+
+  async #forwarding({ interface: name }: Place, former: FormerOwner): Promise<Forwarding> {
+    const link = (await this.#backEnd().links.list()).find((one) => one.name === name);
     if (link === undefined) throw interfaceNotFound(name);
-    return passageRules(ip, { interface: name, mac: macOf(link), former, own });
+    if (link.mac !== undefined) return { interface: name, mac: link.mac, former };
+    throw addressFailed(`pass packets on through ${name}`, "the interface has no hardware address");
   }
 
   /** The address with which this host asks for its neighbours while it is silent. */
-  async #otherAddress({ address, interface: name }: Place, ip: IpAddress): Promise<string> {
-    const held = (await this.#init.addresses().list()).filter(
+  async #otherAddress(place: Place): Promise<string> {
+    const { ip, address, interface: name } = checked(place);
+    const held = (await this.#backEnd().addresses.list()).filter(
       (one) => one.interface === name && one.family === ip.family && one.owner === undefined,
     );
     const other = held.find(
@@ -139,50 +168,15 @@ export class LinuxHandover implements AddressHandover {
   }
 }
 
-/** Removes the rules of addresses that this host no longer has. */
-export async function forgetRules(addresses: readonly string[]): Promise<void> {
-  const known = addresses.flatMap((address) => parseIp(address) ?? []);
-  if (known.length > 0) await change(`remove the rules of ${addresses.join(", ")}`, noRules(known));
+/** Not the whole table, whose set of connections can be large. */
+function listPart(kind: "set" | "chain", ip: IpAddress, purpose: Purpose, name: string): Promise<string> {
+  return listRules(kind, ...tableName(ip, purpose).split(" "), name);
 }
 
-function checked(place: Place): ReturnType<typeof checkAddress> {
-  return checkAddress({ ...place, prefixLength: 0 });
+function checked({ address, interface: name }: Place): CheckedAddress {
+  return checkAddress({ address, interface: name, prefixLength: 0 });
 }
 
 function isLinkLocal({ address, family }: HeldAddress): boolean {
   return family === 6 && sameNetwork(address, "fe80::", 10);
-}
-
-function macOf({ name, mac }: NetworkInterface): string {
-  if (mac !== undefined) return mac;
-  throw addressFailed(`pass packets on through ${name}`, "the interface has no hardware address");
-}
-
-async function openConnections(ip: IpAddress): Promise<readonly Connection[]> {
-  const tables = ip.family === 4 ? ["tcp", "tcp6"] : ["tcp6"];
-  const texts = await Promise.all(
-    tables.map((name) => readFile(`/proc/net/${name}`, "latin1").catch(() => "")),
-  );
-  return texts.flatMap((text) => parseConnections(text, ip));
-}
-
-/** A trial asks the kernel too, and changes nothing. */
-async function change(doing: string, rules: string, kind: "change" | "trial" = "change"): Promise<void> {
-  const { exitCode, errorText } = await runNft([...(kind === "trial" ? ["-c"] : []), "-f", "-"], rules);
-  if (exitCode !== 0) throw addressFailed(doing, `nft refuses the rules: ${firstLine(errorText)}`);
-}
-
-async function runNft(args: readonly string[], rules = ""): Promise<ProgramResult> {
-  return await runProgram("nft", args, undefined, rules).catch((cause: unknown) => {
-    throw addressFailed(
-      "use nftables",
-      "the program nft is not installed; install the package nftables",
-      cause,
-    );
-  });
-}
-
-/** After the first line, nft prints the rules. */
-function firstLine(text: string): string {
-  return text.split("; ")[0] ?? text;
 }

@@ -1,6 +1,7 @@
 // Ends TCP connections of this host's programs, with `ss -K`. It needs a kernel with CONFIG_INET_DIAG_DESTROY, as those of distributions are.
 import { runProgram } from "./ip-command.js";
 import { parseIp } from "./ip-address.js";
+import { openConnections } from "./tcp-connections.js";
 
 /** Connections that one call of `ss` ends, so that its arguments stay short. */
 const AT_ONCE = 200;
@@ -12,15 +13,37 @@ export async function endConnectionsTo(address: string): Promise<number> {
   const host = ip.family === 6 ? `[${address}]` : address;
   try {
     const ports = oneEnded(await connections(["dst", host, "or", "src", host]), address);
-    let ended = 0;
-    for (let from = 0; from < ports.length; from += AT_ONCE) {
-      const some = ports.slice(from, from + AT_ONCE).map((port) => `sport = :${port}`);
-      ended += (await connections(["dst", host, "and", "(", some.join(" or "), ")"], "-K")).length;
-    }
-    return ended;
+    return await endClients(host, ports);
   } catch {
     return 0; // The program is not installed.
   }
+}
+
+/** As `NetworkSockets.endConnectionsOf`. */
+export async function endConnectionsOf(address: string): Promise<number> {
+  const ip = parseIp(address);
+  if (ip === undefined) return 0;
+  const host = ip.family === 6 ? `[${address}]` : address;
+  const open = await openConnections(ip);
+  if (open.length === 0) return 0;
+  try {
+    const ports = open.filter(({ isLocal }) => isLocal).map(({ port }) => String(port));
+    await endClients(host, ports);
+    // In FIN-WAIT-2 everything is delivered, and a reset could make the peer discard what it has not read yet.
+    return (await connections(["exclude", "fin-wait-2", "exclude", "time-wait", "src", host], "-K")).length;
+  } catch {
+    return 0; // The program is not installed.
+  }
+}
+
+/** Ends the connections from these ports of this host to `host`. Resolves to their number. */
+async function endClients(host: string, ports: readonly string[]): Promise<number> {
+  let ended = 0;
+  for (let from = 0; from < ports.length; from += AT_ONCE) {
+    const some = ports.slice(from, from + AT_ONCE).map((port) => `sport = :${port}`);
+    ended += (await connections(["dst", host, "and", "(", some.join(" or "), ")"], "-K")).length;
+  }
+  return ended;
 }
 
 /** The lines of `ss` for established and closing connections. */

@@ -1,5 +1,6 @@
 // Runs the programs ip, arping and ping, and parses the output of `ip -json`, on hosts where koffi cannot be loaded.
-import { type ChildProcess, execFile, spawn, spawnSync } from "node:child_process";
+import { type ChildProcess, type ChildProcessByStdio, execFile, spawn, spawnSync } from "node:child_process";
+import type { Readable, Writable } from "node:stream";
 import { type HeldAddress, type NetworkInterface, SystoleError } from "@systole/sdk";
 import { canonicalIp, checkInterfaceName, ownerOfTag } from "./ip-address.js";
 import { interfaceNotFound } from "./network-errors.js";
@@ -64,6 +65,15 @@ export async function runProgram(
 /** Starts a program without waiting for its end. Standard output and error are pipes. The caller must handle the event `error`. */
 export function startProgram(command: string, args: readonly string[]): ChildProcess {
   return spawn(command, [...args], { env: programEnvironment(), stdio: ["ignore", "pipe", "pipe"] });
+}
+
+/** Starts a program that reads commands, with pipes for its input and its errors. It has no home in which to write a history. */
+export function startSession(
+  command: string,
+  args: readonly string[],
+): ChildProcessByStdio<Writable, null, Readable> {
+  const env = { ...programEnvironment(), HOME: "/nonexistent" };
+  return spawn(command, [...args], { env, cwd: "/", detached: true, stdio: ["pipe", "ignore", "pipe"] });
 }
 
 export function programMissing(command: string): SystoleError {

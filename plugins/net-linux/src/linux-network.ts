@@ -1,7 +1,6 @@
 // The Network port on Linux. Opens the configured back end at its first use: system calls through koffi, or programs such as `ip`.
 import {
   type AddressGuard,
-  type AddressHandover,
   type EchoSocket,
   type IpFamily,
   type Logger,
@@ -14,16 +13,19 @@ import {
   SystoleError,
   type UdpSocketOptions,
 } from "@systole/sdk";
-import { endConnectionsTo } from "./end-connections.js";
+import { endConnectionsOf, endConnectionsTo } from "./end-connections.js";
 import { ProcessGuard } from "./guard/process-guard.js";
 import { type Libc, loadLibc } from "./libc.js";
-import { LinuxHandover } from "./address-handover.js";
-import { announcementKey, Announcements } from "./announcements.js";
+import { type HandoverBackEnd, LinuxHandover } from "./address-handover.js";
+import { endBetweenRequests } from "./between-requests.js";
+import { pollTables, watchTables } from "./nft.js";
+import { Announcements } from "./announcements.js";
 import { AnnounceSocket, ClaimWatches, NativeAddresses } from "./native-addresses.js";
 import { type NativeEcho, openBoundUdp, openEchoSocket, openPingEcho } from "./sockets.js";
 import { NativeLinks, ProgramLinks } from "./links.js";
+import { formatIp } from "./ip-address.js";
 import { Rtnetlink } from "./rtnetlink.js";
-import { ProgramAddresses, ProgramAnnouncer } from "./program-addresses.js";
+import { askOwnerByProgram, ProgramAddresses, ProgramAnnouncer } from "./program-addresses.js";
 
 const BACKENDS = ["auto", "native", "programs"] as const;
 
@@ -62,9 +64,9 @@ export const NetLinuxConfig: StandardSchema<NetLinuxConfig> = {
 };
 
 /** One implementation of the Network port. */
-interface BackEnd extends Network {
+interface BackEnd extends HandoverBackEnd {
   readonly name: "native" | "programs";
-  readonly announcements: Announcements;
+  readonly sockets: NetworkSockets;
   /** Ends all announcements and watches, and closes all sockets. */
   close(): Promise<void>;
 }
@@ -72,7 +74,7 @@ interface BackEnd extends Network {
 /** Opens nothing before `start` or the first use. If it is used after `stop`, it opens the back end again. */
 export class LinuxNetwork implements Network, Startable {
   readonly guard: AddressGuard;
-  readonly handover: AddressHandover;
+  readonly handover: LinuxHandover;
   readonly #config: NetLinuxConfig;
   readonly #log: Logger;
   #opened: BackEnd | undefined;
@@ -81,11 +83,7 @@ export class LinuxNetwork implements Network, Startable {
     this.#config = config;
     this.#log = log;
     this.guard = new ProcessGuard(config, log);
-    this.handover = new LinuxHandover({
-      addresses: () => this.addresses,
-      links: () => this.links,
-      hush: (place) => this.#backEnd().announcements.cancel(announcementKey(place)),
-    });
+    this.handover = new LinuxHandover(() => this.#backEnd(), log);
   }
 
   get addresses(): NetworkAddresses {
@@ -108,6 +106,7 @@ export class LinuxNetwork implements Network, Startable {
 
   async stop(): Promise<void> {
     await this.guard.close();
+    await this.handover.close();
     const opened = this.#opened;
     this.#opened = undefined;
     await opened?.close();
@@ -147,6 +146,9 @@ function openNativeNetwork(libc: Libc, log: Logger): BackEnd {
     announcements,
     addresses: new NativeAddresses(rtnetlink, announcer, announcements, claims),
     links,
+    askOwner: (address, sender, withinMs) => claims.askOwner(address, sender, withinMs),
+    watchTables: (listener) => watchTables(libc, listener),
+    endBetweenRequests: (ip, withinMs, signal) => endBetweenRequests(libc, ip, withinMs, signal),
     sockets: {
       boundUdp: (options: UdpSocketOptions) => openBoundUdp(libc, rtnetlink, options),
       openEcho: async (family: IpFamily, signal: AbortSignal): Promise<EchoSocket> => {
@@ -156,6 +158,7 @@ function openNativeNetwork(libc: Libc, log: Logger): BackEnd {
         return echo;
       },
       endConnectionsTo,
+      endConnectionsOf,
     },
     close: async () => {
       announcements.close();
@@ -179,6 +182,10 @@ function openProgramNetwork(log: Logger): BackEnd {
     announcements,
     addresses: new ProgramAddresses(new ProgramAnnouncer(), announcements),
     links,
+    askOwner: (address, sender) => askOwnerByProgram(address, formatIp(sender.bytes)),
+    watchTables: pollTables,
+    // A program would take longer to look and act than a busy connection pauses.
+    endBetweenRequests: () => Promise.resolve(0),
     sockets: {
       // No program can bind a socket to an interface for this process. Transports then bind to an address of the interface.
       boundUdp: () => undefined,
@@ -188,6 +195,7 @@ function openProgramNetwork(log: Logger): BackEnd {
         return echo;
       },
       endConnectionsTo,
+      endConnectionsOf,
     },
     close: async () => {
       announcements.close();

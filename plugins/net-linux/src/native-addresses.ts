@@ -24,6 +24,7 @@ import {
   ETHERTYPE_ARP,
   ETHERTYPE_IPV6,
   gratuitousArp,
+  neighbourRequest,
   unsolicitedAdvertisement,
 } from "./packet-formats.js";
 import {
@@ -211,12 +212,28 @@ export class ClaimWatches {
     this.#log = log;
   }
 
-  /** Throws `INTERFACE_NOT_FOUND`. Without permission to open a packet socket, no claim is reported, and a warning is logged. */
-  watch(address: CheckedAddress, listener: (claim: AddressClaim) => void): () => void {
+  /** Asks once who has the address. Resolves to the hardware address that answers within `withinMs`. Throws `INTERFACE_NOT_FOUND`. */
+  askOwner(address: CheckedAddress, sender: IpAddress, withinMs: number): Promise<string | undefined> {
+    return new Promise((resolve) => {
+      const settle = (mac?: string): void => {
+        clearTimeout(timer);
+        end();
+        resolve(mac);
+      };
+      const end = this.watch(address, ({ mac }) => settle(mac), sender);
+      const timer = setTimeout(settle, withinMs);
+    });
+  }
+
+  /**
+   * Begins with a probe. With `sender` it begins with an ordinary request, and reports no probes. Throws `INTERFACE_NOT_FOUND`. Without permission to open a packet socket, no claim
+   * is reported, and a warning is logged.
+   */
+  watch(address: CheckedAddress, listener: (claim: AddressClaim) => void, sender?: IpAddress): () => void {
     const link = findInterface(this.#rtnetlink, address.interface);
     const { mac } = link;
     if (mac === undefined) return () => undefined;
-    const fd = this.#openSocket(address, link.index, parseMac(mac));
+    const fd = this.#openSocket(address, link.index, parseMac(mac), sender);
     if (fd < 0) {
       const { address: text, interface: name } = address;
       this.#log.warn("network.claims-unheard", { address: text, interface: name, reason: errnoText(-fd) });
@@ -241,19 +258,19 @@ export class ClaimWatches {
   }
 
   /** Returns the socket, or the negated errno. The socket is bound before the probe is sent, so that no answer is missed. */
-  #openSocket({ ip }: CheckedAddress, interfaceIndex: number, mac: Buffer): number {
+  #openSocket({ ip }: CheckedAddress, interfaceIndex: number, mac: Buffer, sender?: IpAddress): number {
     const libc = this.#libc;
     const etherType = ip.family === 4 ? ETHERTYPE_ARP : ETHERTYPE_IPV6;
     const fd = libc.socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0) return fd;
-    const filtered = libc.attachFilter(fd, claimFilter(ip));
+    const filtered = libc.attachFilter(fd, claimFilter(ip, sender === undefined ? "all" : "owners"));
     const bound =
       filtered < 0 ? filtered : libc.bind(fd, packetSocketAddress(interfaceIndex, etherType, mac));
     if (bound < 0) {
       libc.close(fd);
       return bound;
     }
-    const probe = addressProbe(mac, ip);
+    const probe = sender === undefined ? addressProbe(mac, ip) : neighbourRequest(mac, ip, sender);
     // A failure is ignored: on an interface that is down, no host would answer.
     libc.send(fd, probe, packetSocketAddress(interfaceIndex, etherType, probe.subarray(0, MAC_BYTES)));
     return fd;

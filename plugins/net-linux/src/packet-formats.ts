@@ -37,6 +37,7 @@ const NEIGHBOUR_SOLICITATION = 135;
 const NEIGHBOUR_ADVERTISEMENT = 136;
 const OVERRIDE = 0x20;
 const ROUTER = 0x80;
+const SOURCE_LINK_LAYER_ADDRESS = 1;
 const TARGET_LINK_LAYER_ADDRESS = 2;
 
 /**
@@ -70,7 +71,7 @@ export function unsolicitedAdvertisement(mac: Uint8Array, address: Uint8Array, r
 function pseudoHeader(frame: Buffer): Buffer {
   const header = Buffer.alloc(40);
   header.set(frame.subarray(22, 54), 0);
-  header.writeUInt32BE(32, 32);
+  header.writeUInt32BE(frame.length - 54, 32);
   header[39] = ICMPV6;
   return header;
 }
@@ -82,11 +83,18 @@ const ARP_REQUEST = 1;
  * 4862). A host that has the address answers. `mac` is the sender's hardware address, six bytes.
  */
 export function addressProbe(mac: Uint8Array, ip: IpAddress): Buffer {
-  return ip.family === 4 ? arpProbe(mac, ip.bytes) : duplicateSolicitation(mac, ip.bytes);
+  return ip.family === 4 ? arpRequest(mac, ip.bytes) : solicitation(mac, ip.bytes);
 }
 
-/** The sender's IP address is zero, so that no host changes its cache. */
-function arpProbe(mac: Uint8Array, address: Uint8Array): Buffer {
+/** An ordinary ARP request or neighbour solicitation from the address `sender`. Unlike a probe, the owner does not take it for a claim. */
+export function neighbourRequest(mac: Uint8Array, ip: IpAddress, sender: IpAddress): Buffer {
+  return ip.family === 4
+    ? arpRequest(mac, ip.bytes, sender.bytes)
+    : solicitation(mac, ip.bytes, sender.bytes);
+}
+
+/** Without `sender` it is a probe, at which no host changes its cache. */
+function arpRequest(mac: Uint8Array, address: Uint8Array, sender?: Uint8Array): Buffer {
   const frame = Buffer.alloc(42);
   frame.set(BROADCAST_MAC, 0);
   frame.set(mac, 6);
@@ -97,27 +105,31 @@ function arpProbe(mac: Uint8Array, address: Uint8Array): Buffer {
   frame[19] = 4;
   frame.writeUInt16BE(ARP_REQUEST, 20);
   frame.set(mac, 22);
+  if (sender !== undefined) frame.set(sender, 28);
   frame.set(address, 38);
   return frame;
 }
 
-/** Sent from the unspecified address to the solicited-node multicast group of the address. */
-function duplicateSolicitation(mac: Uint8Array, address: Uint8Array): Buffer {
+/** Sent to the solicited-node multicast group of the address. Without `sender` it comes from the unspecified address, and names no hardware address. */
+function solicitation(mac: Uint8Array, address: Uint8Array, sender?: Uint8Array): Buffer {
   const lastThree = address.subarray(13);
   const group = Buffer.concat([Buffer.from("ff0200000000000000000001ff", "hex"), lastThree]);
-  const frame = Buffer.alloc(78);
+  const frame = Buffer.alloc(sender === undefined ? 78 : 86);
   frame.set([0x33, 0x33, 0xff, ...lastThree], 0);
   frame.set(mac, 6);
   frame.writeUInt16BE(ETHERTYPE_IPV6, 12);
   frame[14] = 0x60; // version 6
-  frame.writeUInt16BE(24, 18); // payload bytes
+  frame.writeUInt16BE(frame.length - 54, 18); // payload bytes
   frame[20] = ICMPV6;
   frame[21] = 255; // hop limit: receivers refuse anything that was forwarded
   frame.set(group, 38);
   frame[54] = NEIGHBOUR_SOLICITATION;
   frame.set(address, 62);
-  const pseudoHeader = Buffer.concat([frame.subarray(22, 54), Buffer.from([0, 0, 0, 24, 0, 0, 0, ICMPV6])]);
-  frame.writeUInt16BE(internetChecksum([pseudoHeader, frame.subarray(54)]), 56);
+  if (sender !== undefined) {
+    frame.set(sender, 22);
+    frame.set([SOURCE_LINK_LAYER_ADDRESS, 1, ...mac], 78);
+  }
+  frame.writeUInt16BE(internetChecksum([pseudoHeader(frame), frame.subarray(54)]), 56);
   return frame;
 }
 
@@ -146,20 +158,25 @@ const ICMPV6_TARGET = 62;
 
 /**
  * A classic BPF program that accepts only packets that claim the address. The kernel drops all others, so that a busy segment causes no work. Offsets
- * count from the Ethernet header.
+ * count from the Ethernet header. `owners` leaves out the probes of hosts that only ask for it.
  */
-export function claimFilter(ip: IpAddress): Buffer {
+export function claimFilter(ip: IpAddress, whose: "all" | "owners" = "all"): Buffer {
   const isAt = (offset: number): Check[] => words(ip.bytes, offset);
-  if (ip.family === 4) {
-    return program([isAt(ARP_SENDER), [...words(Buffer.alloc(4), ARP_SENDER), ...isAt(ARP_TARGET)]]);
-  }
   const icmp: Check = { bytes: 1, offset: IPV6_NEXT_HEADER, value: ICMPV6 };
   const type = (value: number): Check => ({ bytes: 1, offset: ICMPV6_TYPE, value });
-  const unspecified = words(Buffer.alloc(16), IPV6_SOURCE);
-  return program([
-    [icmp, type(NEIGHBOUR_ADVERTISEMENT), ...isAt(ICMPV6_TARGET)],
-    [icmp, type(NEIGHBOUR_SOLICITATION), ...unspecified, ...isAt(ICMPV6_TARGET)],
-  ]);
+  const [ofOwner, probe] =
+    ip.family === 4
+      ? [isAt(ARP_SENDER), [...words(Buffer.alloc(4), ARP_SENDER), ...isAt(ARP_TARGET)]]
+      : [
+          [icmp, type(NEIGHBOUR_ADVERTISEMENT), ...isAt(ICMPV6_TARGET)],
+          [
+            icmp,
+            type(NEIGHBOUR_SOLICITATION),
+            ...words(Buffer.alloc(16), IPV6_SOURCE),
+            ...isAt(ICMPV6_TARGET),
+          ],
+        ];
+  return program(whose === "all" ? [ofOwner, probe] : [ofOwner]);
 }
 
 function words(bytes: Buffer, offset: number): Check[] {

@@ -235,6 +235,21 @@ export class ProgramAnnouncer {
   }
 }
 
+/** Asks once who has the address, from the address `sender`. Resolves to the hardware address that answers within a second. */
+export async function askOwnerByProgram(
+  { ip, address, interface: name }: CheckedAddress,
+  sender: string,
+): Promise<string | undefined> {
+  const macIn = ({ stdout }: ProgramResult): string | undefined =>
+    /(?:\[|lladdr )((?:[0-9a-f]{2}:){5}[0-9a-f]{2})/u.exec(stdout.toLowerCase())?.[1];
+  const once = ["-c", "1", "-w", "1", "-I", name];
+  if (ip.family === 4) return macIn(await runProgram("arping", ["-f", ...once, "-s", sender, address]));
+  // The kernel asks for the neighbour before it sends the echo request. An entry that exists may be older than the last move.
+  await runProgram("ip", ["neigh", "flush", "to", address, "dev", name]);
+  await runProgram("ping", ["-6", "-n", ...once, address]);
+  return macIn(await runProgram("ip", ["neigh", "show", address, "dev", name]));
+}
+
 /** `-U` sends the request form, `-A` the reply form. */
 async function sendArp(form: "-U" | "-A", address: string, interfaceName: string): Promise<void> {
   const doing = `announce ${address} on ${interfaceName}`;

@@ -55,10 +55,10 @@ export class Rtnetlink {
   readonly #kernel = netlinkSocketAddress(0);
   #sequence = 0;
 
-  /** Throws `NETWORK_UNSUPPORTED` if a netlink socket cannot be opened. */
-  constructor(libc: Libc) {
+  /** Throws `NETWORK_UNSUPPORTED` if a netlink socket cannot be opened. Other protocols than rtnetlink have the same frames. */
+  constructor(libc: Libc, protocol = NETLINK_ROUTE) {
     this.#libc = libc;
-    this.#fd = libc.socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
+    this.#fd = libc.socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, protocol);
     if (this.#fd < 0) throw callFailed("NETWORK_UNSUPPORTED", "open a netlink socket", -this.#fd);
     const timeout = Buffer.alloc(16);
     timeout.writeBigInt64LE(BigInt(ANSWER_TIMEOUT_MS / 1000), 0);

@@ -6,6 +6,7 @@ import {
   type AddressSpec,
   type FormerOwner,
   type GuardedAddress,
+  type HandoverState,
   type HeldAddress,
   type Logger,
   type Network,
@@ -165,6 +166,10 @@ export class FakeHandover implements AddressHandover {
 
   async known(): Promise<readonly { readonly address: string; readonly silent: boolean }[]> {
     return [...this.silent].map((address) => ({ address, silent: true }));
+  }
+
+  async recover({ address }: Pick<AddressSpec, "address">): Promise<HandoverState | undefined> {
+    return this.silent.has(address) ? { silent: true } : undefined;
   }
 
   async connections(): Promise<number> {

@@ -1,5 +1,5 @@
 // The hosts of `planned-move.real.test.ts`, each a process in a network namespace of its own: a node with the agent, a web server, and a client.
-// Usage: node move-programs.js node GUARD_MS [DRAIN_MS] | serve NAME | ask ADDRESS
+// Usage: node move-programs.js node GUARD_MS [DRAIN_MS] [BACKEND] | serve NAME | ask ADDRESS | keep ADDRESS PAUSE_MS
 import { once } from "node:events";
 import http from "node:http";
 import { createInterface } from "node:readline";
@@ -19,6 +19,7 @@ const CHUNK_MS = 20;
 const CHUNK = Buffer.alloc(100_000);
 /** Requests that the client sends after it was told to end, so that also on a busy machine some come after the move. */
 const LAST_REQUESTS = 5;
+const KEPT_CONNECTIONS = 10;
 
 export interface Counts {
   readonly answered: number;
@@ -39,24 +40,24 @@ export interface Answers {
 
 const log: Logger = {
   debug() {},
-  info() {},
+  info: (event, fields) => void process.stderr.write(`${event} ${JSON.stringify(fields)}\n`),
   warn: (event, fields) => void process.stderr.write(`${event} ${JSON.stringify(fields)}\n`),
   error: (event, fields) => void process.stderr.write(`${event} ${JSON.stringify(fields)}\n`),
   child: () => log,
 };
 
 /** No plugin imports another, so the network is loaded as the daemon does it, by its place. */
-async function linuxNetwork(): Promise<Network & Startable> {
+async function linuxNetwork(backend = "auto"): Promise<Network & Startable> {
   const place = new URL("../../../net-linux/dist/linux-network.js", import.meta.url).href;
   const { LinuxNetwork } = (await import(place)) as {
-    LinuxNetwork: new (config: { backend: "auto" }, log: Logger) => Network & Startable;
+    LinuxNetwork: new (config: { backend: string }, log: Logger) => Network & Startable;
   };
-  return new LinuxNetwork({ backend: "auto" }, log);
+  return new LinuxNetwork({ backend }, log);
 }
 
-/** Performs the operations that it reads, one a line: `warm`, `start`, `stop`, `status`, `freeze`. Prints the result of each. */
-async function beNode(guardMs: number, drainMs = DRAIN_MS): Promise<void> {
-  const network = await linuxNetwork();
+/** Performs the operations that it reads, one a line: `warm`, `start`, `drain`, `stop`, `status`, `adopt`. Prints the result of each. */
+async function beNode(guardMs: number, drainMs = DRAIN_MS, backend?: string): Promise<void> {
+  const network = await linuxNetwork(backend);
   const pulse = new MemoryPulse();
   const clock = new RealClock();
   const config = { deadMs: DEAD_MS, leaseMs: 2000, ...(guardMs > 0 && { guardMs }) };
@@ -74,11 +75,18 @@ async function beNode(guardMs: number, drainMs = DRAIN_MS): Promise<void> {
     const signal = timeLimit(60_000);
     let result: OperationResult | undefined;
     if (action === "warm") result = await agent.warm?.(resource, signal, { handover: true });
-    else if (action === "start" || action === "stop" || action === "status")
+    else if (
+      action === "start" ||
+      action === "stop" ||
+      action === "status" ||
+      action === "drain" ||
+      action === "adopt"
+    )
       result = await agent[action](resource, signal);
     process.stdout.write(`${JSON.stringify(result)}\n`);
   }
   clearInterval(beating);
+  await moves.close();
   await keeper.stop();
   await network.stop?.(timeLimit(DEAD_MS));
 }
@@ -106,6 +114,7 @@ async function askAgain(
   agent: http.Agent,
   end: AbortSignal,
   began: () => void,
+  pauseMs = 2,
 ): Promise<Counts> {
   const counts = { answered: 0, lost: 0, longestGapMs: 0, by: {} as Record<string, number> };
   let lastMs = performance.now();
@@ -121,7 +130,7 @@ async function askAgain(
       if (counts.answered === 1) began();
       counts.by[name] = (counts.by[name] ?? 0) + 1;
     }
-    await new Promise((resolve) => setTimeout(resolve, 2));
+    await new Promise((resolve) => setTimeout(resolve, pauseMs));
   }
   agent.destroy();
   return counts;
@@ -186,7 +195,26 @@ async function ask(host: string): Promise<void> {
   process.stdout.write(`${JSON.stringify(answers)}\n`);
 }
 
-const [, , role, first = "", second] = process.argv;
-if (role === "node") await beNode(Number(first), second === undefined ? undefined : Number(second));
+/** Asks on kept connections, with a pause after each answer, until a line is read. Prints the counts of each. */
+async function keep(host: string, pauseMs: number): Promise<void> {
+  const told = new AbortController();
+  process.stdin.once("data", () => told.abort());
+  let waiting = KEPT_CONNECTIONS;
+  const began = (): void => {
+    waiting -= 1;
+    if (waiting === 0) process.stdout.write("ready\n");
+  };
+  const agents = Array.from(
+    { length: KEPT_CONNECTIONS },
+    () => new http.Agent({ keepAlive: true, maxSockets: 1 }),
+  );
+  const counts = await Promise.all(agents.map((agent) => askAgain(host, agent, told.signal, began, pauseMs)));
+  process.stdin.destroy();
+  process.stdout.write(`${JSON.stringify(counts)}\n`);
+}
+
+const [, , role, first = "", second, third] = process.argv;
+if (role === "node") await beNode(Number(first), second === undefined ? undefined : Number(second), third);
+else if (role === "keep") await keep(first, Number(second));
 else if (role === "serve") await serve(first);
 else if (role === "ask") await ask(first);

@@ -1,11 +1,11 @@
-// A network segment for tests: two nodes and a client in network namespaces that a bridge joins.
+// A network segment for tests: three nodes and a client in network namespaces that a bridge joins.
 import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 
 const PROGRAM = fileURLToPath(new URL("../../dist/testing/move-programs.js", import.meta.url));
-const HOSTS = ["a", "b", "c"] as const;
+const HOSTS = ["a", "b", "c", "d"] as const;
 export type HostName = (typeof HOSTS)[number];
 
 /** The tests need root, iproute2, and nftables. With CI=true they run in any case, and fail if something is missing. */
@@ -41,7 +41,7 @@ export class HostProgram {
   }
 }
 
-/** Hosts `a`, `b` and `c` have eth0 with 10.77.0.1 to .3 and fd77::1 to ::3. */
+/** Hosts `a` to `d` have eth0 with 10.77.0.1 to .4 and fd77::1 to ::4. `c` is the client. */
 export class Segment {
   readonly #prefix = `systole-move-${process.pid}`;
   readonly #programs: HostProgram[] = [];
@@ -81,15 +81,18 @@ export class Segment {
 
   /** The rules of nftables on a host. Empty: none. */
   rules(host: HostName): string {
-    return this.#run("ip", ["netns", "exec", `${this.#prefix}-${host}`, "nft", "list", "ruleset"]);
+    return this.run(host, "nft", "list", "ruleset");
+  }
+
+  run(host: HostName, ...command: readonly string[]): string {
+    return this.#run("ip", ["netns", "exec", `${this.#prefix}-${host}`, ...command]);
   }
 
   /** `host` does not hear the next two ARP questions of `asking`. */
   loseQuestions(host: HostName, asking: HostName): void {
     const rule = `ether saddr ${this.mac(asking)} arp operation request numgen inc mod 1000 < 2 drop`;
     const chain = `chain in { type filter hook input priority -10; ${rule}; }`;
-    const nft = ["netns", "exec", `${this.#prefix}-${host}`, "nft"];
-    this.#run("ip", [...nft, `table arp lost { ${chain}; }`]);
+    this.run(host, "nft", `table arp lost { ${chain}; }`);
   }
 
   /** Starts `move-programs.js` on a host, and resolves when it is ready. */

@@ -204,7 +204,7 @@ class Guard {
 async function forgetHandovers(held: readonly GuardedAddress[]): Promise<void> {
   const addresses = held.filter(({ hasRules }) => hasRules === true).map(({ address }) => address);
   if (addresses.length === 0) return;
-  const { forgetRules } = await import("../address-handover.js");
+  const { forgetRules } = await import("../handover-tables.js");
   await forgetRules(addresses).catch((error: unknown) => complain(String(error)));
 }
 

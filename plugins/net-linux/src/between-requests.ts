@@ -1,0 +1,177 @@
+// Ends the TCP connections of an address between two requests, for any service. It knows no protocol: it watches the kernel's counters of each socket
+// (sock_diag), and resets a connection on which the server has sent last and nothing waits.
+import { setTimeout as sleep } from "node:timers/promises";
+import type { IpAddress } from "./ip-address.js";
+import { AF_INET, AF_INET6, type Libc } from "./libc.js";
+import { decodeAttributes, encodeAttribute, type NetlinkMessage } from "./netlink-messages.js";
+import { Errno } from "./network-errors.js";
+import { Rtnetlink } from "./rtnetlink.js";
+
+/** A connection that has carried nothing for this long is idle. */
+const IDLE_MS = 1000;
+/** A busy connection is ended this soon after a response, when its next request is furthest away. */
+const AFTER_RESPONSE_MS = 6;
+/** After this share of the time, any moment between two requests will do. */
+const CHOOSY_SHARE = 2 / 3;
+/** A client delays the acknowledgement of at most this many segments, and sends it with its next request. */
+const DELAYED_SEGMENTS = 2;
+/** The most connections that are ended without a pause for other work. */
+const MAX_ENDED_AT_ONCE = 500;
+
+/** What the kernel says about an established connection. */
+export interface SocketActivity {
+  /** Bytes that the server has not read yet, or that the kernel has not sent yet. */
+  readonly waitingBytes: number;
+  readonly unacknowledgedSegments: number;
+  readonly isRetransmitting: boolean;
+  /** The time since data was last sent and received, in steps of the kernel's tick. */
+  readonly sentAgoMs: number;
+  readonly receivedAgoMs: number;
+  /** Segments with data since the connection began. */
+  readonly segmentsIn: number;
+  readonly segmentsOut: number;
+}
+
+/** What earlier looks at a connection have shown. */
+export interface History {
+  readonly last: SocketActivity;
+  readonly lookedMs: number;
+  /** Data was last sent or received after this time. */
+  readonly activeAfterMs: number;
+  /** `unknown`: no request has come since the first look, so what the server sends may be a stream. */
+  readonly exchange: "unknown" | "requested" | "answered";
+}
+
+export function observe(before: History | undefined, now: SocketActivity, nowMs: number): History {
+  if (before === undefined) return { last: now, lookedMs: nowMs, activeAfterMs: nowMs, exchange: "unknown" };
+  const hasReceived = now.segmentsIn !== before.last.segmentsIn;
+  const hasSent = now.segmentsOut !== before.last.segmentsOut;
+  if (!hasReceived && !hasSent) return { ...before, last: now, lookedMs: nowMs };
+  const sentLast = hasSent && now.sentAgoMs <= now.receivedAgoMs;
+  const isStream = !hasReceived && before.exchange === "unknown";
+  const exchange = isStream ? "unknown" : sentLast ? "answered" : "requested";
+  return { last: now, lookedMs: nowMs, activeAfterMs: before.lookedMs, exchange };
+}
+
+/** `isChoosy`: there is time to wait for the best moment. */
+export function isBetweenRequests(
+  { last, lookedMs, activeAfterMs, exchange }: History,
+  isChoosy: boolean,
+): boolean {
+  if (last.waitingBytes > 0 || last.isRetransmitting || exchange === "requested") return false;
+  if (last.sentAgoMs > last.receivedAgoMs) return false;
+  if (last.sentAgoMs >= IDLE_MS) return last.unacknowledgedSegments === 0;
+  if (exchange !== "answered" || last.unacknowledgedSegments > DELAYED_SEGMENTS) return false;
+  return !isChoosy || lookedMs - activeAfterMs <= AFTER_RESPONSE_MS;
+}
+
+/** As `AddressHandover.endBetweenRequests`. Throws `NETWORK_UNSUPPORTED` if the kernel does not list its sockets. */
+export async function endBetweenRequests(
+  libc: Libc,
+  ip: IpAddress,
+  withinMs: number,
+  signal: AbortSignal,
+): Promise<number> {
+  const netlink = new Rtnetlink(libc, NETLINK_SOCK_DIAG);
+  const beganMs = performance.now();
+  let known = new Map<bigint, History>();
+  let ended = 0;
+  try {
+    for (let nowMs = beganMs; nowMs - beganMs < withinMs && !signal.aborted; nowMs = performance.now()) {
+      const sockets = establishedSockets(netlink, ip);
+      if (sockets.length === 0) break;
+      const before = known;
+      known = new Map(sockets.map((one) => [one.cookie, observe(before.get(one.cookie), one, nowMs)]));
+      const isChoosy = nowMs - beganMs < withinMs * CHOOSY_SHARE;
+      // Unchanged since the last look, because a response may be written in parts.
+      const due = sockets.filter((one) => {
+        const [earlier, history] = [before.get(one.cookie), known.get(one.cookie)];
+        return earlier && history && isUnchanged(earlier.last, one) && isBetweenRequests(history, isChoosy);
+      });
+      for (const socket of due.slice(0, MAX_ENDED_AT_ONCE)) {
+        const result = resetIfUnchanged(netlink, socket);
+        if (result === "unsupported") return ended;
+        if (result === "ended") ended += 1;
+      }
+      // At least as long as the look took, so that many connections do not take the whole processor.
+      await sleep(Math.max(1, performance.now() - nowMs));
+    }
+    return ended;
+  } finally {
+    netlink.close();
+  }
+}
+
+function isUnchanged(one: SocketActivity, other: SocketActivity): boolean {
+  return one.segmentsIn === other.segmentsIn && one.segmentsOut === other.segmentsOut;
+}
+
+const NETLINK_SOCK_DIAG = 4;
+const SOCK_DIAG_BY_FAMILY = 20;
+const SOCK_DESTROY = 21;
+const IPPROTO_TCP = 6;
+const ESTABLISHED = 1;
+const INET_DIAG_REQ_BYTECODE = 1;
+const INET_DIAG_INFO = 2;
+const INET_DIAG_BC_S_COND = 7;
+/** Sizes of struct inet_diag_sockid, of struct inet_diag_msg, and of struct tcp_info in Linux 4.6, which added the last field that is read here. */
+const ID_BYTES = 48;
+const MESSAGE_BYTES = 72;
+const INFO_BYTES = 160;
+
+interface DiagSocket extends SocketActivity {
+  readonly family: number;
+  /** A struct inet_diag_sockid. */
+  readonly id: Buffer;
+  /** The kernel's number of the socket. */
+  readonly cookie: bigint;
+}
+
+function establishedSockets(netlink: Rtnetlink, ip: IpAddress): readonly DiagSocket[] {
+  const filter = encodeAttribute(INET_DIAG_REQ_BYTECODE, localAddressFilter(ip));
+  return (ip.family === 4 ? [AF_INET, AF_INET6] : [AF_INET6])
+    .flatMap((family) => netlink.dump(SOCK_DIAG_BY_FAMILY, Buffer.concat([encodeRequest(family), filter])))
+    .flatMap((message) => decodeSocket(message) ?? []);
+}
+
+/** Looks at this socket once more, because a request may have come while others were ended. */
+function resetIfUnchanged(netlink: Rtnetlink, socket: DiagSocket): "ended" | "left" | "unsupported" {
+  const request = encodeRequest(socket.family, socket.id);
+  const answer = netlink.get(SOCK_DIAG_BY_FAMILY, request);
+  const [now] = answer.ok ? answer.messages.map(decodeSocket) : [];
+  if (now === undefined || !isUnchanged(socket, now) || now.waitingBytes > 0) return "left";
+  const reset = netlink.change(SOCK_DESTROY, 0, request);
+  if (reset.ok) return "ended";
+  return reset.errno === Errno.EOPNOTSUPP || reset.errno === Errno.EPERM ? "unsupported" : "left";
+}
+
+/** A struct inet_diag_req_v2 that asks for tcp_info. */
+function encodeRequest(family: number, id: Buffer = Buffer.alloc(ID_BYTES)): Buffer {
+  const head = Buffer.from([family, IPPROTO_TCP, 1 << (INET_DIAG_INFO - 1), 0, 1 << ESTABLISHED, 0, 0, 0]);
+  return Buffer.concat([head, id]);
+}
+
+/** A struct inet_diag_bc_op with a struct inet_diag_hostcond for any port. A jump to its end accepts the socket, and one beyond its end does not. */
+function localAddressFilter({ family, bytes }: IpAddress): Buffer {
+  const length = 12 + bytes.length;
+  const operation = [INET_DIAG_BC_S_COND, length, length + 4, 0];
+  const condition = [family === 4 ? AF_INET : AF_INET6, bytes.length * 8, 0, 0, 0xff, 0xff, 0xff, 0xff];
+  return Buffer.from([...operation, ...condition, ...bytes]);
+}
+
+function decodeSocket({ body }: NetlinkMessage): DiagSocket | undefined {
+  const info = decodeAttributes(body.subarray(MESSAGE_BYTES)).get(INET_DIAG_INFO);
+  if (info === undefined || info.length < INFO_BYTES || body[1] !== ESTABLISHED) return undefined;
+  return {
+    family: body.readUInt8(0),
+    id: body.subarray(4, 4 + ID_BYTES),
+    cookie: body.readBigUInt64LE(44),
+    waitingBytes: body.readUInt32LE(56) + info.readUInt32LE(144),
+    unacknowledgedSegments: info.readUInt32LE(24),
+    isRetransmitting: info.readUInt8(2) > 0,
+    sentAgoMs: info.readUInt32LE(44),
+    receivedAgoMs: info.readUInt32LE(52),
+    segmentsIn: info.readUInt32LE(152),
+    segmentsOut: info.readUInt32LE(156),
+  };
+}

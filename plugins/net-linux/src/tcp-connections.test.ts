@@ -1,0 +1,55 @@
+import { describe, expect, it } from "vitest";
+import { type IpAddress, parseIp } from "./ip-address.js";
+import { parseConnections } from "./tcp-connections.js";
+
+const ip = (text: string): IpAddress => {
+  const parsed = parseIp(text);
+  if (parsed === undefined) throw new Error(text);
+  return parsed;
+};
+const V4 = ip("10.0.0.100");
+const V6 = ip("fd77::10");
+
+describe("the open connections of an address", () => {
+  const header = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt\n";
+  const line = (local: string, remote: string, state: string, inode = 1): string =>
+    `   0: ${local} ${remote} ${state} 00000000:00000000 00:00000000 00000000     0        0 ${inode} 1\n`;
+
+  it("are read from the kernel's table of IPv4", () => {
+    const table =
+      header +
+      line("6400000A:0050", "0300000A:9C40", "01") +
+      line("6400000A:0050", "00000000:0000", "0A") +
+      line("6400000A:0050", "0300000A:9C41", "06") +
+      line("0100000A:0050", "0300000A:9C42", "01");
+    expect(parseConnections(table, V4)).toEqual([
+      { address: "10.0.0.3", port: 40_000, localPort: 80, isLocal: false },
+    ]);
+  });
+
+  it("are read from that of IPv6, also those of IPv4", () => {
+    const table =
+      header +
+      line("0000000000000000FFFF00006400000A:1F90", "0000000000000000FFFF00000300000A:9C40", "04") +
+      line("000077FD000000000000000010000000:0050", "000077FD000000000000000003000000:9C40", "01");
+    expect(parseConnections(table, V4)).toEqual([
+      { address: "10.0.0.3", port: 40_000, localPort: 8080, isLocal: false },
+    ]);
+    expect(parseConnections(table, V6)).toEqual([
+      { address: "fd77::3", port: 40_000, localPort: 80, isLocal: false },
+    ]);
+  });
+
+  it("include one that its program has closed until the last byte is acknowledged", () => {
+    const count = (state: string, inode: number): number =>
+      parseConnections(line("6400000A:0050", "0300000A:9C40", state, inode), V4).length;
+    expect([count("04", 0), count("05", 0), count("05", 77)]).toEqual([1, 0, 1]);
+  });
+
+  it("are local if their other end is on this host", () => {
+    const table =
+      line("0100000A:9C40", "6400000A:0050", "01") +
+      line("0000000000000000FFFF00006400000A:0050", "0000000000000000FFFF00000100000A:9C40", "01");
+    expect(parseConnections(table, V4)).toMatchObject([{ address: "10.0.0.1", isLocal: true }]);
+  });
+});
