@@ -75,7 +75,7 @@ export interface TrackParts {
 }
 
 export class TrackAgent implements ResourceAgent {
-  readonly supports = { announce: false, promote: true };
+  readonly supports = { announce: false, promote: true, handover: true };
   /** By resource, then by check. */
   private readonly health = new Map<string, Map<string, Health>>();
 
@@ -89,6 +89,13 @@ export class TrackAgent implements ResourceAgent {
     if (this.parts.states.read(resource) === undefined)
       return Promise.resolve({ ok: true, state: "stopped" });
     return this.start(resource, signal);
+  }
+
+  /** Checks carry no connections, so a planned move has nothing to prepare or to wait for. */
+  warm(resource: ResourceSpec): Promise<OperationResult> {
+    const state = this.parts.states.read(resource);
+    if (state === undefined) return Promise.resolve({ ok: true, state: "stopped" });
+    return Promise.resolve({ ok: true, state: "running", ...(state === "promoted" && { role: state }) });
   }
 
   promote(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {

@@ -183,9 +183,22 @@ esac`,
       "dead",
       `case $action in status) exit 1;; start) echo up > "$STATE";; esac`,
     );
-    expect(await initAgent.status(resource, live())).toEqual({ ok: true, state: "failed" });
+    expect(await initAgent.status(resource, live())).toMatchObject({ ok: true, state: "failed" });
     expect(await initAgent.start(resource, live())).toEqual({ ok: true, state: "running" });
     expect(await exists("state")).toBe(true);
+  });
+
+  test("whose status fails once, as during a reload, still runs; a lasting failure has the script's words", async () => {
+    const resource = await script(
+      "proxy",
+      `if rm "$STATE.reload" 2>/dev/null || [ -e "$STATE" ]; then echo no such pid; exit 1; fi; echo running`,
+    );
+    await initAgent.start(resource, live());
+    await writeFile(join(directory, "state.reload"), "");
+    expect(await initAgent.status(resource, live())).toEqual({ ok: true, state: "running" });
+    await writeFile(join(directory, "state"), "");
+    const reason = "proxy status exited with 1: no such pid";
+    expect(await initAgent.status(resource, live())).toEqual({ ok: true, state: "failed", reason });
   });
 
   test("whose status always reports running is taken for running, and for stopped when stop exits with 0", async () => {

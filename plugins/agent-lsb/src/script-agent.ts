@@ -69,6 +69,8 @@ type AskedStatus =
 const IN_ENGLISH = { LC_ALL: "C", LANGUAGE: "C" };
 /** Longest time for a started service to be reported as running. Some daemons write their pid file seconds after their script has returned. */
 const SETTLES_WITHIN_MS = 10_000;
+/** How long `status` must deny a service that ran. During a reload, the pid file of many services is missing or wrong for a moment. */
+const DENIED_FOR_MS = 500;
 const STATUS_INTERVAL_MS = 200;
 
 /**
@@ -90,6 +92,8 @@ export class ScriptAgent implements ResourceAgent {
   readonly #settlesWithinMs: number;
   /** Resources whose `status` has clearly reported stopped at least once. Only of these is a report of running after a stop believed. */
   readonly #reportedStopped = new Set<string>();
+  /** Resources whose last `status` has reported running, and that were not stopped since. */
+  readonly #running = new Set<string>();
 
   constructor(
     directory: string,
@@ -128,6 +132,7 @@ export class ScriptAgent implements ResourceAgent {
 
   async stop(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     const stop = await this.#run(resource, "stop", signal);
+    this.#running.delete(keyOf(resource));
     if (!stop.ran) return stop.answer;
     if (stop.result.exitCode === 0) {
       if (!this.#reportedStopped.has(keyOf(resource))) return { ok: true, state: "stopped" };
@@ -147,8 +152,13 @@ export class ScriptAgent implements ResourceAgent {
   }
 
   async status(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
-    const status = await this.#ask(resource, signal);
-    return status.ran ? { ok: true, state: status.verdict.state } : status.answer;
+    const wasRunning = this.#running.has(keyOf(resource));
+    const isDenied = ({ state }: Verdict): boolean => wasRunning && state !== "running";
+    const status = await this.#askWhile(isDenied, resource, signal, DENIED_FOR_MS);
+    if (!status.ran) return status.answer;
+    const { state } = status.verdict;
+    if (state !== "failed" && !isDenied(status.verdict)) return { ok: true, state };
+    return { ok: true, state, reason: failureReason(resource, "status", status.result) };
   }
 
   async validate(resource: ResourceSpec, _signal: AbortSignal): Promise<readonly string[]> {
@@ -177,6 +187,7 @@ export class ScriptAgent implements ResourceAgent {
     if (!status.ran) return status;
     const verdict = this.#verdictOf(status.result);
     if (verdict.state === "stopped" && verdict.sure) this.#reportedStopped.add(keyOf(resource));
+    this.#running[verdict.state === "running" ? "add" : "delete"](keyOf(resource));
     return { ...status, verdict };
   }
 

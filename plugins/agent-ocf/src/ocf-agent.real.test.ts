@@ -63,7 +63,7 @@ describe("the environment", () => {
     expect(await Promise.all(times)).toEqual(["90000", "7000", "300000"]);
   });
 
-  it("has an interval only for the monitor of a started resource, and the check level for every monitor", async () => {
+  it("has an interval only for the monitor of a started or adopted resource, and the check level for every monitor", async () => {
     const resource = ocf.resource("Env", { OCF_CHECK_LEVEL: "10" });
     await agent.status(resource, live());
     expect((await variables("monitor")).get("OCF_RESKEY_CRM_meta_interval")).toBe("0");
@@ -75,6 +75,9 @@ describe("the environment", () => {
     await agent.stop(resource, live());
     await agent.status(resource, live());
     expect((await variables("monitor")).get("OCF_RESKEY_CRM_meta_interval")).toBe("0");
+    await agent.adopt(resource);
+    await agent.status(resource, live());
+    expect((await variables("monitor")).get("OCF_RESKEY_CRM_meta_interval")).toBe("10000");
   });
 });
 

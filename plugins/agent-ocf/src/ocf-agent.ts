@@ -52,6 +52,11 @@ export class OcfAgent implements ResourceAgent {
     return this.#actions.withScore(resource, answer);
   }
 
+  adopt(resource: ResourceSpec): Promise<OperationResult> {
+    this.#started.add(resource.name);
+    return Promise.resolve({ ok: true, state: "running" });
+  }
+
   async stop(
     resource: ResourceSpec,
     signal: AbortSignal,
