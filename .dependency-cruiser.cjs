@@ -69,7 +69,7 @@ module.exports = {
       severity: "error",
       from: {
         path: "^sdk/src",
-        pathNot: `^sdk/src/(functions/node|testing/fuzz-targets)\\.ts$|${test}`,
+        pathNot: `^sdk/src/(functions/node|node/.+|testing/fuzz-targets)\\.ts$|${test}`,
       },
       to: { pathNot: "^(sdk/src|core/(src|dist)/(ports|http))" },
     },

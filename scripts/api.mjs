@@ -13,6 +13,7 @@ const entries = [
   { name: "@systole/sdk/functions", file: `${root}sdk/src/functions/index.ts` },
   { name: "@systole/sdk/functions/node", file: `${root}sdk/src/functions/node.ts` },
   { name: "@systole/sdk/http", file: `${root}sdk/src/http/index.ts` },
+  { name: "@systole/sdk/node", file: `${root}sdk/src/node/index.ts` },
   { name: "@systole/sdk/testkit", file: `${root}sdk/src/testkit/index.ts` },
 ];
 

@@ -4,6 +4,7 @@ import { existsSync, readFileSync } from "node:fs";
 /** Debian packages by program. */
 const PACKAGES = {
   nginx: "nginx",
+  haproxy: "haproxy",
   ip: "iproute2",
   arping: "iputils-arping",
   ping: "iputils-ping",
@@ -45,6 +46,7 @@ const SYSTEM_DIRECTORIES = ["/usr/local/sbin", "/usr/sbin", "/sbin", "/usr/local
 /** Services that Debian starts when their package is installed. `packageName` is set if it differs from the name of the program. */
 const SERVICES = [
   { name: "nginx", pidFile: "/run/nginx.pid" },
+  { name: "haproxy", pidFile: "/run/haproxy.pid" },
   { name: "mosquitto", pidFile: "/run/mosquitto/mosquitto.pid" },
   { name: "prometheus", pidFile: "/run/prometheus/prometheus.pid" },
   { name: "corosync", pidFile: "/run/corosync.pid" },

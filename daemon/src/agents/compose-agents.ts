@@ -29,7 +29,7 @@ export interface LocalAgentsOptions {
   readonly machine?: Machine;
 }
 
-const CATALOGUES: readonly AgentName[] = ["ipaddr", "nginx", "ocf", "heartbeat", "lsb", "systemd"];
+const CATALOGUES: readonly AgentName[] = ["ipaddr", "nginx", "haproxy", "ocf", "heartbeat", "lsb", "systemd"];
 
 /** Only the answers of agents are shown, not their log. */
 const silent: Logger = { debug() {}, info() {}, warn() {}, error() {}, child: () => silent };
@@ -76,6 +76,7 @@ function pluginUses({ haDir, machine }: LocalAgentsOptions): readonly PluginUse[
     { use: "net-linux" },
     { use: "agent-ipaddr" },
     { use: "agent-nginx" },
+    { use: "agent-haproxy" },
     { use: "agent-ocf" },
     { use: "agent-lsb", with: { resourceDirectory: join(haDir, "resource.d"), initDirectory } },
     { use: "agent-systemd" },

@@ -1,5 +1,6 @@
 // This machine as the configuration needs it: interfaces, accounts, programs, units. Tests replace it.
 import { spawnSync } from "node:child_process";
+import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { BlockList, isIP, isIPv6 } from "node:net";
 import { availableParallelism, hostname, networkInterfaces } from "node:os";
@@ -20,6 +21,8 @@ export interface Machine {
   /** A character device, as serial ports are. */
   isDevice(path: string): boolean;
   isExecutableFile(path: string): boolean;
+  /** Whether a file in /etc is as a package of Debian has installed it. */
+  isAsPackaged(path: string): boolean;
   /** Whether a hypervisor runs this machine, as far as its processors tell. */
   isVirtual(): boolean;
   processors(): number;
@@ -49,6 +52,15 @@ function isExecutableFile(path: string): boolean {
   try {
     const file = statSync(path);
     return file.isFile() && (file.mode & 0o111) !== 0;
+  } catch {
+    return false;
+  }
+}
+
+function isAsPackaged(path: string): boolean {
+  try {
+    const sum = createHash("md5").update(readFileSync(path)).digest("hex");
+    return readFileSync("/var/lib/dpkg/status").includes(`\n ${path} ${sum}\n`);
   } catch {
     return false;
   }
@@ -168,6 +180,7 @@ export function thisMachine(): Machine {
     isOwnAddress,
     isDevice,
     isExecutableFile,
+    isAsPackaged,
     isVirtual,
     processors: availableParallelism,
     accountExists,

@@ -89,9 +89,12 @@ function agentPlugins(parts: ModelParts, agents: ReadonlySet<string>): readonly 
   const { start, stop, status } = OPERATION_TIMEOUT_MS;
   const environment = scriptEnvironment(parts);
   const hasScripts = agents.has("heartbeat") || agents.has("lsb");
+  // Before the agent was built in, a plugin of the operator could have its name.
+  const hasOwnHaproxy = parts.yaml.plugins?.some(({ use }) => use.includes("haproxy")) === true;
   return [
     ...(agents.has("ipaddr") ? [{ use: "agent-ipaddr", with: held }] : []),
     ...(agents.has("nginx") ? [{ use: "agent-nginx" }] : []),
+    ...(agents.has("haproxy") && !hasOwnHaproxy ? [{ use: "agent-haproxy" }] : []),
     ...(hasScripts ? [{ use: "agent-lsb", with: { resourceDirectory, initDirectory, environment } }] : []),
     ...(agents.has("ocf")
       ? [{ use: "agent-ocf", with: { timeoutMs: { start, stop, status }, environment } }]

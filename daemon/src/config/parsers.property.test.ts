@@ -67,6 +67,7 @@ describe("for any text", () => {
       ocfDirectory: "/o",
       unitDirectories: ["/u"],
       isExecutableFile: () => false,
+      isAsPackaged: () => false,
       interfaceCalled: (name: string) => name,
       namesIn: () => [],
     };

@@ -9,6 +9,7 @@ function lookup(...files: string[]): ResourceLookup {
     ocfDirectory: "/ocf",
     unitDirectories: ["/etc/units", "/lib/units"],
     isExecutableFile: (path) => files.includes(path),
+    isAsPackaged: () => false,
     interfaceCalled: (name) => (name === "enp0s8" ? "eth0" : name),
     namesIn: (directory) => [
       ...new Set(
@@ -49,7 +50,11 @@ describe("resolveResource", () => {
   });
 
   it.each([
-    ["postfix", "resource.not-found", "(IPaddr, IPaddr2, IPv6addr, nginx), /ha/resource.d, /init.d;"],
+    [
+      "postfix",
+      "resource.not-found",
+      "(IPaddr, IPaddr2, IPv6addr, nginx, haproxy), /ha/resource.d, /init.d;",
+    ],
     ["ngnix", "resource.not-found", 'did you mean "nginx"?'],
     ["lsb:postfix", "resource.not-found", "searched for postfix in /init.d;"],
     ["native:postfix", "resource.not-found", "searched for postfix in the native agents"],
@@ -116,4 +121,15 @@ describe("resolveResource", () => {
     const found = resolveResource(text, lookup(...OCF, ...UNITS));
     expect(found).toMatchObject({ ok: false, code, message: expect.stringContaining(reason) });
   });
+});
+
+it.each([
+  ["haproxy", [], false, "native:haproxy"],
+  ["haproxy", ["/init.d/haproxy"], true, "native:haproxy"],
+  ["haproxy", ["/init.d/haproxy"], false, "lsb:/init.d/haproxy"],
+  ["haproxy", ["/init.d/haproxy", "/ha/resource.d/haproxy"], true, "heartbeat:/ha/resource.d/haproxy"],
+  ["native:haproxy", ["/ha/resource.d/haproxy"], false, "native:haproxy"],
+])("%s with the scripts %j, as packaged: %s, is %s", (text, files, isAsPackaged, resolvesTo) => {
+  const resolution = resolveResource(text, { ...lookup(...files), isAsPackaged: () => isAsPackaged });
+  expect(resolution).toMatchObject({ resolvesTo });
 });

@@ -17,6 +17,7 @@ export interface ResourceLookup {
   /** Where systemd looks for files of units, in its order. */
   readonly unitDirectories: readonly string[];
   isExecutableFile(path: string): boolean;
+  isAsPackaged(path: string): boolean;
   /** The first name of the interface that has this one too. */
   interfaceCalled(name: string): string;
   /** Names in a directory; none when it cannot be read. */
@@ -31,13 +32,15 @@ export function lookupOn(machine: Machine, haDirectory: string): ResourceLookup 
     ocfDirectory: machine.ocfDirectory,
     unitDirectories: machine.unitDirectories,
     isExecutableFile: (path) => machine.isExecutableFile(path),
+    isAsPackaged: (path) => machine.isAsPackaged(path),
     interfaceCalled: (name) => machine.interfaceCalled(name),
     namesIn: (directory) => machine.namesIn(directory),
   };
 }
 
+type NativeAgent = "ipaddr" | "nginx" | "haproxy";
 /** Provider names of the agents. */
-export type AgentName = "ipaddr" | "nginx" | "heartbeat" | "lsb" | "ocf" | "systemd";
+export type AgentName = NativeAgent | "heartbeat" | "lsb" | "ocf" | "systemd";
 
 export type Resolution =
   | {
@@ -54,12 +57,13 @@ export type Resolution =
     }
   | { readonly ok: false; readonly code: ProblemCode; readonly message: string };
 
-const NATIVE_AGENTS: ReadonlyMap<string, "ipaddr" | "nginx"> = new Map([
+const NATIVE_AGENTS: ReadonlyMap<string, NativeAgent> = new Map([
   ["IPaddr", "ipaddr"],
   ["IPaddr2", "ipaddr"],
   ["IPv6addr", "ipaddr"],
   ["ipaddr", "ipaddr"],
   ["nginx", "nginx"],
+  ["haproxy", "haproxy"],
 ]);
 
 /** Looked through in this order when a name says no class. */
@@ -87,7 +91,7 @@ function splitName(text: string): ResourceName {
 }
 
 /** The native agent of that name, with or without `native:` before it. */
-export function nativeAgent(text: string): "ipaddr" | "nginx" | undefined {
+export function nativeAgent(text: string): NativeAgent | undefined {
   return NATIVE_AGENTS.get(text.replace(/^native:/, ""));
 }
 
@@ -113,7 +117,15 @@ function resolveNative(
   const agent = NATIVE_AGENTS.get(name.name);
   if (agent === undefined) return undefined;
   if (agent === "ipaddr") return resolveAddress(name.rest ?? "", lookup);
+  if (agent === "haproxy" && name.class === undefined && hasOwnScript(agent, lookup)) return undefined;
   return { ok: true, agent, args, resolvesTo: `native:${agent}` };
+}
+
+/** In release 1.0.0 `haproxy` meant a script. The native agent replaces only the init script of Debian's package, whose work it does. */
+function hasOwnScript(name: string, lookup: ResourceLookup): boolean {
+  const initScript = join(lookup.initDirectory, name);
+  if (lookup.isExecutableFile(join(lookup.resourceDirectory, name))) return true;
+  return lookup.isExecutableFile(initScript) && !lookup.isAsPackaged(initScript);
 }
 
 function resolveScript(

@@ -139,6 +139,7 @@ export async function packageVersions({
 
 function filesOf(resolvesTo: string): readonly string[] {
   if (resolvesTo === "native:nginx") return ["/usr/sbin/nginx"];
+  if (resolvesTo === "native:haproxy") return ["/usr/sbin/haproxy"];
   const name = resolvesTo.slice(resolvesTo.indexOf(":") + 1);
   if (!resolvesTo.startsWith("systemd:")) return name.startsWith("/") ? [name] : [];
   const unit = name.replace(/@[^@]*\./, "@.");

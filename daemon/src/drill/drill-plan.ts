@@ -24,7 +24,7 @@ export type DrillRequest = v.InferOutput<typeof DrillRequest>;
 /** Parts of the default duration of a fault. */
 const TIMES_MS = { move: 3000, takeover: 10_000, fencing: 60_000, recovery: 60_000 } as const;
 /** Agents whose resources do no harm when they run on two nodes of which only one is reached. */
-const STATELESS: ReadonlySet<string> = new Set(["ipaddr", "nginx"]);
+const STATELESS: ReadonlySet<string> = new Set(["ipaddr", "nginx", "haproxy"]);
 
 /** Throws the reason why there can be no such drill. */
 export function planDrill(request: DrillRequest, model: ClusterModel, status: StatusDocument): DrillOrder {

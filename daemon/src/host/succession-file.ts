@@ -4,6 +4,7 @@ import { createHash } from "node:crypto";
 import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ClusterModel, Succession } from "@systole/core";
+import { writtenName } from "@systole/core/ports";
 import { guardTime } from "../config/address-safety.js";
 
 interface Kept {
@@ -77,10 +78,28 @@ export class SuccessionFile implements Succession {
 }
 
 /** A hash of everything that says what the groups are and where they may run. */
-function groupsIn({ self, nodes, groups, resources, placement, providers }: ClusterModel): string {
+function groupsIn(model: ClusterModel): string {
+  const { self, nodes, groups, resources, placement, providers } = withHaproxyAsScript(model);
   const { policy, membership } = providers;
   const what = [self, nodes, groups, resources, placement, policy, membership];
   return createHash("sha256").update(JSON.stringify(what)).digest("hex");
+}
+
+/** Release 1.0.0 ran `haproxy` by its init script. That script and the native agent each find what the other has started. */
+function withHaproxyAsScript(model: ClusterModel): ClusterModel {
+  const members = model.groups.flatMap(({ resources }) => resources);
+  const isPlain = (name: string): boolean =>
+    writtenName(name) === "haproxy" && members.some((one) => one.name === name && one.agent === "haproxy");
+  return {
+    ...model,
+    groups: model.groups.map((group) => ({
+      ...group,
+      resources: group.resources.map((one) => (isPlain(one.name) ? { ...one, agent: "lsb" } : one)),
+    })),
+    resources: model.resources.map((one) =>
+      isPlain(one.name) ? { ...one, args: ["haproxy", ...one.args] } : one,
+    ),
+  };
 }
 
 function bootId(): string {

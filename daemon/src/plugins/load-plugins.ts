@@ -17,6 +17,7 @@ const BUILT_IN_PLUGINS: Readonly<Record<string, () => Promise<unknown>>> = {
   "agent-function": () => import("@systole/agent-function"),
   "agent-ipaddr": () => import("@systole/agent-ipaddr"),
   "agent-lsb": () => import("@systole/agent-lsb"),
+  "agent-haproxy": () => import("@systole/agent-haproxy"),
   "agent-nginx": () => import("@systole/agent-nginx"),
   "agent-ocf": () => import("@systole/agent-ocf"),
   "agent-command": () => import("@systole/agent-command"),

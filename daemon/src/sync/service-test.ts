@@ -4,6 +4,7 @@ import { mkdir, readFile, realpath } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
+import { HaproxyFiles } from "@systole/agent-haproxy/files";
 import { NginxFiles } from "@systole/agent-nginx/files";
 import { specOf, type ClusterModel, type SyncRule } from "@systole/core";
 import { NodeClock, NodeProcesses } from "@systole/core/node";
@@ -19,9 +20,9 @@ const TRIAL_MS = 90_000;
 const MAX_REASON_CHARACTERS = 1000;
 const UNLOGGED: Logger = { debug() {}, info() {}, warn() {}, error() {}, child: () => UNLOGGED };
 
-/** A rule, and the nginx resources of its group. */
+/** A rule, and the resources of its group whose agents know their files. */
 export interface Service extends SyncRule {
-  readonly nginx: readonly ResourceSpec[];
+  readonly servers: readonly { readonly agent: "nginx" | "haproxy"; readonly spec: ResourceSpec }[];
 }
 
 /** `impossible`: this machine does not permit the mounts. */
@@ -32,25 +33,30 @@ export type Trial =
 /** A group without `sync` has no paths. */
 export function serviceOf(model: ClusterModel, group: string): Service {
   const members = model.groups.find(({ key }) => key === group)?.resources ?? [];
-  const nginx = members.flatMap(({ agent, name }) => (agent === "nginx" ? (specOf(model, name) ?? []) : []));
+  const servers = members.flatMap(({ agent, name }): Service["servers"] => {
+    const spec = specOf(model, name);
+    return spec !== undefined && (agent === "nginx" || agent === "haproxy") ? [{ agent, spec }] : [];
+  });
   const rule = model.sync?.find((one) => one.group === group);
-  return { group, paths: [], exclude: [], copy: "manual", ...rule, nginx };
+  return { group, paths: [], exclude: [], copy: "manual", ...rule, servers };
 }
 
 export class ServicePrograms {
   readonly nginx: NginxFiles;
+  readonly haproxy: HaproxyFiles;
 
   constructor(
     private readonly processes: Processes,
     private readonly signal: AbortSignal,
   ) {
     this.nginx = new NginxFiles(processes, UNLOGGED, new NodeClock());
+    this.haproxy = new HaproxyFiles(processes, new NodeClock());
   }
 
   /** Tests or loads the files on disk. Returns the reason of a failure, or undefined. */
   async run(step: "test" | "reload", service: Service): Promise<string | undefined> {
-    for (const resource of service.nginx) {
-      const failure = await this.nginx[step](resource, this.signal);
+    for (const { agent, spec } of service.servers) {
+      const failure = await this[agent][step](spec, this.signal);
       if (failure !== undefined) return failure.slice(0, MAX_REASON_CHARACTERS);
     }
     const command = service[step];
@@ -59,7 +65,7 @@ export class ServicePrograms {
 
   /** Tests files that are not in place yet. */
   async trial(service: Service, replacement: Replacement): Promise<Trial> {
-    if (service.nginx.length === 0 && service.test === undefined) return { kind: "passed" };
+    if (service.servers.length === 0 && service.test === undefined) return { kind: "passed" };
     const reason = await failureOf(this.processes, ["unshare", "--mount", "true"], this.signal);
     if (reason !== undefined) return { kind: "impossible", reason };
     const { exitCode, stdout, stderr } = await this.processes.run(

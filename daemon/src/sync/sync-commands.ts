@@ -5,7 +5,7 @@ import type { Terminal } from "../commands/terminal.js";
 import type { DiffOptions, SyncOptions } from "./diff-and-sync.js";
 
 const DIFF_HELP = `
-Compares the paths of \`sync\` in systole.yaml, and the configuration and certificates of nginx. Private keys are never shown.
+Compares the paths of \`sync\` in systole.yaml, and the configuration and certificates of nginx and HAProxy. Private keys are never shown.
 
 Exit codes: 0 equal · 2 files differ · 1 a node could not be compared · 102 no daemon answers
 `;

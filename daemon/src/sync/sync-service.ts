@@ -145,8 +145,8 @@ class SyncTask implements DaemonTask {
   private described(): Groups {
     const model = this.context.model();
     return model.groups.map(({ key: group }) => {
-      const { paths, nginx } = serviceOf(model, group);
-      const hasFiles = paths.length + nginx.length > 0;
+      const { paths, servers } = serviceOf(model, group);
+      const hasFiles = paths.length + servers.length > 0;
       const nodes = hasFiles ? model.nodes.filter((node) => mayRun(model, group, node)) : [];
       return {
         group,
@@ -157,12 +157,12 @@ class SyncTask implements DaemonTask {
     });
   }
 
-  /** The files below the paths of `sync`, and the others that the group's nginx reads. */
+  /** The files below the paths of `sync`, and the others that the group's nginx or HAProxy reads. */
   private async list(group: string, signal: AbortSignal): Promise<FileList> {
     const service = serviceOf(this.context.model(), group);
     const others = new Set<string>();
-    for (const resource of service.nginx)
-      for (const path of await this.programs.nginx.list(resource, signal)) {
+    for (const { agent, spec } of service.servers)
+      for (const path of await this.programs[agent].list(spec, signal)) {
         const read = isInScope(path, service) ? await realpath(path).catch(() => path) : path;
         if (!service.paths.some((root) => isWithin(read, root))) others.add(read);
       }

@@ -28,7 +28,7 @@ let service: Service;
 beforeEach(() => {
   // In memory, because each change waits for the disk several times.
   root = fs.mkdtempSync(join(fs.existsSync("/dev/shm") ? "/dev/shm" : tmpdir(), "systole-sync-"));
-  service = { group: "web", paths: [`${root}/here/site`], exclude: ["*.log"], copy: "auto", nginx: [] };
+  service = { group: "web", paths: [`${root}/here/site`], exclude: ["*.log"], copy: "auto", servers: [] };
 });
 afterEach(() => fs.rmSync(root, { recursive: true }));
 

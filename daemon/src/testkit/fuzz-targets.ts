@@ -31,6 +31,7 @@ const LOOKUP = {
   ocfDirectory: "/o",
   unitDirectories: ["/u"],
   isExecutableFile: () => false,
+  isAsPackaged: () => false,
   interfaceCalled: (name: string) => name,
   namesIn: () => ["IPaddr", "nginx"],
 };

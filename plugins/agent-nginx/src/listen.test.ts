@@ -1,7 +1,8 @@
 // Tests which sockets each form of `listen` configures, and which open socket serves or blocks them.
 import { describe, expect, test } from "vitest";
 import { listenText, parseListen, type Listen } from "./listen.js";
-import { addressOf, blocks, serves, type OpenSocket } from "./listening-processes.js";
+import { addressOf } from "@systole/sdk/node";
+import { blocks, serves, type OpenSocket } from "./listening-processes.js";
 
 const socketsOf = (text: string): string => parseListen(text.split(" ")).map(listenText).join(" ");
 

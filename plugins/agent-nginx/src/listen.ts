@@ -2,6 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { BlockList, isIP } from "node:net";
 import { networkInterfaces } from "node:os";
+import { canonicalAddress } from "@systole/sdk/node";
 
 export type Listen =
   | {
@@ -37,12 +38,6 @@ function onPorts(host: string, range: string): readonly Listen[] {
   const count = Math.min(last - first + 1, MAX_RANGE);
   if (!(first > 0 && last <= 65_535 && count > 0)) return [];
   return Array.from({ length: count }, (_, index) => ({ kind: "tcp", host, port: first + index }));
-}
-
-/** Returns the same text for each spelling of an IPv6 address. Host names and addresses with a zone, which nginx refuses, are returned unchanged. */
-export function canonicalAddress(host: string): string {
-  if (isIP(host) !== 6 || host.includes("%")) return host;
-  return new URL(`http://[${host}]`).hostname.slice(1, -1);
 }
 
 /** Returns the socket as in nginx's configuration, for messages. */

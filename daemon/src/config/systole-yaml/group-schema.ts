@@ -57,7 +57,7 @@ export const Resource = mapping({
     .min(1, NAME)
     .optional()
     .describe(
-      "Agent that starts, stops and monitors the resource: `ipaddr`, `nginx`, a class and a name (`ocf:heartbeat:Filesystem`, `systemd:postgresql.service`, `lsb:apache2`, `heartbeat:drbddisk`), or an agent of a plugin. Without it, the name of the resource is read as in haresources.",
+      "Agent that starts, stops and monitors the resource: `ipaddr`, `nginx`, `haproxy`, a class and a name (`ocf:heartbeat:Filesystem`, `systemd:postgresql.service`, `lsb:apache2`, `heartbeat:drbddisk`), or an agent of a plugin. Without it, the name of the resource is read as in haresources.",
     ),
   arguments: z
     .array(Parameter, LIST)
@@ -255,10 +255,10 @@ const SyncedFiles = mapping({
       "When the serving node copies its files to the others. `auto`: after each change. `manual` (default): when an operator runs `systole sync`.",
     ),
   test: Command.optional().describe(
-    "Program that must accept new files before they are put in place, e.g. `[/usr/sbin/postfix, check]`. A resource `nginx` is always tested.",
+    "Program that must accept new files before they are put in place, e.g. `[/usr/sbin/postfix, check]`. `nginx` and `haproxy` are always tested.",
   ),
   reload: Command.optional().describe(
-    "Program that runs on a node after its files were replaced, e.g. `[/usr/bin/systemctl, try-reload-or-restart, postfix]`. A resource `nginx` needs none.",
+    "Program that runs on a node after its files were replaced, e.g. `[/usr/bin/systemctl, try-reload-or-restart, postfix]`. `nginx` and `haproxy` need none.",
   ),
 });
 

@@ -125,6 +125,8 @@ function meaningOf(name: string, { agent, arguments: given }: ResourceYaml): Giv
   const args = given ?? name.split("::").slice(1);
   const native = nativeAgent(agent);
   if (!CLASS.test(agent) && native === undefined) return { plugin: agent, args };
+  // Without its class, this name may mean a script.
+  if (agent === "haproxy") return { text: ["native:haproxy", ...args].join("::") };
   if (native === "ipaddr" && args.length === 0 && looksLikeAddress(name)) return { text: name };
   return { text: [agent, ...args].join("::") };
 }
@@ -140,7 +142,14 @@ export function failbackOf({ defaults = {}, groups = {} }: SystoleYaml): Failbac
 /** Copies of all groups on all nodes: each node reports its own in one frame. */
 const MAX_INSTANCES = 1000;
 /** Agents whose programs, units or addresses exist only once on a node. */
-const ONCE_ON_A_NODE: ReadonlySet<string> = new Set(["ipaddr", "nginx", "heartbeat", "lsb", "systemd"]);
+const ONCE_ON_A_NODE: ReadonlySet<string> = new Set([
+  "ipaddr",
+  "nginx",
+  "haproxy",
+  "heartbeat",
+  "lsb",
+  "systemd",
+]);
 
 /** Of groups with copies: what may run on many nodes at once, and more than once on one, is not everything that may run once. */
 export function checkInstances(

@@ -1,0 +1,207 @@
+// Tests, starts, reloads, renews and ends one HAProxy. The agent decides when. Each step returns its failure, or undefined.
+import { once } from "node:events";
+import { mkdir, readFile, rm } from "node:fs/promises";
+import { connect, type Socket } from "node:net";
+import { dirname } from "node:path";
+import { type Clock, endingOf, type FailedOperation, type Processes, runAgentProgram } from "@systole/sdk";
+import { pause } from "@systole/sdk/http";
+import { isAlive, type RunningProcess } from "@systole/sdk/node";
+import { digestOf, type Proxy, statsSockets } from "./proxy.js";
+import {
+  ownPath,
+  pidsOf,
+  readRecord,
+  replaceFile,
+  type Running,
+  survey,
+  type Survey,
+  workerName,
+  writeRecord,
+} from "./survey.js";
+
+type Outcome = Promise<FailedOperation | undefined>;
+
+const POLL_MS = 10;
+/** Time limit for a new worker to listen, after a start or a reload. */
+const LISTENS_WITHIN_MS = 10_000;
+/** Time between SIGTERM and SIGKILL, and time that the kernel may need after SIGKILL. */
+const GRACE_MS = 200;
+const KILLED_WITHIN_MS = 2000;
+/** How long the old worker of a renewal only adds `Connection: close` to its answers. Then it closes connections that are still idle. */
+const BUSY_FOR_MS = 1000;
+const MAX_REASON_CHARACTERS = 1000;
+const MAX_ANSWER_CHARACTERS = 4_194_304;
+const NEVER = new AbortController().signal;
+
+export const ABORTED: FailedOperation = {
+  ok: false,
+  kind: "timeout",
+  reason: "HAProxy did not finish in time",
+};
+const failed = (reason: string): FailedOperation => ({ ok: false, kind: "error", reason });
+
+export class Control {
+  constructor(
+    private readonly processes: Processes,
+    private readonly clock: Clock,
+  ) {}
+
+  /** Runs `haproxy -c`, which needs none of the addresses in the configuration. */
+  async test(proxy: Proxy, signal: AbortSignal): Outcome {
+    if (proxy.problems.length > 0) return { ok: false, kind: "not-here", reason: proxy.problems.join("; ") };
+    const refusal = await this.run(proxy, ["-c", ...proxy.options], signal);
+    return refusal?.kind === "error" ? { ...refusal, kind: "not-here" } : refusal;
+  }
+
+  /** Ends the remains of an earlier HAProxy, and starts a new one. Leaves nothing after a failure, because another node may start its own. */
+  async start(proxy: Proxy, signal: AbortSignal): Outcome {
+    const obstacle = (await this.test(proxy, signal)) ?? (await this.end(proxy, signal, 0));
+    if (obstacle !== undefined) return obstacle;
+    const failure =
+      (await this.launch(proxy, [], signal)) ?? (await this.newWorker(proxy, undefined, signal));
+    if (failure !== undefined) await this.end(proxy, NEVER, 0);
+    return failure;
+  }
+
+  /** Loads the files on disk, as an operator would. After a failure HAProxy goes on with the old ones. */
+  async reload(proxy: Proxy, before: Running, signal: AbortSignal): Outcome {
+    const refusal = await this.test(proxy, signal);
+    if (refusal !== undefined) return refusal;
+    if (before.master !== undefined) send(before.master, "SIGUSR2");
+    const failure = before.master
+      ? undefined
+      : await this.launch(proxy, ["-sf", `${before.worker.pid}`], signal);
+    return failure ?? this.newWorker(proxy, before, signal);
+  }
+
+  /**
+   * Ends kept connections between two requests, while a second HAProxy takes the listening sockets and the new connections.
+   *
+   * A reload would close at once each connection that waits for its next request, which may be on its way. `shutdown frontend` leaves those alone, and
+   * adds `Connection: close` to the next answer. A reload must do where there is no command socket, or where systemd watches the master.
+   */
+  async renew(proxy: Proxy, before: Running, signal: AbortSignal): Outcome {
+    const { worker, master } = before;
+    const hasOwnSocket = worker.args.includes(ownPath(proxy, "cfg"));
+    const path = hasOwnSocket ? ownPath(proxy, "sock") : statsSockets(proxy, "admin")[0];
+    if (path === undefined || worker.args.includes("-Ws")) return this.reload(proxy, before, signal);
+    const frontends = await frontendsAt(path, signal);
+    // Opened now, because the path will lead to the new worker.
+    const old = await connected(path, signal);
+    try {
+      const failure =
+        (await this.launch(proxy, hasOwnSocket ? ["-x", path] : [], signal)) ??
+        (await this.newWorker(proxy, before, signal));
+      // Even an aborted launch may have left a new worker.
+      if (!isReplaced(await survey(proxy), before)) return failure;
+      old.write(`${frontends.map((name) => `shutdown frontend ${name}`).join(";")}\n`);
+      await pause(this.clock, BUSY_FOR_MS, signal);
+      send(master ?? worker, "SIGUSR1");
+      return undefined;
+    } finally {
+      old.destroy();
+    }
+  }
+
+  /** Ends every process, also old workers, and removes their files. */
+  async end(proxy: Proxy, signal: AbortSignal, graceMs = GRACE_MS): Outcome {
+    const beganMs = this.clock.nowMs();
+    for (;;) {
+      const { processes } = await survey(proxy);
+      if (processes.length === 0) break;
+      if (signal.aborted) return ABORTED;
+      const elapsedMs = this.clock.nowMs() - beganMs;
+      if (elapsedMs > graceMs + KILLED_WITHIN_MS)
+        return failed(`the processes ${pidsOf(processes)} of HAProxy survive SIGKILL, or are started again`);
+      for (const one of processes) send(one, elapsedMs < graceMs ? "SIGTERM" : "SIGKILL");
+      // A process that is ending has no command line any more, but may still have its sockets.
+      do await pause(this.clock, POLL_MS, signal);
+      while (
+        !signal.aborted &&
+        processes.some(isAlive) &&
+        this.clock.nowMs() < beganMs + elapsedMs + GRACE_MS
+      );
+    }
+    await removeFiles(proxy);
+    return undefined;
+  }
+
+  private async launch(proxy: Proxy, further: readonly string[], signal: AbortSignal): Outcome {
+    const { options, pidFile } = proxy;
+    // After a boot, only HAProxy's init script or systemd would create /run/haproxy.
+    for (const path of [pidFile, ...statsSockets(proxy)]) await mkdir(dirname(path), { recursive: true });
+    const addition = ownPath(proxy, "cfg");
+    const socket = `stats socket "${ownPath(proxy, "sock")}" mode 600 level admin expose-fd listeners`;
+    await replaceFile(addition, `global\n  ${socket}\n`);
+    return this.run(proxy, ["-W", "-D", ...options, "-f", addition, "-p", pidFile, ...further], signal);
+  }
+
+  private async newWorker(proxy: Proxy, before: Running | undefined, signal: AbortSignal): Outcome {
+    const untilMs = this.clock.nowMs() + LISTENS_WITHIN_MS;
+    for (;;) {
+      const now = await survey(proxy);
+      if (isReplaced(now, before)) return undefined;
+      if (signal.aborted) return ABORTED;
+      if (now.state === "stopped") return failed("HAProxy ended right after its start: see its log");
+      if (this.clock.nowMs() > untilMs) return failed("no new worker of HAProxy listens: see its log");
+      await pause(this.clock, POLL_MS, signal);
+    }
+  }
+
+  private async run({ binary, environment }: Proxy, args: readonly string[], signal: AbortSignal): Outcome {
+    const run = await runAgentProgram(this.processes, { command: binary, args, env: environment }, signal);
+    if (!run.ran) return run.answer;
+    if (run.result.exitCode === 0) return undefined;
+    const lines = `${run.result.stderr}\n${run.result.stdout}`.trim().split("\n");
+    // The first alert names the cause.
+    const alerts = lines.flatMap((line) => /^\[ALERT\][^:]*: (.*)/.exec(line)?.[1] ?? []);
+    const words = (alerts.length > 0 ? alerts : lines).join(" | ").slice(0, MAX_REASON_CHARACTERS);
+    return failed(`haproxy ${endingOf(run.result)}: ${words}`);
+  }
+}
+
+/**
+ * Returns whether the files on disk differ from those that the worker has loaded. A worker that the record does not know, as after an operator's
+ * reload, is taken to have loaded them.
+ */
+export async function isOutdated(proxy: Proxy, running: Running): Promise<boolean> {
+  const [record, digest, worker] = [await readRecord(proxy), await digestOf(proxy), workerName(running)];
+  if (record?.worker === worker) return record.digest !== digest;
+  await writeRecord(proxy, { idle: record?.idle ?? false, worker, digest });
+  return false;
+}
+
+function isReplaced(now: Survey, before: Running | undefined): boolean {
+  return now.state === "running" && now.worker.pid !== before?.worker.pid;
+}
+
+function send(target: RunningProcess, signal: NodeJS.Signals): void {
+  try {
+    if (isAlive(target)) process.kill(target.pid, signal);
+  } catch {
+    // The process has just ended, or this user may not signal it. The next survey shows which.
+  }
+}
+
+/** A pid file that names a running process stays, because it belongs to another HAProxy. */
+async function removeFiles(proxy: Proxy): Promise<void> {
+  const pid = await readFile(proxy.pidFile, "utf8").catch(() => "");
+  const command = await readFile(`/proc/${Number(pid)}/cmdline`, "utf8").catch(() => "");
+  const own = (["state", "cfg", "sock"] as const).map((kind) => ownPath(proxy, kind));
+  const isStale = /^\d+\s*$/.test(pid) && !command.includes("haproxy");
+  for (const path of isStale ? [proxy.pidFile, ...own] : own) await rm(path, { force: true });
+}
+
+async function connected(path: string, signal: AbortSignal): Promise<Socket> {
+  const socket = connect({ path, signal }).on("error", () => undefined);
+  await once(socket, "connect");
+  return socket;
+}
+
+async function frontendsAt(path: string, signal: AbortSignal): Promise<readonly string[]> {
+  const socket = await connected(path, signal);
+  socket.write("show stat -1 1 -1\n");
+  let table = "";
+  for await (const chunk of socket) if ((table += String(chunk)).length > MAX_ANSWER_CHARACTERS) break;
+  return table.split("\n").flatMap((line) => /^([\w.:-]+),FRONTEND,/.exec(line)?.[1] ?? []);
+}

@@ -1,0 +1,193 @@
+// The resource agent for HAProxy: start, stop, status, and the steps of a planned move.
+import {
+  type Clock,
+  type FailedOperation,
+  type Logger,
+  type OperationOptions,
+  type OperationResult,
+  type Processes,
+  programNotStarted,
+  type ResourceAgent,
+  type ResourceSpec,
+} from "@systole/sdk";
+import { pause } from "@systole/sdk/http";
+import { ABORTED, Control, isOutdated } from "./control.js";
+import { DEFAULTS_FILE, digestOf, type Proxy, proxyOf } from "./proxy.js";
+import { readRecord, type Running, survey, type Survey, writeRecord } from "./survey.js";
+
+/** During a reload the process table shows no working HAProxy for a moment. It is read this often, with this pause, before that counts. */
+const LOOKS = 4;
+const LOOK_EVERY_MS = 100;
+/** An HAProxy that goes on serving is renewed only if a drain lasts this long, because a renewal resets its counters and the states of its servers. */
+const PATIENCE_MS = 3000;
+/** A configuration that is refused or not loaded is reported again after this time. */
+const REPORT_INTERVAL_MS = 60_000;
+const RUNNING: OperationResult = { ok: true, state: "running" };
+const STOPPED: OperationResult = { ok: true, state: "stopped" };
+
+/** Runs one HAProxy for each resource, in master-worker mode. One that `warm` has started or left running counts as stopped until a start. */
+export class HaproxyAgent implements ResourceAgent {
+  readonly supports = { announce: false, handover: true };
+  readonly #control: Control;
+  /** By resource: a renewal under way. A stop waits for it, because it starts processes. */
+  readonly #renewals = new Map<string, Promise<unknown>>();
+  /** By resource: the last changed configuration that was reported. */
+  readonly #reported = new Map<string, { readonly digest: string; readonly atMs: number }>();
+
+  constructor(
+    processes: Processes,
+    private readonly log: Logger,
+    private readonly clock: Clock,
+    private readonly defaultsFile = DEFAULTS_FILE,
+  ) {
+    this.#control = new Control(processes, clock);
+  }
+
+  start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+    return this.#with(resource, signal, async (proxy) => {
+      return (await this.#bringUp(resource, proxy, { idle: false }, signal)) ?? RUNNING;
+    });
+  }
+
+  stop(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+    return this.#with(resource, signal, async (proxy) => {
+      await this.#renewals.get(resource.name);
+      this.#reported.delete(resource.name);
+      return (await this.#control.end(proxy, signal)) ?? STOPPED;
+    });
+  }
+
+  status(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+    return this.#with(resource, signal, async (proxy) => {
+      const found = await this.#settled(proxy, signal);
+      if (signal.aborted) return ABORTED;
+      if (found.state === "stopped") return STOPPED;
+      if ((await readRecord(proxy))?.idle === true) return { ...STOPPED, idle: true };
+      if (found.state !== "running") return { ok: true, state: "failed", reason: found.reason ?? "" };
+      if (await isOutdated(proxy, found)) await this.#handleChange(resource, proxy, found, signal);
+      return RUNNING;
+    });
+  }
+
+  warm(
+    resource: ResourceSpec,
+    signal: AbortSignal,
+    { handover }: OperationOptions = {},
+  ): Promise<OperationResult> {
+    return this.#with(resource, signal, async (proxy) => {
+      if (handover !== true) return STOPPED;
+      const found = await this.#settled(proxy, signal);
+      if (found.state === "stopped" || (await readRecord(proxy))?.idle === true)
+        return (await this.#bringUp(resource, proxy, { idle: true }, signal)) ?? STOPPED;
+      if (found.state !== "running") return { ok: true, state: "failed" };
+      await recordRole(proxy, found, { idle: true });
+      return STOPPED;
+    });
+  }
+
+  drain(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+    return this.#with(resource, signal, async (proxy) => {
+      if ((await readRecord(proxy))?.idle !== true) await pause(this.clock, PATIENCE_MS, signal);
+      // The drains of several addresses need only one renewal at a time.
+      if (signal.aborted || this.#renewals.has(resource.name)) return RUNNING;
+      const renewal = this.#with(resource, signal, (current) => this.#renew(current, signal));
+      this.#renewals.set(resource.name, renewal);
+      const result = await renewal;
+      this.#renewals.delete(resource.name);
+      if (!result.ok && !signal.aborted)
+        this.log.warn("haproxy.drain-skipped", { resource: resource.name, why: result.reason });
+      return result;
+    });
+  }
+
+  async validate(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
+    const proxy = await proxyOf(resource, this.defaultsFile);
+    if (proxy.problems.length > 0) return proxy.problems;
+    const refusal = await this.#control.test(proxy, signal);
+    return refusal === undefined ? [] : [refusal.reason];
+  }
+
+  async #with(
+    resource: ResourceSpec,
+    signal: AbortSignal,
+    operation: (proxy: Proxy) => Promise<OperationResult>,
+  ): Promise<OperationResult> {
+    try {
+      return signal.aborted ? ABORTED : await operation(await proxyOf(resource, this.defaultsFile));
+    } catch (cause) {
+      return programNotStarted(cause);
+    }
+  }
+
+  async #settled(proxy: Proxy, signal: AbortSignal): Promise<Survey> {
+    for (let looks = 1; ; looks += 1) {
+      const found = await survey(proxy);
+      const isUnknown = found.state === "stopped" && (await readRecord(proxy)) === undefined;
+      if (found.state === "running" || isUnknown || looks === LOOKS) return found;
+      await pause(this.clock, LOOK_EVERY_MS, signal);
+    }
+  }
+
+  /** One that was idle loads changed files first, as a new one would. If it refuses them, it serves with the old ones. */
+  async #bringUp(
+    resource: ResourceSpec,
+    proxy: Proxy,
+    role: Role,
+    signal: AbortSignal,
+  ): Promise<FailedOperation | undefined> {
+    const found = await this.#settled(proxy, signal);
+    if (found.state === "running") {
+      const wasIdle = (await readRecord(proxy))?.idle === true;
+      if (wasIdle && (await isOutdated(proxy, found))) await this.#load(resource, proxy, found, signal);
+    } else {
+      const failure = await this.#control.start(proxy, signal);
+      if (failure !== undefined) return failure;
+    }
+    await recordRole(proxy, await survey(proxy), role);
+    return undefined;
+  }
+
+  async #renew(proxy: Proxy, signal: AbortSignal): Promise<OperationResult> {
+    const found = await survey(proxy);
+    if (found.state !== "running") return STOPPED;
+    // A renewal would load files that no operator has asked to load.
+    if (await isOutdated(proxy, found))
+      return { ok: false, kind: "error", reason: "its configuration was changed and not loaded yet" };
+    return (await this.#control.renew(proxy, found, signal)) ?? RUNNING;
+  }
+
+  async #handleChange(
+    resource: ResourceSpec,
+    proxy: Proxy,
+    found: Running,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const [last, digest, atMs] = [
+      this.#reported.get(resource.name),
+      await digestOf(proxy),
+      this.clock.nowMs(),
+    ];
+    if (last?.digest === digest && atMs - last.atMs < REPORT_INTERVAL_MS) return;
+    this.#reported.set(resource.name, { digest, atMs });
+    if (proxy.reloadsOnChange) return this.#load(resource, proxy, found, signal);
+    const advice = `load it with kill -USR2 $(cat ${proxy.pidFile}), or set reload=on-change`;
+    const fields = { resource: resource.name, file: proxy.config };
+    this.log.info("haproxy.configuration-changed", found.master ? { ...fields, advice } : fields);
+  }
+
+  async #load({ name }: ResourceSpec, proxy: Proxy, found: Running, signal: AbortSignal): Promise<void> {
+    const fields = { resource: name, file: proxy.config };
+    const refusal = await this.#control.reload(proxy, found, signal);
+    if (refusal === undefined) this.log.info("haproxy.reloaded", fields);
+    else this.log.warn("haproxy.reload-refused", { ...fields, why: refusal.reason });
+  }
+}
+
+interface Role {
+  readonly idle: boolean;
+}
+
+async function recordRole(proxy: Proxy, found: Survey, role: Role): Promise<void> {
+  if (found.state === "running") await isOutdated(proxy, found);
+  await writeRecord(proxy, { worker: "", digest: "", ...(await readRecord(proxy)), ...role });
+}

@@ -1,0 +1,162 @@
+// Finds how one HAProxy is run, from the parameters of its resource and from /etc/default/haproxy, and which files it reads.
+import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
+import { readdir, readFile, stat } from "node:fs/promises";
+import { dirname, isAbsolute, join, resolve } from "node:path";
+import type { AgentParameter, ResourceSpec } from "@systole/sdk";
+
+export const DEFAULTS_FILE = "/etc/default/haproxy";
+const CONFIG_FILE = "/etc/haproxy/haproxy.cfg";
+const PID_FILE = "/run/haproxy.pid";
+/** Searched after those in PATH. */
+const DIRECTORIES = ["/usr/sbin", "/usr/local/sbin", "/usr/bin", "/usr/local/bin"];
+const MAX_FILES = 10_000;
+const MAX_FILE_BYTES = 16_777_216;
+
+export const PARAMETERS: readonly AgentParameter[] = [
+  ["configfile", "absolute path", "The configuration file, or a directory of *.cfg files."],
+  ["extraopts", "text", "Further options of HAProxy, such as -f /etc/haproxy/conf.d."],
+  ["pidfile", "absolute path", "The pid file."],
+  ["binpath", "absolute path", "The HAProxy binary."],
+  ["reload", "never or on-change", "With on-change, a status check loads a changed configuration."],
+].map(([name = "", type = "", title = ""]) => ({ name, type, title, required: false, text: "" }));
+
+export interface Proxy {
+  readonly binary: string;
+  /** The first `-f`. It tells the processes of this HAProxy from those of others. */
+  readonly config: string;
+  /** All `-f`, and the operator's other options. */
+  readonly options: readonly string[];
+  readonly environment: Readonly<Record<string, string>>;
+  readonly pidFile: string;
+  /** The words of each line of the configuration. */
+  readonly lines: readonly (readonly string[])[];
+  /** The configuration, and the certificates, maps, lists, scripts and pages that it names. */
+  readonly files: readonly string[];
+  readonly reloadsOnChange: boolean;
+  /** Why it cannot be started. Stop and status work all the same. */
+  readonly problems: readonly string[];
+}
+
+export async function proxyOf(resource: ResourceSpec, defaultsFile: string): Promise<Proxy> {
+  const { given, problems } = parametersOf(resource);
+  const defaults = variablesIn(await textOf(defaultsFile));
+  const usual = defaults["CONFIG"] ?? CONFIG_FILE;
+  const config = given["configfile"] ?? usual;
+  const environment = config === usual ? defaults : {};
+  const extra = given["extraopts"] ?? environment["EXTRAOPTS"] ?? "";
+  const options = ["-f", ...wordsOf(config), ...wordsOf(extra)];
+  const sources = await filesAt(valuesOf(options, "-f"), /^[^.].*\.cfg$/);
+  const lines = (await Promise.all(sources.map(textOf))).flatMap((text) => text.split("\n").map(wordsOf));
+  const ownPidFile = settingOf(lines, "pidfile") ?? `/run/haproxy-${sha256(config).slice(0, 8)}.pid`;
+  const binary = given["binpath"] ?? installedBinary();
+  if (!existsSync(binary))
+    problems.push(`there is no ${binary}: install HAProxy, or name its binary with the parameter binpath`);
+  return {
+    binary,
+    config: options[1] ?? config,
+    options,
+    environment,
+    pidFile: given["pidfile"] ?? (config === usual ? (defaults["PIDFILE"] ?? PID_FILE) : ownPidFile),
+    lines,
+    files: [...new Set([...sources, ...(await filesAt(namedPaths(lines), /^[^.]/))])],
+    reloadsOnChange: given["reload"] === "on-change",
+    problems,
+  };
+}
+
+/** Changes when the content of one of the files changes. */
+export async function digestOf({ files }: Proxy): Promise<string> {
+  const hash = createHash("sha256");
+  for (const file of files) hash.update(`${file}\0${await textOf(file)}\0`);
+  return hash.digest("hex");
+}
+
+/** The paths of the command sockets in the configuration. `admin`: only those that accept every command. */
+export function statsSockets({ lines }: Proxy, level?: "admin"): readonly string[] {
+  return lines
+    .filter(([first, second]) => first === "stats" && second === "socket")
+    .filter((words) => level === undefined || valuesOf(words, "level").includes(level))
+    .map(([, , address = ""]) => address.replace(/^unix@/, ""))
+    .filter((path) => isAbsolute(path));
+}
+
+/** The word after each occurrence of `option`. */
+export function valuesOf(words: readonly string[], option: string): readonly string[] {
+  return words.filter((_, index) => words[index - 1] === option);
+}
+
+/** Arguments are `NAME=VALUE`; the first may be the configuration file. */
+function parametersOf({ args, parameters }: ResourceSpec): {
+  readonly given: Readonly<Record<string, string>>;
+  readonly problems: string[];
+} {
+  const written = args.map((arg, index): readonly [string, string] => {
+    const [, name, value = ""] = /^([a-z]+)=(.*)$/s.exec(arg) ?? [];
+    return name === undefined && index === 0 ? ["configfile", arg] : [name ?? arg, value];
+  });
+  const given = Object.fromEntries([...written, ...Object.entries(parameters)]);
+  const problems = Object.entries(given).flatMap(([name, value]) => {
+    const form = PARAMETERS.find((known) => known.name === name)?.type;
+    if (form === undefined)
+      return `haproxy has no parameter ${name}; it has ${PARAMETERS.map((known) => known.name).join(", ")}`;
+    if (form === "absolute path" && !isAbsolute(value)) return `${name}=${value}: write an absolute path`;
+    return name !== "reload" || /^(never|on-change)$/.test(value) ? [] : `${name}=${value}: write ${form}`;
+  });
+  return { given, problems };
+}
+
+/** Reads `NAME=VALUE` lines, as systemd does. */
+function variablesIn(text: string): Readonly<Record<string, string>> {
+  const entries = text.split("\n").flatMap((line) => {
+    const [, name, value = ""] = /^(?:export )?(\w+)=(.*)$/.exec(line.trim()) ?? [];
+    return name === undefined ? [] : [[name, wordsOf(value).join(" ")] as const];
+  });
+  return Object.fromEntries(entries);
+}
+
+/** Splits a line at blanks, without its comment and its quotation marks. */
+function wordsOf(line: string): readonly string[] {
+  const [code = ""] = line.split(/(?:^|\s)#/, 1);
+  return code.split(/["'\s]+/).filter((word) => word !== "");
+}
+
+function settingOf(lines: Proxy["lines"], keyword: string): string | undefined {
+  return lines.find(([first]) => first === keyword)?.[1];
+}
+
+function namedPaths(lines: Proxy["lines"]): readonly string[] {
+  const certificates = settingOf(lines, "crt-base") ?? dirname(CONFIG_FILE);
+  return lines.flatMap((words) => [
+    ...valuesOf(words, "crt").map((path) => resolve(certificates, path)),
+    ...["crt-list", "lua-load", "-f"].flatMap((keyword) => valuesOf(words, keyword)),
+    ...(words[0] === "errorfile" ? words.slice(2) : []),
+    ...words.flatMap((word) => /\bmap\w{0,12}\((\/[^,)]{1,4096})/.exec(word)?.[1] ?? []),
+  ]);
+}
+
+/** A directory stands for its files with a matching name. Paths that do not exist are left out; HAProxy itself reports them. */
+async function filesAt(paths: readonly string[], names: RegExp): Promise<readonly string[]> {
+  const lists = [...new Set(paths)].slice(0, MAX_FILES).map(async (path) => {
+    const inside = await readdir(path).catch(() => undefined);
+    if (inside === undefined) return existsSync(path) ? [path] : [];
+    return inside.flatMap((name) => (names.test(name) ? join(path, name) : [])).toSorted();
+  });
+  return (await Promise.all(lists)).flat().slice(0, MAX_FILES);
+}
+
+/** Empty for a file that is missing, too large, or no regular file. */
+async function textOf(path: string): Promise<string> {
+  const file = await stat(path).catch(() => undefined);
+  return file?.isFile() === true && file.size <= MAX_FILE_BYTES ? readFile(path, "utf8").catch(() => "") : "";
+}
+
+function installedBinary(): string {
+  const inPath = (process.env["PATH"] ?? "").split(":").filter((directory) => isAbsolute(directory));
+  const candidates = [...inPath, ...DIRECTORIES].map((directory) => join(directory, "haproxy"));
+  return candidates.find((path) => existsSync(path)) ?? "/usr/sbin/haproxy";
+}
+
+function sha256(text: string): string {
+  return createHash("sha256").update(text).digest("hex");
+}
