@@ -220,7 +220,7 @@ function placedGroups(random: Random, nodes: readonly string[]): readonly GroupS
     name,
     agent: name,
     rules,
-    canHandOver: STATELESS.includes(name),
+    ...(STATELESS.includes(name) && { canHandOver: true }),
   });
   const others = PLACED_GROUPS.slice(0, random.below(Math.min(PLACED_GROUPS.length, nodes.length) + 1));
   const clones = random.chance(0.5) ? CLONES.slice(0, 1 + random.below(CLONES.length)) : [];

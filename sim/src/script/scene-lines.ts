@@ -53,12 +53,14 @@ export function sceneLines({ scene, seed }: SceneAndSeed): readonly string[] {
 function groupLine({ key, home, resources }: GroupSpec): string {
   const members = resources.map(({ name, agent }) => (name === agent ? name : `${name}(${agent})`));
   const { monitorEveryMs, failureTimeoutMs, onFail, migrationThreshold } = resources[0]?.rules ?? {};
+  const handed = resources.filter(({ canHandOver }) => canHandOver).map(({ name }) => name);
   return [
     `group ${key} at home on ${home}: ${members.join(" ")}`,
     ...(monitorEveryMs === undefined ? [] : [`watched every ${spanText(monitorEveryMs)}`]),
     ...(failureTimeoutMs === undefined ? [] : [`failures forgotten after ${spanText(failureTimeoutMs)}`]),
     ...(onFail === undefined ? [] : [`on-fail ${onFail}`]),
     ...(migrationThreshold === undefined ? [] : [`migration-threshold ${migrationThreshold}`]),
+    ...(handed.length === 0 ? [] : [`hands over ${handed.join(" ")}`]),
   ].join(", ");
 }
 
@@ -139,10 +141,15 @@ function parseGroup(line: string): GroupSpec {
     ...(onFail !== undefined && { onFail }),
     ...(threshold !== undefined && { migrationThreshold: Number(threshold) }),
   };
-  return { key, home, resources: members.split(" ").map((text) => parseMember(text, rules)) };
+  const handed = /, hands over ([^,]+)/.exec(line)?.[1]?.split(" ") ?? [];
+  return { key, home, resources: members.split(" ").map((text) => parseMember(text, rules, handed)) };
 }
 
-function parseMember(text: string, rules: NonNullable<GroupMember["rules"]>): GroupMember {
+function parseMember(
+  text: string,
+  rules: NonNullable<GroupMember["rules"]>,
+  handed: readonly string[],
+): GroupMember {
   const [, name = text, agent = text] = /^(.+)\((.+)\)$/.exec(text) ?? [];
   return {
     name,
@@ -151,6 +158,7 @@ function parseMember(text: string, rules: NonNullable<GroupMember["rules"]>): Gr
     // Only the agent for addresses can tell whether another host has the resource.
     ...(agent === GUARDED_AGENT && { tellsElsewhere: true }),
     ...(agent === PROMOTING_AGENT && { canPromote: true }),
+    ...(handed.includes(name) && { canHandOver: true, ...(agent === GUARDED_AGENT && { isAddress: true }) }),
   };
 }
 

@@ -6,6 +6,7 @@ import type {
   OperationResult,
   PolicyInit,
   PolicyOutput,
+  RunState,
 } from "../../ports/index.js";
 import type { LeftHandover } from "../runner/handover.js";
 import { UNMONITORED } from "../runner/member.js";
@@ -283,12 +284,22 @@ export class GroupClaim {
     return this.runner.handover.stage === "offered" ? this.claim.owner : this.move?.to;
   }
 
+  /** The state on this node, as the others are told. */
+  state(): RunState {
+    const state = this.runner.state();
+    return this.comesDown && state === "started" ? "stopping" : state;
+  }
+
+  /** The group runs here only until other groups have stopped, or until it is handed over. */
+  isOnItsWayOut(): boolean {
+    return this.comesDown || this.runner.handover.isIn("offered", "demoting");
+  }
+
   report(): GroupReport {
     const reason = this.down ?? this.runner.note() ?? this.failureReason;
-    const state = this.runner.state();
     return {
       claim: this.claim,
-      state: this.comesDown && state === "started" ? "stopping" : state,
+      state: this.state(),
       failed: this.failedAtMs !== undefined,
       exhausted: this.runner.recovery.hasReachedFailureLimit(),
       down: this.down !== undefined,

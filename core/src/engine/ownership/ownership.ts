@@ -104,8 +104,7 @@ export class Ownership {
   violations(): readonly string[] {
     return this.groups
       .filter((group) => group.runningHere() && group.claim.owner !== this.init.policy.self)
-      .filter(({ runner }) => !runner.handover.isIn("offered", "demoting"))
-      .filter(({ spec }) => this.init.director.reasonToKeepRunning(spec.key) === undefined)
+      .filter((group) => !group.isOnItsWayOut())
       .map(
         (group) =>
           `${group.spec.key} runs here although claim ${group.claim.epoch} gives it to ${group.claim.owner ?? "no node"}`,

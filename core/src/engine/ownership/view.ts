@@ -44,7 +44,7 @@ function firstUnrest(groups: readonly GroupClaim[], reports: Reports, world: Wor
   if (world.leaving) return "this node is leaving";
   for (const group of groups) {
     const { key } = group.spec;
-    const here = group.runner.state();
+    const here = group.state();
     const next = group.invites() ?? invitedBy(world.peers, key);
     if (next !== undefined) return `${key}: ${preparing(next).text}`;
     if (group.conflict !== undefined) return `${key}: two nodes run it, and one of them is about to stop it`;

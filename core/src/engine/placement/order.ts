@@ -134,7 +134,7 @@ export class Order {
     if (runner.keepsServing() || (owner?.state === "active" && owner.report === undefined)) return true;
     // A node that does not hand the group over reports it as stopping, unless its version is older.
     const isWhole = spec.copyOf === undefined && runner.handover.isWhole();
-    if (isWhole && group.report().state === "started") return true;
+    if (isWhole && group.state() === "started") return true;
     return this.world.peers.filter(isLive).some(({ report }) => {
       if (report?.serves === undefined) return false;
       return (

@@ -164,8 +164,12 @@ const DATABASES: Readonly<Record<string, Layout>> = Object.fromEntries(
 );
 
 const cells = (layouts: typeof LOSSLESS) =>
-  Object.entries(layouts).flatMap(([name, layout]) =>
-    Object.entries(ACTS).map(([act, perform]) => [name, act, layout, perform] as const),
+  Object.entries(layouts).flatMap(([name, layout], row) =>
+    Object.entries(ACTS).map(([act, perform], column) => {
+      // Groups are decided in the order of the configuration, which must not matter.
+      const reversed = { ...layout, groups: Object.fromEntries(Object.entries(layout.groups).toReversed()) };
+      return [name, act, (row + column) % 2 === 0 ? layout : reversed, perform] as const;
+    }),
   );
 
 function inOrder(steps: readonly string[], ...expected: readonly string[]): void {
