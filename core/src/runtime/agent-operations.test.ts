@@ -270,6 +270,66 @@ describe("execute", () => {
   });
 });
 
+describe("a planned move", () => {
+  const idle = { ...stopped, idle: true };
+  const order = (resource: string, action: "start" | "stop" | "warm" | "drain") =>
+    ({ resource, action, timeoutMs: 1000, ...(action === "warm" && { handover: true }) }) as const;
+
+  it("starts a resource early and leaves it running, if its agent knows no handover", async () => {
+    operations.run(1, order("web", "warm"));
+    call(0).end(running);
+    operations.run(2, order("web", "start"));
+    await settled();
+    call(1).end(running);
+    operations.run(3, order("web", "warm"));
+    await settled();
+    expect(asked()).toEqual(["start web", "start web"]);
+    expect(reports.map(([, result]) => result)).toEqual([idle, running, idle]);
+  });
+
+  it("neither releases nor stops a service that another group still uses", async () => {
+    const spec = { name: "nginx", args: [], parameters: {} };
+    const base = agentOf();
+    const agent = { ...base, supports: { announce: false, handover: true }, warm: base.stop };
+    const resources = new Map(["nginx", "nginx#2"].map((name) => [name, { spec, agent }]));
+    operations = new Operations({
+      clock,
+      node: "alpha",
+      resources,
+      report: (id, result) => reports.push([id, result]),
+    });
+    for (const [id, name] of [...resources.keys()].entries()) {
+      operations.run(id, order(name, "start"));
+      call(id).end(running);
+      await settled();
+    }
+    operations.run(2, order("nginx", "warm"));
+    operations.run(3, order("nginx", "stop"));
+    await settled();
+    expect([asked(), reports.slice(2)]).toEqual([
+      ["start nginx", "start nginx"],
+      [
+        [2, idle],
+        [3, stopped],
+      ],
+    ]);
+  });
+
+  it("monitors a resource while it drains", () => {
+    const base = agentOf();
+    const target = { spec: { name: "web", args: [], parameters: {} }, agent: { ...base, drain: base.stop } };
+    operations = new Operations({
+      clock,
+      node: "alpha",
+      resources: new Map([["web", target]]),
+      report: () => undefined,
+    });
+    operations.run(1, order("web", "drain"));
+    operations.run(2, { resource: "web", action: "status", timeoutMs: 1000 });
+    expect(calls).toHaveLength(2);
+  });
+});
+
 describe("a service that several groups use", () => {
   const spec = { name: "httpd", args: [], parameters: {} };
   const stop = (resource: string, restarts = false) =>

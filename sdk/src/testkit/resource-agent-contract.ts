@@ -1,5 +1,5 @@
 // The contract of resource agents: repeated operations succeed, aborted ones return timeout, and `status` is true.
-import type { OperationResult } from "@systole/core/ports";
+import { type OperationResult, timeLimit } from "@systole/core/ports";
 import type { ContractCase } from "./contract.js";
 import { promotionContract } from "./promotion-contract.js";
 import {
@@ -20,6 +20,9 @@ export {
   type ResourceAgentNeed,
   type ResourceAgentSubject,
 } from "./resource-agent-bench.js";
+
+/** A drain may wait until it is aborted. */
+const DRAIN_MS = 100;
 
 /** Every agent must pass all cases that apply to it. */
 export const resourceAgentContract: readonly ContractCase<ResourceAgentSubject>[] = [
@@ -211,6 +214,19 @@ export const resourceAgentContract: readonly ContractCase<ResourceAgentSubject>[
       await stop(subject, "stop of a resource that was handed over");
       const last = await subject.agent.status(subject.resource, live());
       demand(last.ok && last.idle !== true, "a stop must end a resource that runs without serving");
+    },
+  },
+  {
+    id: "adopt-and-drain",
+    name: "leaves a running resource as it is in adopt and drain, if it has them",
+    async run(subject) {
+      const { agent, resource } = subject;
+      await start(subject, "start");
+      const adopted = await agent.adopt?.(resource, live());
+      demand(adopted?.ok !== false, "adopt must succeed for a running resource");
+      await status(subject, "running", "status after adopt");
+      await agent.drain?.(resource, timeLimit(DRAIN_MS));
+      await status(subject, "running", "status after drain");
     },
   },
   {

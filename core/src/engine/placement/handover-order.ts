@@ -75,22 +75,19 @@ export class HandoverOrder implements HandoverTerms {
   holdsCopy(copy: GroupClaim): Reason | undefined {
     if (copy.spec.copyOf === undefined || !this.endsHere(copy) || copy.runner.state() !== "started")
       return undefined;
-    const address = this.groups.find((one) => this.areBound(copy, one) && this.willDrain(one, copy));
+    const address = this.groups.find((one) => this.areBound(copy, one) && this.willDrain(one));
     if (address === undefined || this.isAwaited(copy)) return undefined;
     const { key } = address.spec;
     return because("stop-order", [key], `it serves the connections of ${key} until they have ended`);
   }
 
   /** Includes a group whose new claim has yet to come. */
-  private willDrain(group: GroupClaim, copy: GroupClaim): boolean {
+  private willDrain(group: GroupClaim): boolean {
     const { runner } = group;
     if (runner.handover.hasConnections()) return true;
     if (!runner.handover.isIn("none", "demoting") || !runner.handover.hasAddress()) return false;
     if (group.spec.copyOf !== undefined || !group.runningHere() || runner.isMaintained()) return false;
-    const needsCopy = this.partnersOf(group).some(
-      (one) => one.names[0] === nameOf(copy) && worthOf(one) >= MUST_SCORE,
-    );
-    return this.endsHere(group) || needsCopy || this.order.isInStandby();
+    return this.endsHere(group) || this.order.isInStandby();
   }
 
   /** Something else cannot move before this copy has stopped, which matters more than old connections. */

@@ -61,6 +61,11 @@ class RightAgent implements ResourceAgent {
   }
 }
 
+class DrainStops extends RightAgent {
+  drain = (resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> =>
+    this.stop(resource, signal);
+}
+
 class StopDoesNothing extends RightAgent {
   override async stop(_resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     return signal.aborted ? timeout : { ok: true, state: "stopped" };
@@ -312,6 +317,7 @@ export const resourceAgents: ContractTrial<ResourceAgentSubject> = {
     wrong("returns a promotion score with a fraction", FractionalScore, "promotion-score"),
     wrong("reports this host as another one", FindsItself, "elsewhere"),
     wrong("serves after warm", ServesWhenWarm, "warm"),
+    wrong("stops when it is to drain", DrainStops, "adopt-and-drain"),
     wrong("serves after it was handed over", KeepsServing, "handover"),
     wrong("throws an error when warm is aborted", ThrowsOnAbortedWarm, "aborted-warm"),
     wrong("fails to announce", CannotAnnounce, "announce"),

@@ -126,6 +126,13 @@ export const MUTATIONS: readonly Mutation[] = [
     knownSeed: 63,
   },
   {
+    what: "stops a service before its address has drained",
+    function: "Handover.hasConnections",
+    check: "handover",
+    by: () => false,
+    knownSeed: 1,
+  },
+  {
     what: "never gives a group to the node where the rules want it",
     function: "ScoredDirector.nextClaim",
     check: "peace",
