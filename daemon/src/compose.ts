@@ -15,6 +15,7 @@ import {
 } from "@systole/core";
 import { FileStore, NodeClock, NodeProcesses, NodeSelf } from "@systole/core/node";
 import { SystoleError, type Clock, type Logger, type Plugin, type SelfReset } from "@systole/core/ports";
+import { requestProblem } from "@systole/sdk/node";
 import type { ClusterHandle } from "./control/cluster-handle.js";
 import { EXIT_CODES } from "./exit-codes.js";
 import { ClientSupervisor } from "./heartbeat/client-programs.js";
@@ -129,6 +130,7 @@ async function startCluster(
     randomBytes: (count) => randomBytes(count),
     observer: watcher.beside(companions.observer),
     self: new NodeSelf(),
+    requestProblem,
     selfReset: companions.selfReset,
     ...(options.succession !== undefined && { succession: options.succession }),
   });

@@ -158,6 +158,11 @@ export interface RecoveryRules {
   readonly operationTimeoutMs: Readonly<Partial<Record<ResourceAction, number>>>;
 }
 
+/** A request that shows whether a service works: a page by its URL, with status codes as in `204,3xx`, or a connection to `HOST:PORT`. */
+export type ServiceRequest =
+  | { readonly http: string; readonly expectStatus?: string; readonly expectBody?: string }
+  | { readonly tcp: string };
+
 export interface AgentParameter {
   readonly name: string;
   readonly required: boolean;

@@ -7,6 +7,7 @@ import type {
   PlacementRules,
   ResourceAction,
   ResourceSpec,
+  ServiceRequest,
 } from "../ports/index.js";
 import type { FencingConfig } from "./fencing/fencing-config.js";
 
@@ -122,6 +123,8 @@ export interface ClusterModel {
   readonly groups: readonly GroupSpec[];
   /** Definitions of the resources in `groups`, including those of further instances on one node (`nameInInstance`). */
   readonly resources: readonly ResourceSpec[];
+  /** The requests by which resources are monitored, by the names of the resources. Absent: none. */
+  readonly requests?: Readonly<Record<string, ServiceRequest>>;
   readonly failback: Failback;
   readonly ipfail: boolean;
   /** What a node does when it hears no peer and has no quorum. Absent: `hold`. */

@@ -182,7 +182,7 @@ class RunningCluster implements Cluster {
     this.successor = this.composeSuccessor(identity);
     this.nodeNames = namesOf(this.engine.view());
     this.agents = new RunningAgents(composed, host, services);
-    this.configuration = new RunningConfiguration(model, this.agents);
+    this.configuration = new RunningConfiguration(model, this.agents, host);
     this.operations = this.composeOperations();
     this.fencingOthers = this.composeFencing(restored.fencing);
     this.quorums = this.composeQuorums();

@@ -21,6 +21,7 @@ import {
 import { hostService, type HostService } from "./composition.js";
 import type { Answer, Driver } from "./engine-driver.js";
 import type { ConfirmationDesk } from "./fencing/node-fencing.js";
+import type { RequestProblem } from "./request-monitors.js";
 import type { Succession } from "./succession.js";
 
 /** The services of a host. */
@@ -38,6 +39,8 @@ export interface ClusterHost {
   readonly selfReset?: SelfReset;
   /** Absent: each daemon begins anew. */
   readonly succession?: Succession;
+  /** Absent: resources are monitored by their agents only. */
+  readonly requestProblem?: RequestProblem;
 }
 
 /** Measures the machine on which this node runs. Must not throw or wait. */

@@ -21,6 +21,7 @@ import { hostService, problemsError, type HostService } from "./composition.js";
 import type { Answer } from "./engine-driver.js";
 import { compositionOf, groupsOf, networkOf, resourcesOf } from "./node-parts.js";
 import { pluginServices, type ClusterHost, type NodeServices } from "./node-services.js";
+import { RequestMonitors } from "./request-monitors.js";
 import { restartRefusal } from "./restart-refusal.js";
 
 export class RunningConfiguration {
@@ -29,8 +30,10 @@ export class RunningConfiguration {
   constructor(
     private model: ClusterModel,
     private readonly agents: RunningAgents,
+    { clock, requestProblem }: ClusterHost,
   ) {
-    this.resources = new RunningResources(resourcesOf(model, agents));
+    this.resources = new RunningResources(new RequestMonitors(clock, requestProblem));
+    this.resources.replace(resourcesOf(model, agents), model);
   }
 
   /** The changes of the list of nodes that result from `next`. */
@@ -73,7 +76,7 @@ export class RunningConfiguration {
         details: { obstacles },
       });
     await this.agents.make(model, plugins);
-    const former = this.resources.replace(resourcesOf(model, this.agents));
+    const former = this.resources.replace(resourcesOf(model, this.agents), model);
     this.model = model;
     const { nodes, failback, placement } = model;
     const groups = groupsOf(model, this.agents);
@@ -96,27 +99,36 @@ const FORMER_RESOURCES = 1000;
 class RunningResources {
   /** By the internal name that the engine uses. Replaced resources come last. */
   readonly targets = new Map<string, Target>();
-  private changes = 0;
+  /** The same without their requests, whose change restarts nothing. */
+  private readonly plain = new Map<string, Target>();
+  private changes = -1;
 
-  constructor(targets: ReadonlyMap<string, Target>) {
-    for (const [name, target] of targets) this.targets.set(name, target);
-  }
+  constructor(private readonly monitors: RequestMonitors) {}
 
   /** Returns the names under which the engine must stop replaced resources. */
-  replace(next: ReadonlyMap<string, Target>): Reconfigured["former"] {
+  replace(next: ReadonlyMap<string, Target>, model: ClusterModel): Reconfigured["former"] {
     this.changes += 1;
-    const gone = [...this.targets].filter(([name, target]) => {
+    const gone = [...this.plain].filter(([name, target]) => {
       const other = next.get(name);
       return other?.agent !== target.agent || !isSameResource(target.spec, other.spec);
     });
+    const specs = new Map(
+      [...this.plain.values()].map(({ spec }) => [spec.name, spec] as const).toReversed(),
+    );
     const former = new Map<string, string>();
-    this.targets.clear();
-    for (const [name, target] of next) this.targets.set(name, target);
+    this.plain.clear();
+    for (const [name, { agent, spec }] of next) {
+      // The users of a service are counted by its definition, so an unchanged one must stay the same object.
+      const before = specs.get(spec.name);
+      this.plain.set(name, { agent, spec: before !== undefined && isSameData(before, spec) ? before : spec });
+    }
     for (const [name, target] of gone.slice(-FORMER_RESOURCES)) {
       const known = next.has(name) ? `${name} (former ${this.changes})` : name;
       if (known !== name) former.set(name, known);
-      this.targets.set(known, target);
+      this.plain.set(known, target);
     }
+    this.targets.clear();
+    for (const [name, target] of this.plain) this.targets.set(name, this.monitors.monitored(target, model));
     return Object.fromEntries(former);
   }
 }
@@ -193,6 +205,7 @@ const CHANGEABLE: ReadonlySet<string> = new Set([
   "failback",
   "groups",
   "resources",
+  "requests",
   "placement",
   "plugins",
   "providers",

@@ -19,6 +19,7 @@ import { CLIENT_API, pluginsOf, scriptEnvironment, transportsOf } from "./model-
 import type { ResourceLookup } from "./resolve-resource.js";
 import type { SealingChoice } from "./security.js";
 import type { AuthKeys } from "./signing-keys.js";
+import { requestOf } from "./systole-yaml/group-schema.js";
 import { isolationOf } from "./systole-yaml/isolation.js";
 import { HARESOURCES, placementRulesOf, policyOf, recoveryRules } from "./systole-yaml/placement.js";
 import type { SystoleYaml } from "./systole-yaml/schema.js";
@@ -169,7 +170,12 @@ function furtherInstances(
 function optionalParts(parts: ModelParts): Partial<ClusterModel> {
   const { cluster, timings, yaml } = parts;
   const timeoutSeconds = Math.ceil((timings.deadMs + WATCHDOG_MARGIN_MS) / 1000);
+  const requests = Object.entries(yaml.resources ?? {}).flatMap(([name, resource]) => {
+    const request = requestOf(resource);
+    return request === undefined ? [] : [[name, request] as const];
+  });
   return {
+    ...(requests.length > 0 && { requests: Object.fromEntries(requests) }),
     clientAccess: clientAccess(cluster),
     ...(cluster.uuidFrom !== "file" && { uuidFrom: cluster.uuidFrom }),
     ...(cluster.autoJoin !== undefined && { autoJoin: cluster.autoJoin.value }),

@@ -227,6 +227,7 @@ function changedRules(before: ClusterModel, after: ClusterModel): string | undef
     ...(isSameData(rulesOf(one, after), rulesOf(other, before))
       ? []
       : ["weights, sites or attributes of nodes changed"]),
+    ...(isSameData(before.requests, after.requests) ? [] : ["requests that monitor resources changed"]),
     ...(isSameData(before.alerts, after.alerts) ? [] : ["alerts changed"]),
     ...(isSameData(before.sync, after.sync) ? [] : ["sync changed"]),
   ];

@@ -1,5 +1,8 @@
 // Tests both agents with simulated commands and a clock that the test sets.
+import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Processes, ResourceSpec } from "@systole/sdk";
@@ -44,7 +47,7 @@ function setUp(): TrackParts & { readonly ran: string[]; readonly failing: Set<s
     log,
     shell: new Shell(processes, log),
     states: new StateFiles(directory),
-    clock: { nowMs: () => (nowMs += 1000) },
+    clock: { nowMs: () => (nowMs += 1000), wallMs: () => 0, wakeAt: () => () => undefined },
     links: { list: () => Promise.resolve([]) },
   };
 }
@@ -96,6 +99,17 @@ it("a check changes after `fall` or `rise` results in a row, and notifies once",
     await agent.status(resource, signal);
   }
   expect(parts.ran.join("")).toBe(".B....F...B.");
+});
+
+it("a check can be a request", async () => {
+  const server = createServer((_request, response) => response.end("ready"));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const tcp = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const port = { "a.tcp": tcp, "a.weight": "1", "a.timeout": "30" };
+  const page = { "b.http": `http://${tcp}/`, "b.expect-body": "busy", "b.weight": "-10" };
+  const result = await new TrackAgent(setUp()).start(resourceWith({ ...port, ...page }), signal);
+  expect(result).toMatchObject({ promotionScore: 19_991 });
 });
 
 it("wrong parameters of checks are named", async () => {

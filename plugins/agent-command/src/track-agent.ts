@@ -2,6 +2,7 @@
 // therefore run on the healthiest node, and never move to a node whose checks fail.
 import { existsSync } from "node:fs";
 import type { Clock, Logger, NetworkLinks, OperationResult, ResourceAgent, ResourceSpec } from "@systole/sdk";
+import { hostAndPort, httpUrl, requestProblem, statusPattern } from "@systole/sdk/node";
 import * as v from "valibot";
 import { ABORTED, type Shell, type StateFiles } from "./shell.js";
 
@@ -22,11 +23,24 @@ function numberFrom(least: number, most: number) {
   );
 }
 
+function textOf(parse: (text: string) => unknown, advice: string) {
+  return v.optional(
+    v.pipe(
+      v.string(),
+      v.check((text) => parse(text) !== undefined, advice),
+    ),
+  );
+}
+
 const Check = v.pipe(
   v.strictObject(
     {
       command: v.optional(v.string()),
       interface: v.optional(v.string()),
+      http: textOf(httpUrl, "write an http or https URL without a password"),
+      "expect-status": textOf(statusPattern, "write codes and classes, such as 204,3xx"),
+      "expect-body": v.optional(v.string()),
+      tcp: textOf(hostAndPort, "write a host and a port, such as 127.0.0.1:5432"),
       weight: v.optional(numberFrom(-MAX_WEIGHT, MAX_WEIGHT), "0"),
       reverse: v.optional(v.picklist(["true", "false"], "write true or false")),
       interval: v.optional(numberFrom(0.1, 86_400), "1"),
@@ -34,11 +48,16 @@ const Check = v.pipe(
       rise: v.optional(numberFrom(1, 1000), "1"),
       fall: v.optional(numberFrom(1, 1000), "1"),
     },
-    "write the name of a check, a dot, and command, interface, weight, reverse, interval, timeout, rise or fall",
+    "write the name of a check, a dot, and command, interface, http, expect-status, expect-body, tcp, weight, reverse, interval, timeout, rise or fall",
   ),
   v.check(
-    (check) => (check.command === undefined) !== (check.interface === undefined),
-    "a check needs either a command or an interface",
+    (check) =>
+      [check.command, check.interface, check.http, check.tcp].filter((one) => one !== undefined).length === 1,
+    "a check needs one of command, interface, http and tcp",
+  ),
+  v.check(
+    (check) => check.http !== undefined || (check["expect-status"] ?? check["expect-body"]) === undefined,
+    "expect-status and expect-body apply to a page; add http",
   ),
 );
 type Check = v.InferOutput<typeof Check>;
@@ -70,7 +89,7 @@ export interface TrackParts {
   readonly shell: Shell;
   readonly states: StateFiles;
   readonly log: Logger;
-  readonly clock: Pick<Clock, "nowMs">;
+  readonly clock: Clock;
   readonly links: Pick<NetworkLinks, "list">;
 }
 
@@ -175,7 +194,7 @@ export class TrackAgent implements ResourceAgent {
     const contrary = before === undefined || before.passes === result ? 0 : before.contrary + 1;
     const counts = contrary === 0 || contrary >= (result ? check.rise : check.fall);
     const passes = counts ? result : !result;
-    const dueAtMs = clock.nowMs() + (check.command === undefined ? 0 : check.interval * 1000);
+    const dueAtMs = clock.nowMs() + (check.interface === undefined ? check.interval * 1000 : 0);
     all.set(name, { passes, contrary: counts ? 0 : contrary, dueAtMs });
     if (passes === (before?.passes ?? true)) return passes;
     if (reason === undefined) log.info("track.check-passed", { resource, check: name });
@@ -184,9 +203,13 @@ export class TrackAgent implements ResourceAgent {
   }
 
   private async failureOf(check: Check, signal: AbortSignal): Promise<string | undefined> {
-    const { shell, links } = this.parts;
-    if (check.interface === undefined)
-      return (await shell.run(check.command, signal, (check.timeout ?? check.interval) * 1000))?.reason;
+    const { shell, links, clock } = this.parts;
+    const { http, tcp, "expect-status": expectStatus = "", "expect-body": expectBody = "" } = check;
+    const timeoutMs = (check.timeout ?? check.interval) * 1000;
+    if (http !== undefined)
+      return requestProblem({ http, expectStatus, expectBody }, timeoutMs, clock, signal);
+    if (tcp !== undefined) return requestProblem({ tcp }, timeoutMs, clock, signal);
+    if (check.interface === undefined) return (await shell.run(check.command, signal, timeoutMs))?.reason;
     const found = (await links.list()).find(({ name }) => name === check.interface);
     return found?.up === true && found.running ? undefined : `${check.interface} has no link`;
   }

@@ -105,6 +105,14 @@ export class Control {
 
   /** Ends every process, also old workers, and removes their files. */
   async end(proxy: Proxy, signal: AbortSignal, graceMs = GRACE_MS): Outcome {
+    // systemd would start its HAProxy again. The init script leaves the start to systemd too.
+    const unit = await unitOf((await survey(proxy)).processes);
+    if (unit !== undefined)
+      await runAgentProgram(
+        this.processes,
+        { command: "systemctl", args: ["stop", "--no-block", unit] },
+        signal,
+      );
     const beganMs = this.clock.nowMs();
     for (;;) {
       const { processes } = await survey(proxy);
@@ -173,6 +181,13 @@ export async function isOutdated(proxy: Proxy, running: Running): Promise<boolea
 
 function isReplaced(now: Survey, before: Running | undefined): boolean {
   return now.state === "running" && now.worker.pid !== before?.worker.pid;
+}
+
+/** The unit that runs these processes with `-Ws`, if there is one. */
+async function unitOf(processes: readonly RunningProcess[]): Promise<string | undefined> {
+  const watched = processes.find(({ args }) => args.includes("-Ws"));
+  const groups = watched && (await readFile(`/proc/${watched.pid}/cgroup`, "utf8").catch(() => ""));
+  return /\/(haproxy[\w@.-]{0,200}\.service)$/m.exec(groups ?? "")?.[1];
 }
 
 function send(target: RunningProcess, signal: NodeJS.Signals): void {

@@ -1,8 +1,7 @@
 // Checks over HTTP whether nginx works: the page of the parameter `check`, and the page of nginx's module stub_status.
-import type { IncomingMessage } from "node:http";
-import { createRequire } from "node:module";
 import { isIP } from "node:net";
 import type { Clock, Logger } from "@systole/sdk";
+import { answerProblem, askHttp, type HttpAnswer } from "@systole/sdk/node";
 import type { Listen } from "./listen.js";
 import type { NginxParameters } from "./parameters.js";
 import type { OpenSocket } from "./listening-processes.js";
@@ -12,9 +11,6 @@ type CheckParameters = Pick<
   "check" | "checkTimeoutMs" | "expectBody" | "expectStatus" | "stubStatus"
 >;
 type ListeningAddress = Pick<Extract<OpenSocket, { kind: "tcp" }>, "address" | "port">;
-
-/** HTTP and TLS are loaded at the first check that needs them, so that the daemon starts sooner and stays smaller. */
-const load = createRequire(import.meta.url);
 
 /** Number of URLs whose last figures are kept. With more, all are forgotten. */
 const MAX_REMEMBERED = 64;
@@ -51,7 +47,7 @@ export class Checks {
     };
     const [answer, figures] = await Promise.all([check && request(check), stubStatus && request(stubStatus)]);
     return (
-      (check && answer && checkProblem(check, answer, parameters)) ??
+      (check && answer && answerProblem(check, answer, parameters)) ??
       (stubStatus && figures && this.#statusProblem(stubStatus, figures))
     );
   }
@@ -71,14 +67,6 @@ export class Checks {
     this.#previous.set(url.href, figures);
     return undefined;
   }
-}
-
-function checkProblem(url: URL, answer: HttpAnswer, expected: CheckParameters): string | undefined {
-  if (!answer.ok) return `${url.href} ${answer.problem}`;
-  if (!expected.expectStatus.test(String(answer.status))) return `${url.href} answered ${answer.status}`;
-  const { expectBody } = expected;
-  if (expectBody === undefined || answer.body.includes(expectBody)) return undefined;
-  return `${url.href} answered ${answer.status} without ${JSON.stringify(expectBody)}`;
 }
 
 /** Returns a sentence for each URL on whose address and port the configuration does not listen. */
@@ -112,79 +100,6 @@ export function addressFor(url: URL, listening: readonly ListeningAddress[]): st
   }
   const candidates = onPort.map((address) => LOOPBACK[address] ?? address);
   return candidates.find((address) => address === "127.0.0.1" || address === "::1") ?? candidates[0];
-}
-
-/** Only this much of an answer's body is read. */
-export const MAX_BODY_BYTES = 65_536;
-
-type HttpAnswer =
-  | { readonly ok: true; readonly status: number; readonly body: string }
-  /** `aborted`: the caller has aborted the request, so the state of nginx is unknown. */
-  | { readonly ok: false; readonly aborted: boolean; readonly problem: string };
-
-interface CheckRequest {
-  readonly url: URL;
-  /** The IP address to connect to. The host of the URL is not resolved. */
-  readonly address: string;
-  readonly timeoutMs: number;
-}
-
-/**
- * Sends one GET request. The answer is limited in time and size. Redirects are not followed. The certificate is not checked, because the request
- * never leaves this node.
- */
-export async function askHttp(
-  { url, address, timeoutMs }: CheckRequest,
-  clock: Clock,
-  signal: AbortSignal,
-): Promise<HttpAnswer> {
-  const deadline = new AbortController();
-  const cancel = clock.wakeAt(clock.nowMs() + timeoutMs, () => deadline.abort());
-  try {
-    return await get(url, address, AbortSignal.any([signal, deadline.signal]));
-  } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
-    const problem = deadline.signal.aborted ? `did not answer within ${timeoutMs} ms` : `failed: ${reason}`;
-    return { ok: false, aborted: signal.aborted, problem };
-  } finally {
-    cancel();
-  }
-}
-
-function get(url: URL, address: string, signal: AbortSignal): Promise<HttpAnswer> {
-  const host = url.hostname.replaceAll(/[[\]]/g, "");
-  const secure = url.protocol === "https:";
-  const options = {
-    host: address,
-    port: url.port || (secure ? 443 : 80),
-    path: `${url.pathname}${url.search}`,
-    headers: { host: url.host, connection: "close", "user-agent": "systole" },
-    agent: false,
-    signal,
-  };
-  const tls = { rejectUnauthorized: false, ...(isIP(host) === 0 && { servername: host }) };
-  return new Promise((resolve, reject) => {
-    const onResponse = (response: IncomingMessage): void => {
-      bodyOf(response).then((body) => resolve({ ok: true, status: response.statusCode ?? 0, body }), reject);
-    };
-    const request = secure
-      ? (load("node:https") as typeof import("node:https")).request({ ...options, ...tls }, onResponse)
-      : (load("node:http") as typeof import("node:http")).request(options, onResponse);
-    request.on("error", reject);
-    request.end();
-  });
-}
-
-/** Closes the connection after `MAX_BODY_BYTES`. */
-async function bodyOf(response: IncomingMessage): Promise<string> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    chunks.push(chunk);
-    bytes += chunk.length;
-    if (bytes >= MAX_BODY_BYTES) break;
-  }
-  return Buffer.concat(chunks).toString("utf8", 0, MAX_BODY_BYTES);
 }
 
 /** The figures of stub_status: the currently active connections, and three counters that begin when nginx starts. */

@@ -1,5 +1,6 @@
 // The parameters of an nginx resource. They are given by name, or in haresources as `nginx::FILE::NAME=VALUE::…`.
 import type { ResourceSpec } from "@systole/sdk";
+import { httpUrl, statusPattern, USUAL_STATUS } from "@systole/sdk/node";
 
 /** One parameter, as `systole agents describe` and the README list it. */
 export interface ParameterDescription {
@@ -96,7 +97,6 @@ export interface NginxParameters {
 const NAMES: ReadonlySet<string> = new Set(NGINX_PARAMETERS.map(({ name }) => name));
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, "": 1000 };
 const DEFAULT_CHECK_TIMEOUT_MS = 2000;
-const DEFAULT_STATUS = statusPattern("2xx,3xx") ?? /^[23]/;
 
 /** Reads the parameters of a resource. An invalid value is reported as a problem, and the default is used in its place. */
 export function readParameters(resource: ResourceSpec): {
@@ -117,7 +117,7 @@ export function readParameters(resource: ResourceSpec): {
     configFile: given.get("configfile"),
     httpd: given.get("httpd"),
     check: read("check", httpUrl),
-    expectStatus: read("expect-status", statusPattern) ?? DEFAULT_STATUS,
+    expectStatus: read("expect-status", statusPattern) ?? USUAL_STATUS,
     expectBody: given.get("expect-body"),
     stubStatus: read("stub-status", httpUrl),
     checkTimeoutMs: read("check-timeout", (text) => durationMs(text, 50, 15_000)) ?? DEFAULT_CHECK_TIMEOUT_MS,
@@ -169,17 +169,4 @@ function durationMs(text: string, minMs: number, maxMs: number): number | undefi
   const [, digits, unit = ""] = /^(\d{1,6})(ms|s)?$/.exec(text) ?? [];
   const value = Number(digits) * (UNIT_MS[unit] ?? Number.NaN);
   return value >= minMs && value <= maxMs ? value : undefined;
-}
-
-function httpUrl(text: string): URL | undefined {
-  const url = URL.canParse(text) ? new URL(text) : undefined;
-  const plain = url?.username === "" && url.password === "" && /^https?:\/\//.test(text);
-  return plain ? url : undefined;
-}
-
-/** Returns a pattern for the status codes in a list such as `204,3xx`. */
-function statusPattern(text: string): RegExp | undefined {
-  const values = text.split(",");
-  if (!values.every((code) => /^[1-5](\d\d|xx)$/.test(code))) return undefined;
-  return new RegExp(`^(?:${values.map((code) => code.replace("xx", "\\d\\d")).join("|")})$`);
 }

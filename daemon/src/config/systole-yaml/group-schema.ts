@@ -1,5 +1,6 @@
 // Schema of the groups in systole.yaml: `resources` with their agents and rules, `groups`, `constraints` between them, and their files in `sync`.
-import { MUST_SCORE } from "@systole/core/ports";
+import { MUST_SCORE, type ServiceRequest } from "@systole/core/ports";
+import { hostAndPort, httpUrl, statusPattern } from "@systole/sdk/node";
 import { z } from "zod";
 import { MAX_GROUPS, MAX_NODES, MAX_RESOURCES_OF_GROUP } from "../cluster-settings.js";
 import { duration, LIST, mapping, MAPPING, NAME } from "./schema-parts.js";
@@ -13,6 +14,57 @@ const Monitor = mapping({
       "Pause between two checks of a running resource, e.g. `10s`. `0s`: the resource is not monitored.",
     ),
 });
+
+const URL_FORM = "write an http or https URL without a password, such as `http://127.0.0.1/health`";
+const TCP_FORM = "write a host and a port, such as `127.0.0.1:5432`";
+const STATUS_FORM = "write codes and classes, such as `200` or `[204, 3xx]`";
+const BODY_FORM = "write the text in quotation marks";
+const Code = z.union([z.string(), z.int()], STATUS_FORM);
+
+const ResourceMonitor = mapping({
+  ...Monitor.shape,
+  http: z
+    .string(URL_FORM)
+    .refine((text) => httpUrl(text) !== undefined, URL_FORM)
+    .optional()
+    .describe("Page that must answer after a start and at each check, e.g. `http://127.0.0.1/health`."),
+  "expect-status": z
+    .union([Code, z.array(Code)], STATUS_FORM)
+    .refine((codes) => statusPattern(codesText(codes)) !== undefined, STATUS_FORM)
+    .optional()
+    .describe("Status codes of `http` that count as success, e.g. `[204, 3xx]`. Default `[2xx, 3xx]`."),
+  "expect-body": z
+    .string(BODY_FORM)
+    .min(1, BODY_FORM)
+    .optional()
+    .describe("Text that must occur in the first 64 KiB of the page of `http`, e.g. `ready`."),
+  tcp: z
+    .string(TCP_FORM)
+    .refine((text) => hostAndPort(text) !== undefined, TCP_FORM)
+    .optional()
+    .describe("Port that must accept a connection after a start and at each check, e.g. `127.0.0.1:5432`."),
+})
+  .refine(({ http, tcp }) => http === undefined || tcp === undefined, "write either `http` or `tcp`")
+  .refine(
+    (monitor) =>
+      monitor.http !== undefined || (monitor["expect-status"] ?? monitor["expect-body"]) === undefined,
+    "`expect-status` and `expect-body` apply to a page; add `http: URL`",
+  );
+
+function codesText(codes: string | number | readonly (string | number)[]): string {
+  return String(codes).replaceAll(" ", "");
+}
+
+/** The request by which a resource is monitored, if there is one. */
+export function requestOf({ monitor = {} }: ResourceYaml): ServiceRequest | undefined {
+  const { http, tcp, "expect-status": codes, "expect-body": expectBody } = monitor;
+  if (http === undefined) return tcp === undefined ? undefined : { tcp };
+  return {
+    http,
+    ...(codes !== undefined && { expectStatus: codesText(codes) }),
+    ...(expectBody !== undefined && { expectBody }),
+  };
+}
 
 const Timeouts = mapping({
   start: duration({ leastMs: 1 }).optional().describe("Time limit of a start, e.g. `60s`."),
@@ -79,6 +131,9 @@ export const Resource = mapping({
       "`true`: the resource may run on two nodes for a moment, so that a planned move cuts no connection. Never set it for a disk or a database. Default: `true` for addresses and for the agents `nginx` and `haproxy`.",
     ),
   ...rules,
+  monitor: ResourceMonitor.optional().describe(
+    "How the running resource is monitored, e.g. `{ every: 10s, http: http://127.0.0.1/health }`.",
+  ),
 });
 
 export type ResourceYaml = z.infer<typeof Resource>;

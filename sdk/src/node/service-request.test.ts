@@ -2,9 +2,10 @@
 import { createServer, type RequestListener, type Server } from "node:http";
 import { createServer as createTcpServer } from "node:net";
 import type { AddressInfo } from "node:net";
-import { RealClock } from "@systole/sdk/testkit";
+import type { ServiceRequest } from "@systole/core/ports";
 import { afterEach, expect, it } from "vitest";
-import { askHttp, MAX_BODY_BYTES } from "./http-checks.js";
+import { RealClock } from "../real-clock.js";
+import { askHttp, MAX_BODY_BYTES, requestProblem } from "./service-request.js";
 
 let servers: { close(): unknown }[] = [];
 afterEach(() => {
@@ -56,4 +57,19 @@ it("fails after the time limit if the server does not answer", async () => {
     200,
   );
   expect(answer).toEqual({ ok: false, aborted: false, problem: "did not answer within 200 ms" });
+});
+
+it("judges the status and the body of a page, and whether a port accepts connections", async () => {
+  const server = createServer((_request, response) => response.writeHead(503).end("busy"));
+  await requestFrom(server);
+  const tcp = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const http = `http://${tcp}/`;
+  const ask = (request: ServiceRequest) =>
+    requestProblem(request, 5000, new RealClock(), new AbortController().signal);
+  expect(await ask({ http })).toBe(`${http} answered 503`);
+  expect(await ask({ http, expectStatus: "200,5xx", expectBody: "busy" })).toBeUndefined();
+  expect(await ask({ http, expectStatus: "503", expectBody: "ok" })).toContain('without "ok"');
+  expect(await ask({ tcp })).toBeUndefined();
+  server.close();
+  expect(await ask({ tcp })).toContain("ECONNREFUSED");
 });

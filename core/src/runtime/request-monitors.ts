@@ -1,0 +1,103 @@
+// Monitors resources of any class by an HTTP or TCP request, in addition to what their agents say.
+import {
+  writtenName,
+  type Clock,
+  type OperationResult,
+  type ResourceAgent,
+  type ServiceRequest,
+} from "../ports/index.js";
+import type { Target } from "./agent-operations.js";
+import type { ClusterModel } from "./cluster-model.js";
+import { isOperationResult } from "./plugin-call.js";
+
+/** Makes the request. Resolves to why the service does not answer as it should, or to undefined. */
+export type RequestProblem = (
+  request: ServiceRequest,
+  timeoutMs: number,
+  clock: Clock,
+  signal: AbortSignal,
+) => Promise<string | undefined>;
+
+/** Time limit of one request, and the pause before the next. */
+const REQUEST_MS = 5000;
+const REPEAT_MS = 100;
+/** A monitor asks twice, because a reload of the service can cost a request. */
+const MONITOR_REQUESTS = 2;
+
+export class RequestMonitors {
+  /** Started resources whose script has never said that they run. The request alone decides about them. */
+  private readonly silent = new Set<string>();
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly problemOf: RequestProblem | undefined,
+  ) {}
+
+  /** The target with an agent that also makes the request of the resource, if it has one. */
+  monitored({ spec, agent }: Target, { requests = {} }: Pick<ClusterModel, "requests">): Target {
+    const [, request] = Object.entries(requests).find(([name]) => name === writtenName(spec.name)) ?? [];
+    if (request === undefined) return { spec, agent };
+    const own: object = this.operations(agent, request);
+    const get = (_: object, key: string): unknown => {
+      const value: unknown = Reflect.get(Object.hasOwn(own, key) ? own : agent, key);
+      return typeof value === "function" ? value.bind(agent) : value;
+    };
+    return { spec, agent: new Proxy<ResourceAgent>(agent, { get }) };
+  }
+
+  private operations(agent: ResourceAgent, request: ServiceRequest): Partial<ResourceAgent> {
+    const began = (name: string): void =>
+      void (agent.supports.silentStatus === true && this.silent.add(name));
+    return {
+      start: async (spec, signal, options) => {
+        const result = await agent.start(spec, signal, options);
+        if (!isIn("running", result)) return result;
+        began(spec.name);
+        const problem = await this.ask(request, Number.POSITIVE_INFINITY, signal);
+        if (problem === undefined) return result;
+        return { ok: false, kind: "timeout", reason: `it was started, but ${problem}` };
+      },
+      adopt: async (spec, signal, options) => {
+        began(spec.name);
+        return (await agent.adopt?.(spec, signal, options)) ?? { ok: true, state: "running" };
+      },
+      stop: (spec, signal, options) => {
+        this.silent.delete(spec.name);
+        return agent.stop(spec, signal, options);
+      },
+      status: async (spec, signal, options) => {
+        const result = await agent.status(spec, signal, options);
+        const runs = isIn("running", result);
+        if (runs) this.silent.delete(spec.name);
+        if (!result.ok || !(runs || (isIn("stopped", result) && this.silent.has(spec.name)))) return result;
+        const reason = await this.ask(request, MONITOR_REQUESTS, signal);
+        if (reason === undefined) return { ...result, state: "running" };
+        return signal.aborted
+          ? { ok: false, kind: "timeout", reason }
+          : { ...result, state: "failed", reason };
+      },
+    };
+  }
+
+  /** Repeats the request until it succeeds, at most `times` times. Returns the last problem that the abort has not caused. */
+  private async ask(
+    request: ServiceRequest,
+    times: number,
+    signal: AbortSignal,
+  ): Promise<string | undefined> {
+    const { clock, problemOf } = this;
+    let last: string | undefined;
+    for (let count = 1; ; count += 1) {
+      const problem = await problemOf?.(request, REQUEST_MS, clock, signal);
+      if (problem === undefined) return undefined;
+      if (signal.aborted) return last ?? problem;
+      if (count >= times) return problem;
+      last = problem;
+      await new Promise<void>((resolve) => void clock.wakeAt(clock.nowMs() + REPEAT_MS, resolve));
+    }
+  }
+}
+
+function isIn(state: "running" | "stopped", result: OperationResult): boolean {
+  return isOperationResult(result) && result.ok && result.state === state;
+}
