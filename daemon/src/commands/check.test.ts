@@ -42,9 +42,27 @@ describe("systole check", () => {
 10.10.180.220/24/eth0:0  native:ipaddr
 nginx                    native:nginx
 
+GROUP                    A PLANNED MOVE
+10.10.180.220/24/eth0:0  keeps connections
+
 The configuration in /etc/ha.d is good: 0 errors, 0 warnings.
 `,
     });
+  });
+
+  it.each([
+    ["10.0.0.1 lsb:shop", "", "cuts the connections that need lsb:shop, which must stop first; if it may"],
+    ["lsb:shop 10.0.0.1", "", "cuts all connections, because lsb:shop must stop first"],
+    ["10.0.0.1 lsb:shop", '"lsb:shop": { handover: true }', "keeps connections"],
+    ["10.0.0.1 nginx", "nginx: { handover: false }", "set `handover: true` for it"],
+    ["heartbeat:IPaddr::10.0.0.1", "", "only Systole's own agent hands an address over"],
+    ["drbddisk", "drbddisk: { handover: true }", "error: drbddisk must never run on two nodes"],
+    ["nginx", "nginx: { monitor: { http: localhost } }", "write an http or https URL"],
+    ["nginx", "nginx: { monitor: { tcp: 80 } }", "write a host and a port"],
+    ["nginx", "nginx: { monitor: { expect-status: 200 } }", "add `http: URL`"],
+  ])("says of the group `%s` with `%s`: %s", async (group, resources, said) => {
+    const files = { haresources: `master ${group}\n`, "systole.yaml": `resources: { ${resources} }\n` };
+    expect((await checkOf(files, {}, seedMachine({ isExecutableFile: () => true }))).out).toContain(said);
   });
 
   it("exits with 0 if there are only warnings", async () => {
@@ -76,7 +94,7 @@ The configuration in /etc/ha.d is good: 0 errors, 0 warnings.
     const { exitCode, out } = await checkOf(BAD, { json: true });
     const report = JSON.parse(out) as { ok: boolean; problems: object[]; resources: object[] };
     expect(exitCode).toBe(6);
-    expect(Object.keys(report)).toEqual(["ok", "problems", "resources"]);
+    expect(Object.keys(report)).toEqual(["ok", "problems", "resources", "moves"]);
     expect(report.ok).toBe(false);
     expect(report.problems[0]).toEqual({
       severity: "error",

@@ -1,9 +1,16 @@
-// `systole check`: reads the configuration, shows every problem at once, and what each resource resolves to.
+// `systole check`: reads the configuration, shows every problem at once, what each resource resolves to, and what planned moves do to connections.
+import { plannedMoves, type PlannedMove } from "../config/handover.js";
 import type { Machine } from "../config/local-machine.js";
 import { hasErrors } from "../config/problem.js";
 import { readConfig, type LoadedConfig } from "../config/read-config.js";
 import { EXIT_CODES } from "../exit-codes.js";
-import { missingSecrets, refusals, resourceRemarks, unfitResources } from "../plugins/plugin-problems.js";
+import {
+  agentsOf,
+  missingSecrets,
+  refusals,
+  resourceRemarks,
+  unfitResources,
+} from "../plugins/plugin-problems.js";
 import { formatProblem, harmless, paint, summary, type Output, type Terminal } from "./terminal.js";
 
 export interface CheckOptions {
@@ -21,6 +28,20 @@ function resourceTable({ resources }: LoadedConfig, output: Output): string {
     return `${harmless(text).padEnd(width)}  ${meaning}\n`;
   });
   const head = paint(output, "bold", `${"RESOURCE".padEnd(width)}  RESOLVES TO`);
+  return rows.length === 0 ? "" : `${head}\n${rows.join("")}\n`;
+}
+
+async function movesOf({ model }: LoadedConfig): Promise<readonly PlannedMove[]> {
+  if (model === undefined) return [];
+  const names = new Set(model.groups.flatMap(({ resources }) => resources.map(({ agent }) => agent)));
+  const agents = await agentsOf(model, [...names]);
+  return plannedMoves(model, (agent) => agents.get(agent)?.supports.handover === true);
+}
+
+function moveTable(moves: readonly PlannedMove[], output: Output): string {
+  const width = Math.max(5, ...moves.map(({ group }) => group.length));
+  const rows = moves.map(({ group, note }) => `${harmless(group).padEnd(width)}  ${harmless(note)}\n`);
+  const head = paint(output, "bold", `${"GROUP".padEnd(width)}  A PLANNED MOVE`);
   return rows.length === 0 ? "" : `${head}\n${rows.join("")}\n`;
 }
 
@@ -46,16 +67,17 @@ export async function check(options: CheckOptions, terminal: Terminal, machine?:
       : []),
   ];
   const ok = !hasErrors(problems);
+  const moves = ok ? await movesOf(loaded) : [];
   const { out } = terminal;
   if (options.json === true) {
     const listed = problems.map(({ severity, code, file, line, column, message }) => {
       return { severity, code, file, line, column, message };
     });
-    out.write(`${JSON.stringify({ ok, problems: listed, resources }, undefined, 2)}\n`);
+    out.write(`${JSON.stringify({ ok, problems: listed, resources, moves }, undefined, 2)}\n`);
   } else {
     for (const problem of problems) out.write(formatProblem(problem, sources, out));
     if (problems.length > 0) out.write("\n");
-    out.write(resourceTable(loaded, out));
+    out.write(resourceTable(loaded, out) + moveTable(moves, out));
     const verdict = ok ? paint(out, "green", "good") : paint(out, "red", "not good");
     out.write(`The configuration in ${options.haDir} is ${verdict}: ${summary(problems)}.\n`);
   }

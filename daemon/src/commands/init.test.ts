@@ -85,6 +85,18 @@ describe("systole init", () => {
     expect(model?.plugins.find(({ use }) => use === "quorum-majority")?.with).toEqual(votes);
   });
 
+  it("hands over only services that are known to be safe", async () => {
+    const service = ["haproxy", "systemd:varnish", "systemd:shop"];
+    const machine = seedMachine({ namesIn: () => ["varnish.service", "shop.service"] });
+    await run({ ...FLAGS, service });
+    const { model } = loadConfig({ haDirectory: haDir, machine });
+    expect(model?.groups[0]?.resources.slice(1)).toEqual([
+      { name: "haproxy", agent: "haproxy" },
+      { name: "systemd:varnish", agent: "systemd", canHandOver: true },
+      { name: "systemd:shop", agent: "systemd", canHandOver: false },
+    ]);
+  });
+
   it("accepts a single node, and several addresses", async () => {
     const address = ["192.0.2.10/24", "192.0.2.20/24"];
     const { code, out } = await run({ ...FLAGS, node: ["master=192.0.2.11"], address });

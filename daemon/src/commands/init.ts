@@ -6,8 +6,9 @@ import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { isCancel, text } from "@clack/prompts";
 import { INTERFACE_NAME, NODE_NAME } from "../config/cluster-settings.js";
+import { isProxy } from "../config/handover.js";
 import { thisMachine, type Machine } from "../config/local-machine.js";
-import { parseAddressResource } from "../config/resolve-resource.js";
+import { nativeAgent, parseAddressResource } from "../config/resolve-resource.js";
 import { PRESET_NAMES, type PresetName } from "../config/timings.js";
 import { inline, keyText } from "../convert/to-yaml.js";
 import { EXIT_CODES } from "../exit-codes.js";
@@ -451,7 +452,19 @@ ${names.length > 2 ? majorityLines(names.length) : ""}groups:
     resources: ${inline(resources)} # started in this order
     prefer: ${inline(names)} # runs on the first of these nodes that can run it
     failback: manual # stays where it is when ${names.length === 2 ? "the other node" : "a preferred node"} returns; auto: moves back
-`;
+${handoverLines(services)}`;
+}
+
+function handoverLines(services: readonly string[]): string {
+  const others = [...new Set(services)].filter(
+    (text) => nativeAgent(text.split("::")[0] ?? "") === undefined,
+  );
+  const lines = others.map((text) => `  ${keyText(text)}: { handover: ${isProxy(text)} }\n`);
+  const about =
+    "handover: true lets a service run on two nodes for a moment, so that a planned move cuts no connection";
+  return lines.length === 0
+    ? ""
+    : `# ${about}.\n# Never set it for a disk or a database.\nresources:\n${lines.join("")}`;
 }
 
 /** Two nodes have no majority; more have. */

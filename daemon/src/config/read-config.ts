@@ -19,6 +19,7 @@ import {
 import { memberNames, type ClusterSettings, type WrittenGroup } from "./cluster-settings.js";
 import { ConfigFile, readConfigFile, shownLine, splitLines, type GivenFile } from "./config-file.js";
 import { effectiveValues, type EffectiveValue } from "./effective-values.js";
+import { checkHandovers } from "./handover.js";
 import { parseHaCf } from "./heartbeat-files/parse-ha-cf.js";
 import { parseHaResources } from "./heartbeat-files/parse-haresources.js";
 import { thisMachine, withNamesOfHere, type Machine } from "./local-machine.js";
@@ -278,6 +279,7 @@ function checked(reading: Reading, written: Written): LoadedConfig {
   systoleYamlFile.check((found) => {
     checkSystoleYaml(systoleYaml, groups, cluster.pings.length, found);
     checkInstances(systoleYaml, groups, resolutions, found);
+    checkHandovers(systoleYaml, resolutions, found);
     const isExecutableFile = (path: string): boolean => machine.isExecutableFile(path);
     checkFencing(systoleYaml, { self: self.name, cluster, isExecutableFile }, found);
     if (options.isElsewhere !== true) checkSealing(sealing, self.name, cluster, systoleYaml.place, found);

@@ -47,6 +47,25 @@ describe("keepalived.conf", () => {
     expect(resultOf(KEEPALIVED.replace("110", "100"))).toMatchObject({ groups: { web: { stickiness: 0 } } });
   });
 
+  it.each<readonly [string, object]>([
+    [
+      "/usr/bin/curl -sf -m 2 -o /dev/null http://localhost/up",
+      { "c.http": "http://localhost/up", "c.timeout": 2 },
+    ],
+    ["curl -s http://localhost/ >/dev/null 2>&1", { "c.expect-status": "2xx,3xx,4xx,5xx" }],
+    ["/bin/nc -z -w 9 127.0.0.1 25", { "c.tcp": "127.0.0.1:25" }],
+    ["</dev/tcp/127.0.0.1/80", { "c.tcp": "127.0.0.1:80" }],
+    ...[
+      "curl -sfL http://localhost/",
+      "curl -f https://localhost/",
+      "curl http://localhost/ | grep up",
+      "nc -zu ::1 53",
+    ].map((command) => [command, { "c.command": command }] as const),
+  ])("makes a request of the script `%s` only if it means the same", (script, parameters) => {
+    const text = `vrrp_script c {\nscript "${script}"\ninterval 5\n}\n${instance("track_script { c }")}`;
+    expect(resultOf(text)).toMatchObject({ resources: { "web-track": { parameters } } });
+  });
+
   it("makes one group of a sync group, and tracks its interfaces", () => {
     const text = `vrrp_sync_group all { group { web inner } }\n${instance("")}${instance("", "inner", "2001:db8::1/64 dev eth1")}`;
     expect(resultOf(text)).toMatchObject({
@@ -105,6 +124,16 @@ describe("Pacemaker's configuration", () => {
     ["group g a b\norder x inf: a b c", [{ start: "c", after: "g" }]],
   ])("converts %j", (line, constraints) => {
     expect(resultOf(dummies(line))["constraints"]).toEqual(constraints);
+  });
+
+  it.each([
+    ["systemd:haproxy", { agent: "haproxy" }],
+    ["ocf:heartbeat:nginx params configfile=/a", { agent: "nginx", parameters: { configfile: "/a" } }],
+    ["ocf:heartbeat:nginx params port=81", { agent: "ocf:heartbeat:nginx", handover: true }],
+    ["lsb:apache2", { agent: "lsb:apache2", handover: true }],
+  ])("lets a planned move hand over %s", (primitive, proxy) => {
+    const { resources } = resultOf(`primitive proxy ${primitive}\nprimitive db lsb:mysql\n`, COROSYNC);
+    expect(resources).toMatchObject({ proxy, db: expect.not.objectContaining({ handover: true }) });
   });
 
   it("starts no disabled resource, and none that needs one", () => {

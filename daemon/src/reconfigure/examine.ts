@@ -312,6 +312,7 @@ function quietly(
   const tuned = group.resources.filter(
     (member) => !isSameData(member.rules, memberOf(origin, member)?.rules),
   );
+  const handed = group.resources.filter((one) => one.canHandOver !== memberOf(origin, one)?.canHandOver);
   const [one, other] = [
     before.placement?.groups.find(({ name }) => name === origin.key),
     after.placement?.groups.find(({ name }) => name === group.key),
@@ -321,6 +322,7 @@ function quietly(
     ...(tuned.length > 0
       ? [`rules for monitoring and recovery of ${tuned.map(({ name }) => name).join(", ")} changed`]
       : []),
+    ...handed.map(({ name }) => `handover of ${name} changed`),
     ...(isPlacedOtherwise ? ["its placement rules changed"] : []),
     ...(after.placement === undefined && group.home !== origin.home
       ? [`its home node is now ${group.home}`]

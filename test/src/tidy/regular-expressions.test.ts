@@ -16,7 +16,7 @@ const BUILT = [
   // From the options of root and from escaped secrets, never in the daemon.
   "daemon/src/report/masks.ts",
   "daemon/src/report/report-commands.ts",
-  "plugins/agent-nginx/src/parameters.ts",
+  "sdk/src/node/service-request.ts",
   "plugins/agent-nginx/src/listening-processes.ts",
 ];
 

@@ -1,6 +1,7 @@
 // Converts what a VRRP instance or sync group runs: addresses, routes, rules, tracked scripts and interfaces, and notify scripts.
 // Checks and notifications of all nodes are a promotable group with the agent `track`, whose promoted copy is VRRP's master.
 import { isIPv6 } from "node:net";
+import { hostAndPort, httpUrl } from "@systole/sdk/node";
 import { parseAddressResource } from "../../config/resolve-resource.js";
 import { unlessEmpty, type Draft, type Mapping } from "../draft.js";
 import { numberIn, splitAt, Unreadable, type Statement } from "../statement.js";
@@ -274,13 +275,50 @@ function scriptCheck(script: Statement, context: GroupContext): Mapping {
   const written = [program, ...words.map(quoted)].join(" ");
   // Only bash knows /dev/tcp.
   const command = /^<\s*\/dev\/(tcp|udp)\//.test(written) ? `bash -c ${quoted(written)}` : written;
+  const account = script.one("user")?.takeWords() ?? [];
+  const interval = script.one("interval")?.as(numberIn(0.1, 86_400));
+  const timeout = script.one("timeout")?.as(numberIn(0.1, 86_400));
+  const { seconds = Number.POSITIVE_INFINITY, request } = requestIn(written) ?? {};
   return {
-    command: asUser(command, script.one("user")?.takeWords() ?? [], context),
-    interval: script.one("interval")?.as(numberIn(0.1, 86_400)),
-    timeout: script.one("timeout")?.as(numberIn(0.1, 86_400)),
+    ...(request ?? { command: asUser(command, account, context) }),
+    interval,
+    timeout: seconds < (timeout ?? interval ?? 1) ? seconds : timeout,
     rise: script.one("rise")?.as(numberIn(1, 1000)),
     fall: script.one("fall")?.as(numberIn(1, 1000)),
   };
+}
+
+/**
+ * The check of `track` that means the same as a plain call of curl or nc, with the time limit of that call. Undefined: there is none, as for
+ * wget, which follows redirects.
+ */
+function requestIn(command: string): { readonly request: Mapping; readonly seconds?: number } | undefined {
+  const line = command.replaceAll(/ ?(?:[12&]?> ?\/dev\/null|2>&1)/g, "");
+  const [, device = ""] = /^< ?\/dev\/tcp\/([\w.-]+\/\d+)$/.exec(line) ?? [];
+  const [program = "", ...all] = line.split(" ").filter((word) => word !== "");
+  const limit = all.findIndex((word) => (program.endsWith("nc") ? /^-w$/ : /^(?:-m|--max-time)$/).test(word));
+  const seconds = limit < 0 ? undefined : numberIn(0.1, 86_400)(all.splice(limit, 2)[1] ?? "");
+  if (limit >= 0 && seconds === undefined) return undefined;
+  const words = all
+    .join(" ")
+    .replace(/(?:^| )(?:-o|--output) \/dev\/null/, "")
+    .trim()
+    .split(" ");
+  const options = words.filter((word) => word.startsWith("-"));
+  const operands = words.filter((word) => !word.startsWith("-"));
+  const has = (pattern: RegExp): boolean => options.some((option) => pattern.test(option));
+  const hasOnly = (pattern: RegExp): boolean => options.every((option) => pattern.test(option));
+  const isNc = /^(?:\/usr)?(?:\/bin\/)?nc$/.test(program) && has(/z/) && hasOnly(/^-[zvn]+$/);
+  const tcp = isNc ? operands.join(":") : device.replace("/", ":");
+  if (hostAndPort(tcp) !== undefined) return { request: { tcp }, ...(seconds && { seconds }) };
+  const http = operands.join(" ");
+  const isCurl =
+    /^(?:\/usr)?(?:\/bin\/)?curl$/.test(program) && hasOnly(/^-[sSfk]+$|^--(?:silent|fail|insecure)$/);
+  // The check does not verify certificates, and nothing in the URL may mean something to a shell.
+  const isPlain = /^[\w:/.=%-]+$/.test(http) && (http.startsWith("http:") || has(/^-\w*k|^--insecure/));
+  if (!isCurl || !isPlain || httpUrl(http) === undefined) return undefined;
+  const codes = has(/^-\w*f|^--fail/) ? undefined : "2xx,3xx,4xx,5xx";
+  return { request: { http, "expect-status": codes }, ...(seconds && { seconds }) };
 }
 
 function processCheck(process: Statement): string {

@@ -2,6 +2,7 @@
 import { basename } from "node:path";
 import { MUST_SCORE } from "@systole/core/ports";
 import { parseBoolean, parseInteger } from "../../config/config-file.js";
+import { isProxy } from "../../config/handover.js";
 import { parseAddressResource } from "../../config/resolve-resource.js";
 import { unlessEmpty, type Mapping } from "../draft.js";
 import { SECRET_NAME, type Statement } from "../statement.js";
@@ -86,7 +87,7 @@ export function convertResources(files: PacemakerFiles): CibResources {
         groups.set(first, group);
       for (const one of part)
         files.draft.resources.set(one.element.first, {
-          ...agentKeys(one, files),
+          ...(nativeProxy(one, files) ?? withHandover(agentKeys(one, files))),
           ...recoveryKeys(one, files),
         });
     }
@@ -203,6 +204,39 @@ function groupKeys(
     clone: unlessEmpty(clone),
     promotable: { promoted: count("promoted-max", "master-max") },
   };
+}
+
+/** Systole's own agents also end kept connections between two requests. Undefined: they cannot take the resource's place. */
+function nativeProxy(
+  { element, definitions, containers, agentClass, type }: Primitive,
+  { draft }: PacemakerFiles,
+): Mapping | undefined {
+  const agent = /^(nginx|haproxy)(?:\.service)?$/.exec(type)?.[1];
+  if (agent === undefined || agentClass === "heartbeat") return undefined;
+  if (agentClass !== "ocf") {
+    draft.todo(
+      `Systole's own agent runs ${agent}, so that planned moves cut no connection. If you have changed its unit or init script, write \`agent: ${agentClass === "lsb" ? "lsb" : "systemd"}:${agent}\` and \`handover: true\`.`,
+      element,
+    );
+    return { agent };
+  }
+  const pairs = [...Attributes.of("instance_attributes", ...definitions, ...containers).pairs()];
+  const parameters = pairs.map(
+    ([name, value]) => [NATIVE_PARAMETERS.get(`${agent} ${name}`), value] as const,
+  );
+  if (parameters.some(([name]) => name === undefined)) return undefined;
+  return { agent, parameters: unlessEmpty(Object.fromEntries(parameters) as Mapping) };
+}
+
+const NATIVE_PARAMETERS: ReadonlyMap<string, string> = new Map([
+  ["nginx configfile", "configfile"],
+  ["nginx httpd", "httpd"],
+  ["haproxy conffile", "configfile"],
+  ["haproxy binpath", "binpath"],
+]);
+
+function withHandover(keys: Mapping): Mapping {
+  return isProxy(String(keys["agent"])) ? { ...keys, handover: true } : keys;
 }
 
 function agentKeys(

@@ -1,0 +1,109 @@
+// What the configuration says about planned moves: which resources may run on two nodes for a moment, and which groups therefore keep their connections.
+import type { ClusterModel } from "@systole/core";
+import { writtenName, type GroupMember, type GroupSpec } from "@systole/core/ports";
+import type { ResourceMeaning } from "./check-cluster.js";
+import type { Problems } from "./problem.js";
+import type { SystoleSettings } from "./systole-yaml/parse-systole-yaml.js";
+
+/** Web servers and proxies, as scripts, units or OCF agents. They keep no data of their own. */
+const PROXY = /^(?:\w+:){0,2}(?:nginx|haproxy|apache2?|httpd|lighttpd|caddy|varnish)(?:@[\w.-]+|\.service)?$/;
+/** Agents, scripts and units of disks, virtual machines, and addresses that answer as soon as they are started. */
+const NEVER_TWICE =
+  /^(?:Filesystem|LVM|LVM-activate|drbd|drbddisk|drbdupper|Raid1|mdraid|ZFS|iSCSILogicalUnit|VirtualDomain|Xen|IPaddr2?|IPv6addr)$|\.mount$/;
+const SHARED_FILE_SYSTEM = /^(?:nfs4?|cifs|glusterfs|ceph|gfs2|ocfs2|tmpfs)$/;
+
+/** Whether `handover: true` is known to be safe for a resource or agent that is written like this. */
+export function isProxy(text: string): boolean {
+  return PROXY.test(text);
+}
+
+/** Refuses `handover: true` where two nodes at once would destroy data, or answer for one address. */
+export function checkHandovers(
+  { settings: { resources = {}, groups = {} }, place }: SystoleSettings,
+  meanings: ReadonlyMap<string, ResourceMeaning>,
+  problems: Problems,
+): void {
+  const copied = Object.values(groups).flatMap((one) => ((one.clone ?? one.promotable) ? one.resources : []));
+  for (const [name, { handover, parameters }] of Object.entries(resources)) {
+    const meaning = meanings.get(name);
+    if (handover !== true || meaning === undefined || copied.includes(name)) continue;
+    const { agent, args } = meaning;
+    const type = args[agent === "ocf" ? 1 : 0] ?? "";
+    const fileSystem = parameters?.["fstype"] ?? meaning.parameters?.["fstype"] ?? args[3] ?? "";
+    if (!NEVER_TWICE.test(type) || SHARED_FILE_SYSTEM.test(fileSystem)) continue;
+    const instead = type.startsWith("IP") ? ", or write the address as ADDRESS/PREFIX/INTERFACE" : "";
+    const message = `${type} must never run on two nodes, which a handover would do; delete \`handover: true\`${instead}`;
+    problems.error(place("resources", name, "handover"), "yaml.contradiction", message);
+  }
+}
+
+export interface PlannedMove {
+  readonly group: string;
+  readonly keepsConnections: boolean;
+  /** The resource that cannot be handed over, if that is the cause. */
+  readonly resource?: string;
+  /** What the move does, and what would change that. */
+  readonly note: string;
+}
+
+/** One entry for each group with an address that moves. `agentCan` tells whether an agent hands over without the key. */
+export function plannedMoves(
+  model: ClusterModel,
+  agentCan: (agent: string) => boolean,
+): readonly PlannedMove[] {
+  const isUnable = ({ agent, canHandOver }: GroupMember): boolean => !(canHandOver ?? agentCan(agent));
+  const isAddress = ({ agent, name }: GroupMember): boolean =>
+    agent === "ipaddr" || isAddressScript(model, name);
+  const moving = model.groups.filter((one) => !isClone(model, one) && one.resources.some(isAddress));
+  return moving.map((group): PlannedMove => {
+    const cut = { group: group.key, keepsConnections: false };
+    const unable = [group, ...boundTo(group, model)].flatMap(({ resources }) => resources).find(isUnable);
+    if (unable === undefined)
+      return hasNoDrain(model)
+        ? { ...cut, note: "cuts connections, because `addresses.drain` is 0s" }
+        : { ...cut, keepsConnections: true, note: "keeps connections" };
+    const resource = writtenName(unable.name);
+    if (isAddressScript(model, unable.name))
+      return {
+        ...cut,
+        resource,
+        note: `cuts connections, because only Systole's own agent hands an address over; write ${resource} as ADDRESS/PREFIX/INTERFACE`,
+      };
+    const isBefore =
+      group.resources.slice(group.resources.indexOf(unable)).some(isAddress) &&
+      group.resources.includes(unable);
+    const which = isBefore
+      ? `all connections, because ${resource}`
+      : `the connections that need ${resource}, which`;
+    const remedy = "if it may run on two nodes for a moment, set `handover: true` for it";
+    return { ...cut, resource, note: `cuts ${which} must stop first; ${remedy}` };
+  });
+}
+
+function isAddressScript({ resources }: ClusterModel, name: string): boolean {
+  const { args = [] } = resources.find((spec) => spec.name === name) ?? {};
+  return args.slice(0, 2).some((type) => /^(?:IPaddr2?|IPv6addr)$/.test(type));
+}
+
+function isClone({ placement }: ClusterModel, { key }: GroupSpec): boolean {
+  const { clone, promotable } = placement?.groups.find(({ name }) => name === key) ?? {};
+  return (clone ?? promotable) !== undefined;
+}
+
+/** The groups that `together` moves along with this one. A clone stays where it is, unless the constraint means its promoted copy. */
+function boundTo(group: GroupSpec, model: ClusterModel): readonly GroupSpec[] {
+  const bonds = (model.placement?.constraints ?? []).filter((one) => one.kind === "together");
+  const family = new Set([group]);
+  for (const member of family)
+    for (const { names, by, role } of bonds) {
+      if (by !== undefined || !names.includes(member.key)) continue;
+      for (const other of model.groups.filter(({ key }) => names.includes(key)))
+        if (!isClone(model, other) || (role === "promoted" && other.key === names[0])) family.add(other);
+    }
+  return [...family].slice(1);
+}
+
+function hasNoDrain({ plugins }: ClusterModel): boolean {
+  const settings = plugins.find(({ use }) => use === "agent-ipaddr")?.with;
+  return typeof settings === "object" && settings !== null && "drainMs" in settings && settings.drainMs === 0;
+}
