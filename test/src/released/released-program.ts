@@ -1,4 +1,4 @@
-// The program of the last release, built from the history of this repository, as a program that the lab can run.
+// The program of a release, built from the history of this repository, as a program that the lab can run.
 import { execFile } from "node:child_process";
 import {
   existsSync,
@@ -15,37 +15,42 @@ import { promisify } from "node:util";
 import { PROGRAMS, type ClusterProgram } from "../lab/programs.js";
 import { ROOT } from "./surface.js";
 
-/** The commit of Systole 0.1.0. */
-const COMMIT = "bd1f5bc83c0a1a84699a04b9c75543f6a937d4fe";
+const COMMITS = {
+  "0.1.0": "bd1f5bc83c0a1a84699a04b9c75543f6a937d4fe",
+  "1.0.0": "c15ba62cb8d8e9fcc052fca00564e5c25d395b0d",
+} as const;
+export type Release = keyof typeof COMMITS;
+export const RELEASES = Object.keys(COMMITS) as readonly Release[];
 /** Below node_modules, so that a second run need not build again and `npm ci` removes it. */
 const CACHE = join(ROOT, "node_modules/.cache/systole-released");
 const TIMEOUT_MS = 900_000;
 const execute = promisify(execFile);
 
 /** The root of the released checkout, built. Rejects when the history lacks the commit, as in a shallow clone. */
-async function releasedCheckout(): Promise<string> {
-  const finished = join(CACHE, COMMIT);
+async function releasedCheckout(commit: string): Promise<string> {
+  const finished = join(CACHE, commit);
   if (existsSync(finished)) return finished;
   mkdirSync(CACHE, { recursive: true });
   const directory = mkdtempSync(join(CACHE, "build-"));
   try {
-    await build(directory);
-    renameSync(directory, finished);
+    await build(commit, directory);
+    // Another file of tests may have built it meanwhile.
+    if (!existsSync(finished)) renameSync(directory, finished);
     return finished;
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
 }
 
-async function build(directory: string): Promise<void> {
+async function build(commit: string, directory: string): Promise<void> {
   const run = (command: string, ...args: readonly string[]): Promise<unknown> =>
     execute(command, args, { cwd: directory, timeout: TIMEOUT_MS, maxBuffer: 64 * 1024 * 1024 });
-  await execute("git", ["cat-file", "-e", `${COMMIT}^{commit}`], { cwd: ROOT }).catch((cause: unknown) => {
+  await execute("git", ["cat-file", "-e", `${commit}^{commit}`], { cwd: ROOT }).catch((cause: unknown) => {
     const remedy = "Fetch it with `git fetch --unshallow`.";
-    throw new Error(`The history of this clone has no commit ${COMMIT}. ${remedy}`, { cause });
+    throw new Error(`The history of this clone has no commit ${commit}. ${remedy}`, { cause });
   });
   // The tests need packages that are not installed here.
-  const unpack = `git archive ${COMMIT} | tar -x --exclude='*.test.ts' -C '${directory}'`;
+  const unpack = `git archive ${commit} | tar -x --exclude='*.test.ts' -C '${directory}'`;
   await execute("sh", ["-c", unpack], { cwd: ROOT });
   // Its modules name each other by conditions, which the compiler must know before anything is compiled.
   const settings = join(directory, "tsconfig.base.json");
@@ -61,8 +66,11 @@ async function build(directory: string): Promise<void> {
   await run(process.execPath, join(ROOT, "node_modules/@typescript/native/bin/tsc"), "-b", "daemon");
 }
 
-export async function releasedProgram(): Promise<ClusterProgram> {
-  const launcher = join(await releasedCheckout(), "bin/systole");
+export async function releasedLauncher(release: Release): Promise<string> {
+  return join(await releasedCheckout(COMMITS[release]), "bin/systole");
+}
+
+export function programAt(launcher: string): ClusterProgram {
   const isDaemon: ClusterProgram["isDaemon"] = ({ commandLine }) => commandLine.includes(`${launcher} run`);
   return {
     ...PROGRAMS.systole,

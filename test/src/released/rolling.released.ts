@@ -1,10 +1,10 @@
-// An upgrade node by node, and back: the last release and today's program in one cluster, each with each part in it.
+// An upgrade node by node, and back: a release and today's program in one cluster, each with each part in it.
 import { afterEach, beforeAll, expect, it } from "vitest";
 import type { NodeName } from "../lab/cluster-files.js";
 import { closeLab, describeInLab, joined, settledOn, statusOf } from "../lab/in-lab.js";
 import { Lab, type LabOptions } from "../lab/lab.js";
 import { PROGRAMS, type ClusterProgram } from "../lab/programs.js";
-import { releasedProgram } from "./released-program.js";
+import { programAt, releasedLauncher, RELEASES, type Release } from "./released-program.js";
 
 const SYSTOLE_YAML = `cluster: released
 timings: { keepalive: 100ms, deadtime: 1s, initdead: 4s }
@@ -29,12 +29,15 @@ const CONFIGURATIONS: readonly (readonly [string, Pick<LabOptions, "files">])[] 
 ];
 const TIMEOUT_MS = 400_000;
 
-describeInLab("the last release and today's program", () => {
+for (const release of RELEASES)
+  describeInLab(`release ${release} and today's program`, () => upgradesFrom(release));
+
+function upgradesFrom(release: Release): void {
   let released: ClusterProgram;
   let lab: Lab | undefined;
 
   beforeAll(async () => {
-    released = await releasedProgram();
+    released = programAt(await releasedLauncher(release));
   }, 1_000_000);
   afterEach(async () => {
     await closeLab(lab);
@@ -91,4 +94,4 @@ describeInLab("the last release and today's program", () => {
       },
       TIMEOUT_MS,
     );
-});
+}

@@ -1,6 +1,6 @@
-// Today's program on what the last release left on disk: keys, configuration, the cluster record, lists of nodes and journals.
+// Today's program on what the releases left on disk: keys, configuration, the cluster record, lists of nodes and journals.
 import { execFileSync } from "node:child_process";
-import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { describeInLab } from "../lab/in-lab.js";
@@ -9,6 +9,7 @@ import { ManyNodes } from "../lab/many-nodes.js";
 import { LAUNCHER } from "../lab/programs.js";
 import { labParent } from "../lab/requirements.js";
 import { waitFor } from "../lab/wait.js";
+import { RELEASES } from "./released-program.js";
 import { ROOT } from "./surface.js";
 
 /** The host numbers that the stored configurations give to the nodes. */
@@ -84,10 +85,33 @@ function storedWishes({ record }: Policy): object {
   return record === undefined ? {} : { record: { maintenance, wishes, attributes } };
 }
 
-describeInLab("data of the last release", () => {
+/** What the release has answered about its record and its drills. Empty if the data has no answers. */
+function knownThen(directory: string): object {
+  if (!existsSync(join(directory, "says"))) return {};
+  const said = (name: string): Status =>
+    JSON.parse(readFileSync(join(directory, "says", name), "utf8")) as Status;
+  const { maintenance, attributes, agreedConfiguration } = said("status.json").record ?? {};
+  return { record: { maintenance, attributes, agreedConfiguration }, drills: said("drills.json") };
+}
+
+async function knownNow(node: LabNode<string>, directory: string): Promise<object> {
+  if (!existsSync(join(directory, "says"))) return {};
+  const { record } = JSON.parse(await run(node, "status", "--json")) as Status;
+  return { record, drills: JSON.parse(await run(node, "drill", "--list", "--json")) as unknown };
+}
+
+describeInLab("data of the releases", () => {
   beforeAll(() => {
     data = mkdtempSync(join(labParent(), "systole-released-"));
-    execFileSync("tar", ["-xzf", join(ROOT, "test/released/data.tar.gz"), "-C", data]);
+    for (const release of RELEASES) {
+      mkdirSync(join(data, release));
+      execFileSync("tar", [
+        "-xzf",
+        join(ROOT, `test/released/data-${release}.tar.gz`),
+        "-C",
+        join(data, release),
+      ]);
+    }
   });
   afterEach(async () => {
     await lab?.close();
@@ -95,7 +119,7 @@ describeInLab("data of the last release", () => {
   });
   afterAll(() => rmSync(data, { recursive: true, force: true }));
 
-  it.each(["two-nodes", "three-nodes", "autojoin"])(
+  it.each(["0.1.0/two-nodes", "0.1.0/three-nodes", "0.1.0/autojoin", "1.0.0/three-nodes"])(
     "of %s is read and carried on",
     async (cluster) => {
       const nodes = await open(cluster);
@@ -116,6 +140,7 @@ describeInLab("data of the last release", () => {
         const generation = status.nodes.find(({ name }) => name === node.name)?.generation;
         expect(generation).toBeGreaterThan(Number(stored(from, "generation")));
         expect(node.read(`${STATE}/uuid`)).toBe(readFileSync(join(from, "state/uuid"), "utf8"));
+        expect(await knownNow(node, from)).toMatchObject(knownThen(from));
       }
     },
     300_000,
