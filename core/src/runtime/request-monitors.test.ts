@@ -31,10 +31,8 @@ function setUp(silentStatus = false) {
   const monitors = new RequestMonitors(clock, () =>
     Promise.resolve(service.failures-- > 0 ? "it is refused" : undefined),
   );
-  const { agent } = monitors.monitored(
-    { spec, agent: plain },
-    { requests: { web: { tcp: "localhost:80" } } },
-  );
+  monitors.configure({ requests: { web: { tcp: "localhost:80" } } });
+  const { agent } = monitors.monitored({ spec, agent: plain });
   return { service, agent };
 }
 

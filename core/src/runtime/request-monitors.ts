@@ -1,11 +1,5 @@
 // Monitors resources of any class by an HTTP or TCP request, in addition to what their agents say.
-import {
-  writtenName,
-  type Clock,
-  type OperationResult,
-  type ResourceAgent,
-  type ServiceRequest,
-} from "../ports/index.js";
+import { type Clock, type OperationResult, type ResourceAgent, type ServiceRequest } from "../ports/index.js";
 import type { Target } from "./agent-operations.js";
 import type { ClusterModel } from "./cluster-model.js";
 import { isOperationResult } from "./plugin-call.js";
@@ -27,17 +21,22 @@ const MONITOR_REQUESTS = 2;
 export class RequestMonitors {
   /** Started resources whose script has never said that they run. The request alone decides about them. */
   private readonly silent = new Set<string>();
+  /** Read before each request, so that a corrected one also helps a start that is under way. */
+  private requests = new Map<string, ServiceRequest>();
 
   constructor(
     private readonly clock: Clock,
     private readonly problemOf: RequestProblem | undefined,
   ) {}
 
+  configure({ requests = {} }: Pick<ClusterModel, "requests">): void {
+    this.requests = new Map(Object.entries(requests));
+  }
+
   /** The target with an agent that also makes the request of the resource, if it has one. */
-  monitored({ spec, agent }: Target, { requests = {} }: Pick<ClusterModel, "requests">): Target {
-    const [, request] = Object.entries(requests).find(([name]) => name === writtenName(spec.name)) ?? [];
-    if (request === undefined) return { spec, agent };
-    const own: object = this.operations(agent, request);
+  monitored({ spec, agent }: Target): Target {
+    if (!this.requests.has(spec.name)) return { spec, agent };
+    const own: object = this.operations(agent);
     const get = (_: object, key: string): unknown => {
       const value: unknown = Reflect.get(Object.hasOwn(own, key) ? own : agent, key);
       return typeof value === "function" ? value.bind(agent) : value;
@@ -45,7 +44,7 @@ export class RequestMonitors {
     return { spec, agent: new Proxy<ResourceAgent>(agent, { get }) };
   }
 
-  private operations(agent: ResourceAgent, request: ServiceRequest): Partial<ResourceAgent> {
+  private operations(agent: ResourceAgent): Partial<ResourceAgent> {
     const began = (name: string): void =>
       void (agent.supports.silentStatus === true && this.silent.add(name));
     return {
@@ -53,7 +52,7 @@ export class RequestMonitors {
         const result = await agent.start(spec, signal, options);
         if (!isIn("running", result)) return result;
         began(spec.name);
-        const problem = await this.ask(request, Number.POSITIVE_INFINITY, signal);
+        const problem = await this.ask(spec.name, Number.POSITIVE_INFINITY, signal);
         if (problem === undefined) return result;
         return { ok: false, kind: "timeout", reason: `it was started, but ${problem}` };
       },
@@ -70,7 +69,7 @@ export class RequestMonitors {
         const runs = isIn("running", result);
         if (runs) this.silent.delete(spec.name);
         if (!result.ok || !(runs || (isIn("stopped", result) && this.silent.has(spec.name)))) return result;
-        const reason = await this.ask(request, MONITOR_REQUESTS, signal);
+        const reason = await this.ask(spec.name, MONITOR_REQUESTS, signal);
         if (reason === undefined) return { ...result, state: "running" };
         return signal.aborted
           ? { ok: false, kind: "timeout", reason }
@@ -80,15 +79,12 @@ export class RequestMonitors {
   }
 
   /** Repeats the request until it succeeds, at most `times` times. Returns the last problem that the abort has not caused. */
-  private async ask(
-    request: ServiceRequest,
-    times: number,
-    signal: AbortSignal,
-  ): Promise<string | undefined> {
+  private async ask(name: string, times: number, signal: AbortSignal): Promise<string | undefined> {
     const { clock, problemOf } = this;
     let last: string | undefined;
     for (let count = 1; ; count += 1) {
-      const problem = await problemOf?.(request, REQUEST_MS, clock, signal);
+      const request = this.requests.get(name);
+      const problem = request && (await problemOf?.(request, REQUEST_MS, clock, signal));
       if (problem === undefined) return undefined;
       if (signal.aborted) return last ?? problem;
       if (count >= times) return problem;

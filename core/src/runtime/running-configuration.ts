@@ -128,7 +128,8 @@ class RunningResources {
       this.plain.set(known, target);
     }
     this.targets.clear();
-    for (const [name, target] of this.plain) this.targets.set(name, this.monitors.monitored(target, model));
+    this.monitors.configure(model);
+    for (const [name, target] of this.plain) this.targets.set(name, this.monitors.monitored(target));
     return Object.fromEntries(former);
   }
 }

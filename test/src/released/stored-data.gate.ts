@@ -126,7 +126,7 @@ describeInLab("data of the releases", () => {
       for (const node of nodes) {
         const journal = readFileSync(join(data, cluster, node.name, "state/journal/journal.jsonl"), "utf8");
         const events = (await run(node, "events", "--json")).trimEnd().split("\n");
-        expect(events).toHaveLength(journal.trimEnd().split("\n").length);
+        expect(events).toHaveLength(journal.match(/^\{"seq":.*\}$/gm)?.length ?? 0);
       }
       await lab?.start();
       for (const node of nodes) {
