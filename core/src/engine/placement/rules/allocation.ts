@@ -110,6 +110,14 @@ export class Allocation {
       const first = this.done.get(bond.names[0]);
       if (first !== undefined) sum = boundTo(sum, bond, placesOf(first, bond), this.situation);
     }
+    // A group that is left alone cannot make way.
+    for (const bond of this.followers.of(group.name)) {
+      const [first, second] = bond.names;
+      if (bond.kind !== "apart" || bond.score !== undefined) continue;
+      const kept = this.situation.runningOf(second).filter((one) => isLeftAlone(one, this.situation));
+      const nodes = kept.map(({ node }) => node);
+      sum = boundTo(sum, { ...bond, names: [second, first] }, nodes, this.situation);
+    }
     // A clone with a copy for every node has no choice to make, and keeps its copies where the groups that run with it cannot run.
     const isEverywhere = isClone(group) && (group.clone?.max ?? Infinity) >= this.situation.nodes.length;
     const isOnlyFollowed = this.followers.of(group.name).every(({ kind }) => kind === "together");
