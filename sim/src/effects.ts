@@ -133,15 +133,8 @@ function resultOf(
   if (trouble !== undefined && "ok" in trouble) return trouble;
   if (trouble?.kind === "lies") return { ok: true, state: action === "stop" ? "stopped" : "running" };
   switch (action) {
-    case "elsewhere": {
-      if (cluster.squatted.has(resource)) return { ok: true, state: "running" };
-      // The agent asks by ARP, which works even if cuts keep the daemons from hearing each other.
-      const other = cluster
-        .holders(resource)
-        .find((name) => name !== node.name && cluster.node(name).isAwake);
-      if (other === undefined) return { ok: true, state: "stopped" };
-      return { ok: true, state: "running", reason: `${other} answers for ${resource}` };
-    }
+    case "elsewhere":
+      return askNetwork(cluster, node, resource);
     case "start":
       node.forfeitedAddresses.delete(resource);
       if (!node.running.has(resource)) node.promoted.delete(resource);
@@ -187,6 +180,14 @@ function resultOf(
     ...(node.idle.has(resource) && { idle: true }),
     ...roleAt(cluster, node, resource),
   };
+}
+
+/** The agent asks by ARP, which works even if cuts keep the daemons from hearing each other. */
+function askNetwork(cluster: SimulatedCluster, node: SimNode, resource: string): OperationResult {
+  if (cluster.squatted.has(resource)) return { ok: true, state: "running" };
+  const other = cluster.holders(resource).find((name) => name !== node.name && cluster.node(name).isAwake);
+  if (other === undefined) return { ok: true, state: "stopped" };
+  return { ok: true, state: "running", reason: `${other} answers for ${resource}` };
 }
 
 /** The role and the promotion score that an agent reports if it can promote its resource. */

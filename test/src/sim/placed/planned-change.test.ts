@@ -105,14 +105,14 @@ function started(layout: Layout) {
 
 type Started = ReturnType<typeof started>;
 
-const ACTS: Readonly<Record<string, (stage: Started) => unknown>> = {
+const ACTS = {
   move: ({ record, moved }) => record({ kind: "wish", wish: { kind: "move", group: moved, node: "bravo" } }),
   ban: ({ record, moved }) => record({ kind: "wish", wish: { kind: "ban", group: moved, node: "alpha" } }),
   standby: ({ record }) => record({ kind: "mode", node: "alpha", mode: "standby" }),
   stop: ({ cluster }) => cluster.stop("alpha"),
-};
+} satisfies Record<string, (stage: Started) => unknown>;
 
-const LOSSLESS: Readonly<Record<string, Layout>> = {
+const LOSSLESS = {
   "one group": { groups: { web: ["ip", "nginx"] }, serves: ["nginx"] },
   "the address last": { groups: { web: ["nginx", "ip"] }, serves: ["nginx"] },
   "a clone beside the address": {
@@ -144,26 +144,22 @@ const LOSSLESS: Readonly<Record<string, Layout>> = {
     constraints: [together("db", "web", "promoted"), after("db", "web", "promoted")],
     serves: ["track"],
   },
+} satisfies Record<string, Layout>;
+
+const database = (...order: readonly PlacementConstraint[]): Layout => ({
+  groups: { web: ["ip"], db: ["pg"] },
+  rules: PROMOTABLE,
+  constraints: [together("db", "web", "promoted"), ...order],
+  serves: [],
+  moved: "db",
+});
+const DATABASES = {
+  "without an order": database(),
+  "with an order": database(after("db", "web", "promoted")),
+  "with a preferred order": database({ ...after("db", "web", "promoted"), score: 100 }),
 };
 
-const DATABASES: Readonly<Record<string, Layout>> = Object.fromEntries(
-  Object.entries({
-    "without an order": [],
-    "with an order": [after("db", "web", "promoted")],
-    "with a preferred order": [{ ...after("db", "web", "promoted"), score: 100 }],
-  }).map(([name, order]) => [
-    name,
-    {
-      groups: { web: ["ip"], db: ["pg"] },
-      rules: PROMOTABLE,
-      constraints: [together("db", "web", "promoted"), ...order],
-      serves: [],
-      moved: "db",
-    },
-  ]),
-);
-
-const cells = (layouts: typeof LOSSLESS) =>
+const cells = (layouts: Readonly<Record<string, Layout>>) =>
   Object.entries(layouts).flatMap(([name, layout], row) =>
     Object.entries(ACTS).map(([act, perform], column) => {
       // Groups are decided in the order of the configuration, which must not matter.
@@ -194,8 +190,8 @@ describe("a planned change", () => {
   });
 
   it("keeps a clone that is banned from a node until its address has drained there", () => {
-    const stage = started({ ...LOSSLESS["a clone beside the address"]!, moved: "proxy" });
-    ACTS["ban"]!(stage);
+    const stage = started({ ...LOSSLESS["a clone beside the address"], moved: "proxy" });
+    ACTS.ban(stage);
     stage.cluster.run(SETTLE_MS);
     inOrder(stage.steps(), "alpha drain app", "alpha stop app");
     expect([...stage.missed]).toEqual([]);
@@ -208,7 +204,7 @@ describe("a planned change", () => {
       constraints: [after("web", "batch")],
       serves: ["nginx"],
     });
-    ACTS["stop"]!(stage);
+    ACTS.stop(stage);
     stage.cluster.run(SETTLE_MS);
     expect([stage.cluster.holders("ip"), stage.steps().filter((one) => one.endsWith(" app"))]).toEqual([
       ["bravo"],
@@ -217,14 +213,14 @@ describe("a planned change", () => {
   });
 
   it("leaves the clients where they are if the service does not start on the new node", () => {
-    const stage = started(LOSSLESS["one group"]!);
+    const stage = started(LOSSLESS["one group"]);
     for (const action of ["warm", "start"])
       stage.cluster.failures.set(`bravo nginx ${action}`, {
         ok: false,
         kind: "not-here",
         reason: "bad configuration",
       });
-    ACTS["move"]!(stage);
+    ACTS.move(stage);
     stage.cluster.run(SETTLE_MS);
     expect([stage.cluster.holders("ip"), [...stage.missed], stage.idle()]).toEqual([["alpha"], [], []]);
   });
@@ -246,7 +242,7 @@ describe("a planned change", () => {
     ],
   ])("stops first, in order, and says why, if the group %s", (_name, layout, why) => {
     const stage = started(layout);
-    ACTS["standby"]!(stage);
+    ACTS.standby(stage);
     stage.cluster.run(500);
     inOrder(
       stage.steps(),
@@ -266,7 +262,7 @@ describe("a planned change", () => {
       constraints: [{ kind: "apart", names: ["web", "mail"] }],
       serves: [],
     });
-    ACTS["move"]!(stage);
+    ACTS.move(stage);
     stage.cluster.run(500);
     expect([stage.cluster.holders("ip"), stage.cluster.holders("ip2"), stage.complaints.list()]).toEqual([
       ["bravo"],
@@ -312,18 +308,18 @@ describe("a switchover", () => {
       ["alpha stop ip", "alpha stop disk", "alpha demote pg", "bravo start disk"],
     ],
   ])("has the right order for the group %s", (web, order) => {
-    const stage = started({ ...DATABASES["with an order"]!, groups: { web, db: ["pg"] } });
-    ACTS["move"]!(stage);
+    const stage = started({ ...DATABASES["with an order"], groups: { web, db: ["pg"] } });
+    ACTS.move(stage);
     stage.cluster.run(SETTLE_MS);
     inOrder(stage.steps(), ...order);
     expect([...stage.cluster.answers.values()]).toEqual([{ ok: true, reason: "db is promoted on bravo" }]);
   });
 
   it("is refused for a copy that its agent does not allow to be promoted", () => {
-    const stage = started(DATABASES["with an order"]!);
+    const stage = started(DATABASES["with an order"]);
     stage.cluster.promotionScores.set("bravo pg", -1);
     stage.cluster.run(12_000);
-    ACTS["move"]!(stage);
+    ACTS.move(stage);
     stage.cluster.run(SETTLE_MS);
     expect([...stage.cluster.answers.values()]).toEqual([
       { ok: false, reason: expect.stringMatching(/db cannot be promoted on bravo: its agent/) },
@@ -357,7 +353,7 @@ describe("at any moment of a planned change", () => {
     for (const afterMs of moments) {
       const stage = started(layout);
       const { cluster } = stage;
-      ACTS["move"]!(stage);
+      ACTS.move(stage);
       cluster.run(afterMs);
       cluster.kill("alpha");
       cluster.run(100);
