@@ -87,8 +87,11 @@ function upgradesFrom(release: Release): void {
           expect(await settledOn(open, "cluster1")).toBe("cluster1");
           await command(open, "master", runs.get("master") ?? released, "takeover", "local");
           expect(await settledOn(open, "master")).toBe("master");
-          for (const one of [first, second])
-            expect((await statusOf(open, one)).counters.framesRefused).toEqual({});
+          for (const one of [first, second]) {
+            // Around a restart, a message can arrive before its sender's first status, or after its goodbye.
+            const { stale: _stale, ...refused } = (await statusOf(open, one)).counters.framesRefused;
+            expect(refused).toEqual({});
+          }
         }
         expect(open.holders.timeWith((count) => count > 1, 0, Number.MAX_SAFE_INTEGER)).toBe(0);
       },
