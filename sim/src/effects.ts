@@ -164,9 +164,6 @@ function resultOf(
       }
       break;
     case "adopt":
-      // As in the agent of addresses: the guard may have removed one since its status was checked.
-      if (guardedAddresses(cluster.plan).includes(resource)) node.running.add(resource);
-      break;
     case "announce":
     case "drain":
       break;

@@ -207,7 +207,8 @@ function knowingAbilities(composed: Agents): (member: GroupMember) => GroupMembe
     return {
       ...member,
       canWarm: warm,
-      canHandOver: member.canHandOver ?? handover,
+      // An address that is simply started early would answer on two nodes.
+      canHandOver: (member.canHandOver ?? handover) && (handover || !supports.announce),
       isAddress: supports.announce,
       tellsElsewhere: elsewhere,
       canPromote: promote,

@@ -452,20 +452,25 @@ ${names.length > 2 ? majorityLines(names.length) : ""}groups:
     resources: ${inline(resources)} # started in this order
     prefer: ${inline(names)} # runs on the first of these nodes that can run it
     failback: manual # stays where it is when ${names.length === 2 ? "the other node" : "a preferred node"} returns; auto: moves back
-${handoverLines(services)}`;
+${resourceLines(services)}`;
 }
 
-function handoverLines(services: readonly string[]): string {
+function resourceLines(services: readonly string[]): string {
   const others = [...new Set(services)].filter(
     (text) => nativeAgent(text.split("::")[0] ?? "") === undefined,
   );
-  const lines = others.map((text) => `  ${keyText(text)}: { handover: ${isProxy(text)} }\n`);
-  const about =
-    "handover: true lets a service run on two nodes for a moment, so that a planned move cuts no connection";
-  return lines.length === 0
-    ? ""
-    : `# ${about}.\n# Never set it for a disk or a database.\nresources:\n${lines.join("")}`;
+  const lines = [
+    ...(services.includes("haproxy")
+      ? ["haproxy: { agent: haproxy } # Systole's own agent, not the init script"]
+      : []),
+    ...(others.length > 0 ? [HANDOVER_REMARK] : []),
+    ...others.map((text) => `${keyText(text)}: { handover: ${isProxy(text)} }`),
+  ];
+  return lines.length === 0 ? "" : `resources:\n${lines.map((line) => `  ${line}\n`).join("")}`;
 }
+
+const HANDOVER_REMARK =
+  "# handover: true lets a service run on two nodes for a moment, so that a planned move cuts no connection. Never set it for a disk or a database.";
 
 /** Two nodes have no majority; more have. */
 function majorityLines(nodes: number): string {

@@ -105,7 +105,7 @@ function groupSpecs({ groups, resolutions, yaml }: ModelParts): readonly GroupSp
       const resolution = resolutions.get(word.text);
       const name = names.get(word) ?? word.text;
       if (resolution === undefined) return [];
-      const canHandOver = yaml.resources?.[word.text]?.handover;
+      const canHandOver = yaml.resources?.[word.text]?.handover ?? resolution.canHandOver;
       const member = { name, agent: resolution.agent, ...(canHandOver !== undefined && { canHandOver }) };
       return [withRules(member, yaml)];
     });

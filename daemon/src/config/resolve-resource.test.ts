@@ -133,3 +133,9 @@ it.each([
   const resolution = resolveResource(text, { ...lookup(...files), isAsPackaged: () => isAsPackaged });
   expect(resolution).toMatchObject({ resolvesTo });
 });
+
+it("haproxy stays the unit's init script where systemd runs, and is handed over", () => {
+  const machine = { ...lookup("/init.d/haproxy", "/run/systemd/system"), isAsPackaged: () => true };
+  expect(resolveResource("haproxy", machine)).toMatchObject({ agent: "lsb", canHandOver: true });
+  expect(resolveResource("native:haproxy", machine)).toMatchObject({ agent: "haproxy" });
+});

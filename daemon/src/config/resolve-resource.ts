@@ -49,6 +49,8 @@ export type Resolution =
       readonly args: readonly string[];
       /** For agents with named parameters. */
       readonly parameters?: Readonly<Record<string, string>>;
+      /** It can be handed over, although its agent does not know that. */
+      readonly canHandOver?: true;
       /** For people: `native:nginx`, `lsb:/etc/init.d/nginx`. */
       readonly resolvesTo: string;
       /** Of an address resource: the address, and the interface it names. */
@@ -117,8 +119,13 @@ function resolveNative(
   const agent = NATIVE_AGENTS.get(name.name);
   if (agent === undefined) return undefined;
   if (agent === "ipaddr") return resolveAddress(name.rest ?? "", lookup);
-  if (agent === "haproxy" && name.class === undefined && hasOwnScript(agent, lookup)) return undefined;
-  return { ok: true, agent, args, resolvesTo: `native:${agent}` };
+  const native = { ok: true, agent, args, resolvesTo: `native:${agent}` } as const;
+  if (agent !== "haproxy" || name.class !== undefined) return native;
+  if (hasOwnScript(agent, lookup)) return undefined;
+  // There Debian's script starts the unit, and certificate hooks rely on `systemctl reload`.
+  const hasSystemd = args.length === 0 && lookup.namesIn("/run/systemd").includes("system");
+  const script = hasSystemd ? resolveScript("lsb", name, args, lookup) : undefined;
+  return script?.ok === true ? { ...script, canHandOver: true } : native;
 }
 
 /** In release 1.0.0 `haproxy` meant a script. The native agent replaces only the init script of Debian's package, whose work it does. */

@@ -85,7 +85,7 @@ function groupsIn(model: ClusterModel): string {
   return createHash("sha256").update(JSON.stringify(what)).digest("hex");
 }
 
-/** Release 1.0.0 ran `haproxy` by its init script. That script and the native agent each find what the other has started. */
+/** Release 1.0.0 ran `haproxy` by its init script, and knew no key `handover`. That script and the native agent each find what the other has started. */
 function withHaproxyAsScript(model: ClusterModel): ClusterModel {
   const members = model.groups.flatMap(({ resources }) => resources);
   const isPlain = (name: string): boolean =>
@@ -94,7 +94,9 @@ function withHaproxyAsScript(model: ClusterModel): ClusterModel {
     ...model,
     groups: model.groups.map((group) => ({
       ...group,
-      resources: group.resources.map((one) => (isPlain(one.name) ? { ...one, agent: "lsb" } : one)),
+      resources: group.resources.map(({ canHandOver: _, ...one }) =>
+        isPlain(one.name) ? { ...one, agent: "lsb" } : one,
+      ),
     })),
     resources: model.resources.map((one) =>
       isPlain(one.name) ? { ...one, args: ["haproxy", ...one.args] } : one,

@@ -54,13 +54,13 @@ describe("a changed configuration", () => {
     expect(await changes("timings:", "# as they were\ntimings:")).toMatchObject({ groups: [], errors: [] });
   });
 
-  it("restarts a group from the first changed resource on", async () => {
+  it("restarts what depends on the change, and nothing because of an address", async () => {
     expect(await changes("drain: 5s", "drain: 9s")).toMatchObject({
       groups: [["web", "changed", "nginx", "nginx"]],
       why: ["drain of nginx changed"],
     });
     expect(await changes("10.10.180.220/24", "10.10.180.222/24")).toMatchObject({
-      groups: [["web", "changed", "nginx,10.10.180.220/24/eth0", "10.10.180.222/24/eth0,nginx"]],
+      groups: [["web", "changed", "10.10.180.220/24/eth0", "10.10.180.222/24/eth0"]],
     });
     expect(await changes("eth0, nginx]", "eth0, nginx, 10.10.180.223/24/eth0]")).toMatchObject({
       groups: [["web", "changed", "", "10.10.180.223/24/eth0"]],

@@ -21,7 +21,7 @@
 // 4. No node prepares an address while the primary that it belongs to may still be promoted elsewhere: it would capture the replication.
 // 5. A node that leaves prepares nothing, and gives up what it has prepared. An isolated node cuts.
 // 6. Every wait for another node has a time limit, after which the group stops in the ordinary way.
-import type { PolicyOutput } from "../../ports/index.js";
+import type { GroupMember, PolicyOutput } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import { because, type Reason } from "../reason.js";
 import type { Stage } from "../runner/handover.js";
@@ -231,7 +231,7 @@ export function isEmergency({ cause, about }: Reason, node: string): boolean {
 /** Why the group cannot be handed over, apart from constraints. */
 function ownObstacle({ spec, claim, runner: { handover } }: GroupClaim, world: World): string | undefined {
   const [first] = spec.resources;
-  if (first !== undefined && first.canHandOver !== true) return unableText(first.name);
+  if (first !== undefined && first.canHandOver !== true) return unableText(first);
   const { owner = "" } = claim;
   const report = peerOf(world, owner)?.report;
   if (report !== undefined && report.prepared === undefined)
@@ -243,8 +243,9 @@ function ownObstacle({ spec, claim, runner: { handover } }: GroupClaim, world: W
     : undefined;
 }
 
-function unableText(resource: string): string {
-  return `${resource} must stop before it starts on another node; if it may run on two nodes for a moment, set \`handover: true\` for it`;
+function unableText({ name, isAddress }: Pick<GroupMember, "name" | "isAddress">): string {
+  if (isAddress === true) return `the handover of ${name} is turned off, or its agent has none`;
+  return `${name} must stop before it starts on another node; if it may run on two nodes for a moment, set \`handover: true\` for it`;
 }
 
 function isInvited({ spec, move, isRetired }: GroupClaim, { self, peers, leaving }: World): boolean {

@@ -83,8 +83,8 @@ export class Handover {
   }
 
   /** The first resource that cannot run on two nodes. It and those after it stop before they start elsewhere. */
-  firstUnable(): string | undefined {
-    return this.members[this.able().length]?.name;
+  firstUnable(): Member | undefined {
+    return this.members[this.able().length];
   }
 
   /** The group has resources, and all of them can run on two nodes, so a planned move does not interrupt it. */

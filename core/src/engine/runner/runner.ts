@@ -427,6 +427,8 @@ export class Runner {
       member.settle(starts ? "started" : "stopped");
       if (starts) member.scheduleMonitor(nowMs, true);
       else this.stopFailures = 0;
+      // It may have ended since its status was checked.
+      if (step === "adopt" && result.state !== "running") this.recovery.monitored(member, result, nowMs);
       return;
     }
     member.state = "failed";
