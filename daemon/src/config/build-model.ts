@@ -19,7 +19,7 @@ import { CLIENT_API, pluginsOf, scriptEnvironment, transportsOf } from "./model-
 import type { ResourceLookup } from "./resolve-resource.js";
 import type { SealingChoice } from "./security.js";
 import type { AuthKeys } from "./signing-keys.js";
-import { requestOf } from "./systole-yaml/group-schema.js";
+import { requestOf } from "./systole-yaml/monitor-request.js";
 import { isolationOf } from "./systole-yaml/isolation.js";
 import { HARESOURCES, placementRulesOf, policyOf, recoveryRules } from "./systole-yaml/placement.js";
 import type { SystoleYaml } from "./systole-yaml/schema.js";
@@ -171,7 +171,7 @@ function optionalParts(parts: ModelParts): Partial<ClusterModel> {
   const { cluster, timings, yaml } = parts;
   const timeoutSeconds = Math.ceil((timings.deadMs + WATCHDOG_MARGIN_MS) / 1000);
   const requests = Object.entries(yaml.resources ?? {}).flatMap(([name, resource]) => {
-    const request = requestOf(resource);
+    const request = requestOf(resource.monitor);
     return request === undefined ? [] : [[name, request] as const];
   });
   return {

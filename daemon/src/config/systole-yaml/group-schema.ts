@@ -1,8 +1,9 @@
 // Schema of the groups in systole.yaml: `resources` with their agents and rules, `groups`, `constraints` between them, and their files in `sync`.
-import { MUST_SCORE, type ServiceRequest } from "@systole/core/ports";
+import { MUST_SCORE } from "@systole/core/ports";
 import { hostAndPort, httpUrl, statusPattern } from "@systole/sdk/node";
 import { z } from "zod";
 import { MAX_GROUPS, MAX_NODES, MAX_RESOURCES_OF_GROUP } from "../cluster-settings.js";
+import { codesText } from "./monitor-request.js";
 import { duration, LIST, mapping, MAPPING, NAME } from "./schema-parts.js";
 
 const ON_FAIL = ["restart", "move", "stop", "ignore", "fence"] as const;
@@ -50,21 +51,6 @@ const ResourceMonitor = mapping({
       monitor.http !== undefined || (monitor["expect-status"] ?? monitor["expect-body"]) === undefined,
     "`expect-status` and `expect-body` apply to a page; add `http: URL`",
   );
-
-function codesText(codes: string | number | readonly (string | number)[]): string {
-  return String(codes).replaceAll(" ", "");
-}
-
-/** The request by which a resource is monitored, if there is one. */
-export function requestOf({ monitor = {} }: ResourceYaml): ServiceRequest | undefined {
-  const { http, tcp, "expect-status": codes, "expect-body": expectBody } = monitor;
-  if (http === undefined) return tcp === undefined ? undefined : { tcp };
-  return {
-    http,
-    ...(codes !== undefined && { expectStatus: codesText(codes) }),
-    ...(expectBody !== undefined && { expectBody }),
-  };
-}
 
 const Timeouts = mapping({
   start: duration({ leastMs: 1 }).optional().describe("Time limit of a start, e.g. `60s`."),
