@@ -138,8 +138,6 @@ const TIMEOUT_MS = { systole: 20_000, keepalived: 20_000, heartbeat: 60_000 } as
 /** Pause after each act. heartbeat needs some seconds after it answers again until its protocol is stable. */
 const SETTLE_MS = { systole: 1000, keepalived: 1000, heartbeat: 4000 } as const;
 const FRAME_MS = 50;
-/** Two seconds with the limit in nginx.conf. */
-const DOWNLOAD_BYTES = 4_000_000;
 
 const coloured = process.stdout.isTTY && (process.env.NO_COLOR ?? "") === "";
 const paint = new Paint(coloured);
@@ -201,16 +199,19 @@ async function showActs(lab: Lab, options: DemoOptions, signal: AbortSignal): Pr
   screen.line(paint.legend());
   screen.line();
   const shown: PicturedAct[] = [];
-  const lasting = await LastingConnections.open(lab, DOWNLOAD_BYTES);
+  const lasting = await LastingConnections.open(lab);
+  const cuts: number[] = [];
   for (const act of ACTS) {
     if (shown.some(({ result }) => !result.ok)) break;
     if (act.id !== "cold-start") await lasting.downloadAgain();
-    shown.push(await showAct(lab, act, options, signal));
+    const pictured = await showAct(lab, act, options, signal);
+    shown.push(pictured);
+    if (act.id !== "cold-start") await lasting.outlast(lab.holders.unchangedSinceMs());
+    cuts.push(lasting.cutBetween(pictured.result.startMs, monotonicMs()).length);
   }
   await lab.allowIcmp("master");
   const results = shown.map(({ result }) => result);
   screen.line();
-  const cuts = results.map(({ startMs, endMs }) => lasting.cutBetween(startMs, endMs).length);
   for (const line of summary(ACTS, results, cuts, paint)) screen.line(line);
   screen.line();
   screen.line("cut: open connections that broke, of two: a download, and one with a request every 10 ms");

@@ -32,6 +32,9 @@ export interface BenchOptions {
   readonly runs: number;
   /** The times of the preset `fast`. Only for `bench:failover`. */
   readonly fast: boolean;
+  /** Only for `bench:failover`. */
+  readonly service: "nginx" | "haproxy";
+  readonly nodes: 2 | 3;
   /** Systole is the first. */
   readonly implementations: readonly Implementation[];
 }
@@ -48,15 +51,22 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions {
       against: { type: "string", default: "" },
       only: { type: "string", default: "" },
       fast: { type: "boolean", default: false },
+      service: { type: "string", default: "nginx" },
+      nodes: { type: "string", default: "2" },
     },
   });
   const runs = Number(values.runs);
   if (!Number.isInteger(runs) || runs < 1 || runs > 100)
     throw new TypeError("--runs takes a number from 1 to 100");
-  const { json, fast, only, against } = values;
+  const { json, fast, only, against, service } = values;
+  const nodes = Number(values.nodes);
+  if (service !== "nginx" && service !== "haproxy") throw new TypeError("--service takes nginx or haproxy");
+  if (nodes !== 2 && nodes !== 3) throw new TypeError("--nodes takes 2 or 3");
   const implementations =
     only === "" ? (["systole", ...namesIn(against, OTHERS)] as const) : namesIn(only, ["systole", ...OTHERS]);
-  return { json, fast, runs, implementations };
+  if ((service !== "nginx" || nodes !== 2) && (fast || implementations.includes("heartbeat")))
+    throw new TypeError("--fast and heartbeat are measured only with nginx on two nodes");
+  return { json, fast, service, nodes, runs, implementations };
 }
 
 function namesIn(list: string, allowed: readonly Implementation[]): Implementation[] {

@@ -1,9 +1,12 @@
 // `npm run bench:failover`: the acts of the walk-through, and a daemon that is killed and started, on Systole and, on request, heartbeat 3.0.6 and
 // keepalived, in turns, in the same lab with the same clients. Prints how long users were without answers, how many requests were lost, and how
 // many lasting connections were cut. Not a test: nothing here passes or fails.
-// Usage: node failover.js [--json] [--runs N] [--against heartbeat,keepalived] [--only NAME,...] [--fast]
+// Usage: node failover.js [--json] [--runs N] [--against heartbeat,keepalived] [--only NAME,...] [--fast] [--service nginx|haproxy] [--nodes 2|3]
 //        --fast: deadtime 100 ms, and nginx runs on both nodes, as the preset `fast` recommends
+//        --nodes 3: Systole has placement rules and a majority, as `systole init` writes them
 import { cpus, release } from "node:os";
+import { holdsAddress } from "../lab/address-holders.js";
+import { startBackEnd } from "../lab/haproxy.js";
 import {
   ACTS,
   CLUSTER_ADDRESS,
@@ -17,8 +20,11 @@ import {
   runAct,
   type Act,
   type Implementation,
+  type LabNode,
   type Variant,
+  waitFor,
 } from "../lab/index.js";
+import { labOptions } from "./failover-clusters.js";
 import { figuresOf, parseBenchOptions, ratioOf, type BenchOptions, type Figures } from "./comparison.js";
 
 /** ICMP is the last, because keepalived ignores it, and nothing is measured after an act that went wrong. */
@@ -71,7 +77,7 @@ interface ActFigures {
 interface FailoverReport {
   readonly schemaVersion: 1;
   readonly machine: { readonly cpus: number; readonly kernel: string; readonly node: string };
-  readonly settings: Times & { readonly clientIntervalMs: 5 };
+  readonly settings: Times & Pick<BenchOptions, "service" | "nodes"> & { readonly clientIntervalMs: 5 };
   readonly runs: number;
   readonly acts: readonly {
     readonly id: string;
@@ -82,7 +88,7 @@ interface FailoverReport {
 
 function reportOf(
   measurements: readonly Measurement[],
-  { implementations, runs, fast }: BenchOptions,
+  { implementations, runs, fast, service, nodes }: BenchOptions,
 ): FailoverReport {
   const acts = [QUIET, ...MEASURED].map(({ id, title }) => {
     const ofAct = measurements.filter((one) => one.id === id);
@@ -91,7 +97,7 @@ function reportOf(
     return { id, title, by };
   });
   const machine = { cpus: cpus().length, kernel: release(), node: process.version };
-  const settings = { ...(fast ? FAST : ORDINARY), clientIntervalMs: 5 } as const;
+  const settings = { ...(fast ? FAST : ORDINARY), service, nodes, clientIntervalMs: 5 } as const;
   return { schemaVersion: 1, machine, settings, runs, acts };
 }
 
@@ -159,8 +165,11 @@ cut: how often a lasting connection was cut, of two: a download, and one with a 
 const SETTLE_MS = { systole: 1500, heartbeat: 4000, keepalived: 1500 } as const;
 const TIMEOUT_MS = { systole: 20_000, heartbeat: 60_000, keepalived: 8000 } as const;
 const QUIET_MS = 3000;
+const DRAIN_LIMIT_MS = 60_000;
+/** After this silence the client notices that a connection was cut. */
+const SILENT_MS = 1100;
 /** No act of a run begins later than this, so that a slow machine does not take for ever. */
-const RUN_LIMIT_MS = 150_000;
+const RUN_LIMIT_MS = 240_000;
 
 async function main(): Promise<void> {
   const options = parseBenchOptions(process.argv.slice(2));
@@ -168,7 +177,7 @@ async function main(): Promise<void> {
   for (let run = 1; run <= options.runs; run += 1) {
     for (const implementation of options.implementations) {
       process.stderr.write(`run ${String(run)} of ${String(options.runs)}: ${implementation}\n`);
-      measurements.push(...(await measure(implementation, options.fast)));
+      measurements.push(...(await measure(implementation, options)));
     }
   }
   const report = reportOf(measurements, options);
@@ -177,19 +186,28 @@ async function main(): Promise<void> {
   );
 }
 
-async function measure(implementation: Implementation, fast: boolean): Promise<Measurement[]> {
-  const lab = await Lab.open({ implementation, ...(fast && { variant: FAST_VARIANT }) });
+async function measure(implementation: Implementation, options: BenchOptions): Promise<Measurement[]> {
+  const lab = await Lab.open(
+    options.fast ? { implementation, variant: FAST_VARIANT } : labOptions(implementation, options),
+  );
   const interrupted = (): void => {
     void lab.close().finally(() => process.exit(130));
   };
   process.once("SIGINT", interrupted);
   try {
+    // Systole reads them instead of the nodes in systole.yaml.
+    if (options.nodes === 3)
+      for (const node of lab.allNodes())
+        for (const file of ["ha.cf", "authkeys", "haresources"]) node.remove(`/etc/ha.d/${file}`);
+    if (options.service === "haproxy") await startBackEnd(lab.clientHost);
     if (implementation === "systole") await runBefore(lab);
     const lasting = await LastingConnections.open(lab);
     const measurements: Measurement[] = [];
     const limitMs = monotonicMs() + RUN_LIMIT_MS;
     for (const measured of MEASURED) {
       if (monotonicMs() > limitMs) break;
+      // A majority decides among three nodes, and no ping node.
+      if (measured.id === "icmp-dropped" && options.nodes === 3) break;
       const one = await measureAct(lab, lasting, measured, implementation);
       measurements.push(one);
       // After an act that went wrong the next would measure the wreck.
@@ -206,7 +224,7 @@ async function measure(implementation: Implementation, fast: boolean): Promise<M
 /** As on a machine that starts again: when a daemon stops, it keeps its compiled code for the next one. */
 async function runBefore(lab: Lab): Promise<void> {
   await runAct(lab, act("cold-start"));
-  for (const name of ["cluster1", "master"] as const) await lab.node(name).stop();
+  for (const node of lab.allNodes().toReversed()) await node.stop();
 }
 
 async function measureAct(
@@ -220,7 +238,10 @@ async function measureAct(
     settleMs: SETTLE_MS[implementation],
     timeoutMs: TIMEOUT_MS[implementation],
   });
-  const users = usersBetween(lab, lasting, startMs, endMs);
+  // The former node may still serve a download, and the kept connection.
+  if (ok && measured.id !== "cold-start") await drained(lab, lasting);
+  const connectionsCut = lasting.cutBetween(startMs, monotonicMs()).length;
+  const users = { ...usersBetween(lab, lasting, startMs, endMs), connectionsCut };
   return {
     implementation,
     id: measured.id,
@@ -229,6 +250,17 @@ async function measureAct(
     twoHoldersMs,
     ...users,
   };
+}
+
+async function drained(lab: Lab, lasting: LastingConnections): Promise<void> {
+  await lasting.outlast(lab.holders.unchangedSinceMs());
+  const drains = ({ name, host }: LabNode<string>): boolean =>
+    holdsAddress(host.pid, CLUSTER_ADDRESS) && !lab.holders.now().includes(name);
+  await waitFor("the drain to end", () => !lab.allNodes().some(drains), {
+    timeoutMs: DRAIN_LIMIT_MS,
+    everyMs: 100,
+  });
+  await pause(SILENT_MS);
 }
 
 async function measureQuiet(

@@ -20,7 +20,7 @@ export const ACTS: readonly (Act & { readonly id: ActId })[] = [
     id: "cold-start",
     title: "cold start",
     perform: async (lab) => {
-      await Promise.all([lab.node("master").start(), lab.node("cluster1").start()]);
+      await Promise.all(lab.allNodes().map((node) => node.start()));
     },
     expected: () => "master",
   },

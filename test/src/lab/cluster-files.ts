@@ -3,6 +3,7 @@ import type { ViewFile } from "./host-view.js";
 
 export const MASTER = "10.10.180.221";
 export const CLUSTER1 = "10.10.180.222";
+export const THIRD = { name: "cluster2", address: "10.10.180.223" } as const;
 export const GATEWAY = "10.10.180.1";
 export const CLIENT = "10.10.180.50";
 export const CLUSTER_ADDRESS = "10.10.180.220";
@@ -83,8 +84,8 @@ export function page(node: NodeName): string {
   return node === "master" ? "this is master!\n" : "this is cluster1 !\n";
 }
 
-/** An nginx that uses only directories of the host. `user root`, because a user namespace has no other user. */
-export function nginxConf(): string {
+/** An nginx that uses only directories of the host. `user root`, because a user namespace has no other user. `directives` are for its server. */
+export function nginxConf(directives = ""): string {
   return `user root;
 worker_processes 1;
 pid /run/nginx.pid;
@@ -100,7 +101,7 @@ http {
   server {
     listen 80;
     root /var/www/html;
-    location /download { limit_rate 2m; }
+    ${directives}
   }
 }
 `;

@@ -1,4 +1,4 @@
-// The lab: two nodes, a gateway, a client and a switch, made of namespaces. Closing it leaves nothing behind.
+// The lab: two nodes, on request a third, a gateway, a client and a switch, made of namespaces. Closing it leaves nothing behind.
 import type { ChildProcess } from "node:child_process";
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -13,6 +13,7 @@ import {
   MASTER,
   NODE_NAMES,
   type NodeName,
+  THIRD,
   type Variant,
 } from "./cluster-files.js";
 import { HostView, type ViewFile } from "./host-view.js";
@@ -42,6 +43,8 @@ export interface LabOptions {
   readonly variant?: Variant;
   /** Files that replace the lab's own, by node; e.g. an example's `ha.cf`. */
   readonly files?: Readonly<Record<NodeName, readonly ViewFile[]>>;
+  /** The files of a third node, `cluster2`. Faults are only for the first two. */
+  readonly third?: readonly ViewFile[];
   /** How often the client sends a request and the holders of the address are recorded. Default 5 ms. */
   readonly clientIntervalMs?: number;
 }
@@ -57,6 +60,7 @@ export class Lab {
   private constructor(
     readonly directory: string,
     readonly nodes: Readonly<Record<NodeName, LabNode>>,
+    readonly third: LabNode<string> | undefined,
     readonly gateway: Host,
     readonly clientHost: Host,
     private readonly switchHost: Host,
@@ -97,39 +101,38 @@ export class Lab {
     };
     const switchHost = await start("switch");
     const programs = programsOf(options);
-    const makeNode = async (name: NodeName): Promise<LabNode> => {
-      const program = PROGRAMS[options.implementations?.[name] ?? options.implementation];
-      const view = new HostView({
-        labDir: directory,
-        hostName: name,
-        own: OWN_DIRECTORIES,
-        ownFiles: OWN_FILES,
-        inherit: [...new Set(programs.flatMap(({ inherit }) => inherit))],
-      });
-      const files = programs.flatMap((one) => one.files(name, options.variant ?? {}));
-      files.push(...(options.files?.[name] ?? []));
-      view.write([{ path: "/var/log/nginx/error.log", text: "" }, ...files]);
-      return new LabNode(name, await start(name, view.mounts()), view, program);
+    const makeNode = async <Name extends string>(
+      name: Name,
+      files: readonly ViewFile[],
+      first = options.implementation,
+    ) => {
+      const view = viewOf(directory, name, programs, files);
+      return new LabNode(name, await start(name, view.mounts()), view, PROGRAMS[first]);
     };
-    const master = await makeNode("master");
-    const cluster1 = await makeNode("cluster1");
+    const master = await makeNode("master", filesOf("master", options), options.implementations?.master);
+    const cluster1 = await makeNode(
+      "cluster1",
+      filesOf("cluster1", options),
+      options.implementations?.cluster1,
+    );
+    const third = options.third && (await makeNode(THIRD.name, options.third));
+    const nodes = [master, cluster1, ...(third ? [third] : [])];
     const gateway = await start("gateway");
     const client = await start("client");
     const network = await LabNetwork.build(switchHost, [
       { host: master.host, address: `${MASTER}/24` },
       { host: cluster1.host, address: `${CLUSTER1}/24` },
+      ...(third ? [{ host: third.host, address: `${THIRD.address}/24` }] : []),
       { host: gateway, address: `${GATEWAY}/24` },
       { host: client, address: `${CLIENT}/24` },
     ]);
-    for (const program of programs) {
-      for (const node of [master, cluster1]) await prepare(node, program, directory);
-    }
-    const watched = [master, cluster1].map(({ name, host }) => ({ name, host }));
+    for (const program of programs) for (const node of nodes) await prepare(node, program, directory);
     const answers = new AnswerLog(options.clientIntervalMs ?? 5);
-    const holders = new HolderLog(watched, CLUSTER_ADDRESS, options.clientIntervalMs);
+    const holders = new HolderLog(nodes, CLUSTER_ADDRESS, options.clientIntervalMs);
     const lab = new Lab(
       directory,
       { master, cluster1 },
+      third,
       gateway,
       client,
       switchHost,
@@ -144,6 +147,10 @@ export class Lab {
 
   node(name: NodeName): LabNode {
     return this.nodes[name];
+  }
+
+  allNodes(): readonly LabNode<string>[] {
+    return [this.nodes.master, this.nodes.cluster1, ...(this.third ? [this.third] : [])];
   }
 
   /** Pulls the cable: the node loses its carrier. */
@@ -246,7 +253,7 @@ export class Lab {
   }
 
   private hosts(): Host[] {
-    return [...NODE_NAMES.map((name) => this.nodes[name].host), this.gateway, this.clientHost];
+    return [...this.allNodes().map(({ host }) => host), this.gateway, this.clientHost];
   }
 
   private startClient(): void {
@@ -272,7 +279,24 @@ function programsOf(options: LabOptions): readonly ClusterProgram[] {
   return programs.toSorted((a, b) => Number(a.name === "heartbeat") - Number(b.name === "heartbeat"));
 }
 
-async function prepare(node: LabNode, program: ClusterProgram, directory: string): Promise<void> {
+function viewOf(
+  labDir: string,
+  hostName: string,
+  programs: readonly ClusterProgram[],
+  files: readonly ViewFile[],
+): HostView {
+  const inherit = [...new Set(programs.flatMap((one) => one.inherit))];
+  const view = new HostView({ labDir, hostName, own: OWN_DIRECTORIES, ownFiles: OWN_FILES, inherit });
+  view.write([{ path: "/var/log/nginx/error.log", text: "" }, ...files]);
+  return view;
+}
+
+function filesOf(name: NodeName, options: LabOptions): readonly ViewFile[] {
+  const files = programsOf(options).flatMap((one) => one.files(name, options.variant ?? {}));
+  return [...files, ...(options.files?.[name] ?? [])];
+}
+
+async function prepare(node: LabNode<string>, program: ClusterProgram, directory: string): Promise<void> {
   if (program.prepare === "") return;
   const script = `set -e\nREAL_VAR='${join(directory, node.name, "real/var")}'\n${program.prepare}`;
   await node.host.must(["bash", "-c", script]);

@@ -1,52 +1,77 @@
-// Records which lasting connections of users were cut: a download, and a connection on which a client asks again and again.
+// Records which lasting connections of users were cut: downloads, uploads, and kept connections on which a client asks again and again.
 import type { ChildProcess } from "node:child_process";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { CLUSTER_ADDRESS, NODE_NAMES } from "./cluster-files.js";
+import { CLUSTER_ADDRESS } from "./cluster-files.js";
 import type { Host } from "./host.js";
 import type { Lab } from "./lab.js";
 import { monotonicMs, waitFor } from "./wait.js";
 
+/** Four times what Linux buffers for one socket that sends. */
+export const DOWNLOAD_BYTES = 16_000_000;
+/** The client reads a download, and writes an upload, so slowly that it takes this long. */
+export const TRANSFER_MS = 4000;
+/** A command that makes the file to download on a node. */
+export const MAKE_DOWNLOAD = ["truncate", "-s", String(DOWNLOAD_BYTES), "/var/www/html/download"] as const;
+
+/** How many connections of each kind the client has at a time. */
+export interface Load {
+  readonly downloads: number;
+  readonly uploads: number;
+  readonly kept: number;
+  /** Between an answer and the next request on a kept connection. */
+  readonly pauseMs: number;
+  /** A connection that brings nothing for so long counts as cut. */
+  readonly silentMs: number;
+}
+
 /** A connection that broke. */
 export interface Cut {
   readonly kind: "cut";
-  readonly what: "download" | "kept";
-  /** The error of the client's system. "silent": nothing came for a second. */
+  readonly what: "download" | "upload" | "kept";
+  /** The error of the client's system, or "silent". */
   readonly how: string;
   /** When the client noticed it. */
   readonly atMs: number;
 }
 
-export type LastingEvent = { readonly kind: "begun"; readonly atMs: number } | Cut;
+interface TransferEvent {
+  readonly kind: "begun" | "ended";
+  readonly what: "download" | "upload";
+  readonly id: number;
+  readonly atMs: number;
+}
+
+export type LastingEvent = TransferEvent | Cut;
 
 const PROGRAM = fileURLToPath(new URL("../../dist/lab/lasting-client.js", import.meta.url));
-/** With the lab's nginx, which sends 2 MB a second, the download lasts eight seconds. */
-const DOWNLOAD_BYTES = 16_000_000;
-const BEGIN_WITHIN_MS = 3000;
+const TWO_CONNECTIONS: Load = { downloads: 1, uploads: 0, kept: 1, pauseMs: 10, silentMs: 1000 };
+const BEGIN_WITHIN_MS = 10_000;
+const END_WITHIN_MS = 30_000;
 
 export class LastingConnections {
-  private readonly events: LastingEvent[] = [];
+  private readonly transfers: TransferEvent[] = [];
+  private readonly cuts: Cut[] = [];
 
   private constructor(private readonly client: ChildProcess) {
     client.stdin?.on("error", () => undefined);
     if (client.stdout === null) return;
-    createInterface({ input: client.stdout }).on("line", (line) =>
-      this.events.push(JSON.parse(line) as LastingEvent),
-    );
+    createInterface({ input: client.stdout }).on("line", (line) => {
+      const event = JSON.parse(line) as LastingEvent;
+      if (event.kind === "cut") this.cuts.push(event);
+      else this.transfers.push(event);
+    });
   }
 
-  /** The client ends with the lab, or with `close`. */
-  static async open(lab: Lab, downloadBytes = DOWNLOAD_BYTES): Promise<LastingConnections> {
-    for (const name of NODE_NAMES) {
-      const path = "/var/www/html/download";
-      await lab.node(name).host.must(["truncate", "-s", String(downloadBytes), path]);
-    }
+  /** A download and a kept connection. The client ends with the lab, or with `close`. */
+  static async open(lab: Lab): Promise<LastingConnections> {
+    for (const { host } of lab.allNodes()) await host.must(MAKE_DOWNLOAD);
     return LastingConnections.from(lab.clientHost, CLUSTER_ADDRESS);
   }
 
   /** For nodes that have the file to download already. */
-  static from(client: Host, address: string, silentMs = 1000): LastingConnections {
-    const command = [process.execPath, PROGRAM, address, "/download", String(silentMs)];
+  static from(client: Host, address: string, load: Partial<Load> = {}): LastingConnections {
+    const command = [process.execPath, PROGRAM, address, JSON.stringify({ ...TWO_CONNECTIONS, ...load })];
     return new LastingConnections(client.spawn(command, ["pipe", "pipe", "inherit"]));
   }
 
@@ -58,17 +83,25 @@ export class LastingConnections {
   async downloadAgain(): Promise<void> {
     const sinceMs = monotonicMs();
     this.client.stdin?.write("\n");
-    await waitFor(
-      "a download to begin",
-      () => this.events.some(({ kind, atMs }) => kind === "begun" && atMs >= sinceMs),
-      { timeoutMs: BEGIN_WITHIN_MS },
-    );
+    const hasBegun = (): boolean =>
+      this.transfers.some(
+        ({ kind, what, atMs }) => kind === "begun" && what === "download" && atMs >= sinceMs,
+      );
+    await waitFor("a download to begin", hasBegun, { timeoutMs: BEGIN_WITHIN_MS });
+  }
+
+  /** Resolves to the kinds of the transfers that were under way at `atMs`, when each is complete or cut. Throws LabError when one goes on. */
+  async outlast(atMs: number): Promise<readonly string[]> {
+    const endOf = (id: number): number | undefined =>
+      this.transfers.find((one) => one.kind === "ended" && one.id === id)?.atMs;
+    const begun = this.transfers.filter((one) => one.kind === "begun" && one.atMs <= atMs);
+    const haveEnded = (): boolean => begun.every(({ id }) => endOf(id) !== undefined);
+    await waitFor("the transfers to end", haveEnded, { timeoutMs: END_WITHIN_MS, everyMs: 50 });
+    return begun.filter(({ id }) => (endOf(id) ?? 0) > atMs).map(({ what }) => what);
   }
 
   /** The connections whose cut the client noticed between the two times. */
   cutBetween(fromMs: number, toMs: number): readonly Cut[] {
-    return this.events.filter(
-      (event): event is Cut => event.kind === "cut" && event.atMs >= fromMs && event.atMs <= toMs,
-    );
+    return this.cuts.filter(({ atMs }) => atMs >= fromMs && atMs <= toMs);
   }
 }

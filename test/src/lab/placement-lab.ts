@@ -122,10 +122,10 @@ export class PlacementLab<Name extends string> {
     await waitFor(what, isSo, { timeoutMs: PATIENCE_MS, everyMs: 200, describe });
   }
 
-  /** Requests the page at `address` every 10 ms until the lab is closed. Returns the attempts, a list that grows. */
-  askAlways(address: string): readonly Attempt[] {
+  /** Requests the page at `address` every 10 ms until `stopAsking`, or until the lab is closed. Returns the attempts, a list that grows. */
+  askAlways(address: string, timeoutMs = 2000): readonly Attempt[] {
     const attempts: Attempt[] = [];
-    const command = [process.execPath, CLIENT_PROGRAM, address, "10", "2000"];
+    const command = [process.execPath, CLIENT_PROGRAM, address, "10", String(timeoutMs)];
     const user = this.client.spawn(command, ["pipe", "pipe", "inherit"]);
     this.users.push(user);
     if (user.stdout !== null)
@@ -133,6 +133,10 @@ export class PlacementLab<Name extends string> {
         attempts.push(JSON.parse(line) as Attempt),
       );
     return attempts;
+  }
+
+  stopAsking(): void {
+    for (const user of this.users.splice(0)) user.stdin?.end();
   }
 
   /** Runs a `systole` command on a node and returns its output. Throws LabError when it fails. */
@@ -147,7 +151,7 @@ export class PlacementLab<Name extends string> {
 
   /** Ends every process and removes every file. Throws LabError when something is left. */
   async close(): Promise<void> {
-    for (const user of this.users) user.stdin?.end();
+    this.stopAsking();
     const hosts = [...[...this.nodes.values()].map(({ host }) => host), ...this.others.toReversed()];
     const survivors = (await Promise.all(hosts.map((host) => host.close()))).flat();
     rmSync(this.directory, { recursive: true, force: true });

@@ -70,8 +70,7 @@ const heartbeat: ClusterProgram = {
  * The interval with which keepalived declares a silent master dead (after 3.61 intervals, skew included) when `deadtime` ends for the
  * others.
  */
-function keepalivedConf(node: NodeName, variant: Variant): string {
-  const isMaster = node === "master";
+export function keepalivedConf(node: string, variant: Variant): string {
   const intervalSeconds = (0.28 * (variant.deadtimeSeconds ?? 1)).toFixed(2);
   return `global_defs {
   vrrp_version 3
@@ -81,7 +80,7 @@ vrrp_instance VI {
   state BACKUP
   interface eth0
   virtual_router_id 51
-  priority ${isMaster ? "150" : "100"}
+  priority ${{ master: 150, cluster1: 100 }[node] ?? 50}
   advert_int ${intervalSeconds}
   virtual_ipaddress {
     ${CLUSTER_ADDRESS}/24 dev eth0
@@ -100,8 +99,8 @@ const keepalived: ClusterProgram = {
     ...viewFiles(node, nodeFiles(node)),
     { path: "/etc/keepalived/keepalived.conf", text: keepalivedConf(node, variant) },
   ],
-  // keepalived moves only the address: nginx runs on both nodes all the time.
-  prepare: "nginx >/dev/null 2>&1",
+  // keepalived moves only the address: the service runs on all nodes all the time.
+  prepare: "C=/etc/haproxy/haproxy.cfg; if [ -e $C ]; then haproxy -D -f $C; else nginx; fi >/dev/null 2>&1",
   isDaemon: (one) => one.program === "keepalived",
   isMain: (one) => one.program === "keepalived",
   logs: ["/var/log/daemon.log"],
@@ -113,6 +112,7 @@ export const PROGRAMS: Readonly<Record<Implementation, ClusterProgram>> = { syst
 export const OWN_DIRECTORIES = [
   "/etc/ha.d",
   "/etc/nginx",
+  "/etc/haproxy",
   "/etc/keepalived",
   "/var/lib/systole",
   "/var/cache/systole",

@@ -3,6 +3,7 @@ import { randomUUID } from "node:crypto";
 import { nginxConf } from "./cluster-files.js";
 import type { ViewFile } from "./host-view.js";
 import { sendSignal } from "./host.js";
+import { MAKE_DOWNLOAD } from "./lasting-connections.js";
 import { PlacementLab } from "./placement-lab.js";
 import { LAUNCHER } from "./programs.js";
 import { LabError } from "./wait.js";
@@ -26,7 +27,7 @@ for name in reboot shutdown systemctl apt apt-get dpkg unattended-upgrade needs-
 done
 mount --bind ${PROGRAMS} /usr/local/sbin
 mount --bind ${BOOT_ID} /proc/sys/kernel/random/boot_id
-truncate -s 8000000 /var/www/html/download`;
+${MAKE_DOWNLOAD.join(" ")}`;
 
 export function program(name: string, script: string): ViewFile {
   return { path: `${PROGRAMS}/${name}`, text: `#!/bin/sh\n${script}\n`, mode: 0o755 };

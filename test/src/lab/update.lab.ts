@@ -54,7 +54,7 @@ function withCluster(names: readonly Name[], files: typeof HEARTBEAT_FILES): voi
 /** What users lose during `work`: requests on new connections, downloads, and a kept connection. */
 async function lossesDuring(work: () => Promise<void>): Promise<readonly unknown[]> {
   const attempts = cluster.lab.askAlways(WEB);
-  const lasting = LastingConnections.from(cluster.lab.client, WEB, SILENT_MS);
+  const lasting = LastingConnections.from(cluster.lab.client, WEB, { silentMs: SILENT_MS });
   try {
     await until("the first answers", () => attempts.length > 100);
     await lasting.downloadAgain();
@@ -62,8 +62,7 @@ async function lossesDuring(work: () => Promise<void>): Promise<readonly unknown
     await pause(SILENT_MS);
   } finally {
     lasting.close();
-    for (const { pid, commandLine } of cluster.lab.client.processes())
-      if (commandLine.includes("/client.js")) process.kill(pid);
+    cluster.lab.stopAsking();
   }
   process.stdout.write(`${attempts.length} requests\n`);
   expect(attempts.some(({ answeredBy }) => answeredBy === "bravo")).toBe(true);

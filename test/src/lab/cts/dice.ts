@@ -33,11 +33,10 @@ export class Dice {
   }
 }
 
-/** SYSTOLE_CTS_SEED, or else a random seed. */
-export function seedOfRun(): number {
-  const given = process.env.SYSTOLE_CTS_SEED;
+/** The seed in this environment variable, or else a random one. */
+export function seedOfRun(variable = "SYSTOLE_CTS_SEED"): number {
+  const given = process.env[variable];
   const seed = given === undefined ? Math.floor(Math.random() * 2 ** 31) : Number(given);
-  if (!Number.isSafeInteger(seed) || seed < 0)
-    throw new Error(`SYSTOLE_CTS_SEED=${given}: a number from 0 on`);
+  if (!Number.isSafeInteger(seed) || seed < 0) throw new Error(`${variable}=${given}: a number from 0 on`);
   return seed;
 }

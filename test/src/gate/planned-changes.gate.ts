@@ -1,0 +1,13 @@
+// A few cells of the table of planned changes, others in each run. SYSTOLE_CELLS_SEED repeats a choice.
+import { declareCells } from "../lab/changes/declare-cells.js";
+import { cellName, table } from "../lab/changes/table.js";
+import { Dice, seedOfRun } from "../lab/cts/dice.js";
+
+const CELLS = 3;
+
+const seed = seedOfRun("SYSTOLE_CELLS_SEED");
+const all = table();
+const drawn = new Dice(seed, "planned changes").shuffled(all).slice(0, CELLS);
+process.stdout.write(`SYSTOLE_CELLS_SEED=${seed}: ${drawn.map(cellName).join(", ")}\n`);
+
+declareCells(all.filter((cell) => drawn.includes(cell)));

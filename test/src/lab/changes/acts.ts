@@ -1,0 +1,101 @@
+// The acts of the table of planned changes. Each finds the cluster at home, where alpha serves.
+import { LabError, waitFor } from "../wait.js";
+import type { Cluster } from "./cluster.js";
+import { DRAIN_SECONDS } from "./setup-files.js";
+import type { Cell } from "./table.js";
+
+export interface Act {
+  /** Before the users come. */
+  readonly prepare?: (cluster: Cluster) => Promise<unknown>;
+  readonly perform: (cluster: Cluster) => Promise<unknown>;
+  /** Who serves afterwards. `back`: alpha, after another node. `still`: alpha, all the time. */
+  readonly servedBy: "bravo" | "another" | "back" | "still" | "nobody";
+  /** After the users have left. Daemons that have ended are started anyway. */
+  readonly undo?: (cluster: Cluster) => Promise<unknown>;
+}
+
+const END_WITHIN_MS = (DRAIN_SECONDS + 20) * 1000;
+
+async function shutDown(cluster: Cluster, name: Cluster["names"][number]): Promise<void> {
+  const code = await cluster.lab.node(name).stop(END_WITHIN_MS);
+  if (code !== 0) throw new LabError(`the daemon of ${name} ended with ${code} after SIGTERM`);
+}
+
+async function endAlphaBy(cluster: Cluster, ...command: Parameters<Cluster["systole"]>): Promise<void> {
+  await cluster.systole(...command);
+  const hasEnded = (): boolean => !cluster.lab.node("alpha").isLaunched();
+  await waitFor("the daemon of alpha to end", hasEnded, { timeoutMs: END_WITHIN_MS, everyMs: 100 });
+}
+
+const hasPlacement = ({ setup }: Cluster): boolean => setup.rules === "placement";
+
+function clear(cluster: Cluster): Promise<void> {
+  return cluster.systole("alpha", hasPlacement(cluster) ? "clear" : "takeover");
+}
+
+export const ACTS: Readonly<Record<Cell["act"], Act>> = {
+  move: {
+    perform: (cluster) => cluster.systole("alpha", "move", cluster.group, "bravo"),
+    servedBy: "bravo",
+    undo: clear,
+  },
+  ban: {
+    perform: (cluster) => cluster.systole("bravo", "ban", cluster.group, "alpha"),
+    servedBy: "another",
+    undo: clear,
+  },
+  standby: {
+    perform: (cluster) =>
+      cluster.systole("alpha", ...(hasPlacement(cluster) ? ["node", "standby"] : ["standby"])),
+    servedBy: "another",
+    undo: (cluster) =>
+      cluster.systole("alpha", ...(hasPlacement(cluster) ? ["node", "online"] : ["takeover"])),
+  },
+  failback: {
+    prepare: async (cluster) => {
+      await shutDown(cluster, "alpha");
+      await cluster.atRest(({ owner }) => owner !== "alpha");
+    },
+    perform: (cluster) => cluster.lab.node("alpha").start(),
+    servedBy: "back",
+  },
+  stop: { perform: (cluster) => endAlphaBy(cluster, "alpha", "stop"), servedBy: "another" },
+  shutdown: { perform: (cluster) => shutDown(cluster, "alpha"), servedBy: "another" },
+  update: {
+    perform: (cluster) => cluster.systole("alpha", "update", "--local", "--reboot", "never", "--", "true"),
+    servedBy: "back",
+  },
+  apply: {
+    perform: (cluster) => cluster.reconfigure({ home: "bravo" }),
+    servedBy: "bravo",
+    undo: (cluster) => cluster.reconfigure({}),
+  },
+  constraint: {
+    prepare: async (cluster) => {
+      await cluster.reconfigure({ hasAnchor: true });
+      await cluster.comeHome();
+    },
+    perform: (cluster) => cluster.systole("alpha", "move", "anchor", "bravo"),
+    servedBy: "bravo",
+    undo: async (cluster) => {
+      await clear(cluster);
+      await cluster.reconfigure({});
+    },
+  },
+  "restart-daemon": { perform: (cluster) => cluster.systole("alpha", "restart-daemon"), servedBy: "still" },
+  kill: {
+    perform: async (cluster) => {
+      await cluster.lab.node("alpha").killHard();
+      await cluster.lab.node("alpha").start();
+    },
+    servedBy: "still",
+  },
+  "stop-all": {
+    perform: (cluster) => Promise.all(cluster.names.map((name) => shutDown(cluster, name))),
+    servedBy: "nobody",
+  },
+  "node-delete": {
+    perform: (cluster) => endAlphaBy(cluster, "bravo", "node", "delete", "alpha"),
+    servedBy: "another",
+  },
+};

@@ -1,0 +1,164 @@
+// The files of a cluster in the table of planned changes: its configuration, and its service.
+import { fileURLToPath } from "node:url";
+import { nginxConf } from "../cluster-files.js";
+import { haproxyFile, WEB_SERVER } from "../haproxy.js";
+import type { ViewFile } from "../host-view.js";
+import type { Setup } from "./table.js";
+
+export const WEB = "10.10.180.20";
+export const NODES = { alpha: "10.10.180.11", bravo: "10.10.180.12", charlie: "10.10.180.13" } as const;
+export type Name = keyof typeof NODES;
+
+/** Twice as long as a transfer of the client takes. */
+export const DRAIN_SECONDS = 9;
+/** A busy machine needs some seconds to start a daemon in place of a killed one. */
+const DEADTIME_SECONDS = 10;
+/** With the drain, `keepalive_requests` is cut down to less than a third of its default. */
+const KEEPALIVE_REQUESTS = 200;
+
+/** Covers the directory of OCF agents on the nodes. */
+export const OCF_DIRECTORY = "/var/www/ocf";
+export const ROLE_FILE = "/run/role";
+export const DATABASE = fileURLToPath(new URL("../../../dist/lab/changes/database.js", import.meta.url));
+
+/** How the configuration differs from the first one. */
+export interface Edit {
+  /** The node that is preferred. */
+  readonly home?: Name;
+  /** There is a group `anchor`, which the service must follow. */
+  readonly hasAnchor?: boolean;
+}
+
+export function namesOf({ nodes }: Setup): readonly Name[] {
+  return nodes === "two-nodes" ? ["alpha", "bravo"] : ["alpha", "bravo", "charlie"];
+}
+
+export function isPromotable({ service }: Setup): boolean {
+  return service === "promotable" || service === "database";
+}
+
+export function configurationFiles(setup: Setup, edit: Edit = {}): readonly ViewFile[] {
+  const isHeartbeats = setup.rules === "heartbeat-files";
+  const yaml = [
+    ...(isHeartbeats ? [] : [...clusterLines(setup), ...groupLines(setup, edit)]),
+    `addresses: { drain: ${DRAIN_SECONDS}s }`,
+    "defaults: { monitor: { every: 2s } }",
+    ...(setup.frames === "sealed" ? ["security: { mode: enforce }"] : []),
+    ...RESOURCES[setup.service],
+  ];
+  const main = { path: "/etc/ha.d/systole.yaml", text: `${yaml.join("\n")}\n` };
+  if (!isHeartbeats)
+    return [main, { path: "/etc/ha.d/cluster.key", text: "a-key-of-this-test\n", mode: 0o600 }];
+  const times = `keepalive 300ms\ndeadtime ${DEADTIME_SECONDS}\ninitdead 30`;
+  return [
+    main,
+    {
+      path: "/etc/ha.d/ha.cf",
+      text: `${times}\nbcast eth0\nauto_failback on\nnode ${namesOf(setup).join(" ")}\n`,
+    },
+    { path: "/etc/ha.d/authkeys", text: "auth 1\n1 sha1 a-key-of-this-test\n", mode: 0o600 },
+    { path: "/etc/ha.d/haresources", text: `${edit.home ?? "alpha"} ${WEB}/24/eth0 ${setup.service}\n` },
+  ];
+}
+
+/** Three nodes with placement have a majority, as `systole init` writes them. */
+function clusterLines(setup: Setup): readonly string[] {
+  const hasMajority = setup.nodes === "three-nodes" && setup.rules === "placement";
+  return [
+    "cluster: shop",
+    `policy: ${setup.rules === "placement" ? "placement" : "haresources"}`,
+    `timings: { keepalive: 300ms, deadtime: ${DEADTIME_SECONDS}s, initdead: 30s }`,
+    "nodes:",
+    ...namesOf(setup).map((name) => `  ${name}: { address: ${NODES[name]} }`),
+    "media: [{ unicast: { interface: eth0 } }]",
+    "authentication: { method: sha1, key: { file: cluster.key } }",
+    ...(hasMajority ? ["quorum: [majority]", "plugins: [{ use: quorum-majority }]"] : []),
+  ];
+}
+
+function groupLines(setup: Setup, { home = "alpha", hasAnchor = false }: Edit): readonly string[] {
+  const address = `${WEB}/24/eth0`;
+  const place = `prefer: [${home}], failback: auto`;
+  const [groups, constraints] = isPromotable(setup)
+    ? [
+        [`db: { resources: [store], promotable: {} }`, `web: { resources: [${address}], ${place} }`],
+        ["{ together: [db, web], role: promoted }", "{ start: web, after: db, role: promoted }"],
+      ]
+    : setup.service === "clone"
+      ? [
+          ["proxy: { resources: [nginx], clone: {} }", `web: { resources: [${address}], ${place} }`],
+          ["{ together: [proxy, web] }", "{ start: web, after: proxy }"],
+        ]
+      : [[`web: { resources: [${address}, ${setup.service}], ${place} }`], []];
+  if (hasAnchor) {
+    groups.push(`anchor: { resources: [10.10.180.21/24/eth0], ${place} }`);
+    constraints.push("{ together: [anchor, web] }");
+  }
+  return [
+    "groups:",
+    ...groups.map((line) => `  ${line}`),
+    ...(constraints.length === 0 ? [] : [`constraints: [${constraints.join(", ")}]`]),
+  ];
+}
+
+const RESOURCES: Readonly<Record<Setup["service"], readonly string[]>> = {
+  nginx: [],
+  haproxy: [],
+  clone: [],
+  script: ["resources: { script: { handover: true } }"],
+  promotable: ['resources: { store: { agent: "ocf:lab:store", handover: true } }'],
+  database: ['resources: { store: { agent: "ocf:lab:store" } }'],
+};
+
+export function serviceFiles({ service }: Setup, node: Name): readonly ViewFile[] {
+  const page = { path: "/var/www/html/index.html", text: `this is ${node}!\n` };
+  if (service === "haproxy") return [page, haproxyFile(node)];
+  if (service === "script") return [page, { path: "/etc/ha.d/resource.d/script", text: SCRIPT, mode: 0o755 }];
+  if (service === "nginx" || service === "clone") {
+    const directives = `keepalive_requests ${KEEPALIVE_REQUESTS};\n    location = /upload { dav_methods PUT; client_max_body_size 0; }`;
+    return [page, { path: "/etc/nginx/nginx.conf", text: nginxConf(directives) }];
+  }
+  const text = promotableAgent(service === "database" ? `${DATABASE} serve ${WEB}` : `${WEB_SERVER} 80`);
+  return [page, { path: `${OCF_DIRECTORY}/lab/store`, text, mode: 0o755 }];
+}
+
+/** Shell functions for a server on port 80. Its end is abrupt, so that one that comes too early is noticed. */
+function serverFunctions(program: string): string {
+  return `runs() { [ -n "$(ss -Htl 'sport = :80')" ]; }
+begin() {
+  runs || { setsid ${process.execPath} ${program} </dev/null >>/var/log/server.log 2>&1 & echo $! > /run/server.pid; }
+  for _ in $(seq 400); do runs && return; sleep 0.05; done; exit 1
+}
+end() {
+  runs && kill -9 "$(cat /run/server.pid)"
+  for _ in $(seq 400); do runs || return 0; sleep 0.05; done; exit 1
+}`;
+}
+
+const SCRIPT = `#!/bin/sh
+${serverFunctions(`${WEB_SERVER} 80`)}
+case $1 in
+start) begin ;;
+stop) end ;;
+status) if runs; then echo running; else echo stopped; exit 3; fi ;;
+esac
+`;
+
+/** Its demotion takes as long as a database needs to send its last rows. */
+function promotableAgent(program: string): string {
+  const actions = ["start", "stop", "monitor", "promote", "demote"].map(
+    (name) => `<action name="${name}" timeout="30s"/>`,
+  );
+  return `#!/bin/sh
+${serverFunctions(program)}
+become() { echo "$1" > ${ROLE_FILE}.new; mv ${ROLE_FILE}.new ${ROLE_FILE}; }
+case $1 in
+meta-data) echo '<resource-agent name="store"><shortdesc>lab</shortdesc><parameters/><actions>${actions.join("")}</actions></resource-agent>' ;;
+start) become standby; begin; crm_master -v 10 ;;
+stop) end; become stopped ;;
+promote) become primary ;;
+demote) become demoting; sleep 1; become standby ;;
+monitor) runs || exit 7; [ "$(cat ${ROLE_FILE})" = standby ] || exit 8 ;;
+esac
+`;
+}
