@@ -32,8 +32,8 @@ export type Value = Cell[keyof Cell];
 export const IMPOSSIBLE: readonly { these: readonly Value[]; those: readonly Value[]; because: string }[] = [
   {
     these: ["heartbeat-files", "home-rule"],
-    those: ["clone", "promotable", "database", "constraint"],
-    because: "clones, promotion and constraints need the policy placement",
+    those: ["clone", "promotable", "database", "ban", "constraint"],
+    because: "clones, promotion, bans and constraints need the policy placement",
   },
 ];
 
