@@ -92,7 +92,10 @@ function groupLines(setup: Setup, { home = "alpha", hasAnchor = false }: Edit): 
       : [[`web: { resources: [${address}, ${setup.service}], ${place} }`], []];
   if (hasAnchor) {
     groups.push(`anchor: { resources: [10.10.180.21/24/eth0], ${place} }`);
-    constraints.push("{ together: [anchor, web] }");
+    // A primary cannot follow a group, but it is chosen where its followers want to be.
+    constraints.push(
+      isPromotable(setup) ? "{ together: [db, anchor], role: promoted }" : "{ together: [anchor, web] }",
+    );
   }
   return [
     "groups:",
