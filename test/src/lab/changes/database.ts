@@ -38,7 +38,8 @@ function serve(): void {
   }).listen(80);
 }
 
-async function replicate(): Promise<never> {
+/** Calls `caughtUp` when it has the rows of the primary, or has found none. */
+async function replicate(caughtUp: () => void): Promise<never> {
   for (;;) {
     await after(REPLICATE_EVERY_MS);
     if (role() !== "standby") continue;
@@ -47,10 +48,12 @@ async function replicate(): Promise<never> {
     createInterface({ input: socket })
       .on("error", () => undefined)
       .on("line", (line) => {
-        if (line.startsWith("[") && line.endsWith("]") && role() === "standby")
-          rows = JSON.parse(line) as string[];
+        if (!line.startsWith("[") || !line.endsWith("]") || role() !== "standby") return;
+        rows = JSON.parse(line) as string[];
+        caughtUp();
       });
     await once(socket, "close").catch(() => undefined);
+    caughtUp();
   }
 }
 
@@ -83,6 +86,7 @@ async function write(): Promise<void> {
 
 if (task === "write") await write();
 else {
+  // The agent waits for the port before it gives this copy a score, so a copy that lacks rows is not promoted.
+  await new Promise<void>((resolve) => void replicate(resolve));
   serve();
-  await replicate();
 }
