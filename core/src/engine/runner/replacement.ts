@@ -76,6 +76,7 @@ export class Replacement {
 
   /** Some resources run, and the others are addresses that a change removes or adds. */
   changesOnlyAddresses(): boolean {
+    if (!this.isUnderWay() && this.untried.size === 0) return false;
     const changing = this.members.filter((member) => !member.isStarted());
     const isChanged = (member: Member): boolean => this.replaces(member) || this.untried.has(member.name);
     if (changing.length === 0 || changing.length === this.members.length) return false;
