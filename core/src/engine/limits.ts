@@ -26,7 +26,7 @@ export const LIMITS = {
   stopRetries: 10,
   stopRetryMs: 1000,
   stuckStopRetryMs: 30_000,
-  /** In a planned change, the old node waits at most this long for the new one to prepare the group, and again to start it. */
+  /** In a planned change, the old node waits at most this long for the new one to prepare the group, beyond the time limits of its starts, and again to start it. */
   handoverMs: 60_000,
   /** A node that leaves waits at most this long for the coordinator to give its groups to other nodes. */
   claimMs: 5000,

@@ -99,7 +99,7 @@ export interface ResourceAgent {
   announce?(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult>;
   /**
    * Prepares a stopped resource so that it starts quickly later. It may run, but must not serve users, and `status` still returns `stopped`. `stop`
-   * ends this too. A failure is harmless. Only with `supports.warm`, or for a planned move with `supports.handover`.
+   * ends this too. A failure is harmless, except that it calls off a planned move to this node. Only with `supports.warm` or `supports.handover`.
    */
   warm?(resource: ResourceSpec, signal: AbortSignal, options?: OperationOptions): Promise<OperationResult>;
   /**

@@ -1,7 +1,7 @@
 // Planned moves of a group whose resources can run on two nodes: the next node prepares them first, and the last one ends them after the move.
 import { beforeEach, describe, expect, it } from "vitest";
 import type { GroupSpec } from "@systole/core/ports";
-import { longestMs, SimulatedCluster, twoServe } from "./simulated-cluster.js";
+import { longestMs, nobodyServes, SimulatedCluster, twoServe } from "./simulated-cluster.js";
 
 const GROUP: GroupSpec = {
   key: "10.0.0.1",
@@ -79,12 +79,22 @@ describe("a planned move", () => {
     expect(all.indexOf("cluster1 stop nginx")).toBeGreaterThan(all.indexOf("master start nginx"));
   });
 
-  it("does not wait for a resource that cannot be prepared", () => {
+  it("is called off if a service cannot be prepared", () => {
     cluster.failures.set("cluster1 nginx warm", { ok: false, kind: "error", reason: "no such file" });
-    cluster.request("master", "standby");
-    cluster.until(() => isServedBy("cluster1"), SOON_MS, "the group has moved");
+    const id = cluster.request("master", "standby");
     cluster.run(SOON_MS);
-    expect(idle()).toEqual([]);
+    expect([cluster.answers.get(id)?.ok, idle()]).toEqual([false, []]);
+    expect(moves().filter((line) => line.startsWith("master"))).toEqual([]);
+  });
+
+  it.each([
+    ["an address", "10.0.0.1", () => void cluster.request("master", "standby")],
+    ["a service, if the last node leaves", "nginx", () => cluster.stop("master")],
+  ])("goes on without %s that cannot be prepared", (_name, resource, request) => {
+    cluster.failures.set(`cluster1 ${resource} warm`, { ok: false, kind: "error", reason: "no such file" });
+    request();
+    expect(longestMs(cluster, 3 * SOON_MS, nobodyServes)).toBeLessThan(50);
+    expect([cluster.serving(), idle()]).toEqual([["cluster1"], []]);
   });
 
   it("stops everything first, in order, if the last node cannot keep the address without answering for it", () => {

@@ -20,7 +20,8 @@
 // 3. Whatever serves the connections of an address, in its group or in a bound one, runs until that address has drained.
 // 4. No node prepares an address while the primary that it belongs to may still be promoted elsewhere: it would capture the replication.
 // 5. A node that leaves prepares nothing, and gives up what it has prepared. An isolated node cuts.
-// 6. Every wait for another node has a time limit, after which the group stops in the ordinary way.
+// 6. The old node releases nothing to a node on which a service has failed to start, unless no other node can take the group.
+// 7. Every wait for another node has a time limit, after which the group stops in the ordinary way.
 import type { GroupMember, PolicyOutput } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import { because, type Reason } from "../reason.js";
@@ -76,22 +77,24 @@ export class PlannedChanges {
     const { handover } = runner;
     const { nowMs } = world;
     const stage = this.nextStage(group, decision, world);
-    const isNew = stage !== handover.stage;
+    const isNew = stage !== handover.stage || (stage === "offered" && handover.to !== group.claim.owner);
     if (isNew) {
       this.#underWay.add(group);
-      runner.enter(stage, group.claim.owner, nowMs + limitOf(stage), nowMs);
+      runner.enter(stage, group.claim.owner, nowMs + limitOf(stage, group, world), nowMs);
     }
     handover.drain(stage === "draining" || this.servesDrain(group));
     if (stage === "none" && !isNew) return decision;
     // Other groups may wait for this stage, so everything is decided again at once.
     const untilMs = handover.untilMs > nowMs ? handover.untilMs : Infinity;
-    const againAtMs = isNew ? nowMs : Math.min(untilMs, decision.againAtMs ?? Infinity);
+    const nextMs = Math.min(untilMs, forgiveFailure(group, nowMs), decision.againAtMs ?? Infinity);
+    const againAtMs = isNew ? nowMs : nextMs;
     return { ...decisionIn(stage, group, decision), againAtMs };
   }
 
   /** Bound groups count as prepared together, so that the old node releases them together. */
   prepared(): readonly string[] {
-    const isPrepared = (group: GroupClaim): boolean => group.runner.handover.isPrepared();
+    const isPrepared = ({ runner }: GroupClaim): boolean =>
+      runner.handover.isPrepared() && runner.startFailure === undefined;
     const isLagging = (group: GroupClaim): boolean =>
       group.runner.handover.isIn("invited", "preparing") && !group.runningHere() && !isPrepared(group);
     return [...this.#underWay]
@@ -183,11 +186,32 @@ export class PlannedChanges {
   }
 }
 
-function limitOf(stage: Stage): number {
-  if (stage === "awaiting-claim") return LIMITS.claimMs;
-  if (stage === "offered" || stage === "released") return LIMITS.handoverMs;
-  // The new node outwaits both stages of the old one.
-  return stage === "preparing" ? 2 * LIMITS.handoverMs : Infinity;
+function limitOf(stage: Stage, { runner: { handover } }: GroupClaim, { leaving }: World): number {
+  switch (stage) {
+    case "awaiting-claim":
+      return LIMITS.claimMs;
+    // Whatever stops the daemon has a time limit of its own.
+    case "offered":
+      return LIMITS.handoverMs + (leaving ? 0 : handover.longestPreparationMs());
+    case "released":
+      return LIMITS.handoverMs;
+    // The new node outwaits both stages of the old one.
+    case "preparing":
+      return 2 * LIMITS.handoverMs + handover.longestPreparationMs();
+    default:
+      return Infinity;
+  }
+}
+
+/**
+ * A service that cannot be prepared counts as a failed start, so that the claim goes to another node while the old one still serves. If no node gets
+ * it in time, the move goes on, because the service may start once it has stopped elsewhere. Returns when to decide again.
+ */
+function forgiveFailure(group: GroupClaim, nowMs: number): number {
+  if (group.failedAtMs === undefined || !group.runner.handover.isIn("invited", "preparing")) return Infinity;
+  const atMs = group.failedAtMs + LIMITS.claimMs;
+  if (nowMs >= atMs) group.forgetFailure();
+  return Math.max(atMs, nowMs);
 }
 
 function decisionIn(stage: Stage, { claim, runner }: GroupClaim, decision: Decision): Decision {
@@ -237,7 +261,7 @@ function ownObstacle({ spec, claim, runner: { handover } }: GroupClaim, world: W
   if (report !== undefined && report.prepared === undefined)
     return `the version of Systole on ${owner} cannot prepare it`;
   if (world.nowMs < handover.untilMs) return undefined;
-  if (handover.isIn("offered")) return `${owner} has not prepared it within ${LIMITS.handoverMs / 1000} s`;
+  if (handover.isIn("offered")) return `${owner} has not prepared it in time`;
   return handover.isIn("awaiting-claim") && owner === world.self
     ? `no other node was given it within ${LIMITS.claimMs / 1000} s`
     : undefined;

@@ -4,7 +4,15 @@ import { type GroupReport, sameClaim } from "../ownership/claim-report.js";
 import { because } from "../reason.js";
 import { ownerGone, takeoverBlocker } from "../ownership/decide.js";
 import type { GroupClaim, GroupFacts, NextClaim } from "../ownership/group-claim.js";
-import { heardElsewhere, isJoining, isLive, isReady, peerOf, type World } from "../ownership/world.js";
+import {
+  heardElsewhere,
+  isJoining,
+  isLive,
+  isReady,
+  type Peer,
+  peerOf,
+  type World,
+} from "../ownership/world.js";
 import { promotedBy } from "./copies.js";
 import type {
   FailureRecord,
@@ -99,7 +107,7 @@ function standingOf(name: string, world: World, { modes }: ClusterRecord): NodeS
   return heardElsewhere(name, world) === undefined ? "lost" : "unreachable";
 }
 
-/** Returns the node that owns the group, or the one on which it cannot be stopped. */
+/** Returns the node that has the group, or the one on which it cannot be stopped. */
 function runningOf(
   group: GroupClaim,
   stuckOn: string | undefined,
@@ -110,11 +118,20 @@ function runningOf(
   if (promotedBy(spec.key) !== undefined) return [];
   const name = spec.copyOf ?? spec.key;
   const instance = spec.copyOf === undefined ? 0 : world.order.indexOf(spec.home);
-  const node = stuckOn ?? claim.owner;
+  const node = stuckOn ?? offeredBy(group, world) ?? claim.owner;
   if (node === undefined || isDownInMaintenance(group, node, world, record)) return [];
   const isPromoted = promotions.some((one) => promotedBy(one.spec.key) === name && one.claim.owner === node);
   const condition = stuckOn === undefined ? {} : ({ condition: "stuck" } as const);
   return [{ group: name, instance, node, role: isPromoted ? "promoted" : "started", ...condition }];
+}
+
+/** The node that still serves a group while its owner prepares it. The move is called off if its reason ends meanwhile. */
+function offeredBy(group: GroupClaim, { self, peers }: World): string | undefined {
+  if (group.runner.handover.isIn("offered")) return self;
+  const { key } = group.spec;
+  const offers = ({ report }: Peer): boolean =>
+    report?.moves?.has(key) === true && report.groups.get(key)?.state === "started";
+  return peers.find((peer) => isLive(peer) && offers(peer))?.name;
 }
 
 /** A node in maintenance starts nothing. A group that it owns and does not run, because its daemon has restarted, can run elsewhere. */

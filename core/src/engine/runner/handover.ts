@@ -97,12 +97,25 @@ export class Handover {
     return this.isWhole() && this.members.some(({ isAddress }) => !isAddress);
   }
 
-  /** Also true when an agent could not prepare its resource: the move does not wait for it. */
+  /** Also true when an agent could not prepare its resource: the move does not wait for an address. */
   isPrepared(): boolean {
     return (
       this.stage === "preparing" &&
       this.members.every(({ state }) => state === "stopped") &&
       this.able().every(({ prepared }) => prepared)
+    );
+  }
+
+  /** The time that the services may take to start. */
+  longestPreparationMs(): number {
+    const services = this.able().filter(({ isAddress }) => !isAddress);
+    return services.reduce((sum, member) => sum + this.operation.timeoutOf(member, "start"), 0);
+  }
+
+  /** The resource is a service, and all before it are there, so it should have been able to start. */
+  couldStart(member: Member): boolean {
+    return (
+      !member.isAddress && this.members.slice(0, this.members.indexOf(member)).every(({ isIdle }) => isIdle)
     );
   }
 

@@ -99,7 +99,7 @@ export class CurrentOperation {
   }
 
   /** A drain does not have the resource's own limit of a stop, which may be short. */
-  private timeoutOf({ rules }: Member, action: AgentAction): number {
+  timeoutOf({ rules }: Member, action: AgentAction): number {
     if (action === "drain") return this.init.timeoutMs.stop;
     const limited = action === "adopt" ? "start" : action;
     return rules.operationTimeoutMs[limited] ?? this.init.timeoutMs[limited];
@@ -111,7 +111,12 @@ export class CurrentOperation {
     id: number,
     { urgent = false, restarts = false, handover = false }: Partial<AgentOrder> = {},
   ): void {
-    const order = { id, resource: member.name, action, timeoutMs: this.timeoutOf(member, action) };
+    const order = {
+      id,
+      resource: member.name,
+      action,
+      timeoutMs: this.timeoutOf(member, handover ? "start" : action),
+    };
     const how = { ...(urgent && { urgent }), ...(restarts && { restarts }), ...(handover && { handover }) };
     this.init.emit({ kind: "agent.run", ...order, ...how });
   }

@@ -383,9 +383,11 @@ export class Runner {
       case "warm":
       case "prepare":
       case "release":
-        if (!result.ok && !cancelled)
-          this.event("resource.warm-failed", "warn", member, { reason: result.reason });
-        return step === "warm" ? undefined : this.handover.ended(operation, result);
+        if (step !== "warm") this.handover.ended(operation, result);
+        if (result.ok || cancelled) return;
+        if (step === "prepare" && this.handover.couldStart(member))
+          return this.startFailed(member, result, nowMs);
+        return this.event("resource.warm-failed", "warn", member, { reason: result.reason });
       default:
         return this.ended(operation, result, nowMs);
     }

@@ -212,14 +212,32 @@ describe("a planned change", () => {
     ]);
   });
 
-  it("leaves the clients where they are if the service does not start on the new node", () => {
+  it("is called off when its reason ends while the new node prepares", () => {
+    const stage = started({ ...LOSSLESS["one group"], rules: { web: { failback: "manual" } } });
+    stage.cluster.failures.set("bravo nginx warm", { kind: "hangs" });
+    ACTS.move(stage);
+    stage.cluster.run(SETTLE_MS);
+    stage.record({ kind: "clear" });
+    stage.cluster.run(SETTLE_MS);
+    expect([stage.steps().filter((one) => one.startsWith("alpha")), stage.idle()]).toEqual([[], []]);
+    expect(stage.cluster.stable()).toBe(true);
+  });
+
+  it("outwaits a start that hangs on the new node, and stays", () => {
     const stage = started(LOSSLESS["one group"]);
-    for (const action of ["warm", "start"])
-      stage.cluster.failures.set(`bravo nginx ${action}`, {
-        ok: false,
-        kind: "not-here",
-        reason: "bad configuration",
-      });
+    stage.cluster.failures.set("bravo nginx warm", { kind: "hangs" });
+    ACTS.move(stage);
+    stage.cluster.run(65_000);
+    expect([stage.steps().filter((one) => one.startsWith("alpha")), stage.idle()]).toEqual([[], []]);
+  });
+
+  it("leaves the clients where they are if the service fails on the new node after it was prepared", () => {
+    const stage = started(LOSSLESS["one group"]);
+    stage.cluster.failures.set("bravo nginx start", {
+      ok: false,
+      kind: "not-here",
+      reason: "bad configuration",
+    });
     ACTS.move(stage);
     stage.cluster.run(SETTLE_MS);
     expect([stage.cluster.holders("ip"), [...stage.missed], stage.idle()]).toEqual([["alpha"], [], []]);
