@@ -86,6 +86,10 @@ const SENTENCES: Readonly<Record<string, (fields: EventFields, self: string) => 
   "group.yielded": ({ group, to }) => `stops ${text(group)}: the claim of ${text(to)} is newer`,
   "group.moved-after-failures": ({ group, to }) =>
     `cannot keep ${text(group)} running, and gives it to ${text(to)}`,
+  "group.handover": ({ group, stage, to }) =>
+    stage === "preparing"
+      ? `prepares to take ${text(group)} over`
+      : `${stage === "offered" ? "offers" : "releases"} ${text(group)} to ${text(to)}`,
   "group.not-handed-over": ({ group, why }) => `cannot keep the connections of ${text(group)}: ${text(why)}`,
   "group.start-failed": ({ group, reason }) => `cannot run ${text(group)}: ${text(reason)}`,
   "group.elsewhere": ({ group, why }) => `does not start ${text(group)}: ${text(why)}`,

@@ -76,6 +76,7 @@ export const EVENT_NAMES: readonly string[] = [
   "group.claimed",
   "group.yielded",
   "group.moved-after-failures",
+  "group.handover",
   "group.not-handed-over",
   "group.start-failed",
   "group.elsewhere",

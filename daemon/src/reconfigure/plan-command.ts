@@ -131,7 +131,7 @@ interface Row {
 
 function rowsText({ steps, quiet }: PlanDocument, output: Output): string {
   const rows: readonly Row[] = [
-    ...steps.map((step) => ({ ...step, what: whatOf(step), where: `on ${step.node}` })),
+    ...steps.map((step) => ({ ...step, kind: verbOf(step), what: whatOf(step), where: `on ${step.node}` })),
     ...quiet.map(({ group = "rules", why }) => ({ kind: "change", what: group, where: "", why }) as const),
   ];
   const width = (cell: (row: Row) => string): number =>
@@ -147,6 +147,14 @@ function rowsText({ steps, quiet }: PlanDocument, output: Output): string {
       return `  ${verb}  ${harmless(what).padEnd(whats)}  ${harmless(where).padEnd(wheres)}  ${harmless(why)}\n`;
     })
     .join("");
+}
+
+/** A changed group may only gain or lose resources. */
+function verbOf({ kind, stops = [], starts = [] }: PlanStep): Row["kind"] {
+  if (kind !== "restart" || stops.length + starts.length === 0) return kind;
+  if (stops.length === 0) return "start";
+  if (starts.length === 0) return "stop";
+  return starts.some((name) => stops.includes(name)) ? kind : "change";
 }
 
 /** `nginx, cache of web`: only the resources that restart. */

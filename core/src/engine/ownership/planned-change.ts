@@ -80,6 +80,8 @@ export class PlannedChanges {
     const isNew = stage !== handover.stage || (stage === "offered" && handover.to !== group.claim.owner);
     if (isNew) {
       this.#underWay.add(group);
+      if (stage === "offered" || stage === "preparing" || stage === "released")
+        this.reportStage(group, stage);
       runner.enter(stage, group.claim.owner, nowMs + limitOf(stage, group, world), nowMs);
     }
     handover.drain(stage === "draining" || this.servesDrain(group));
@@ -176,6 +178,11 @@ export class PlannedChanges {
     const terms = this.init.terms();
     for (const other of this.#underWay) if (terms.areBound(group, other) && matches(other)) return true;
     return false;
+  }
+
+  private reportStage({ spec, claim }: GroupClaim, stage: Stage): void {
+    const fields = { group: spec.key, stage, to: claim.owner };
+    this.init.emit({ kind: "event", event: { name: "group.handover", level: "info", fields } });
   }
 
   /** Only groups with an address have connections to lose. */

@@ -19,6 +19,8 @@ export class HandoverOrder implements HandoverTerms {
     private readonly groups: readonly GroupClaim[],
     private readonly world: World,
     private readonly situation: Situation,
+    /** This node does not use the agreed configuration yet. */
+    private readonly isBehind: boolean,
   ) {}
 
   obstacle(group: GroupClaim): string | undefined {
@@ -43,13 +45,15 @@ export class HandoverOrder implements HandoverTerms {
   }
 
   mayPrepare(group: GroupClaim): boolean {
-    const names = [
-      ...this.needsOf(group).map(({ after }) => after),
-      ...this.partnersOf(group).map(({ names: [first] }) => first),
-    ];
+    if (this.isBehind) return false;
+    const needs = this.needsOf(group).map(({ after }) => after);
+    const partners = this.partnersOf(group).map(({ names: [first] }) => first);
     return !this.groups.some((other) => {
       const promotes = promotedBy(other.spec.key);
-      if (other.claim.owner !== this.world.self || !names.includes(promotes ?? nameOf(other))) return false;
+      const name = promotes ?? nameOf(other);
+      // A partner that moves too is waited for only by the order, which has no circles.
+      const isNeeded = needs.includes(name) || (name !== other.spec.key && partners.includes(name));
+      if (!isNeeded || other.claim.owner !== this.world.self) return false;
       // Such a promotion comes after the old node has released this group.
       if (promotes !== undefined && !this.carriesConnections(promotes)) return false;
       const { handover } = other.runner;

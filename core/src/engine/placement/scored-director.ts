@@ -73,7 +73,13 @@ export class ScoredDirector implements Director {
     this.world = world;
     this.#byKey = undefined;
     this.#order = new Order(groups, world, this.situation(), this.init.record());
-    this.#handoverOrder = new HandoverOrder(this.#order, groups, world, this.situation());
+    this.#handoverOrder = new HandoverOrder(
+      this.#order,
+      groups,
+      world,
+      this.situation(),
+      this.init.isBehind(),
+    );
     this.noteReady(world);
     const coordinator = coordinatorOf(world);
     if (coordinator !== this.coordinator) {

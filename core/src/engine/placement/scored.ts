@@ -17,6 +17,7 @@ import {
   type RecordStamp,
   textField,
 } from "../../ports/index.js";
+import { LIMITS } from "../limits.js";
 import { livingOf } from "../fencing/race.js";
 import type { GroupClaim } from "../ownership/group-claim.js";
 import { RecordKeeper } from "../record/record-keeper.js";
@@ -48,6 +49,8 @@ export class ScoredStrategy implements PlacementStrategy {
   /** See `Told`: the versions of the record that this node publishes as `settled` and `follows`. */
   private settled = 0;
   private follows = 0;
+  /** Until when changed resources wait for the claims that follow from a new configuration. */
+  private changesHeldUntilMs: number | undefined;
 
   constructor(
     private readonly init: PolicyInit,
@@ -108,6 +111,7 @@ export class ScoredStrategy implements PlacementStrategy {
         return this.requested(input.id, input.request, owned, nowMs) ? { kind: "tick" } : input;
       case "reconfigured":
         this.agreed.follow(input.agreed);
+        if (input.agreed !== undefined) this.holdChanges(nowMs + LIMITS.claimMs, nowMs);
         return input;
       default:
         return input;
@@ -125,11 +129,16 @@ export class ScoredStrategy implements PlacementStrategy {
     this.follows = this.agreed.step();
     const coordinator = this.told.get(this.director.coordinator ?? "");
     const followed = Math.min(this.follows, ...[...this.told.values()].map((one) => one.follows));
-    this.requests.advance(
-      { settled: this.settled || (coordinator?.settled ?? 0), followed },
-      () => this.view(owned.view()),
-      nowMs,
-    );
+    const settled = this.settled || (coordinator?.settled ?? 0);
+    const heldUntilMs = this.changesHeldUntilMs ?? Infinity;
+    if (heldUntilMs < Infinity && (settled >= this.follows || nowMs >= heldUntilMs))
+      this.holdChanges(undefined, nowMs);
+    this.requests.advance({ settled, followed }, () => this.view(owned.view()), nowMs);
+  }
+
+  private holdChanges(untilMs: number | undefined, nowMs: number): void {
+    this.changesHeldUntilMs = untilMs;
+    for (const { runner } of this.own.all) runner.holdChanges(untilMs !== undefined, nowMs);
   }
 
   published(): Readonly<Record<string, string>> {
@@ -163,7 +172,8 @@ export class ScoredStrategy implements PlacementStrategy {
   }
 
   deadline(): number {
-    return Math.min(this.director.deadline(), this.keeper.deadline(), this.requests.deadline());
+    const { director, keeper, requests, changesHeldUntilMs = Infinity } = this;
+    return Math.min(director.deadline(), keeper.deadline(), requests.deadline(), changesHeldUntilMs);
   }
 
   preview(rules: PlacementRules): readonly PlannedAction[] {

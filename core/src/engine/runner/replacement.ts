@@ -28,6 +28,8 @@ export function undisturbed<Before extends Named, After extends Named>(
 }
 
 export class Replacement {
+  /** The group may move because of the same change. Then its old resources are handed over, and the new ones start on the next node. */
+  isHeld = false;
   /** All resources of the changed group. Those of `members` that are not among them must stop first. */
   private next: readonly Member[] | undefined;
   /** Resources that a change has added and that have never run here, by name. */
@@ -87,7 +89,8 @@ export class Replacement {
   complete(): boolean {
     const { next } = this;
     if (next === undefined) return false;
-    if (this.members.some((member) => this.replaces(member) && member.state !== "stopped")) return false;
+    if (this.members.some((member) => this.replaces(member) && (member.state !== "stopped" || member.isIdle)))
+      return false;
     this.members.splice(0, this.members.length, ...next);
     this.next = undefined;
     return true;

@@ -170,6 +170,13 @@ export class Runner {
     this.cleanup("", nowMs);
   }
 
+  /** See `Replacement.isHeld`. */
+  holdChanges(on: boolean, nowMs: number): void {
+    if (on === this.replacement.isHeld) return;
+    this.replacement.isHeld = on;
+    this.advance(nowMs);
+  }
+
   tick(nowMs: number): void {
     for (const member of this.members) this.forgetExpired(member, nowMs);
     if (this.retryAtMs !== undefined && nowMs < this.retryAtMs) return;
@@ -319,7 +326,9 @@ export class Runner {
     const promoted = this.promotion.nextToDemote();
     if (promoted !== undefined) return [promoted, "demote"];
     const { replacement } = this;
-    const down = replacement.isUnderWay() ? this.nextDown((one) => replacement.replaces(one)) : undefined;
+    const isDue =
+      replacement.isUnderWay() && !replacement.isHeld && !this.handover.isIn("offered", "released");
+    const down = isDue ? this.nextDown((one) => replacement.replaces(one)) : undefined;
     const next = down ?? this.nextStart(nowMs);
     if (next !== undefined && next[1] !== "monitor") return next;
     const unpromoted = this.nextPromotion();

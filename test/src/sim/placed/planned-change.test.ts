@@ -132,6 +132,12 @@ const LOSSLESS = {
     constraints: [together("web", "site"), after("web", "site")],
     serves: ["nginx"],
   },
+  "a service after its address, which follows it": {
+    groups: { web: ["ip"], site: ["nginx"] },
+    constraints: [together("site", "web"), after("web", "site")],
+    serves: ["nginx"],
+    moved: "site",
+  },
   "an address after its service": {
     groups: { web: ["ip"], site: ["nginx"] },
     constraints: [together("site", "web"), after("site", "web")],
@@ -415,6 +421,28 @@ describe("a new daemon", () => {
 });
 
 describe("a changed group", () => {
+  it.each(NODES)(
+    "is handed over with its old service if the same configuration moves it: %s reads it first",
+    (first) => {
+      const stage = started({ ...LOSSLESS["one group"], serves: [] });
+      const { cluster } = stage;
+      const next = configurationOf({
+        groups: { web: ["ip", "caddy"] },
+        rules: { web: { prefer: ["bravo"] } },
+        serves: [],
+      });
+      cluster.observers.length = 0;
+      stage.record({ kind: "configuration", text: "next" });
+      for (const name of new Set([first, ...NODES])) {
+        cluster.run(200);
+        cluster.offer(cluster.node(name), { kind: "reconfigured", ...next, former: {}, agreed: "next" });
+      }
+      cluster.run(SETTLE_MS);
+      inOrder(stage.steps(), "bravo warm caddy", "bravo start ip", "alpha drain ip", "alpha stop nginx");
+      expect([cluster.holders("caddy"), stage.idle(), stage.cuts()]).toEqual([["bravo"], [], []]);
+    },
+  );
+
   const layout = (web: readonly string[]): Layout => ({
     groups: { web, batch: ["app"] },
     constraints: [after("web", "batch")],
