@@ -10,10 +10,12 @@ import {
 } from "node:http";
 import { argv, stdin, stdout } from "node:process";
 import { setImmediate as afterInput, setTimeout as after } from "node:timers/promises";
-import { DOWNLOAD_BYTES, type LastingEvent, type Load, TRANSFER_MS } from "./lasting-connections.js";
+import { DOWNLOAD_BYTES, type LastingEvent, type Load, DOWNLOAD_MS } from "./lasting-connections.js";
 import { monotonicMs } from "./wait.js";
 
 const CONNECT_AGAIN_MS = 20;
+/** Shorter than a download, so that an upload does not keep the drain going while the last megabytes of that wait. */
+const UPLOAD_MS = 1000;
 const UPLOAD_PARTS = 100;
 const UPLOAD_PART = Buffer.alloc(20_000);
 
@@ -77,7 +79,7 @@ function download(begun: () => void): Exchange {
     begun();
     response.on("data", ({ length }: Buffer) => {
       bytes += length;
-      const earlyMs = sinceMs + (TRANSFER_MS * bytes) / DOWNLOAD_BYTES - monotonicMs();
+      const earlyMs = sinceMs + (DOWNLOAD_MS * bytes) / DOWNLOAD_BYTES - monotonicMs();
       if (earlyMs < 1) return;
       response.pause();
       setTimeout(() => response.resume(), earlyMs);
@@ -95,7 +97,7 @@ function upload(begun: () => void): Exchange {
     const sinceMs = monotonicMs();
     begun();
     for (let part = 1; part <= UPLOAD_PARTS && !request.destroyed; part += 1) {
-      await after(Math.max(0, sinceMs + (TRANSFER_MS * part) / UPLOAD_PARTS - monotonicMs()));
+      await after(Math.max(0, sinceMs + (UPLOAD_MS * part) / UPLOAD_PARTS - monotonicMs()));
       request.write(UPLOAD_PART);
     }
     request.end();
@@ -136,12 +138,10 @@ let round = new AbortController();
 function beginTransfers(): void {
   round.abort();
   round = new AbortController();
-  for (const [what, count] of [
-    ["download", load.downloads],
-    ["upload", load.uploads],
-  ] as const)
-    for (let index = 0; index < count; index += 1)
-      void keepTransferring(what, (TRANSFER_MS * index) / count, round.signal);
+  for (let index = 0; index < load.downloads; index += 1)
+    void keepTransferring("download", (DOWNLOAD_MS * index) / load.downloads, round.signal);
+  for (let index = 0; index < load.uploads; index += 1)
+    void keepTransferring("upload", (UPLOAD_MS * index) / load.uploads, round.signal);
 }
 
 stdin.on("data", beginTransfers);

@@ -9,8 +9,8 @@ import { monotonicMs, waitFor } from "./wait.js";
 
 /** Four times what Linux buffers for one socket that sends. */
 export const DOWNLOAD_BYTES = 16_000_000;
-/** The client reads a download, and writes an upload, so slowly that it takes this long. */
-export const TRANSFER_MS = 4000;
+/** The client reads a download so slowly that it takes this long. */
+export const DOWNLOAD_MS = 4000;
 /** A command that makes the file to download on a node. */
 export const MAKE_DOWNLOAD = ["truncate", "-s", String(DOWNLOAD_BYTES), "/var/www/html/download"] as const;
 
@@ -45,6 +45,13 @@ interface TransferEvent {
 export type LastingEvent = TransferEvent | Cut;
 
 const PROGRAM = fileURLToPath(new URL("../../dist/lab/lasting-client.js", import.meta.url));
+/** With a large buffer the client's kernel would take the end of a download long before it is read. Some containers refuse the setting. */
+const SMALL_BUFFER = [
+  "sh",
+  "-c",
+  '{ echo 4096 65536 262144 > /proc/sys/net/ipv4/tcp_rmem; } 2>/dev/null; exec "$@"',
+  "sh",
+];
 const TWO_CONNECTIONS: Load = { downloads: 1, uploads: 0, kept: 1, pauseMs: 10, silentMs: 1000 };
 const BEGIN_WITHIN_MS = 10_000;
 const END_WITHIN_MS = 30_000;
@@ -72,7 +79,7 @@ export class LastingConnections {
   /** For nodes that have the file to download already. */
   static from(client: Host, address: string, load: Partial<Load> = {}): LastingConnections {
     const command = [process.execPath, PROGRAM, address, JSON.stringify({ ...TWO_CONNECTIONS, ...load })];
-    return new LastingConnections(client.spawn(command, ["pipe", "pipe", "inherit"]));
+    return new LastingConnections(client.spawn([...SMALL_BUFFER, ...command], ["pipe", "pipe", "inherit"]));
   }
 
   close(): void {

@@ -9,7 +9,7 @@ export const WEB = "10.10.180.20";
 export const NODES = { alpha: "10.10.180.11", bravo: "10.10.180.12", charlie: "10.10.180.13" } as const;
 export type Name = keyof typeof NODES;
 
-/** Twice as long as a transfer of the client takes. */
+/** More than twice as long as a download takes. */
 export const DRAIN_SECONDS = 9;
 /** A busy machine needs some seconds to start a daemon in place of a killed one. */
 const DEADTIME_SECONDS = 10;
