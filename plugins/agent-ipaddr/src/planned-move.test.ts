@@ -192,6 +192,18 @@ describe("an address in a planned move", () => {
       expect(calls().slice(-2)).toEqual([`remove ${ADDRESS} eth0`, `forget ${ADDRESS}`]);
     });
 
+    it("removes the rules of an earlier move that have expired while it was silent", async () => {
+      await agent.stop(VIP, signal);
+      handover.ownerMac = PEER;
+      await warm();
+      await agent.start(VIP, signal);
+      await warm();
+      await pass(FORWARD_MS);
+      await agent.start(VIP, signal);
+      await pass(DRAIN_MS + ADDRESS_LIMITS.lookAgainMs);
+      expect(calls().at(-1)).toBe(`forget ${ADDRESS}`);
+    });
+
     it("serves as before if it cannot be silent", async () => {
       handover.reason = "nft is not installed";
       expect(await warm()).toEqual(running);

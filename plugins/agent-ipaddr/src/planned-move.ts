@@ -216,9 +216,9 @@ export class PlannedMoves {
 
   async #endForwarding(move: Move): Promise<void> {
     if (move.forwarding === undefined) return;
-    // The rules of a silent address go with the address.
-    if (!this.isSilent(move.spec.address)) await this.#attempt(move.spec, () => this.#forget(move));
-    else move.forwarding = undefined;
+    if (!this.isSilent(move.spec.address)) return await this.#attempt(move.spec, () => this.#forget(move));
+    // All rules go together, and those that keep the address silent are still needed.
+    this.#forwardFor(move, { mac: move.forwarding.toMac, withinMs: this.#init.drainMs });
   }
 
   async #forget(move: Move): Promise<void> {

@@ -108,8 +108,8 @@ export class LinuxHandover implements AddressHandover {
     const ownerMac = parseMacAfter("elements = { ", await listPart("set", ip, "silence", "present"));
     const mac = parseMacAfter("ether daddr set ", await listPart("chain", ip, "forwarding", "send"));
     const withinMs = parseExpiresMs(await listPart("set", ip, "forwarding", "open"));
-    const former = mac === undefined || withinMs === 0 ? undefined : { mac, withinMs };
-    if (!silent && former === undefined) return void (await this.#tables.forget(ip));
+    const former = mac === undefined ? undefined : { mac, withinMs };
+    if (!silent && (former === undefined || withinMs === 0)) return void (await this.#tables.forget(ip));
     const silence = silent ? await this.#silence(place, ownerMac) : undefined;
     await this.#tables.adopt(ip, silence, former && (await this.#forwarding(place, former)));
     return { silent, ...(ownerMac !== undefined && { ownerMac }), ...(former && { former }) };
