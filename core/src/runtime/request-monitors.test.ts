@@ -56,3 +56,12 @@ it("fails a start that is not answered within its time limit", async () => {
   const reason = "it was started, but it is refused";
   expect(await agent.start(spec, AbortSignal.abort())).toEqual({ ok: false, kind: "timeout", reason });
 });
+
+it("fails a start at once if the service has ended", async () => {
+  const { service, agent } = setUp();
+  service.failures = Number.POSITIVE_INFINITY;
+  const started = agent.start(spec, signal);
+  service.state = "failed";
+  const reason = "it has ended after its start, and it is refused";
+  expect(await started).toEqual({ ok: false, kind: "error", reason });
+});

@@ -17,6 +17,8 @@ const REQUEST_MS = 5000;
 const REPEAT_MS = 100;
 /** A monitor asks twice, because a reload of the service can cost a request. */
 const MONITOR_REQUESTS = 2;
+/** After so many failed requests a start asks the agent whether the service still runs. */
+const START_REQUESTS = 10;
 
 export class RequestMonitors {
   /** Started resources whose script has never said that they run. The request alone decides about them. */
@@ -52,9 +54,16 @@ export class RequestMonitors {
         const result = await agent.start(spec, signal, options);
         if (!isIn("running", result)) return result;
         began(spec.name);
-        const problem = await this.ask(spec.name, Number.POSITIVE_INFINITY, signal);
-        if (problem === undefined) return result;
-        return { ok: false, kind: "timeout", reason: `it was started, but ${problem}` };
+        for (;;) {
+          const problem = await this.ask(spec.name, START_REQUESTS, signal);
+          if (problem === undefined) return result;
+          const now = signal.aborted ? undefined : await agent.status(spec, signal, options);
+          if (signal.aborted) return { ok: false, kind: "timeout", reason: `it was started, but ${problem}` };
+          if (now?.ok !== true) continue;
+          if (now.state === "running") this.silent.delete(spec.name);
+          else if (!this.silent.has(spec.name))
+            return { ok: false, kind: "error", reason: `it has ended after its start, and ${problem}` };
+        }
       },
       adopt: async (spec, signal, options) => {
         began(spec.name);
