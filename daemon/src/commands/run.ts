@@ -382,8 +382,8 @@ async function warnOfOpenResources(
   outsidePlugins: readonly string[],
   log: Logger,
 ): Promise<void> {
-  // Resources that were just closed disappear one turn of the event loop later.
-  await new Promise((resolve) => setImmediate(resolve));
+  // A socket that was just closed, such as that of `systole stop`, disappears at the end of this turn of the event loop, after its immediates.
+  await new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
   const resources = leftOpen(before, openResources());
   if (Object.keys(resources).length > 0) log.warn("daemon.left-open", { resources, outsidePlugins });
 }

@@ -54,7 +54,7 @@ export class NftSession {
 
   constructor() {
     this.#ended = new Promise((resolve) =>
-      this.#child.once("error", () => resolve()).once("exit", () => resolve()),
+      this.#child.once("error", () => resolve()).once("close", () => resolve()),
     );
     this.#child.stdin.on("error", () => undefined);
     this.#child.stderr.setEncoding("utf8").on("data", (piece: string) => {

@@ -160,6 +160,8 @@ async function leftovers({ lab, nodes }: Cluster): Promise<readonly string[]> {
   const found: string[] = [];
   for (const { name, host } of nodes.filter((node) => !node.isLaunched())) {
     if (lab.holdersOf(WEB).includes(name)) found.push(`${name} still has the address`);
+    const leftOpen = /daemon\.left-open .*/.exec(lab.node(name).logTail(5))?.[0];
+    if (leftOpen !== undefined) found.push(`${name} logged ${leftOpen}`);
     const processes = (): string[] =>
       host
         .processes()

@@ -14,7 +14,7 @@ type Allowed = readonly RegExp[];
 /** How long users' requests are observed. */
 const ASKED_MS = 300;
 const ASKED_TIMES = 5;
-/** Programs that a host may run: its pid 1, the daemon with its guard, nginx, and commands of the test itself. */
+/** Programs that a host may run: its pid 1, the daemon with its guard and its session with nft, nginx, and commands of the test itself. */
 const KNOWN_PROGRAMS = /^(bash|node|MainThread|systole.*|nginx|nft)$/;
 const KNOWN_FILES = [
   /^run\/(lock|mount|heartbeat|nginx\.pid(\.systole)?|marks|systole)$/,
