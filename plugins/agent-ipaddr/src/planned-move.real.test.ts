@@ -181,7 +181,7 @@ describe.skipIf(!canMakeSegment)("the drain", () => {
   it("ends busy kept connections between two requests, and not before its last seconds", async () => {
     const [a, b] = await Promise.all([node("a", 3000), node("b", 3000)]);
     await a.ask(`start ${RESOURCE}`);
-    const client = await segment.start("c", "keep", ADDRESS, "50");
+    const client = await segment.start("c", "keep", ADDRESS, "100");
     await move(a, b);
     await a.ask(`drain ${RESOURCE}`);
     await a.ask(`stop ${RESOURCE}`);

@@ -60,7 +60,9 @@ async function beNode(guardMs: number, drainMs = DRAIN_MS, backend?: string): Pr
   const network = await linuxNetwork(backend);
   const pulse = new MemoryPulse();
   const clock = new RealClock();
-  const config = { deadMs: DEAD_MS, leaseMs: 2000, ...(guardMs > 0 && { guardMs }) };
+  // A patient guard goes with a patient lease.
+  const leaseMs = Math.max(2000, 2 * guardMs);
+  const config = { deadMs: leaseMs + 1000, leaseMs, ...(guardMs > 0 && { guardMs }) };
   const keeper = new AddressKeeper({ network, pulse, clock, log, config });
   const { handover } = network;
   if (handover === undefined) throw new Error("no handover");
@@ -131,6 +133,8 @@ async function askAgain(
       counts.by[name] = (counts.by[name] ?? 0) + 1;
     }
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
+    // On a busy machine the timer can come before the news that the connection has ended.
+    await new Promise((resolve) => setImmediate(resolve));
   }
   agent.destroy();
   return counts;

@@ -10,7 +10,7 @@ import { DEAD_MS, KEEPALIVE_MS, NAMES, type Group, type Name } from "../three-no
 const FAILED = [/ error resource\.failed /];
 /** Output of the address guard of a killed daemon. */
 const GUARD_OUTPUT =
-  /^systole guard: the daemon has ended without removing its addresses, so the guard removed [\d./, ]+ from eth0$/;
+  /^systole guard: the daemon has ended without removing its addresses, so the guard removed [\d./]+ from eth0(, [\d./]+ from eth0)*$/;
 const STATE = "/var/lib/systole";
 
 /** The service of a group ends by itself; the cluster starts it again on the same node. */
