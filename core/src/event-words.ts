@@ -90,7 +90,7 @@ const SENTENCES: Readonly<Record<string, (fields: EventFields, self: string) => 
     stage === "preparing"
       ? `prepares to take ${text(group)} over`
       : `${stage === "offered" ? "offers" : "releases"} ${text(group)} to ${text(to)}`,
-  "group.not-handed-over": ({ group, why }) => `cannot keep the connections of ${text(group)}: ${text(why)}`,
+  "group.not-handed-over": ({ group, why }) => `cannot hand all of ${text(group)} over: ${text(why)}`,
   "group.start-failed": ({ group, reason }) => `cannot run ${text(group)}: ${text(reason)}`,
   "group.elsewhere": ({ group, why }) => `does not start ${text(group)}: ${text(why)}`,
   "group.elsewhere-gone": ({ group }) => `finds that no other host answers for ${text(group)} any more`,

@@ -69,6 +69,12 @@ export function plannedMoves(
         resource,
         note: `cuts connections, because only Systole's own agent hands an address over; write ${resource} as ADDRESS/PREFIX/INTERFACE`,
       };
+    if (model.resources.some(({ name, promotable }) => name === unable.name && promotable !== undefined))
+      return {
+        ...cut,
+        resource,
+        note: `is a switchover: connections end when ${resource} is demoted, and the address moves after that`,
+      };
     const isBefore =
       group.resources.slice(group.resources.indexOf(unable)).some(isAddress) &&
       group.resources.includes(unable);

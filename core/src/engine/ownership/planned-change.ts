@@ -276,7 +276,7 @@ function ownObstacle({ spec, claim, runner: { handover } }: GroupClaim, world: W
 
 function unableText({ name, isAddress }: Pick<GroupMember, "name" | "isAddress">): string {
   if (isAddress === true) return `the handover of ${name} is turned off, or its agent has none`;
-  return `${name} must stop before it starts on another node; if it may run on two nodes for a moment, set \`handover: true\` for it`;
+  return `${name} must stop before it starts on another node, which cuts the connections that need it; if it may run on two nodes for a moment, set \`handover: true\` for it`;
 }
 
 function isInvited({ spec, move, isRetired }: GroupClaim, { self, peers, leaving }: World): boolean {
