@@ -94,9 +94,11 @@ function withHaproxyAsScript(model: ClusterModel): ClusterModel {
     ...model,
     groups: model.groups.map((group) => ({
       ...group,
-      resources: group.resources.map(({ canHandOver: _, ...one }) =>
-        isPlain(one.name) ? { ...one, agent: "lsb" } : one,
-      ),
+      resources: group.resources.map((one) => {
+        const member = { ...one, ...(isPlain(one.name) && { agent: "lsb" }) };
+        delete member.canHandOver;
+        return member;
+      }),
     })),
     resources: model.resources.map((one) =>
       isPlain(one.name) ? { ...one, args: ["haproxy", ...one.args] } : one,

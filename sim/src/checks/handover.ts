@@ -103,9 +103,12 @@ export class HandoverCheck implements Observer {
       .map(({ name }) => name);
   }
 
-  /** The promotable resources to whose primary the address belongs, and which cannot run on two nodes. */
+  /** The promotable resources to whose only primary the address belongs, and which cannot run on two nodes. */
   private primariesOf(address: string): readonly string[] {
-    const partners = this.partnersOf(address, "promoted");
+    const { groups = [] } = this.cluster.plan.placement ?? {};
+    const partners = this.partnersOf(address, "promoted").filter(
+      (partner) => groups.find(({ name }) => name === partner)?.promotable?.promoted === 1,
+    );
     return this.cluster.plan.groups
       .flatMap(({ key, resources }) => (partners.includes(key) ? resources : []))
       .filter(({ canPromote, canHandOver }) => canPromote === true && canHandOver !== true)
