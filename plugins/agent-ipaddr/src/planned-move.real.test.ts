@@ -1,6 +1,7 @@
 // Planned moves between two hosts with the network of Linux, in front of a client with a download, a kept connection and new connections. Needs root,
 // and the built programs.
 import { execFileSync } from "node:child_process";
+import { existsSync } from "node:fs";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import type { Answers, Counts } from "./testing/move-programs.js";
 import { canMakeSegment, type HostName, type HostProgram, Segment } from "./testing/segment.js";
@@ -241,6 +242,56 @@ describe.skipIf(!canMakeSegment)("the drain", () => {
     b.child.stdin?.end();
     await expect.poll(() => segment.rules("b")).toBe("");
   });
+
+  /** Sends connections to `address` on to the web server of `d`, as a host does that publishes the port of a container. */
+  function publish(host: HostName, address: string): void {
+    const [ip, server, forwarding] = address.includes(":")
+      ? ["ip6", "fd77::4", "ipv6/conf/all/forwarding"]
+      : ["ip", "10.77.0.4", "ipv4/ip_forward"];
+    segment.run(host, "sh", "-c", `echo 1 > /proc/sys/net/${forwarding}`);
+    const chains = `
+      chain pre { type nat hook prerouting priority -100; ${ip} daddr ${address} tcp dport 8080 dnat to ${server}; };
+      chain post { type nat hook postrouting priority 100; ct status dnat masquerade; };`;
+    segment.run(host, "nft", `table ${ip} published { ${chains} }`);
+  }
+  async function publishingNodes(address: string, drainMs: number, backend: string) {
+    for (const host of ["a", "b"] as const) publish(host, address);
+    const server = segment.start("d", "serve", "d");
+    return await Promise.all([daemon("a", drainMs, backend), daemon("b", drainMs), server]);
+  }
+
+  it("waits for a download and a kept connection that the kernel translates, also after a move back", async () => {
+    const [a, b] = await publishingNodes(ADDRESS, LONG_DRAIN_MS, "auto");
+    await a.ask(`start ${RESOURCE}`);
+    const client = await segment.start("c", "ask", ADDRESS);
+    await move(a, b);
+    await move(b, a);
+    await move(a, b);
+    const drained = a.ask(`drain ${RESOURCE}`);
+    await pause(500);
+    expect(a.complaints).not.toContain("address.drain");
+    const answers = client.ask("end");
+    await drained;
+    await a.ask(`stop ${RESOURCE}`);
+    expect(await answers).toMatchObject(nothingLost);
+    expect(a.complaints).toContain("address.drained");
+  });
+
+  it.for([
+    ["fd77::10", "auto", "fd77::10/64/eth0"],
+    ["fd77::10", "programs", "fd77::10/64/eth0"],
+  ] as const)(
+    "counts translated connections to %s at its limit (%s)",
+    async ([address, backend, resource], { skip }) => {
+      if (backend === "programs" && !existsSync("/proc/net/nf_conntrack")) skip();
+      const [a, b] = await publishingNodes(address, 300, backend);
+      await a.ask(`start ${resource}`);
+      await segment.start("c", "keep", address, "50");
+      await move(a, b, resource);
+      await a.ask(`drain ${resource}`);
+      await expect.poll(() => a.complaints).toMatch(/address\.drain-expired .*"ended":0,"cut":10,/u);
+    },
+  );
 
   it.each([
     [ADDRESS, RESOURCE],

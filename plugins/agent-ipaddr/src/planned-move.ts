@@ -195,9 +195,14 @@ export class PlannedMoves {
       (await handover.connections(address)) > 0 ||
       (this.#moves.get(address)?.forwarding !== undefined &&
         (await handover.isForwarding?.(address)) === true);
-    while (!signal.aborted && this.isSilent(address) && (await isUsed())) {
-      if (clock.nowMs() >= untilMs) return false;
-      await sleepUntil(clock, Math.min(untilMs, clock.nowMs() + ADDRESS_LIMITS.lookAgainMs), signal);
+    while (!signal.aborted && this.isSilent(address)) {
+      const lookedMs = clock.nowMs();
+      if (!(await isUsed())) break;
+      const nowMs = clock.nowMs();
+      if (nowMs >= untilMs) return false;
+      // At least as long as the look took, so that large tables do not take the whole processor.
+      const pauseMs = Math.max(ADDRESS_LIMITS.lookAgainMs, nowMs - lookedMs);
+      await sleepUntil(clock, Math.min(untilMs, nowMs + pauseMs), signal);
     }
     return true;
   }

@@ -22,10 +22,18 @@ import {
   trackingRules,
 } from "./handover-rules.js";
 import { HandoverTables } from "./handover-tables.js";
-import { checkAddress, type CheckedAddress, type IpAddress, parseIp, sameNetwork } from "./ip-address.js";
+import {
+  checkAddress,
+  type CheckedAddress,
+  formatIp,
+  type IpAddress,
+  parseIp,
+  sameNetwork,
+} from "./ip-address.js";
 import { addressFailed, interfaceNotFound } from "./network-errors.js";
 import { changeRules, listRules } from "./nft.js";
-import { openConnections } from "./tcp-connections.js";
+import { type Connection, openConnections } from "./tcp-connections.js";
+import { type Translation, withTranslations } from "./translated-connections.js";
 
 /** How often the segment is asked for the owner of an address, and how long it has to answer each time. */
 const QUESTIONS = 4;
@@ -48,6 +56,7 @@ export interface HandoverBackEnd {
   /** Calls `listener` when a table of nftables may have been deleted. Returns a function that ends this. */
   watchTables(listener: () => void): () => void;
   endBetweenRequests(ip: IpAddress, withinMs: number, signal: AbortSignal): Promise<number>;
+  translations(ip: IpAddress): Promise<readonly Translation[]>;
 }
 
 export class LinuxHandover implements AddressHandover {
@@ -56,7 +65,11 @@ export class LinuxHandover implements AddressHandover {
 
   constructor(backEnd: () => HandoverBackEnd, log: Logger) {
     this.#backEnd = backEnd;
-    this.#tables = new HandoverTables((listener) => backEnd().watchTables(listener), log);
+    this.#tables = new HandoverTables(
+      (listener) => backEnd().watchTables(listener),
+      (ip) => this.#connections(ip),
+      log,
+    );
   }
 
   async obstacle(place: Place): Promise<string | undefined> {
@@ -117,7 +130,7 @@ export class LinuxHandover implements AddressHandover {
 
   async connections(address: string): Promise<number> {
     const ip = parseIp(address);
-    return ip === undefined ? 0 : (await openConnections(ip)).filter(({ isLocal }) => !isLocal).length;
+    return ip === undefined ? 0 : (await this.#connections(ip)).filter(({ isLocal }) => !isLocal).length;
   }
 
   async isForwarding(address: string): Promise<boolean> {
@@ -137,6 +150,15 @@ export class LinuxHandover implements AddressHandover {
   /** Stops watching the rules, and leaves them in the kernel. */
   close(): Promise<void> {
     return this.#tables.close();
+  }
+
+  /** Those of this host's sockets, and those that the kernel translates. */
+  async #connections(ip: IpAddress): Promise<readonly Connection[]> {
+    const backEnd = this.#backEnd();
+    const [sockets, translations] = await Promise.all([openConnections(ip), backEnd.translations(ip)]);
+    if (translations.length === 0) return sockets;
+    const held = new Set((await backEnd.addresses.list()).map(({ address }) => address));
+    return withTranslations(formatIp(ip.bytes), sockets, translations, held);
   }
 
   async #silence(place: Place, ownerMac: string | undefined): Promise<Silence> {

@@ -21,7 +21,7 @@ import {
 } from "./handover-rules.js";
 import { formatIp, type IpAddress, parseIp } from "./ip-address.js";
 import { changeRules, listRules, NftSession } from "./nft.js";
-import { openConnections } from "./tcp-connections.js";
+import type { Connection } from "./tcp-connections.js";
 
 /** The tables that an address should have. */
 interface Wanted {
@@ -31,9 +31,11 @@ interface Wanted {
 }
 
 type Rules = (copy: Copy) => string;
+type ListConnections = (ip: IpAddress) => Promise<readonly Connection[]>;
 
 export class HandoverTables {
   readonly #watch: (listener: () => void) => () => void;
+  readonly #connections: ListConnections;
   readonly #log: Logger;
   /** By address. The watch and the session run only while it is not empty. */
   readonly #wanted = new Map<string, Wanted>();
@@ -45,7 +47,8 @@ export class HandoverTables {
   #isCheckDue = false;
 
   /** `watch` calls its listener when a table may have been deleted. */
-  constructor(watch: (listener: () => void) => () => void, log: Logger) {
+  constructor(watch: (listener: () => void) => () => void, connections: ListConnections, log: Logger) {
+    this.#connections = connections;
     this.#watch = watch;
     this.#log = log;
   }
@@ -63,7 +66,7 @@ export class HandoverTables {
       if (forwarding === undefined)
         return await this.#change("answer for", { ip, silence: undefined }, unsilence);
       // A silent host gets no new connections, so both halves can be one transaction.
-      const own = await openConnections(ip);
+      const own = await this.#connections(ip);
       await this.#change(
         "answer for",
         { ip, silence: undefined, forwarding: { ...forwarding, sinceMs: performance.now() } },
@@ -83,7 +86,7 @@ export class HandoverTables {
     return this.#inTurn(async () => {
       const wanted = { ip, silence, forwarding: forwarding && { ...forwarding, sinceMs: performance.now() } };
       this.#want(wanted);
-      await rebuild([wanted], "owned", (rules) => this.#changeOwned(rules));
+      await rebuild([wanted], "owned", this.#connections, (rules) => this.#changeOwned(rules));
     });
   }
 
@@ -148,7 +151,9 @@ export class HandoverTables {
       .filter(({ silence, forwarding }) => silence !== undefined || forwarding !== undefined);
     if (missing.length === 0) return;
     const addresses = missing.map(({ ip }) => formatIp(ip.bytes)).join(" ");
-    await rebuild(missing, "lasting", (rules) => changeRules(`restore the rules of ${addresses}`, rules));
+    await rebuild(missing, "lasting", this.#connections, (rules) =>
+      changeRules(`restore the rules of ${addresses}`, rules),
+    );
     this.#log.warn("address.rules-restored", {
       addresses,
       why: "another program has deleted them during a planned move, as a reload of the firewall does",
@@ -175,6 +180,7 @@ export class HandoverTables {
 async function rebuild(
   all: readonly Wanted[],
   copy: Copy,
+  connections: ListConnections,
   change: (rules: string) => Promise<void>,
 ): Promise<void> {
   const first = all.map(({ ip, silence, forwarding }) => {
@@ -187,7 +193,7 @@ async function rebuild(
   await change(first.join(""));
   let second = "";
   for (const { ip, forwarding } of all)
-    if (forwarding !== undefined) second += forwardingRules(ip, forwarding, await openConnections(ip), copy);
+    if (forwarding !== undefined) second += forwardingRules(ip, forwarding, await connections(ip), copy);
   if (second !== "") await change(second);
 }
 

@@ -26,6 +26,7 @@ import { NativeLinks, ProgramLinks } from "./links.js";
 import { formatIp } from "./ip-address.js";
 import { Rtnetlink } from "./rtnetlink.js";
 import { askOwnerByProgram, ProgramAddresses, ProgramAnnouncer } from "./program-addresses.js";
+import { listTranslations } from "./translated-connections.js";
 
 const BACKENDS = ["auto", "native", "programs"] as const;
 
@@ -149,6 +150,7 @@ function openNativeNetwork(libc: Libc, log: Logger): BackEnd {
     askOwner: (address, sender, withinMs) => claims.askOwner(address, sender, withinMs),
     watchTables: (listener) => watchTables(libc, listener),
     endBetweenRequests: (ip, withinMs, signal) => endBetweenRequests(libc, ip, withinMs, signal),
+    translations: (ip) => listTranslations(ip, libc),
     sockets: {
       boundUdp: (options: UdpSocketOptions) => openBoundUdp(libc, rtnetlink, options),
       openEcho: async (family: IpFamily, signal: AbortSignal): Promise<EchoSocket> => {
@@ -186,6 +188,7 @@ function openProgramNetwork(log: Logger): BackEnd {
     watchTables: pollTables,
     // A program would take longer to look and act than a busy connection pauses.
     endBetweenRequests: () => Promise.resolve(0),
+    translations: (ip) => listTranslations(ip),
     sockets: {
       // No program can bind a socket to an interface for this process. Transports then bind to an address of the interface.
       boundUdp: () => undefined,

@@ -82,15 +82,23 @@ export class Rtnetlink {
     let messages: readonly NetlinkMessage[] = [];
     for (let attempt = 0; attempt < MAX_DUMPS; attempt += 1) {
       const answer = this.#exchange(type, NLM_F_REQUEST | NLM_F_DUMP, body);
-      if (!answer.ok)
-        throw new SystoleError(
-          "NETWORK_UNSUPPORTED",
-          `the kernel did not list its network settings: ${answer.reason}`,
-        );
+      if (!answer.ok) throw notListed(answer.reason);
       messages = answer.messages;
       if (!messages.some((message) => (message.flags & NLM_F_DUMP_INTERRUPTED) !== 0)) break;
     }
     return messages;
+  }
+
+  /**
+   * For large tables: keeps no message, and lets other work run after each datagram. No other request may use this socket meanwhile. Rejects with
+   * `NETWORK_UNSUPPORTED` if the kernel refuses.
+   */
+  async dumpInParts(type: number, body: Buffer, take: (message: NetlinkMessage) => void): Promise<void> {
+    for (const part of this.#parts(type, NLM_F_REQUEST | NLM_F_DUMP, body)) {
+      if (!part.ok) throw notListed(part.reason);
+      for (const message of part.messages) take(message);
+      await new Promise((resolve) => setImmediate(resolve));
+    }
   }
 
   close(): void {
@@ -98,28 +106,43 @@ export class Rtnetlink {
   }
 
   #exchange(type: number, flags: number, body: Buffer): Answer {
+    const messages: NetlinkMessage[] = [];
+    for (const part of this.#parts(type, flags, body)) {
+      if (!part.ok) return part;
+      messages.push(...part.messages);
+    }
+    return { ok: true, messages };
+  }
+
+  /** Sends a request, and yields its answer datagram by datagram. A failure is the last part. */
+  *#parts(type: number, flags: number, body: Buffer): Generator<Answer, void> {
     this.#sequence = (this.#sequence + 1) >>> 0;
     const sequence = this.#sequence;
     const request = encodeMessage({ type, flags, sequence, body });
     const sent = this.#libc.send(this.#fd, request, this.#kernel);
-    if (sent < 0) return failed(-sent);
-    const messages: NetlinkMessage[] = [];
+    if (sent < 0) return yield failed(-sent);
     for (let datagrams = 0; datagrams < MAX_DATAGRAMS; datagrams += 1) {
       const received = this.#libc.receive(this.#fd, this.#buffer);
       if (received === -Errno.EINTR) continue;
-      if (received <= 0) return failed(received === -Errno.EAGAIN ? Errno.ETIMEDOUT : -received);
+      if (received <= 0) return yield failed(received === -Errno.EAGAIN ? Errno.ETIMEDOUT : -received);
+      const messages: NetlinkMessage[] = [];
       // Copy the bytes, because the buffer is used again.
       for (const message of decodeMessages(Buffer.from(this.#buffer.subarray(0, received)))) {
         if (message.sequence !== sequence) continue;
         if (message.type === NLMSG_ERROR || message.type === NLMSG_DONE) {
           const { errno, text } = decodeAcknowledgement(message);
-          return errno === 0 ? { ok: true, messages } : failed(errno, text);
+          return yield errno === 0 ? { ok: true, messages } : failed(errno, text);
         }
         messages.push(message);
       }
+      yield { ok: true, messages };
     }
-    return failed(Errno.ETIMEDOUT);
+    yield failed(Errno.ETIMEDOUT);
   }
+}
+
+function notListed(reason: string): SystoleError {
+  return new SystoleError("NETWORK_UNSUPPORTED", `the kernel did not list its network settings: ${reason}`);
 }
 
 function failed(errno: number, text?: string): Answer {

@@ -1,0 +1,111 @@
+// Lists the TCP connections that the kernel's connection tracking translates (DNAT, redirect), through ctnetlink.
+import { formatIp, type IpAddress } from "./ip-address.js";
+import { AF_INET, AF_INET6, type Libc } from "./libc.js";
+import { decodeAttributes, encodeAttribute, encodeNumberAttribute } from "./netlink-messages.js";
+import { Rtnetlink } from "./rtnetlink.js";
+import type { End, Translation } from "./translated-connections.js";
+
+const NETLINK_NETFILTER = 12;
+/** IPCTNL_MSG_CT_GET of the subsystem NFNL_SUBSYS_CTNETLINK. */
+const CT_GET = 0x101;
+const NFGENMSG_BYTES = 4;
+const NESTED = 0x8000;
+const CTA_TUPLE_ORIG = 1;
+const CTA_TUPLE_REPLY = 2;
+const CTA_STATUS = 3;
+const CTA_PROTOINFO = 4;
+const CTA_FILTER = 25;
+const CTA_STATUS_MASK = 26;
+const CTA_TUPLE_IP = 1;
+const CTA_TUPLE_PROTO = 2;
+const CTA_IP = { 4: { source: 1, destination: 2 }, 6: { source: 3, destination: 4 } } as const;
+const CTA_PROTO_NUM = 1;
+const CTA_PROTO_PORT = { source: 2, destination: 3 } as const;
+const CTA_PROTOINFO_TCP = 1;
+const CTA_PROTOINFO_TCP_STATE = 1;
+const CTA_FILTER_ORIG_FLAGS = 1;
+const FILTER_BY_DESTINATION = 0x2;
+const FILTER_BY_PROTOCOL = 0x8;
+const IPS_DST_NAT = 0x20;
+const IPPROTO_TCP = 6;
+
+/** The states 1 to 6 of the kernel. After the first FIN, data may still be on its way in both directions. */
+export const OPEN_TRACKED_STATES: readonly string[] = [
+  "SYN_SENT",
+  "SYN_RECV",
+  "ESTABLISHED",
+  "FIN_WAIT",
+  "CLOSE_WAIT",
+  "LAST_ACK",
+];
+
+/** The open connections that were made to `ip`. Rejects with `NETWORK_UNSUPPORTED`. The request makes the kernel load its modules for tracking. */
+export async function listTracked(libc: Libc, ip: IpAddress): Promise<readonly Translation[]> {
+  const netlink = new Rtnetlink(libc, NETLINK_NETFILTER);
+  const found: Translation[] = [];
+  try {
+    await netlink.dumpInParts(CT_GET, encodeRequest(ip), ({ body }) => {
+      const translation = decodeEntry(body, ip);
+      if (translation !== undefined) found.push(translation);
+    });
+    return found;
+  } finally {
+    netlink.close();
+  }
+}
+
+/**
+ * Linux filters by tuple since 5.8 and by status since 5.15; older kernels ignore the filter. It has no IPv6 address, because many kernels invert that
+ * comparison and list all other entries.
+ */
+function encodeRequest({ family, bytes }: IpAddress): Buffer {
+  const nested = (type: number, ...parts: readonly Buffer[]): Buffer =>
+    encodeAttribute(type | NESTED, Buffer.concat(parts));
+  const protocol = nested(CTA_TUPLE_PROTO, encodeAttribute(CTA_PROTO_NUM, Uint8Array.of(IPPROTO_TCP)));
+  const address = family === 4 ? [nested(CTA_TUPLE_IP, encodeAttribute(CTA_IP[4].destination, bytes))] : [];
+  const flags = FILTER_BY_PROTOCOL | (family === 4 ? FILTER_BY_DESTINATION : 0);
+  const status = Uint8Array.of(0, 0, 0, IPS_DST_NAT);
+  return Buffer.concat([
+    Uint8Array.of(family === 4 ? AF_INET : AF_INET6, 0, 0, 0),
+    nested(CTA_TUPLE_ORIG, ...address, protocol),
+    nested(CTA_FILTER, encodeNumberAttribute(CTA_FILTER_ORIG_FLAGS, flags)),
+    encodeAttribute(CTA_STATUS, status),
+    encodeAttribute(CTA_STATUS_MASK, status),
+  ]);
+}
+
+/** Checks all that the filter asks for, and the state. */
+function decodeEntry(body: Buffer, ip: IpAddress): Translation | undefined {
+  const entry = decodeAttributes(body.subarray(NFGENMSG_BYTES));
+  if (((entry.get(CTA_STATUS)?.[3] ?? 0) & IPS_DST_NAT) === 0) return undefined;
+  const tcp = inside(inside(entry, CTA_PROTOINFO), CTA_PROTOINFO_TCP);
+  const state = tcp.get(CTA_PROTOINFO_TCP_STATE)?.[0] ?? 0;
+  if (OPEN_TRACKED_STATES[state - 1] === undefined) return undefined;
+  const [original, reply] = [decodeTuple(entry, CTA_TUPLE_ORIG, ip), decodeTuple(entry, CTA_TUPLE_REPLY, ip)];
+  if (reply === undefined || original?.destination.address !== formatIp(ip.bytes)) return undefined;
+  return {
+    client: original.source,
+    port: original.destination.port,
+    server: reply.source,
+    seenClient: reply.destination,
+  };
+}
+
+function decodeTuple(
+  entry: ReadonlyMap<number, Buffer>,
+  type: number,
+  ip: IpAddress,
+): { readonly source: End; readonly destination: End } | undefined {
+  const tuple = inside(entry, type);
+  const [addresses, ports] = [inside(tuple, CTA_TUPLE_IP), inside(tuple, CTA_TUPLE_PROTO)];
+  const [source, destination] = (["source", "destination"] as const).map((end) => {
+    const [bytes, port] = [addresses.get(CTA_IP[ip.family][end]), ports.get(CTA_PROTO_PORT[end])];
+    if (bytes?.length !== ip.bytes.length || port?.length !== 2) return undefined;
+    return { address: formatIp(bytes), port: port.readUInt16BE(0) };
+  });
+  return source && destination && { source, destination };
+}
+
+function inside(attributes: ReadonlyMap<number, Buffer>, type: number): ReadonlyMap<number, Buffer> {
+  return decodeAttributes(attributes.get(type) ?? Buffer.alloc(0));
+}
