@@ -64,8 +64,8 @@ async function readTable(
   return found;
 }
 
-const TUPLE = String.raw`src=(\S+) dst=(\S+) sport=(\d+) dport=(\d+)`;
-const TRACKED_LINE = new RegExp(String.raw` tcp +6 \d+ (\w+) ${TUPLE} .*?${TUPLE}`, "u");
+const TRACKED_LINE =
+  / tcp +6 \d+ (\w+) src=(\S+) dst=(\S+) sport=(\d+) dport=(\d+) .*?src=(\S+) dst=(\S+) sport=(\d+) dport=(\d+)/u;
 
 /** Reads a line of `/proc/net/nf_conntrack`. Undefined unless it is an open, translated connection to `address`. */
 export function parseTrackedLine(line: string, address: string): Translation | undefined {
