@@ -2,6 +2,7 @@
 import { statSync, symlinkSync } from "node:fs";
 import { afterEach, beforeAll, expect, it } from "vitest";
 import { NODE_NAMES, type NodeName } from "../lab/cluster-files.js";
+import { haproxyFile } from "../lab/haproxy.js";
 import { closeLab, describeInLab, joined, PATIENCE_MS, settledOn, statusOf } from "../lab/in-lab.js";
 import { Lab } from "../lab/lab.js";
 import { LAUNCHER } from "../lab/programs.js";
@@ -45,6 +46,7 @@ async function start(yaml: string, oldNodes: readonly NodeName[]): Promise<NodeN
   const files = [
     { path: "/etc/ha.d/systole.yaml", text: HEAD + yaml },
     { path: "/etc/ha.d/cluster.key", text: "a-key-of-this-test\n", mode: 0o600 },
+    haproxyFile("any"),
   ];
   lab = await Lab.open({ implementation: "systole", files: { master: files, cluster1: files } });
   for (const name of NODE_NAMES) {
