@@ -57,7 +57,7 @@ async function readTable(
       if ((lines += 1) === MAX_LINES) break;
     }
   } catch {
-    // What was read until then is still true.
+    // The lines before the error remain valid.
   } finally {
     await file.close();
   }
