@@ -1,4 +1,4 @@
-// Determines the state of one HAProxy from the process table, whoever has started or reloaded it, and keeps a record of what the table does not show.
+// Determines the state of one HAProxy from the process table, also if another program has started or reloaded it. A file records the remaining facts.
 import { readFile, rename, rm, writeFile } from "node:fs/promises";
 import { basename } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,11 +1,10 @@
 // Lists the TCP connections that the kernel's connection tracking translates (DNAT, redirect), through ctnetlink.
 import { formatIp, type IpAddress } from "./ip-address.js";
-import { AF_INET, AF_INET6, type Libc } from "./libc.js";
+import { AF_INET, AF_INET6, type Libc, NETLINK_NETFILTER } from "./libc.js";
 import { decodeAttributes, encodeAttribute, encodeNumberAttribute } from "./netlink-messages.js";
 import { Rtnetlink } from "./rtnetlink.js";
 import type { End, Translation } from "./translated-connections.js";
 
-const NETLINK_NETFILTER = 12;
 /** IPCTNL_MSG_CT_GET of the subsystem NFNL_SUBSYS_CTNETLINK. */
 const CT_GET = 0x101;
 const NFGENMSG_BYTES = 4;

@@ -161,6 +161,7 @@ function pollByTimer(callback: () => void): () => void {
 
 export const AF_INET = 2;
 export const AF_INET6 = 10;
+export const NETLINK_NETFILTER = 12;
 export const AF_NETLINK = 16;
 export const AF_PACKET = 17;
 export const SOCK_DGRAM = 2;
@@ -219,4 +220,14 @@ function isLinkLocal(ip: IpAddress): boolean {
     (ip.bytes[0] === 0xfe && ((ip.bytes[1] ?? 0) & 0xc0) === 0x80) ||
     (ip.bytes[0] === 0xff && ((ip.bytes[1] ?? 0) & 0x0f) === 2)
   );
+}
+
+/** Opens a socket that does not block, and receives the events of netlink's `groups`. Returns it, or a negative errno. */
+export function subscribeToNetlink(libc: Libc, protocol: number, groups: number): number {
+  const fd = libc.socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, protocol);
+  if (fd < 0) return fd;
+  const bound = libc.bind(fd, netlinkSocketAddress(groups));
+  if (bound >= 0) return fd;
+  libc.close(fd);
+  return bound;
 }

@@ -18,14 +18,7 @@ import {
   RTM_NEWROUTE,
 } from "./netlink-messages.js";
 import { listAddresses, listInterfaces, type Rtnetlink } from "./rtnetlink.js";
-import {
-  AF_NETLINK,
-  type Libc,
-  netlinkSocketAddress,
-  SOCK_CLOEXEC,
-  SOCK_NONBLOCK,
-  SOCK_RAW,
-} from "./libc.js";
+import { type Libc, subscribeToNetlink } from "./libc.js";
 import { callFailed, Errno } from "./network-errors.js";
 import {
   lookAtHost,
@@ -104,12 +97,8 @@ function watchLinks(
   log: Logger,
   listener: (event: LinkEvent) => void,
 ): () => void {
-  const fd = libc.socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE);
-  const bound = fd < 0 ? fd : libc.bind(fd, netlinkSocketAddress(GROUPS));
-  if (bound < 0) {
-    if (fd >= 0) libc.close(fd);
-    throw callFailed("NETWORK_UNSUPPORTED", "watch links by netlink", -bound);
-  }
+  const fd = subscribeToNetlink(libc, NETLINK_ROUTE, GROUPS);
+  if (fd < 0) throw callFailed("NETWORK_UNSUPPORTED", "watch links by netlink", -fd);
   const state = new HostState();
   const lookAtAll = (): LinkEvent[] => state.replace(listInterfaces(rtnetlink), listAddresses(rtnetlink));
   try {

@@ -212,7 +212,7 @@ export class ClaimWatches {
     this.#log = log;
   }
 
-  /** Asks once who has the address. Resolves to the hardware address that answers within `withinMs`. Throws `INTERFACE_NOT_FOUND`. */
+  /** Sends one query for the owner of the address. Resolves to the hardware address that answers within `withinMs`. Throws `INTERFACE_NOT_FOUND`. */
   askOwner(address: CheckedAddress, sender: IpAddress, withinMs: number): Promise<string | undefined> {
     return new Promise((resolve) => {
       const settle = (mac?: string): void => {

@@ -1,13 +1,6 @@
 // Talks to nftables: single calls of the program `nft`, a session with it that owns tables, and a watch for deleted tables.
 import { type ProgramResult, runProgram, startSession } from "./ip-command.js";
-import {
-  AF_NETLINK,
-  type Libc,
-  netlinkSocketAddress,
-  SOCK_CLOEXEC,
-  SOCK_NONBLOCK,
-  SOCK_RAW,
-} from "./libc.js";
+import { type Libc, NETLINK_NETFILTER, subscribeToNetlink } from "./libc.js";
 import { decodeMessages } from "./netlink-messages.js";
 import { addressFailed, Errno } from "./network-errors.js";
 
@@ -84,7 +77,6 @@ export class NftSession {
   }
 }
 
-const NETLINK_NETFILTER = 12;
 /** The bit of NFNLGRP_NFTABLES, and the type of NFT_MSG_DELTABLE. */
 const NFTABLES_GROUP = 1 << 6;
 const TABLE_DELETED = 0x0a02;
@@ -94,11 +86,8 @@ const POLL_MS = 500;
 
 /** Calls `listener` when a table may have been deleted. Returns a function that ends this. */
 export function watchTables(libc: Libc, listener: () => void): () => void {
-  const fd = libc.socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_NETFILTER);
-  if (fd < 0 || libc.bind(fd, netlinkSocketAddress(NFTABLES_GROUP)) < 0) {
-    if (fd >= 0) libc.close(fd);
-    return pollTables(listener);
-  }
+  const fd = subscribeToNetlink(libc, NETLINK_NETFILTER, NFTABLES_GROUP);
+  if (fd < 0) return pollTables(listener);
   const buffer = Buffer.alloc(BUFFER_BYTES);
   const stopPolling = libc.whenReadable(fd, () => {
     let mayBeDeleted = false;

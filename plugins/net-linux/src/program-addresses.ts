@@ -235,7 +235,7 @@ export class ProgramAnnouncer {
   }
 }
 
-/** Asks once who has the address, from the address `sender`. Resolves to the hardware address that answers within a second. */
+/** Sends one query from `sender` for the owner of the address. Resolves to the hardware address that answers within a second. */
 export async function askOwnerByProgram(
   { ip, address, interface: name }: CheckedAddress,
   sender: string,

@@ -9,7 +9,7 @@
 //   released        addresses are silent, services run; reported as stopped      the new owner has started the group
 //   draining        the same; older connections end                              the last byte of all bound addresses is delivered
 //   stopping        an ordinary stop, after a drain or without a handover        nothing of the group runs
-//   cut             what is left stops at once, without a drain                  the same
+//   cut             idle resources stop at once, without a drain                 nothing of the group runs
 // On the new node:
 //   invited         it waits for the groups that this one needs here             they run, or are prepared
 //   preparing       services run, addresses are silent (`prepared`)              the group has started

@@ -8,7 +8,7 @@ export interface Act {
   /** Before the users come. */
   readonly prepare?: (cluster: Cluster) => Promise<unknown>;
   readonly perform: (cluster: Cluster) => Promise<unknown>;
-  /** Who serves afterwards. `back`: alpha, after another node. `still`: alpha, all the time. */
+  /** The node that serves afterwards. `back`: alpha, after another node. `still`: alpha, all the time. */
   readonly servedBy: "bravo" | "another" | "back" | "still" | "nobody";
   /** After the users have left. Daemons that have ended are started anyway. */
   readonly undo?: (cluster: Cluster) => Promise<unknown>;
