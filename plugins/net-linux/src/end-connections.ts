@@ -28,9 +28,11 @@ export async function endConnectionsOf(address: string): Promise<number> {
   if (open.length === 0) return 0;
   try {
     const ports = open.filter(({ isLocal }) => isLocal).map(({ port }) => String(port));
-    await endClients(host, ports);
+    const clients = await endClients(host, ports);
     // In FIN-WAIT-2 everything is delivered, and a reset could make the peer discard what it has not read yet.
-    return (await connections(["exclude", "fin-wait-2", "exclude", "time-wait", "src", host], "-K")).length;
+    const servers = await connections(["exclude", "fin-wait-2", "exclude", "time-wait", "src", host], "-K");
+    // The reset of a local client may have ended its server's socket already.
+    return Math.max(clients, servers.length);
   } catch {
     return 0; // The program is not installed.
   }
