@@ -146,6 +146,8 @@ export interface FrameDesign {
 const COMPRESSION = { traditional: true, thresholdBytes: 200 };
 const SERIAL_LINE = "ttyS0";
 const MAX_FRAME_BYTES = 65_507;
+/** As for UDP. */
+const PACKET_BYTES = 1200;
 
 export function designedPlan(design: Design): ClusterPlan {
   const { groups, keepaliveMs, deadMs, guardAfterMs, quorums = new Map(), heartbeats = [] } = design;
@@ -167,7 +169,10 @@ function nodePlan(design: Design, name: string): NodePlan {
   const carriers: readonly Carrier[] = [
     ...mediaOf(design).map((medium) => ({
       medium,
-      supports: { maxFrameBytes, ...(medium === SERIAL_LINE && { form: "string" as const }) },
+      supports: {
+        maxFrameBytes,
+        ...(medium === SERIAL_LINE ? { form: "string" as const } : { packetBytes: PACKET_BYTES }),
+      },
     })),
     ...pingNodes.map((probe) => ({ medium: probe, supports: { maxFrameBytes: MAX_FRAME_BYTES, probe } })),
   ];
@@ -204,10 +209,10 @@ function fitsIn(
   design: Design,
   self: string,
   carriers: readonly Carrier[],
-): ((message: Message) => boolean) | undefined {
+): ((message: Message, whole: boolean) => boolean) | undefined {
   if (design.frames === undefined) return undefined;
   const framing = framingOf(design, self);
-  return (message) => framing.fits(message, carriers);
+  return (message, whole) => framing.fits(message, carriers, whole);
 }
 
 function designedEngine(design: Design, name: string, life: NodeLife, carriers: readonly Carrier[]): Engine {
@@ -243,7 +248,7 @@ function systoleEngine(design: Design, self: string, life: NodeLife, carriers: r
     nodes,
     pingNodes: pingNodes.map((name) => ({ name, group: design.pingGroup === true })),
     media: mediaOf(design),
-    ...(fits !== undefined && { fits }),
+    ...(fits !== undefined && { fits: (message) => fits(message, engine.sendsWhole()) }),
     timings: timingsOf(design),
     hopFudge: 1,
     generation: life.generation,
@@ -272,13 +277,14 @@ function systoleEngine(design: Design, self: string, life: NodeLife, carriers: r
     restored: life.policy,
     ...(left !== undefined && { continues: { state: left.policy, atMs } }),
   });
-  return createEngine({
+  const engine: Engine = createEngine({
     self,
     membership,
     policy,
     timings: { keepaliveMs, deadMs },
     formerStatusAtMs: life.continues?.atMs,
   });
+  return engine;
 }
 
 /** Returns the group with agents that can prepare a start. */
@@ -316,7 +322,7 @@ function timeouts(longestMs = Number.POSITIVE_INFINITY): Readonly<Record<Resourc
 
 /** Returns the message as a heartbeat would send it. */
 function asHeartbeatMessage(message: Message): Message {
-  return { fields: message.fields.filter((field) => field.name !== "systole") };
+  return { fields: message.fields.filter((field) => field.name !== "systole" && field.name !== "wire") };
 }
 
 /** All limits of the simulator. docs/limits.md says what happens at each of them. */

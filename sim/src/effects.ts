@@ -60,7 +60,7 @@ export function performEffect(cluster: SimulatedCluster, node: SimNode, effect: 
 function transmit(
   cluster: SimulatedCluster,
   node: SimNode,
-  { message: original, links, to: receiver }: Extract<EngineEffect, { readonly kind: "frame.send" }>,
+  { message: original, links, to: receiver, whole }: Extract<EngineEffect, { readonly kind: "frame.send" }>,
 ): void {
   const message = node.plan.says?.(original) ?? original;
   const targets = node.plan.carriers.filter(
@@ -69,7 +69,11 @@ function transmit(
       mayReach(carrier, receiver),
   );
   let frame: Frame | undefined;
-  for (const { to, bytes } of node.framing.frames(message, targets).frames) {
+  for (const { to, bytes } of node.framing.frames(
+    message,
+    targets,
+    whole === true || node.plan.isHeartbeat === true,
+  ).frames) {
     for (const observer of cluster.observers) observer.sent?.(node, bytes);
     if (frame?.bytes !== bytes) frame = frameOf(node.name, bytes);
     cluster.network.send(to, frame);

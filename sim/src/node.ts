@@ -1,6 +1,7 @@
 // One simulated machine: the real engine and framing of its node, its clocks, its disk, and the resources that run on it.
 import type { Carrier, Framing, Opened } from "@systole/core";
 import type { Continuation } from "@systole/core/engine";
+import { isFragment } from "@systole/core/message";
 import type { AgentAction } from "@systole/core/ports";
 import type { Frame } from "./network.js";
 import { type NodeEngine, type NodeLife, type NodePlan, SIM_LIMITS } from "./cluster-plan.js";
@@ -135,7 +136,8 @@ export class SimNode {
   /** Opens a frame, or reuses the result of another node with the same keys. */
   open(frame: Frame, carrier: Carrier): readonly Opened[] {
     const { opensAs } = this.plan;
-    if (opensAs === undefined) return this.framing.open(frame.bytes, carrier);
+    // Each node joins fragments itself.
+    if (opensAs === undefined || isFragment(frame.bytes)) return this.framing.open(frame.bytes, carrier);
     const opened = frame.opened.get(opensAs) ?? this.framing.open(frame.bytes, carrier);
     frame.opened.set(opensAs, opened);
     return opened.map((one) => (one.ok ? { ...one, link: carrier.medium } : one));

@@ -24,6 +24,9 @@ import {
   textField,
 } from "../ports/index.js";
 import { type ConditionTimings, SelfCondition } from "./self-condition.js";
+import { Download } from "./transfer/download.js";
+import { marked } from "./transfer/older-nodes.js";
+import { Transfers } from "./transfer/transfers.js";
 import { readState, stateIn, StateMismatch, writeState } from "./whole-state.js";
 
 export type EngineInput =
@@ -59,6 +62,8 @@ export type EngineEffect =
       readonly message: Message;
       readonly links?: readonly string[];
       readonly to?: string;
+      /** An older node may be listening, so the frame must not be cut into fragments. Absent: false. */
+      readonly whole?: true;
     }
   /** Requests of the policy, unchanged. The runtime must answer every `agent.run` and `quorum.ask`, even if it fails. */
   | Extract<PolicyOutput, { kind: PolicyEffectKind }>
@@ -98,6 +103,8 @@ export interface Engine {
   /** Monotonic ms at which a `tick` is next useful. */
   deadline(): number;
   view(): ClusterView;
+  /** Whether messages are sent with `whole` now. */
+  sendsWhole(): boolean;
   /** As `PolicyMachine.preview`. Undefined: this policy has no rules of placement. */
   preview(placement: PlacementRules): readonly PlannedAction[] | undefined;
   /** As `PolicyMachine.plan`. */
@@ -133,6 +140,11 @@ class ComposedEngine implements Engine {
   private readonly toMembership: Turns<MembershipInput> = { taken: false, waiting: [] };
   private readonly toPolicy: Turns<PolicyInput> = { taken: false, waiting: [] };
   private readonly condition: SelfCondition | undefined;
+  private readonly transfers: Transfers;
+  /** The nodes, or what is known of their versions, have changed in this step. */
+  private nodesChanged = false;
+  /** The policy's deadline. Undefined: it has had an input since that was computed. */
+  private policyDueMs: number | undefined;
   private nowMs = 0;
   /** Computed at the end of each step. */
   private dueMs = 0;
@@ -141,6 +153,16 @@ class ComposedEngine implements Engine {
 
   constructor(private readonly init: EngineInit) {
     this.condition = init.timings && new SelfCondition(init.timings, init.formerStatusAtMs);
+    this.transfers = new Transfers({
+      nodes: () => init.membership.view(),
+      carriesReports: init.membership.repeatsPublished === true,
+      toMembership: (input, now) => this.membership(input, now),
+      toPolicy: (input, now) => {
+        if (input.kind === "message.delivered") this.notifyClients({ ...input, kind: "message.heard" });
+        this.policy(input, now);
+      },
+      event: (event) => this.effects.push({ kind: "event", event }),
+    });
   }
 
   step(input: EngineInput, nowMs: number, wallMs: number): readonly EngineEffect[] {
@@ -151,6 +173,9 @@ class ComposedEngine implements Engine {
     // Whether this node was late must be known before it judges the silence of others.
     this.judge(this.condition?.begin(nowMs), now);
     this.take(input, now);
+    if (this.nodesChanged) this.transfers.adapt(now);
+    this.nodesChanged = false;
+    this.transfers.tick(now);
     // The policy may leave its decisions until the last of several results. A node that has left takes no further input.
     const moreFollow = input.kind === "agent.reported" && input.moreFollow === true;
     if (!moreFollow || this.left !== undefined) this.conclude();
@@ -161,11 +186,13 @@ class ComposedEngine implements Engine {
   }
 
   private conclude(): void {
-    this.check();
+    const { membership, policy } = this.init;
+    if (this.policyDueMs === undefined) this.check();
+    this.policyDueMs ??= policy.deadline();
     this.dueMs =
       this.halted || this.left !== undefined
         ? Number.POSITIVE_INFINITY
-        : Math.min(this.init.membership.deadline(), this.init.policy.deadline());
+        : Math.min(membership.deadline(), this.policyDueMs, this.transfers.deadline());
   }
 
   private take(input: EngineInput, now: Moment): void {
@@ -176,6 +203,8 @@ class ComposedEngine implements Engine {
         this.membership({ kind: "tick" }, now);
         break;
       case "frame.received":
+        if (this.transfers.older.hear(input.message, () => this.init.membership.view()))
+          this.nodesChanged = true;
         this.membership({ kind: "message.received", link: input.link, message: input.message }, now);
         break;
       case "agent.reported":
@@ -191,12 +220,10 @@ class ComposedEngine implements Engine {
         this.judge(verdict?.judgement, now);
         break;
       }
-      case "client.said": {
-        const { message, to } = input;
-        if (this.init.membership.view()[0]?.state !== "active") break;
-        this.membership({ kind: "message.send", message, ...(to !== undefined && { to }) }, now);
+      case "client.said":
+        if (this.init.membership.view()[0]?.state === "active")
+          this.transfers.send(input.message, input.to, now);
         break;
-      }
       case "link.hinted":
       case "nodes.edit":
         this.membership(input, now);
@@ -216,8 +243,19 @@ class ComposedEngine implements Engine {
     return (this.#seen ??= this.computeView());
   }
 
-  private computeView(): ClusterView {
+  sendsWhole(): boolean {
+    return this.transfers.older.names.length > 0;
+  }
+
+  private nodes(): readonly NodeView[] {
+    const { names } = this.transfers.older;
     const nodes = this.init.membership.view();
+    if (names.length === 0) return nodes;
+    return nodes.map((node) => (names.includes(node.name) ? { ...node, older: true } : node));
+  }
+
+  private computeView(): ClusterView {
+    const nodes = this.nodes();
     const problems = this.init.membership.problems?.() ?? [];
     const self = this.condition?.view(this.nowMs);
     const seen = { node: this.init.self, nodes, problems, ...(self !== undefined && { self }) };
@@ -229,7 +267,7 @@ class ComposedEngine implements Engine {
   }
 
   plan(request: OperatorRequest): RequestPlan | undefined {
-    return this.init.policy.plan?.(request, this.init.membership.view());
+    return this.init.policy.plan?.(request, this.nodes());
   }
 
   snapshot(): unknown {
@@ -238,7 +276,7 @@ class ComposedEngine implements Engine {
       version: 2,
       membership: membership.snapshot(),
       policy: policy.snapshot(),
-      state: writeState(this, []),
+      state: writeState(this, [Download]),
     };
   }
 
@@ -253,7 +291,7 @@ class ComposedEngine implements Engine {
     const { membership, policy } = this.init;
     if (membership.resume === undefined || policy.resume === undefined)
       throw new StateMismatch("this membership or this policy cannot resume from a snapshot");
-    readState(this, stateIn(snapshot, 2), []);
+    readState(this, stateIn(snapshot, 2), [Download]);
     this.#seen = undefined;
     const parts = snapshot as { readonly membership: unknown; readonly policy: unknown };
     membership.resume(parts.membership);
@@ -269,28 +307,27 @@ class ComposedEngine implements Engine {
 
   private policy(input: PolicyInput, now: Moment): void {
     inTurn(this.toPolicy, input, (next) => {
-      const nodes = this.init.membership.view();
-      for (const output of this.init.policy.step(next, nodes, now.nowMs)) this.fromPolicy(output, now);
+      this.policyDueMs = undefined;
+      for (const output of this.init.policy.step(next, this.nodes(), now.nowMs)) this.fromPolicy(output, now);
     });
   }
 
   private fromMembership(output: MembershipOutput, now: Moment): void {
     switch (output.kind) {
       case "message.send":
-        if (textField(output.message, "t") === "status") this.condition?.statusSent(now.nowMs);
-        this.effects.push({ ...output, kind: "frame.send" });
-        return;
+        return this.transmit(output, now);
       case "message.delivered":
-        this.notifyClients({ kind: "message.heard", from: output.from, message: output.message });
-        return this.policy(output, now);
+        return this.transfers.delivered(output, now);
       case "status.heard":
-        return this.policy(output, now);
+        return this.transfers.statusHeard(output, now);
       case "node.changed":
         this.effects.push({
           kind: "event",
           event: nodeEvent(output, this.init.membership.view(), now.nowMs),
         });
         this.notifyClients(output);
+        this.nodesChanged = true;
+        this.transfers.nodeChanged(output, now.nowMs);
         return this.policy(output, now);
       case "link.changed":
         this.effects.push({ kind: "event", event: linkEvent(output) });
@@ -303,16 +340,27 @@ class ComposedEngine implements Engine {
         return this.policy({ kind: "operator.requested", id: NO_ANSWER, request: { kind: "stop" } }, now);
       case "nodes.persist":
       case "event":
+        this.nodesChanged ||= output.kind === "nodes.persist";
         this.effects.push(output);
         return;
     }
   }
 
+  private transmit(output: Extract<MembershipOutput, { kind: "message.send" }>, now: Moment): void {
+    const isStatus = textField(output.message, "t") === "status";
+    const message = isStatus ? marked(output.message) : output.message;
+    this.effects.push({ ...output, kind: "frame.send", message, ...(this.sendsWhole() && { whole: true }) });
+    if (!isStatus) return;
+    this.condition?.statusSent(now.nowMs);
+    this.transfers.statusSent(now);
+  }
+
   private fromPolicy(output: PolicyOutput, now: Moment): void {
     switch (output.kind) {
       case "message.send":
+        return this.transfers.send(output.message, output.to, now);
       case "publish":
-        return this.membership(output, now);
+        return this.transfers.publish(output, now);
       case "released":
         this.left = { clean: output.clean };
         return this.membership({ kind: "leave" }, now);

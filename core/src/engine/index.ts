@@ -41,6 +41,7 @@ export type {
   RunningInstance,
 } from "./placement/rules/situation.js";
 export { asciiJson } from "./record/read-record.js";
+export { tooLongFor } from "./record/write-record.js";
 export { undisturbed } from "./runner/replacement.js";
 export { predecessors, strays } from "./ownership/groups.js";
 // `claimsPolicy` is the old name of `haresourcesPolicy`, for programs that were written for version 0.1.0.

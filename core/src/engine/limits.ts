@@ -59,17 +59,36 @@ export const LIMITS = {
   neighbourMs: 1000,
   /** How long this node's worst delay is shown. */
   latenessShownMs: 300_000,
-  /**
-   * Bytes of a node's report including the reasons, so that it fits into one datagram with the other fields. A longer report is sent without the
-   * reasons.
-   */
+  /** Bytes of a node's report including the reasons. A longer one is sent without them, so that an older node gets it in one datagram. */
   reportBytes: 60_000,
-  /** Longest report that is accepted. Media carry it compressed. */
-  longestReportBytes: 400_000,
+  /** Longest report that is accepted. */
+  longestReportBytes: 4_000_000,
+  /** Bytes of the names of unheard nodes that every status message carries. A longer list is only in the report. */
+  briefBytes: 300,
   /** Rounds of decisions for one input. Needing more means that two rules contradict each other. */
   decisionRounds: 8,
   /** Requests of operators that may be waiting at once. */
   pendingRequests: 16,
+} as const;
+
+/** Bounds of the transfer of reports and long messages. */
+export const TRANSFER_LIMITS = {
+  /** A piece of this length fits into a datagram of 1200 bytes, with the other fields and a signature. */
+  pieceCharacters: 700,
+  /** A longer message is transferred in pieces. */
+  longMessageCharacters: 2000,
+  /** The longest text: a configuration file of 10 MiB in which every character needs an escape sequence. */
+  characters: 80_000_000,
+  /** Pieces that are sent unasked or for the first request, and for one request at most. */
+  firstWindow: 8,
+  window: 32,
+  /** A request is repeated after twice the time that the last one took, but within these bounds. */
+  shortestWaitMs: 50,
+  longestWaitMs: 1000,
+  /** Reports and long messages that are kept for peers, and for how long after their last use. The latest of each stays. */
+  reports: 16,
+  messages: 64,
+  keptMs: 30_000,
 } as const;
 
 /** Bounds of placement by rules. Separate, so that a bundle without placement leaves them out. */
@@ -80,9 +99,11 @@ export const PLACEMENT_LIMITS = {
   placementGroups: 1000,
   placementConstraints: 2000,
   instancesPerNode: 100,
-  /** Bytes of the cluster record: of the configuration in it, and of each other part. All parts together fit into one datagram. */
-  recordConfigurationBytes: 36_000,
-  recordPartBytes: 4000,
+  /** Bytes of each part of the cluster record but the configuration. */
+  recordPartBytes: 1_000_000,
+  /** The same, and bytes of the configuration, while a node runs Systole 1.0 or earlier: it needs the whole record in one datagram. */
+  olderRecordPartBytes: 4000,
+  olderConfigurationBytes: 36_000,
   /** Changes of the cluster record that one node has requested and that are not answered yet. */
   recordChanges: 64,
   /** An unanswered request for a change, or for the record, is repeated after this time. */

@@ -398,7 +398,7 @@ function restoredEpochs(restored: unknown): ReadonlyMap<string, number> {
 
 /** Joins what ownership and placement publish in status messages and save to the disk. When either part changes, both are sent and saved. */
 class Announcements {
-  private fields: Readonly<Record<string, string>> = {};
+  private report: Extract<PolicyOutput, { kind: "publish" }> = { kind: "publish", fields: {} };
   private state: object = {};
   /** What placement had published and saved at the last step: as text, and by identity. */
   private published = "{}";
@@ -419,7 +419,7 @@ class Announcements {
     const others: PolicyOutput[] = [];
     for (const output of outputs) {
       if (output.kind === "publish") {
-        this.fields = output.fields;
+        this.report = output;
         publishes = true;
       } else if (output.kind === "state.persist") {
         this.state = output.state as object;
@@ -428,7 +428,7 @@ class Announcements {
     }
     return [
       ...(persists ? [{ kind: "state.persist", state: { ...this.state, ...persisted } } as const] : []),
-      ...(publishes ? [{ kind: "publish", fields: { ...this.fields, ...published } } as const] : []),
+      ...(publishes ? [{ ...this.report, fields: { ...this.report.fields, ...published } }] : []),
       ...others,
     ];
   }

@@ -10,7 +10,8 @@ const VERSION = 1;
 const NAME = /^[a-z0-9-]+$/;
 const MAX_NAME_LENGTH = 100;
 /** Far more than any generation, uuid or set of epochs needs. */
-const MAX_VALUE_BYTES = 1_048_576;
+/** The cluster record holds a configuration file of up to 10 MiB. */
+const MAX_VALUE_BYTES = 32 * 1024 * 1024;
 const MAX_HEADER_BYTES = 128;
 const RETRYABLE: ReadonlySet<string> = new Set([
   "EAGAIN",

@@ -15,6 +15,8 @@ export interface PackOptions {
   readonly wholeAboveBytes?: number | undefined;
   /** The limit of all media. A larger message is always compressed as a whole. */
   readonly maxFrameBytes: number;
+  /** A lower limit above which a message is compressed as a whole. Absent: `maxFrameBytes`. */
+  readonly maxPlainBytes?: number | undefined;
 }
 
 /**
@@ -36,7 +38,7 @@ export function packFrame(message: Message, authenticator: Authenticator, option
 /** Like `packFrame` without a signature, to be sealed. Always uses the netstring form. */
 export function packMessage(
   message: Message,
-  options: Pick<PackOptions, "wholeAboveBytes" | "maxFrameBytes">,
+  options: Omit<PackOptions, "innerSignature" | "stringForm">,
 ): Uint8Array {
   return pack(message, options, false, {
     whole: encodeNetstring,
@@ -52,13 +54,19 @@ interface Forms {
 
 function pack(
   message: Message,
-  { wholeAboveBytes, maxFrameBytes }: Pick<PackOptions, "wholeAboveBytes" | "maxFrameBytes">,
+  {
+    wholeAboveBytes,
+    maxFrameBytes,
+    maxPlainBytes = Infinity,
+  }: Omit<PackOptions, "innerSignature" | "stringForm">,
   classic: boolean,
   forms: Forms,
 ): Uint8Array {
   const ready = wholeAboveBytes === undefined ? compressFields(message, classic) : message;
   const isSmall = wholeAboveBytes === undefined || encodeNetstring(ready).length <= wholeAboveBytes;
-  const whole = isSmall ? fitting(maxFrameBytes, () => forms.whole(ready)) : undefined;
+  const whole = isSmall
+    ? fitting(Math.min(maxFrameBytes, maxPlainBytes), () => forms.whole(ready))
+    : undefined;
   if (whole !== undefined) return whole;
   const plainBytes = encodeNetstring(ready).length;
   if (plainBytes > MAX_UNCOMPRESSED_BYTES) throw tooLarge(plainBytes, MAX_UNCOMPRESSED_BYTES);

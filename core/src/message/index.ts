@@ -28,5 +28,6 @@ export {
   MAX_UNCOMPRESSED_BYTES,
   type DecodeReason,
 } from "./frame-limits.js";
+export { fragmentedBytes, FragmentJoiner, fragmentsOf, isFragment } from "./fragments.js";
 export { encodeNetstring } from "./netstring-form.js";
 export { armour, armouredBytes, encodeString, withoutArmour } from "./string-form.js";

@@ -31,6 +31,8 @@ export interface NodeView {
   /** The values set by `setweight` and `setsite`, for clients that ask. Absent: weight 100, no site. */
   readonly weight?: number;
   readonly site?: string;
+  /** Set by the engine: the node runs heartbeat, or Systole 1.0 or earlier, and needs every message in one frame. */
+  readonly older?: true;
 }
 
 /** An operator's change to the list of nodes, or to the weight or site of a node. */
@@ -147,6 +149,11 @@ export interface EngineEvent {
 
 /** One instance of a membership protocol. All times are monotonic ms of the same clock; `wallMs` is only for fields of messages. */
 export interface MembershipMachine {
+  /**
+   * Every sign of life goes to all nodes with the published fields, and a message whose type begins with `NS_` is sent just once. The engine then
+   * publishes only a few short fields, and transfers the others itself. Absent: false.
+   */
+  readonly repeatsPublished?: boolean;
   step(input: MembershipInput, nowMs: number, wallMs: number): readonly MembershipOutput[];
   /** When the next `tick` is needed. */
   deadline(): number;

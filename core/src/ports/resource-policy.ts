@@ -178,7 +178,15 @@ export interface AgentOrder {
 
 export type PolicyOutput =
   | { readonly kind: "message.send"; readonly message: Message; readonly to?: string }
-  | { readonly kind: "publish"; readonly fields: Readonly<Record<string, string>> }
+  | {
+      readonly kind: "publish";
+      readonly fields: Readonly<Record<string, string>>;
+      /**
+       * A few hundred bytes that every status carries, while `fields` travel beside it and only when they change. A peer whose `fields` are incomplete
+       * gets a status with these instead. Absent: every status carries `fields`.
+       */
+      readonly brief?: Readonly<Record<string, string>>;
+    }
   | ({
       readonly kind: "agent.run";
       /** Answered by `agent.reported` with the same id. */

@@ -2,10 +2,10 @@
 import { token, type Startable, type Token } from "./plugin.js";
 
 /**
- * The urgency of a frame. `pulse`: a sign of life, which is repeated soon, so it is useless if it cannot be sent at once. `word`: anything else; the
- * protocol requests it again if it is lost, which takes time.
+ * The urgency of a frame. `pulse`: a sign of life, which is repeated soon, so it is useless if it cannot be sent at once. `word`: most others; the
+ * protocol requests it again if it is lost, which takes time. `bulk`: one of many pieces, which a slow medium should drop rather than delay a pulse.
  */
-export type FrameKind = "pulse" | "word";
+export type FrameKind = "pulse" | "word" | "bulk";
 
 /** Receives frames from a medium. Frames are untrusted; the receiver copies what it keeps. */
 export interface FrameReceiver {
@@ -37,9 +37,12 @@ export interface Transport extends Startable {
    * `form`: the medium can only carry frames in this form, by which it recognises the end of a frame. Messages without that form are not sent on it.
    * Absent: netstring.
    * `peer`: the medium only reaches this node, so messages for other nodes are not sent on it. Absent: it reaches several nodes, or this is unknown.
+   * `packetBytes`: a larger frame would need IP fragments, which many paths drop. The medium gets one only while a peer runs heartbeat, or Systole
+   * 1.0 or earlier. Absent: `maxFrameBytes`.
    */
   readonly supports: {
     readonly maxFrameBytes: number;
+    readonly packetBytes?: number;
     readonly probe?: string;
     readonly form?: "string";
     readonly peer?: string;

@@ -64,7 +64,7 @@ export async function blueprintOf(model: ClusterModel, plugins: readonly Plugin[
       composed,
       identity: { generation, uuid },
       restored: { policy, nodes, fencing: undefined },
-      fits: (message) => measure.fits(message, carriers),
+      fits: (message, whole) => measure.fits(message, carriers, whole),
       seedBytes: bytesOf(seed),
     });
   return { carriers, engine, framing };

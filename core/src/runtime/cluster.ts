@@ -47,6 +47,7 @@ import { RunningAgents, RunningConfiguration } from "./running-configuration.js"
 import { nextIdentity, readState, StateWriter, type Identity } from "./saved-state.js";
 import { SelfWatch } from "./self-watch.js";
 import { predecessorOf, Successor, type Predecessor } from "./succession.js";
+import { UnwelcomeSenders } from "./unwelcome-senders.js";
 
 /** Why the node has stopped. */
 export interface ClusterEnd {
@@ -152,6 +153,7 @@ class RunningCluster implements Cluster {
   private readonly state: StateWriter;
   private readonly nodeState: StateWriter;
   private readonly events: EventLog;
+  private readonly unwelcome = new UnwelcomeSenders();
   /** Names of all normal nodes, this one included. */
   private nodeNames: ReadonlySet<string>;
   private end: (end: ClusterEnd) => void = () => undefined;
@@ -176,7 +178,7 @@ class RunningCluster implements Cluster {
       identity,
       restored,
       predecessor,
-      fits: (message) => this.media.fits(message),
+      fits: (message, whole) => this.media.fits(message, whole),
       seedBytes: host.randomBytes(4),
     });
     this.successor = this.composeSuccessor(identity);
@@ -200,7 +202,7 @@ class RunningCluster implements Cluster {
       received: (link, message) => this.driver.input({ kind: "frame.received", link, message }),
       hinted: (link, node) => this.driver.input({ kind: "link.hinted", link, node }),
       isNode: (name) => this.nodeNames.has(name),
-      event: (event) => this.record(event),
+      event: (event) => this.sift(event, (sifted) => this.record(sifted)),
     });
     this.driver = this.composeDriver();
     services.access.open(this.engine, this.driver, this);
@@ -322,10 +324,10 @@ class RunningCluster implements Cluster {
 
   private composeDriver(): Driver {
     return new Driver(this.engine, this.host.clock, {
-      send: (message, links, to) => {
+      send: ({ message, links, to, whole }) => {
         const type = textField(message, "t");
         if (type?.startsWith("NS_") !== true) this.successor.prepare(type);
-        this.media.send(message, links, to);
+        this.media.send(message, links, to, whole);
         if (type === "status") this.services.pulse.ring();
       },
       runAgent: (id, order) => this.operations.run(id, order),
@@ -341,7 +343,7 @@ class RunningCluster implements Cluster {
         if (isOwnStart(event, this.model.self)) this.host.observer?.active?.();
         if (event.name.startsWith("message.")) this.media.countRefused(event.name.slice("message.".length));
         this.fencingOthers.hear(event);
-        this.tell(event);
+        this.sift(event, (sifted) => this.tell(sifted));
       },
       happened: (happening) => this.services.access.tell(happening),
       left: (clean) => void this.close(clean ? leftCleanly : leftStuck(this.engine.view().groups)),
@@ -359,6 +361,11 @@ class RunningCluster implements Cluster {
       deadMs: model.timings.deadMs,
       report: (id, answers) => this.driver.input({ kind: "quorum.reported", id, answers }),
     });
+  }
+
+  private sift(event: EngineEvent, report: (event: EngineEvent) => void): void {
+    const sifted = this.unwelcome.sift(event, this.host.clock.nowMs());
+    if (sifted !== undefined) report(sifted);
   }
 
   private tell(event: EngineEvent): void {

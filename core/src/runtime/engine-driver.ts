@@ -6,7 +6,6 @@ import type {
   Clock,
   ClusterHappening,
   EngineEvent,
-  Message,
   NodeRequest,
   OperatorRequest,
   QuorumQuestion,
@@ -14,8 +13,7 @@ import type {
 
 /** Carries out the effects of the engine. */
 export interface EffectHandlers {
-  /** `to`: only this node needs the message. Undefined: all nodes do. */
-  send(message: Message, links: readonly string[] | undefined, to: string | undefined): void;
+  send(frame: Extract<EngineEffect, { readonly kind: "frame.send" }>): void;
   runAgent(id: number, order: AgentOrder): void;
   cancelAgent(id: number): void;
   fence(id: number, node: string, why: string): void;
@@ -126,7 +124,7 @@ export class Driver {
   private perform(effect: EngineEffect): void {
     switch (effect.kind) {
       case "frame.send":
-        return this.handlers.send(effect.message, effect.links, effect.to);
+        return this.handlers.send(effect);
       case "agent.run":
         return this.handlers.runAgent(effect.id, effect);
       case "agent.cancel":

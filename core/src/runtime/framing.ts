@@ -1,10 +1,14 @@
-// Converts messages into the frames of each medium, signed or sealed and in the form that the medium carries, and converts frames back. Does no I/O,
-// so that simulations use exactly the same bytes.
+// Converts messages into the frames of each medium, signed or sealed and in the form and size that the medium carries, and converts frames back. Does
+// no I/O, so that simulations use exactly the same bytes.
 import {
   armour,
   armouredBytes,
   decodeMessage,
+  fragmentedBytes,
+  FragmentJoiner,
+  fragmentsOf,
   hasStringForm,
+  isFragment,
   MAX_FRAME_BYTES,
   openFrame,
   packFrame,
@@ -59,6 +63,7 @@ export class Framing {
   private readonly wholeAboveBytes: number | undefined;
   /** The last signed frame, because a message is packed first to check its size and then again to be sent. */
   private last: Packed | undefined;
+  private readonly joiner = new FragmentJoiner();
 
   constructor(private readonly init: FramingInit) {
     const { authenticator, sealer, compression } = init;
@@ -73,26 +78,29 @@ export class Framing {
     this.last = undefined;
   }
 
-  /** Whether all of `carriers` except ping media can carry the message, compressed if necessary. */
-  fits(message: Message, carriers: readonly Carrier[]): boolean {
+  /** Whether all of `carriers` except ping media can carry the message, compressed if necessary. `whole`: without fragments. */
+  fits(message: Message, carriers: readonly Carrier[], whole = false): boolean {
     if (roughBytes(message) < ALWAYS_FITS_BYTES) return true;
     const reaching = carriers.filter(reachesPeers);
     const groups = [reaching.filter(isLine), reaching.filter((carrier) => !isLine(carrier))];
-    return groups.every((group) => group.length === 0 || this.pack(message, group) !== undefined);
+    return groups.every((group) => group.length === 0 || this.pack(message, group, whole) !== undefined);
   }
 
-  /** The frames for these media: signed once for each form, or sealed for each medium. */
-  frames<C extends Carrier>(message: Message, targets: readonly C[]): Frames<C> {
+  /** The frames for these media, or their fragments: signed once for each form, or sealed for each medium. `whole`: without fragments. */
+  frames<C extends Carrier>(message: Message, targets: readonly C[], whole = false): Frames<C> {
     const lines = targets.filter(isLine);
     const others = targets.filter((target) => !isLine(target));
     // A message without a string form only goes to the other media. A sealed frame can be carried by all.
     const carried = this.sealing?.sends === true || hasStringForm(message) ? [others, lines] : [others];
-    const framed = carried.map((group) => this.framesOf(message, group));
+    const framed = carried.map((group) => this.framesOf(message, group, whole));
     return { frames: framed.flatMap((frames) => frames ?? []), tooLarge: framed.includes(undefined) };
   }
 
-  /** Never throws. */
-  open(bytes: Uint8Array, carrier: Carrier): readonly Opened[] {
+  /** Returns nothing for a fragment that does not complete its frame. Never throws. */
+  open(received: Uint8Array, carrier: Carrier): readonly Opened[] {
+    const bytes = isFragment(received) ? this.joiner.add(received, carrier.medium) : received;
+    if (bytes === undefined) return [];
+    if (typeof bytes === "string") return [{ ok: false, reason: bytes }];
     const unsealed = this.sealing?.open(bytes, carrier);
     if (unsealed?.kind === "refused") return [{ ok: false, reason: unsealed.reason }];
     if (unsealed?.kind === "opened") return unsealed.messages;
@@ -109,12 +117,16 @@ export class Framing {
   private framesOf<C extends Carrier>(
     message: Message,
     targets: readonly C[],
+    whole: boolean,
   ): readonly AddressedFrame<C>[] | undefined {
     if (targets.length === 0) return [];
-    const packed = this.pack(message, targets);
+    const packed = this.pack(message, targets, whole);
     if (packed === undefined) return undefined;
     const sealing = this.sealing?.sends === true ? this.sealing : undefined;
-    return targets.map((to) => ({ to, bytes: sealing === undefined ? packed : sealing.seal(packed, to) }));
+    return targets.flatMap((to) => {
+      const frame = sealing === undefined ? packed : sealing.seal(packed, to);
+      return (whole ? [frame] : packetsOf(frame, to)).map((bytes) => ({ to, bytes }));
+    });
   }
 
   /**
@@ -122,9 +134,11 @@ export class Framing {
    * is. While keys are being changed the string form is used, because heartbeat verifies the netstring form with its own signing key instead of the
    * key that the signature names.
    */
-  private pack(message: Message, targets: readonly Carrier[]): Uint8Array | undefined {
+  private pack(message: Message, carriers: readonly Carrier[], whole: boolean): Uint8Array | undefined {
     const { authenticator } = this;
-    if (this.sealing?.sends === true) return this.sealing.pack(message, targets);
+    const targets = whole ? carriers : carriers.map(withFragments);
+    const maxPlainBytes = !whole && carriers.some(takesFragments) ? FRAGMENTED_PLAIN_BYTES : undefined;
+    if (this.sealing?.sends === true) return this.sealing.pack(message, targets, maxPlainBytes);
     if (authenticator === undefined) return undefined;
     const stringForm = authenticator.supports.rotating === true || targets.some(isLine);
     const maxFrameBytes = Math.min(MAX_FRAME_BYTES, ...targets.map(({ supports }) => supports.maxFrameBytes));
@@ -137,6 +151,7 @@ export class Framing {
         stringForm,
         wholeAboveBytes: this.wholeAboveBytes,
         maxFrameBytes,
+        maxPlainBytes,
       }),
     );
     this.last = { message, stringForm, maxFrameBytes, bytes };
@@ -163,6 +178,28 @@ function unlessTooLarge(pack: () => Uint8Array): Uint8Array | undefined {
 
 /** A smaller message fits every medium, whatever its form and signatures add. */
 const ALWAYS_FITS_BYTES = 1024;
+
+/** A medium whose packets are larger than this needs no fragments. A larger frame is compressed before it is cut, since each fragment may be lost. */
+const FRAGMENTED_PLAIN_BYTES = 16 * 1024;
+
+export function packetBytesOf({ supports: { maxFrameBytes, packetBytes = Infinity } }: Carrier): number {
+  return Math.min(maxFrameBytes, packetBytes);
+}
+
+function takesFragments(carrier: Carrier): boolean {
+  return reachesPeers(carrier) && !isLine(carrier) && packetBytesOf(carrier) <= FRAGMENTED_PLAIN_BYTES;
+}
+
+/** The medium with the largest frame that it carries in fragments. */
+function withFragments(carrier: Carrier): Carrier {
+  if (!takesFragments(carrier)) return carrier;
+  return { medium: carrier.medium, supports: { maxFrameBytes: fragmentedBytes(packetBytesOf(carrier)) } };
+}
+
+/** The frame, or its fragments if it is too large for one packet of the medium. */
+export function packetsOf(frame: Uint8Array, carrier: Carrier): readonly Uint8Array[] {
+  return takesFragments(carrier) ? fragmentsOf(frame, packetBytesOf(carrier)) : [frame];
+}
 
 /** False only if the medium is known to reach just one other node. */
 export function mayReach({ supports }: Carrier, node: string | undefined): boolean {
@@ -220,10 +257,14 @@ class Sealing {
   }
 
   /** Encodes a message so that all of `targets` can carry it when it is sealed. Undefined: it is too large. */
-  pack(message: Message, targets: readonly Carrier[]): Uint8Array | undefined {
+  pack(message: Message, targets: readonly Carrier[], maxPlainBytes?: number): Uint8Array | undefined {
     const room = Math.min(MAX_FRAME_BYTES, ...targets.map(roomOf)) - this.sealer.overheadBytes;
     try {
-      return packMessage(message, { wholeAboveBytes: this.wholeAboveBytes, maxFrameBytes: room });
+      return packMessage(message, {
+        wholeAboveBytes: this.wholeAboveBytes,
+        maxFrameBytes: room,
+        maxPlainBytes,
+      });
     } catch (error) {
       if (error instanceof SystoleError && error.code === "FRAME_TOO_LARGE") return undefined;
       throw error;

@@ -1,6 +1,7 @@
 // Sends the engine's messages on the media, and passes the messages of authenticated frames to the engine. Refused frames are counted and logged, and
 // never reach the engine.
 import {
+  claimsSealed,
   textField,
   type Authenticator,
   type EngineEvent,
@@ -8,7 +9,16 @@ import {
   type Message,
   type Transport,
 } from "../ports/index.js";
-import { Framing, inFormOf, isLine, mayReach, reachesPeers, type FramingInit } from "./framing.js";
+import {
+  Framing,
+  inFormOf,
+  isLine,
+  mayReach,
+  packetBytesOf,
+  packetsOf,
+  reachesPeers,
+  type FramingInit,
+} from "./framing.js";
 
 export interface Counters {
   readonly framesSent: number;
@@ -37,6 +47,8 @@ export class Media {
   private readonly failing = new Set<Transport>();
   private readonly framing: Framing;
   private open = true;
+  /** A sealed frame that only an older node would send in one piece has arrived since the last greeting. */
+  private greetsWhole = false;
 
   constructor(private readonly init: MediaInit) {
     this.framing = new Framing(init);
@@ -57,15 +69,16 @@ export class Media {
   }
 
   /** Whether every medium except ping media can carry the message, compressed if necessary. */
-  fits(message: Message): boolean {
-    return this.framing.fits(message, this.init.transports);
+  fits(message: Message, whole = false): boolean {
+    return this.framing.fits(message, this.init.transports, whole);
   }
 
   /**
    * Sends a message on the given media, or on all that reach peers. Failures are counted, and logged when they begin and end. A message that is too
-   * large for a medium is not sent on any with the same form. With `to`, media that only reach another node are left out.
+   * large for a medium is not sent on any with the same form. With `to`, media that only reach another node are left out. `whole`: no
+   * frame is cut into fragments.
    */
-  send(message: Message, links: readonly string[] | undefined, to?: string): void {
+  send(message: Message, links: readonly string[] | undefined, to?: string, whole = false): void {
     if (!this.open) return;
     const type = textField(message, "t");
     // Calls between daemons would fill a serial line, and status messages would wait behind them.
@@ -76,9 +89,9 @@ export class Media {
         !(isBulk && isLine(transport)) &&
         mayReach(transport, to),
     );
-    const { frames, tooLarge } = this.framing.frames(message, targets);
+    const { frames, tooLarge } = this.framing.frames(message, targets, whole);
     if (tooLarge) this.note("message.too-large", { type }, "error");
-    const kind = type === "status" ? "pulse" : "word";
+    const kind = type === "status" ? "pulse" : type === "NS_systole_piece" ? "bulk" : "word";
     for (const { to, bytes } of frames) void this.transmit(to, bytes, kind);
   }
 
@@ -101,11 +114,15 @@ export class Media {
     };
   }
 
-  /** Sends a message of the sealer to the sealers of the peers. */
-  private greet(frame: Uint8Array): void {
+  /** Sends a message of the sealer to the sealers of the peers. The engine learns which of them are older only after such greetings. */
+  private greet(greeting: Uint8Array): void {
     if (!this.open) return;
-    for (const transport of this.init.transports.filter(reachesPeers))
-      void this.transmit(transport, inFormOf(transport, frame), "word");
+    for (const transport of this.init.transports.filter(reachesPeers)) {
+      const frame = inFormOf(transport, greeting);
+      for (const bytes of this.greetsWhole ? [frame] : packetsOf(frame, transport))
+        void this.transmit(transport, bytes, "word");
+    }
+    this.greetsWhole = false;
   }
 
   private async transmit(transport: Transport, frame: Uint8Array, kind: FrameKind): Promise<void> {
@@ -123,6 +140,7 @@ export class Media {
 
   private incoming(transport: Transport, bytes: Uint8Array, from: string): void {
     if (!this.open) return;
+    this.greetsWhole ||= claimsSealed(bytes) && bytes.length > packetBytesOf(transport);
     const refuse = (reason: string) =>
       this.refuse({ medium: transport.medium, from, reason, bytes: bytes.length });
     for (const opened of this.framing.open(bytes, transport)) {

@@ -231,8 +231,8 @@ interface EngineParts {
   readonly restored: Restored;
   /** The daemon whose groups this one adopts. Absent: it begins anew. */
   readonly predecessor?: Predecessor | undefined;
-  /** Whether every medium can carry the message. */
-  readonly fits: (message: Message) => boolean;
+  /** Whether every medium can carry the message. `whole`: without fragments. */
+  readonly fits: (message: Message, whole: boolean) => boolean;
   readonly seedBytes: Uint8Array;
 }
 
@@ -245,7 +245,7 @@ export function composeEngine(parts: EngineParts): Engine {
     nodes,
     pingNodes: model.pingNodes,
     media: mediumNames(model, composed),
-    fits,
+    fits: (message) => fits(message, engine.sendsWhole()),
     timings,
     hopFudge: model.hopFudge,
     generation: identity.generation,
@@ -274,7 +274,9 @@ export function composeEngine(parts: EngineParts): Engine {
     restored: restored.policy,
     ...(predecessor !== undefined && { continues: predecessor.policy }),
   });
-  return createEngine({ self, membership, policy, timings, formerStatusAtMs: predecessor?.statusAtMs });
+  const formerStatusAtMs = predecessor?.statusAtMs;
+  const engine: Engine = createEngine({ self, membership, policy, timings, formerStatusAtMs });
+  return engine;
 }
 
 /** Names of the media except ping media, in the order of the configuration. */

@@ -7,7 +7,6 @@ import { LineReader } from "./line-reader.js";
 import {
   IDLE_MS,
   MAX_EVENTS_WAITING,
-  MAX_REQUEST_BYTES,
   parseRequest,
   type ControlRequest,
   type EventLine,
@@ -31,13 +30,13 @@ export class Connection {
   private readonly lines: LineReader;
   private readonly follow: Follow;
 
-  constructor(socket: Socket, respond: Respond, follow: Follow) {
+  constructor(socket: Socket, respond: Respond, follow: Follow, maxBytes: number) {
     this.socket = socket;
     this.respond = respond;
     this.follow = follow;
-    this.lines = new LineReader(MAX_REQUEST_BYTES, {
+    this.lines = new LineReader(maxBytes, {
       line: (text) => this.accept(text),
-      tooLong: () => this.refuse(`the request is longer than ${MAX_REQUEST_BYTES} bytes`),
+      tooLong: () => this.refuse(`the request is longer than ${maxBytes} bytes`),
     });
     socket.on("data", (bytes) => this.lines.push(bytes));
     // Operations continue when the client disconnects.

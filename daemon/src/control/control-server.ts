@@ -17,6 +17,8 @@ import {
   isRoutine,
   MAX_CONNECTIONS,
   MAX_FOLLOWERS,
+  MAX_OWNER_REQUEST_BYTES,
+  MAX_REQUEST_BYTES,
   onlyReads,
   type ControlRequest,
   type Operation,
@@ -124,6 +126,7 @@ export class ControlServer {
       socket,
       (request) => this.track(this.respond(request)),
       (follower, afterSeq) => this.follow(follower, afterSeq),
+      this.options.readers === undefined ? MAX_OWNER_REQUEST_BYTES : MAX_REQUEST_BYTES,
     );
     this.connections.add(connection);
     socket.on("close", () => this.connections.delete(connection));

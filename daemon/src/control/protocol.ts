@@ -3,8 +3,9 @@ import * as v from "valibot";
 import { isEntry, type JournalEntry } from "../journal/journal-entry.js";
 import type { FailureCode } from "./answer-schema.js";
 
-/** Longest line of a request. */
+/** Longest line of a request; and of one from the daemon's user, which may hold a configuration file. */
 export const MAX_REQUEST_BYTES = 64 * 1024;
+export const MAX_OWNER_REQUEST_BYTES = 32 * 1024 * 1024;
 export const MAX_CONNECTIONS = 16;
 /** Connections that may follow events; the rest stay free for requests. */
 export const MAX_FOLLOWERS = 8;
@@ -12,8 +13,6 @@ export const MAX_FOLLOWERS = 8;
 export const MAX_EVENTS_WAITING = 500;
 /** How long a connection may stay without a complete request. */
 export const IDLE_MS = 10_000;
-/** Characters of a systole.yaml in a request. A longer file must be put where the daemon reads its own. */
-export const MAX_GIVEN_CONFIGURATION = 40_000;
 const MAX_PATH = 4096;
 /** Longest time that a request may ask for. */
 export const MAX_TIMEOUT_MS = 3_600_000;
@@ -78,9 +77,7 @@ const RecordOperation = v.variant("command", RECORD_OPERATIONS);
 export type RecordOperation = v.InferOutput<typeof RecordOperation>;
 
 /** A configuration in place of the systole.yaml that the daemon reads. Absent: that file. */
-const systoleYaml = v.optional(
-  v.object({ path: text(MAX_PATH), text: v.pipe(v.string(), v.maxLength(MAX_GIVEN_CONFIGURATION)) }),
-);
+const systoleYaml = v.optional(v.object({ path: text(MAX_PATH), text: v.string() }));
 const PlanQuestion = v.object({ command: v.literal("plan"), systoleYaml });
 export type PlanQuestion = v.InferOutput<typeof PlanQuestion>;
 

@@ -1,7 +1,7 @@
 // `systole apply`: all living nodes check another systole.yaml, and when all of them can run with it, it becomes part of the cluster record.
 // Each node then follows the record, also one that was away.
 import { randomUUID } from "node:crypto";
-import { asciiJson } from "@systole/core";
+import { asciiJson, tooLongFor } from "@systole/core";
 import { textField, textMessage, type Logger, type Message } from "@systole/core/ports";
 import { timeLimit } from "@systole/sdk";
 import * as v from "valibot";
@@ -13,6 +13,8 @@ import type { RunningConfiguration } from "./running-configuration.js";
 
 /** Every node examines the configuration, with all plugins that it names, within this time; one that does not has not agreed. */
 const CHECK_MS = 30_000;
+/** A node gets one more second for so many characters, which must travel to it. */
+const CHARACTERS_PER_SECOND = 100_000;
 /** How long a node stays reserved for one configuration when no `done` comes. */
 const PROMISE_MS = 180_000;
 
@@ -107,6 +109,8 @@ export class Agreement {
         ok: false,
         reason: `the configuration is in ha.cf, which the nodes cannot share; copy the files to every node, and run \`systole reload\` on each`,
       };
+    const tooLong = tooLongFor(handle.status().nodes.find(({ older }) => older)?.name, text);
+    if (tooLong !== undefined) return { ok: false, reason: `nothing was changed: ${tooLong}` };
     const request = { kind: "record", change: { kind: "configuration", text } } as const;
     const answer = await this.joint.agreed(text, () => handle.request(request, signal));
     if ("ok" in answer) return answer.ok ? this.outcome(change) : answer;
@@ -237,24 +241,28 @@ export class JointCheck {
     const lost = this.init.handle.status().nodes.filter(({ state }) => state === "dead");
     const [gone] = others.filter((name) => lost.some((node) => node.name === name));
     if (gone !== undefined) return [`${gone}: ${SILENT}`];
-    const answers = this.answersOf(ask, others);
+    const answers = this.answersOf(
+      ask,
+      others,
+      CHECK_MS + 1000 * Math.floor(text.length / CHARACTERS_PER_SECOND),
+    );
     for (const name of others) this.init.handle.access.send(checkMessage({ say: "check", ask, text }), name);
     const own = nodes.includes(self) ? await this.answer(ask, self, text) : [];
     return [...own.map((problem) => `${self}: ${problem}`), ...(await answers)];
   }
 
-  private answersOf(ask: string, nodes: readonly string[]): Promise<readonly string[]> {
+  private answersOf(ask: string, nodes: readonly string[], withinMs: number): Promise<readonly string[]> {
     const missing = new Set(nodes);
     const problems: string[] = [];
     if (missing.size === 0) return Promise.resolve([]);
     return new Promise((resolve) => {
       const complete = (): void => {
         this.open = undefined;
-        const seconds = CHECK_MS / 1000;
+        const seconds = withinMs / 1000;
         resolve([...problems, ...[...missing].map((name) => `${name}: no answer within ${seconds} s`)]);
       };
       this.open = { ask, missing, problems, complete };
-      timeLimit(CHECK_MS).addEventListener("abort", () => {
+      timeLimit(withinMs).addEventListener("abort", () => {
         if (this.open?.ask === ask && this.open.missing === missing) complete();
       });
     });

@@ -9,7 +9,7 @@ import type { Examined, ExamineRequest } from "./configuration-change.js";
 
 /** Limits of the process: it is killed after this time, or when it prints more than this. */
 const EXAMINE_MS = 25_000;
-const MAX_EXAMINED_CHARACTERS = 16 * 1024 * 1024;
+const MAX_EXAMINED_CHARACTERS = 128 * 1024 * 1024;
 
 /** Throws `CONFIG_INVALID` if the process fails, with the end of its stderr as the reason. */
 export function examineBeside(request: ExamineRequest): Promise<Examined> {

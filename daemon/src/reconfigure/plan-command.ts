@@ -6,7 +6,6 @@ import { readConfigFile, shownLine, splitLines, type GivenFile } from "../config
 import { PROBLEM_CODES, type Problem } from "../config/problem.js";
 import type { PlanDocument, PlanStep } from "../control/answer-schema.js";
 import { askDaemon } from "../control/control-client.js";
-import { MAX_GIVEN_CONFIGURATION } from "../control/protocol.js";
 import { controlSocketPath } from "../control/run-directory.js";
 import { EXIT_CODES } from "../exit-codes.js";
 
@@ -68,13 +67,11 @@ export async function apply(
   return operate({ command: "apply", ...systoleYaml }, options, terminal);
 }
 
-/** Its text; or why it cannot be asked about, as a sentence. */
+/** Its text; or why it cannot be read, as a sentence. */
 function givenFile(file: string): GivenFile | string {
   const path = resolve(file);
   const read = readConfigFile(path);
-  if (!read.ok) return `${path} cannot be read: ${read.reason}`;
-  if (read.text.length <= MAX_GIVEN_CONFIGURATION) return { path, text: read.text };
-  return `${path} has ${read.text.length} characters, and only ${MAX_GIVEN_CONFIGURATION} can be sent; write it to the configuration directory of the daemon, and run the command without a file`;
+  return read.ok ? { path, text: read.text } : `${path} cannot be read: ${read.reason}`;
 }
 
 function exitCodeOfPlan({ problems, needsRestart, steps, quiet }: PlanDocument): number {

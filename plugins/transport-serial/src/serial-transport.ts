@@ -1,5 +1,5 @@
 // A serial line as a medium. Opens the port, opens it again after a failure, and sends no faster than the line can transmit.
-import { type FrameReceiver, type Logger, SystoleError, type Transport } from "@systole/sdk";
+import { type FrameKind, type FrameReceiver, type Logger, SystoleError, type Transport } from "@systole/sdk";
 import {
   BITS_PER_BYTE,
   CHUNK_BYTES,
@@ -19,6 +19,8 @@ export interface ReopenPauses {
 }
 
 const REOPEN_PAUSES: ReopenPauses = { firstMs: 250, lastMs: 10_000 };
+/** A piece is dropped if the frames before it take longer, so that pieces cannot delay a status message by much more. */
+const MAX_WAIT_OF_BULK_MS = 250;
 /** Ends an incomplete line at the receiver, so that it recognizes the start of the next frame. */
 const LINE_END = Uint8Array.of(0x0a);
 
@@ -88,7 +90,7 @@ export class SerialTransport implements Transport {
     await device?.close();
   }
 
-  async send(frame: Uint8Array): Promise<void> {
+  async send(frame: Uint8Array, kind: FrameKind = "word"): Promise<void> {
     if (frame.byteLength > MAX_FRAME_BYTES) {
       throw new SystoleError(
         "FRAME_TOO_LARGE",
@@ -98,6 +100,8 @@ export class SerialTransport implements Transport {
     }
     try {
       if (this.#life === undefined) throw new Error("the medium is not started");
+      // The receiver requests the piece again, and learns to ask for fewer.
+      if (kind === "bulk" && this.#writer.queuedMs() > MAX_WAIT_OF_BULK_MS) return;
       await this.#writer.send(frame);
     } catch (cause) {
       throw new SystoleError(
@@ -256,6 +260,11 @@ export class PacedWriter {
     });
   }
 
+  /** The time that the line needs for the frames that wait. */
+  queuedMs(): number {
+    return this.#queuedBytes * this.#msPerByte;
+  }
+
   /** Resolves when all frames are sent and the line is free. */
   async idle(): Promise<void> {
     await this.#working;
@@ -265,7 +274,7 @@ export class PacedWriter {
   #dropOldest(): void {
     while (
       this.#queue.length > 1 &&
-      (this.#queue.length > MAX_QUEUED_FRAMES || this.#queuedBytes * this.#msPerByte > MAX_QUEUED_LINE_MS)
+      (this.#queue.length > MAX_QUEUED_FRAMES || this.queuedMs() > MAX_QUEUED_LINE_MS)
     ) {
       this.#takeFirst()?.rejected(new Error("the line is too slow, so newer frames replaced this one"));
     }

@@ -7,6 +7,8 @@ import { type Listener, type Outcome, Reader, Writer } from "./udp-sockets.js";
 
 /** The largest payload of a UDP datagram over IPv4: 65535 bytes less 28 bytes of headers. */
 export const MAX_FRAME_BYTES = 65507;
+/** Fits into the 1280 bytes that every path of IPv6, and nearly every tunnel, carries. QUIC assumes the same. */
+const PACKET_BYTES = 1200;
 
 /** After these errors the socket is opened again later. After any other, such as a port in use, `start` fails. */
 const NOT_YET_ERRORS = new Set([
@@ -62,7 +64,7 @@ export class UdpTransport implements Transport {
   get supports(): Transport["supports"] {
     const peer = this.#config.kind === "ucast" ? this.#config.node : undefined;
     const isAlone = peer !== undefined && this.#unlisted().length === 0;
-    return { maxFrameBytes: MAX_FRAME_BYTES, ...(isAlone && { peer }) };
+    return { maxFrameBytes: MAX_FRAME_BYTES, packetBytes: PACKET_BYTES, ...(isAlone && { peer }) };
   }
 
   attach(receiver: FrameReceiver): void {

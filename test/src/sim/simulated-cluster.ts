@@ -154,6 +154,10 @@ export class ResumedEngine implements Engine {
     return this.engine.view();
   }
 
+  sendsWhole(): boolean {
+    return this.engine.sendsWhole();
+  }
+
   preview(placement: PlacementRules): ReturnType<Engine["preview"]> {
     return this.engine.preview(placement);
   }

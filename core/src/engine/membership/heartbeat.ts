@@ -39,6 +39,7 @@ const HEARD_KEEPALIVES = 2;
 const PARTS = [NodeRecord, SequenceTracker];
 
 class HeartbeatMembership implements MembershipMachine {
+  readonly repeatsPublished = true;
   private readonly random: SeededRandom;
   private readonly roster: Roster;
   private readonly outbox: Outbox;

@@ -28,12 +28,11 @@ export function sameClaim(left: Claim, right: Claim): boolean {
   return left.epoch === right.epoch && left.owner === right.owner;
 }
 
-/**
- * The field `systole` of every status message, a line of JSON. It holds the node's whole state and no differences, so a lost message only causes a
- * delay.
- */
+/** The field that holds the node's whole state, as a line of JSON. */
 export const REPORT_FIELD = "systole";
 const REPORT_VERSION = 1;
+/** Older nodes ignore a field with this version. */
+const BRIEF_VERSION = 2;
 
 export interface GroupReport {
   readonly claim: Claim;
@@ -112,10 +111,24 @@ export function runsThere({ state }: GroupReport): boolean {
   return state === "started" || state === "starting";
 }
 
-/** With very many groups the reasons are left out, because the report must fit into one datagram. */
+/** With very many groups the reasons are left out. */
 export function encodeReport(report: NodeReport): string {
   const text = encode(report, true);
   return text.length <= LIMITS.reportBytes ? text : encode(report, false);
+}
+
+/** What every status message says in place of the report: the nodes that this one does not hear, which may have to stop their groups in time. */
+export function encodeBrief({ unheard = [] }: NodeReport): string {
+  const text = JSON.stringify({ v: BRIEF_VERSION, unheard });
+  return text.length <= LIMITS.briefBytes ? text : JSON.stringify({ v: BRIEF_VERSION });
+}
+
+/** The names that `encodeBrief` has written. Undefined: the message has none. */
+export function decodeUnheard(message: Message): readonly string[] | undefined {
+  const text = textField(message, REPORT_FIELD) ?? "";
+  const value = text.length > LIMITS.briefBytes ? undefined : parseJson(text);
+  const isBrief = isRecord(value) && value["v"] === BRIEF_VERSION && Array.isArray(value["unheard"]);
+  return isBrief ? namesIn(value["unheard"]) : undefined;
 }
 
 /** Compared in every step, so field by field instead of as text. */

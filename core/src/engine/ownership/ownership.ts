@@ -15,7 +15,15 @@ import { SilentNodes, raceAgainst } from "./silent-nodes.js";
 import { GivingWay } from "./giving-way.js";
 import { answerOfOtherGroups, type ElsewhereAnswer, type GroupClaim } from "./group-claim.js";
 import { deadAmong, PeerReports, pingsOf, unheardAmong, type World, worldOf } from "./world.js";
-import { encodeReport, type NodeReport, REPORT_FIELD, reportReader, sameReport } from "./claim-report.js";
+import {
+  decodeUnheard,
+  encodeBrief,
+  encodeReport,
+  type NodeReport,
+  REPORT_FIELD,
+  reportReader,
+  sameReport,
+} from "./claim-report.js";
 import { viewOf } from "./view.js";
 import type { FencingCases } from "../fencing/fencing.js";
 import type { Director } from "../placement/strategy.js";
@@ -178,7 +186,8 @@ export class Ownership {
     nowMs: number,
   ): void {
     const report = this.#read(input.from, input.message);
-    if (report === undefined) return;
+    if (report === undefined)
+      return this.reports.hearUnheard(input.from, decodeUnheard(input.message), nowMs);
     const before = this.reports.hear(input.from, report, nowMs);
     this.givingWay.hear(input.from, report);
     this.accusations.heard(before, report, nodes);
@@ -310,7 +319,11 @@ class ReportPublisher {
   publish(report: NodeReport): void {
     if (this.published !== undefined && sameReport(report, this.published)) return;
     this.published = report;
-    this.emit({ kind: "publish", fields: { [REPORT_FIELD]: encodeReport(report) } });
+    const [fields, brief] = [
+      { [REPORT_FIELD]: encodeReport(report) },
+      { [REPORT_FIELD]: encodeBrief(report) },
+    ];
+    this.emit({ kind: "publish", fields, brief });
   }
 
   persist(groups: readonly GroupClaim[], gaveWayTo: readonly string[]): void {

@@ -160,18 +160,26 @@ export class PeerReports {
   /** Returns the peer's previous report. */
   hear(from: string, report: NodeReport, nowMs: number): NodeReport | undefined {
     const before = this.last.get(from);
+    this.hearUnheard(from, report.unheard ?? [], nowMs);
+    this.noteMissed(from, report.unheard ?? [], this.lostFromMs(from, nowMs));
     this.last.set(from, report);
     if (report.ready) this.leaving.delete(from);
     else if (before?.ready === true) this.leaving.add(from);
     if (report.alone !== true) this.aloneSinceMs.delete(from);
     else if (!this.aloneSinceMs.has(from)) this.aloneSinceMs.set(from, nowMs);
-    // A peer that was heard without interruption has lost the nodes that it reports as unheard. A peer that has just come back had no time to hear
-    // them yet.
-    const fromMs = before === undefined ? nowMs + 2 * this.init.keepaliveMs : nowMs;
-    if (report.unheard?.includes(this.init.self) !== true) this.deafFromMs.delete(from);
-    else if (!this.deafFromMs.has(from)) this.deafFromMs.set(from, fromMs);
-    this.noteMissed(from, report.unheard ?? [], fromMs);
     return before;
+  }
+
+  /** Also called while the peer's report is incomplete: a peer that does not hear this node cannot be asked for the rest. Undefined: unknown. */
+  hearUnheard(from: string, unheard: readonly string[] | undefined, nowMs: number): void {
+    if (unheard === undefined) return;
+    if (!unheard.includes(this.init.self)) this.deafFromMs.delete(from);
+    else if (!this.deafFromMs.has(from)) this.deafFromMs.set(from, this.lostFromMs(from, nowMs));
+  }
+
+  /** A peer that was heard without interruption has lost the nodes that it reports as unheard. One that has just come back had no time to hear them. */
+  private lostFromMs(from: string, nowMs: number): number {
+    return this.last.has(from) ? nowMs : nowMs + 2 * this.init.keepaliveMs;
   }
 
   private noteMissed(from: string, names: readonly string[], fromMs: number): void {

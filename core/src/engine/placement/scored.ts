@@ -21,7 +21,7 @@ import { LIMITS } from "../limits.js";
 import { livingOf } from "../fencing/race.js";
 import type { GroupClaim } from "../ownership/group-claim.js";
 import { RecordKeeper } from "../record/record-keeper.js";
-import { changedRecord } from "../record/write-record.js";
+import { changedRecord, overfull } from "../record/write-record.js";
 import type { OperationInit } from "../runner/operation.js";
 import type { Runner } from "../runner/runner.js";
 import { groupViews, OwnGroups, withCopies } from "./copies.js";
@@ -49,6 +49,8 @@ export class ScoredStrategy implements PlacementStrategy {
   /** See `Told`: the versions of the record that this node publishes as `settled` and `follows`. */
   private settled = 0;
   private follows = 0;
+  /** A node that needs the whole record in one datagram. */
+  private olderNode: string | undefined;
   /** Until when changed resources wait for the claims that follow from a new configuration. */
   private changesHeldUntilMs: number | undefined;
 
@@ -120,6 +122,7 @@ export class ScoredStrategy implements PlacementStrategy {
 
   prepare(nodes: readonly NodeView[], nowMs: number): void {
     const living = livingOf(nodes, this.nodes, this.init.self);
+    this.olderNode = nodes.find(({ older }) => older)?.name;
     this.keeper.step(this.director.writer(), living, nowMs);
     this.upkeep.step(nodes[0]?.state === "active", nowMs);
   }
@@ -198,7 +201,8 @@ export class ScoredStrategy implements PlacementStrategy {
     const judged = judgeChange(change, this.rules, record);
     if ("refused" in judged) return judged;
     const next = changedRecord(record, judged);
-    const obstacle = next === record ? undefined : this.director.obstacleTo(judged, next);
+    if (next === record) return judged;
+    const obstacle = overfull(record, next, this.olderNode) ?? this.director.obstacleTo(judged, next);
     return obstacle === undefined ? judged : { refused: obstacle };
   }
 
@@ -277,7 +281,6 @@ class AgreedConfiguration {
 
 /** The field of every status message in which nodes with placement by rules exchange more than claims: a line of JSON. */
 const PLACEMENT_FIELD = "systole-placement";
-const LONGEST_TEXT = 20_000;
 
 interface PlacementStatus {
   /** The version of the cluster record that the node has. */
@@ -305,7 +308,7 @@ function encodePlacementStatus({
 /** Undefined when the message has no such field, or an invalid one. */
 function readPlacementStatus(message: Message): PlacementStatus | undefined {
   const text = textField(message, PLACEMENT_FIELD);
-  if (text === undefined || text.length > LONGEST_TEXT) return undefined;
+  if (text === undefined || text.length > LIMITS.longestReportBytes) return undefined;
   const [version, by, settled, scores, follows] = parsed(text);
   if (!isCount(version) || typeof by !== "string" || !isCount(settled) || !isCount(follows)) return undefined;
   return { stamp: { version, by }, settled, scores: wholeNumbers(scores), follows };

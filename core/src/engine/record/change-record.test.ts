@@ -86,11 +86,12 @@ describe("a change of the cluster record", () => {
     ).toBeUndefined();
   });
 
-  it("is refused when the configuration is too long for one message", () => {
-    const most = PLACEMENT_LIMITS.recordConfigurationBytes;
-    const configuration = (length: number): unknown => ({ kind: "configuration", text: "x".repeat(length) });
-    expect(readChange(configuration(most - 2))).toMatchObject({ kind: "configuration" });
-    expect(() => readChange(configuration(most))).toThrow(`takes ${most + 2} bytes`);
+  it("limits the configuration only while an older node is among the nodes", () => {
+    const most = PLACEMENT_LIMITS.olderConfigurationBytes;
+    const withText = (length: number) => ({ ...EMPTY_RECORD, configuration: "x".repeat(length) });
+    expect(overfull(EMPTY_RECORD, withText(10_000_000))).toBeUndefined();
+    expect(overfull(EMPTY_RECORD, withText(most - 2), "bravo")).toBeUndefined();
+    expect(overfull(EMPTY_RECORD, withText(most), "bravo")).toMatch(/bravo runs an older Systole.*has 36002/);
   });
 
   it.each([

@@ -1,6 +1,5 @@
 // Parses a cluster record, and changes to it, from a disk or from another node. Invalid data is refused with the place of the error.
 import type { ClusterRecord, RecordChange, RecordedWish } from "../../ports/index.js";
-import { PLACEMENT_LIMITS } from "../limits.js";
 
 const maintenance: Read<"cluster" | readonly string[]> = (value, place) =>
   value === "cluster" ? value : listOf(name)(value, place);
@@ -18,17 +17,6 @@ const wish: Read<RecordedWish> = (value, place) => {
 const duration: Read<number> = (value, place) => {
   const wholeMs = count(value, place);
   return wholeMs > 0 ? wholeMs : refuse(place, "a time of 1 ms or more");
-};
-
-const configuration: Read<string> = (value, place) => {
-  const written = text(value, place);
-  const { recordConfigurationBytes: most } = PLACEMENT_LIMITS;
-  const bytes = asciiJson(written).length;
-  if (bytes <= most) return written;
-  return refuse(
-    place,
-    `short enough: it takes ${bytes} bytes on the way to the other nodes, and ${most} are the most; leave comments out, or give groups that are alike one clone`,
-  );
 };
 
 /** Reads schema 1. Throws Misshapen. */
@@ -72,7 +60,7 @@ export function readChange(value: unknown): RecordChange {
     case "failures":
       return { kind, node: node(), counts: mapOf(count)(from["counts"], "counts") };
     case "configuration":
-      return { kind, text: configuration(from["text"], "the configuration") };
+      return { kind, text: text(from["text"], "the configuration") };
   }
 }
 

@@ -93,7 +93,6 @@ export class RecordKeeper {
   change(change: RecordChange, nowMs: number): number {
     this.news = true;
     const ticket = this.own.add(change, nowMs);
-    // Checked before the change is sent, because it may be too long for a message.
     const read = attempt(() => readChange(change));
     if ("why" in read) this.own.refused(ticket, read.why);
     return ticket;

@@ -97,7 +97,7 @@ export class Writer {
     const change = judge(read.value, current);
     if ("refused" in change) return refusal(change.refused);
     const next = changedRecord(current, change);
-    const why = obstacle(current, change) ?? overfull(current, next);
+    const why = obstacle(current, change);
     if (why !== undefined) return refusal(why);
     if (next === current) return { kind: "so-already", stamp: copy.stamp() };
     this.write(next, changeText(change), asked, nowMs);
@@ -133,7 +133,7 @@ function refusal(reason: string): Verdict {
   return { kind: "refused", reason };
 }
 
-// Each part of the record has its own size limit, so that one part cannot use up the space of the others, and all of them fit into one message.
+// Each part of the record has its own size limit, so that one part cannot use up the space of the others.
 
 /** What an operator can do when a part is full. */
 const PARTS = {
@@ -144,17 +144,31 @@ const PARTS = {
   failures: "forget some with `systole cleanup`",
 } as const;
 
-/** Why `next` cannot be recorded. Undefined: it can. A part that is too large already may stay, and shrink. */
-export function overfull(before: ClusterRecord, next: ClusterRecord): string | undefined {
-  const { recordPartBytes: most } = PLACEMENT_LIMITS;
+/**
+ * Why `next` cannot be recorded. Undefined: it can. A part that is too large already may stay, and shrink. `olderNode`: a node that needs the whole
+ * record in one datagram.
+ */
+export function overfull(before: ClusterRecord, next: ClusterRecord, olderNode?: string): string | undefined {
+  const { recordPartBytes, olderRecordPartBytes } = PLACEMENT_LIMITS;
+  const most = olderNode === undefined ? recordPartBytes : olderRecordPartBytes;
+  const upgrade = olderNode === undefined ? "" : `upgrade Systole on ${olderNode}, or `;
   for (const [name, advice] of Object.entries(PARTS)) {
     const part = name as keyof typeof PARTS;
     if (next[part] === before[part]) continue;
     const bytes = asciiJson(next[part]).length;
     if (bytes > most && bytes > asciiJson(before[part]).length)
-      return `the cluster record has no room for more ${part}: it would be ${bytes} bytes, and ${most} are the most; ${advice}`;
+      return `the cluster record has no room for more ${part}: it would be ${bytes} bytes, and ${most} are the most; ${upgrade}${advice}`;
   }
-  return undefined;
+  const isNew = next.configuration !== before.configuration;
+  return isNew ? tooLongFor(olderNode, next.configuration ?? "") : undefined;
+}
+
+/** Why a node with Systole 1.0 or earlier cannot get this configuration. Undefined: it can, or there is no such node. */
+export function tooLongFor(olderNode: string | undefined, configuration: string): string | undefined {
+  const { olderConfigurationBytes: most } = PLACEMENT_LIMITS;
+  const bytes = olderNode === undefined ? 0 : asciiJson(configuration).length;
+  if (bytes <= most) return undefined;
+  return `${olderNode} runs an older Systole, which takes a configuration of at most ${most} bytes, and this one has ${bytes}; upgrade that node first`;
 }
 
 /** Applies changes to a record. Pure functions: the same record and change give the same result on every node. */

@@ -2,7 +2,7 @@
 // the state, and only then carries out the effects. If another instance has saved first, the call starts again with that state.
 import { PlainTable } from "../../di/container.js";
 import { type ClusterView, type EngineInput } from "../../engine/index.js";
-import { SystoleError, Transport, type FrameReceiver, type Message, type Plugin } from "../../ports/index.js";
+import { SystoleError, Transport, type FrameReceiver, type Plugin } from "../../ports/index.js";
 import type { ClusterModel } from "../cluster-model.js";
 import { composeInto, type ComposedPlugins } from "../compose-plugins.js";
 import { hostService } from "../composition.js";
@@ -174,12 +174,13 @@ export class FunctionNode {
           composed: this.composed,
           identity: { generation, uuid: Uint8Array.from(uuid) },
           restored: { policy, nodes, fencing: undefined },
-          fits: (message: Message) => this.media.fits(message),
+          fits: (message, whole) => this.media.fits(message, whole),
           seedBytes: host.randomBytes(4),
         }),
       post: (state, effects) => {
         for (const effect of effects)
-          if (effect.kind === "frame.send") this.media.send(effect.message, effect.links, effect.to);
+          if (effect.kind === "frame.send")
+            this.media.send(effect.message, effect.links, effect.to, effect.whole);
         return withFrames(
           state,
           this.mailbox.take(),
