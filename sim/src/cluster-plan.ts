@@ -23,6 +23,7 @@ import type {
   ResourceAction,
 } from "@systole/core/ports";
 import { createHeartbeat } from "./heartbeat-node/heartbeat-node.js";
+import { lengthenReports } from "./long-reports.js";
 
 /** The engine of a node: Systole's own, or a modelled heartbeat. */
 export type NodeEngine = Pick<Engine, "step" | "deadline" | "view"> &
@@ -78,6 +79,8 @@ export interface ClusterPlan {
   readonly guardAfterMs?: number;
   /** True: frames between two nodes arrive in order, except those that `Weather.lateShare` delays. Default false. */
   readonly inOrder?: boolean;
+  /** True: a frame that is larger than a packet of its medium is lost, as on a path that drops IP fragments. Default false. */
+  readonly dropsFragments?: boolean;
   /** Quorums by the names under which the engine knows them. */
   readonly quorums: ReadonlyMap<string, SimulatedQuorum>;
 }
@@ -139,6 +142,8 @@ export interface FrameDesign {
   readonly innerSignatures: boolean;
   /** The nodes are also connected by a serial line, `ttyS0`, which carries lines of text. */
   readonly serial: boolean;
+  /** Reports take several pieces, as those of some hundred groups do. Default false. */
+  readonly longReports?: boolean;
   /** The largest frame of every medium. Default: 65 507 bytes, the largest UDP datagram. */
   readonly maxFrameBytes?: number;
 }
@@ -158,6 +163,7 @@ export function designedPlan(design: Design): ClusterPlan {
     deadMs,
     quorums,
     inOrder: heartbeats.length > 0,
+    dropsFragments: heartbeats.length === 0,
     ...(guardAfterMs !== undefined && { guardAfterMs }),
     ...(design.placement !== undefined && { placement: design.placement }),
   };
@@ -277,6 +283,7 @@ function systoleEngine(design: Design, self: string, life: NodeLife, carriers: r
     restored: life.policy,
     ...(left !== undefined && { continues: { state: left.policy, atMs } }),
   });
+  if (design.frames?.longReports === true) lengthenReports(policy);
   const engine: Engine = createEngine({
     self,
     membership,

@@ -57,6 +57,7 @@ export class SimulatedCluster extends SimulationLog {
       nowMs: () => this.nowMs,
       nodes: this.names,
       inOrder: plan.inOrder === true,
+      dropsFragments: plan.dropsFragments === true,
       deliver: (to, carrier, frame) => this.inputs.deliver(to, carrier, frame),
     });
   }

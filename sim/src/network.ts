@@ -26,6 +26,8 @@ export interface NetworkInit {
   readonly nodes: readonly string[];
   /** See `ClusterPlan.inOrder`. */
   readonly inOrder: boolean;
+  /** See `ClusterPlan.dropsFragments`. */
+  readonly dropsFragments: boolean;
   readonly deliver: (to: string, carrier: Carrier, frame: Frame) => void;
 }
 
@@ -60,7 +62,8 @@ export class Network {
   send(carrier: Carrier, frame: Frame): void {
     const { from } = frame;
     this.remember(carrier, frame);
-    const { probe, peer } = carrier.supports;
+    const { probe, peer, packetBytes = Infinity } = carrier.supports;
+    if (this.init.dropsFragments && frame.bytes.length > packetBytes) return;
     if (probe !== undefined) return this.echo(from, probe, carrier, frame);
     for (const to of peer === undefined ? this.init.nodes : [peer])
       if (to !== from) this.carry(from, to, carrier, frame);

@@ -185,7 +185,7 @@ describe("FileStore without write access", () => {
     await expect(store.write("generation", bytes("1"))).rejects.toMatchObject({
       details: { errno: "EISDIR" },
     });
-    await expect(store.write("other", new Uint8Array(2_000_000))).rejects.toMatchObject({
+    await expect(store.write("other", new Uint8Array(40_000_000))).rejects.toMatchObject({
       code: "STORE_FAILED",
     });
     expect(await stored("other")).toBeUndefined();

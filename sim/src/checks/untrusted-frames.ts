@@ -19,7 +19,7 @@ export class UntrustedFrameCheck implements Observer {
   private link = "";
   /** The frame came from a node that counts as dead, before the next status message of that node. It changes nothing now, but a repetition may. */
   private isBeforeStatus = false;
-  private before: { readonly state: string; readonly heardAtMs: number | undefined } | undefined;
+  private before: { readonly state: string | undefined; readonly heardAtMs: number | undefined } | undefined;
 
   constructor(
     private readonly cluster: SimulatedCluster,
@@ -34,8 +34,11 @@ export class UntrustedFrameCheck implements Observer {
     if (frame.origin === "replayed" || frame.origin === "stranger") {
       const isDue = node.clock.worldMs(node.engine.deadline()) <= this.cluster.nowMs + SOON_MS;
       const isHeardBefore = this.heard.get(frame.opened)?.has(this.receptionKey(node)) === true;
+      // A piece that came too early is of use later. It can only complete the report that its sender's latest status names.
+      const isPiece =
+        isHeardBefore && opened.some((one) => one.ok && textField(one.message, "t") === "NS_systole_piece");
       if ((isHeardBefore || frame.origin === "stranger") && !isDue)
-        this.before = { state: stateOf(node), heardAtMs: heardAt(node, frame.from) };
+        this.before = { state: isPiece ? undefined : stateOf(node), heardAtMs: heardAt(node, frame.from) };
       return;
     }
     if (frame.origin !== "genuine" && opened.some(({ ok }) => ok))
@@ -49,7 +52,7 @@ export class UntrustedFrameCheck implements Observer {
   believed(node: SimNode, frame: Frame): void {
     if (this.before !== undefined && node.alive) {
       const { state, heardAtMs } = this.before;
-      const change = state === stateOf(node) ? undefined : "changed the state of";
+      const change = state === undefined || state === stateOf(node) ? undefined : "changed the state of";
       const isNow = heardAt(node, frame.from) === node.clock.atMs(this.cluster.nowMs);
       const effect =
         isNow && heardAt(node, frame.from) !== heardAtMs ? "counted as a sign of life for" : change;

@@ -25,6 +25,8 @@ const WHOLE_PEACE_EVERY = 10;
 const MIXED_EVERY = 8;
 /** One of so many other lives is special. */
 const SPECIAL_EVERY = 4;
+/** One of so many lives without a heartbeat has long reports. */
+const LONG_REPORTS_EVERY = 7;
 // Each of these kinds has a random source of its own, so that a change of one kind does not change the lives of the others.
 const MIXED_SEED = 0x2008;
 const SPECIAL_SEED = 0x5bec1a1;
@@ -32,8 +34,15 @@ const PLACED_SEED = 0x91ace;
 
 /** Returns the life of a seed. `kind`: a mixed pair, or a cluster with placement rules. Absent: the seed decides, but never for placement rules. */
 export function lifeOfSeed(seed: number, authenticator: Authenticator, kind?: LifeKind): LifeInit {
-  if (kind === "placed") return placedLife(seed, authenticator);
-  const mustBeMixed = kind === "mixed";
+  const life =
+    kind === "placed" ? placedLife(seed, authenticator) : ordinaryLife(seed, authenticator, kind === "mixed");
+  const { scene } = life;
+  if (seed % LONG_REPORTS_EVERY !== 0 || scene.heartbeats !== undefined) return life;
+  const special = SPECIALITIES.filter((one) => one === "long-reports" || scene.special?.includes(one));
+  return { ...life, scene: { ...scene, special } };
+}
+
+function ordinaryLife(seed: number, authenticator: Authenticator, mustBeMixed: boolean): LifeInit {
   const random = new Random(seed);
   const mixedRandom = new Random(seed ^ MIXED_SEED);
   const chosen = mustBeMixed ? randomScene(random, 2) : randomScene(random);
@@ -108,6 +117,7 @@ const SUITABLE_SURROUNDINGS: Readonly<Partial<Record<Speciality, readonly Surrou
   "isolation-fence": ["fencing"],
   "isolation-release": ["nothing", "fencing"],
   "isolation-freeze": [],
+  "long-reports": [],
   "majority-too": ["witness"],
   "ping-group": ["ping"],
   ipfail: ["ping"],

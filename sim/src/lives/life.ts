@@ -190,10 +190,10 @@ class DecisionHash implements Observer {
     const last = this.reports.get(node);
     if (last?.text === text) return last.hash;
     const { prepared = [], ...report } = JSON.parse(text) as {
-      readonly groups: readonly (readonly unknown[])[];
+      readonly groups?: readonly (readonly unknown[])[];
       readonly prepared?: readonly string[];
     };
-    const groups = report.groups.map((group) =>
+    const groups = report.groups?.map((group) =>
       group.filter((_, index) => !(SENTENCES as readonly number[]).includes(index)),
     );
     const ready = prepared.length === 0 ? {} : { prepared };

@@ -30,7 +30,8 @@ export type Surroundings = "nothing" | "ping" | "fencing" | "witness" | "majorit
  * - `compression`: messages above 200 bytes are compressed as a whole (`traditional_compression`).
  * - `inner-signatures`: messages carry a signature of their own (`msgfmt classic`).
  * - `serial`: a serial line, which carries lines of text, connects the nodes too.
- * - `small-frames`: frames have at most 1200 bytes on every medium.
+ * - `small-frames`: no medium carries more than 1200 bytes, not even for older nodes.
+ * - `long-reports`: reports take several pieces, as those of some hundred groups do.
  * - `warm`: agents prepare starts.
  * - `few-attempts`: fencing is given up after two attempts.
  * - `isolation-fence`, `isolation-release`, `isolation-freeze`: another isolation policy than usual; `freeze` only with placement rules.
@@ -44,6 +45,7 @@ export const SPECIALITIES = [
   "inner-signatures",
   "serial",
   "small-frames",
+  "long-reports",
   "warm",
   "few-attempts",
   "isolation-fence",
@@ -327,6 +329,7 @@ function framesOf(special: readonly Speciality[]): FrameDesign {
     traditional: special.includes("compression"),
     innerSignatures: special.includes("inner-signatures"),
     serial: special.includes("serial"),
+    longReports: special.includes("long-reports"),
     ...(special.includes("small-frames") && { maxFrameBytes: SMALL_FRAME_BYTES }),
   };
 }

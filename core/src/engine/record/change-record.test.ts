@@ -70,19 +70,20 @@ describe("a change of the cluster record", () => {
     expect(Object.keys(record.modes)).toEqual(["__proto__"]);
   });
 
-  it("is refused, with advice, when its part of the record is full", () => {
+  it("is refused, with advice, when its part of the record is too long for an older node", () => {
     const value = "x".repeat(250);
     const names = Array.from({ length: 20 }, (_, index) => `name${index}`);
     const add = (name: string): RecordChange => ({ kind: "attribute", node: "alpha", name, value });
     const full = after(...names.map(add));
-    expect(overfull(after(...names.slice(1).map(add)), full)).toMatch(
-      /no room for more attributes.*configuration/,
+    expect(overfull(after(...names.slice(1).map(add)), full, "bravo")).toMatch(
+      /no room for more attributes.*upgrade Systole on bravo.*configuration/,
     );
+    expect(overfull(EMPTY_RECORD, full)).toBeUndefined();
     expect(
-      overfull(full, changedRecord(full, { kind: "attribute", node: "alpha", name: "name1" })),
+      overfull(full, changedRecord(full, { kind: "attribute", node: "alpha", name: "name1" }), "bravo"),
     ).toBeUndefined();
     expect(
-      overfull(full, changedRecord(full, { kind: "mode", node: "alpha", mode: "standby" })),
+      overfull(full, changedRecord(full, { kind: "mode", node: "alpha", mode: "standby" }), "bravo"),
     ).toBeUndefined();
   });
 

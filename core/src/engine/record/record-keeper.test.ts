@@ -74,10 +74,10 @@ describe("the cluster record", () => {
     expect(versions(nodes)).toEqual([0, 0, 0]);
   });
 
-  it("refuses a change that is too long for a message on the node where it is requested", () => {
+  it("refuses an invalid change on the node where it is requested", () => {
     const nodes = running();
-    nodes.change("charlie", { kind: "configuration", text: "x".repeat(40_000) });
-    expect(nodes.answers).toMatchObject([{ ok: false, reason: expect.stringMatching("40002 bytes") }]);
+    nodes.change("charlie", { kind: "mode", node: "", mode: "standby" });
+    expect(nodes.answers).toMatchObject([{ ok: false, reason: expect.stringMatching("node is not a text") }]);
     expect(nodes.sent).toEqual([]);
   });
 

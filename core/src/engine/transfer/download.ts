@@ -24,7 +24,6 @@ export class Download {
   version = NO_VERSION;
   text = "";
   private wanted: number | undefined;
-  /** Each applies to `text` or to the empty text. */
   private partials: readonly Partial[] = [];
   private window: number = TRANSFER_LIMITS.firstWindow;
   private waitMs: number = TRANSFER_LIMITS.shortestWaitMs;
@@ -46,7 +45,8 @@ export class Download {
   take(piece: Piece, nowMs: number): "complete" | "lost" | undefined {
     if (!this.isUseful(piece)) return undefined;
     const { version, base, index, count, data } = piece;
-    if (count === 0) return this.giveUp(version, nowMs);
+    if (count === 0 && base === NO_VERSION) return this.giveUp(version, nowMs);
+    if (count === 0) return void this.replace(NO_VERSION, "", nowMs);
     const partial = this.partialOf(piece);
     if (partial.pieces.has(index)) return undefined;
     partial.pieces.set(index, data);
@@ -56,12 +56,8 @@ export class Download {
     const steps = Array.from({ length: count }, (_, at) => partial.pieces.get(at)).join("");
     const text = patched(base === NO_VERSION ? "" : this.text, steps);
     if (text === undefined) return this.giveUp(version, nowMs);
-    this.version = version;
-    this.text = text;
-    this.partials = this.partials.filter((other) => other !== partial && this.isUseful(other));
     if (version >= (this.wanted ?? 0)) this.wanted = undefined;
-    this.open = undefined;
-    this.requestAtMs = nowMs;
+    this.replace(version, text, nowMs);
     return "complete";
   }
 
@@ -72,6 +68,7 @@ export class Download {
       this.window = Math.ceil(this.window / 2);
       this.waitMs = Math.min(2 * this.waitMs, TRANSFER_LIMITS.longestWaitMs);
     }
+    this.partials = this.partials.filter((one) => this.isUseful(one));
     const missing = ({ count, pieces }: Partial): number => count - pieces.size;
     const [nearest] = this.partials.toSorted((one, other) => missing(one) - missing(other));
     const { version = this.wanted, base = this.version, count = Infinity, firstMissing = 0 } = nearest ?? {};
@@ -98,9 +95,7 @@ export class Download {
   private partialOf({ version, base, count }: Piece): Partial {
     const known = this.partials.find((one) => one.version === version && one.base === base);
     if (known?.count === count) return known;
-    // A peer that no longer has the base sends the whole text instead.
-    const isReplaced = (one: Partial): boolean => one.version === version && this.open?.version === version;
-    const others = this.partials.filter((one) => one !== known && !(base === NO_VERSION && isReplaced(one)));
+    const others = this.partials.filter((one) => one !== known);
     const partial = { version, base, count, pieces: new Map<number, string>(), firstMissing: 0 };
     this.partials = [...others, partial].slice(-PARTIALS);
     return partial;
@@ -114,6 +109,14 @@ export class Download {
     const { window, shortestWaitMs, longestWaitMs } = TRANSFER_LIMITS;
     this.window = Math.min(2 * this.window, window);
     this.waitMs = Math.min(Math.max(2 * (nowMs - open.atMs), shortestWaitMs), longestWaitMs);
+    this.open = undefined;
+    this.requestAtMs = nowMs;
+  }
+
+  private replace(version: number, text: string, nowMs: number): void {
+    this.version = version;
+    this.text = text;
+    this.partials = this.partials.filter((one) => one.version !== version && this.isUseful(one));
     this.open = undefined;
     this.requestAtMs = nowMs;
   }

@@ -26,13 +26,13 @@ export class Source {
     return this.latest;
   }
 
-  /** The requested pieces, as far as they exist. */
+  /** The requested pieces; the first piece if there are none with these indexes. */
   pieces(request: Omit<Request, "turn">, nowMs: number): readonly Piece[] {
-    const { version, indexes } = request;
-    const [known, text] = [this.use(request.base, nowMs), this.use(version, nowMs)];
-    if (text === undefined) return [{ version, base: request.base, index: 0, count: 0, data: "" }];
-    const base = known === undefined ? NO_VERSION : request.base;
-    const steps = this.difference(`${base} ${version}`, known ?? "", text);
+    const { version, base, indexes } = request;
+    const [known, text] = [base === NO_VERSION ? "" : this.use(base, nowMs), this.use(version, nowMs)];
+    if (text === undefined || known === undefined)
+      return [{ version, base: text === undefined ? NO_VERSION : base, index: 0, count: 0, data: "" }];
+    const steps = this.difference(`${base} ${version}`, known, text);
     const { pieceCharacters } = TRANSFER_LIMITS;
     const count = Math.max(1, Math.ceil(steps.length / pieceCharacters));
     const existing = indexes.filter((index) => index < count);

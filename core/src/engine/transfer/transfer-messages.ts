@@ -15,12 +15,12 @@ export interface Piece {
   readonly base: number;
   /** From 0. */
   readonly index: number;
-  /** Number of all pieces. 0: the sender no longer has the text. */
+  /** Number of all pieces. 0: the sender no longer has `base`; or, if that is `NO_VERSION`, `version`. */
   readonly count: number;
   readonly data: string;
 }
 
-/** Asks for pieces. A sender that no longer has `base` answers with those of the whole text. */
+/** Asks for pieces. */
 export interface Request {
   readonly version: number;
   readonly base: number;
