@@ -4,6 +4,7 @@ import { ClassicAuthenticator } from "@systole/auth-classic";
 import {
   decodeFrame,
   expandFields,
+  isFragment,
   MAX_FRAME_BYTES,
   sealFrame,
   sealStringFrame,
@@ -109,7 +110,7 @@ export function readFrame(bytes: Uint8Array, { keys, reencode = false }: ReadOpt
     return {
       form: null,
       verified: keys === undefined ? null : false,
-      reason: decoded.reason,
+      reason: isFragment(bytes) ? "fragment" : decoded.reason,
       ...(reencode && { same: false }),
       fields: [],
     };

@@ -1,6 +1,7 @@
 // `systole wire sniff`: prints the cluster's messages as they pass an interface. tcpdump captures them.
 import { spawn, type ChildProcessByStdio } from "node:child_process";
 import type { Readable } from "node:stream";
+import { FragmentJoiner, isFragment } from "@systole/core/message";
 import { SystoleError, textField } from "@systole/core/ports";
 import { harmless, type Terminal } from "../commands/terminal.js";
 import { readAuthKeys } from "../config/signing-keys.js";
@@ -95,6 +96,7 @@ function readCapture(
   const failure: { error?: unknown } = {};
   const stream = new PcapStream();
   const datagrams = new Datagrams();
+  const joiner = new FragmentJoiner();
   const line = options.json === true ? packetJson : packetLine;
   let left = options.count ?? Number.POSITIVE_INFINITY;
   const print = (chunk: Uint8Array): void => {
@@ -106,7 +108,12 @@ function readCapture(
     for (const { packet, wallMs } of packets) {
       const datagram = datagrams.take(packet);
       if (datagram === undefined || !datagram.ports.includes(options.port) || left <= 0) continue;
-      terminal.out.write(line({ ...datagram, wallMs }, keys));
+      const { from, to, payload } = datagram;
+      const frame = isFragment(payload) ? joiner.add(payload, `${from} ${to}`) : payload;
+      if (frame === undefined) continue;
+      terminal.out.write(
+        line({ ...datagram, ...(typeof frame !== "string" && { payload: frame }), wallMs }, keys),
+      );
       left -= 1;
       if (left === 0) stop();
     }

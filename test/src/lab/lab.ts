@@ -45,6 +45,8 @@ export interface LabOptions {
   readonly files?: Readonly<Record<NodeName, readonly ViewFile[]>>;
   /** The files of a third node, `cluster2`. Faults are only for the first two. */
   readonly third?: readonly ViewFile[];
+  /** A node will run an older release, which needs a network that carries IP fragments. Default false. */
+  readonly olderRelease?: boolean;
   /** How often the client sends a request and the holders of the address are recorded. Default 5 ms. */
   readonly clientIntervalMs?: number;
 }
@@ -119,13 +121,19 @@ export class Lab {
     const nodes = [master, cluster1, ...(third ? [third] : [])];
     const gateway = await start("gateway");
     const client = await start("client");
-    const network = await LabNetwork.build(switchHost, [
-      { host: master.host, address: `${MASTER}/24` },
-      { host: cluster1.host, address: `${CLUSTER1}/24` },
-      ...(third ? [{ host: third.host, address: `${THIRD.address}/24` }] : []),
-      { host: gateway, address: `${GATEWAY}/24` },
-      { host: client, address: `${CLIENT}/24` },
-    ]);
+    const network = await LabNetwork.build(
+      switchHost,
+      [
+        { host: master.host, address: `${MASTER}/24` },
+        { host: cluster1.host, address: `${CLUSTER1}/24` },
+        ...(third ? [{ host: third.host, address: `${THIRD.address}/24` }] : []),
+        { host: gateway, address: `${GATEWAY}/24` },
+        { host: client, address: `${CLIENT}/24` },
+      ],
+      {
+        carriesFragments: options.olderRelease === true || programs.some(({ name }) => name === "heartbeat"),
+      },
+    );
     for (const program of programs) for (const node of nodes) await prepare(node, program, directory);
     const answers = new AnswerLog(options.clientIntervalMs ?? 5);
     const holders = new HolderLog(nodes, CLUSTER_ADDRESS, options.clientIntervalMs);

@@ -1,4 +1,5 @@
-// The network of the lab: one bridge on a host of its own, with a port for an interface of each host.
+// The network of the lab: one bridge on a host of its own, with a port for an interface of each host. Like a tunnel it carries only small packets,
+// and no IP fragments.
 import { GATEWAY } from "./cluster-files.js";
 import type { Host } from "./host.js";
 
@@ -8,6 +9,20 @@ interface Attachment {
   readonly address: string;
 }
 
+interface NetworkOptions {
+  /** Default `eth0`. */
+  readonly device?: string;
+  /** An ordinary Ethernet, as heartbeat and older releases need it. Default false. */
+  readonly carriesFragments?: boolean;
+}
+
+/** The smallest that IPv6 permits. */
+const SMALL_MTU = 1280;
+/** Without memory for fragments, the kernel drops them. The limits belong to the host's own network namespace. */
+const DROP_FRAGMENTS = `for limit in ipv4/ipfrag_low ipv4/ipfrag_high ipv6/ip6frag_low ipv6/ip6frag_high; do
+  [ ! -d /proc/sys/net/\${limit%/*} ] || echo 0 > /proc/sys/net/\${limit}_thresh || exit
+done`;
+
 export class LabNetwork {
   private constructor(private readonly switchHost: Host) {}
 
@@ -15,16 +30,21 @@ export class LabNetwork {
   static async build(
     switchHost: Host,
     attachments: readonly Attachment[],
-    device = "eth0",
+    { device = "eth0", carriesFragments = false }: NetworkOptions = {},
   ): Promise<LabNetwork> {
     const plan = ["link add name br0 type bridge stp_state 0 mcast_snooping 0", "link set br0 up"];
+    const mtu = `mtu ${carriesFragments ? 1500 : SMALL_MTU}`;
     for (const { host } of attachments) {
-      plan.push(`link add name ${port(host)} type veth peer name ${device} netns ${String(host.pid)}`);
+      plan.push(
+        `link add name ${port(host)} ${mtu} type veth peer name ${device} ${mtu} netns ${String(host.pid)}`,
+      );
       plan.push(`link set ${port(host)} master br0 up`);
     }
     // `netns PID` uses the machine's process numbers, so only the network namespace of the switch is entered.
     await batch(switchHost, plan);
     await Promise.all(attachments.map((one) => configure(one, device)));
+    if (!carriesFragments)
+      await Promise.all(attachments.map(({ host }) => host.must(["sh", "-c", DROP_FRAGMENTS])));
     return new LabNetwork(switchHost);
   }
 

@@ -48,7 +48,11 @@ async function start(yaml: string, oldNodes: readonly NodeName[]): Promise<NodeN
     { path: "/etc/ha.d/cluster.key", text: "a-key-of-this-test\n", mode: 0o600 },
     haproxyFile("any"),
   ];
-  lab = await Lab.open({ implementation: "systole", files: { master: files, cluster1: files } });
+  lab = await Lab.open({
+    implementation: "systole",
+    olderRelease: true,
+    files: { master: files, cluster1: files },
+  });
   for (const name of NODE_NAMES) {
     for (const file of ["ha.cf", "haresources", "authkeys"]) lab.node(name).remove(`/etc/ha.d/${file}`);
     install(name, oldNodes.includes(name) ? released : LAUNCHER);

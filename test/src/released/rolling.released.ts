@@ -18,14 +18,22 @@ authentication: { method: sha1, key: { file: cluster.key } }
 groups:
   web: { resources: [10.10.180.220/24/eth0, nginx], prefer: [master, cluster1], failback: auto }
 `;
-const ownFormat = [
-  { path: "/etc/ha.d/systole.yaml", text: SYSTOLE_YAML },
+/** So many that a report needs several datagrams. */
+const MORE_GROUPS = Array.from(
+  { length: 40 },
+  (_, index) =>
+    `  site${index}: { resources: [10.10.180.${100 + index}/24/eth0], prefer: [master, cluster1], failback: auto }\n`,
+).join("");
+const filesWith = (text: string) => [
+  { path: "/etc/ha.d/systole.yaml", text },
   { path: "/etc/ha.d/cluster.key", text: "a-key-of-this-test\n", mode: 0o600 },
 ];
+const [ownFormat, manyGroups] = [filesWith(SYSTOLE_YAML), filesWith(SYSTOLE_YAML + MORE_GROUPS)];
 
 const CONFIGURATIONS: readonly (readonly [string, Pick<LabOptions, "files">])[] = [
   ["heartbeat's three files", {}],
   ["systole.yaml with rules of placement", { files: { master: ownFormat, cluster1: ownFormat } }],
+  ["41 groups", { files: { master: manyGroups, cluster1: manyGroups } }],
 ];
 const TIMEOUT_MS = 400_000;
 
@@ -62,7 +70,7 @@ function upgradesFrom(release: Release): void {
     it.each([["master", "cluster1"] as const, ["cluster1", "master"] as const])(
       `serve together with ${name}, %s upgraded first, and back`,
       async (first, second) => {
-        const open = (lab = await Lab.open({ implementation: "systole", ...options }));
+        const open = (lab = await Lab.open({ implementation: "systole", olderRelease: true, ...options }));
         const runs = new Map<NodeName, ClusterProgram>();
         for (const node of [first, second]) {
           if (options.files !== undefined)

@@ -153,7 +153,7 @@ export class ThreeHosts {
       const users = [{ host: client, address: `${CLIENT}/24` }];
       const networks = {
         eth0: await LabNetwork.build(switches.eth0, [...attached("eth0"), ...users]),
-        eth1: await LabNetwork.build(switches.eth1, attached("eth1"), "eth1"),
+        eth1: await LabNetwork.build(switches.eth1, attached("eth1"), { device: "eth1" }),
       };
       const made = new ThreeHosts(directory, hosts, nodes, networks, client);
       made.startClient();

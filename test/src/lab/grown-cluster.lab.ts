@@ -1,0 +1,78 @@
+// A cluster that has grown, on a path that carries 1280 bytes, no IP fragments, and only 19 of 20 packets: three nodes take a large file with
+// `systole apply`, also one that was off, and no node ever counts as dead while it runs.
+import { randomBytes } from "node:crypto";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { describeInLab } from "./in-lab.js";
+import { PlacementLab } from "./placement-lab.js";
+
+const NODES = { alpha: "10.10.180.11", bravo: "10.10.180.12", charlie: "10.10.180.13" };
+type Name = keyof typeof NODES;
+const ALL = Object.keys(NODES) as Name[];
+const FILE = "/etc/ha.d/systole.yaml";
+
+const fileOf = (groups: number, commentLines = 0) => `cluster: shop
+timings: { keepalive: 250ms, deadtime: 4s, initdead: 10s }
+policy: placement
+nodes:
+${ALL.map((name) => `  ${name}: { address: ${NODES[name]} }\n`).join("")}media: [{ unicast: { interface: eth0 } }]
+authentication: { method: sha1, key: { file: cluster.key } }
+${Array.from({ length: commentLines }, () => `# Größe, "${randomBytes(66).toString("base64")}"\n`).join("")}groups:
+${Array.from({ length: groups }, (_, index) => `  site${index}: { resources: [10.10.180.${100 + index}/24/eth0], prefer: [alpha] }\n`).join("")}`;
+
+describeInLab("a grown cluster on a narrow path that loses packets", () => {
+  let lab: PlacementLab<Name>;
+  const serves = (node: Name, count: number, names: readonly Name[]) =>
+    lab.settled(String(count), names, ({ groups }) =>
+      String(groups.filter(({ owner, resources }) => owner === node && resources[0]?.state === "started").length),
+    );
+
+  beforeAll(async () => {
+    const files = [
+      { path: FILE, text: fileOf(60) },
+      { path: "/etc/ha.d/cluster.key", text: "a-key-of-this-test\n", mode: 0o600 },
+    ];
+    lab = await PlacementLab.open({ nodes: NODES, files, held: [] });
+    const loss =
+      "table ip loss { chain in { type filter hook input priority 0; udp dport 694 numgen random mod 20 0 drop; }; }";
+    for (const name of ALL) await lab.node(name).host.must(["nft", loss]);
+    await Promise.all(ALL.map((name) => lab.node(name).start()));
+    await serves("alpha", 60, ALL);
+  });
+  afterAll(async () => {
+    await lab.close();
+  });
+
+  it("is a path that drops fragments", async () => {
+    const ping = async (bytes: number) =>
+      (await lab.client.run(["ping", "-c", "1", "-W", "1", "-s", String(bytes), NODES.alpha])).code;
+    expect([await ping(1252), await ping(1253)]).toEqual([0, 1]);
+  });
+
+  it("applies a file of 2 MB on all nodes, also on one that was off", { timeout: 240_000 }, async () => {
+    await lab.node("charlie").stop();
+    const text = fileOf(120, 20_000);
+    lab.node("bravo").write([{ path: "/etc/ha.d/next.yaml", text }]);
+    expect(await lab.run("bravo", "apply", "/etc/ha.d/next.yaml")).toMatchObject({ code: 0 });
+    await lab.node("charlie").start();
+    await serves("alpha", 120, ALL);
+    for (const name of ALL) expect(lab.node(name).read(FILE) === text, name).toBe(true);
+  });
+
+  it("records more than fits into a datagram, and answers calls", { timeout: 240_000 }, async () => {
+    for (let index = 0; index < 20; index += 1)
+      await lab.systole("charlie", "node", "attribute", "bravo", `note${index}`, "x".repeat(250));
+    expect(await lab.systole("charlie", "events")).toContain("alpha");
+  });
+
+  it("has never taken a running node for dead, or refused a frame", async () => {
+    for (const name of ALL) {
+      const {
+        stale: _stale,
+        duplicate: _duplicate,
+        ...refused
+      } = (await lab.statusOn(name))?.counters.framesRefused ?? { none: 1 };
+      expect(refused).toEqual({});
+    }
+    expect(lab.node("alpha").logTail(100_000)).not.toMatch(/to=dead reason=silent/);
+  });
+});
