@@ -154,6 +154,7 @@ const SENTENCES: Readonly<Record<string, (fields: EventFields, self: string) => 
   "self.pressure": ({ begins }) =>
     begins === true ? "is busy: programs wait for a processor" : "is no longer busy",
   "node.name-taken": () => "hears another node with its own name",
+  "node.report-incomplete": ({ node }) => `hears ${text(node)}, but does not get its whole report`,
   "node.uuid-copied": ({ node, uuidOf }) =>
     `finds that ${text(node)} has the same identity as ${text(uuidOf)}`,
   "protocol.chosen": ({ protocol, why }) =>

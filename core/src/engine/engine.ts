@@ -256,7 +256,7 @@ class ComposedEngine implements Engine {
 
   private computeView(): ClusterView {
     const nodes = this.nodes();
-    const problems = this.init.membership.problems?.() ?? [];
+    const problems = [...(this.init.membership.problems?.() ?? []), ...this.transfers.problems()];
     const self = this.condition?.view(this.nowMs);
     const seen = { node: this.init.self, nodes, problems, ...(self !== undefined && { self }) };
     return { ...seen, ...this.init.policy.view(nodes) };

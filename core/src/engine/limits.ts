@@ -89,6 +89,8 @@ export const TRANSFER_LIMITS = {
   reports: 16,
   messages: 64,
   keptMs: 30_000,
+  /** A peer's report that is incomplete for this long is a problem for the operator. */
+  incompleteMs: 10_000,
 } as const;
 
 /** Bounds of placement by rules. Separate, so that a bundle without placement leaves them out. */

@@ -94,6 +94,17 @@ const netstring = (src: string) => `###\n11:(0)t=status,${src.length + 7}:(0)src
 const sealedBy = (kind: 0 | 1 | 9, text: string): Uint8Array => Uint8Array.of(...MARK, kind, ...bytes(text));
 
 describe("media with a sealer", () => {
+  it("cut a long greeting into fragments, unless it answers a frame that an older node has sent whole", () => {
+    const { sealer, ethernet } = room();
+    const greet = () => {
+      sealer.outlet?.send(sealedBy(1, "x".repeat(3000)));
+      return ethernet.sent.splice(0).length;
+    };
+    expect(greet()).toBe(2);
+    ethernet.receiver?.frame(sealedBy(9, "x".repeat(3000)), "cluster1");
+    expect([greet(), greet()]).toEqual([1, 2]);
+  });
+
   it("send sealed frames unchanged, as lines on a serial line, and sealed for this node itself on a ping medium", () => {
     const { media, ethernet, serial, ping } = room();
     media.send(said("master"), undefined);

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { deflateSync } from "node:zlib";
 import { decodeReport, encodeReport } from "../engine/ownership/claim-report.js";
+import { difference, patched } from "../engine/transfer/difference.js";
 import {
   armour,
   armouredBytes,
@@ -10,6 +11,8 @@ import {
   encodeNetstring,
   encodeString,
   expandFields,
+  FragmentJoiner,
+  fragmentsOf,
   hasStringForm,
   MAX_UNCOMPRESSED_BYTES,
   openFrame,
@@ -49,6 +52,9 @@ const COMPRESSED_FIELD: Message = {
     { name: "_compression_algorithm", type: "string", value: "zlib" },
   ],
 };
+
+const FRAGMENT_BYTES = 40;
+const BASE = '["web",3,"alpha","started"],["mail",3,"alpha","started"]';
 
 const WORDS = ["###\n", "%%%\n", ">>>\n", "<<<\n", "auth=", "(0)", "(1)", "(2)", "(3)", "(4)", "(5)", "\x14", "\x15", "AA==", "1 0", "3:1 0,", "5:(0)a=,", "bz2", "zlib", "BZh9"]; // prettier-ignore
 
@@ -164,6 +170,34 @@ export const messageTargets = [
       assert.equal(armouredBytes(sealed.length), bytes.length);
       assert.deepEqual(Buffer.from(armour(sealed)), Buffer.from(bytes));
       return "armour";
+    },
+  },
+  {
+    name: "fragments",
+    promise: "frames that are no longer than their fragments, or nothing",
+    words: ["FRG1", "\0\x01", "\x01\x02", "\xff\xff"],
+    seeds: [Buffer.concat(fragmentsOf(encodeNetstring(STATUS), FRAGMENT_BYTES))],
+    feed(bytes: Uint8Array): string {
+      const joiner = new FragmentJoiner();
+      let outcome = "incomplete";
+      for (let at = 0; at < bytes.length; at += FRAGMENT_BYTES) {
+        const frame = joiner.add(bytes.subarray(at, at + FRAGMENT_BYTES), "eth0");
+        if (frame instanceof Uint8Array) assert.ok(frame.length < bytes.length);
+        if (frame !== undefined) outcome = typeof frame === "string" ? frame : "joined";
+      }
+      return outcome;
+    },
+  },
+  {
+    name: "difference",
+    promise: "a text of bounded length, or nothing; its own difference gives it back",
+    words: ["=", "*", ",", "0+1", "3+z", "+"],
+    seeds: [difference(BASE, BASE.replace("alpha", "bravo")), difference("", `${BASE},${BASE}`)],
+    feed(bytes: Uint8Array): string {
+      const text = patched(BASE, Buffer.from(bytes).toString("latin1"));
+      if (text === undefined) return "none";
+      assert.equal(patched(BASE, difference(BASE, text)), text);
+      return "text";
     },
   },
   {

@@ -42,6 +42,7 @@ export const EVENT_NAMES: readonly string[] = [
   "node.changed",
   "node.late",
   "node.suspected",
+  "node.report-incomplete",
   "node.name-taken",
   "node.uuid-copied",
   "node.expelled",

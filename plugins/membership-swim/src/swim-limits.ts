@@ -3,7 +3,7 @@
 export const LIMITS = {
   /** Nodes of one cluster, without ping nodes. */
   nodes: 2000,
-  /** Characters of rumours in one frame, so that a frame fits into one network packet. */
+  /** Characters of rumours in one frame, so that a frame has about the size of one network packet. */
   rumourCharacters: 1000,
   /** Accusers that are stored and sent for each suspected node. */
   accusers: 4,

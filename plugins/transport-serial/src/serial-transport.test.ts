@@ -66,6 +66,18 @@ describe("SerialTransport", () => {
     expect(transport.supports.form).toBe("string");
   });
 
+  it("drops pieces rather than let a status message wait behind them", async () => {
+    const { left, right } = await connectedPorts();
+    const piece = bytes(FRAME.replace("status", "x".repeat(1000)));
+    await Promise.all([
+      ...Array.from({ length: 30 }, () => left.transport.send(piece, "bulk")),
+      left.transport.send(bytes(FRAME), "pulse"),
+    ]);
+    await eventually(() => expect(right.frames.at(-1)).toBe(FRAME));
+    // One is on the line, and three fill a quarter of a second.
+    expect(right.frames).toHaveLength(5);
+  });
+
   it("receives frames between noise and incomplete frames", async () => {
     const { left, right } = await connectedPorts();
     modem.inject("right", bytes("\x00\xff\xfe noise \r\n<<<\n>>>\nt=hal"));

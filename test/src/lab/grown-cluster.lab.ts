@@ -23,7 +23,9 @@ describeInLab("a grown cluster on a narrow path that loses packets", () => {
   let lab: PlacementLab<Name>;
   const serves = (node: Name, count: number, names: readonly Name[]) =>
     lab.settled(String(count), names, ({ groups }) =>
-      String(groups.filter(({ owner, resources }) => owner === node && resources[0]?.state === "started").length),
+      String(
+        groups.filter(({ owner, resources }) => owner === node && resources[0]?.state === "started").length,
+      ),
     );
 
   beforeAll(async () => {

@@ -96,7 +96,10 @@ it("keeps a node alive, and its claims standing, while its report is incomplete"
   const cluster = started(50, { failback: "off" });
   const mend = losePieces(cluster);
   cluster.request("master", "standby");
-  cluster.run(5 * DEAD_MS, () => expect(runs(cluster, "cluster1")).toBe(0));
+  cluster.run(11_000, () => expect(runs(cluster, "cluster1")).toBe(0));
+  expect(cluster.view("cluster1").problems).toEqual([
+    expect.stringMatching(/^master is alive, but.*1200 bytes/),
+  ]);
   expect(deaths(cluster)).toEqual([]);
   expect(cluster.view("cluster1").groups.map(({ owner }) => owner)).toEqual(Array(50).fill("master"));
   mend();
@@ -105,6 +108,7 @@ it("keeps a node alive, and its claims standing, while its report is incomplete"
     3000,
     "all have moved",
   );
+  expect(cluster.view("cluster1").problems).toEqual([]);
 });
 
 it("starts nothing on a node that has never had its peer's whole report", () => {

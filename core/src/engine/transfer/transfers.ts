@@ -59,6 +59,8 @@ interface Inbox {
   readonly message: Download;
   /** The latest status, while the fields that it names are incomplete. */
   status: Message | undefined;
+  /** Since when the peer's status messages have named fields that are incomplete, and whether that was reported. */
+  incomplete: { readonly sinceMs: number; readonly isReported: boolean } | undefined;
   /** Announcements of messages that have not arrived, the oldest first. */
   announced: readonly { readonly version: number; readonly envelope: Message }[];
   /** The turn of the peer's last request of each series. */
@@ -137,7 +139,8 @@ export class Transfers {
     inbox.report.want(version, now.nowMs);
     inbox.status = version === undefined ? undefined : message;
     if (this.deliverReport(from, inbox, now)) return;
-    this.fetching.add(from);
+    if (version === undefined) inbox.incomplete = undefined;
+    else this.noteIncomplete(from, inbox, now.nowMs);
     this.init.toPolicy(heard, now);
   }
 
@@ -167,6 +170,7 @@ export class Transfers {
     if (from === "dead" && reason === "restarted") this.inboxes.delete(node);
     if (to !== "dead" || inbox === undefined) return;
     inbox.status = undefined;
+    inbox.incomplete = undefined;
     inbox.announced = [];
     for (const series of SERIES) inbox[series].want(undefined, nowMs);
   }
@@ -202,6 +206,29 @@ export class Transfers {
     return next;
   }
 
+  /** Sentences for an operator. */
+  problems(): readonly string[] {
+    return [...this.inboxes]
+      .filter(([, { incomplete }]) => incomplete?.isReported === true)
+      .map(
+        ([node]) =>
+          `${node} is alive, but its report does not arrive, so no group can move; ${adviceFor(node)}`,
+      );
+  }
+
+  private noteIncomplete(node: string, inbox: Inbox, nowMs: number): void {
+    this.fetching.add(node);
+    const { sinceMs = nowMs, isReported = false } = inbox.incomplete ?? {};
+    const isOverdue = nowMs - sinceMs >= TRANSFER_LIMITS.incompleteMs;
+    inbox.incomplete = { sinceMs, isReported: isOverdue };
+    if (isOverdue && !isReported)
+      this.init.event({
+        name: "node.report-incomplete",
+        level: "warn",
+        fields: { node, advice: adviceFor(node) },
+      });
+  }
+
   private namesVersion({ fields, brief }: Publish): boolean {
     if (!this.init.carriesReports || brief === undefined || this.older.names.length > 0) return false;
     return !this.missesPeer || lengthOf(textMessage(fields).fields) > TRANSFER_LIMITS.pieceCharacters;
@@ -224,6 +251,7 @@ export class Transfers {
     const { status, report } = inbox;
     if (status === undefined || numberField(status, VERSION_FIELD, 16) !== report.version) return false;
     inbox.status = undefined;
+    inbox.incomplete = undefined;
     const cached = this.#fields.get(report);
     const of = cached?.version === report.version ? cached.of : messageIn(report.text);
     this.#fields.set(report, { version: report.version, of });
@@ -268,6 +296,7 @@ export class Transfers {
       report: new Download(),
       message: new Download(),
       status: undefined,
+      incomplete: undefined,
       announced: [],
       turns: { report: -1, message: -1 },
     };
@@ -278,6 +307,10 @@ export class Transfers {
   private lost(node: string): void {
     this.init.event({ name: "messages.lost", level: "warn", fields: { node, lost: 1 } });
   }
+}
+
+function adviceFor(node: string): string {
+  return `check that packets of 1200 bytes pass in both directions: ping -M do -s 1200 ${node}`;
 }
 
 function deadlineOf(inbox: Inbox | undefined): number {
