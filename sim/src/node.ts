@@ -1,7 +1,6 @@
 // One simulated machine: the real engine and framing of its node, its clocks, its disk, and the resources that run on it.
-import type { Carrier, Framing, Opened } from "@systole/core";
+import { type Carrier, type Framing, isFragment, type Opened } from "@systole/core";
 import type { Continuation } from "@systole/core/engine";
-import { isFragment } from "@systole/core/message";
 import type { AgentAction } from "@systole/core/ports";
 import type { Frame } from "./network.js";
 import { type NodeEngine, type NodeLife, type NodePlan, SIM_LIMITS } from "./cluster-plan.js";

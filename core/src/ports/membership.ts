@@ -150,8 +150,8 @@ export interface EngineEvent {
 /** One instance of a membership protocol. All times are monotonic ms of the same clock; `wallMs` is only for fields of messages. */
 export interface MembershipMachine {
   /**
-   * Every sign of life goes to all nodes with the published fields, and a message whose type begins with `NS_` is sent just once. The engine then
-   * publishes only a few short fields, and transfers the others itself. Absent: false.
+   * Every sign of life goes to all nodes with the published fields, and a message whose type begins with `NS_` is sent once and causes nothing else.
+   * The engine then publishes only a few short fields, and transfers the others itself. Absent: false.
    */
   readonly repeatsPublished?: boolean;
   step(input: MembershipInput, nowMs: number, wallMs: number): readonly MembershipOutput[];

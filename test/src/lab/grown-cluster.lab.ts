@@ -57,7 +57,7 @@ describeInLab("a grown cluster on a narrow path that loses packets", () => {
     expect(await lab.run("bravo", "apply", "/etc/ha.d/next.yaml")).toMatchObject({ code: 0 });
     await lab.node("charlie").start();
     await serves("alpha", 120, ALL);
-    for (const name of ALL) expect(lab.node(name).read(FILE) === text, name).toBe(true);
+    expect(ALL.filter((name) => lab.node(name).read(FILE) !== text)).toEqual([]);
   });
 
   it("records more than fits into a datagram, and answers calls", { timeout: 240_000 }, async () => {

@@ -121,19 +121,15 @@ export class Lab {
     const nodes = [master, cluster1, ...(third ? [third] : [])];
     const gateway = await start("gateway");
     const client = await start("client");
-    const network = await LabNetwork.build(
-      switchHost,
-      [
-        { host: master.host, address: `${MASTER}/24` },
-        { host: cluster1.host, address: `${CLUSTER1}/24` },
-        ...(third ? [{ host: third.host, address: `${THIRD.address}/24` }] : []),
-        { host: gateway, address: `${GATEWAY}/24` },
-        { host: client, address: `${CLIENT}/24` },
-      ],
-      {
-        carriesFragments: options.olderRelease === true || programs.some(({ name }) => name === "heartbeat"),
-      },
-    );
+    const attachments = [
+      { host: master.host, address: `${MASTER}/24` },
+      { host: cluster1.host, address: `${CLUSTER1}/24` },
+      ...(third ? [{ host: third.host, address: `${THIRD.address}/24` }] : []),
+      { host: gateway, address: `${GATEWAY}/24` },
+      { host: client, address: `${CLIENT}/24` },
+    ];
+    const carriesFragments = options.olderRelease ?? programs.some(({ name }) => name === "heartbeat");
+    const network = await LabNetwork.build(switchHost, attachments, { carriesFragments });
     for (const program of programs) for (const node of nodes) await prepare(node, program, directory);
     const answers = new AnswerLog(options.clientIntervalMs ?? 5);
     const holders = new HolderLog(nodes, CLUSTER_ADDRESS, options.clientIntervalMs);

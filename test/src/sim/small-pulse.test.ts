@@ -129,6 +129,26 @@ it("learns in time that its peer no longer hears it, even if no piece arrives", 
   expect(runs(cluster, "cluster1")).toBe(50);
 });
 
+it("never names the report from before a standstill after it", () => {
+  const cluster = started(20);
+  const versions: (string | undefined)[] = [];
+  cluster.observers.push({
+    stepped: ({ name }, _, effects) => {
+      for (const effect of name === "master" ? effects : [])
+        if (effect.kind === "frame.send" && textField(effect.message, "t") === "status")
+          versions.push(textField(effect.message, "text"));
+    },
+  });
+  cluster.run(DEAD_MS);
+  cluster.freeze("master");
+  cluster.run(2 * DEAD_MS);
+  const before = versions.splice(0).at(-1);
+  cluster.thaw("master");
+  cluster.run(DEAD_MS);
+  expect(before).toBeDefined();
+  expect(versions).not.toContain(before);
+});
+
 it("gets the whole report of a peer that cannot be asked for it", () => {
   const cluster = started(100);
   const mend = losePieces(cluster);

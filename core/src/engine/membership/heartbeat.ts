@@ -76,6 +76,11 @@ class HeartbeatMembership implements MembershipMachine {
   step(input: MembershipInput, nowMs: number, wallMs: number): readonly MembershipOutput[] {
     const now = { nowMs, wallMs };
     if (this.left) return [];
+    // The pieces of a report come before its `publish`. A status that is due must wait for that, or it would name the former report.
+    if (input.kind === "message.send" && isUnsequenced(textField(input.message, "t") ?? "")) {
+      this.outbox.send(input.message, now, input.to);
+      return this.outbox.drain();
+    }
     this.begin(now);
     this.troubles.advance(nowMs);
     const lateMs = ownLatenessMs(this.dueMs, nowMs, this.init.timings);

@@ -12,7 +12,7 @@ const text = fc.oneof(
 
 it("gives the text back from any base", () => {
   fc.assert(
-    fc.property(text, text, (base, next) => patched(base, difference(base, next)) === next),
+    fc.property(text, text, (base, next) => void expect(patched(base, difference(base, next))).toBe(next)),
     { numRuns: 3000 },
   );
 });

@@ -91,7 +91,6 @@ export class Transfers {
   constructor(private readonly init: TransfersInit) {}
 
   publish(output: Publish, now: Instant): void {
-    const isFirst = this.published === undefined;
     this.published = output;
     const { fields, brief } = output;
     const base = this.named;
@@ -101,9 +100,8 @@ export class Transfers {
     }
     const version = this.sources.report.add(textOf(textMessage(fields)) ?? "", now);
     this.named = version;
-    // The pieces go first, so that a status usually finds its report complete. But membership must have fields before its first step.
-    if (version !== base && !isFirst)
-      this.sendPieces("report", { version, base, indexes: FIRST_PIECES }, undefined, now);
+    // The pieces go first, so that a status usually finds its report complete.
+    if (version !== base) this.sendPieces("report", { version, base, indexes: FIRST_PIECES }, undefined, now);
     this.init.toMembership({ kind: "publish", fields: { ...brief, [VERSION_FIELD]: hex(version) } }, now);
   }
 
