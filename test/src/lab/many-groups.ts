@@ -6,7 +6,7 @@ import { ManyNodes } from "./many-nodes.js";
 type Addresses = ReadonlyMap<string, string>;
 
 /** An init script that only creates a file, so that agents take almost no time. */
-const LIGHT_SCRIPT = `#!/bin/sh
+export const LIGHT_SCRIPT = `#!/bin/sh
 f=/run/light/$1
 case $2 in
 start) [ -d /run/light ] || mkdir -p /run/light; : > $f ;;

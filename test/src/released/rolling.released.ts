@@ -3,6 +3,7 @@ import { afterEach, beforeAll, expect, it } from "vitest";
 import type { NodeName } from "../lab/cluster-files.js";
 import { closeLab, describeInLab, joined, settledOn, statusOf } from "../lab/in-lab.js";
 import { Lab, type LabOptions } from "../lab/lab.js";
+import { LIGHT_SCRIPT } from "../lab/many-groups.js";
 import { PROGRAMS, type ClusterProgram } from "../lab/programs.js";
 import { programAt, releasedLauncher, RELEASES, type Release } from "./released-program.js";
 
@@ -18,22 +19,22 @@ authentication: { method: sha1, key: { file: cluster.key } }
 groups:
   web: { resources: [10.10.180.220/24/eth0, nginx], prefer: [master, cluster1], failback: auto }
 `;
-/** So many that a report needs several datagrams. */
-const MORE_GROUPS = Array.from(
-  { length: 40 },
-  (_, index) =>
-    `  site${index}: { resources: [10.10.180.${100 + index}/24/eth0], prefer: [master, cluster1], failback: auto }\n`,
-).join("");
+/** With them a report is longer than two datagrams. */
+const MORE_GROUPS = Array.from({ length: 20 }, (_, index) => {
+  const name = `site${index}-${"x".repeat(50)}`;
+  return `  ${name}: { resources: ["light::${index}"], prefer: [master, cluster1], failback: auto }\n`;
+}).join("");
 const filesWith = (text: string) => [
   { path: "/etc/ha.d/systole.yaml", text },
   { path: "/etc/ha.d/cluster.key", text: "a-key-of-this-test\n", mode: 0o600 },
+  { path: "/etc/ha.d/resource.d/light", text: LIGHT_SCRIPT, mode: 0o755 },
 ];
 const [ownFormat, manyGroups] = [filesWith(SYSTOLE_YAML), filesWith(SYSTOLE_YAML + MORE_GROUPS)];
 
 const CONFIGURATIONS: readonly (readonly [string, Pick<LabOptions, "files">])[] = [
   ["heartbeat's three files", {}],
   ["systole.yaml with rules of placement", { files: { master: ownFormat, cluster1: ownFormat } }],
-  ["41 groups", { files: { master: manyGroups, cluster1: manyGroups } }],
+  ["21 groups", { files: { master: manyGroups, cluster1: manyGroups } }],
 ];
 const TIMEOUT_MS = 400_000;
 
