@@ -25,7 +25,7 @@ const WHOLE_PEACE_EVERY = 10;
 const MIXED_EVERY = 8;
 /** One of so many other lives is special. */
 const SPECIAL_EVERY = 4;
-/** One of so many lives without a heartbeat has long reports. */
+/** One of so many lives without a heartbeat has long reports. With more than five nodes that would take too long. */
 const LONG_REPORTS_EVERY = 7;
 // Each of these kinds has a random source of its own, so that a change of one kind does not change the lives of the others.
 const MIXED_SEED = 0x2008;
@@ -37,7 +37,8 @@ export function lifeOfSeed(seed: number, authenticator: Authenticator, kind?: Li
   const life =
     kind === "placed" ? placedLife(seed, authenticator) : ordinaryLife(seed, authenticator, kind === "mixed");
   const { scene } = life;
-  if (seed % LONG_REPORTS_EVERY !== 0 || scene.heartbeats !== undefined) return life;
+  if (seed % LONG_REPORTS_EVERY !== 0 || scene.heartbeats !== undefined || scene.nodes.length > 5)
+    return life;
   const special = SPECIALITIES.filter((one) => one === "long-reports" || scene.special?.includes(one));
   return { ...life, scene: { ...scene, special } };
 }

@@ -61,8 +61,8 @@ export class Download {
     return "complete";
   }
 
-  /** The request that is due, if any. */
-  request(nowMs: number): Request | undefined {
+  /** The request that is due, if any. `downloads`: how many share the window, so that their answers do not overrun the socket together. */
+  request(nowMs: number, downloads = 1): Request | undefined {
     if (this.wanted === undefined || nowMs < this.requestAtMs) return undefined;
     if (this.open !== undefined) {
       this.window = Math.ceil(this.window / 2);
@@ -73,7 +73,7 @@ export class Download {
     const [nearest] = this.partials.toSorted((one, other) => missing(one) - missing(other));
     const { version = this.wanted, base = this.version, count = Infinity, firstMissing = 0 } = nearest ?? {};
     const indexes: number[] = [];
-    for (let index = firstMissing; index < count && indexes.length < this.window; index += 1)
+    for (let index = firstMissing; index < count && indexes.length < this.window / downloads; index += 1)
       if (nearest?.pieces.has(index) !== true) indexes.push(index);
     this.open = { version, lastIndex: indexes.at(-1) ?? 0, atMs: nowMs };
     this.requestAtMs = nowMs + this.waitMs;

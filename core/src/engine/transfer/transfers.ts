@@ -191,7 +191,7 @@ export class Transfers {
     for (const from of this.fetching) {
       const inbox = this.inboxes.get(from);
       for (const series of SERIES) {
-        const request = inbox?.[series].request(now.nowMs);
+        const request = inbox?.[series].request(now.nowMs, this.fetching.size);
         if (request !== undefined) this.pass(requestMessage(series, request), from, now);
       }
       if (deadlineOf(inbox) === Number.POSITIVE_INFINITY) this.fetching.delete(from);
