@@ -95,11 +95,8 @@ class Policy implements PolicyMachine {
 
   step(input: PolicyInput, nodes: readonly NodeView[], nowMs: number): readonly PolicyOutput[] {
     this.nowMs = nowMs;
-    if (input.kind === "agent.reported" && input.moreFollow === true && this.r1 === undefined) {
-      for (const { runner, elsewhere } of this.groups.all) {
-        runner.report(input.id, input.result, nowMs);
-        elsewhere.report(input.id, input.result, nowMs);
-      }
+    if (input.kind === "agent.reported" && input.moreFollow === true) {
+      this.groups.report(input.id, input.result, nowMs);
       return [];
     }
     const owned = this.owned(nodes);
@@ -109,10 +106,8 @@ class Policy implements PolicyMachine {
     this.placement.prepare(nodes, nowMs);
     if (this.groups.forgetStopped(nowMs)) this.placement.follow(this.groups.all);
     // Reports of agents, and operations that are due.
-    for (const { runner } of this.groups.all) {
-      if (left.kind === "agent.reported") runner.report(left.id, left.result, nowMs);
-      runner.tick(nowMs);
-    }
+    if (left.kind === "agent.reported") this.groups.report(left.id, left.result, nowMs);
+    for (const { runner } of this.groups.all) runner.tick(nowMs);
     // Which node runs which group, by claims or by heartbeat's protocol.
     this.chooseProtocol(nodes);
     this.handle(left, nodes);

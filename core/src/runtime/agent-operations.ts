@@ -11,9 +11,10 @@ import {
   type ResourceAgent,
   type ResourceSpec,
 } from "../ports/index.js";
+import { FewAtOnce, InSlices } from "./admission.js";
 import type { ClusterModel } from "./cluster-model.js";
 import { isOperationResult, noAnswer } from "./plugin-call.js";
-import { Admission, ResourceQueue } from "./resource-queue.js";
+import { ResourceQueue } from "./resource-queue.js";
 
 /** A resource and the agent that manages it. */
 export interface Target {
@@ -27,7 +28,8 @@ export interface OperationsInit {
   readonly node: string;
   /** By resource name. */
   readonly resources: ReadonlyMap<string, Target>;
-  readonly report: (id: number, result: OperationResult) => void;
+  /** `expectsMore`: operations of the same pace are running or waiting. */
+  readonly report: (id: number, result: OperationResult, expectsMore: boolean) => void;
   /** Called for `resource.started` and `resource.stopped`, before the operation is reported. */
   readonly done?: (event: EngineEvent) => void;
 }
@@ -48,12 +50,17 @@ interface UnderWay {
   readonly sinceMs: number;
 }
 
+/** Operations of one pace tend to end together: those of addresses within milliseconds, of services when programs end, and those that wait for the network. */
+type Pace = "address" | "service" | "waits";
+
 const IDLE: OperationResult = { ok: true, state: "stopped", idle: true };
 
 export class Operations {
   private readonly underWay = new Map<number, UnderWay>();
   private readonly queues = new Map<string, ResourceQueue>();
-  private readonly admission: Admission;
+  private readonly outstanding: Record<Pace, number> = { address: 0, service: 0, waits: 0 };
+  private readonly fewAtOnce: FewAtOnce;
+  private readonly inSlices: InSlices;
   private readonly services = new SharedServices();
 
   /** In the order in which they start. */
@@ -61,7 +68,8 @@ export class Operations {
 
   constructor(private readonly init: OperationsInit) {
     this.resources = init.resources;
-    this.admission = new Admission(init.clock);
+    this.fewAtOnce = new FewAtOnce(init.clock);
+    this.inSlices = new InSlices(init.clock);
   }
 
   run(id: number, order: AgentOrder): void {
@@ -80,10 +88,6 @@ export class Operations {
     return this.enqueue(order, new AbortController());
   }
 
-  isBusy(): boolean {
-    return this.underWay.size > 0;
-  }
-
   /** Operations that are running or waiting, the oldest first. */
   views(): readonly OperationView[] {
     const nowMs = this.init.clock.nowMs();
@@ -96,10 +100,18 @@ export class Operations {
     const controller = new AbortController();
     const sinceMs = this.init.clock.nowMs();
     this.underWay.set(id, { order, controller, sinceMs });
+    const pace = this.paceOf(order);
+    this.outstanding[pace] += 1;
     const result = await this.enqueue(order, controller);
+    this.outstanding[pace] -= 1;
     this.underWay.delete(id);
     if (result.ok) this.tell(order, Math.round(this.init.clock.nowMs() - sinceMs));
-    this.init.report(id, result);
+    this.init.report(id, result, this.outstanding[pace] > 0);
+  }
+
+  private paceOf({ resource, action }: AgentOrder): Pace {
+    if (action === "drain" || action === "elsewhere") return "waits";
+    return isAddress(this.resources.get(resource)) ? "address" : "service";
   }
 
   private tell({ resource, action }: AgentOrder, tookMs: number): void {
@@ -126,12 +138,9 @@ export class Operations {
       return result;
     };
     // A drain only waits. It delays neither the other operations of its resource, nor those of the node.
-    if (action === "drain") {
-      const queue = new ResourceQueue(resource, this.init.clock, new Admission(this.init.clock));
-      return queue.run({ action, urgent, timeoutMs, controller, perform });
-    }
-    // A replaced resource has another internal name, but must use the same queue as its successor.
-    return this.queueOf(target.spec.name).run({ action, urgent, timeoutMs, controller, perform });
+    const queue =
+      action === "drain" ? new ResourceQueue(resource, this.init.clock, this.inSlices) : this.queueOf(target);
+    return queue.run({ action, urgent, timeoutMs, controller, perform });
   }
 
   /** Lets a resource run without serving its group. If its agent knows nothing of that, it is simply started early, and stopped late. */
@@ -151,11 +160,18 @@ export class Operations {
     return result.ok ? IDLE : result;
   }
 
-  private queueOf(resource: string): ResourceQueue {
-    const queue = this.queues.get(resource) ?? new ResourceQueue(resource, this.init.clock, this.admission);
-    this.queues.set(resource, queue);
+  /** A replaced resource has another internal name, but must use the same queue as its successor. */
+  private queueOf(target: Target): ResourceQueue {
+    const { name } = target.spec;
+    const admission = isAddress(target) ? this.inSlices : this.fewAtOnce;
+    const queue = this.queues.get(name) ?? new ResourceQueue(name, this.init.clock, admission);
+    this.queues.set(name, queue);
     return queue;
   }
+}
+
+function isAddress(target: Target | undefined): boolean {
+  return target?.agent.supports.announce === true;
 }
 
 /** An exception of an agent counts as a failed operation. */
@@ -226,8 +242,8 @@ export class SharedServices {
 }
 
 /**
- * Stops all configured resources after the engine has failed: in the reverse order of the configuration, and urgently, because another node may run
- * them already. Never rejects.
+ * Stops all configured resources after the engine has failed: in the reverse order of the configuration, neighbouring addresses
+ * side by side, and urgently, because another node may run them already. Never rejects.
  */
 export async function stopAllResources(
   model: ClusterModel,
@@ -235,8 +251,14 @@ export async function stopAllResources(
   logger: Logger,
 ): Promise<void> {
   const stop = { action: "stop", timeoutMs: model.operationTimeoutMs.stop, urgent: true } as const;
-  for (const resource of [...operations.resources.keys()].toReversed()) {
+  const stopOne = async (resource: string): Promise<void> => {
     const result = await operations.execute({ ...stop, resource });
     if (!result.ok) logger.error("resource.stop-failed", { resource, reason: result.reason });
+  };
+  const addresses: Promise<void>[] = [];
+  for (const [resource, target] of [...operations.resources].toReversed()) {
+    if (isAddress(target)) addresses.push(stopOne(resource));
+    else await Promise.all(addresses.splice(0)).then(() => stopOne(resource));
   }
+  await Promise.all(addresses);
 }

@@ -308,14 +308,13 @@ class RunningCluster implements Cluster {
     const results = new ResultBatches({
       clock: host.clock,
       resourceCount: () => this.operations.resources.size,
-      expectsMore: () => this.operations.isBusy(),
       input: (input) => this.driver.input(input),
     });
     return new Operations({
       clock: host.clock,
       node: model.self,
       resources: this.configuration.targets,
-      report: (id, result) => results.add(id, result),
+      report: (id, result, expectsMore) => results.add(id, result, expectsMore),
       done: (event) => this.record(event),
     });
   }

@@ -171,14 +171,17 @@ export function resourcesOf(model: ClusterModel, composed: Agents): OperationsIn
   );
 }
 
+const specsByName = new WeakMap<readonly ResourceSpec[], ReadonlyMap<string, ResourceSpec>>();
+
 /** The definition of a resource. A service that several groups use has a single one. */
 export function specOf(
   { resources }: Pick<ClusterModel, "resources">,
   name: string,
 ): ResourceSpec | undefined {
-  return (
-    resources.find((spec) => spec.name === name) ?? resources.find((spec) => spec.name === writtenName(name))
-  );
+  const byName =
+    specsByName.get(resources) ?? new Map(resources.toReversed().map((spec) => [spec.name, spec]));
+  specsByName.set(resources, byName);
+  return byName.get(name) ?? byName.get(writtenName(name));
 }
 
 /** All resources that may run on one node, in the order in which they start. A group that may run there twice has two entries for each. */
@@ -186,8 +189,9 @@ export function membersOf({
   groups,
   placement,
 }: Pick<ClusterModel, "groups" | "placement">): readonly GroupMember[] {
+  const clones = new Map(placement?.groups.map(({ name, clone }) => [name, clone]));
   return groups.flatMap(({ key, resources }) => {
-    const { perNode = 1 } = placement?.groups.find(({ name }) => name === key)?.clone ?? {};
+    const { perNode = 1 } = clones.get(key) ?? {};
     return Array.from({ length: perNode }, (_, index) =>
       resources.map((member) => ({ ...member, name: nameInInstance(member.name, index + 1) })),
     ).flat();

@@ -126,6 +126,15 @@ describe("notifications", () => {
     ]);
   });
 
+  it("keep a rare event when a flood of others fills the queue", async () => {
+    const heard: string[] = [];
+    const notifications = telling({ slow: async ({ name }) => void heard.push(name) });
+    for (const name of ["first", "node.changed"]) notifications.tell(event(name));
+    for (let count = 0; count < 1000; count += 1) notifications.tell(event("group.claimed"));
+    await clock.until(notifications.close());
+    expect(heard.slice(0, 3)).toEqual(["first", "node.changed", "group.claimed"]);
+  });
+
   it("delay the end of the node for a limited time only, and accept nothing afterwards", async () => {
     const notifications = telling({ hangs: () => new Promise(() => undefined) });
     notifications.tell(event("one"));

@@ -3,7 +3,7 @@ import type { Clock, ClusterEvent, EngineEvent, Logger, Notifier } from "../port
 import { boundedCall, reasonOf, type CallOutcome } from "./plugin-call.js";
 
 export const NOTIFICATION_LIMITS = {
-  /** Events that wait for one notifier. When there are more, the oldest is dropped. */
+  /** Events that wait for one notifier. When there are more, the oldest of the most frequent name is dropped. */
   queue: 256,
   /** Time limit for one notification, and for its end after it was aborted. */
   deadlineMs: 10_000,
@@ -66,6 +66,14 @@ export class Notifications {
   }
 }
 
+/** A thousand events about groups must not displace the one that says why they moved. */
+function oldestOfMostFrequent(events: readonly ClusterEvent[]): number {
+  const counts = new Map<string, number>();
+  for (const { name } of events) counts.set(name, (counts.get(name) ?? 0) + 1);
+  const most = Math.max(...counts.values());
+  return events.findIndex(({ name }) => counts.get(name) === most);
+}
+
 /** A notifier and its queue. */
 class Line {
   readonly name: string;
@@ -89,7 +97,7 @@ class Line {
   add(event: ClusterEvent): void {
     if (this.isClosed) return;
     if (this.waiting.length >= NOTIFICATION_LIMITS.queue) {
-      this.waiting.shift();
+      this.waiting.splice(oldestOfMostFrequent(this.waiting), 1);
       this.counters.dropped += 1;
       if (this.counters.dropped === 1)
         this.log.warn("notifier.falls-behind", { notifier: this.name, queue: NOTIFICATION_LIMITS.queue });

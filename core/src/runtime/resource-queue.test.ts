@@ -1,7 +1,8 @@
 // Operations of many resources begin a few at a time, the most important first.
 import { expect, it } from "vitest";
 import type { OperationResult } from "../ports/index.js";
-import { Admission, type Applicant, ResourceQueue } from "./resource-queue.js";
+import { type Applicant, FewAtOnce } from "./admission.js";
+import { ResourceQueue } from "./resource-queue.js";
 
 /** Queues 100 operations. Those in `first` are the most important ones. Returns in which order they begin. */
 function crowd(first: readonly number[] = []) {
@@ -14,7 +15,7 @@ function crowd(first: readonly number[] = []) {
       return () => (wake = wake.filter((one) => one !== then));
     },
   };
-  const admission = new Admission(clock);
+  const admission = new FewAtOnce(clock);
   const [begun, ends] = [[] as number[], [] as (() => void)[]];
   for (let index = 0; index < 100; index += 1)
     admission.apply({
@@ -72,9 +73,9 @@ it("a status that waits because of other resources does not time out, and begins
     nowMs += ms;
     for (const { atMs, wake } of alarms.splice(0)) if (atMs <= nowMs) wake();
   };
-  const admission = new Admission(clock);
-  const applied: Applicant[] = [];
-  admission.apply = (applicant) => void applied.push(applicant);
+  const admission = new FewAtOnce(clock);
+  const applied = new Set<Applicant>();
+  admission.apply = (applicant) => void applied.add(applicant);
   const answers: OperationResult[] = [];
   const ask = (resource: string, action: "start" | "status"): void => {
     const perform = () => Promise.resolve({ ok: true, state: "running" } as const);

@@ -1,6 +1,7 @@
-// When an operation begins: one at a time for each resource, and a few at a time on the whole node, the most urgent first. Two simultaneous
-// operations of one resource would conflict: a stop that overtakes a start reports "stopped" and leaves the resource running.
+// Runs the operations of one resource one at a time. Two simultaneous operations would conflict: a stop that overtakes a start reports "stopped" and
+// leaves the resource running.
 import type { AgentAction, Clock, OperationResult } from "../ports/index.js";
+import type { Admission, Applicant } from "./admission.js";
 
 /** An operation that is waiting or running. */
 interface Turn {
@@ -46,8 +47,14 @@ interface Waiting {
 export class ResourceQueue {
   readonly #waiting: Waiting[] = [];
   #current: Turn | undefined;
-  /** The queue has asked `Admission` to begin its next operation. */
-  #applies = false;
+  readonly #applicant: Applicant = {
+    rank: () => rankOf(this.#waiting[0]),
+    begin: () => {
+      const next = this.#waiting.shift();
+      this.#current = next?.turn;
+      next?.begin();
+    },
+  };
 
   constructor(
     private readonly resource: string,
@@ -78,6 +85,7 @@ export class ResourceQueue {
         this.#waiting.splice(index, 1);
         settleWait();
         resolve({ ok: false, kind: "timeout", reason });
+        this.#next();
       };
       const cancelled = (): void =>
         giveUp(`the ${turn.action} of ${this.resource} was cancelled before it began`);
@@ -85,11 +93,12 @@ export class ResourceQueue {
       const watch = (): void => {
         cancelWait = this.clock.wakeAt(this.clock.nowMs() + turn.timeoutMs + GRACE_MS, () => {
           waiting.isOverdue = true;
-          if (this.#current === undefined) watch();
-          else
-            giveUp(
+          if (this.#current !== undefined)
+            return giveUp(
               `the ${turn.action} of ${this.resource} could not begin: its ${this.#current.action} has not ended`,
             );
+          watch();
+          this.#next();
         });
       };
       const settleWait = (): void => {
@@ -101,10 +110,11 @@ export class ResourceQueue {
         void this.#begin(turn, resolve);
       };
       const waiting: Waiting = { turn, begin, isOverdue: false };
-      watch();
-      turn.controller.signal.addEventListener("abort", cancelled, { once: true });
       this.#waiting.push(waiting);
       this.#next();
+      if (!this.#waiting.includes(waiting)) return;
+      watch();
+      turn.controller.signal.addEventListener("abort", cancelled, { once: true });
     });
   }
 
@@ -116,26 +126,16 @@ export class ResourceQueue {
   }
 
   #next(): void {
-    if (this.#current !== undefined || this.#applies || this.#waiting.length === 0) return;
-    this.#applies = true;
-    this.admission.apply({
-      rank: () => rankOf(this.#waiting[0]),
-      begin: () => {
-        this.#applies = false;
-        const next = this.#waiting.shift();
-        if (next === undefined) return;
-        this.#current = next.turn;
-        next.begin();
-      },
-    });
+    if (this.#current === undefined && this.#waiting.length > 0) this.admission.apply(this.#applicant);
   }
 
   async #begin(turn: Turn, resolve: (result: OperationResult) => void): Promise<void> {
     const { action, timeoutMs, controller } = turn;
     const beganMs = this.clock.nowMs();
     const ended = this.admission.begun();
-    const overdue = new Error(`${action} of ${this.resource} took longer than ${timeoutMs} ms`);
-    const cancelTimeout = this.clock.wakeAt(beganMs + timeoutMs, () => controller.abort(overdue));
+    const cancelTimeout = this.clock.wakeAt(beganMs + timeoutMs, () =>
+      controller.abort(new Error(`${action} of ${this.resource} took longer than ${timeoutMs} ms`)),
+    );
     const cancelGrace = this.clock.wakeAt(beganMs + timeoutMs + GRACE_MS, () => {
       const reason = `the agent does not end its ${action} of ${this.resource}`;
       resolve({ ok: false, kind: "timeout", reason });
@@ -159,58 +159,4 @@ export class ResourceQueue {
 function rankOf(first: Waiting | undefined): number {
   if (first === undefined || first.turn.urgent) return -1;
   return first.isOverdue ? 0 : RANKS.indexOf(first.turn.action);
-}
-
-/** Maximum number of operations of the node that began within `LATELY_MS` and have not ended. Most take milliseconds. */
-const AT_ONCE = 6;
-/** An operation that takes longer than this is waiting for something, and no longer delays others. */
-const LATELY_MS = 1000;
-
-/** A queue that wants to begin its next operation. */
-export interface Applicant {
-  /** The lowest rank begins first. Called each time, because the next operation of a queue can change. */
-  readonly rank: () => number;
-  readonly begin: () => void;
-}
-
-/**
- * Limits how many operations begin at the same time. A node that takes over hundreds of groups starts hundreds of programs, and must be able to send
- * and receive status messages meanwhile.
- */
-export class Admission {
-  private readonly waiting = new Set<Applicant>();
-  private lately = 0;
-
-  constructor(private readonly clock: Clock) {}
-
-  /** `begin` is called once, now or later. */
-  apply(applicant: Applicant): void {
-    this.waiting.add(applicant);
-    this.admit();
-  }
-
-  /** Must be called when an operation begins. Returns a function to call when it has ended. */
-  begun(): () => void {
-    this.lately += 1;
-    let counts = true;
-    const forget = (): void => {
-      if (!counts) return;
-      counts = false;
-      this.lately -= 1;
-      this.admit();
-    };
-    const cancel = this.clock.wakeAt(this.clock.nowMs() + LATELY_MS, forget);
-    return () => {
-      cancel();
-      forget();
-    };
-  }
-
-  private admit(): void {
-    while (this.waiting.size > 0 && this.lately < AT_ONCE) {
-      const first = [...this.waiting].reduce((best, one) => (one.rank() < best.rank() ? one : best));
-      this.waiting.delete(first);
-      first.begin();
-    }
-  }
 }

@@ -4,7 +4,6 @@ import { ResultBatches } from "./result-batches.js";
 function nodeWith(resources: number) {
   const alarms = new Map<() => void, number>();
   const passed: string[] = [];
-  let isBusy = true;
   const batches = new ResultBatches({
     clock: {
       nowMs: () => 0,
@@ -12,12 +11,10 @@ function nodeWith(resources: number) {
       wakeAt: (atMs, wake) => (alarms.set(wake, atMs), () => void alarms.delete(wake)),
     },
     resourceCount: () => resources,
-    expectsMore: () => isBusy,
     input: ({ id, moreFollow }) => passed.push(moreFollow ? `${id} and more` : `${id}`),
   });
   const end = (id: number, isLast = false) => {
-    isBusy = !isLast;
-    batches.add(id, { ok: true, state: "running" });
+    batches.add(id, { ok: true, state: "running" }, !isLast);
   };
   return { alarms, passed, end };
 }

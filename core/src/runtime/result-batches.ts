@@ -13,8 +13,6 @@ type AgentReported = Extract<PolicyInput, { readonly kind: "agent.reported" }>;
 export interface ResultBatchesInit {
   readonly clock: Clock;
   readonly resourceCount: () => number;
-  /** Whether operations are running or waiting. */
-  readonly expectsMore: () => boolean;
   readonly input: (input: AgentReported) => void;
 }
 
@@ -24,10 +22,11 @@ export class ResultBatches {
 
   constructor(private readonly init: ResultBatchesInit) {}
 
-  add(id: number, result: OperationResult): void {
-    const { clock, resourceCount, expectsMore } = this.init;
+  /** `expectsMore`: further results are likely to follow soon. */
+  add(id: number, result: OperationResult, expectsMore: boolean): void {
+    const { clock, resourceCount } = this.init;
     this.waiting.push({ kind: "agent.reported", id, result });
-    if (resourceCount() <= FEW_RESOURCES || !expectsMore()) return this.passOn();
+    if (resourceCount() <= FEW_RESOURCES || !expectsMore) return this.passOn();
     const waitMs = Math.min(LONGEST_WAIT_MS, resourceCount() * WAIT_PER_RESOURCE_MS);
     this.cancelTimer ??= clock.wakeAt(clock.nowMs() + waitMs, () => this.passOn());
   }

@@ -249,9 +249,10 @@ function isOtherwise({ use, with: config }: PluginUse, { plugins }: ClusterModel
 function remade(before: ClusterModel, after: ClusterModel): readonly string[] {
   const formOf = ({ clone, promotable }: PlacementGroup): string =>
     promotable !== undefined ? "promoted" : clone !== undefined ? "cloned" : "once";
+  const formers = new Map(before.placement?.groups.map((group) => [group.name, group]));
   return (after.placement?.groups ?? [])
     .filter((group) => {
-      const was = before.placement?.groups.find(({ name }) => name === group.name);
+      const was = formers.get(group.name);
       return was !== undefined && formOf(was) !== formOf(group);
     })
     .map(({ name }) => name);

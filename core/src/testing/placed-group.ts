@@ -29,6 +29,8 @@ export class PlacedGroup {
   /** All requested operations in order, as `ACTION RESOURCE`. */
   readonly asked: string[] = [];
   readonly events: string[] = [];
+  /** The resources whose operations were cancelled. */
+  readonly cancelled: string[] = [];
   /** Called before each operation. */
   onPerform: (order: Order) => void = () => undefined;
   private readonly open: Order[] = [];
@@ -66,9 +68,14 @@ export class PlacedGroup {
     return this.open.length > 0;
   }
 
-  /** Answers the oldest pending operation, with `result` if given. Returns the operation. */
-  answer(result?: OperationResult): string {
-    const order = this.open.shift();
+  /** The pending operations, the oldest first. */
+  pending(): readonly string[] {
+    return this.open.map(({ action, resource }) => `${action} ${resource}`);
+  }
+
+  /** Answers a pending operation, by default the oldest, with `result` if given. Returns the operation. */
+  answer(result?: OperationResult, index = 0): string {
+    const [order] = this.open.splice(index, 1);
     if (order === undefined) throw new Error("nothing was asked");
     this.runner.report(order.id, result ?? this.perform(order), this.nowMs);
     return `${order.action} ${order.resource}`;
@@ -111,6 +118,8 @@ export class PlacedGroup {
       this.asked.push(`${output.action} ${output.resource}`);
       this.open.push(output);
     }
+    if (output.kind === "agent.cancel")
+      this.cancelled.push(...this.open.filter(({ id }) => id === output.id).map(({ resource }) => resource));
     if (output.kind === "event") this.events.push(output.event.name);
   }
 
@@ -121,6 +130,7 @@ export class PlacedGroup {
     if (trouble !== undefined) return trouble;
     const service = this.service(resource);
     if (action === "start") service.runs = true;
+    if (action === "warm" && order.handover === true) return { ok: true, state: "stopped", idle: true };
     if (action === "stop") [service.runs, service.promoted] = [false, false];
     if (action === "promote") service.promoted = service.runs;
     if (action === "demote") service.promoted = false;

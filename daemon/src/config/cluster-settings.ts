@@ -144,7 +144,7 @@ export const MAX_MEDIA = 64;
 export const MAX_BROKERS = 16;
 export const MAX_PING_HOSTS = 64;
 export const MAX_GROUPS = 1000;
-export const MAX_RESOURCES_OF_GROUP = 64;
+export const MAX_RESOURCES_OF_GROUP = 1024;
 export const SYSLOG_FACILITIES =
   "auth authpriv cron daemon ftp kern lpr mail news syslog user uucp local0 local1 local2 local3 local4 local5 local6 local7".split(
     " ",

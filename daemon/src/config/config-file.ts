@@ -120,7 +120,7 @@ export interface Word extends Position {
 }
 
 /** Longest line that is read, as in heartbeat. */
-const MAX_LINE_CHARACTERS = 5120;
+export const MAX_LINE_CHARACTERS = 5120;
 
 // eslint-disable-next-line no-control-regex -- control characters are what it looks for
 const CONTROL_CHARACTER = /[\u0000-\u0008\u000b-\u001f\u007f]/;

@@ -1,6 +1,7 @@
 // `systole convert --to-heartbeat`: writes systole.yaml as heartbeat's three files for one node, as far as these can express it.
 import { parseDocument, type Document } from "yaml";
 import type { ClusterSettings, Medium, WrittenGroup } from "../config/cluster-settings.js";
+import { MAX_LINE_CHARACTERS } from "../config/config-file.js";
 import { WHOLE_FILE, type Problems } from "../config/problem.js";
 import { keysOf, type AuthKeys } from "../config/signing-keys.js";
 import { HEARTBEAT_KEYS } from "../config/systole-yaml/check-systole-yaml.js";
@@ -162,9 +163,10 @@ function resourceWords(
 
 function haResourcesText(groups: readonly WrittenGroup[], words: ReadonlyMap<string, string>): string {
   return lines(
-    groups.map(({ node, resources }) =>
-      [node.text, ...resources.map(({ text }) => words.get(text) ?? text)].join(" "),
-    ),
+    groups.map(({ node, resources }) => {
+      const line = [node.text, ...resources.map(({ text }) => words.get(text) ?? text)];
+      return line.join(line.join(" ").length > MAX_LINE_CHARACTERS ? " \\\n  " : " ");
+    }),
   );
 }
 

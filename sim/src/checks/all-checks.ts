@@ -95,14 +95,20 @@ class OrderCheck implements Observer {
   }
 }
 
-/** Returns the resources that start before and after this one in its group. */
+/** Returns the resources that start before and after this one in its group. Neighbouring addresses have no order among them. */
 function neighboursOf(
   groups: readonly ClaimedGroup[],
   resource: string,
 ): { readonly before: readonly string[]; readonly after: readonly string[] } | undefined {
-  for (const { resources } of groups) {
+  for (const { resources, isAddress } of groups) {
     const at = resources.indexOf(resource);
-    if (at >= 0) return { before: resources.slice(0, at), after: resources.slice(at + 1) };
+    if (at < 0) continue;
+    const isOrdered = (other: number): boolean =>
+      isAddress.slice(Math.min(at, other), Math.max(at, other) + 1).includes(false);
+    return {
+      before: resources.filter((_, index) => index < at && isOrdered(index)),
+      after: resources.filter((_, index) => index > at && isOrdered(index)),
+    };
   }
   return undefined;
 }

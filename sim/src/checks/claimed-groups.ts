@@ -10,6 +10,8 @@ export interface ClaimedGroup {
   readonly group: string;
   /** In the order in which they start. */
   readonly resources: readonly string[];
+  /** Whether each of them is an address. */
+  readonly isAddress: readonly boolean[];
   /** Resources whose failures are ignored (`on-fail ignore`). */
   readonly ignored: readonly string[];
   /** The node on which this copy runs. Absent: the group has no copies, and may run on any node. */
@@ -20,13 +22,15 @@ export function claimedGroups({ nodes, groups, placement }: ClusterPlan): readon
   return groups.flatMap(({ key, resources }) => {
     const names = resources.map(({ name }) => name);
     const ignored = resources.filter(({ rules }) => rules?.onFail === "ignore").map(({ name }) => name);
+    const isAddress = resources.map((member) => member.isAddress === true);
     const rule = placement?.groups.find(({ name }) => name === key);
-    if (!hasCopies(rule)) return [{ key, group: key, resources: names, ignored }];
+    if (!hasCopies(rule)) return [{ key, group: key, resources: names, isAddress, ignored }];
     return nodes.flatMap(({ name: node }) =>
       suffixes(rule).map((suffix) => ({
         key: `${key}@${node}${suffix}`,
         group: key,
         resources: names.map((name) => `${name}${suffix}`),
+        isAddress,
         ignored: ignored.map((name) => `${name}${suffix}`),
         node,
       })),

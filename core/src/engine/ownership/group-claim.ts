@@ -430,14 +430,14 @@ export class Elsewhere {
     }
   }
 
-  /** A question that fails does not prevent a start. */
-  report(id: number, result: OperationResult, nowMs: number): void {
+  /** Returns whether the question was one of this group. A question that fails does not prevent a start. */
+  report(id: number, result: OperationResult, nowMs: number): boolean {
     const resource = this.open.get(id);
-    if (resource === undefined) return;
+    if (resource === undefined) return false;
     this.open.delete(id);
     if (result.ok && result.state === "running")
       this.held ??= result.reason ?? `another host answers for ${resource}`;
-    if (this.open.size > 0) return;
+    if (this.open.size > 0) return true;
     const { held } = this;
     if (held !== this.answer?.held) {
       const { key } = this.init.group;
@@ -445,6 +445,7 @@ export class Elsewhere {
       else this.event("group.elsewhere", "error", { group: key, why: held });
     }
     this.answer = { atMs: nowMs, held };
+    return true;
   }
 
   private event(name: string, level: EngineEvent["level"], fields: EngineEvent["fields"]): void {

@@ -1,6 +1,12 @@
 // The groups of this node, each with its claim and its runner. After a change of the configuration a group keeps its claim and the state of the
 // resources that stay the same. A group that was removed is stopped and then forgotten.
-import type { GroupSpec, PolicyInit, PolicyOutput, Reconfigured } from "../../ports/index.js";
+import type {
+  GroupSpec,
+  OperationResult,
+  PolicyInit,
+  PolicyOutput,
+  Reconfigured,
+} from "../../ports/index.js";
 import type { OperationInit } from "../runner/operation.js";
 import type { Runner } from "../runner/runner.js";
 import { UNCLAIMED } from "./claim-report.js";
@@ -25,6 +31,9 @@ export interface GroupsInit {
 export class Groups {
   /** In the order of the configuration; groups that were removed from it come last. */
   readonly all: GroupClaim[];
+  /** Caches, which are not part of the snapshot: the groups by key, and the key of the group that has asked for an operation, by its id. */
+  #byKey: ReadonlyMap<string, GroupClaim> | undefined;
+  readonly #askers = new Map<number, string>();
 
   constructor(private readonly init: GroupsInit) {
     const { configuration, epochs } = init;
@@ -32,7 +41,17 @@ export class Groups {
   }
 
   find(key: string): GroupClaim | undefined {
-    return this.all.find(({ spec }) => spec.key === key);
+    return (this.#byKey ??= new Map(this.all.map((claim) => [claim.spec.key, claim]))).get(key);
+  }
+
+  /** Passes the result of an operation to the group that has asked for it. */
+  report(id: number, result: OperationResult, nowMs: number): void {
+    const takes = ({ runner, elsewhere }: GroupClaim): boolean =>
+      runner.report(id, result, nowMs) || elsewhere.report(id, result, nowMs);
+    const asker = this.find(this.#askers.get(id) ?? "");
+    this.#askers.delete(id);
+    if (asker === undefined) this.all.some(takes);
+    else takes(asker);
   }
 
   /** Must be called before the groups are decided, which starts and stops what the change requires. */
@@ -49,6 +68,9 @@ export class Groups {
     });
     const retired = [...before.values()].map((claim) => this.retired(claim));
     this.all.splice(0, this.all.length, ...present, ...retired);
+    this.#byKey = undefined;
+    // A group can have another key now.
+    this.#askers.clear();
     this.init.configuration.groups.splice(0, this.init.configuration.groups.length, ...groups);
   }
 
@@ -59,14 +81,22 @@ export class Groups {
       // With heartbeat's protocol no claim stops the group.
       claim.runner.want("stop", nowMs);
       const hasStopped = claim.runner.wanted() === "stop" && claim.runner.hasStoppedEverything();
-      if (hasStopped) this.all.splice(this.all.indexOf(claim), 1);
+      if (!hasStopped) continue;
+      this.all.splice(this.all.indexOf(claim), 1);
+      this.#byKey = undefined;
     }
     return this.all.length < before;
   }
 
   private claimOf(spec: GroupSpec, epoch: number): GroupClaim {
-    const { nextId, emit, configuration, runnerOf } = this.init;
-    const runner = runnerOf({ group: spec, timeoutMs: configuration.operationTimeoutMs, nextId, emit });
+    const { emit, configuration, runnerOf } = this.init;
+    const nextId = (): number => this.idFor(runner.key);
+    const runner: Runner = runnerOf({
+      group: spec,
+      timeoutMs: configuration.operationTimeoutMs,
+      nextId,
+      emit,
+    });
     return new GroupClaim(spec, runner, this.elsewhereOf(spec), epoch);
   }
 
@@ -99,8 +129,15 @@ export class Groups {
   }
 
   private elsewhereOf(group: GroupSpec): Elsewhere {
-    const { nextId, emit, configuration } = this.init;
+    const { emit, configuration } = this.init;
+    const nextId = (): number => this.idFor(group.key);
     return new Elsewhere({ group, timeoutMs: configuration.operationTimeoutMs.elsewhere, nextId, emit });
+  }
+
+  private idFor(key: string): number {
+    const id = this.init.nextId();
+    this.#askers.set(id, key);
+    return id;
   }
 
   private reportEvent(name: string, group: string): void {
@@ -126,10 +163,16 @@ export function predecessors(
   const found = new Map<string, GroupSpec>();
   const keys = new Set(after.map(({ key }) => key));
   const gone = new Set(before.filter(({ key, copyOf }) => !keys.has(key) && copyOf === undefined));
+  const byKey = new Map(before.map((group) => [group.key, group]));
+  const owners = ownersIn([...gone]);
+  const places = new Map(before.map((group, index) => [group, index]));
+  const sharing = ({ resources }: GroupSpec): GroupSpec | undefined =>
+    resources
+      .flatMap(({ name }) => owners.get(name) ?? [])
+      .filter((one) => gone.has(one))
+      .toSorted((one, other) => (places.get(one) ?? 0) - (places.get(other) ?? 0))[0];
   for (const group of after) {
-    const same = before.find(({ key }) => key === group.key);
-    const former =
-      same ?? (group.copyOf === undefined ? [...gone].find((one) => share(one, group)) : undefined);
+    const former = byKey.get(group.key) ?? (group.copyOf === undefined ? sharing(group) : undefined);
     if (former === undefined) continue;
     gone.delete(former);
     found.set(group.key, former);
@@ -143,9 +186,10 @@ export function strays(
   after: readonly GroupSpec[],
 ): readonly { readonly resource: string; readonly from: string; readonly to: string }[] {
   const former = predecessors(before, after);
+  const owners = ownersIn(before);
   return after.flatMap((group) =>
     group.resources.flatMap(({ name }) => {
-      const from = before.find(({ resources }) => resources.some((resource) => resource.name === name));
+      const from = owners.get(name)?.[0];
       return from === undefined || from === former.get(group.key)
         ? []
         : [{ resource: name, from: from.key, to: group.key }];
@@ -153,6 +197,10 @@ export function strays(
   );
 }
 
-function share(one: GroupSpec, other: GroupSpec): boolean {
-  return one.resources.some(({ name }) => other.resources.some((resource) => resource.name === name));
+/** The groups that have a resource, by its name. */
+function ownersIn(groups: readonly GroupSpec[]): ReadonlyMap<string, readonly GroupSpec[]> {
+  const owners = new Map<string, GroupSpec[]>();
+  for (const group of groups)
+    for (const { name } of group.resources) owners.set(name, [...(owners.get(name) ?? []), group]);
+  return owners;
 }

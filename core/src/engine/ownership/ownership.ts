@@ -160,8 +160,6 @@ export class Ownership {
         if (input.request.kind === "stop") this.leave(input.id);
         return;
       case "agent.reported":
-        for (const { elsewhere } of this.groups) elsewhere.report(input.id, input.result, nowMs);
-        return;
       case "fence.reported":
       case "message.delivered":
       case "quorum.reported":

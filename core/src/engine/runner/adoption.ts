@@ -1,7 +1,7 @@
 // A group that an earlier daemon of this node has left running. It counts as started while its resources are checked and given to their agents again.
 // Nothing is started: some agents demote a primary at `start`, or send a mail.
 import type { Member } from "./member.js";
-import type { NextStep } from "./operation.js";
+import { firstOf, isUnknown, type NextStep, stepOf } from "./operation.js";
 
 export class Adoption {
   underWay = false;
@@ -22,11 +22,14 @@ export class Adoption {
   /** The next step of the adoption, which goes on in maintenance too. Undefined: no group is being adopted, or the adoption is complete. */
   next(): NextStep {
     if (!this.underWay) return undefined;
-    const unseen = this.members.find(({ state }) => state === "unknown");
-    if (unseen !== undefined) return [unseen, "look"];
-    const unwatched = this.members.find(({ confirmed }) => !confirmed);
-    this.underWay = unwatched !== undefined;
-    return unwatched && [unwatched, "adopt"];
+    const next =
+      stepOf(firstOf(this.members, isUnknown), "look") ??
+      stepOf(
+        firstOf(this.members, ({ confirmed }) => !confirmed),
+        "adopt",
+      );
+    this.underWay = next !== undefined;
+    return next;
   }
 
   /**

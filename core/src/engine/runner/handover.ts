@@ -2,7 +2,14 @@
 // A resource is idle while it runs without serving its group: prepared on the new node, or released on the old one.
 import type { OperationResult } from "../../ports/index.js";
 import type { Member } from "./member.js";
-import type { CurrentOperation, NextStep, Operation } from "./operation.js";
+import {
+  type CurrentOperations,
+  firstOf,
+  lastOf,
+  type NextStep,
+  type Operation,
+  stepOf,
+} from "./operation.js";
 
 export type Stage =
   | "none"
@@ -36,7 +43,7 @@ export class Handover {
 
   constructor(
     private readonly members: readonly Member[],
-    private readonly operation: CurrentOperation,
+    private readonly operation: CurrentOperations,
   ) {}
 
   isIn(...stages: readonly Stage[]): boolean {
@@ -121,40 +128,55 @@ export class Handover {
 
   /** The resource is one of the addresses at the head of the group, which stay until the primary is demoted. */
   keeps(member: Member): boolean {
-    const upTo = this.members.slice(0, this.members.indexOf(member) + 1);
-    return this.stage === "demoting" && upTo.every(({ isAddress }) => isAddress);
+    return this.stage === "demoting" && this.members.indexOf(member) < this.leadingAddresses();
   }
 
   /** Nothing runs but what must outlast the demotion. */
   awaitsDemotion(): boolean {
-    const isReady = (member: Member): boolean => member.state === "stopped" || this.keeps(member);
-    return this.stage === "demoting" && (this.servesByItself() || this.members.every(isReady));
+    if (this.stage !== "demoting") return false;
+    const others = this.members.slice(this.leadingAddresses());
+    return this.servesByItself() || others.every(({ state }) => state === "stopped");
   }
 
   /** The next step of a stopped group. */
   next(): NextStep {
-    const unprepared = this.stage === "preparing" ? this.able().find(({ prepared }) => !prepared) : undefined;
-    if (unprepared !== undefined) return [unprepared, "prepare"];
-    const idle = this.isIn("stopping", "cut") ? this.members.findLast(({ isIdle }) => isIdle) : undefined;
-    return idle && [idle, "quit"];
+    if (this.stage === "preparing")
+      return stepOf(
+        firstOf(this.able(), ({ prepared }) => !prepared),
+        "prepare",
+      );
+    if (!this.isIn("stopping", "cut")) return undefined;
+    return stepOf(
+      lastOf(this.members, ({ isIdle }) => isIdle),
+      "quit",
+    );
   }
 
-  /** A prepared address is started after the services, so that it attracts no clients if one of them does not start. Undefined: the usual order. */
-  nextToStart(): Member | undefined {
+  /** A prepared address is started after the services, so that it attracts no clients if one of them does not start. Empty: the usual order. */
+  nextToStart(): readonly Member[] {
     const isPreparedAddress = ({ isAddress, isIdle, prepared }: Member): boolean =>
       isAddress && isIdle && prepared;
-    return this.able().find((member) => !member.isStarted() && !isPreparedAddress(member));
+    return firstOf(this.able(), (member) => !member.isStarted() && !isPreparedAddress(member));
   }
 
   /**
-   * `last`: the last resource that serves. Returns the resource that stops serving next and runs on; undefined: `last` must stop. The first resource
-   * comes first. It is usually the address, without which the others cannot finish their work: if it cannot run on, they stop in the ordinary way.
+   * `last`: the last resources that serve, the very last one first. They stop, unless they can run on without serving. Then the first resource is
+   * released first. It is usually the address, without which the others cannot finish their work: if it cannot run on, they stop in the ordinary way.
    */
-  nextToRelease(last: Member): Member | undefined {
+  nextDown(last: readonly Member[]): NextStep {
     const able = this.able();
-    if (this.stage !== "released" || !able.includes(last) || able.some(({ mustStop }) => mustStop))
-      return undefined;
-    return able.find(({ state }) => state === "started");
+    if (this.stage !== "released" || able.some(({ mustStop }) => mustStop)) return [last, "stop"];
+    const runsOn = new Set(able);
+    return (
+      stepOf(
+        last.filter((member) => !runsOn.has(member)),
+        "stop",
+      ) ??
+      stepOf(
+        firstOf(able, ({ state }) => state === "started"),
+        "release",
+      ) ?? [last, "stop"]
+    );
   }
 
   /** Processes the result of `prepare` or `release`. */
@@ -182,7 +204,13 @@ export class Handover {
   /** Called before the first step. A drain begins anew, once the resources are checked. */
   adopt({ stage, to, idle }: LeftHandover, untilMs: number): void {
     if (stage !== "draining") Object.assign(this, { stage, to, untilMs });
-    for (const member of this.members) member.isIdle = idle.includes(member.name);
+    const names = new Set(idle);
+    for (const member of this.members) member.isIdle = names.has(member.name);
+  }
+
+  private leadingAddresses(): number {
+    const end = this.members.findIndex(({ isAddress }) => !isAddress);
+    return end < 0 ? this.members.length : end;
   }
 
   /** The resources before the first one that cannot run on two nodes, because the resources after it need it. */

@@ -1,6 +1,6 @@
 // Maintenance of one group on this node: nothing is started or stopped, and requests are kept until it ends.
 import type { Member } from "./member.js";
-import type { NextStep } from "./operation.js";
+import { firstOf, isUnknown, lastOf, type NextStep, stepOf } from "./operation.js";
 
 export type Wish = "run" | "stop";
 
@@ -24,8 +24,11 @@ export class Maintenance {
   }
 
   nextLook(): NextStep {
-    const member = this.members.findLast(({ name }) => this.doubted.has(name));
-    return member && [member, "look"];
+    if (this.doubted.size === 0) return undefined;
+    return stepOf(
+      lastOf(this.members, ({ name }) => this.doubted.has(name)),
+      "look",
+    );
   }
 
   /** The status of the resource is known now. Returns whether it was in doubt. */
@@ -35,7 +38,6 @@ export class Maintenance {
 
   /** A daemon that starts during maintenance checks each resource once, because no other node starts a group that may run here. */
   nextStep(): NextStep {
-    const unseen = this.members.find(({ state }) => state === "unknown");
-    return unseen && [unseen, "look"];
+    return stepOf(firstOf(this.members, isUnknown), "look");
   }
 }

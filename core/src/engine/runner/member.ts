@@ -57,13 +57,15 @@ export class Member {
     this.canHandOver = spec.canHandOver === true;
     this.silentStatus = spec.silentStatus === true;
     const { monitorEveryMs } = this.rules;
-    this.everyMs = monitorEveryMs === 0 ? Number.POSITIVE_INFINITY : monitorEveryMs * (1 + jitter(spec.name));
+    const spread = this.isAddress ? 0 : jitter(spec.name);
+    this.everyMs = monitorEveryMs === 0 ? Number.POSITIVE_INFINITY : monitorEveryMs * (1 + spread);
   }
 
-  /** The first monitor is due at once. */
+  /** The first monitor is due at once. Addresses are monitored at multiples of their interval, so that those of a node share one turn. */
   scheduleMonitor(nowMs: number, first = false): void {
-    this.monitorAtMs =
-      nowMs + (first && Number.isFinite(this.everyMs) && !this.seenRunning ? 0 : this.everyMs);
+    const { everyMs } = this;
+    if (first && Number.isFinite(everyMs) && !this.seenRunning) this.monitorAtMs = nowMs;
+    else this.monitorAtMs = this.isAddress ? (Math.floor(nowMs / everyMs) + 1) * everyMs : nowMs + everyMs;
   }
 
   /** Processes a status. Returns true when it does not report "running" and never has, so that it must be ignored. */
@@ -124,7 +126,7 @@ export class Member {
   }
 }
 
-/** Up to a tenth, and always the same for a name, so that the resources of a node are not all monitored at the same time. */
+/** Up to a tenth, and always the same for a name, so that the services of a node are not all monitored at the same time. */
 function jitter(name: string): number {
   let hash = 2_166_136_261;
   for (const character of name) hash = Math.imul(hash ^ (character.codePointAt(0) ?? 0), 16_777_619);

@@ -1,5 +1,13 @@
-// The operation that is running for a group. There is at most one; it can be cancelled, and is answered exactly once.
-import type { AgentAction, AgentOrder, PolicyOutput, ResourceAction, RunState } from "../../ports/index.js";
+// The operations that are running for a group: one, or the same step of neighbouring addresses side by side. Each can be cancelled, and is answered
+// exactly once. Results take effect in the order in which the operations began, as if they had run one after the other.
+import type {
+  AgentAction,
+  AgentOrder,
+  OperationResult,
+  PolicyOutput,
+  ResourceAction,
+  RunState,
+} from "../../ports/index.js";
 import type { Member } from "./member.js";
 
 /**
@@ -19,7 +27,32 @@ export type Step =
   | "promote"
   | "demote";
 
-export type NextStep = readonly [Member, Step] | undefined;
+export type NextStep = readonly [readonly Member[], Step] | undefined;
+
+export function stepOf(members: readonly Member[], step: Step): NextStep {
+  return members.length === 0 ? undefined : [members, step];
+}
+
+/** The first resource that matches. If it is an address, also those that match among the addresses directly after it. */
+export function firstOf(members: readonly Member[], matches: (member: Member) => boolean): readonly Member[] {
+  const found: Member[] = [];
+  for (const member of members) {
+    if (found.length > 0 && !member.isAddress) break;
+    if (!matches(member)) continue;
+    found.push(member);
+    if (!member.isAddress) break;
+  }
+  return found;
+}
+
+/** Like `firstOf`, from the end of the group. */
+export function lastOf(members: readonly Member[], matches: (member: Member) => boolean): readonly Member[] {
+  return members.some(matches) ? firstOf(members.toReversed(), matches) : [];
+}
+
+export function isUnknown({ state }: Member): boolean {
+  return state === "unknown";
+}
 
 /** The action of the agent in each step. */
 const ACTIONS: Readonly<Record<Step, AgentAction>> = {
@@ -42,6 +75,8 @@ export interface Operation {
   readonly step: Step;
   /** Its result must be ignored. */
   cancelled: boolean;
+  /** Set when its agent has answered. */
+  result?: OperationResult;
 }
 
 export interface OperationInit {
@@ -51,40 +86,59 @@ export interface OperationInit {
   readonly emit: (output: PolicyOutput) => void;
 }
 
-export class CurrentOperation {
-  current: Operation | undefined;
+export class CurrentOperations {
+  /** By id, in the order in which they began. All have the same step. */
+  private readonly open = new Map<number, Operation>();
 
   constructor(private readonly init: OperationInit) {}
 
   isRunning(): boolean {
-    return this.current !== undefined;
+    return this.open.size > 0;
   }
 
-  begin(member: Member, step: Step, ofStops: Pick<AgentOrder, "urgent" | "restarts"> = {}): void {
-    if (step === "start") member.state = "starting";
-    if (step === "stop" || step === "release") member.state = "stopping";
-    const id = this.init.nextId();
-    this.current = { id, member, step, cancelled: false };
-    this.ask(member, ACTIONS[step], id, {
+  step(): Step | undefined {
+    return this.open.values().next().value?.step;
+  }
+
+  begin(members: readonly Member[], step: Step, ofStops: Pick<AgentOrder, "urgent" | "restarts"> = {}): void {
+    const how = {
       ...((step === "stop" || step === "quit") && ofStops),
       ...((step === "prepare" || step === "release") && { handover: true }),
-    });
+    };
+    for (const member of members) {
+      if (step === "start") member.state = "starting";
+      if (step === "stop" || step === "release") member.state = "stopping";
+      const id = this.init.nextId();
+      this.open.set(id, { id, member, step, cancelled: false });
+      this.ask(member, ACTIONS[step], id, how);
+    }
   }
 
-  /** Ends the operation if it has this id, and returns it. */
-  end(id: number): Operation | undefined {
-    const { current } = this;
-    if (current?.id !== id) return undefined;
-    this.current = undefined;
-    return current;
+  /** Notes a result, and calls `settle` for each operation that has ended after all before it. Returns whether the id is one of these operations. */
+  end(
+    id: number,
+    result: OperationResult,
+    settle: (operation: Operation, result: OperationResult) => void,
+  ): boolean {
+    const ended = this.open.get(id);
+    if (ended === undefined) return false;
+    ended.result = result;
+    for (const operation of this.open.values()) {
+      if (operation.result === undefined) break;
+      this.open.delete(operation.id);
+      settle(operation, operation.result);
+    }
+    return true;
   }
 
-  /** Cancels the operation if it is one of these steps. Its agent still reports an end. */
-  cancel(steps: readonly Step[]): void {
-    const { current } = this;
-    if (current === undefined || current.cancelled || !steps.includes(current.step)) return;
-    current.cancelled = true;
-    this.init.emit({ kind: "agent.cancel", id: current.id });
+  /** Cancels the operations if their step is one of these; with `matches`, only some. Their agents still report an end. */
+  cancel(steps: readonly Step[], matches?: (member: Member) => boolean): void {
+    for (const operation of this.open.values()) {
+      if (!steps.includes(operation.step)) return;
+      if (operation.cancelled || matches?.(operation.member) === false) continue;
+      operation.cancelled = true;
+      if (operation.result === undefined) this.init.emit({ kind: "agent.cancel", id: operation.id });
+    }
   }
 
   /** Runs an action beside the current operation. Returns its id; its result is ignored. */

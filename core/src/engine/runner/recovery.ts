@@ -140,7 +140,7 @@ export class Recovery {
 
   /** When the first failures expire; Infinity when there are none. */
   failuresExpireAtMs(): number {
-    return Math.min(...this.members.map(({ failures }) => failures.expiresAtMs()));
+    return this.members.reduce((atMs, { failures }) => Math.min(atMs, failures.expiresAtMs()), Infinity);
   }
 
   /** A resource has failed here as often as its rules allow. */

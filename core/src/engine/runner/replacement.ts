@@ -15,14 +15,19 @@ export function undisturbed<Before extends Named, After extends Named>(
   isSame: (one: Before, other: After) => boolean,
 ): ReadonlySet<string> {
   const kept = new Set<string>();
-  const services = (members: readonly Named[]): readonly string[] =>
-    members.filter(({ isAddress }) => isAddress !== true).map(({ name }) => name);
-  for (const [index, member] of after.entries()) {
-    const formerIndex = before.findIndex(({ name }) => name === member.name);
-    const former = before[formerIndex];
-    if (former === undefined || !isSame(former, member)) continue;
-    const [needed, needs] = [services(before.slice(0, formerIndex)), services(after.slice(0, index))];
-    if (needed.length === needs.length && needs.every((name) => kept.has(name))) kept.add(member.name);
+  const formers = new Map<string, { readonly former: Before; readonly needed: number }>();
+  let needed = 0;
+  for (const former of before) {
+    formers.set(former.name, { former, needed });
+    if (former.isAddress !== true) needed += 1;
+  }
+  let needs = 0;
+  for (const member of after) {
+    const found = formers.get(member.name);
+    if (found?.needed === needs && isSame(found.former, member)) kept.add(member.name);
+    if (member.isAddress === true) continue;
+    if (!kept.has(member.name)) break;
+    needs += 1;
   }
   return kept;
 }
@@ -31,7 +36,7 @@ export class Replacement {
   /** The group may move because of the same change. Then its old resources are handed over, and the new ones start on the next node. */
   isHeld = false;
   /** All resources of the changed group. Those of `members` that are not among them must stop first. */
-  private next: readonly Member[] | undefined;
+  private next: ReadonlySet<Member> | undefined;
   /** Resources that a change has added and that have never run here, by name. */
   private readonly untried = new Map<string, GroupMember>();
 
@@ -49,14 +54,16 @@ export class Replacement {
       (member, spec) =>
         !this.replaces(member) && member.agent === spec.agent && !Object.hasOwn(former, spec.name),
     );
-    this.next = resources.map((spec) => {
-      const member = kept.has(spec.name) ? this.members.find(({ name }) => name === spec.name) : undefined;
+    const byName = new Map(this.members.map((member) => [member.name, member]));
+    const next = resources.map((spec) => {
+      const member = kept.has(spec.name) ? byName.get(spec.name) : undefined;
       const isUntried = member === undefined || this.untried.has(spec.name);
       if (isUntried) this.untried.set(spec.name, spec);
       else member.changeRules(spec, nowMs);
       // Until a new resource has run once, a failure only leads to another attempt, whatever its rules say.
       return member ?? new Member({ ...spec, rules: { ...spec.rules, onFail: "restart" } });
     });
+    this.next = new Set(next);
     const replaced = this.members.filter((member) => this.replaces(member));
     for (const member of replaced) {
       member.name = former[member.name] ?? member.name;
@@ -73,7 +80,7 @@ export class Replacement {
 
   /** The resource must stop because of a change. */
   replaces(member: Member): boolean {
-    return this.next?.includes(member) === false;
+    return this.next?.has(member) === false;
   }
 
   /** Some resources run, and the others are addresses that a change removes or adds. */

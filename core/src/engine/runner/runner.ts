@@ -1,5 +1,5 @@
-// Runs one group of resources on this node: starts them in order and stops them in the reverse order, one operation at a time, monitors them, and
-// restarts what fails. Ownership and placement decide whether the group should run here; the runner tells them when the group should move.
+// Runs one group of resources on this node: starts them in order and stops them in the reverse order, neighbouring addresses side by side, monitors
+// them, and restarts what fails. Ownership and placement decide whether the group should run here; the runner tells them when the group should move.
 import type {
   EngineEvent,
   GroupSpec,
@@ -14,8 +14,12 @@ import { Handover, type Stage } from "./handover.js";
 import { Maintenance, type Wish } from "./maintenance.js";
 import { Member, type StartFailure } from "./member.js";
 import {
-  CurrentOperation,
+  CurrentOperations,
+  firstOf,
   groupState,
+  isUnknown,
+  lastOf,
+  stepOf,
   type NextStep,
   type Operation,
   type OperationInit,
@@ -38,8 +42,10 @@ export class Runner {
   private wish: Wish = "stop";
   /** Another node may run the group already, so stops do not wait for anything to finish first. */
   private urgent = false;
-  private readonly operation: CurrentOperation;
+  private readonly operation: CurrentOperations;
   private stopFailures = 0;
+  /** One of the current stops has failed. Together they count as one attempt. */
+  private hasStopFailed = false;
   private retryAtMs: number | undefined;
   /** Set when a start failed. After a failed first start the group is stopped, and must be told to run again; a failed restart is retried. */
   startFailure: StartFailure | undefined;
@@ -53,7 +59,7 @@ export class Runner {
   constructor(private readonly init: RunnerInit) {
     const { group } = init;
     this.key = group.key;
-    this.operation = new CurrentOperation(init);
+    this.operation = new CurrentOperations(init);
     // The state before this node restarted is unknown: each resource is checked, and stopped if it runs, before anything else.
     this.members = group.resources.map((resource) => new Member(resource));
     this.replacement = new Replacement(this.members);
@@ -163,9 +169,7 @@ export class Runner {
     this.promotion.rename(former);
     if (this.init.promotable === true) this.promotion.enable(group);
     if (!this.replacement.plan(resources, former, nowMs)) return;
-    const { current } = this.operation;
-    if (current !== undefined && this.replacement.replaces(current.member))
-      this.operation.cancel(["start", "monitor", "warm"]);
+    this.operation.cancel(["start", "monitor", "warm"], (member) => this.replacement.replaces(member));
     // The change may have repaired something, so a resource that is held down is retried. No resource has an empty name: the failure counts stay.
     this.cleanup("", nowMs);
   }
@@ -190,16 +194,17 @@ export class Runner {
     const promotesMs = (this.nextPromotion() && this.promotion.heldUntilMs()) ?? Infinity;
     if (this.retryAtMs !== undefined) return Math.min(expiresMs, promotesMs, this.retryAtMs);
     if (!this.shouldRun()) return expiresMs;
-    const monitorMs = Math.min(...this.members.map((member) => member.nextMonitorMs()));
+    const monitorMs = this.members.reduce((atMs, member) => Math.min(atMs, member.nextMonitorMs()), Infinity);
     return Math.min(expiresMs, promotesMs, monitorMs, this.recovery.restartAtMs());
   }
 
   /** Returns true when the report belongs to this group. */
   report(id: number, result: OperationResult, nowMs: number): boolean {
-    const operation = this.operation.end(id);
-    if (operation === undefined) return this.handover.drained(id);
-    const left = this.promotion.handleResult(operation, result, nowMs);
-    if (left !== undefined) this.settle(operation, left, nowMs);
+    const isOwn = this.operation.end(id, result, (operation, answer) => {
+      const left = this.promotion.handleResult(operation, answer, nowMs);
+      if (left !== undefined) this.settle(operation, left, nowMs);
+    });
+    if (!isOwn) return this.handover.drained(id);
     this.advance(nowMs);
     return true;
   }
@@ -218,9 +223,7 @@ export class Runner {
 
   /** No resource runs, not even one that does not serve the group, and none is being prepared. */
   hasStoppedEverything(): boolean {
-    return (
-      this.state() === "stopped" && !this.handover.hasIdle() && this.operation.current?.step !== "prepare"
-    );
+    return this.state() === "stopped" && !this.handover.hasIdle() && this.operation.step() !== "prepare";
   }
 
   /** Users are served although the group is not `started`: it is handed over, or only its addresses change. */
@@ -238,7 +241,7 @@ export class Runner {
     const member = this.members.find(({ canWarm, warmed, isIdle }) => canWarm && !warmed && !isIdle);
     if (member === undefined) return;
     member.warmed = true;
-    this.operation.begin(member, "warm");
+    this.operation.begin([member], "warm");
   }
 
   /** This node is leaving: resources that were prepared for a quick start are stopped as well. */
@@ -310,6 +313,7 @@ export class Runner {
     if (this.maintenance.hadToStop && this.wanted() === "run" && this.state() === "started")
       this.maintenance.hadToStop = false;
     if (this.operation.isRunning()) return;
+    this.hasStopFailed = false;
     const check = this.adoption.next() ?? (this.isMaintained() ? this.maintenance.nextStep() : undefined);
     if (check !== undefined) return this.operation.begin(...check);
     if (this.isMaintained() || nowMs < (this.retryAtMs ?? nowMs)) return;
@@ -324,7 +328,7 @@ export class Runner {
     const look = this.maintenance.nextLook();
     if (look !== undefined) return look;
     const promoted = this.promotion.nextToDemote();
-    if (promoted !== undefined) return [promoted, "demote"];
+    if (promoted !== undefined) return [[promoted], "demote"];
     const { replacement } = this;
     const isDue =
       replacement.isUnderWay() && !replacement.isHeld && !this.handover.isIn("offered", "released");
@@ -334,7 +338,7 @@ export class Runner {
     const unpromoted = this.nextPromotion();
     if (unpromoted === undefined || nowMs < (this.promotion.heldUntilMs() ?? nowMs)) return next;
     this.promotion.begins(unpromoted);
-    return [unpromoted, "promote"];
+    return [[unpromoted], "promote"];
   }
 
   private nextStart(nowMs: number): NextStep {
@@ -343,13 +347,16 @@ export class Runner {
     if (down !== undefined) return down;
     this.recovery.allStopped();
     if (!this.recovery.isHeldDown(nowMs)) {
-      const member = this.handover.nextToStart() ?? this.members.find((one) => !one.isStarted());
-      if (member !== undefined) return [member, member.state === "unknown" ? "look" : "start"];
+      const early = this.handover.nextToStart();
+      const due = early.length > 0 ? early : firstOf(this.members, (one) => !one.isStarted());
+      if (due.length > 0) return stepOf(due.filter(isUnknown), "look") ?? [due, "start"];
       this.startFailure = undefined;
       this.recovery.done(nowMs);
     }
-    const due = this.members.find((member) => nowMs >= member.nextMonitorMs());
-    return due && [due, "monitor"];
+    return stepOf(
+      firstOf(this.members, (member) => nowMs >= member.nextMonitorMs()),
+      "monitor",
+    );
   }
 
   /** The next step for stopping some resources: check, demote, stop; then the changed resources replace them. */
@@ -357,7 +364,7 @@ export class Runner {
     const look = this.maintenance.nextLook();
     if (look !== undefined) return look;
     const promoted = this.members.filter(isMeant).findLast((member) => this.promotion.mayBePromoted(member));
-    if (promoted !== undefined) return [promoted, "demote"];
+    if (promoted !== undefined) return [[promoted], "demote"];
     const stop = this.nextStop(this.members.filter(isMeant));
     if (stop !== undefined || !this.replacement.complete()) return stop;
     this.promotion.follow(this.members);
@@ -365,13 +372,13 @@ export class Runner {
   }
 
   private nextStop(members: readonly Member[]): NextStep {
-    const member = members.findLast(({ state }) => state !== "stopped");
+    const last = lastOf(members, ({ state }) => state !== "stopped");
+    const [member] = last;
     if (member === undefined) return undefined;
-    if (member.state === "unknown") return [member, "look"];
-    if (this.shouldRun() || this.urgent) return [member, "stop"];
-    if (this.handover.keeps(member)) return undefined;
-    const released = this.handover.nextToRelease(member);
-    return released === undefined ? [member, "stop"] : [released, "release"];
+    if (isUnknown(member)) return [last.filter(isUnknown), "look"];
+    const known = last.filter((one) => !isUnknown(one));
+    if (this.shouldRun() || this.urgent) return [known, "stop"];
+    return this.handover.keeps(member) ? undefined : this.handover.nextDown(known);
   }
 
   private nextPromotion(): Member | undefined {
@@ -388,7 +395,8 @@ export class Runner {
         if (this.adoption.fails(member)) this.wish = "stop";
         return;
       case "monitor":
-        return cancelled ? undefined : this.recovery.monitored(member, result, nowMs);
+        if (!cancelled) this.recovery.monitored(member, result, nowMs);
+        break;
       case "warm":
       case "prepare":
       case "release":
@@ -398,8 +406,10 @@ export class Runner {
           return this.startFailed(member, result, nowMs);
         return this.event("resource.warm-failed", "warn", member, { reason: result.reason });
       default:
-        return this.ended(operation, result, nowMs);
+        this.ended(operation, result, nowMs);
     }
+    // The addresses after a failed one stop with it, so their failures do not count.
+    if (member.state === "failed" && !cancelled) this.operation.cancel(["start", "monitor"]);
   }
 
   private foundAtStart(member: Member, result: OperationResult, nowMs: number): void {
@@ -437,9 +447,10 @@ export class Runner {
     if (result.ok) {
       member.settle(starts ? "started" : "stopped");
       if (starts) member.scheduleMonitor(nowMs, true);
-      else this.stopFailures = 0;
+      else if (!this.hasStopFailed) this.stopFailures = 0;
       // It may have ended since its status was checked.
-      if (step === "adopt" && result.state !== "running") this.recovery.monitored(member, result, nowMs);
+      if (step === "adopt" && !cancelled && result.state !== "running")
+        this.recovery.monitored(member, result, nowMs);
       return;
     }
     member.state = "failed";
@@ -447,7 +458,7 @@ export class Runner {
     // A cancelled operation is repeated at once.
     if (cancelled) return;
     if (starts) this.startFailed(member, result, nowMs);
-    else this.stopFailed(member, result.reason, nowMs);
+    else if (!this.hasStopFailed) this.stopFailed(member, result.reason, nowMs);
   }
 
   private startFailed(
@@ -461,9 +472,11 @@ export class Runner {
     if (this.recovery.underWay()) this.recovery.restartFailed(member, reason, nowMs);
     else this.wish = "stop";
     this.adoption.underWay = false;
+    this.operation.cancel(["adopt"]);
   }
 
   private stopFailed(member: Member, reason: string, nowMs: number): void {
+    this.hasStopFailed = true;
     this.stopFailures += 1;
     const retryInMs = this.stuck() ? LIMITS.stuckStopRetryMs : LIMITS.stopRetryMs;
     this.retryAtMs = nowMs + retryInMs;

@@ -56,8 +56,8 @@ describe("parseHaResources", () => {
     ["master a\\ b\n", "1:8 error haresources.stray-backslash"],
     ["master 10.0.0.1 \u0007\n", "1:17 error file.control-character"],
     [
-      `master ${Array.from({ length: 65 }, (_, index) => `r${index}`).join(" ")}\n`,
-      "1:254 error haresources.too-many",
+      `master ${Array.from({ length: 1025 }, (_, index) => `r${index}`).join(" \\\n")}\n`,
+      "1025:1 error haresources.too-many",
     ],
   ])("reports %j", (text, problem) => {
     expect(problemsOf(text)).toEqual([problem]);
