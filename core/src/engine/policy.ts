@@ -30,6 +30,7 @@ import { HomeStrategy } from "./placement/home.js";
 import { ScoredStrategy } from "./placement/scored.js";
 import type { Owned, PlacementStrategy } from "./placement/strategy.js";
 import { R1Bridge } from "./r1/bridge.js";
+import { isQuestion, isRoutine, Rest } from "./rest.js";
 import { Restarts } from "./runner/restarts.js";
 import { readState, stateIn, writeState } from "./whole-state.js";
 
@@ -52,11 +53,14 @@ class Policy implements PolicyMachine {
   /** Set while a peer runs heartbeat 3.0.6, whose protocol is then used instead of claims. */
   private r1: R1Bridge | undefined;
   private readonly announcements = new Announcements();
-  private outputs: PolicyOutput[] = [];
+  private readonly outputs: PolicyOutput[] = [];
   private lastId = 0;
   private leaving = false;
   private nowMs = 0;
   private readonly init: Configuration;
+  readonly #rest: Rest;
+  /** Valid until the next full step. */
+  #cached: { view?: PolicyView; continuation?: unknown } = {};
 
   constructor(init: PolicyInit, Strategy: StrategyClass) {
     const { emit, nextId } = this;
@@ -82,6 +86,7 @@ class Policy implements PolicyMachine {
       emit,
       followers: director,
     });
+    this.#rest = new Rest([REPORT_FIELD, ...Object.keys(this.placement.published())]);
     if (init.continues !== undefined) this.adopt(init.continues);
     this.ownership = new Ownership({
       policy: configuration,
@@ -95,18 +100,60 @@ class Policy implements PolicyMachine {
 
   step(input: PolicyInput, nodes: readonly NodeView[], nowMs: number): readonly PolicyOutput[] {
     this.nowMs = nowMs;
-    if (input.kind === "agent.reported" && input.moreFollow === true) {
+    if (input.kind === "agent.reported") {
+      this.#rest.expect(this.groups.askerOf(input.id)?.runner, input.id, input.result);
       this.groups.report(input.id, input.result, nowMs);
-      return [];
+      if (!this.#rest.isResting()) this.#cached = {};
+      if (input.moreFollow === true) return [];
     }
+    if (input.kind === "quorum.reported") this.isolation.reported(input.id, input.answers);
+    if (this.stepAtRest(input, nodes)) return this.outputs.splice(0);
+    this.#cached = {};
+    this.decide(input, nodes, nowMs);
+    const outputs = this.announcements.inOrder(
+      this.outputs.splice(0),
+      this.placement.published(),
+      this.placement.persisted(),
+    );
+    this.considerRest(input, nodes, outputs);
+    return outputs;
+  }
+
+  /** Returns false when a full step must follow. */
+  private stepAtRest(input: PolicyInput, nodes: readonly NodeView[]): boolean {
+    const [rest, { nowMs, outputs }] = [this.#rest, this];
+    if (!rest.lasts(nodes, nowMs) || !this.isRoutine(input) || !rest.knows(input)) return false;
+    if (!rest.monitor(nowMs) || !outputs.every(isQuestion)) return false;
+    return rest.standsAsBefore(this.ownership.judgeIsolation(nodes, nowMs)) && outputs.every(isQuestion);
+  }
+
+  private isRoutine(input: PolicyInput): boolean {
+    const isFenced = input.kind === "status.heard" && this.fencing.isFenced(input.from);
+    return isRoutine(input) && !isFenced && this.placement.rests(input, this.nowMs);
+  }
+
+  /** Called after a full step. */
+  private considerRest(
+    input: PolicyInput,
+    nodes: readonly NodeView[],
+    outputs: readonly PolicyOutput[],
+  ): void {
+    const [rest, { nowMs }] = [this.#rest, this];
+    const isBusy = this.r1 !== undefined || this.placement.isMoving() || this.fencing.rivals().size > 0;
+    if (isBusy || !this.isRoutine(input) || !outputs.every(isQuestion)) return rest.disturb();
+    if (!this.ownership.isCalm(nowMs)) return rest.disturb();
+    const basis = { nodes, standing: this.isolation.current(), untilMs: this.deadlineOfDecisions() };
+    if (rest.settle(input, basis, nowMs)) rest.begin(this.groups.all.map(({ runner }) => runner));
+  }
+
+  private decide(input: PolicyInput, nodes: readonly NodeView[], nowMs: number): void {
     const owned = this.owned(nodes);
     // Requests that concern placement, the cluster record, and changes of the configuration.
     const left = this.r1 === undefined ? this.placement.handle(input, owned, nowMs) : input;
     if (left.kind === "reconfigured") this.reconfigure(left);
     this.placement.prepare(nodes, nowMs);
     if (this.groups.forgetStopped(nowMs)) this.placement.follow(this.groups.all);
-    // Reports of agents, and operations that are due.
-    if (left.kind === "agent.reported") this.groups.report(left.id, left.result, nowMs);
+    // Operations that are due.
     for (const { runner } of this.groups.all) runner.tick(nowMs);
     // Which node runs which group, by claims or by heartbeat's protocol.
     this.chooseProtocol(nodes);
@@ -131,22 +178,27 @@ class Policy implements PolicyMachine {
     const mayRunLater = nodes[0]?.state === "active" && !this.leaving;
     if (mayRunLater) for (const { runner } of this.groups.all) runner.warm();
     if (this.r1 === undefined) this.placement.conclude(owned, nowMs);
-    const { outputs } = this;
-    this.outputs = [];
-    return this.announcements.inOrder(outputs, this.placement.published(), this.placement.persisted());
   }
 
   deadline(): number {
     const { nowMs } = this;
-    const protocolMs =
-      this.r1?.deadline() ?? Math.min(this.ownership.deadline(nowMs), this.placement.deadline());
-    let next = Math.min(protocolMs, this.restarts.deadline());
+    let next = Math.min(this.isolation.deadline(nowMs), this.fencing.deadline(nowMs));
+    if (this.#rest.isResting()) return Math.min(next, this.#rest.deadline());
     for (const { runner } of this.groups.all) next = Math.min(next, runner.deadline());
-    return Math.min(next, this.isolation.deadline(nowMs), this.fencing.deadline(nowMs));
+    return Math.min(next, this.deadlineOfDecisions());
+  }
+
+  private deadlineOfDecisions(): number {
+    const protocolMs =
+      this.r1?.deadline() ?? Math.min(this.ownership.deadline(this.nowMs), this.placement.deadline());
+    return Math.min(protocolMs, this.restarts.deadline());
   }
 
   view(nodes: readonly NodeView[]): PolicyView {
-    const view = this.placement.view(this.groupsView(nodes));
+    const compute = (): PolicyView => this.placement.view(this.groupsView(nodes));
+    if (this.#rest.isResting() && this.#rest.lasts(nodes, this.nowMs))
+      return { ...(this.#cached.view ??= compute()), isolation: this.isolation.view() };
+    const view = compute();
     if (!view.stable || this.r1 !== undefined || !this.placement.isMoving()) return view;
     return { ...view, stable: false, why: "a request of an operator is under way" };
   }
@@ -160,7 +212,7 @@ class Policy implements PolicyMachine {
   }
 
   violations(): readonly string[] {
-    return this.r1 === undefined ? this.ownership.violations() : [];
+    return this.r1 === undefined && !this.#rest.isResting() ? this.ownership.violations() : [];
   }
 
   snapshot(): unknown {
@@ -180,7 +232,9 @@ class Policy implements PolicyMachine {
     if (this.r1 !== undefined || this.leaving || this.fencing.rivals().size > 0) return undefined;
     // Another node may be about to take over.
     if (!serves || take !== "yes") return undefined;
-    return Object.fromEntries(this.groups.all.map((group) => [group.spec.key, group.left()]));
+    return (this.#cached.continuation ??= Object.fromEntries(
+      this.groups.all.map((group) => [group.spec.key, group.left()]),
+    ));
   }
 
   private adopt({ state, atMs }: FormerDaemon): void {
@@ -255,8 +309,6 @@ class Policy implements PolicyMachine {
         if (asked !== undefined && input.from !== this.init.self) this.cleanUp(asked.name, false);
         return;
       }
-      case "quorum.reported":
-        return this.isolation.reported(input.id, input.answers);
       case "self.judged":
         if (!this.isolation.judged(input.self, this.nowMs)) return;
         this.ownership.forgetReports(nodes);

@@ -310,6 +310,13 @@ export class GroupClaim {
     };
   }
 
+  /** No decision about the group depends on the time, but for its deadline. */
+  isCalm(nowMs: number): boolean {
+    if (this.isRetired || this.runner.handover.stage !== "none") return false;
+    const isSecondHand = nowMs < (this.secondHandAtMs ?? -Infinity) + LIMITS.secondHandClaimMs;
+    return !isSecondHand && (this.failedAtMs ?? this.conflict ?? this.move) === undefined;
+  }
+
   /** Without the deadline of the runner. */
   deadline(nowMs: number): number {
     const failbackAtMs =

@@ -44,11 +44,16 @@ export class Groups {
     return (this.#byKey ??= new Map(this.all.map((claim) => [claim.spec.key, claim]))).get(key);
   }
 
+  /** The group that has asked for an operation. Undefined: unknown. */
+  askerOf(id: number): GroupClaim | undefined {
+    return this.find(this.#askers.get(id) ?? "");
+  }
+
   /** Passes the result of an operation to the group that has asked for it. */
   report(id: number, result: OperationResult, nowMs: number): void {
     const takes = ({ runner, elsewhere }: GroupClaim): boolean =>
       runner.report(id, result, nowMs) || elsewhere.report(id, result, nowMs);
-    const asker = this.find(this.#askers.get(id) ?? "");
+    const asker = this.askerOf(id);
     this.#askers.delete(id);
     if (asker === undefined) this.all.some(takes);
     else takes(asker);

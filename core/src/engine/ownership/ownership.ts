@@ -32,6 +32,8 @@ export class Ownership {
   private standing: Standing;
   private readonly accusations: SilentNodes;
   private leaving = false;
+  /** This node neither owns nor runs a group. */
+  private isIdle = true;
   private released = false;
   private readonly fenceWish: FenceRequests;
   private readonly outlet: ReportPublisher;
@@ -57,19 +59,12 @@ export class Ownership {
   step(input: PolicyInput, nodes: readonly NodeView[], nowMs: number): void {
     this.absorb(input, nodes, nowMs);
     const ours = this.groups.filter(({ claim }) => claim.owner === this.init.policy.self).length;
-    const { by: gaveWay, to } = this.givingWay;
-    const watched = {
-      idle: ours === 0 && !this.groups.some((group) => group.runningHere()),
-      deaf: this.reports.notHearingThisNode(nowMs),
-      leaving: this.reports.leaving,
-      gaveWay,
-      hasGivenWay: to.length > 0,
-    };
+    this.isIdle = ours === 0 && !this.groups.some((group) => group.runningHere());
     // Peers may take the groups that this node has reported as stopped while it is isolated. This uses the standing of the previous step, so that it
     // also covers a claim that arrives with the message that ends the isolation.
     if (!this.standing.serves)
       for (const group of this.groups) if (group.runner.state() === "stopped") group.distrustClaim();
-    this.standing = this.init.isolation.step(nodes, watched, nowMs);
+    this.standing = this.judgeIsolation(nodes, nowMs);
     this.accusations.addUnheard(() => this.world(nodes, nowMs), nodes);
     this.accusations.advance(this.standing, ours < this.groups.length, nodes, nowMs);
     this.reports.comparePings(pingsOf(nodes), nowMs);
@@ -87,6 +82,24 @@ export class Ownership {
     this.outlet.persist(this.groups, this.givingWay.to);
     this.publish(nodes, nowMs);
     if (mayLeave) this.release();
+  }
+
+  /** No decision depends on the time, but for the deadline and for isolation. */
+  isCalm(nowMs: number): boolean {
+    const { leaving, standing, reports, groups } = this;
+    if (leaving || reports.leaving.size > 0 || standing.take === "after a fence") return false;
+    return (
+      ![...reports.byName().values()].some(({ alone }) => alone) &&
+      groups.every((group) => group.isCalm(nowMs))
+    );
+  }
+
+  /** All that a node at rest has to do in a step. */
+  judgeIsolation(nodes: readonly NodeView[], nowMs: number): Standing {
+    const { reports, givingWay, isIdle: idle } = this;
+    const [deaf, hasGivenWay] = [reports.notHearingThisNode(nowMs), givingWay.to.length > 0];
+    const watched = { idle, deaf, leaving: reports.leaving, gaveWay: givingWay.by, hasGivenWay };
+    return this.init.isolation.step(nodes, watched, nowMs);
   }
 
   deadline(nowMs: number): number {

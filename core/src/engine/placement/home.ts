@@ -57,6 +57,10 @@ export class HomeStrategy implements PlacementStrategy {
     if (this.isMoving()) this.moves.advance(owned.world(), nowMs);
   }
 
+  rests(): boolean {
+    return true;
+  }
+
   published(): Readonly<Record<string, string>> {
     return {};
   }

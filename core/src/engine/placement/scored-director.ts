@@ -92,6 +92,11 @@ export class ScoredDirector implements Director {
     this.decided = decides ? this.decide(groups, world) : undefined;
   }
 
+  /** Nothing else has changed since `update`. Plans are made for the present time. */
+  passTime(nowMs: number): void {
+    this.world &&= { ...this.world, nowMs };
+  }
+
   nextClaim(group: GroupFacts, world: World): NextClaim {
     const { owner } = group.claim;
     const spec = this.find(group.key)?.spec;

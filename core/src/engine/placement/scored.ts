@@ -21,6 +21,7 @@ import { LIMITS } from "../limits.js";
 import { livingOf } from "../fencing/race.js";
 import type { GroupClaim } from "../ownership/group-claim.js";
 import { RecordKeeper } from "../record/record-keeper.js";
+import { readRecordMessage } from "../record/record-messages.js";
 import { changedRecord } from "../record/write-record.js";
 import type { OperationInit } from "../runner/operation.js";
 import type { Runner } from "../runner/runner.js";
@@ -134,6 +135,11 @@ export class ScoredStrategy implements PlacementStrategy {
     if (heldUntilMs < Infinity && (settled >= this.follows || nowMs >= heldUntilMs))
       this.holdChanges(undefined, nowMs);
     this.requests.advance({ settled, followed }, () => this.view(owned.view()), nowMs);
+  }
+
+  rests(input: PolicyInput, nowMs: number): boolean {
+    this.director.passTime(nowMs);
+    return input.kind !== "message.delivered" || readRecordMessage(input.message) === undefined;
   }
 
   private holdChanges(untilMs: number | undefined, nowMs: number): void {

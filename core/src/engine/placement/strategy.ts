@@ -66,6 +66,8 @@ export interface PlacementStrategy {
   prepare(nodes: readonly NodeView[], nowMs: number): void;
   /** Called after groups were decided: answers requests of operators. */
   conclude(owned: Owned, nowMs: number): void;
+  /** Called in place of `handle`, `prepare` and `conclude` while the policy rests. Returns false when the input needs a full step. */
+  rests(input: PolicyInput, nowMs: number): boolean;
   /** Fields about placement in this node's status messages. */
   published(): Readonly<Record<string, string>>;
   /** What placement saves to the disk. */

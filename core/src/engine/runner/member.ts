@@ -82,6 +82,12 @@ export class Member {
     return result.ok && (result.state === "stopped" || this.isIdle);
   }
 
+  /** The status says that it runs, as the last one did. */
+  isConfirmedBy(result: OperationResult): boolean {
+    const runs = result.ok && result.state === "running" && result.idle !== true;
+    return runs && this.reason === undefined && !this.isIdle;
+  }
+
   isStarted(): boolean {
     return this.state === "started" && this.confirmed;
   }

@@ -100,6 +100,10 @@ export class CurrentOperations {
     return this.open.values().next().value?.step;
   }
 
+  find(id: number): Operation | undefined {
+    return this.open.get(id);
+  }
+
   begin(members: readonly Member[], step: Step, ofStops: Pick<AgentOrder, "urgent" | "restarts"> = {}): void {
     const how = {
       ...((step === "stop" || step === "quit") && ofStops),

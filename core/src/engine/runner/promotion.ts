@@ -100,6 +100,19 @@ export class Promotion {
     return this.scores.size === 0 ? undefined : Math.min(...this.scores.values());
   }
 
+  isUnderWay(): boolean {
+    return this.isPossible() && (this.nextToDemote() ?? this.nextToPromote()) !== undefined;
+  }
+
+  /** The status has the role and the score that are known. */
+  isConfirmedBy({ name }: Member, result: OperationResult): boolean {
+    const standing = this.standings.get(name);
+    if (standing === undefined) return true;
+    return (
+      result.ok && (result.role ?? "started") === standing && result.promotionScore === this.scores.get(name)
+    );
+  }
+
   /** Why the group is not promoted yet, as a sentence. */
   note(): string | undefined {
     return this.held?.text;

@@ -209,6 +209,26 @@ export class Runner {
     return true;
   }
 
+  isBusy(): boolean {
+    return this.operation.isRunning();
+  }
+
+  /** The group should run, and nothing is under way that could change its state without an event or an order to an agent. */
+  isSteady(): boolean {
+    const { recovery, replacement, promotion, maintenance } = this;
+    if (recovery.underWay() || recovery.stopsFrom() !== undefined || replacement.isUnderWay()) return false;
+    return (
+      this.shouldRun() && this.startFailure === undefined && !maintenance.isOn && !promotion.isUnderWay()
+    );
+  }
+
+  /** The result is that of a monitor, and confirms what is known. */
+  isRoutine(id: number, result: OperationResult): boolean {
+    const operation = this.operation.find(id);
+    if (operation?.step !== "monitor" || operation.cancelled || !this.isSteady()) return false;
+    return operation.member.isConfirmedBy(result) && this.promotion.isConfirmedBy(operation.member, result);
+  }
+
   /** Announces the addresses of the group on the network again. The result is ignored, because agents repeat announcements themselves. */
   announce(): void {
     if (this.isMaintained() || this.state() !== "started") return;
