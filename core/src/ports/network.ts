@@ -58,14 +58,21 @@ export interface AnnounceOptions {
   readonly intervalMs?: number;
 }
 
-/** Methods throw `ADDRESS_FAILED` with the kernel's reason, or `INTERFACE_NOT_FOUND`. */
+/** Methods may be called for many addresses side by side. They throw `ADDRESS_FAILED` with the kernel's reason, or `INTERFACE_NOT_FOUND`. */
 export interface NetworkAddresses {
   list(): Promise<readonly HeldAddress[]>;
+  /** As `list`, but cheap enough to be called for each address: it is the same array until an address changes, and `lifetimeMs` may be out of date. */
+  snapshot?(): Promise<readonly HeldAddress[]>;
   /**
    * Adds an address. IPv6 addresses are usable at once, without waiting for duplicate detection. An address that is `present` gets the new lifetime
    * if one is given, and is not changed otherwise. New addresses are marked as Systole's where the kernel supports it.
    */
   add(spec: AddressSpec): Promise<"added" | "present">;
+  /**
+   * Gives addresses that the host has their lifetimes again, all at once. Resolves to those of `specs` that were not renewed, for which `add` tells
+   * why. It is cheapest when it gets the same objects each time.
+   */
+  renew?(specs: readonly AddressSpec[]): Promise<readonly AddressSpec[]>;
   /** Also stops running announcements of the address. */
   remove(spec: Pick<AddressSpec, "address" | "prefixLength" | "interface">): Promise<"removed" | "absent">;
   /** Sends gratuitous ARP requests and replies, or unsolicited neighbour advertisements with the override flag. */

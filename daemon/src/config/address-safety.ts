@@ -42,6 +42,8 @@ interface SafetyParts {
 export interface AddressSafety {
   /** Time from the last renewal until the kernel removes the address. Undefined: it does not. */
   readonly leaseMs: number | undefined;
+  /** The operator has written the time, so many addresses do not make it longer. */
+  readonly exactLease?: boolean;
   /** Time from the daemon's last sign of life until the guard removes the address; it may be longer than deadtime. Undefined: there is no guard. */
   readonly guardMs: number | undefined;
   /** Whether an isolated node asks the network for other owners of an address before it takes the address for the first time. */
@@ -68,7 +70,7 @@ export function addressSafety(
   const isMeant = lease === "off" && guard === "off";
   if (leaseMs === undefined && inTimeMs === undefined && hasAddresses && works && !isMeant)
     warnOfNone(cluster, timings, guard, inSettings);
-  return { leaseMs, guardMs, probe: probe === "on", drainMs: drain };
+  return { leaseMs, exactLease: typeof lease === "number", guardMs, probe: probe === "on", drainMs: drain };
 }
 
 function automatic(timings: MembershipTimings): number | undefined {

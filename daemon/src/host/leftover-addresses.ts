@@ -22,13 +22,16 @@ async function removeLeftovers(network: Network): Promise<Cleared> {
   const removed: HeldAddress[] = [];
   const left: { held: HeldAddress; reason: string }[] = [];
   const own = (await network.addresses.list()).filter(({ owner }) => owner === "systole");
-  for (const held of own) {
-    try {
-      if ((await network.addresses.remove(held)) === "removed") removed.push(held);
-    } catch (error) {
-      left.push({ held, reason: error instanceof Error ? error.message : String(error) });
-    }
-  }
+  // Side by side, so that the network can remove them in one batch.
+  await Promise.all(
+    own.map(async (held) => {
+      try {
+        if ((await network.addresses.remove(held)) === "removed") removed.push(held);
+      } catch (error) {
+        left.push({ held, reason: error instanceof Error ? error.message : String(error) });
+      }
+    }),
+  );
   await removeHandovers(network);
   return { removed, left };
 }
@@ -40,11 +43,16 @@ async function removeLeftovers(network: Network): Promise<Cleared> {
 async function removeHandovers({ addresses, handover }: Network): Promise<void> {
   if (handover === undefined) return;
   try {
-    for (const { address, silent } of await handover.known()) {
-      const held = (await addresses.list()).filter((one) => one.address === address);
-      if (silent) for (const one of held) await addresses.remove(one);
-      if (silent || held.length === 0) await handover.forget(address);
-    }
+    const known = await handover.known();
+    const held = known.length === 0 ? [] : await addresses.list();
+    const silenced = new Set(known.filter((one) => one.silent).map(({ address }) => address));
+    await Promise.all(
+      held.filter(({ address }) => silenced.has(address)).map((one) => addresses.remove(one)),
+    );
+    const kept = new Set(held.map(({ address }) => address).filter((address) => !silenced.has(address)));
+    await Promise.all(
+      known.filter(({ address }) => !kept.has(address)).map(({ address }) => handover.forget(address)),
+    );
   } catch {
     // Nothing depends on it: the address is removed as a resource that should not run, and its rules with it.
   }
@@ -73,13 +81,23 @@ async function withNetwork<Result>(log: Logger, use: (network: Network) => Promi
 export async function clearLeftovers(log: Logger): Promise<void> {
   try {
     const { removed, left } = await withNetwork(log, removeLeftovers);
-    for (const { address, interface: name } of removed)
-      log.warn("address.leftover-removed", { address, interface: name });
-    for (const { held, reason } of left)
-      log.error("address.leftover-stays", { address: held.address, interface: held.interface, reason });
+    const fieldsOf = ({ address, interface: name }: HeldAddress) => ({ address, interface: name });
+    for (const fields of summarize(removed.map(fieldsOf))) log.warn("address.leftover-removed", fields);
+    for (const fields of summarize(left.map(({ held, reason }) => ({ ...fieldsOf(held), reason }))))
+      log.error("address.leftover-stays", fields);
   } catch (error) {
     log.error("address.leftovers-unknown", { error });
   }
+}
+
+const MAX_LINES = 5;
+
+/** The last line stands for all further addresses. */
+function summarize<Fields extends object>(lines: readonly Fields[]): readonly Fields[] {
+  const more = lines.length - MAX_LINES;
+  return lines
+    .slice(0, MAX_LINES)
+    .map((one, at) => (more > 0 && at === MAX_LINES - 1 ? { ...one, more } : one));
 }
 
 export interface ReapOptions {

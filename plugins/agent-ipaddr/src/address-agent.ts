@@ -15,9 +15,12 @@ import {
 import type { AddressKeeper } from "./address-keeper.js";
 import { type WantedAddress, wantedAddress } from "./address-text.js";
 import {
+  entriesOf,
   findAddress,
+  heldAddresses,
   type HostView,
   isOfMachine,
+  lookAtHost,
   placeAddress,
   type Placement,
 } from "./address-placement.js";
@@ -59,7 +62,7 @@ export class AddressAgent implements ResourceAgent {
     if (!wanted.ok) return failed("error", wanted.problem);
     return await answering(async () => {
       await this.#recover(wanted.value.address);
-      const host = await this.#look();
+      const host = await lookAtHost(this.#network);
       const { here, elsewhere } = findAddress(wanted.value, host);
       if (elsewhere[0] !== undefined) return failed("error", heldElsewhere(wanted.value, elsewhere[0]));
       if (here[0]?.duplicate === true) {
@@ -106,7 +109,7 @@ export class AddressAgent implements ResourceAgent {
     if (!wanted.ok) return succeeded("stopped");
     return await answering(async () => {
       await this.#recover(wanted.value.address);
-      const host = await this.#look();
+      const host = await lookAtHost(this.#network);
       const before = everywhere(wanted.value, host);
       const own = before.find((held) => this.#isOfMachine(held, host));
       if (own !== undefined && this.#started.has(own.address)) return failed("error", isMachineAddress(own));
@@ -124,7 +127,7 @@ export class AddressAgent implements ResourceAgent {
         await this.#removed(wanted.value.address);
         return succeeded("stopped");
       }
-      const [left] = everywhere(wanted.value, await this.#look());
+      const [left] = everywhere(wanted.value, await lookAtHost(this.#network));
       if (left !== undefined) {
         return failed(
           "error",
@@ -143,7 +146,7 @@ export class AddressAgent implements ResourceAgent {
     const wanted = wantedAddress(resource);
     if (!wanted.ok || !found.ok || found.state !== "running") return found;
     return await answering(async () => {
-      const [held] = findAddress(wanted.value, await this.#look()).here;
+      const [held] = findAddress(wanted.value, await lookAtHost(this.#network)).here;
       if (held === undefined) return succeeded("stopped");
       if (this.#started.has(held.address)) return found;
       this.#started.set(
@@ -180,7 +183,7 @@ export class AddressAgent implements ResourceAgent {
         return { ...succeeded("stopped"), idle: true };
       const trouble = this.#keeper.troubleOf(wanted.value.address);
       if (trouble !== undefined) return broken(trouble);
-      const host = await this.#look();
+      const host = await lookAtHost(this.#network);
       const {
         here: [held],
         moved: [moved],
@@ -199,7 +202,7 @@ export class AddressAgent implements ResourceAgent {
     const wanted = wantedAddress(resource);
     if (!wanted.ok) return failed("error", wanted.problem);
     return await answering(async () => {
-      const host = await this.#look();
+      const host = await lookAtHost(this.#network);
       const [held] = findAddress(wanted.value, host).here;
       if (held === undefined || this.#moves?.isSilent(held.address) === true) {
         return failed(
@@ -222,7 +225,7 @@ export class AddressAgent implements ResourceAgent {
     const wanted = wantedAddress(resource);
     if (!wanted.ok) return [wanted.problem];
     try {
-      const host = await this.#look();
+      const host = await lookAtHost(this.#network);
       if (findAddress(wanted.value, host).here.length > 0) return [];
       const placement = await this.#place(wanted.value, host);
       return placement.ok ? [] : [placement.reason];
@@ -236,7 +239,7 @@ export class AddressAgent implements ResourceAgent {
     const wanted = wantedAddress(resource);
     if (!wanted.ok) return failed("error", wanted.problem);
     return await answering(async () => {
-      const placement = await this.#place(wanted.value, await this.#look());
+      const placement = await this.#place(wanted.value, await lookAtHost(this.#network));
       if (!placement.ok) return failed("not-here", placement.reason);
       const { spec, link } = placement;
       if (!link.up || link.loopback) return succeeded("stopped");
@@ -265,7 +268,7 @@ export class AddressAgent implements ResourceAgent {
     if (!handover) return await this.status(resource, signal);
     return await answering(async () => {
       await this.#recover(wanted.value.address);
-      const host = await this.#look();
+      const host = await lookAtHost(this.#network);
       const { here, elsewhere } = findAddress(wanted.value, host);
       const [held] = here;
       const placement = held === undefined ? await this.#place(wanted.value, host) : placeOf(held, host);
@@ -292,7 +295,7 @@ export class AddressAgent implements ResourceAgent {
   async #remarks(resource: ResourceSpec): Promise<readonly string[]> {
     const wanted = wantedAddress(resource);
     if (!wanted.ok) return [];
-    const placement = await this.#place(wanted.value, await this.#look());
+    const placement = await this.#place(wanted.value, await lookAtHost(this.#network));
     if (!placement.ok || !placement.link.up) return [];
     if (placement.link.loopback) return [`a planned move cuts open connections, because ${ON_LOOPBACK}`];
     const obstacle = await this.#network.handover?.obstacle(placement.spec);
@@ -308,7 +311,7 @@ export class AddressAgent implements ResourceAgent {
   /** An address that this process has not added may be silent since an earlier daemon. */
   async #recover(address: string): Promise<void> {
     if (this.#moves === undefined || this.#started.has(address)) return;
-    const held = (await this.#network.addresses.list()).find((one) => one.address === address);
+    const [held] = entriesOf(address, await heldAddresses(this.#network));
     if (held !== undefined) await this.#moves.recover(specOf(held));
   }
 
@@ -322,11 +325,6 @@ export class AddressAgent implements ResourceAgent {
     this.#started.delete(address);
     await this.#moves?.removed(address);
     this.#keeper.removed(address);
-  }
-
-  async #look(): Promise<HostView> {
-    const interfaces = await this.#network.links.list();
-    return { interfaces, addresses: await this.#network.addresses.list() };
   }
 
   async #place(wanted: WantedAddress, host: HostView): Promise<Placement> {

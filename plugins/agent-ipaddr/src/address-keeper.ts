@@ -4,6 +4,7 @@ import {
   type AddressGuard,
   type AddressSpec,
   type Clock,
+  type IpFamily,
   type LinkEvent,
   type Logger,
   type Network,
@@ -12,25 +13,37 @@ import {
   token,
   type Token,
 } from "@systole/sdk";
-import { ADDRESS_LIMITS, type AddressConfig } from "./address-timing.js";
+import { entriesOf, heldAddresses } from "./address-placement.js";
+import { ADDRESS_LIMITS, type AddressConfig, type Lease, leaseFor } from "./address-timing.js";
 import { ContestedAddress } from "./contested-address.js";
 
 export const Keeper: Token<AddressKeeper> = token<AddressKeeper>("ipaddr-keeper", 1);
 
-interface Kept {
-  readonly spec: AddressSpec;
-  readonly contested: ContestedAddress;
+/** An address that this process has added. */
+interface Leased {
+  /** With the lifetime that the kernel was given last. */
+  spec: AddressSpec;
   /** When the lease was last renewed. */
   renewedMs: number;
-  lossesMs: readonly number[];
-  /** Why the address is no longer kept, for the operator. */
-  givenUp?: string;
   /** The change of this address that is in progress. */
-  change?: Promise<void>;
+  change?: Promise<void> | undefined;
 }
 
-/** A silent address with a lease. */
-type Silent = Pick<Kept, "spec" | "renewedMs" | "change">;
+interface Kept extends Leased {
+  readonly contested: ContestedAddress;
+  lossesMs: readonly number[];
+  /** Its removal was reported, and has not been dealt with. */
+  isMissing: boolean;
+  /** It is about to become silent, and is not announced any more. */
+  isYielding: boolean;
+  /** Why the address is no longer kept, for the operator. */
+  givenUp?: string;
+}
+
+interface Silent extends Leased {
+  /** The lifetime that a renewal gives it. */
+  readonly lifetimeMs: number;
+}
 
 export interface KeeperInit {
   readonly network: Network;
@@ -46,6 +59,10 @@ export class AddressKeeper implements Startable {
   readonly #kept = new Map<string, Kept>();
   readonly #silent = new Map<string, Silent>();
   readonly #downInterfaces = new Set<string>();
+  /** The addresses that are on this host, or are being added. Their number decides the lease. */
+  readonly #present: Readonly<Record<IpFamily, Set<string>>> = { 4: new Set(), 6: new Set() };
+  /** The length of the lease that was logged last. */
+  #loggedLeaseMs: number | undefined;
   /** Removes the addresses if this process cannot. */
   #guard: AddressGuard | undefined;
   #lastPulseMs: number | undefined;
@@ -59,7 +76,7 @@ export class AddressKeeper implements Startable {
     signal.throwIfAborted();
     const { network, pulse, log, config } = this.#init;
     this.#ends = [network.links.watch((event) => this.#heard(event)), pulse.onPulse(() => this.#pulsed())];
-    if (config.leaseMs !== undefined) log.info("address.leases", { leaseMs: config.leaseMs });
+    this.#logLease(this.#lease());
     if (config.guardMs === undefined) return;
     this.#guard = network.guard;
     if (this.#guard === undefined) log.warn("address.unguarded", { guardMs: config.guardMs });
@@ -74,21 +91,30 @@ export class AddressKeeper implements Startable {
   }
 
   /** Adds the address with its lease, and keeps it from now on. `hasRules`: see `GuardedAddress`. Throws the network's errors. */
-  async hold(spec: AddressSpec, hasRules = false): Promise<"added" | "present"> {
-    await this.stopKeeping(spec.address);
-    const nowMs = this.#init.clock.nowMs();
-    this.#guard?.hold({ ...spec, hasRules });
-    const result = await this.#add(spec).catch((error: unknown) => {
-      this.#guard?.letGo(spec.address);
-      throw error;
-    });
+  async hold(place: AddressSpec, hasRules = false): Promise<"added" | "present"> {
+    const silent = this.#silent.get(place.address);
+    await this.stopKeeping(place.address);
+    this.#guard?.hold({ ...place, hasRules });
+    this.#countAs(place.address).add(place.address);
+    const lease = this.#lease();
     const kept: Kept = {
-      spec,
-      renewedMs: nowMs,
+      spec: withLease(place, lease?.lifetimeMs),
+      renewedMs: this.#init.clock.nowMs(),
       lossesMs: [],
-      contested: new ContestedAddress(this.#init, spec, () => this.#mayServe(kept)),
+      isMissing: false,
+      isYielding: false,
+      contested: new ContestedAddress(this.#init, place, () => this.#mayServe(kept)),
     };
-    this.#kept.set(spec.address, kept);
+    // The lease of a silent address must be shortened, unless that of many addresses is even longer.
+    const isShortEnough = silent !== undefined && endOf(silent) <= endOf(kept) && (await this.#isThere(kept));
+    if (isShortEnough) kept.renewedMs -= endOf(kept) - endOf(silent);
+    const result = isShortEnough
+      ? "present"
+      : await this.#init.network.addresses.add(kept.spec).catch((error: unknown) => {
+          this.removed(place.address);
+          throw error;
+        });
+    this.#kept.set(place.address, kept);
     if (this.#ends.length > 0) kept.contested.listen();
     return result;
   }
@@ -97,14 +123,29 @@ export class AddressKeeper implements Startable {
    * Adds an address that is silent, or goes on with one that has become silent. It is guarded, but not announced or defended against other hosts.
    * Its lease is `withinMs`, so that its connections outlast a daemon that hangs. Throws the network's errors.
    */
-  async holdSilently(spec: AddressSpec, withinMs: number): Promise<void> {
-    await this.stopKeeping(spec.address);
-    this.#guard?.hold({ ...spec, hasRules: true, silent: true });
+  async holdSilently(place: AddressSpec, withinMs: number): Promise<void> {
+    const kept = this.#kept.get(place.address);
+    await this.stopKeeping(place.address);
+    this.#guard?.hold({ ...place, hasRules: true, silent: true });
+    this.#countAs(place.address).add(place.address);
     const { network, clock, config } = this.#init;
-    if (config.leaseMs === undefined) return void (await network.addresses.add(spec));
-    const leased = { ...spec, lifetimeMs: Math.ceil(withinMs / 1000) * 1000 };
-    await network.addresses.add(leased);
-    this.#silent.set(spec.address, { spec: leased, renewedMs: clock.nowMs() });
+    if (config.leaseMs === undefined) return void (await network.addresses.add(place));
+    const lifetimeMs = Math.ceil(withinMs / 1000) * 1000;
+    const asItIs = kept && { spec: kept.spec, renewedMs: kept.renewedMs, lifetimeMs };
+    if (asItIs !== undefined && !this.#isSilentDue(asItIs, this.#lease()) && (await this.#isThere(asItIs)))
+      return void this.#silent.set(place.address, asItIs);
+    const silent = { spec: withLease(place, lifetimeMs), renewedMs: clock.nowMs(), lifetimeMs };
+    await network.addresses.add(silent.spec);
+    this.#silent.set(place.address, silent);
+  }
+
+  /** From now on nothing announces the address again. Its lease is still renewed. */
+  async stopDefending(address: string): Promise<void> {
+    const kept = this.#kept.get(address);
+    if (kept === undefined) return;
+    kept.isYielding = true;
+    kept.contested.close();
+    await kept.change;
   }
 
   /** Stops keeping the address, without removing it. Resolves when no pending change can add it again. */
@@ -119,9 +160,10 @@ export class AddressKeeper implements Startable {
     await kept.change;
   }
 
-  /** Tells the guard that the address was removed. */
+  /** Called when the address is not on this host any more. */
   removed(address: string): void {
     this.#guard?.letGo(address);
+    this.#countAs(address).delete(address);
   }
 
   /** Why an address that should be held is no longer kept. Undefined if it is kept. */
@@ -139,20 +181,102 @@ export class AddressKeeper implements Startable {
     const silentMs = nowMs - (this.#lastPulseMs ?? nowMs);
     this.#lastPulseMs = nowMs;
     this.#guard?.feed();
-    for (const silent of this.#silent.values()) this.#renewSilent(silent, nowMs);
+    const lease = this.#lease();
+    this.#logLease(lease);
+    this.#renewSilent(lease, nowMs);
     if (this.#removedAfterMs() === undefined) return;
+    const mayBeRemoved = this.#mayBeRemoved(silentMs);
+    const due: Kept[] = [];
     for (const kept of this.#kept.values()) {
       if (kept.givenUp !== undefined) continue;
       if (silentMs >= config.deadMs) this.#forfeit(kept, silentMs);
-      else if (this.#isDue(kept, nowMs, silentMs))
-        this.#change(kept, () => this.#renew(kept, nowMs, silentMs));
+      // Lost addresses are restored when their interface is back.
+      else if (kept.change !== undefined || this.#downInterfaces.has(kept.spec.interface)) continue;
+      else if (mayBeRemoved || kept.isMissing || isDue(kept, lease, nowMs)) due.push(kept);
     }
+    this.#renewAll(
+      due,
+      () => lease?.lifetimeMs,
+      nowMs,
+      (kept) => this.#renew(kept, nowMs, silentMs),
+    );
   }
 
-  #renewSilent(silent: Silent, nowMs: number): void {
-    if (nowMs - silent.renewedMs < (silent.spec.lifetimeMs ?? 0) / ADDRESS_LIMITS.renewalsPerLease) return;
-    silent.renewedMs = nowMs;
-    this.#change(silent, async () => void (await this.#init.network.addresses.add(silent.spec)));
+  #renewSilent(lease: Lease | undefined, nowMs: number): void {
+    const due = [...this.#silent.values()].filter(
+      (one) => one.change === undefined && this.#isSilentDue(one, lease),
+    );
+    this.#renewAll(
+      due,
+      ({ lifetimeMs }) => lifetimeMs,
+      nowMs,
+      async (silent) => {
+        silent.spec = withLease(silent.spec, silent.lifetimeMs);
+        silent.renewedMs = nowMs;
+        await this.#init.network.addresses.add(silent.spec);
+      },
+    );
+  }
+
+  /** A third of its lease is always left. */
+  #isSilentDue(silent: Silent, lease: Lease | undefined): boolean {
+    const { lifetimeMs } = silent;
+    const afterMs = Math.max(lifetimeMs / ADDRESS_LIMITS.renewalsPerLease, lease?.renewAfterMs ?? 0);
+    return endOf(silent) - this.#init.clock.nowMs() <= Math.max(lifetimeMs - afterMs, lifetimeMs / 3);
+  }
+
+  /** Renews leases with one call, if the network can. `renewOne` is for the addresses that this leaves. */
+  #renewAll<One extends Leased>(
+    due: readonly One[],
+    lifetimeOf: (one: One) => number | undefined,
+    nowMs: number,
+    renewOne: (one: One) => Promise<void>,
+  ): void {
+    const { addresses } = this.#init.network;
+    const specs = due.map((one) => withLease(one.spec, lifetimeOf(one)));
+    const renewal = specs[0]?.lifetimeMs === undefined ? undefined : addresses.renew?.(specs);
+    if (renewal === undefined) return due.forEach((one) => this.#change(one, () => renewOne(one)));
+    const all = renewal
+      .catch(() => specs)
+      .then(async (left) => {
+        const missed = new Set(left);
+        const others: (Promise<void> | undefined)[] = [];
+        for (const [index, one] of due.entries()) {
+          const spec = specs[index] ?? one.spec;
+          // Otherwise the address was forfeited meanwhile.
+          if (one.change !== all) continue;
+          one.change = undefined;
+          if (missed.has(spec)) this.#change(one, () => renewOne(one));
+          else Object.assign(one, { spec, renewedMs: nowMs });
+          if (missed.has(spec)) others.push(one.change);
+        }
+        await Promise.all(others);
+      });
+    for (const one of due) one.change = all;
+  }
+
+  /** A longer lease ends after a peer may have taken over, so it needs a guard that acts in time. */
+  #lease(): Lease | undefined {
+    const { leaseMs, exactLease = false, guardMs = Number.POSITIVE_INFINITY, deadMs } = this.#init.config;
+    const mayGrow = !exactLease && this.#guard !== undefined && guardMs < deadMs;
+    const counts = { 4: this.#present[4].size, 6: this.#present[6].size };
+    return leaseMs === undefined ? undefined : leaseFor(leaseMs, counts, mayGrow);
+  }
+
+  #logLease(lease: Lease | undefined): void {
+    const { log, config } = this.#init;
+    if (lease === undefined || lease.lifetimeMs === this.#loggedLeaseMs) return;
+    const leaseMs = (this.#loggedLeaseMs = lease.lifetimeMs);
+    if (leaseMs === config.leaseMs) return log.info("address.leases", { leaseMs });
+    log.warn("address.lease-extended", {
+      leaseMs,
+      addresses: this.#present[4].size + this.#present[6].size,
+      why: "the kernel needs too long to renew so many addresses, so only the guard removes them before a peer takes over; write a time for addresses.lease to keep it short",
+    });
+  }
+
+  #countAs(address: string): Set<string> {
+    return this.#present[address.includes(":") ? 6 : 4];
   }
 
   /** After this long without signs of life, the kernel or the guard removes the addresses. Undefined: never. */
@@ -168,7 +292,7 @@ export class AddressKeeper implements Startable {
     log.error("address.forfeited", { ...whereOf(kept), silentMs: Math.round(silentMs) });
     kept.givenUp = `${kept.spec.address} was removed, because this node was frozen for ${seconds(silentMs)} and another node may have taken it over`;
     const before = kept.change ?? Promise.resolve();
-    delete kept.change;
+    kept.change = undefined;
     this.#change(kept, async () => {
       await before;
       await network.addresses.remove(kept.spec);
@@ -176,20 +300,13 @@ export class AddressKeeper implements Startable {
     });
   }
 
-  /** Whether the address must be renewed now. Not while its interface is down: lost addresses are restored when the interface is back. */
-  #isDue({ spec, renewedMs }: Kept, nowMs: number, silentMs: number): boolean {
-    if (this.#downInterfaces.has(spec.interface)) return false;
-    const { leaseMs } = this.#init.config;
-    const renewal = leaseMs !== undefined && nowMs - renewedMs >= leaseMs / ADDRESS_LIMITS.renewalsPerLease;
-    return renewal || this.#mayBeRemoved(silentMs);
-  }
-
   async #renew(kept: Kept, nowMs: number, silentMs: number): Promise<void> {
     const { log, network } = this.#init;
+    // Other renewals may have come first, and the daemon may have stood still meanwhile.
+    if (this.#kept.get(kept.spec.address) !== kept || !this.#isOwnerForPeers()) return;
     const lateMs = nowMs - kept.renewedMs;
     const lapsed = this.#hasLapsed(kept) || this.#mayBeRemoved(silentMs);
-    const result = await this.#add(kept.spec);
-    kept.renewedMs = nowMs;
+    const result = await this.#add(kept, nowMs);
     if (result === "present") return;
     if (lapsed) {
       log.warn("address.lapsed", {
@@ -200,7 +317,7 @@ export class AddressKeeper implements Startable {
       await network.addresses.remove(kept.spec);
       return;
     }
-    await network.addresses.announce(kept.spec);
+    if (!kept.isYielding) await network.addresses.announce(kept.spec);
   }
 
   #heard(event: LinkEvent): void {
@@ -210,6 +327,7 @@ export class AddressKeeper implements Startable {
     const kept = this.#kept.get(address);
     if (kept === undefined || kept.givenUp !== undefined) return;
     if (kept.spec.interface !== name || kept.spec.prefixLength !== prefixLength) return;
+    kept.isMissing = true;
     // The kernel removed the address because its lease was renewed too late. The next sign of life decides whether it may be restored.
     if (this.#hasLapsed(kept) || !this.#isOwnerForPeers()) return;
     this.#change(kept, () => this.#restore(kept));
@@ -221,17 +339,14 @@ export class AddressKeeper implements Startable {
     const link = (await network.links.list()).find((one) => one.name === kept.spec.interface);
     // The kernel removes IPv6 addresses from an interface that is down. `#returned` restores them.
     if (link?.up !== true || (await this.#isThere(kept)) || !this.#mayRestore(kept, nowMs)) return;
-    await this.#add(kept.spec);
-    kept.renewedMs = nowMs;
-    await network.addresses.announce(kept.spec);
+    await this.#add(kept, nowMs);
+    if (!kept.isYielding) await network.addresses.announce(kept.spec);
   }
 
   /** An event may report the loss of an address that has been restored since. */
-  async #isThere({ spec }: Kept): Promise<boolean> {
-    const held = await this.#init.network.addresses.list();
-    return held.some(
-      ({ address, prefixLength, interface: name }) =>
-        address === spec.address && prefixLength === spec.prefixLength && name === spec.interface,
+  async #isThere({ spec }: Leased): Promise<boolean> {
+    return entriesOf(spec.address, await heldAddresses(this.#init.network)).some(
+      ({ prefixLength, interface: name }) => prefixLength === spec.prefixLength && name === spec.interface,
     );
   }
 
@@ -269,37 +384,47 @@ export class AddressKeeper implements Startable {
    */
   async #returned(kept: Kept): Promise<void> {
     const nowMs = this.#init.clock.nowMs();
-    const result = await this.#add(kept.spec);
-    kept.renewedMs = nowMs;
+    const result = await this.#add(kept, nowMs);
     this.#init.log.info("address.interface-back", { ...whereOf(kept), address: kept.spec.address, result });
     kept.contested.listen();
     kept.contested.announceLater();
   }
 
   /** Makes one change of an address at a time. A failed change is tried again at the next sign of life. */
-  #change(kept: Kept | Silent, perform: () => Promise<void>): void {
+  #change(kept: Leased, perform: () => Promise<void>): void {
     if (kept.change !== undefined) return;
-    kept.change = perform()
+    const change = perform()
       .catch((error: unknown) =>
         this.#init.log.error("address.keep-failed", { ...whereOf(kept), error: String(error) }),
       )
-      .finally(() => delete kept.change);
+      .finally(() => {
+        if (kept.change === change) kept.change = undefined;
+      });
+    kept.change = change;
   }
 
-  #add(spec: AddressSpec): Promise<"added" | "present"> {
-    const { leaseMs } = this.#init.config;
-    return this.#init.network.addresses.add(leaseMs === undefined ? spec : { ...spec, lifetimeMs: leaseMs });
+  async #add(kept: Kept, nowMs: number): Promise<"added" | "present"> {
+    const spec = withLease(kept.spec, this.#lease()?.lifetimeMs);
+    const wasMissing = kept.isMissing;
+    kept.isMissing = false;
+    try {
+      const result = await this.#init.network.addresses.add(spec);
+      Object.assign(kept, { spec, renewedMs: nowMs });
+      return result;
+    } catch (error) {
+      kept.isMissing ||= wasMissing;
+      throw error;
+    }
   }
 
   #mayServe(kept: Kept): boolean {
     const { address } = kept.spec;
-    return this.#kept.get(address) === kept && kept.givenUp === undefined && this.#isOwnerForPeers();
+    const isKept = this.#kept.get(address) === kept && kept.givenUp === undefined && !kept.isYielding;
+    return isKept && this.#isOwnerForPeers();
   }
 
   #hasLapsed(kept: Kept): boolean {
-    const { leaseMs } = this.#init.config;
-    const goneMs = (leaseMs ?? Number.POSITIVE_INFINITY) - ADDRESS_LIMITS.earlyExpiryMs;
-    return this.#init.clock.nowMs() - kept.renewedMs >= goneMs;
+    return this.#init.clock.nowMs() >= endOf(kept) - ADDRESS_LIMITS.earlyExpiryMs;
   }
 
   /** After this long without signs of life, the guard has removed the addresses or is about to. */
@@ -317,7 +442,24 @@ export class AddressKeeper implements Startable {
   }
 }
 
-function whereOf({ spec }: Kept | Silent): { readonly address: string; readonly interface: string } {
+/** The same object if it has that lifetime already. */
+function withLease(spec: AddressSpec, lifetimeMs: number | undefined): AddressSpec {
+  return lifetimeMs === undefined || spec.lifetimeMs === lifetimeMs ? spec : { ...spec, lifetimeMs };
+}
+
+/** When the kernel removes the address. */
+function endOf({ spec, renewedMs }: Leased): number {
+  return renewedMs + (spec.lifetimeMs ?? Number.POSITIVE_INFINITY);
+}
+
+/** The address may have got its lease when there were fewer addresses, or more. */
+function isDue(kept: Kept, lease: Lease | undefined, nowMs: number): boolean {
+  if (lease === undefined) return false;
+  const renewedMs = Math.min(kept.renewedMs, endOf(kept) - lease.lifetimeMs);
+  return nowMs - renewedMs >= lease.renewAfterMs;
+}
+
+function whereOf({ spec }: Leased): { readonly address: string; readonly interface: string } {
   return { address: spec.address, interface: spec.interface };
 }
 

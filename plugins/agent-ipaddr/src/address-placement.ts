@@ -1,12 +1,34 @@
 // Finds the interface on which an address is or would be, and tells the machine's own addresses, which the cluster must not remove.
 import { BlockList } from "node:net";
-import type { AddressSpec, HeldAddress, NetworkInterface, Route } from "@systole/sdk";
+import type { AddressSpec, HeldAddress, Network, NetworkInterface, Route } from "@systole/sdk";
 import { broadcastOf, type WantedAddress } from "./address-text.js";
 
 /** The interfaces and addresses of this host at one moment. */
 export interface HostView {
   readonly interfaces: readonly NetworkInterface[];
   readonly addresses: readonly HeldAddress[];
+}
+
+/** Cheap enough for each operation on each address, if the network has snapshots. */
+export async function lookAtHost(network: Network): Promise<HostView> {
+  const [interfaces, addresses] = await Promise.all([network.links.list(), heldAddresses(network)]);
+  return { interfaces, addresses };
+}
+
+export function heldAddresses({ addresses }: Network): Promise<readonly HeldAddress[]> {
+  return addresses.snapshot?.() ?? addresses.list();
+}
+
+const indexes = new WeakMap<readonly HeldAddress[], ReadonlyMap<string, readonly HeldAddress[]>>();
+
+/** The entries of `address` among `all`, which must not change afterwards. */
+export function entriesOf(address: string, all: readonly HeldAddress[]): readonly HeldAddress[] {
+  const known = indexes.get(all);
+  if (known !== undefined) return known.get(address) ?? [];
+  const index = new Map<string, readonly HeldAddress[]>();
+  for (const one of all) index.set(one.address, index.get(one.address)?.concat(one) ?? [one]);
+  indexes.set(all, index);
+  return index.get(address) ?? [];
 }
 
 export interface AddressPlaces {
@@ -18,7 +40,7 @@ export interface AddressPlaces {
 }
 
 export function findAddress(wanted: WantedAddress, host: HostView): AddressPlaces {
-  const held = host.addresses.filter((one) => one.address === wanted.address);
+  const held = entriesOf(wanted.address, host.addresses);
   const isHere = (one: HeldAddress): boolean =>
     wanted.interface === undefined || one.interface === wanted.interface;
   const elsewhere = held.filter((one) => !isHere(one));

@@ -1,9 +1,11 @@
 // The timing of held addresses: the times that the daemon sets for its cluster, and fixed limits.
-import type { StandardSchema } from "@systole/sdk";
+import type { IpFamily, StandardSchema } from "@systole/sdk";
 
 export interface AddressConfig {
   /** The kernel removes an address that was not renewed for this long. A multiple of 1000. Absent: addresses have no lease. */
   readonly leaseMs?: number;
+  /** Many addresses do not get a longer lease than `leaseMs`, whatever its renewal costs. See `leaseFor`. */
+  readonly exactLease?: boolean;
   /** The guard process removes the addresses if the daemon is silent for this long. Should be less than `deadMs`. Absent: there is no guard. */
   readonly guardMs?: number;
   /** If this node is silent for this long, another node may take over its addresses. The cluster's `deadtime`. */
@@ -22,7 +24,7 @@ const SECOND_MS = 1000;
 /** The daemon ends a drain after 60 s, so this is the longest time that leaves it some seconds. */
 const MOST_DRAIN_MS = 50_000;
 
-/** Accepts `undefined` and `{ leaseMs?, guardMs?, deadMs?, probe?, drainMs? }`. */
+/** Accepts `undefined` and `{ leaseMs?, exactLease?, guardMs?, deadMs?, probe?, drainMs? }`. */
 export const AddressConfig: StandardSchema<AddressConfig> = {
   "~standard": {
     version: 1,
@@ -33,6 +35,7 @@ export const AddressConfig: StandardSchema<AddressConfig> = {
       }
       const {
         leaseMs,
+        exactLease = false,
         guardMs,
         deadMs = DEFAULT_DEAD_MS,
         probe = true,
@@ -40,7 +43,7 @@ export const AddressConfig: StandardSchema<AddressConfig> = {
         ...others
       }: Partial<Record<string, unknown>> = { ...value };
       const issues = Object.keys(others).map((key) => ({
-        message: "is not a setting; use leaseMs, guardMs, deadMs, probe or drainMs",
+        message: "is not a setting; use leaseMs, exactLease, guardMs, deadMs, probe or drainMs",
         path: [key],
       }));
       if (!isPositive(deadMs)) issues.push({ message: "must be a positive number", path: ["deadMs"] });
@@ -48,11 +51,12 @@ export const AddressConfig: StandardSchema<AddressConfig> = {
         issues.push({ message: "must be a positive number", path: ["guardMs"] });
       if (leaseMs !== undefined && !(isPositive(leaseMs) && leaseMs % SECOND_MS === 0))
         issues.push({ message: "must be a multiple of 1000 ms", path: ["leaseMs"] });
-      if (typeof probe !== "boolean") issues.push({ message: "must be true or false", path: ["probe"] });
+      for (const [key, flag] of Object.entries({ probe, exactLease }))
+        if (typeof flag !== "boolean") issues.push({ message: "must be true or false", path: [key] });
       if (drainMs !== undefined && !isDrain(drainMs))
         issues.push({ message: `must be a number from 0 to ${MOST_DRAIN_MS}`, path: ["drainMs"] });
       if (issues.length > 0 || !isPositive(deadMs) || typeof probe !== "boolean") return { issues };
-      const lease = isPositive(leaseMs) ? { leaseMs } : {};
+      const lease = isPositive(leaseMs) ? { leaseMs, ...(exactLease === true && { exactLease }) } : {};
       const guard = isPositive(guardMs) ? { guardMs } : {};
       const drain = isDrain(drainMs) ? { drainMs } : {};
       return { value: { deadMs, ...lease, ...guard, ...drain, ...(!probe && { probe }) } };
@@ -68,10 +72,39 @@ function isPositive(value: unknown): value is number {
   return typeof value === "number" && Number.isFinite(value) && value > 0;
 }
 
+export interface Lease {
+  readonly lifetimeMs: number;
+  /** It is renewed with the first sign of life after this time. */
+  readonly renewAfterMs: number;
+}
+
+/**
+ * The lease of each address on a host that has `counts` of them. For each renewal the kernel walks all addresses of the interface, so the cost of a
+ * round grows with the square of their number. Rounds become rarer to keep it below half a percent of a processor: up to a quarter of the lease, and
+ * beyond that only if `mayGrow`, with a lease that is longer by the same whole seconds.
+ */
+export function leaseFor(
+  leaseMs: number,
+  counts: Readonly<Record<IpFamily, number>>,
+  mayGrow: boolean,
+): Lease {
+  const { roundOfThousandMs, renewalsPerLease } = ADDRESS_LIMITS;
+  const wantedMs =
+    roundOfThousandMs[4] * (counts[4] / 1000) ** 2 + roundOfThousandMs[6] * (counts[6] / 1000) ** 2;
+  const spareMs = leaseMs / 4;
+  const extraMs = mayGrow ? Math.floor(Math.max(0, wantedMs - spareMs) / SECOND_MS) * SECOND_MS : 0;
+  return {
+    lifetimeMs: leaseMs + extraMs,
+    renewAfterMs: Math.max(leaseMs / renewalsPerLease, Math.min(wantedMs, spareMs + extraMs)),
+  };
+}
+
 /** Fixed limits. docs/limits.md says what happens when one is reached. */
 export const ADDRESS_LIMITS = {
   /** How often, at most, a lease is renewed during its lifetime. */
   renewalsPerLease: 10,
+  /** The time between two renewals of a thousand addresses of each family. They take the kernel 5 ms and 410 ms. */
+  roundOfThousandMs: { 4: 2000, 6: 100_000 },
   /** How often within `putBackWindowMs` an address is restored after another program has removed it. After that it is given up. */
   putBacks: 5,
   putBackWindowMs: 60_000,

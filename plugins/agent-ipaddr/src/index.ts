@@ -15,6 +15,7 @@ import { AddressAgent } from "./address-agent.js";
 import { ADDRESS_LIMITS, AddressConfig } from "./address-timing.js";
 import { AddressKeeper, Keeper } from "./address-keeper.js";
 import { PlannedMoves } from "./planned-move.js";
+import { SummaryLog } from "./summary-log.js";
 
 export type { AddressConfig } from "./address-timing.js";
 export { parseAddressText, type Parsed, type WantedAddress } from "./address-text.js";
@@ -22,18 +23,21 @@ export { parseAddressText, type Parsed, type WantedAddress } from "./address-tex
 /** A part of its own, so that it is stopped with the daemon. It has no `moves` where addresses are not handed over. */
 const Moves = token<Startable & { readonly moves: PlannedMoves | undefined }>("ipaddr-moves", 1);
 
+const Log = token<SummaryLog>("ipaddr-log", 1);
+
 const agentIpaddr = definePlugin({
   name: "agent-ipaddr",
   version: "1.0.0",
   runtimes: ["node"],
   config: AddressConfig,
   register(host, config) {
+    host.provide(Log, "log", { inject: [Logger, Clock], create: (log, clock) => new SummaryLog(log, clock) });
     host.provide(Keeper, "keeper", {
-      inject: [Network, Pulse, Clock, Logger],
+      inject: [Network, Pulse, Clock, Log],
       create: (network, pulse, clock, log) => new AddressKeeper({ network, pulse, clock, log, config }),
     });
     host.provide(Moves, "moves", {
-      inject: [Network, Keeper, Logger, Clock],
+      inject: [Network, Keeper, Log, Clock],
       create: ({ handover }, keeper, log, clock) => {
         const { drainMs = ADDRESS_LIMITS.drainMs } = config;
         const moves =
@@ -42,7 +46,7 @@ const agentIpaddr = definePlugin({
       },
     });
     host.provide(ResourceAgent, "ipaddr", {
-      inject: [Network, Keeper, Logger, Clock, Moves],
+      inject: [Network, Keeper, Log, Clock, Moves],
       create: (network, keeper, log, clock, { moves }) =>
         new AddressAgent(network, keeper, log, config.probe === false ? undefined : clock, moves),
     });

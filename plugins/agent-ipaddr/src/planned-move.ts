@@ -52,10 +52,9 @@ export class PlannedMoves {
 
   /** Removes the rules of addresses that are gone. Those of other addresses are left to the guard, or to a new daemon. */
   async close(): Promise<void> {
-    for (const move of this.#moves.values()) {
-      move.forwarding?.cancelEnd();
-      if (move.state === "absent") await this.#inTurn(move.spec, () => this.#endForwarding(move));
-    }
+    for (const move of this.#moves.values()) move.forwarding?.cancelEnd();
+    const absent = [...this.#moves.values()].filter(({ state }) => state === "absent");
+    await Promise.all(absent.map((move) => this.#inTurn(move.spec, () => this.#endForwarding(move))));
   }
 
   isSilent(address: string): boolean {
@@ -114,8 +113,7 @@ export class PlannedMoves {
   release(spec: AddressSpec): Promise<void> {
     const { handover, keeper } = this.#init;
     return this.#inTurn(spec, async (move) => {
-      // From here on nothing announces the address again.
-      await keeper.stopKeeping(spec.address);
+      await keeper.stopDefending(spec.address);
       const isSilent = await this.#attempt(spec, () => handover.silence(spec).then(() => true));
       if (isSilent !== true) return void (await keeper.hold(spec, this.hasRules(spec.address)));
       move.state = "released";

@@ -9,30 +9,20 @@ import type {
   NetworkLinks,
 } from "@systole/sdk";
 import { announcementKey, type Announcements } from "./announcements.js";
+import { Batches, groupBy } from "./batches.js";
+import { type Forwarding, parseElements, remainingMs, type Silence } from "./handover-rules.js";
+import { HandoverTables, indexOf, planChanges, readTables } from "./handover-tables.js";
 import {
-  type Forwarding,
-  forwardingRules,
-  parseExpiresMs,
-  parseMacAfter,
-  parseTables,
-  type Purpose,
-  type Silence,
-  silenceRules,
-  tableName,
-  trackingRules,
-} from "./handover-rules.js";
-import { HandoverTables } from "./handover-tables.js";
-import {
+  canonicalIp,
   checkAddress,
   type CheckedAddress,
-  formatIp,
   type IpAddress,
   parseIp,
   sameNetwork,
 } from "./ip-address.js";
 import { addressFailed, interfaceNotFound } from "./network-errors.js";
 import { changeRules, listRules } from "./nft.js";
-import { type Connection, openConnections } from "./tcp-connections.js";
+import { type Connection, SocketTable } from "./tcp-connections.js";
 import { type Translation, withTranslations } from "./translated-connections.js";
 
 /** How often the segment is asked for the owner of an address, and how long it has to answer each time. */
@@ -40,6 +30,8 @@ const QUESTIONS = 4;
 const ANSWER_WITHIN_MS = 300;
 /** A hardware address that no host has, for a trial of the rules. */
 const NOBODY = "02:00:00:00:00:00";
+/** The result of a trial holds this long for all addresses of the same interface and family. */
+const TRIAL_HOLDS_MS = 2000;
 
 interface Place {
   readonly address: string;
@@ -48,7 +40,7 @@ interface Place {
 
 /** What a handover needs of a back end. */
 export interface HandoverBackEnd {
-  readonly addresses: NetworkAddresses;
+  readonly addresses: NetworkAddresses & Required<Pick<NetworkAddresses, "snapshot">>;
   readonly links: NetworkLinks;
   readonly announcements: Announcements;
   /** Asks the segment once, from the address `sender`. Resolves to the hardware address that answers. */
@@ -56,30 +48,47 @@ export interface HandoverBackEnd {
   /** Calls `listener` when a table of nftables may have been deleted. Returns a function that ends this. */
   watchTables(listener: () => void): () => void;
   endBetweenRequests(ip: IpAddress, withinMs: number, signal: AbortSignal): Promise<number>;
-  translations(ip: IpAddress): Promise<readonly Translation[]>;
+  translations(addresses: ReadonlySet<string>): Promise<readonly Translation[]>;
 }
 
 export class LinuxHandover implements AddressHandover {
   readonly #backEnd: () => HandoverBackEnd;
   readonly #tables: HandoverTables;
+  readonly #counts = Batches.of<string, number>(async (addresses) => {
+    const connectionsOf = await this.#connections(addresses);
+    return (address) => connectionsOf(address).filter(({ isLocal }) => !isLocal).length;
+  });
+  readonly #forwarded = Batches.of<string, boolean>((addresses) => this.#listForwarded(addresses));
+  /** By interface and family. */
+  readonly #trials = new Map<string, { readonly atMs: number; readonly result: Promise<void> }>();
+  /** The addresses that Systole has not added, for each snapshot. */
+  readonly #unmarked = new WeakMap<readonly HeldAddress[], readonly HeldAddress[]>();
 
   constructor(backEnd: () => HandoverBackEnd, log: Logger) {
     this.#backEnd = backEnd;
     this.#tables = new HandoverTables(
       (listener) => backEnd().watchTables(listener),
-      (ip) => this.#connections(ip),
+      (addresses) => this.#connections(addresses),
       log,
     );
   }
 
   async obstacle(place: Place): Promise<string | undefined> {
-    const { ip } = checked(place);
+    const { ip, address } = checked(place);
     try {
-      const silence = silenceRules(ip, await this.#silence(place, NOBODY), "lasting");
+      const silence = await this.#silence(place, NOBODY);
       const forwarding = await this.#forwarding(place, { mac: NOBODY, withinMs: 1000 });
-      const forward =
-        trackingRules(ip, forwarding, "lasting") + forwardingRules(ip, forwarding, [], "lasting");
-      await changeRules("use nftables for addresses", silence + forward, "trial");
+      const key = `${place.interface} ${ip.family}`;
+      let trial = this.#trials.get(key);
+      if (trial === undefined || performance.now() - trial.atMs > TRIAL_HOLDS_MS) {
+        const rules = planChanges([], [{ address, silence, forwarding }]).rules("lasting", () => []);
+        trial = {
+          atMs: performance.now(),
+          result: changeRules("use nftables for addresses", rules, "trial"),
+        };
+        this.#trials.set(key, trial);
+      }
+      await trial.result;
       return undefined;
     } catch (error) {
       return error instanceof Error ? error.message : String(error);
@@ -97,45 +106,45 @@ export class LinuxHandover implements AddressHandover {
   }
 
   async silence(place: Place, ownerMac?: string): Promise<void> {
-    await this.#tables.silence(checked(place).ip, await this.#silence(place, ownerMac));
+    await this.#tables.change({
+      address: checked(place).address,
+      silence: await this.#silence(place, ownerMac),
+    });
     this.#backEnd().announcements.cancel(announcementKey(place));
   }
 
+  /** Without `former`, the forwarding of an earlier move goes on. */
   async answer(place: Place, former?: FormerOwner): Promise<void> {
-    await this.#tables.answer(checked(place).ip, former && (await this.#forwarding(place, former)));
+    const forwarding = former && { forwarding: await this.#forwarding(place, former) };
+    await this.#tables.change({ address: checked(place).address, silence: "none", ...forwarding });
   }
 
   async forget(address: string): Promise<void> {
-    const ip = parseIp(address);
-    if (ip !== undefined) await this.#tables.forget(ip);
+    await this.#tables.change({ address: canonicalIp(address), silence: "none", forwarding: "none" });
   }
 
   async known(): Promise<readonly { readonly address: string; readonly silent: boolean }[]> {
-    return parseTables(await listRules("tables"));
+    const tables = indexOf(await readTables());
+    return Array.from(tables, ([address, { silence }]) => ({ address, silent: silence !== undefined }));
   }
 
   async recover(place: Place): Promise<HandoverState | undefined> {
-    const { ip, address } = checked(place);
-    const silent = (await this.known()).find((one) => one.address === address)?.silent;
-    if (silent === undefined) return undefined;
-    const ownerMac = parseMacAfter("elements = { ", await listPart("set", ip, "silence", "present"));
-    const mac = parseMacAfter("ether daddr set ", await listPart("chain", ip, "forwarding", "send"));
-    const withinMs = parseExpiresMs(await listPart("set", ip, "forwarding", "open"));
-    const former = mac === undefined ? undefined : { mac, withinMs };
-    if (!silent && (former === undefined || withinMs === 0)) return void (await this.#tables.forget(ip));
-    const silence = silent ? await this.#silence(place, ownerMac) : undefined;
-    await this.#tables.adopt(ip, silence, former && (await this.#forwarding(place, former)));
-    return { silent, ...(ownerMac !== undefined && { ownerMac }), ...(former && { former }) };
+    const { silence, forwarding } = await this.#tables.change({ address: checked(place).address });
+    if (silence === undefined && forwarding === undefined) return undefined;
+    const ownerMac = silence?.job.ownerMac;
+    return {
+      silent: silence !== undefined,
+      ...(ownerMac !== undefined && { ownerMac }),
+      ...(forwarding && { former: { mac: forwarding.job.formerMac, withinMs: remainingMs(forwarding) } }),
+    };
   }
 
-  async connections(address: string): Promise<number> {
-    const ip = parseIp(address);
-    return ip === undefined ? 0 : (await this.#connections(ip)).filter(({ isLocal }) => !isLocal).length;
+  connections(address: string): Promise<number> {
+    return this.#counts.ask(canonicalIp(address));
   }
 
-  async isForwarding(address: string): Promise<boolean> {
-    const ip = parseIp(address);
-    return ip !== undefined && parseExpiresMs(await listPart("set", ip, "forwarding", "forwarded")) > 0;
+  isForwarding(address: string): Promise<boolean> {
+    return this.#forwarded.ask(canonicalIp(address));
   }
 
   async endBetweenRequests(address: string, withinMs: number, signal: AbortSignal): Promise<number> {
@@ -153,34 +162,55 @@ export class LinuxHandover implements AddressHandover {
   }
 
   /** Those of this host's sockets, and those that the kernel translates. */
-  async #connections(ip: IpAddress): Promise<readonly Connection[]> {
+  async #connections(addresses: readonly string[]): Promise<(address: string) => readonly Connection[]> {
     const backEnd = this.#backEnd();
-    const [sockets, translations] = await Promise.all([openConnections(ip), backEnd.translations(ip)]);
-    if (translations.length === 0) return sockets;
-    const held = new Set((await backEnd.addresses.list()).map(({ address }) => address));
-    return withTranslations(formatIp(ip.bytes), sockets, translations, held);
+    const [sockets, translations] = await Promise.all([
+      SocketTable.read(addresses),
+      backEnd.translations(new Set(addresses)),
+    ]);
+    if (translations.length === 0) return (address) => sockets.connectionsOf(address);
+    const held = new Set((await backEnd.addresses.snapshot()).map(({ address }) => address));
+    const byAddress = groupBy(translations, ({ address }) => address);
+    return (address) => {
+      const translated = byAddress.get(address);
+      const own = sockets.connectionsOf(address);
+      return translated === undefined ? own : withTranslations(address, own, translated, held);
+    };
+  }
+
+  async #listForwarded(addresses: readonly string[]): Promise<(address: string) => boolean> {
+    const forwarded = new Set<string>();
+    for (const name of new Set(addresses.flatMap((one) => this.#tables.of(one).forwarding?.name ?? []))) {
+      const text = await listRules("set", ...name.split(" "), "forwarded");
+      for (const address of parseElements("forwarded", text)) forwarded.add(address);
+    }
+    return (address) => forwarded.has(address);
   }
 
   async #silence(place: Place, ownerMac: string | undefined): Promise<Silence> {
-    return { sender: await this.#otherAddress(place), ...(ownerMac !== undefined && { ownerMac }) };
+    return { purpose: "silence", sender: await this.#otherAddress(place), ownerMac };
   }
 
-  async #forwarding({ interface: name }: Place, former: FormerOwner): Promise<Forwarding> {
+  async #forwarding({ interface: name }: Place, { mac, withinMs }: FormerOwner): Promise<Forwarding> {
     const link = (await this.#backEnd().links.list()).find((one) => one.name === name);
     if (link === undefined) throw interfaceNotFound(name);
-    if (link.mac !== undefined) return { interface: name, mac: link.mac, former };
+    if (link.mac !== undefined)
+      return { purpose: "forwarding", interface: name, mac: link.mac, formerMac: mac, withinMs };
     throw addressFailed(`pass packets on through ${name}`, "the interface has no hardware address");
   }
 
   /** The address with which this host asks for its neighbours while it is silent. */
   async #otherAddress(place: Place): Promise<string> {
     const { ip, address, interface: name } = checked(place);
-    const held = (await this.#backEnd().addresses.list()).filter(
-      (one) => one.interface === name && one.family === ip.family && one.owner === undefined,
-    );
-    const other = held.find(
+    const all = await this.#backEnd().addresses.snapshot();
+    const unmarked = this.#unmarked.get(all) ?? all.filter(({ owner }) => owner === undefined);
+    this.#unmarked.set(all, unmarked);
+    const other = unmarked.find(
       (one) =>
-        one.address !== address && (isLinkLocal(one) || sameNetwork(one.address, address, one.prefixLength)),
+        one.interface === name &&
+        one.family === ip.family &&
+        one.address !== address &&
+        (isLinkLocal(one) || sameNetwork(one.address, address, one.prefixLength)),
     );
     if (other !== undefined) return other.address;
     throw addressFailed(
@@ -188,11 +218,6 @@ export class LinuxHandover implements AddressHandover {
       "the interface has no other address of the same network; add one that belongs to this node",
     );
   }
-}
-
-/** Not the whole table, whose set of connections can be large. */
-function listPart(kind: "set" | "chain", ip: IpAddress, purpose: Purpose, name: string): Promise<string> {
-  return listRules(kind, ...tableName(ip, purpose).split(" "), name);
 }
 
 function checked({ address, interface: name }: Place): CheckedAddress {

@@ -1,7 +1,9 @@
-// Ends the TCP connections of an address between two requests, for any service. It knows no protocol: it watches the kernel's counters of each socket
+// Ends the TCP connections of addresses between two requests, for any service. It knows no protocol: it watches the kernel's counters of each socket
 // (sock_diag), and resets a connection on which the server has sent last and nothing waits.
 import { setTimeout as sleep } from "node:timers/promises";
-import type { IpAddress } from "./ip-address.js";
+import type { IpFamily } from "@systole/sdk";
+import { groupBy, nextTurn } from "./batches.js";
+import { formatIp, type IpAddress } from "./ip-address.js";
 import { AF_INET, AF_INET6, type Libc } from "./libc.js";
 import { decodeAttributes, encodeAttribute, type NetlinkMessage } from "./netlink-messages.js";
 import { Errno } from "./network-errors.js";
@@ -16,7 +18,7 @@ const CHOOSY_SHARE = 2 / 3;
 /** A client delays the acknowledgement of at most this many segments, and sends it with its next request. */
 const DELAYED_SEGMENTS = 2;
 /** The most connections that are ended without a pause for other work. */
-const MAX_ENDED_AT_ONCE = 500;
+const MAX_ENDED_AT_ONCE = 200;
 
 /** What the kernel says about an established connection. */
 export interface SocketActivity {
@@ -65,40 +67,96 @@ export function isBetweenRequests(
   return !isChoosy || lookedMs - activeAfterMs <= AFTER_RESPONSE_MS;
 }
 
-/** As `AddressHandover.endBetweenRequests`. Throws `NETWORK_UNSUPPORTED` if the kernel does not list its sockets. */
-export async function endBetweenRequests(
-  libc: Libc,
-  ip: IpAddress,
-  withinMs: number,
-  signal: AbortSignal,
-): Promise<number> {
-  const netlink = new Rtnetlink(libc, NETLINK_SOCK_DIAG);
-  const beganMs = performance.now();
-  let known = new Map<bigint, History>();
-  let ended = 0;
-  try {
-    for (let nowMs = beganMs; nowMs - beganMs < withinMs && !signal.aborted; nowMs = performance.now()) {
-      const sockets = establishedSockets(netlink, ip);
-      if (sockets.length === 0) break;
-      const before = known;
-      known = new Map(sockets.map((one) => [one.cookie, observe(before.get(one.cookie), one, nowMs)]));
-      const isChoosy = nowMs - beganMs < withinMs * CHOOSY_SHARE;
-      // Unchanged since the last look, because a response may be written in parts.
-      const due = sockets.filter((one) => {
-        const [earlier, history] = [before.get(one.cookie), known.get(one.cookie)];
-        return earlier && history && isUnchanged(earlier.last, one) && isBetweenRequests(history, isChoosy);
+/** A call of `end`. */
+interface Wait {
+  readonly ip: IpAddress;
+  readonly address: string;
+  readonly beganMs: number;
+  readonly withinMs: number;
+  readonly signal: AbortSignal;
+  readonly resolve: (ended: number) => void;
+  readonly reject: (error: unknown) => void;
+  ended: number;
+}
+
+/** Looks at the sockets of all addresses that wait with one request to the kernel. */
+export class BetweenRequests {
+  readonly #libc: Libc;
+  readonly #waits = new Set<Wait>();
+  #known = new Map<bigint, History>();
+  #isRunning = false;
+
+  constructor(libc: Libc) {
+    this.#libc = libc;
+  }
+
+  /** As `AddressHandover.endBetweenRequests`. Throws `NETWORK_UNSUPPORTED` if the kernel does not list its sockets. */
+  end(ip: IpAddress, withinMs: number, signal: AbortSignal): Promise<number> {
+    return new Promise((resolve, reject) => {
+      const address = formatIp(ip.bytes);
+      this.#waits.add({
+        ip,
+        address,
+        beganMs: performance.now(),
+        withinMs,
+        signal,
+        resolve,
+        reject,
+        ended: 0,
       });
-      for (const socket of due.slice(0, MAX_ENDED_AT_ONCE)) {
-        const result = resetIfUnchanged(netlink, socket);
-        if (result === "unsupported") return ended;
-        if (result === "ended") ended += 1;
+      if (!this.#isRunning) void this.#run();
+    });
+  }
+
+  async #run(): Promise<void> {
+    this.#isRunning = true;
+    let netlink: Rtnetlink | undefined;
+    try {
+      netlink = new Rtnetlink(this.#libc, NETLINK_SOCK_DIAG);
+      await nextTurn();
+      while (this.#waits.size > 0) {
+        const nowMs = performance.now();
+        this.#look(netlink, nowMs);
+        // At least as long as the look took, so that many connections do not take the whole processor.
+        await sleep(Math.max(1, performance.now() - nowMs));
       }
-      // At least as long as the look took, so that many connections do not take the whole processor.
-      await sleep(Math.max(1, performance.now() - nowMs));
+    } catch (error) {
+      for (const wait of this.#waits) wait.reject(error);
+      this.#waits.clear();
+    } finally {
+      netlink?.close();
+      this.#known = new Map();
+      this.#isRunning = false;
     }
-    return ended;
-  } finally {
-    netlink.close();
+  }
+
+  #look(netlink: Rtnetlink, nowMs: number): void {
+    const all = establishedSockets(
+      netlink,
+      Array.from(this.#waits, ({ ip }) => ip),
+    );
+    const byAddress = groupBy(all, ({ address }) => address);
+    const [before, known] = [this.#known, new Map<bigint, History>()];
+    let tries = 0;
+    this.#known = known;
+    for (const wait of this.#waits) {
+      const sockets = byAddress.get(wait.address) ?? [];
+      const share = (nowMs - wait.beganMs) / wait.withinMs;
+      let isOver = sockets.length === 0 || !(share < 1) || wait.signal.aborted;
+      for (const socket of isOver ? [] : sockets) {
+        const earlier = before.get(socket.cookie);
+        const history = observe(earlier, socket, nowMs);
+        known.set(socket.cookie, history);
+        // Unchanged since the last look, because a response may be written in parts.
+        const isDue =
+          earlier && isUnchanged(earlier.last, socket) && isBetweenRequests(history, share < CHOOSY_SHARE);
+        if (isDue !== true || (tries += 1) > MAX_ENDED_AT_ONCE) continue;
+        const result = resetIfUnchanged(netlink, socket);
+        if (result === "ended") wait.ended += 1;
+        isOver ||= result === "unsupported";
+      }
+      if (isOver && this.#waits.delete(wait)) wait.resolve(wait.ended);
+    }
   }
 }
 
@@ -121,17 +179,23 @@ const INFO_BYTES = 160;
 
 interface DiagSocket extends SocketActivity {
   readonly family: number;
+  /** Of its end on this host. */
+  readonly address: string;
   /** A struct inet_diag_sockid. */
   readonly id: Buffer;
   /** The kernel's number of the socket. */
   readonly cookie: bigint;
 }
 
-function establishedSockets(netlink: Rtnetlink, ip: IpAddress): readonly DiagSocket[] {
-  const filter = encodeAttribute(INET_DIAG_REQ_BYTECODE, localAddressFilter(ip));
-  return (ip.family === 4 ? [AF_INET, AF_INET6] : [AF_INET6])
-    .flatMap((family) => netlink.dump(SOCK_DIAG_BY_FAMILY, Buffer.concat([encodeRequest(family), filter])))
-    .flatMap((message) => decodeSocket(message) ?? []);
+/** The sockets of these addresses, and of others that begin with the same bits. */
+function establishedSockets(netlink: Rtnetlink, ips: readonly IpAddress[]): readonly DiagSocket[] {
+  return [...groupBy(ips, ({ family }) => family)].flatMap(([family, alike]) => {
+    const filter = encodeAttribute(INET_DIAG_REQ_BYTECODE, localAddressFilter(family, alike));
+    return (family === 4 ? [AF_INET, AF_INET6] : [AF_INET6])
+      .flatMap((domain) => netlink.dump(SOCK_DIAG_BY_FAMILY, Buffer.concat([encodeRequest(domain), filter])))
+      .flatMap((message) => decodeSocket(message) ?? [])
+      .filter(({ address }) => address.includes(":") === (family === 6));
+  });
 }
 
 /** Looks at this socket once more, because a request may have come while others were ended. */
@@ -152,11 +216,19 @@ function encodeRequest(family: number, id: Buffer = Buffer.alloc(ID_BYTES)): Buf
 }
 
 /** A struct inet_diag_bc_op with a struct inet_diag_hostcond for any port. A jump to its end accepts the socket, and one beyond its end does not. */
-function localAddressFilter({ family, bytes }: IpAddress): Buffer {
+function localAddressFilter(family: IpFamily, ips: readonly IpAddress[]): Buffer {
+  const bytes = ips[0]?.bytes ?? Buffer.alloc(0);
+  const prefixLength = ips.reduce((least, ip) => Math.min(least, commonBits(bytes, ip.bytes)), Infinity);
   const length = 12 + bytes.length;
   const operation = [INET_DIAG_BC_S_COND, length, length + 4, 0];
-  const condition = [family === 4 ? AF_INET : AF_INET6, bytes.length * 8, 0, 0, 0xff, 0xff, 0xff, 0xff];
+  const condition = [family === 4 ? AF_INET : AF_INET6, prefixLength, 0, 0, 0xff, 0xff, 0xff, 0xff];
   return Buffer.from([...operation, ...condition, ...bytes]);
+}
+
+/** How many leading bits are equal. */
+function commonBits(a: Buffer, b: Buffer): number {
+  const at = a.findIndex((byte, index) => byte !== b[index]);
+  return at < 0 ? a.length * 8 : at * 8 + Math.clz32((a[at] ?? 0) ^ (b[at] ?? 0)) - 24;
 }
 
 function decodeSocket({ body }: NetlinkMessage): DiagSocket | undefined {
@@ -164,6 +236,7 @@ function decodeSocket({ body }: NetlinkMessage): DiagSocket | undefined {
   if (info === undefined || info.length < INFO_BYTES || body[1] !== ESTABLISHED) return undefined;
   return {
     family: body.readUInt8(0),
+    address: formatIp(body.subarray(8, body[0] === AF_INET ? 12 : 24)).replace(/^::ffff:(?=\d+\.)/u, ""),
     id: body.subarray(4, 4 + ID_BYTES),
     cookie: body.readBigUInt64LE(44),
     waitingBytes: body.readUInt32LE(56) + info.readUInt32LE(144),

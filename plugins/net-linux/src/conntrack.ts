@@ -1,5 +1,7 @@
 // Lists the TCP connections that the kernel's connection tracking translates (DNAT, redirect), through ctnetlink.
-import { formatIp, type IpAddress } from "./ip-address.js";
+import type { IpFamily } from "@systole/sdk";
+import { groupBy } from "./batches.js";
+import { formatIp, parseIp } from "./ip-address.js";
 import { AF_INET, AF_INET6, type Libc, NETLINK_NETFILTER } from "./libc.js";
 import { decodeAttributes, encodeAttribute, encodeNumberAttribute } from "./netlink-messages.js";
 import { Rtnetlink } from "./rtnetlink.js";
@@ -38,15 +40,21 @@ export const OPEN_TRACKED_STATES: readonly string[] = [
   "LAST_ACK",
 ];
 
-/** The open connections that were made to `ip`. Rejects with `NETWORK_UNSUPPORTED`. The request makes the kernel load its modules for tracking. */
-export async function listTracked(libc: Libc, ip: IpAddress): Promise<readonly Translation[]> {
+/** The open connections that were made to one of `addresses`. Rejects with `NETWORK_UNSUPPORTED`. The request makes the kernel load its modules for tracking. */
+export async function listTracked(
+  libc: Libc,
+  addresses: ReadonlySet<string>,
+): Promise<readonly Translation[]> {
   const netlink = new Rtnetlink(libc, NETLINK_NETFILTER);
   const found: Translation[] = [];
   try {
-    await netlink.dumpInParts(CT_GET, encodeRequest(ip), ({ body }) => {
-      const translation = decodeEntry(body, ip);
-      if (translation !== undefined) found.push(translation);
-    });
+    for (const [family, alike] of groupBy(addresses, (one): IpFamily => (one.includes(":") ? 6 : 4))) {
+      const only = family === 4 && alike.length === 1 ? parseIp(alike.join())?.bytes : undefined;
+      await netlink.dumpInParts(CT_GET, encodeRequest(family, only), ({ body }) => {
+        const translation = decodeEntry(body, family);
+        if (translation !== undefined && addresses.has(translation.address)) found.push(translation);
+      });
+    }
     return found;
   } finally {
     netlink.close();
@@ -54,15 +62,16 @@ export async function listTracked(libc: Libc, ip: IpAddress): Promise<readonly T
 }
 
 /**
- * Linux filters by tuple since 5.8 and by status since 5.15; older kernels ignore the filter. It has no IPv6 address, because many kernels invert that
- * comparison and list all other entries.
+ * Linux filters by tuple since 5.8 and by status since 5.15; older kernels ignore the filter. It can have one address, `only`, which must not be
+ * one of IPv6, because many kernels invert that comparison and list all other entries.
  */
-function encodeRequest({ family, bytes }: IpAddress): Buffer {
+function encodeRequest(family: IpFamily, only: Buffer | undefined): Buffer {
   const nested = (type: number, ...parts: readonly Buffer[]): Buffer =>
     encodeAttribute(type | NESTED, Buffer.concat(parts));
   const protocol = nested(CTA_TUPLE_PROTO, encodeAttribute(CTA_PROTO_NUM, Uint8Array.of(IPPROTO_TCP)));
-  const address = family === 4 ? [nested(CTA_TUPLE_IP, encodeAttribute(CTA_IP[4].destination, bytes))] : [];
-  const flags = FILTER_BY_PROTOCOL | (family === 4 ? FILTER_BY_DESTINATION : 0);
+  const address =
+    only === undefined ? [] : [nested(CTA_TUPLE_IP, encodeAttribute(CTA_IP[4].destination, only))];
+  const flags = FILTER_BY_PROTOCOL | (only === undefined ? 0 : FILTER_BY_DESTINATION);
   const status = Uint8Array.of(0, 0, 0, IPS_DST_NAT);
   return Buffer.concat([
     Uint8Array.of(family === 4 ? AF_INET : AF_INET6, 0, 0, 0),
@@ -73,18 +82,21 @@ function encodeRequest({ family, bytes }: IpAddress): Buffer {
   ]);
 }
 
-/** Checks all that the filter asks for, and the state. */
-function decodeEntry(body: Buffer, ip: IpAddress): Translation | undefined {
+/** Checks the status, for kernels that ignore the filter, and the state. */
+function decodeEntry(body: Buffer, family: IpFamily): Translation | undefined {
   const entry = decodeAttributes(body.subarray(NFGENMSG_BYTES));
   if (((entry.get(CTA_STATUS)?.[3] ?? 0) & IPS_DST_NAT) === 0) return undefined;
   const tcp = inside(inside(entry, CTA_PROTOINFO), CTA_PROTOINFO_TCP);
   const state = tcp.get(CTA_PROTOINFO_TCP_STATE)?.[0] ?? 0;
   if (OPEN_TRACKED_STATES[state - 1] === undefined) return undefined;
-  const [original, reply] = [decodeTuple(entry, CTA_TUPLE_ORIG, ip), decodeTuple(entry, CTA_TUPLE_REPLY, ip)];
-  if (reply === undefined || original?.destination.address !== formatIp(ip.bytes)) return undefined;
+  const [original, reply] = [
+    decodeTuple(entry, CTA_TUPLE_ORIG, family),
+    decodeTuple(entry, CTA_TUPLE_REPLY, family),
+  ];
+  if (reply === undefined || original === undefined) return undefined;
   return {
     client: original.source,
-    port: original.destination.port,
+    ...original.destination,
     server: reply.source,
     seenClient: reply.destination,
   };
@@ -93,13 +105,13 @@ function decodeEntry(body: Buffer, ip: IpAddress): Translation | undefined {
 function decodeTuple(
   entry: ReadonlyMap<number, Buffer>,
   type: number,
-  ip: IpAddress,
+  family: IpFamily,
 ): { readonly source: End; readonly destination: End } | undefined {
   const tuple = inside(entry, type);
   const [addresses, ports] = [inside(tuple, CTA_TUPLE_IP), inside(tuple, CTA_TUPLE_PROTO)];
   const [source, destination] = (["source", "destination"] as const).map((end) => {
-    const [bytes, port] = [addresses.get(CTA_IP[ip.family][end]), ports.get(CTA_PROTO_PORT[end])];
-    if (bytes?.length !== ip.bytes.length || port?.length !== 2) return undefined;
+    const [bytes, port] = [addresses.get(CTA_IP[family][end]), ports.get(CTA_PROTO_PORT[end])];
+    if (bytes?.length !== (family === 4 ? 4 : 16) || port?.length !== 2) return undefined;
     return { address: formatIp(bytes), port: port.readUInt16BE(0) };
   });
   return source && destination && { source, destination };

@@ -1,6 +1,6 @@
 import type { HeldAddress, NetworkInterface } from "@systole/sdk";
 import { beforeEach, describe, expect, it } from "vitest";
-import { HostState } from "./links.js";
+import { HostState } from "./host-state.js";
 import { lostNeighbours } from "./ip-address.js";
 
 const eth0: NetworkInterface = { name: "eth0", index: 2, up: true, running: true, loopback: false };
@@ -68,7 +68,7 @@ describe("addresses that the kernel removes together with another one", () => {
   ];
 
   it("are those of the same subnet", () => {
-    expect(lostNeighbours(removed, before, [held("10.0.0.3")])).toEqual([held("10.0.0.2")]);
-    expect(lostNeighbours(removed, before, before)).toEqual([]);
+    expect(lostNeighbours([removed], before, [held("10.0.0.3")])).toEqual([held("10.0.0.2")]);
+    expect(lostNeighbours([removed], before, before)).toEqual([]);
   });
 });

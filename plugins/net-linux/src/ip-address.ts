@@ -26,8 +26,8 @@ export function parseIp(text: string): IpAddress | undefined {
 
 /** The canonical text of an address of 4 or 16 bytes. */
 export function formatIp(bytes: Uint8Array): string {
+  if (bytes.length === 4) return `${bytes[0]}.${bytes[1]}.${bytes[2]}.${bytes[3]}`;
   const view = Buffer.from(bytes);
-  if (view.length === 4) return view.join(".");
   const words = Array.from({ length: 8 }, (_, index) => view.readUInt16BE(index * 2));
   if (words.slice(0, 5).every((word) => word === 0) && words[5] === 0xffff) {
     return `::ffff:${view.subarray(12).join(".")}`;
@@ -47,14 +47,17 @@ export function canonicalIp(text: string): string {
 
 /** Whether both addresses have the same first `prefixLength` bits. */
 export function sameNetwork(a: string, b: string, prefixLength: number): boolean {
-  const left = parseIp(a);
-  const right = parseIp(b);
-  if (left === undefined || right === undefined || left.family !== right.family) return false;
-  return left.bytes.every((byte, index) => {
-    const bits = Math.min(Math.max(prefixLength - index * 8, 0), 8);
-    const mask = (0xff << (8 - bits)) & 0xff;
-    return (byte & mask) === ((right.bytes[index] ?? 0) & mask);
+  const network = networkOf(a, prefixLength);
+  return network !== undefined && network === networkOf(b, prefixLength);
+}
+
+/** The first `prefixLength` bits, in hexadecimal and filled with zeros. */
+function networkOf(address: string, prefixLength: number): string | undefined {
+  const bytes = parseIp(address)?.bytes;
+  bytes?.forEach((byte, index) => {
+    bytes[index] = byte & (0xff00 >> Math.min(Math.max(prefixLength - index * 8, 0), 8));
   });
+  return bytes?.toString("hex");
 }
 
 function groups(text: string): number[] {
@@ -168,31 +171,41 @@ const SHORTEST_LIFETIME_MS = 1000;
 /**
  * Enables `promote_secondaries` on an interface before an address is added. Without it, Linux removes all IPv4 addresses of a subnet and their routes
  * together with the first one, so that the host could lose its own address when the daemon, the guard or the kernel removes the cluster's. The
- * setting stays; systemd enables it by default.
+ * setting stays; systemd enables it by default. Returns whether it is in effect.
  */
-export function promoteSecondaries(interfaceName: string): void {
-  const path = `/proc/sys/net/ipv4/conf/${interfaceName}/promote_secondaries`;
+export function promoteSecondaries(interfaceName: string): boolean {
+  const pathOf = (name: string): string => `/proc/sys/net/ipv4/conf/${name}/promote_secondaries`;
+  const isSet = (name: string): boolean => readFileSync(pathOf(name), "latin1").trim() !== "0";
+  let isSetForAll = false;
   try {
-    if (readFileSync(path, "latin1").trim() === "0") writeFileSync(path, "1\n");
+    isSetForAll = isSet("all");
+    if (!isSet(interfaceName)) writeFileSync(pathOf(interfaceName), "1\n");
+    return true;
   } catch {
     // Not writable in most containers. `lostNeighbours` then finds the addresses to restore. If the interface is missing, the next call reports it.
+    return isSetForAll;
   }
 }
 
-/** The addresses of the same subnet that the kernel has removed together with `removed`, and that must be added again. */
+type Place = Pick<AddressSpec, "address" | "prefixLength" | "interface">;
+
+/** Identifies an entry of the kernel's table of addresses. */
+export function placeKey({ address, prefixLength, interface: name }: Place): string {
+  return `${address}/${prefixLength} ${name}`;
+}
+
+/** The addresses of the same subnets that the kernel has removed together with `removed`, and that must be added again. */
 export function lostNeighbours(
-  removed: { readonly address: string; readonly prefixLength: number; readonly interface: string },
+  removed: readonly Place[],
   before: readonly HeldAddress[],
   after: readonly HeldAddress[],
 ): HeldAddress[] {
+  const subnetOf = (one: Place): string =>
+    placeKey({ ...one, address: networkOf(one.address, one.prefixLength) ?? "" });
+  const accounted = new Set([...removed, ...after].map(placeKey));
+  const subnets = new Set(removed.map(subnetOf));
   const lost = before.filter(
-    (held) =>
-      held.family === 4 &&
-      held.interface === removed.interface &&
-      held.address !== removed.address &&
-      held.prefixLength === removed.prefixLength &&
-      sameNetwork(held.address, removed.address, removed.prefixLength) &&
-      !after.some((one) => one.address === held.address && one.interface === held.interface),
+    (held) => held.family === 4 && !accounted.has(placeKey(held)) && subnets.has(subnetOf(held)),
   );
   // The kernel rounds the remaining lifetime down to whole seconds, possibly to 0.
   return lost.map((held) =>

@@ -2,6 +2,7 @@
 import { type ChildProcess, type ChildProcessByStdio, execFile, spawn, spawnSync } from "node:child_process";
 import type { Readable, Writable } from "node:stream";
 import { type HeldAddress, type NetworkInterface, SystoleError } from "@systole/sdk";
+import { Batches } from "./batches.js";
 import { canonicalIp, checkInterfaceName, ownerOfTag } from "./ip-address.js";
 import { interfaceNotFound } from "./network-errors.js";
 
@@ -93,6 +94,16 @@ export async function lookAtHost(signal?: AbortSignal): Promise<HostPicture> {
   return parseAddressShow(result.stdout);
 }
 
+const looks = Batches.of<void, HostPicture>(async () => {
+  const picture = await lookAtHost();
+  return () => picture;
+});
+
+/** As `lookAtHost`. Calls that arrive together share one process, and its result. */
+export function lookTogether(): Promise<HostPicture> {
+  return looks.ask();
+}
+
 /** As `lookAtHost`, but synchronous (a few milliseconds), so that no change after the call is missed. */
 export function lookAtHostNow(): HostPicture {
   const result = spawnSync("ip", SHOW, { env: programEnvironment(), timeout: TIMEOUT_MS, encoding: "utf8" });
@@ -106,7 +117,7 @@ export function lookAtHostNow(): HostPicture {
 /** Throws `INTERFACE_NOT_FOUND`. */
 export async function findInterface(name: string): Promise<NetworkInterface> {
   checkInterfaceName(name);
-  const { interfaces } = await lookAtHost();
+  const { interfaces } = await lookTogether();
   const found = interfaces.find((one) => one.name === name);
   if (found === undefined) throw interfaceNotFound(name);
   return found;

@@ -12,6 +12,8 @@ type Koffi = typeof import("koffi");
 export interface Libc {
   socket(domain: number, type: number, protocol: number): number;
   bind(fd: number, address: Buffer): number;
+  /** Writes the socket's own address to `into`. */
+  localAddress(fd: number, into: Buffer): number;
   setOption(fd: number, level: number, option: number, value: Buffer): number;
   /** Attaches a classic BPF program (8 bytes per instruction). Packets that it does not accept never reach the socket. */
   attachFilter(fd: number, program: Buffer): number;
@@ -60,6 +62,7 @@ function bindLibc(koffi: Koffi): Libc {
   const declare = (prototype: string) => kernelAnswer(library.func(prototype));
   const socket = declare("int socket(int domain, int type, int protocol)");
   const bind = declare("int bind(int fd, const uint8_t *address, uint32_t length)");
+  const getsockname = declare("int getsockname(int fd, uint8_t *address, uint8_t *length)");
   const setsockopt = declare(
     "int setsockopt(int fd, int level, int name, const uint8_t *value, uint32_t length)",
   );
@@ -86,6 +89,7 @@ function bindLibc(koffi: Koffi): Libc {
   return {
     socket,
     bind: (fd, address) => bind(fd, address, address.length),
+    localAddress: (fd, into) => getsockname(fd, into, wordOf(into.length)),
     setOption: (fd, level, option, value) => setsockopt(fd, level, option, value, value.length),
     attachFilter: (fd, program) =>
       attachFilter(
@@ -230,4 +234,24 @@ export function subscribeToNetlink(libc: Libc, protocol: number, groups: number)
   if (bound >= 0) return fd;
   libc.close(fd);
   return bound;
+}
+
+const SO_SNDBUF = 7;
+const SO_RCVBUF = 8;
+const SO_SNDBUFFORCE = 32;
+const SO_RCVBUFFORCE = 33;
+/** Room for about 5000 events or frames, which the kernel takes only while they wait. */
+const LARGE_BUFFER_BYTES = 2 * 1024 * 1024;
+
+/** Without the capability NET_ADMIN, `net.core.rmem_max` is the limit. */
+export function enlargeReceiveBuffer(libc: Libc, fd: number): void {
+  const size = intOption(LARGE_BUFFER_BYTES);
+  if (libc.setOption(fd, SOL_SOCKET, SO_RCVBUFFORCE, size) < 0)
+    libc.setOption(fd, SOL_SOCKET, SO_RCVBUF, size);
+}
+
+export function enlargeSendBuffer(libc: Libc, fd: number): void {
+  const size = intOption(LARGE_BUFFER_BYTES);
+  if (libc.setOption(fd, SOL_SOCKET, SO_SNDBUFFORCE, size) < 0)
+    libc.setOption(fd, SOL_SOCKET, SO_SNDBUF, size);
 }

@@ -1,28 +1,21 @@
 // Lists and watches interfaces and routes: through rtnetlink (`NativeLinks`) or the program `ip` (`ProgramLinks`).
 import type { ChildProcess } from "node:child_process";
-import type { HeldAddress, LinkEvent, Logger, NetworkInterface, NetworkLinks, Route } from "@systole/sdk";
+import type { LinkEvent, Logger, NetworkInterface, NetworkLinks, Route } from "@systole/sdk";
+import type { HostMirror } from "./host-mirror.js";
+import { HostState } from "./host-state.js";
 import { parseIp } from "./ip-address.js";
 import {
-  decodeAddress,
   type DecodedRoute,
-  decodeLink,
-  decodeMessages,
   decodeRoute,
   encodeRouteRequest,
-  type NetlinkMessage,
-  RTM_DELADDR,
-  RTM_DELLINK,
   RTM_GETROUTE,
-  RTM_NEWADDR,
-  RTM_NEWLINK,
   RTM_NEWROUTE,
 } from "./netlink-messages.js";
-import { listAddresses, listInterfaces, type Rtnetlink } from "./rtnetlink.js";
-import { type Libc, subscribeToNetlink } from "./libc.js";
-import { callFailed, Errno } from "./network-errors.js";
+import type { Rtnetlink } from "./rtnetlink.js";
 import {
   lookAtHost,
   lookAtHostNow,
+  lookTogether,
   type ParsedRoute,
   parseRouteGet,
   runProgram,
@@ -31,19 +24,16 @@ import {
 
 /** Interfaces and routes through rtnetlink. */
 export class NativeLinks implements NetworkLinks {
-  readonly #libc: Libc;
   readonly #rtnetlink: Rtnetlink;
-  readonly #log: Logger;
-  readonly #watches = new Set<() => void>();
+  readonly #mirror: HostMirror;
 
-  constructor(libc: Libc, rtnetlink: Rtnetlink, log: Logger) {
-    this.#libc = libc;
+  constructor(rtnetlink: Rtnetlink, mirror: HostMirror) {
     this.#rtnetlink = rtnetlink;
-    this.#log = log;
+    this.#mirror = mirror;
   }
 
   async list(): Promise<readonly NetworkInterface[]> {
-    return listInterfaces(this.#rtnetlink);
+    return this.#mirror.current().interfaces;
   }
 
   async routeTo(address: string): Promise<Route | undefined> {
@@ -56,7 +46,7 @@ export class NativeLinks implements NetworkLinks {
     };
     const decided = ask("decided");
     const matched = ask("matched");
-    const link = listInterfaces(this.#rtnetlink).find((one) => one.index === decided?.interfaceIndex);
+    const link = (await this.list()).find((one) => one.index === decided?.interfaceIndex);
     if (decided === undefined || link === undefined) return undefined;
     const onLink =
       !decided.indirect && matched !== undefined && !matched.indirect && matched.prefixLength > 0;
@@ -68,125 +58,7 @@ export class NativeLinks implements NetworkLinks {
   }
 
   watch(listener: (event: LinkEvent) => void): () => void {
-    const end = watchLinks(this.#libc, this.#rtnetlink, this.#log, listener);
-    this.#watches.add(end);
-    return () => {
-      this.#watches.delete(end);
-      end();
-    };
-  }
-
-  close(): void {
-    for (const end of this.#watches) end();
-    this.#watches.clear();
-  }
-}
-
-const NETLINK_ROUTE = 0;
-const GROUPS = 0x1 | 0x10 | 0x100; // RTMGRP_LINK, RTMGRP_IPV4_IFADDR, RTMGRP_IPV6_IFADDR
-const BUFFER_BYTES = 65_536;
-/** The most datagrams read at once. The others wait in the kernel, so that other work is not delayed. */
-const MAX_DATAGRAMS_AT_ONCE = 256;
-/** A socket that fails this often in a row is closed, so that it does not use the whole CPU. */
-const MAX_ERRORS_IN_A_ROW = 10;
-
-/** Reports the changes that the kernel multicasts. Throws `NETWORK_UNSUPPORTED`. Returns a function that ends the watch. */
-function watchLinks(
-  libc: Libc,
-  rtnetlink: Rtnetlink,
-  log: Logger,
-  listener: (event: LinkEvent) => void,
-): () => void {
-  const fd = subscribeToNetlink(libc, NETLINK_ROUTE, GROUPS);
-  if (fd < 0) throw callFailed("NETWORK_UNSUPPORTED", "watch links by netlink", -fd);
-  const state = new HostState();
-  const lookAtAll = (): LinkEvent[] => state.replace(listInterfaces(rtnetlink), listAddresses(rtnetlink));
-  try {
-    // List after subscribing, so that no change is missed. `state` ignores changes that are then reported twice.
-    lookAtAll();
-  } catch (error) {
-    libc.close(fd);
-    throw error;
-  }
-  const ended = new AbortController();
-  const tell = (events: readonly LinkEvent[]): void => {
-    for (const event of events) if (!ended.signal.aborted) listener(event);
-  };
-  const end = (): void => {
-    if (ended.signal.aborted) return;
-    ended.abort();
-    stopPolling();
-    libc.close(fd);
-  };
-  const reader = new EventReader(libc, fd);
-  const stopPolling = libc.whenReadable(fd, () => {
-    let events: readonly LinkEvent[] = [];
-    try {
-      const heard = reader.read();
-      if (heard.lost) log.warn("network.events-lost", {});
-      events = heard.lost ? lookAtAll() : heard.messages.flatMap((message) => observe(state, message));
-    } catch (error) {
-      log.error("network.watch-failed", { error: String(error) });
-      end();
-    }
-    tell(events);
-  });
-  return end;
-}
-
-class EventReader {
-  readonly #libc: Libc;
-  readonly #fd: number;
-  readonly #buffer = Buffer.alloc(BUFFER_BYTES);
-  #lost = false;
-
-  constructor(libc: Libc, fd: number) {
-    this.#libc = libc;
-    this.#fd = fd;
-  }
-
-  /**
-   * Reads all waiting events. `lost`: the kernel has dropped events because this process was too slow. The others are discarded too, because they
-   * describe an old state. Throws if the socket fails repeatedly.
-   */
-  read(): { readonly messages: readonly NetlinkMessage[]; readonly lost: boolean } {
-    const messages: NetlinkMessage[] = [];
-    let errors = 0;
-    for (let datagrams = 0; datagrams < MAX_DATAGRAMS_AT_ONCE; datagrams += 1) {
-      const received = this.#libc.receive(this.#fd, this.#buffer);
-      if (received > 0) {
-        if (!this.#lost) messages.push(...decodeMessages(Buffer.from(this.#buffer.subarray(0, received))));
-      } else if (received === -Errno.ENOBUFS) {
-        this.#lost = true;
-      } else if (received === -Errno.EAGAIN) {
-        const lost = this.#lost;
-        this.#lost = false;
-        return { messages, lost };
-      } else if (received !== -Errno.EINTR && (errors += 1) > MAX_ERRORS_IN_A_ROW) {
-        throw callFailed("NETWORK_UNSUPPORTED", "read link events", -received);
-      }
-    }
-    return { messages: this.#lost ? [] : messages, lost: false };
-  }
-}
-
-function observe(state: HostState, message: NetlinkMessage): LinkEvent[] {
-  switch (message.type) {
-    case RTM_NEWLINK:
-    case RTM_DELLINK: {
-      const link = decodeLink(message);
-      if (link === undefined) return [];
-      return message.type === RTM_NEWLINK ? state.link(link) : state.linkRemoved(link.index);
-    }
-    case RTM_NEWADDR:
-    case RTM_DELADDR: {
-      const held = decodeAddress(message, (index) => state.interfaceName(index));
-      return held === undefined
-        ? []
-        : state.address(message.type === RTM_NEWADDR ? "added" : "removed", held);
-    }
-    default:
-      return [];
+    return this.#mirror.watch(listener);
   }
 }
 
@@ -200,7 +72,7 @@ export class ProgramLinks implements NetworkLinks {
   }
 
   async list(): Promise<readonly NetworkInterface[]> {
-    return (await lookAtHost()).interfaces;
+    return (await lookTogether()).interfaces;
   }
 
   async routeTo(address: string): Promise<Route | undefined> {
@@ -295,63 +167,4 @@ function watchByMonitor(log: Logger, listener: (event: LinkEvent) => void): () =
     clearTimeout(restart);
     monitor?.kill("SIGKILL");
   };
-}
-
-/** Remembers the interfaces and addresses that were reported last, and returns the events that follow from new data. */
-export class HostState {
-  readonly #links = new Map<number, NetworkInterface>();
-  readonly #held = new Map<string, HeldAddress>();
-
-  /** The name of the interface with this index, if known. */
-  interfaceName(index: number): string | undefined {
-    return this.#links.get(index)?.name;
-  }
-
-  link(seen: NetworkInterface): LinkEvent[] {
-    const before = this.#links.get(seen.index);
-    this.#links.set(seen.index, seen);
-    return before !== undefined && sameLink(before, seen) ? [] : [{ kind: "link", interface: seen }];
-  }
-
-  /** Reports the removal of the interface's addresses, then the interface as down. */
-  linkRemoved(index: number): LinkEvent[] {
-    const before = this.#links.get(index);
-    if (before === undefined) return [];
-    this.#links.delete(index);
-    const held = [...this.#held.values()].filter((one) => one.interface === before.name);
-    return [
-      ...held.flatMap((one) => this.address("removed", one)),
-      { kind: "link", interface: { ...before, up: false, running: false } },
-    ];
-  }
-
-  address(change: "added" | "removed", held: HeldAddress): LinkEvent[] {
-    const key = `${held.address}/${held.prefixLength} ${held.interface}`;
-    const before = this.#held.get(key);
-    if (change === "removed") {
-      return this.#held.delete(key) ? [{ kind: "address", change, held: before ?? held }] : [];
-    }
-    this.#held.set(key, held);
-    return before !== undefined && before.duplicate === held.duplicate
-      ? []
-      : [{ kind: "address", change, held }];
-  }
-
-  /** Replaces the state by a complete list, and returns the changes. */
-  replace(links: readonly NetworkInterface[], held: readonly HeldAddress[]): LinkEvent[] {
-    const indexes = new Set(links.map((link) => link.index));
-    const gone = [...this.#links.keys()].filter((index) => !indexes.has(index));
-    const keys = new Set(held.map((one) => `${one.address}/${one.prefixLength} ${one.interface}`));
-    const lost = [...this.#held].filter(([key]) => !keys.has(key)).map(([, one]) => one);
-    return [
-      ...gone.flatMap((index) => this.linkRemoved(index)),
-      ...lost.flatMap((one) => this.address("removed", one)),
-      ...links.flatMap((link) => this.link(link)),
-      ...held.flatMap((one) => this.address("added", one)),
-    ];
-  }
-}
-
-function sameLink(a: NetworkInterface, b: NetworkInterface): boolean {
-  return a.name === b.name && a.up === b.up && a.running === b.running && a.mac === b.mac;
 }

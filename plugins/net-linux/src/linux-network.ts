@@ -13,19 +13,21 @@ import {
   SystoleError,
   type UdpSocketOptions,
 } from "@systole/sdk";
-import { endConnectionsOf, endConnectionsTo } from "./end-connections.js";
+import { connectionEnders } from "./end-connections.js";
 import { ProcessGuard } from "./guard/process-guard.js";
 import { type Libc, loadLibc } from "./libc.js";
 import { type HandoverBackEnd, LinuxHandover } from "./address-handover.js";
-import { endBetweenRequests } from "./between-requests.js";
+import { BetweenRequests } from "./between-requests.js";
 import { pollTables, watchTables } from "./nft.js";
 import { Announcements } from "./announcements.js";
-import { AnnounceSocket, ClaimWatches, NativeAddresses } from "./native-addresses.js";
+import { HostMirror } from "./host-mirror.js";
+import { NativeAddresses } from "./native-addresses.js";
+import { PacketSockets } from "./packet-sockets.js";
 import { type NativeEcho, openBoundUdp, openEchoSocket, openPingEcho } from "./sockets.js";
 import { NativeLinks, ProgramLinks } from "./links.js";
 import { formatIp } from "./ip-address.js";
 import { Rtnetlink } from "./rtnetlink.js";
-import { askOwnerByProgram, ProgramAddresses, ProgramAnnouncer } from "./program-addresses.js";
+import { askOwnerByProgram, PROGRAM_PACE, ProgramAddresses, ProgramAnnouncer } from "./program-addresses.js";
 import { listTranslations } from "./translated-connections.js";
 
 const BACKENDS = ["auto", "native", "programs"] as const;
@@ -137,20 +139,22 @@ export function openBackEnd({ backend }: NetLinuxConfig, log: Logger): BackEnd {
 /** The back end that uses system calls. Throws `NETWORK_UNSUPPORTED`. */
 function openNativeNetwork(libc: Libc, log: Logger): BackEnd {
   const rtnetlink = new Rtnetlink(libc);
-  const announcer = new AnnounceSocket(libc);
+  const renewals = new Rtnetlink(libc);
+  const mirror = new HostMirror(libc, rtnetlink, log, renewals.port());
+  const packets = new PacketSockets(libc, mirror, log);
   const announcements = new Announcements(log);
-  const claims = new ClaimWatches(libc, rtnetlink, log);
-  const links = new NativeLinks(libc, rtnetlink, log);
+  const addresses = new NativeAddresses({ rtnetlink, renewals, mirror, packets, announcements });
+  const betweenRequests = new BetweenRequests(libc);
   const echoes = new Set<NativeEcho>();
   return {
     name: "native",
     announcements,
-    addresses: new NativeAddresses(rtnetlink, announcer, announcements, claims),
-    links,
-    askOwner: (address, sender, withinMs) => claims.askOwner(address, sender, withinMs),
+    addresses,
+    links: new NativeLinks(rtnetlink, mirror),
+    askOwner: (address, sender, withinMs) => packets.askOwner(address, sender, withinMs),
     watchTables: (listener) => watchTables(libc, listener),
-    endBetweenRequests: (ip, withinMs, signal) => endBetweenRequests(libc, ip, withinMs, signal),
-    translations: (ip) => listTranslations(ip, libc),
+    endBetweenRequests: (ip, withinMs, signal) => betweenRequests.end(ip, withinMs, signal),
+    translations: (wanted) => listTranslations(wanted, libc),
     sockets: {
       boundUdp: (options: UdpSocketOptions) => openBoundUdp(libc, rtnetlink, options),
       openEcho: async (family: IpFamily, signal: AbortSignal): Promise<EchoSocket> => {
@@ -159,16 +163,16 @@ function openNativeNetwork(libc: Libc, log: Logger): BackEnd {
         echoes.add(echo);
         return echo;
       },
-      endConnectionsTo,
-      endConnectionsOf,
+      ...connectionEnders(),
     },
     close: async () => {
       announcements.close();
-      claims.close();
-      links.close();
+      await addresses.idle();
       await Promise.all([...echoes].map((echo) => echo.close()));
       echoes.clear();
-      announcer.close();
+      packets.close();
+      mirror.close();
+      renewals.close();
       rtnetlink.close();
     },
   };
@@ -176,7 +180,7 @@ function openNativeNetwork(libc: Libc, log: Logger): BackEnd {
 
 /** The back end that runs programs, for hosts where koffi cannot be loaded. */
 function openProgramNetwork(log: Logger): BackEnd {
-  const announcements = new Announcements(log);
+  const announcements = new Announcements(log, PROGRAM_PACE);
   const links = new ProgramLinks(log);
   const echoes = new Set<EchoSocket>();
   return {
@@ -188,7 +192,7 @@ function openProgramNetwork(log: Logger): BackEnd {
     watchTables: pollTables,
     // A program would take longer to look and act than a busy connection pauses.
     endBetweenRequests: () => Promise.resolve(0),
-    translations: (ip) => listTranslations(ip),
+    translations: (wanted) => listTranslations(wanted),
     sockets: {
       // No program can bind a socket to an interface for this process. Transports then bind to an address of the interface.
       boundUdp: () => undefined,
@@ -197,8 +201,7 @@ function openProgramNetwork(log: Logger): BackEnd {
         echoes.add(echo);
         return echo;
       },
-      endConnectionsTo,
-      endConnectionsOf,
+      ...connectionEnders(),
     },
     close: async () => {
       announcements.close();

@@ -1,4 +1,5 @@
 // Features of the native back end only, on real interfaces. Needs root.
+import { execFileSync } from "node:child_process";
 import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
 import type { Logger } from "@systole/sdk";
@@ -33,11 +34,9 @@ describe.skipIf(!canMakeHosts)("features of the native back end only", () => {
     });
     try {
       // All changes happen in one turn of the event loop, so that no event is read meanwhile.
-      for (let round = 0; round < 2000; round += 1) {
-        await network.addresses.add(VIP);
-        await network.addresses.remove(VIP);
-      }
-      await network.addresses.add(VIP);
+      const change = (verb: string): string => `address ${verb} ${VIP.address}/24 dev eth0\n`;
+      const input = (change("add") + change("del")).repeat(4000) + change("add");
+      execFileSync("ip", ["-n", hosts.left, "-batch", "-"], { input });
       await eventually("the last state is known", () => state.get(VIP.address) === "added");
       expect(warnings).toContain("network.events-lost");
       await network.addresses.remove(VIP);

@@ -25,12 +25,23 @@ export interface NetlinkMessage {
 }
 
 export function encodeMessage(message: NetlinkMessage): Buffer {
-  const header = Buffer.alloc(HEADER_BYTES);
-  header.writeUInt32LE(HEADER_BYTES + message.body.length, 0);
-  header.writeUInt16LE(message.type, 4);
-  header.writeUInt16LE(message.flags, 6);
-  header.writeUInt32LE(message.sequence, 8);
-  return Buffer.concat([header, message.body]);
+  return encodeMessages([message]);
+}
+
+/** One datagram with all messages. The length of each body must be a multiple of 4. */
+export function encodeMessages(messages: readonly NetlinkMessage[]): Buffer {
+  const bytes = Buffer.alloc(messages.reduce((sum, { body }) => sum + HEADER_BYTES + body.length, 0));
+  const view = new DataView(bytes.buffer, bytes.byteOffset);
+  let at = 0;
+  for (const { type, flags, sequence, body } of messages) {
+    view.setUint32(at, HEADER_BYTES + body.length, true);
+    view.setUint16(at + 4, type, true);
+    view.setUint16(at + 6, flags, true);
+    view.setUint32(at + 8, sequence, true);
+    bytes.set(body, at + HEADER_BYTES);
+    at += HEADER_BYTES + body.length;
+  }
+  return bytes;
 }
 
 /** Decodes the messages of one datagram, up to the first one that is truncated. The bodies are views of `bytes`. */

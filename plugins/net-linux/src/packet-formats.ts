@@ -1,5 +1,5 @@
 // Encodes and decodes the packets that this plugin sends and receives itself: gratuitous ARP, neighbour advertisements, address probes and ICMP echo.
-// Also builds the kernel filter for packets that claim an address.
+// Also builds the kernel's filters for sockets.
 import type { IpFamily } from "@systole/sdk";
 import type { IpAddress } from "./ip-address.js";
 
@@ -133,13 +133,15 @@ function solicitation(mac: Uint8Array, address: Uint8Array, sender?: Uint8Array)
   return frame;
 }
 
-/** Compares the one or four bytes at `offset` with `value`. */
+/** Compares the one or four bytes at `offset`, or their bits in `mask`, with `value`. */
 interface Check {
   readonly bytes: 1 | 4;
   readonly offset: number;
   readonly value: number;
+  readonly mask?: number;
 }
 
+const AND = 0x54;
 const LOAD_WORD = 0x20;
 const LOAD_BYTE = 0x30;
 const JUMP_IF_EQUAL = 0x15;
@@ -156,45 +158,85 @@ const IPV6_SOURCE = 22;
 const ICMPV6_TYPE = 54;
 const ICMPV6_TARGET = 62;
 
-/**
- * A classic BPF program that accepts only packets that claim the address. The kernel drops all others, so that a busy segment causes no work. Offsets
- * count from the Ethernet header. `owners` leaves out the probes of hosts that only ask for it.
- */
-export function claimFilter(ip: IpAddress, whose: "all" | "owners" = "all"): Buffer {
-  const isAt = (offset: number): Check[] => words(ip.bytes, offset);
-  const icmp: Check = { bytes: 1, offset: IPV6_NEXT_HEADER, value: ICMPV6 };
-  const type = (value: number): Check => ({ bytes: 1, offset: ICMPV6_TYPE, value });
-  const [ofOwner, probe] =
-    ip.family === 4
-      ? [isAt(ARP_SENDER), [...words(Buffer.alloc(4), ARP_SENDER), ...isAt(ARP_TARGET)]]
-      : [
-          [icmp, type(NEIGHBOUR_ADVERTISEMENT), ...isAt(ICMPV6_TARGET)],
-          [
-            icmp,
-            type(NEIGHBOUR_SOLICITATION),
-            ...words(Buffer.alloc(16), IPV6_SOURCE),
-            ...isAt(ICMPV6_TARGET),
-          ],
-        ];
-  return program(whose === "all" ? [ofOwner, probe] : [ofOwner]);
+/** The bits in which some addresses agree, and their values. */
+export interface AddressPattern {
+  readonly bytes: Buffer;
+  readonly mask: Buffer;
 }
 
-function words(bytes: Buffer, offset: number): Check[] {
+/** A pattern that matches `ip` too. It is the same object if it did so before. */
+export function widenPattern(pattern: AddressPattern | undefined, { bytes }: IpAddress): AddressPattern {
+  if (pattern === undefined) return { bytes, mask: Buffer.alloc(bytes.length, 0xff) };
+  const differing = (at: number): number => (pattern.bytes[at] ?? 0) ^ (bytes[at] ?? 0);
+  if (pattern.mask.every((bits, at) => (bits & differing(at)) === 0)) return pattern;
+  return { bytes, mask: Buffer.from(pattern.mask.map((bits, at) => bits & ~differing(at))) };
+}
+
+/**
+ * A classic BPF program that accepts only packets that claim an address of the pattern; without one, none. The kernel drops all others, so that a busy
+ * segment causes little work. Offsets count from the Ethernet header.
+ */
+export function claimFilter(family: IpFamily, pattern: AddressPattern | undefined): Buffer {
+  if (pattern === undefined) return program([]);
+  const isAt = (offset: number): Check[] => words(pattern.bytes, offset, pattern.mask);
+  if (family === 4)
+    return program([isAt(ARP_SENDER), [...words(Buffer.alloc(4), ARP_SENDER), ...isAt(ARP_TARGET)]]);
+  const icmp: Check = { bytes: 1, offset: IPV6_NEXT_HEADER, value: ICMPV6 };
+  const type = (value: number): Check => ({ bytes: 1, offset: ICMPV6_TYPE, value });
+  return program([
+    [icmp, type(NEIGHBOUR_ADVERTISEMENT), ...isAt(ICMPV6_TARGET)],
+    [icmp, type(NEIGHBOUR_SOLICITATION), ...words(Buffer.alloc(16), IPV6_SOURCE), ...isAt(ICMPV6_TARGET)],
+  ]);
+}
+
+/** Decodes a frame that `claimFilter` has accepted. `isProbe`: its sender only asks whether it may use the address. */
+export function decodeClaim(
+  family: IpFamily,
+  frame: Buffer,
+): { readonly address: Buffer; readonly isProbe: boolean } | undefined {
+  if (frame.length < (family === 4 ? ARP_TARGET + 4 : ICMPV6_TARGET + 16)) return undefined;
+  if (family === 6) {
+    const address = frame.subarray(ICMPV6_TARGET, ICMPV6_TARGET + 16);
+    return { address, isProbe: frame[ICMPV6_TYPE] === NEIGHBOUR_SOLICITATION };
+  }
+  const isProbe = frame.readUInt32BE(ARP_SENDER) === 0;
+  const at = isProbe ? ARP_TARGET : ARP_SENDER;
+  return { address: frame.subarray(at, at + 4), isProbe };
+}
+
+const NETLINK_PORT = 12;
+const WHOLE_MESSAGE = 0xffffffff;
+
+/** A classic BPF program that drops the netlink messages which name `port` as their cause. */
+export function senderFilter(port: number): Buffer {
+  // The program reads words in network order, and netlink writes them in that of the host.
+  const word = Buffer.alloc(4);
+  word.writeUInt32LE(port);
+  return Buffer.concat([
+    instruction(LOAD_WORD, NETLINK_PORT),
+    instruction(JUMP_IF_EQUAL, word.readUInt32BE(), 1),
+    instruction(RETURN, 0),
+    instruction(RETURN, WHOLE_MESSAGE),
+  ]);
+}
+
+function words(bytes: Buffer, offset: number, mask?: Buffer): Check[] {
   return Array.from({ length: bytes.length / 4 }, (_, index) => ({
     bytes: 4 as const,
     offset: offset + index * 4,
     value: bytes.readUInt32BE(index * 4),
+    ...(mask !== undefined && { mask: mask.readUInt32BE(index * 4) }),
   }));
 }
 
 /** Accepts a frame if all checks of at least one alternative succeed. */
 function program(alternatives: readonly (readonly Check[])[]): Buffer {
   const code = alternatives.flatMap((checks) => {
-    const length = checks.length * 2 + 1;
-    const compared = checks.flatMap((check, index) => [
-      instruction(check.bytes === 1 ? LOAD_BYTE : LOAD_WORD, check.offset),
+    const compared = checks.flatMap(({ bytes, offset, value, mask = 0xffffffff }, index) => [
+      instruction(bytes === 1 ? LOAD_BYTE : LOAD_WORD, offset),
+      instruction(AND, mask),
       // If the check fails, jump behind the `return` of this alternative, to the next one.
-      instruction(JUMP_IF_EQUAL, check.value, length - (index * 2 + 2)),
+      instruction(JUMP_IF_EQUAL, (value & mask) >>> 0, (checks.length - index - 1) * 3 + 1),
     ]);
     return [...compared, instruction(RETURN, WHOLE_FRAME)];
   });

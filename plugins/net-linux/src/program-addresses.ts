@@ -1,5 +1,5 @@
-// Adds, removes and announces addresses with the programs `ip`, `arping` and `ndsend`. Lists the addresses after a change to see whether it took
-// effect, because the programs' output is meant for people.
+// Adds, removes and announces addresses with the programs `ip`, `arping` and `ndsend`. Changes that arrive together are one call of `ip -batch`.
+// The addresses are listed afterwards to see whether the changes took effect, because the programs' output is meant for people.
 import { readFileSync, writeFileSync } from "node:fs";
 import { Socket } from "node:net";
 import type {
@@ -16,15 +16,18 @@ import {
   type CheckedAddress,
   lostNeighbours,
   OWNER_TAG,
+  placeKey,
   promoteSecondaries,
-  sameNetwork,
 } from "./ip-address.js";
-import { announcementKey, type Announcements } from "./announcements.js";
+import { type AddressChange, changeFailed, type ChangeJob, groupChanges } from "./address-table.js";
+import { announcementKey, type Announcements, type Pace } from "./announcements.js";
+import { Batches, settle, slices } from "./batches.js";
 import { addressFailed, interfaceNotFound } from "./network-errors.js";
 import {
   findInterface,
   type HostPicture,
   lookAtHost,
+  lookTogether,
   programMissing,
   type ProgramResult,
   runProgram,
@@ -35,8 +38,7 @@ import {
 export class ProgramAddresses implements NetworkAddresses {
   readonly #announcer: ProgramAnnouncer;
   readonly #announcements: Announcements;
-  /** The last change. Changes run one after another, so that restoring an address does not undo a removal. */
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #changes = new Batches<AddressChange, boolean>((jobs) => this.#perform(jobs));
 
   constructor(announcer: ProgramAnnouncer, announcements: Announcements) {
     this.#announcer = announcer;
@@ -44,18 +46,15 @@ export class ProgramAddresses implements NetworkAddresses {
   }
 
   async list(): Promise<readonly HeldAddress[]> {
-    return (await lookAtHost()).addresses;
+    return (await lookTogether()).addresses;
+  }
+
+  snapshot(): Promise<readonly HeldAddress[]> {
+    return this.list();
   }
 
   async add(spec: AddressSpec): Promise<"added" | "present"> {
-    const address = checkAddress(spec);
-    if (address.ip.family === 4) promoteSecondaries(address.interface);
-    return await this.#inTurn(async () => {
-      const renewed =
-        address.lifetimeSeconds !== undefined && find(await lookAtHost(), address) !== undefined;
-      if (renewed) return await replaceByProgram(address);
-      return address.ip.family === 4 ? await addByProgram(address, []) : await this.#addIpv6(address);
-    });
+    return (await this.#changes.ask({ kind: "add", address: checkAddress(spec) })) ? "added" : "present";
   }
 
   async remove(
@@ -63,8 +62,7 @@ export class ProgramAddresses implements NetworkAddresses {
   ): Promise<"removed" | "absent"> {
     const address = checkAddress(spec);
     this.#announcements.cancel(announcementKey(address));
-    if (address.ip.family === 4) promoteSecondaries(address.interface);
-    return await this.#inTurn(() => removeByProgram(address));
+    return (await this.#changes.ask({ kind: "remove", address })) ? "removed" : "absent";
   }
 
   async announce(spec: Pick<AddressSpec, "address" | "interface">, options?: AnnounceOptions): Promise<void> {
@@ -85,119 +83,159 @@ export class ProgramAddresses implements NetworkAddresses {
     return () => undefined;
   }
 
-  async #addIpv6(address: CheckedAddress): Promise<"added" | "present"> {
-    const added = await withKernelAdvertisement(address.interface, address.address, () =>
-      addByProgram(address, []),
+  async #perform(jobs: readonly ChangeJob[]): Promise<void> {
+    for (const { kind, family, name, alike } of groupChanges(jobs)) {
+      const promotes = family === 6 || promoteSecondaries(name);
+      const before = await lookAtHost();
+      if (!before.interfaces.some((one) => one.name === name)) {
+        for (const job of alike) job.reject(interfaceNotFound(name));
+      } else if (kind === "add") await this.#add(alike, before, family, name);
+      else await removeByProgram(alike, before, promotes);
+    }
+  }
+
+  async #add(jobs: readonly ChangeJob[], before: HostPicture, family: IpFamily, name: string): Promise<void> {
+    const had = keysOf(before);
+    const addresses = jobs.map(({ item }) => item.address);
+    const fresh = addresses.filter((one) => !had.has(placeKey(one)));
+    const leased = addresses.filter((one) => had.has(placeKey(one)) && one.lifetimeSeconds !== undefined);
+    const flags = family === 6 ? ["nodad"] : [];
+    const notRenewed = await changeByProgram("replace", leased, flags);
+    const advertised =
+      family === 6 && fresh.length > 0
+        ? await withKernelAdvertisement(name, fresh, () => changeByProgram("add", fresh, []))
+        : undefined;
+    const notAdded = advertised ?? (await changeByProgram("add", fresh, flags));
+    const has = notAdded.size === 0 ? had : keysOf(await lookAtHost());
+    for (const job of jobs) {
+      settle(job, ({ address }) => {
+        const [renewal, addition] = [notRenewed.get(address), notAdded.get(address)];
+        if (renewal !== undefined) throw failed("renew", address, renewal);
+        if (addition !== undefined && !has.has(placeKey(address))) throw failed("add", address, addition);
+        const isNew = addition === undefined && !had.has(placeKey(address));
+        if (isNew && advertised !== undefined) this.#announcer.wasAdvertisedByKernel(address.address, name);
+        return isNew;
+      });
+    }
+  }
+}
+
+function keysOf({ addresses }: HostPicture): ReadonlySet<string> {
+  return new Set(addresses.map(placeKey));
+}
+
+/** The error output of `ip` for each address whose change has failed. */
+type Failures = ReadonlyMap<CheckedAddress, string>;
+
+/** Lines in one call of `ip`, so that it ends well within its time limit. */
+const LINES_AT_ONCE = 1000;
+
+async function runBatch(
+  addresses: readonly CheckedAddress[],
+  verb: string,
+  optionsOf: (address: CheckedAddress) => readonly string[] = () => [],
+): Promise<Failures> {
+  const failures = new Map<CheckedAddress, string>();
+  for (const some of slices(addresses, LINES_AT_ONCE)) {
+    const lines = some.map((one) =>
+      [
+        "address",
+        verb,
+        `${one.address}/${one.prefixLength}`,
+        "dev",
+        quoted(one.interface),
+        ...optionsOf(one),
+      ].join(" "),
     );
-    if (added === "added") this.#announcer.wasAdvertisedByKernel(address.address, address.interface);
-    return added ?? (await addByProgram(address, ["nodad"]));
+    const input = `${lines.join("\n")}\n`;
+    const { exitCode, errorText } = await runProgram("ip", ["-force", "-batch", "-"], undefined, input);
+    if (exitCode === 0) continue;
+    const failedLines = [...errorText.matchAll(/(.*?);? ?Command failed -:(\d+)(?:; )?/gu)];
+    // After an error of syntax the program ends, and names no line.
+    if (!/Command failed -:\d+$/u.test(errorText)) for (const one of some) failures.set(one, errorText);
+    for (const [, reason = "", line] of failedLines) {
+      const address = some[Number(line) - 1];
+      if (address !== undefined) failures.set(address, reason);
+    }
   }
-
-  #inTurn<T>(change: () => Promise<T>): Promise<T> {
-    const result = this.#last.then(change);
-    this.#last = result.catch(() => undefined);
-    return result;
-  }
+  return failures;
 }
 
-async function addByProgram(
-  address: CheckedAddress,
-  flags: readonly string[],
-  owner: "systole" | undefined = "systole",
-): Promise<"added" | "present"> {
-  const result = await changeByProgram("add", address, flags, owner);
-  if (result.exitCode === 0) return "added";
-  const host = await lookAtHost();
-  if (find(host, address) !== undefined) return "present";
-  throw failed("add", address, host, result.errorText);
-}
-
-/** Sets the lifetime of an existing address again. */
-async function replaceByProgram(address: CheckedAddress): Promise<"present"> {
-  const flags = address.ip.family === 6 ? ["nodad"] : [];
-  const result = await changeByProgram("replace", address, flags, "systole");
-  if (result.exitCode === 0) return "present";
-  throw failed("renew", address, await lookAtHost(), result.errorText);
+/** A name must not be read as further words or lines. Throws `ADDRESS_FAILED`. */
+function quoted(name: string): string {
+  if (/["#\\\n]/u.test(name))
+    throw addressFailed(
+      `use the name ${JSON.stringify(name)}`,
+      "the program ip cannot read it; install the npm package koffi",
+    );
+  return `"${name}"`;
 }
 
 async function changeByProgram(
   verb: "add" | "replace",
-  address: CheckedAddress,
+  addresses: readonly CheckedAddress[],
   flags: readonly string[],
-  owner: "systole" | undefined,
-): Promise<ProgramResult> {
-  const { lifetimeSeconds, label, broadcast } = address;
-  const lifetime = lifetimeSeconds === undefined ? "forever" : String(lifetimeSeconds);
-  const preferred = address.ip.family === 6 ? "0" : lifetime;
-  const args = [
-    "address",
-    verb,
-    `${address.address}/${address.prefixLength}`,
-    "dev",
-    address.interface,
-    ...(label === undefined ? [] : ["label", label]),
-    ...(broadcast === undefined ? [] : ["broadcast", broadcast.bytes.join(".")]),
-    ...(preferred === "forever" ? [] : ["valid_lft", lifetime, "preferred_lft", preferred]),
-    ...flags,
-  ];
-  if (owner === undefined) return await runProgram("ip", args);
-  const tagged = await runProgram("ip", [...args, "proto", String(OWNER_TAG)]);
+  isMarked = true,
+): Promise<Failures> {
+  const failures = await runBatch(addresses, verb, ({ ip, lifetimeSeconds, label, broadcast }) => {
+    const lifetime = lifetimeSeconds === undefined ? "forever" : String(lifetimeSeconds);
+    const preferred = ip.family === 6 ? "0" : lifetime;
+    return [
+      ...(label === undefined ? [] : ["label", quoted(label)]),
+      ...(broadcast === undefined ? [] : ["broadcast", broadcast.bytes.join(".")]),
+      ...(preferred === "forever" ? [] : ["valid_lft", lifetime, "preferred_lft", preferred]),
+      ...flags,
+      ...(isMarked ? ["proto", String(OWNER_TAG)] : []),
+    ];
+  });
   // iproute2 before 6.4 does not know "proto", and then changes nothing.
-  return tagged.exitCode !== 0 && tagged.errorText.includes('"proto"')
-    ? await runProgram("ip", args)
-    : tagged;
+  const [first = ""] = failures.values();
+  return isMarked && first.includes('"proto"')
+    ? await changeByProgram(verb, addresses, flags, false)
+    : failures;
 }
 
-async function removeByProgram(address: CheckedAddress): Promise<"removed" | "absent"> {
-  const before = await lookAtHost();
-  if (find(before, address) === undefined) {
-    if (!before.interfaces.some((one) => one.name === address.interface)) {
-      throw interfaceNotFound(address.interface);
-    }
-    return "absent";
+/** The latest address goes first, which is least work for the kernel. */
+async function removeByProgram(
+  jobs: readonly ChangeJob[],
+  before: HostPicture,
+  promotes: boolean,
+): Promise<void> {
+  const wanted = new Map(jobs.map(({ item }) => [placeKey(item.address), item.address]));
+  const present = before.addresses.flatMap((held) => wanted.get(placeKey(held)) ?? []).toReversed();
+  const failures = await runBatch(present, "del");
+  const after = promotes && failures.size === 0 ? undefined : await lookAtHost();
+  const lost = after === undefined ? [] : lostNeighbours(present, before.addresses, after.addresses);
+  for (const isMarked of [false, true]) {
+    const alike = lost.filter(({ owner }) => (owner !== undefined) === isMarked).map(checkAddress);
+    for (const [address, reason] of await changeByProgram("add", alike, [], isMarked))
+      throw failed("add", address, reason);
   }
-  const text = `${address.address}/${address.prefixLength}`;
-  const result = await runProgram("ip", ["address", "del", text, "dev", address.interface]);
-  const neighbours = before.addresses.filter(
-    (held) =>
-      held.interface === address.interface &&
-      sameNetwork(held.address, address.address, address.prefixLength),
-  );
-  if (result.exitCode === 0 && neighbours.length <= 1) return "removed";
-  const after = await lookAtHost();
-  if (find(after, address) !== undefined) throw failed("remove", address, after, result.errorText);
-  for (const lost of lostNeighbours(address, before.addresses, after.addresses)) {
-    await addByProgram(checkAddress(lost), [], lost.owner);
+  const [had, has] = [keysOf(before), after && keysOf(after)];
+  for (const job of jobs) {
+    settle(job, ({ address }) => {
+      const reason = failures.get(wanted.get(placeKey(address)) ?? address);
+      if (reason !== undefined && has?.has(placeKey(address)) === true)
+        throw failed("remove", address, reason);
+      return reason === undefined && had.has(placeKey(address));
+    });
   }
-  return result.exitCode === 0 ? "removed" : "absent";
 }
 
-function find(host: HostPicture, address: CheckedAddress): HeldAddress | undefined {
-  return host.addresses.find(
-    (held) =>
-      held.address === address.address &&
-      held.prefixLength === address.prefixLength &&
-      held.interface === address.interface,
-  );
-}
-
-function failed(verb: string, address: CheckedAddress, host: HostPicture, errorText: string): Error {
-  if (!host.interfaces.some((one) => one.name === address.interface)) {
-    return interfaceNotFound(address.interface);
-  }
+function failed(verb: string, address: CheckedAddress, errorText: string): Error {
   const hint = /not permitted|denied/iu.test(errorText)
     ? "; run as root, or with the capability NET_ADMIN"
     : "";
-  return addressFailed(
-    `${verb} ${address.address}/${address.prefixLength} on ${address.interface}`,
-    errorText + hint,
-  );
+  return changeFailed(verb, address, errorText + hint);
 }
+
+/** Each announcement needs processes of its own. */
+export const PROGRAM_PACE: Pace = { firstPerMs: 0.05, repeatedPerMs: 0.02, burst: 4 };
 
 /** `arping` prints a first line and sends at once. It then waits a second for answers; this pause after the first line replaces that wait. */
 const AFTER_BANNER_MS = 20;
 const MAX_WAIT_MS = 3000;
-const MAX_REMEMBERED = 1000;
+const MAX_REMEMBERED = 10_000;
 
 /** Announces addresses with `arping`, and with `ndsend` if it is installed. */
 export class ProgramAnnouncer {
@@ -296,12 +334,12 @@ const SETTLED_WITHIN_MS = 1000;
 const LOOK_AGAIN_MS = 5;
 
 /**
- * Runs `add` with these settings, waits until the kernel has advertised the new address, and restores the settings. Returns undefined without calling
+ * Runs `add` with these settings, waits until the kernel has advertised the new addresses, and restores the settings. Returns undefined without calling
  * `add` if the settings cannot be changed.
  */
 async function withKernelAdvertisement<T>(
   interfaceName: string,
-  address: string,
+  addresses: readonly CheckedAddress[],
   add: () => Promise<T>,
 ): Promise<T | undefined> {
   const before = new Map<string, string>();
@@ -317,19 +355,19 @@ async function withKernelAdvertisement<T>(
   }
   try {
     const result = await add();
-    await untilSettled(interfaceName, address);
+    await untilSettled(interfaceName, new Set(addresses.map(({ address }) => address)));
     return result;
   } finally {
     restore(before);
   }
 }
 
-async function untilSettled(interfaceName: string, address: string): Promise<void> {
+async function untilSettled(interfaceName: string, addresses: ReadonlySet<string>): Promise<void> {
   const endMs = performance.now() + SETTLED_WITHIN_MS;
-  const args = ["-6", "address", "show", "dev", interfaceName, "tentative", "to", address];
+  const args = ["-6", "address", "show", "dev", interfaceName, "tentative"];
   while (performance.now() < endMs) {
     const { exitCode, stdout } = await runProgram("ip", args);
-    if (exitCode !== 0 || stdout.trim() === "") return;
+    if (exitCode !== 0 || !stdout.split(/[\s/]/u).some((word) => addresses.has(word))) return;
     await new Promise((resolve) => setTimeout(resolve, LOOK_AGAIN_MS));
   }
 }

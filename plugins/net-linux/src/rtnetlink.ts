@@ -9,6 +9,7 @@ import {
   encodeAddressDump,
   encodeLinkRequest,
   encodeMessage,
+  encodeMessages,
   type NetlinkMessage,
   NLM_F_ACK,
   NLM_F_DUMP,
@@ -40,12 +41,19 @@ const SO_RCVTIMEO = 20;
 /** The kernel answers during the request, so this limit is reached only after a fault. */
 const ANSWER_TIMEOUT_MS = 1000;
 const MAX_DATAGRAMS = 10_000;
+const MAX_SEQUENCE = 0xffffffff;
 const MAX_DUMPS = 5;
 const BUFFER_BYTES = 65_536;
 
-export type Answer =
-  | { readonly ok: true; readonly messages: readonly NetlinkMessage[] }
-  | { readonly ok: false; readonly errno: number; readonly reason: string };
+export type Request = Omit<NetlinkMessage, "sequence">;
+
+export interface Refusal {
+  readonly ok: false;
+  readonly errno: number;
+  readonly reason: string;
+}
+
+export type Answer = { readonly ok: true; readonly messages: readonly NetlinkMessage[] } | Refusal;
 
 /** A netlink socket to the kernel. */
 export class Rtnetlink {
@@ -70,6 +78,48 @@ export class Rtnetlink {
   /** Requests a change and waits for the kernel's acknowledgement. */
   change(type: number, flags: number, body: Buffer): Answer {
     return this.#exchange(type, NLM_F_REQUEST | NLM_F_ACK | flags, body);
+  }
+
+  /**
+   * Requests a change for each item, all in one datagram, and returns the refusals. The kernel goes on after a refusal. At most 128 items, so that
+   * their refusals fit into the socket.
+   */
+  changeAll<Item>(items: readonly Item[], requestOf: (item: Item) => Request): ReadonlyMap<Item, Refusal> {
+    const refusals = new Map<Item, Refusal>();
+    if (items.length === 0) return refusals;
+    const first = this.#takeSequences(items.length);
+    const last = items.length - 1;
+    const messages = items.map((item, at) => {
+      const { type, flags, body } = requestOf(item);
+      // A success is acknowledged only for the last one.
+      return {
+        type,
+        flags: flags | NLM_F_REQUEST | (at === last ? NLM_F_ACK : 0),
+        sequence: first + at,
+        body,
+      };
+    });
+    let result = this.#libc.send(this.#fd, encodeMessages(messages), this.#kernel);
+    for (let datagrams = 0; result > 0 && datagrams < MAX_DATAGRAMS; datagrams += 1) {
+      result = this.#receive();
+      for (const message of decodeMessages(this.#buffer.subarray(0, Math.max(result, 0)))) {
+        const item = items[message.sequence - first];
+        if (item === undefined || message.type !== NLMSG_ERROR) continue;
+        const { errno, text } = decodeAcknowledgement(message);
+        if (errno !== 0) refusals.set(item, failed(errno, text));
+        if (message.sequence === first + last) return refusals;
+      }
+    }
+    return new Map(items.map((item) => [item, failed(result < 0 ? -result : Errno.ETIMEDOUT)]));
+  }
+
+  /** The number by which events name this socket as their cause. */
+  port(): number {
+    const address = netlinkSocketAddress(0);
+    // Makes the kernel choose the number, unless it has done so for a request.
+    this.#libc.bind(this.#fd, address);
+    this.#libc.localAddress(this.#fd, address);
+    return address.readUInt32LE(4);
   }
 
   /** Requests one object. */
@@ -105,6 +155,21 @@ export class Rtnetlink {
     this.#libc.close(this.#fd);
   }
 
+  /** Returns the first of `count` consecutive numbers. */
+  #takeSequences(count: number): number {
+    if (this.#sequence + count > MAX_SEQUENCE) this.#sequence = 0;
+    this.#sequence += count;
+    return this.#sequence - count + 1;
+  }
+
+  /** Returns the length of the next datagram, or the negated errno. */
+  #receive(): number {
+    let received = this.#libc.receive(this.#fd, this.#buffer);
+    for (let again = 0; received === -Errno.EINTR && again < MAX_DATAGRAMS; again += 1)
+      received = this.#libc.receive(this.#fd, this.#buffer);
+    return received === -Errno.EAGAIN || received === 0 ? -Errno.ETIMEDOUT : received;
+  }
+
   #exchange(type: number, flags: number, body: Buffer): Answer {
     const messages: NetlinkMessage[] = [];
     for (const part of this.#parts(type, flags, body)) {
@@ -116,15 +181,13 @@ export class Rtnetlink {
 
   /** Sends a request, and yields its answer datagram by datagram. A failure is the last part. */
   *#parts(type: number, flags: number, body: Buffer): Generator<Answer, void> {
-    this.#sequence = (this.#sequence + 1) >>> 0;
-    const sequence = this.#sequence;
+    const sequence = this.#takeSequences(1);
     const request = encodeMessage({ type, flags, sequence, body });
     const sent = this.#libc.send(this.#fd, request, this.#kernel);
     if (sent < 0) return yield failed(-sent);
     for (let datagrams = 0; datagrams < MAX_DATAGRAMS; datagrams += 1) {
-      const received = this.#libc.receive(this.#fd, this.#buffer);
-      if (received === -Errno.EINTR) continue;
-      if (received <= 0) return yield failed(received === -Errno.EAGAIN ? Errno.ETIMEDOUT : -received);
+      const received = this.#receive();
+      if (received < 0) return yield failed(-received);
       const messages: NetlinkMessage[] = [];
       // Copy the bytes, because the buffer is used again.
       for (const message of decodeMessages(Buffer.from(this.#buffer.subarray(0, received)))) {
@@ -145,11 +208,14 @@ function notListed(reason: string): SystoleError {
   return new SystoleError("NETWORK_UNSUPPORTED", `the kernel did not list its network settings: ${reason}`);
 }
 
-function failed(errno: number, text?: string): Answer {
+/** Most refusals are expected, such as that of an address which exists, so their text is made only when it is read. */
+function failed(errno: number, text?: string): Refusal {
   return {
     ok: false,
     errno,
-    reason: text === undefined ? errnoText(errno) : `${errnoText(errno)} (${text})`,
+    get reason() {
+      return text === undefined ? errnoText(errno) : `${errnoText(errno)} (${text})`;
+    },
   };
 }
 

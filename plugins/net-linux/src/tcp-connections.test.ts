@@ -1,14 +1,15 @@
 import { describe, expect, it } from "vitest";
-import { type IpAddress, parseIp } from "./ip-address.js";
-import { parseConnections } from "./tcp-connections.js";
+import { SocketTable } from "./tcp-connections.js";
 
-const ip = (text: string): IpAddress => {
-  const parsed = parseIp(text);
-  if (parsed === undefined) throw new Error(text);
-  return parsed;
-};
-const V4 = ip("10.0.0.100");
-const V6 = ip("fd77::10");
+const V4 = "10.0.0.100";
+const V6 = "fd77::10";
+
+function tableOf(text: string): SocketTable {
+  const table = new SocketTable([V4, V6]);
+  table.addLines(text);
+  return table;
+}
+const parseConnections = (text: string, address: string) => tableOf(text).connectionsOf(address);
 
 describe("the open connections of an address", () => {
   const header = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt\n";
@@ -51,5 +52,18 @@ describe("the open connections of an address", () => {
       line("0100000A:9C40", "6400000A:0050", "01") +
       line("0000000000000000FFFF00006400000A:0050", "0000000000000000FFFF00000100000A:9C40", "01");
     expect(parseConnections(table, V4)).toMatchObject([{ address: "10.0.0.1", isLocal: true }]);
+  });
+
+  it("have lost their server if they lead to the address, and their other end is not on this host", () => {
+    const table =
+      line("0200000A:9C41", "6400000A:0050", "01") +
+      line("0200000A:9C42", "6400000A:0050", "08") +
+      line("0200000A:9C43", "6400000A:0050", "02") +
+      line("0200000A:9C44", "6400000A:0050", "01") +
+      line("0000000000000000FFFF00006400000A:0050", "0000000000000000FFFF00000200000A:9C44", "01") +
+      line("6400000A:0050", "0900000A:9C45", "01") +
+      line("000077FD000000000000000002000000:9C46", "000077FD000000000000000010000000:0050", "01");
+    expect(tableOf(table).portsWithoutServer(V4)).toEqual([40_001, 40_002]);
+    expect(tableOf(table).portsWithoutServer(V6)).toEqual([40_006]);
   });
 });

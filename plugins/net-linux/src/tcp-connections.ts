@@ -1,6 +1,6 @@
-// The open TCP connections of an address, from the kernel's tables in /proc/net.
-import { readFile } from "node:fs/promises";
-import { formatIp, type IpAddress } from "./ip-address.js";
+// The TCP connections of addresses, from the kernel's tables in /proc/net. One reading serves any number of addresses.
+import { createReadStream } from "node:fs";
+import { formatIp, parseIp } from "./ip-address.js";
 
 export interface Connection {
   /** The peer. */
@@ -11,12 +11,14 @@ export interface Connection {
   readonly isLocal: boolean;
 }
 
-export async function openConnections(ip: IpAddress): Promise<readonly Connection[]> {
-  const tables = ip.family === 4 ? ["tcp", "tcp6"] : ["tcp6"];
-  const texts = await Promise.all(
-    tables.map((name) => readFile(`/proc/net/${name}`, "latin1").catch(() => "")),
-  );
-  return parseConnections(texts.join("\n"), ip);
+/** A line of a table. */
+interface Socket {
+  readonly local: string;
+  readonly localPort: number;
+  readonly peer: string;
+  readonly port: number;
+  readonly state: string;
+  readonly hasProgram: boolean;
 }
 
 /**
@@ -24,30 +26,104 @@ export async function openConnections(ip: IpAddress): Promise<readonly Connectio
  * has acknowledged the last byte.
  */
 const OPEN_STATES: ReadonlySet<string> = new Set(["01", "02", "03", "04", "08", "09", "0B"]);
+const SYN_SENT = "02";
 /** Everything is delivered. The connection is open only if a program still has the socket, and so may read from it. */
 const FIN_WAIT2 = "05";
 const LINE =
   /^ *\d+: ([0-9A-F]+):([0-9A-F]{4}) ([0-9A-F]+):([0-9A-F]{4}) ([0-9A-F]{2})(?: +\S+){5} +(\d+)/gmu;
 const MAPPED_IPV4 = kernelHex(Buffer.from("00000000000000000000ffff", "hex"));
 
-/** Reads the lines of `/proc/net/tcp` and `/proc/net/tcp6`. An IPv6 socket can have connections of IPv4. */
-export function parseConnections(text: string, { bytes }: IpAddress): readonly Connection[] {
-  const wanted = kernelHex(bytes);
-  const unmapped = (hex = ""): string => (hex.startsWith(MAPPED_IPV4) ? hex.slice(MAPPED_IPV4.length) : hex);
-  const clients = new Set<string>();
-  const open: (readonly [peer: string, port: string, localPort: string])[] = [];
-  for (const [, at, localPort = "", to, port = "", state = "", inode] of text.matchAll(LINE)) {
-    const [local, peer] = [unmapped(at), unmapped(to)];
-    if (peer === wanted) clients.add([local, localPort, port].join());
-    const isOpen = OPEN_STATES.has(state) || (state === FIN_WAIT2 && inode !== "0");
-    if (local === wanted && isOpen && peer.length === wanted.length) open.push([peer, port, localPort]);
+/** The sockets of this host that have one of some addresses at either end. Addresses are in canonical form. */
+export class SocketTable {
+  /** The addresses by the form in which the kernel prints them. */
+  readonly #wanted = new Map<string, string>();
+  readonly #sockets = new Map<string, Socket[]>();
+  /** Both ends of each socket. */
+  readonly #pairs = new Set<string>();
+
+  constructor(addresses: Iterable<string>) {
+    for (const address of addresses) {
+      const ip = parseIp(address);
+      if (ip === undefined) continue;
+      this.#wanted.set(kernelHex(ip.bytes), address);
+      this.#sockets.set(address, []);
+    }
   }
-  return open.map(([peer, port, localPort]) => ({
-    address: formatIp(swapped(Buffer.from(peer, "hex"))),
-    port: Number.parseInt(port, 16),
-    localPort: Number.parseInt(localPort, 16),
-    isLocal: clients.has([peer, port, localPort].join()),
-  }));
+
+  /** Other work has its turn after each piece of a large table. A table that cannot be read counts as empty. */
+  static async read(addresses: Iterable<string>): Promise<SocketTable> {
+    const table = new SocketTable(addresses);
+    const readOne = async (name: string): Promise<void> => {
+      let rest = "";
+      for await (const piece of createReadStream(`/proc/net/${name}`, "latin1")) {
+        const text = rest + String(piece);
+        const end = text.lastIndexOf("\n") + 1;
+        table.addLines(text.slice(0, end));
+        rest = text.slice(end);
+      }
+    };
+    await Promise.allSettled([readOne("tcp"), readOne("tcp6")]);
+    return table;
+  }
+
+  /** Takes lines of `/proc/net/tcp` and `/proc/net/tcp6`. An IPv6 socket can have connections of IPv4. */
+  addLines(text: string): void {
+    for (const [, at = "", localPort = "", to = "", port = "", state = "", inode] of text.matchAll(LINE)) {
+      const [from, towards] = [unmapped(at), unmapped(to)];
+      const [local, peer] = [this.#wanted.get(from), this.#wanted.get(towards)];
+      if ((local ?? peer) === undefined || from.length !== towards.length) continue;
+      const socket: Socket = {
+        local: local ?? textOf(from),
+        localPort: Number.parseInt(localPort, 16),
+        peer: peer ?? textOf(towards),
+        port: Number.parseInt(port, 16),
+        state,
+        hasProgram: inode !== "0",
+      };
+      this.#pairs.add(`${socket.local} ${socket.localPort} ${socket.peer} ${socket.port}`);
+      for (const end of new Set([socket.local, socket.peer])) this.#sockets.get(end)?.push(socket);
+    }
+  }
+
+  /** The open connections whose end on this host is `address`. */
+  connectionsOf(address: string): readonly Connection[] {
+    return this.#open(address)
+      .filter(({ local }) => local === address)
+      .map((one) => ({
+        address: one.peer,
+        port: one.port,
+        localPort: one.localPort,
+        isLocal: this.#hasOtherEnd(one),
+      }));
+  }
+
+  /**
+   * The local ports of connections to `address` whose other end is not on this host. A program that has connected since the host has the address has
+   * both ends here.
+   */
+  portsWithoutServer(address: string): readonly number[] {
+    return this.#open(address)
+      .filter((one) => one.peer === address && one.state !== SYN_SENT && !this.#hasOtherEnd(one))
+      .map(({ localPort }) => localPort);
+  }
+
+  #open(address: string): readonly Socket[] {
+    return (this.#sockets.get(address) ?? []).filter(
+      ({ state, hasProgram }) => OPEN_STATES.has(state) || (state === FIN_WAIT2 && hasProgram),
+    );
+  }
+
+  #hasOtherEnd({ local, localPort, peer, port }: Socket): boolean {
+    return this.#pairs.has(`${peer} ${port} ${local} ${localPort}`);
+  }
+}
+
+function unmapped(hex: string): string {
+  return hex.startsWith(MAPPED_IPV4) ? hex.slice(MAPPED_IPV4.length) : hex;
+}
+
+function textOf(hex: string): string {
+  return formatIp(swapped(Buffer.from(hex, "hex")));
 }
 
 /** The kernel prints each group of four bytes as a number of the processor. */

@@ -3,7 +3,13 @@ import { parseIpvsLine, parseTrackedLine, withTranslations } from "./translated-
 
 const ADDRESS = "10.0.0.100";
 const client = { address: "10.0.0.3", port: 40_000 };
-const translation = { client, port: 80, server: { address: "10.1.0.2", port: 8080 }, seenClient: client };
+const translation = {
+  client,
+  address: ADDRESS,
+  port: 80,
+  server: { address: "10.1.0.2", port: 8080 },
+  seenClient: client,
+};
 
 describe("translated connections", () => {
   const tracked = (state: string, server = "10.1.0.2", port = 8080): string =>
@@ -11,24 +17,27 @@ describe("translated connections", () => {
     `src=${server} dst=10.0.0.3 sport=${port} dport=40000 packets=2 bytes=120 [ASSURED] mark=0 zone=0 use=2`;
 
   it("are read from the table of connection tracking", () => {
-    expect(parseTrackedLine(tracked("ESTABLISHED"), ADDRESS)).toEqual(translation);
-    expect(parseTrackedLine(tracked("CLOSE_WAIT"), ADDRESS)).toEqual(translation);
+    expect(parseTrackedLine(tracked("ESTABLISHED"), new Set([ADDRESS]))).toEqual(translation);
+    expect(parseTrackedLine(tracked("CLOSE_WAIT"), new Set([ADDRESS]))).toEqual(translation);
   });
 
   it("are not those that are closed, not translated, or made to another address", () => {
     for (const line of [tracked("TIME_WAIT"), tracked("CLOSE"), tracked("ESTABLISHED", ADDRESS, 80), ""])
-      expect(parseTrackedLine(line, ADDRESS)).toBeUndefined();
-    expect(parseTrackedLine(tracked("ESTABLISHED"), "10.1.0.2")).toBeUndefined();
+      expect(parseTrackedLine(line, new Set([ADDRESS]))).toBeUndefined();
+    expect(parseTrackedLine(tracked("ESTABLISHED"), new Set(["10.1.0.2"]))).toBeUndefined();
   });
 
   it("are read from the table of IPVS", () => {
     const line = (state: string): string => `TCP 0A000003 9C40 0A000064 0050 0A010002 1F90 ${state}     899`;
-    expect(parseIpvsLine(line("ESTABLISHED"), ADDRESS)).toEqual(translation);
-    expect(parseIpvsLine(line("FIN_WAIT   "), ADDRESS)).toBeUndefined();
-    expect(parseIpvsLine(line("ESTABLISHED"), "10.1.0.2")).toBeUndefined();
+    expect(parseIpvsLine(line("ESTABLISHED"), new Set([ADDRESS]))).toEqual(translation);
+    expect(parseIpvsLine(line("FIN_WAIT   "), new Set([ADDRESS]))).toBeUndefined();
+    expect(parseIpvsLine(line("ESTABLISHED"), new Set(["10.1.0.2"]))).toBeUndefined();
     const net = "fd77:0000:0000:0000:0000:0000:0000";
     expect(
-      parseIpvsLine(`TCP ${net}:0003 9C40 ${net}:0010 0050 ${net}:0004 1F90 ESTABLISHED     899`, "fd77::10"),
+      parseIpvsLine(
+        `TCP ${net}:0003 9C40 ${net}:0010 0050 ${net}:0004 1F90 ESTABLISHED     899`,
+        new Set(["fd77::10"]),
+      ),
     ).toMatchObject({ client: { address: "fd77::3", port: 40_000 }, port: 80 });
   });
 

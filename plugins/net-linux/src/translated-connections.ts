@@ -1,8 +1,8 @@
-// The open TCP connections to an address that the kernel passes on to another address or port: by DNAT, as Docker publishes ports, or by IPVS. No
+// The open TCP connections to addresses that the kernel passes on to another address or port: by DNAT, as Docker publishes ports, or by IPVS. No
 // socket of this host shows them as the client has made them.
 import { open, readFile } from "node:fs/promises";
 import { listTracked, OPEN_TRACKED_STATES } from "./conntrack.js";
-import { canonicalIp, formatIp, type IpAddress } from "./ip-address.js";
+import { canonicalIp, formatIp } from "./ip-address.js";
 import type { Libc } from "./libc.js";
 import type { Connection } from "./tcp-connections.js";
 
@@ -13,7 +13,8 @@ export interface End {
 
 export interface Translation {
   readonly client: End;
-  /** The port to which the client has connected. */
+  /** The address and port to which the client has connected. */
+  readonly address: string;
   readonly port: number;
   /** Where the kernel sends the connection. */
   readonly server: End;
@@ -25,26 +26,32 @@ export interface Translation {
 const MAX_LINES = 2_000_000;
 
 /** Without `libc`, only tables in /proc are read. A table that the kernel does not have or does not show counts as empty. */
-export async function listTranslations(ip: IpAddress, libc?: Libc): Promise<readonly Translation[]> {
+export async function listTranslations(
+  addresses: ReadonlySet<string>,
+  libc?: Libc,
+): Promise<readonly Translation[]> {
   const [tracked, balanced] = await Promise.all([
-    trackedTranslations(ip, libc),
-    readTable("ip_vs_conn", formatIp(ip.bytes), parseIpvsLine),
+    trackedTranslations(addresses, libc),
+    readTable("ip_vs_conn", addresses, parseIpvsLine),
   ]);
   return [...tracked, ...balanced];
 }
 
-async function trackedTranslations(ip: IpAddress, libc: Libc | undefined): Promise<readonly Translation[]> {
+async function trackedTranslations(
+  addresses: ReadonlySet<string>,
+  libc: Libc | undefined,
+): Promise<readonly Translation[]> {
   // The file is missing on a host without connection tracking, where a request would load it.
   const count = await readFile("/proc/sys/net/netfilter/nf_conntrack_count", "latin1").catch(() => "0");
   if (Number(count) === 0) return [];
-  const listed = libc && (await listTracked(libc, ip).catch(() => undefined));
-  return listed ?? (await readTable("nf_conntrack", formatIp(ip.bytes), parseTrackedLine));
+  const listed = libc && (await listTracked(libc, addresses).catch(() => undefined));
+  return listed ?? (await readTable("nf_conntrack", addresses, parseTrackedLine));
 }
 
 async function readTable(
   name: string,
-  address: string,
-  parse: (line: string, address: string) => Translation | undefined,
+  addresses: ReadonlySet<string>,
+  parse: (line: string, addresses: ReadonlySet<string>) => Translation | undefined,
 ): Promise<readonly Translation[]> {
   const found: Translation[] = [];
   const file = await open(`/proc/net/${name}`).catch(() => undefined);
@@ -52,7 +59,7 @@ async function readTable(
   let lines = 0;
   try {
     for await (const line of file.readLines({ encoding: "latin1" })) {
-      const translation = parse(line, address);
+      const translation = parse(line, addresses);
       if (translation !== undefined) found.push(translation);
       if ((lines += 1) === MAX_LINES) break;
     }
@@ -67,17 +74,17 @@ async function readTable(
 const TRACKED_LINE =
   / tcp +6 \d+ (\w+) src=(\S+) dst=(\S+) sport=(\d+) dport=(\d+) .*?src=(\S+) dst=(\S+) sport=(\d+) dport=(\d+)/u;
 
-/** Reads a line of `/proc/net/nf_conntrack`. Undefined unless it is an open, translated connection to `address`. */
-export function parseTrackedLine(line: string, address: string): Translation | undefined {
+/** Reads a line of `/proc/net/nf_conntrack`. Undefined unless it is an open, translated connection to one of `addresses`. */
+export function parseTrackedLine(line: string, addresses: ReadonlySet<string>): Translation | undefined {
   const [, state = "", from, to, fromPort, toPort, server, seen, serverPort, seenPort] =
     TRACKED_LINE.exec(line) ?? [];
   if (!OPEN_TRACKED_STATES.includes(state) || (server === to && serverPort === toPort)) return undefined;
   const end = (text = "", port = ""): End => ({ address: canonicalIp(text), port: Number(port) });
   const wanted = end(to, toPort);
-  if (wanted.address !== address) return undefined;
+  if (!addresses.has(wanted.address)) return undefined;
   return {
     client: end(from, fromPort),
-    port: wanted.port,
+    ...wanted,
     server: end(server, serverPort),
     seenClient: end(seen, seenPort),
   };
@@ -86,8 +93,8 @@ export function parseTrackedLine(line: string, address: string): Translation | u
 /** Not FIN_WAIT: with direct routing IPVS sees only the client's packets, and a closed connection stays in that state for minutes. */
 const IPVS_LINE = /^TCP (\S+) (\S+) (\S+) (\S+) (\S+) (\S+) (?:SYN_RECV|ESTABLISHED|CLOSE_WAIT) /u;
 
-/** Reads a line of `/proc/net/ip_vs_conn`. Undefined unless it is an open connection to `address`. */
-export function parseIpvsLine(line: string, address: string): Translation | undefined {
+/** Reads a line of `/proc/net/ip_vs_conn`. Undefined unless it is an open connection to one of `addresses`. */
+export function parseIpvsLine(line: string, addresses: ReadonlySet<string>): Translation | undefined {
   const [, from, fromPort, to, toPort, server, serverPort] = IPVS_LINE.exec(line) ?? [];
   if (to === undefined) return undefined;
   const end = (text = "", port = ""): End => ({
@@ -95,8 +102,8 @@ export function parseIpvsLine(line: string, address: string): Translation | unde
     port: Number.parseInt(port, 16),
   });
   const [client, wanted] = [end(from, fromPort), end(to, toPort)];
-  if (wanted.address !== address) return undefined;
-  return { client, port: wanted.port, server: end(server, serverPort), seenClient: client };
+  if (!addresses.has(wanted.address)) return undefined;
+  return { client, ...wanted, server: end(server, serverPort), seenClient: client };
 }
 
 /**

@@ -96,7 +96,8 @@ export class InterfaceFollower {
   }
 
   async #look(): Promise<InterfaceFacts> {
-    const [links, held] = await Promise.all([this.#network.links.list(), this.#network.addresses.list()]);
+    const { addresses: table } = this.#network;
+    const [links, held] = await Promise.all([this.#network.links.list(), table.snapshot?.() ?? table.list()]);
     const link = links.find(({ name }) => name === this.#name);
     this.#noteCarrier(link);
     const addresses = held.filter((one) => one.interface === this.#name);

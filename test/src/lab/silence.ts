@@ -1,4 +1,4 @@
-// Whether a host answers for an address that it has. In a planned move one of two hosts is silent: it has a table of nftables for the address, which is
+// Whether a host answers for an address that it has. In a planned move one of two hosts is silent: it has the address in a table of nftables, which is
 // there before the address and after it.
 import type { ChildProcess, StdioOptions } from "node:child_process";
 import { createInterface } from "node:readline";
@@ -9,15 +9,22 @@ export class Silence {
 
   /** `spawn` starts a program on the host. */
   constructor(address: string, spawn: (argv: readonly string[], stdio: StdioOptions) => ChildProcess) {
-    const bytes = address.split(".").map((byte) => Number(byte).toString(16).padStart(2, "0"));
-    const table = `table arp systole_${bytes.join("")}`;
-    this.monitor = spawn(["nft", "monitor", "tables"], ["ignore", "pipe", "ignore"]);
+    this.monitor = spawn(["nft", "monitor"], ["ignore", "pipe", "ignore"]);
     // Without nftables no address can be silent.
     this.monitor.on("error", () => undefined);
     if (this.monitor.stdout === null) return;
+    const hex = address.split(".").map((byte) => Number(byte).toString(16).padStart(2, "0"));
+    const tables = new Set<string>();
     createInterface({ input: this.monitor.stdout }).on("line", (line) => {
-      if (line === `add ${table}`) this.isSilent = true;
-      if (line === `delete ${table}`) this.isSilent = false;
+      const [, verb, kind, table, rest = ""] =
+        /^(add|delete) (table|element) arp (systole_[0-9a-f_]+)(?: (.*))?$/u.exec(line) ?? [];
+      // A table may be replaced within a transaction, which ends with this line.
+      if (line.startsWith("# new generation")) this.isSilent = tables.size > 0;
+      if (table === undefined) return;
+      if (verb === "delete" && kind === "table") tables.delete(table);
+      // Version 1.0.0 has the address only in the table's name.
+      else if (verb === "add" && (table === `systole_${hex.join("")}` || rest === `silent { ${address} }`))
+        tables.add(table);
     });
   }
 

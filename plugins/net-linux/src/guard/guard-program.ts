@@ -4,7 +4,9 @@ import { writeFileSync, writeSync } from "node:fs";
 import { setPriority } from "node:os";
 import type { GuardedAddress, Logger, NetworkAddresses } from "@systole/sdk";
 import { SystoleError } from "@systole/sdk/errors";
-import { AddressTable } from "../native-addresses.js";
+import { AddressTable } from "../address-table.js";
+import { nameSome } from "../batches.js";
+import { placeKey } from "../ip-address.js";
 import { Rtnetlink } from "../rtnetlink.js";
 import { type LibcLoad, loadLibc } from "../libc.js";
 import type { NetLinuxConfig } from "../linux-network.js";
@@ -113,7 +115,7 @@ class Guard {
   #remove(silentMs: number, silence: number): void {
     const due = this.#duty.held.filter((one) => one.silent !== true);
     if (due.length === 0) return this.#duty.settle(silence);
-    const addresses = due.map(({ address }) => address);
+    const addresses = [nameSome(due.map(({ address }) => address))];
     this.#removing = this.#removeAll(due).then((failures) => {
       this.#removing = undefined;
       this.#failedRounds = failures.length === 0 ? 0 : this.#failedRounds + 1;
@@ -126,15 +128,13 @@ class Guard {
     });
   }
 
-  /** Returns the reasons of failures. */
+  /** Returns the reasons of failures as one text, if there are any. The latest address goes first, which is least work for the kernel. */
   async #removeAll(addresses: readonly GuardedAddress[]): Promise<readonly string[]> {
-    const failures: string[] = [];
-    for (const one of addresses) {
-      await this.#network.remove(one).catch((error: unknown) => {
-        if (!isInterfaceMissing(error)) failures.push(String(error));
-      });
-    }
-    return failures;
+    const results = await Promise.allSettled(addresses.toReversed().map((one) => this.#network.remove(one)));
+    const failures = results.flatMap((one) =>
+      one.status === "rejected" && !isInterfaceMissing(one.reason) ? [String(one.reason)] : [],
+    );
+    return failures.length === 0 ? [] : [nameSome(failures, "; ")];
   }
 
   #daemonEnded(): void {
@@ -152,12 +152,11 @@ class Guard {
     const judgement = this.#duty.judge(monotonicMs());
     if (judgement.kind !== "rest" || !Number.isFinite(judgement.untilMs)) return;
     const lifetimeMs = (Math.ceil((judgement.untilMs - monotonicMs()) / SECOND_MS) + 1) * SECOND_MS;
-    for (const one of await this.#network.list()) {
-      const { address, interface: name, lifetimeMs: leftMs } = one;
-      const isHeld = held.some((other) => other.address === address && other.interface === name);
-      if (isHeld && leftMs !== undefined && leftMs < lifetimeMs)
-        await this.#network.add({ ...one, lifetimeMs });
-    }
+    const keys = new Set(held.map(placeKey));
+    const short = (await this.#network.list()).filter(
+      (one) => keys.has(placeKey(one)) && one.lifetimeMs !== undefined && one.lifetimeMs < lifetimeMs,
+    );
+    await Promise.all(short.map((one) => this.#network.add({ ...one, lifetimeMs })));
   }
 
   /** A new daemon gives this sign of life until its own guard holds the addresses. */
@@ -186,7 +185,10 @@ class Guard {
       failures = await this.#removeAll(this.#duty.held);
     }
     if (failures.length === 0) await forgetHandovers(held);
-    const names = held.map((one) => `${one.address}/${one.prefixLength} from ${one.interface}`).join(", ");
+    const names = nameSome(
+      held.map((one) => `${one.address}/${one.prefixLength} from ${one.interface}`),
+      ", ",
+    );
     if (failures.length === 0)
       complain(`the daemon has ended without removing its addresses, so the guard removed ${names}`);
     else

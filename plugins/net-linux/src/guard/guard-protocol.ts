@@ -1,6 +1,7 @@
 // The protocol between the daemon and its address guard: messages (lines of JSON in a pipe), limits, and the rule for when the guard removes
 // addresses. Only `monotonicMs` reads a clock.
 import type { GuardedAddress } from "@systole/sdk";
+import { placeKey } from "../ip-address.js";
 
 /** Limits of the guard, and of the daemon as its parent process. docs/limits.md says what happens when one is reached. */
 export const GUARD_LIMITS = {
@@ -16,7 +17,7 @@ export const GUARD_LIMITS = {
   unanswered: 5,
   unansweredMs: 5000,
   /** The most bytes of orders that the guard has not read yet. With more, it is killed and restarted. */
-  backlogBytes: 65_536,
+  backlogBytes: 4 * 1024 * 1024,
   /** How long the guard may take to end when it is no longer needed. After that it is killed. */
   endMs: 2000,
   /** How often the removal of an address is tried if the kernel refuses it, and the pause between attempts. */
@@ -25,7 +26,7 @@ export const GUARD_LIMITS = {
   /** How long the guard of an earlier daemon stays beside the new one, which needs some time to hold its addresses. */
   reliefMs: 10_000,
   /** The longest line that the guard reads. The start of a longer one is dropped. */
-  lineBytes: 1024,
+  lineBytes: 4096,
 } as const;
 
 /** Messages from the daemon to the guard. Times are those of the kernel's monotonic clock, which all processes of a machine share. */
@@ -147,14 +148,14 @@ export class GuardDuty {
       case "hold":
         // The first order counts as a sign of life, because the daemon has just decided to serve.
         if (this.lastBeatMs === Number.NEGATIVE_INFINITY) this.lastBeatMs = nowMs;
-        this.addresses.set(keyOf(order.address), order.address);
+        this.addresses.set(placeKey(order.address), order.address);
         this.silence += 1;
         return;
       case "successor":
         this.expectsSuccessor = order.mayCome;
         return;
       case "let-go":
-        this.addresses.delete(keyOf(order.address));
+        this.addresses.delete(placeKey(order.address));
     }
   }
 
@@ -175,10 +176,6 @@ export class GuardDuty {
   settle(silence: number): void {
     this.handledSilence = silence;
   }
-}
-
-function keyOf({ address, prefixLength, interface: name }: GuardedAddress): string {
-  return `${address}/${prefixLength} ${name}`;
 }
 
 /** The kernel's monotonic clock. It is the same for all processes of a machine, unlike `performance.now()`. */

@@ -193,8 +193,16 @@ export class ProcessGuard implements AddressGuard {
     }, pauseMs);
   }
 
+  /** Orders for many addresses leave in one write, still before the next turn of the event loop, in which the addresses are added. */
   #say(order: GuardOrder): void {
-    this.#watching?.child.stdin?.write(orderLine(order));
+    const stdin = this.#watching?.child.stdin;
+    if (stdin === undefined || stdin === null) return;
+    if (order.kind !== "hold" && order.kind !== "let-go") stdin.uncork();
+    else if (stdin.writableCorked === 0) {
+      stdin.cork();
+      process.nextTick(() => stdin.uncork());
+    }
+    stdin.write(orderLine(order));
   }
 }
 
