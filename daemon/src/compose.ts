@@ -28,7 +28,12 @@ import { Watchdog } from "./host/watchdog.js";
 import { JournalWatcher } from "./journal/journal-watcher.js";
 import type { Journal } from "./journal/journal.js";
 import { journalDirectory } from "./journal/read-journal.js";
-import { loadPlugins, type LoadedPlugin, type LoadedPlugins } from "./plugins/load-plugins.js";
+import {
+  loadPlugins,
+  type KnownPlugins,
+  type LoadedPlugin,
+  type LoadedPlugins,
+} from "./plugins/load-plugins.js";
 import { AskedChecks, type KeptPlace } from "./status/asked-checks.js";
 
 export interface ComposeOptions {
@@ -53,7 +58,8 @@ export interface ComposeOptions {
 
 /** Resolves when every part has started. Throws a `SystoleError` otherwise, with nothing left open. */
 export async function composeCluster(model: ClusterModel, options: ComposeOptions): Promise<ClusterHandle> {
-  const { loaded, model: named } = await pluginsOf(model);
+  const known: KnownPlugins = new Map();
+  const { loaded, model: named } = await pluginsOf(model, known);
   options.loaded?.(loaded);
   const plugins = loaded.map(({ plugin }) => plugin);
   const clock = new NodeClock();
@@ -79,7 +85,7 @@ export async function composeCluster(model: ClusterModel, options: ComposeOption
       places: placesOf(options),
       checkQuorums: () => cluster.checkQuorums(),
     });
-    return handleOf(cluster, companions, watcher, checks, succession);
+    return handleOf(cluster, companions, watcher, checks, succession, known);
   } catch (error) {
     companions.abandon();
     throw error;
@@ -96,8 +102,8 @@ export async function composeBlueprint(model: ClusterModel): Promise<Blueprint> 
 }
 
 /** Throws `PLUGIN_MISSING` when one of them cannot be loaded. */
-async function pluginsOf(model: ClusterModel): Promise<LoadedPlugins> {
-  const plugins = await loadPlugins(model);
+async function pluginsOf(model: ClusterModel, known?: KnownPlugins): Promise<LoadedPlugins> {
+  const plugins = await loadPlugins(model, known);
   const { problems } = plugins;
   if (problems.length > 0)
     throw new SystoleError("PLUGIN_MISSING", problems.join("\n"), { details: { problems } });
@@ -186,6 +192,7 @@ function handleOf(
   watcher: JournalWatcher,
   checks: AskedChecks,
   succession: SuccessionFile | undefined,
+  known: KnownPlugins,
 ): ClusterHandle {
   let leaving: Promise<unknown> | undefined;
   const done = endOf(cluster, companions);
@@ -220,7 +227,7 @@ function handleOf(
     preview: (placement) => cluster.preview(placement),
     planRequest: (request) => cluster.plan(request),
     reconfigure: async (model, agreed) => {
-      const { loaded, model: named } = await pluginsOf(model);
+      const { loaded, model: named } = await pluginsOf(model, known);
       const plugins = loaded.map(({ plugin }) => plugin);
       await cluster.reconfigure(named, plugins, agreed);
       succession?.configured(model);

@@ -1,6 +1,6 @@
 // Runs programs on a machine so that nothing of them remains after a timeout: each program leads a process group, and the whole group is ended.
 import { spawn, type ChildProcess } from "node:child_process";
-import type { EventEmitter } from "node:events";
+import { type EventEmitter, once } from "node:events";
 import { readdir, readFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import type { Readable } from "node:stream";
@@ -43,7 +43,7 @@ export interface ProgramStart {
   readonly hasInput: boolean;
 }
 
-/** A program that leads its own process group. Emits `exit` like a child process of Node.js, and `error` when it could not be started. */
+/** A program that leads its own process group. Emits `exit` like a child process of Node.js. */
 export type Leader = Pick<ChildProcess, "pid" | "stdin" | "stdout" | "stderr"> & EventEmitter;
 
 /**
@@ -52,22 +52,26 @@ export type Leader = Pick<ChildProcess, "pid" | "stdin" | "stdout" | "stderr"> &
  * running, as daemons do; after a timeout or an abort the whole group is ended. Throws `PROCESS_SPAWN_FAILED`.
  */
 export class NodeProcesses implements Processes {
-  /** `start` may throw an error with the system's error code, for example `ENOENT`. */
-  constructor(private readonly start: (start: ProgramStart) => Leader = startByNode) {}
+  /** May be looked up in the database of users, so only once. */
+  private home: string | undefined;
+
+  /** `start` may reject with the system's error code, for example `ENOENT`. The program emits no event in the turn in which it resolves. */
+  constructor(private readonly start: (start: ProgramStart) => Leader | Promise<Leader> = startByNode) {}
 
   async run(request: ProcessRequest, signal: AbortSignal): Promise<ProcessResult> {
     const startedAt = performance.now();
     if (signal.aborted) {
       return { exitCode: null, signal: null, stdout: "", stderr: "", timedOut: true, elapsedMs: 0 };
     }
-    const child = this.leaderOf(request);
+    const child = await this.leaderOf(request);
     feed(child, request.input);
     const limit = request.maxOutputBytes ?? DEFAULT_MAX_OUTPUT_BYTES;
     const stdout = new Capture(child.stdout, limit);
     const stderr = new Capture(child.stderr, limit);
     try {
-      const exited = exitOf(child, request);
-      const timedOut = (await firstOf(exited, request.timeoutMs, signal)) === "overdue";
+      const exited = exitOf(child);
+      const leftMs = startedAt + request.timeoutMs - performance.now();
+      const timedOut = (await firstOf(exited, leftMs, signal)) === "overdue";
       const graceMs = request.killGraceMs ?? DEFAULT_KILL_GRACE_MS;
       const [exitCode, endedBy] = timedOut ? await endGroup(child, exited, graceMs) : await exited;
       await drained(stdout, stderr);
@@ -86,10 +90,10 @@ export class NodeProcesses implements Processes {
     }
   }
 
-  private leaderOf({ command, args, cwd = "/", env, input }: ProcessRequest): Leader {
-    const whole = { PATH: SEARCH_PATH, LANG: "C", HOME: homedir(), ...env };
+  private async leaderOf({ command, args, cwd = "/", env, input }: ProcessRequest): Promise<Leader> {
+    const whole = { PATH: SEARCH_PATH, LANG: "C", HOME: (this.home ??= homedir()), ...env };
     try {
-      return this.start({ command, args, cwd, env: whole, hasInput: input !== undefined });
+      return await this.start({ command, args, cwd, env: whole, hasInput: input !== undefined });
     } catch (cause) {
       throw spawnFailed({ command, cwd }, cause);
     }
@@ -98,9 +102,11 @@ export class NodeProcesses implements Processes {
 
 type Exit = readonly [exitCode: number | null, signal: string | null];
 
-function startByNode({ command, args, cwd, env, hasInput }: ProgramStart): Leader {
+async function startByNode({ command, args, cwd, env, hasInput }: ProgramStart): Promise<Leader> {
   const stdio = [hasInput ? "pipe" : "ignore", "pipe", "pipe"] as const;
-  return spawn(command, args, { cwd, env, detached: true, shell: false, stdio: [...stdio] });
+  const child = spawn(command, args, { cwd, env, detached: true, shell: false, stdio: [...stdio] });
+  await once(child, "spawn");
+  return child;
 }
 
 /** A program may end or close its input before it has read everything. */
@@ -110,13 +116,8 @@ function feed(child: Leader, input: string | undefined): void {
 }
 
 /** Waits for `exit` instead of `close`, because a daemon may keep the pipes open. */
-function exitOf(child: Leader, request: ProcessRequest): Promise<Exit> {
-  return new Promise((resolve, reject) => {
-    child.once("exit", (exitCode, endedBy) => resolve([exitCode, endedBy]));
-    child.once("error", (cause) => {
-      if (child.pid === undefined) reject(spawnFailed(request, cause));
-    });
-  });
+function exitOf(child: Leader): Promise<Exit> {
+  return new Promise((resolve) => child.once("exit", (exitCode, endedBy) => resolve([exitCode, endedBy])));
 }
 
 function spawnFailed(request: Pick<ProcessRequest, "command" | "cwd">, cause: unknown): SystoleError {
@@ -146,6 +147,7 @@ async function firstOf(exited: Promise<Exit>, timeoutMs: number, signal: AbortSi
     overdue = () => resolve("overdue");
     if (timeoutMs <= MAX_TIMER_MS) timer = setTimeout(overdue, Math.max(0, timeoutMs));
     signal.addEventListener("abort", overdue, { once: true });
+    if (signal.aborted) overdue();
   });
   try {
     return await Promise.race([exited.then(() => "exited" as const), limit]);

@@ -87,8 +87,8 @@ function textOf(what: SignedCall | SignedAnswer): string {
 
 /** Signs everything on which the receiver relies. Returns lower-case hexadecimal digits. */
 export async function sign(key: string, what: SignedCall | SignedAnswer): Promise<string> {
-  const signature = await crypto.subtle.sign(ALGORITHM, await imported(key), encoder.encode(textOf(what)));
-  return Array.from(new Uint8Array(signature), (byte) => byte.toString(16).padStart(2, "0")).join("");
+  const signature = await hmac(key, textOf(what));
+  return Array.from(signature, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
 /** Takes the same time for valid and invalid signatures. */
@@ -98,12 +98,25 @@ export async function isSigned(
   signature: string | null,
 ): Promise<boolean> {
   if (signature === null || !/^[0-9a-f]{64}$/.test(signature)) return false;
-  const bytes = Uint8Array.from(signature.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
-  return crypto.subtle.verify(ALGORITHM, await imported(key), bytes, encoder.encode(textOf(what)));
+  const expected = await sign(key, what);
+  let difference = 0;
+  for (let at = 0; at < expected.length; at += 1)
+    difference |= expected.charCodeAt(at) ^ signature.charCodeAt(at);
+  return difference === 0;
 }
 
-function imported(key: string) {
-  return crypto.subtle.importKey("raw", encoder.encode(key), ALGORITHM, false, ["sign", "verify"]);
+interface NodeCrypto {
+  createHmac(hash: string, key: string): { update(text: string): { digest(): Uint8Array } };
+}
+
+/** On Node.js, Web Crypto waits for a thread of the pool, and so for a disk that hangs. Frames and leases must not. */
+async function hmac(key: string, text: string): Promise<Uint8Array> {
+  const { process } = globalThis as { readonly process?: { getBuiltinModule?(name: string): unknown } };
+  const node = process?.getBuiltinModule?.("node:crypto") as NodeCrypto | undefined;
+  // Web Crypto refuses an empty key.
+  if (node !== undefined && key.length > 0) return node.createHmac("sha256", key).update(text).digest();
+  const imported = await crypto.subtle.importKey("raw", encoder.encode(key), ALGORITHM, false, ["sign"]);
+  return new Uint8Array(await crypto.subtle.sign(ALGORITHM, imported, encoder.encode(text)));
 }
 
 /**

@@ -9,8 +9,8 @@ export interface Succession {
   readonly withinMs: number;
   /** What the last daemon has left since the machine was booted, and how long ago. */
   take(): { readonly left: unknown; readonly agoMs: number } | undefined;
-  /** Replaces what is left; undefined: nothing. Returns false when it could not be kept. */
-  leave(left: unknown): boolean;
+  /** Replaces what is left; undefined: nothing. Returns false when it could not be kept. An unchanged `policy` is the same object. */
+  leave(left: Continuation | undefined): boolean;
 }
 
 /** Later versions must be able to read this one. */

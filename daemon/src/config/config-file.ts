@@ -16,7 +16,7 @@ function failure(reason: string, missing = false): FileText {
 }
 
 /** UTF-16 as editors of Windows save it, UTF-8 where it is valid, else Latin-1, in which a comment with an umlaut may have been written long ago. */
-function decode(bytes: Buffer): { text: string; utf8: boolean } {
+export function decode(bytes: Buffer): { text: string; utf8: boolean } {
   const utf16 = utf16Of(bytes);
   if (utf16 !== undefined) return { text: new TextDecoder(utf16).decode(bytes), utf8: true };
   const utf8 = isUtf8(bytes);

@@ -1,7 +1,8 @@
 // Runs the programs that ha.cf lists with `respawn` and `failfast`, for as long as the node takes part, by heartbeat's rules.
-import { spawn, spawnSync } from "node:child_process";
-import { accessSync, constants } from "node:fs";
+import { execFile, spawn } from "node:child_process";
+import { access, constants } from "node:fs/promises";
 import { userInfo } from "node:os";
+import { promisify } from "node:util";
 import type { ClientProgram } from "@systole/core";
 import type { Clock, Logger } from "@systole/core/ports";
 
@@ -193,7 +194,7 @@ export async function startClient(
   client: ClientProgram,
   environment: Readonly<Record<string, string>>,
 ): Promise<ClientProcess> {
-  const [command, args] = commandLine(client);
+  const [command, args] = await commandLine(client);
   const child = spawn(command, args, {
     cwd: "/",
     env: { PATH: SEARCH_PATH, LANG: "C", ...environment },
@@ -213,17 +214,20 @@ export async function startClient(
   });
 }
 
-function commandLine({ user, command }: ClientProgram): readonly [string, readonly string[]] {
+async function commandLine({ user, command }: ClientProgram): Promise<readonly [string, readonly string[]]> {
   const shell = ["/bin/sh", "-c", `exec ${command}`] as const;
   const own = userInfo();
   if (user === own.username || user === String(own.uid)) return [shell[0], shell.slice(1)];
-  accessSync(SETPRIV, constants.X_OK);
-  return [SETPRIV, [`--reuid=${user}`, `--regid=${primaryGroup(user)}`, "--init-groups", "--", ...shell]];
+  await access(SETPRIV, constants.X_OK);
+  return [
+    SETPRIV,
+    [`--reuid=${user}`, `--regid=${await primaryGroup(user)}`, "--init-groups", "--", ...shell],
+  ];
 }
 
-function primaryGroup(user: string): string {
-  const found = spawnSync("getent", ["passwd", user], { encoding: "utf8", timeout: LOOKUP_TIMEOUT_MS });
-  const gid = found.status === 0 ? found.stdout.split(":")[3] : undefined;
+async function primaryGroup(user: string): Promise<string> {
+  const lookup = promisify(execFile)("getent", ["passwd", user], { timeout: LOOKUP_TIMEOUT_MS });
+  const gid = (await lookup.catch(() => undefined))?.stdout.split(":")[3];
   if (gid === undefined) throw new Error(`there is no user ${user} on this machine`);
   return gid;
 }

@@ -95,6 +95,7 @@ describe("the log", () => {
   it("creates a new file after the old one was renamed", async () => {
     const { log, reopen, close } = open({ logFile: at("log") });
     log.info("before");
+    await expect.poll(() => linesOf("log")).toEqual(["info before"]);
     renameSync(at("log"), at("log.1"));
     reopen();
     log.info("after");
@@ -105,12 +106,13 @@ describe("the log", () => {
   it("reports on the console that a file cannot be opened, and tries again later", async () => {
     const { log, reopen, close } = open({ logFile: at("missing/log") });
     log.info("lost");
+    await expect.poll(() => readFileSync(at("console"), "utf8")).toContain("ENOENT");
     const { mkdirSync } = await import("node:fs");
     mkdirSync(at("missing"));
     reopen();
     log.info("found");
     await close();
-    expect(linesOf("console")[0]).toMatch(/^error log\.sink\.failed sink=.*missing\/log reason=.*ENOENT/);
+    expect(linesOf("console")[1]).toMatch(/^error log\.sink\.failed sink=.*missing\/log reason=.*ENOENT/);
     expect(linesOf("missing/log")).toEqual(["info found"]);
   });
 

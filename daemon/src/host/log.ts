@@ -1,6 +1,9 @@
 // The daemon's log: writes lines to stderr or the journal of systemd, to the logfile and debugfile of the configuration, and to syslog.
 import { spawn, type ChildProcess } from "node:child_process";
-import { constants, fstatSync, openSync, statSync } from "node:fs";
+import { constants, fstat, open } from "node:fs";
+import { stat } from "node:fs/promises";
+import { setTimeout as pause } from "node:timers/promises";
+import { promisify } from "node:util";
 import type { EngineEvent, LogFields, Logger } from "@systole/core/ports";
 import pino from "pino";
 import type { LoggingChoice } from "../config/read-config.js";
@@ -121,66 +124,81 @@ function closeDestination(stream: Destination): Promise<void> {
 
 /**
  * A log file that survives rotation and a full disk. It follows its name: when that leads to another file, or writing failed, it is opened again by
- * `follow`.
+ * `follow`. Nothing here waits for the disk in the daemon's thread.
  */
 class LogFile {
-  private open: { readonly stream: Destination; readonly descriptor: number } | undefined;
-  private readonly path: string;
-  private readonly onFailure: (reason: string) => void;
+  private current: { readonly stream: Destination; readonly descriptor: number } | undefined;
+  /** Set while the file is being opened: the text that waits for it. */
+  private waiting: string | undefined;
+  private opening: Promise<void> | undefined;
+  private isFollowing = false;
+  private isClosed = false;
 
   /** `onFailure` is called once each time that the file cannot be opened or written. */
-  constructor(path: string, onFailure: (reason: string) => void) {
-    this.path = path;
-    this.onFailure = onFailure;
-    this.open = this.opened();
+  constructor(
+    private readonly path: string,
+    private readonly onFailure: (reason: string) => void,
+  ) {
+    this.reopen();
   }
 
   write(text: string): void {
-    this.open?.stream.write(text);
+    if (this.waiting === undefined) this.current?.stream.write(text);
+    else if (this.waiting.length + text.length <= MAX_WAITING_BYTES) this.waiting += text;
   }
 
   /** Opens the file again when it was moved away, deleted, or could not be written. */
-  follow(): void {
-    if (!this.isCurrent()) this.reopen();
+  async follow(): Promise<void> {
+    if (this.isFollowing) return;
+    this.isFollowing = true;
+    if (!(await this.isCurrent())) this.reopen();
+    this.isFollowing = false;
   }
 
   reopen(): void {
-    const previous = this.open;
-    this.open = this.opened();
-    if (previous !== undefined) void closeDestination(previous.stream);
+    if (this.isClosed || this.waiting !== undefined) return;
+    this.waiting = "";
+    this.opening = this.open();
   }
 
   async close(): Promise<void> {
-    const { open } = this;
-    this.open = undefined;
-    if (open !== undefined) await closeDestination(open.stream);
+    this.isClosed = true;
+    await Promise.race([this.opening, pause(CLOSE_AFTER_MS, undefined, { ref: false })]);
+    const { current } = this;
+    this.current = undefined;
+    if (current !== undefined) await closeDestination(current.stream);
   }
 
-  private opened(): LogFile["open"] {
+  private async open(): Promise<void> {
+    const previous = this.current;
+    this.current = undefined;
+    if (previous !== undefined) await closeDestination(previous.stream);
     try {
-      // Without O_NONBLOCK a pipe without a reader would block the daemon.
+      // Without O_NONBLOCK a pipe without a reader would never open.
       const flags = constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT | constants.O_NONBLOCK;
-      const descriptor = openSync(this.path, flags, LOG_FILE_MODE);
+      const descriptor = await promisify(open)(this.path, flags, LOG_FILE_MODE);
       const stream = pino.destination({ fd: descriptor, sync: false, maxLength: MAX_WAITING_BYTES });
       stream.on("error", (error: Error) => {
-        if (this.open?.stream !== stream) return;
-        this.open = undefined;
+        if (this.current?.stream !== stream) return;
+        this.current = undefined;
         this.onFailure(error.message);
         stream.destroy();
       });
-      return { stream, descriptor };
+      this.current = { stream, descriptor };
+      if (this.waiting) stream.write(this.waiting);
     } catch (error) {
       this.onFailure(error instanceof Error ? error.message : String(error));
-      return undefined;
     }
+    this.waiting = undefined;
   }
 
-  private isCurrent(): boolean {
-    if (this.open === undefined) return false;
+  private async isCurrent(): Promise<boolean> {
+    const { current } = this;
+    if (current === undefined) return false;
     try {
-      const named = statSync(this.path);
-      const open = fstatSync(this.open.descriptor);
-      return named.ino === open.ino && named.dev === open.dev;
+      const named = await stat(this.path);
+      const opened = await promisify(fstat)(current.descriptor);
+      return named.ino === opened.ino && named.dev === opened.dev;
     } catch {
       return false;
     }
@@ -291,7 +309,7 @@ export function openLog(choice: LoggingChoice, options: LogOptions = {}): OpenLo
     const plain = Object.entries(fields).map(([name, value]) => [name, plainField(value)]);
     engine[level](Object.fromEntries(plain), event);
   };
-  const rotation = setInterval(() => files.forEach((file) => file.follow()), ROTATION_CHECK_MS);
+  const rotation = setInterval(() => files.forEach((file) => void file.follow()), ROTATION_CHECK_MS);
   rotation.unref();
   return {
     log: loggerOf(write),
@@ -300,8 +318,8 @@ export function openLog(choice: LoggingChoice, options: LogOptions = {}): OpenLo
       if (isClosing) return;
       isClosing = true;
       clearInterval(rotation);
-      const closing = files.map((file) => file.close());
-      await Promise.all([...closing, syslog?.close(), stderr.close()]);
+      await Promise.all([...files.map((file) => file.close()), syslog?.close()]);
+      await stderr.close();
     },
   };
 }

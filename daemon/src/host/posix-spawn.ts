@@ -1,11 +1,12 @@
-// Starts programs with `posix_spawn` of the C library. Node.js itself uses `fork`, which copies the memory map of the daemon for each program and so
-// pauses the daemon for some milliseconds.
+// Starts programs with `posix_spawn` of the C library, in a thread of the pool. Starting a program blocks the caller until the program has had a
+// processor and its file was read, and the `fork` of Node.js also copies the memory map of the daemon.
 import { EventEmitter } from "node:events";
-import { accessSync, constants as files, statSync } from "node:fs";
+import { constants as files } from "node:fs";
+import { access, stat } from "node:fs/promises";
 import { Socket } from "node:net";
 import { constants } from "node:os";
 import { join } from "node:path";
-import { getSystemErrorName } from "node:util";
+import { getSystemErrorName, promisify } from "node:util";
 import type { Leader, ProgramStart } from "@systole/core/node";
 import { loadKoffi, type Koffi } from "./koffi.js";
 
@@ -23,11 +24,16 @@ const WNOHANG = 1;
 
 const SIGNAL_NAMES = new Map(Object.entries(constants.signals).map(([name, number]) => [number, name]));
 
+/** Programs that are being started at the same time. One whose file is on a disk that hangs keeps its thread. */
+const AT_ONCE = 8;
+
+let loaded: CLibrary | undefined;
+
 /** Returns the function that starts a program. Undefined: koffi is not installed, or the C library lacks a function. */
-export function posixSpawn(): ((start: ProgramStart) => Leader) | undefined {
+export function posixSpawn(): ((start: ProgramStart) => Promise<Leader>) | undefined {
   try {
-    const library = new CLibrary(loadKoffi());
-    return (start) => new SpawnedProgram(library, start);
+    const library = (loaded ??= new CLibrary(loadKoffi()));
+    return (start) => library.inTurn(() => startProgram(library, start));
   } catch {
     return undefined;
   }
@@ -36,7 +42,7 @@ export function posixSpawn(): ((start: ProgramStart) => Leader) | undefined {
 class CLibrary {
   /** Programs that are running, or whose end was not processed yet, by process id. */
   readonly running = new Map<number, SpawnedProgram>();
-  readonly spawn: Call;
+  readonly spawn: (...args: unknown[]) => Promise<number>;
   readonly initActions: Call;
   readonly destroyActions: Call;
   readonly addDuplicate: Call;
@@ -46,13 +52,16 @@ class CLibrary {
   private readonly pipe2: Call;
   private readonly closeFile: Call;
   private readonly waitpid: Call;
+  private starting = 0;
+  private readonly waiting: (() => void)[] = [];
 
   constructor(koffi: Koffi) {
     const library = koffi.load("libc.so.6");
     const call = (prototype: string): Call => library.func(prototype) as Call;
-    this.spawn = call(
+    const spawn = library.func(
       "int posix_spawn(int *pid, const char *path, void *actions, void *attributes, const char **argv, const char **envp)",
     );
+    this.spawn = promisify(spawn.async) as CLibrary["spawn"];
     this.initActions = call("int posix_spawn_file_actions_init(void *actions)");
     this.destroyActions = call("int posix_spawn_file_actions_destroy(void *actions)");
     this.addDuplicate = call("int posix_spawn_file_actions_adddup2(void *actions, int from, int to)");
@@ -74,6 +83,18 @@ class CLibrary {
     process.on("SIGCHLD", () => this.collectEnded());
   }
 
+  async inTurn<Result>(start: () => Promise<Result>): Promise<Result> {
+    if (this.starting < AT_ONCE) this.starting += 1;
+    else await new Promise<void>((resolve) => this.waiting.push(resolve));
+    try {
+      return await start();
+    } finally {
+      const next = this.waiting.shift();
+      if (next === undefined) this.starting -= 1;
+      else next();
+    }
+  }
+
   /** Creates a pipe whose ends are closed in other programs. Throws an error with the code of the system. */
   pipe(): readonly [read: number, write: number] {
     const ends = new Int32Array(2);
@@ -86,7 +107,7 @@ class CLibrary {
   }
 
   /** Reads the exit status of programs that have ended. */
-  private collectEnded(): void {
+  collectEnded(): void {
     const status = new Int32Array(1);
     for (const [pid, program] of this.running) {
       if (this.waitpid(pid, status, WNOHANG) === 0) continue;
@@ -96,46 +117,58 @@ class CLibrary {
   }
 }
 
+/** Rejects with the system's code, e.g. `ENOENT`. */
+async function startProgram(
+  library: CLibrary,
+  { command, args, cwd, env, hasInput }: ProgramStart,
+): Promise<Leader> {
+  const path = await programAt(command, env["PATH"]);
+  const actions = Buffer.alloc(ACTIONS_BYTES);
+  const input = hasInput ? library.pipe() : undefined;
+  const [output, errors] = [library.pipe(), library.pipe()];
+  const programEnds = [...(input === undefined ? [] : [input[0]]), output[1], errors[1]];
+  const ownEnds = [...(input === undefined ? [] : [input[1]]), output[0], errors[0]];
+  const pid = new Int32Array(1);
+  library.initActions(actions);
+  try {
+    if (input === undefined) library.addOpen(actions, 0, "/dev/null", files.O_RDONLY, 0);
+    else library.addDuplicate(actions, input[0], 0);
+    library.addDuplicate(actions, output[1], 1);
+    library.addDuplicate(actions, errors[1], 2);
+    library.addDirectory(actions, cwd);
+    const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`);
+    const argv = [command, ...args, null];
+    const errno = await library.spawn(pid, path, actions, library.attributes, argv, [...variables, null]);
+    if (errno !== 0) throw systemError(errno, `spawn ${command}`);
+  } catch (error) {
+    for (const descriptor of ownEnds) library.close(descriptor);
+    throw error;
+  } finally {
+    library.destroyActions(actions);
+    for (const descriptor of programEnds) library.close(descriptor);
+  }
+  const program = new SpawnedProgram(pid[0] ?? 0, input?.[1], output[0], errors[0]);
+  library.running.set(program.pid, program);
+  // It may have ended already.
+  setImmediate(() => library.collectEnded());
+  return program;
+}
+
 class SpawnedProgram extends EventEmitter implements Leader {
-  readonly pid: number;
   readonly stdin: Socket | null;
   readonly stdout: Socket;
   readonly stderr: Socket;
 
-  /** Throws an error with the system's code, e.g. `ENOENT`. */
-  constructor(library: CLibrary, { command, args, cwd, env, hasInput }: ProgramStart) {
+  constructor(
+    readonly pid: number,
+    input: number | undefined,
+    output: number,
+    errors: number,
+  ) {
     super();
-    const path = programAt(command, env["PATH"]);
-    const actions = Buffer.alloc(ACTIONS_BYTES);
-    const pipes = [...(hasInput ? [library.pipe()] : []), library.pipe(), library.pipe()];
-    const [input, output, errors] = hasInput ? pipes : [undefined, ...pipes];
-    if (output === undefined || errors === undefined) throw new Error("no pipes were created");
-    const programEnds = [...(input === undefined ? [] : [input[0]]), output[1], errors[1]];
-    const ownEnds = [...(input === undefined ? [] : [input[1]]), output[0], errors[0]];
-    const pid = new Int32Array(1);
-    library.initActions(actions);
-    try {
-      if (input === undefined) library.addOpen(actions, 0, "/dev/null", files.O_RDONLY, 0);
-      else library.addDuplicate(actions, input[0], 0);
-      library.addDuplicate(actions, output[1], 1);
-      library.addDuplicate(actions, errors[1], 2);
-      library.addDirectory(actions, cwd);
-      const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`);
-      const argv = [command, ...args, null];
-      const errno = library.spawn(pid, path, actions, library.attributes, argv, [...variables, null]);
-      if (errno !== 0) throw systemError(errno, `spawn ${command}`);
-    } catch (error) {
-      for (const descriptor of ownEnds) library.close(descriptor);
-      throw error;
-    } finally {
-      library.destroyActions(actions);
-      for (const descriptor of programEnds) library.close(descriptor);
-    }
-    this.pid = pid[0] ?? 0;
-    library.running.set(this.pid, this);
-    this.stdin = input === undefined ? null : new Socket({ fd: input[1], readable: false, writable: true });
-    this.stdout = new Socket({ fd: output[0], readable: true, writable: false });
-    this.stderr = new Socket({ fd: errors[0], readable: true, writable: false });
+    this.stdin = input === undefined ? null : new Socket({ fd: input, readable: false, writable: true });
+    this.stdout = new Socket({ fd: output, readable: true, writable: false });
+    this.stderr = new Socket({ fd: errors, readable: true, writable: false });
   }
 
   /** `status`: the exit status in the format of `waitpid`. */
@@ -147,14 +180,14 @@ class SpawnedProgram extends EventEmitter implements Leader {
 }
 
 /** Finds the file of a program in the search path, as `execvp` does. */
-function programAt(command: string, searchPath = ""): string {
+async function programAt(command: string, searchPath = ""): Promise<string> {
   if (command.includes("/")) return command;
   let errno: number = constants.errno.ENOENT;
   for (const directory of searchPath.split(":")) {
     const path = join(directory === "" ? "." : directory, command);
-    if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) continue;
+    if ((await stat(path).catch(() => undefined))?.isFile() !== true) continue;
     try {
-      accessSync(path, files.X_OK);
+      await access(path, files.X_OK);
       return path;
     } catch {
       errno = constants.errno.EACCES;

@@ -1,5 +1,6 @@
-// The priority of the daemon's own thread, so that it sends and judges status messages in time on a busy machine. Programs that the daemon starts run
+// The priority of the daemon's threads, so that it sends and judges status messages in time on a busy machine. Programs that the daemon starts run
 // with ordinary priority.
+import { readdirSync } from "node:fs";
 import { setPriority } from "node:os";
 import type { Logger } from "@systole/core/ports";
 import { loadKoffi } from "./koffi.js";
@@ -16,9 +17,9 @@ const SCHED_RR = 2;
 const SCHED_RESET_ON_FORK = 0x40000000;
 
 /** Called first, before the daemon starts any program. Only root may do it; others run with ordinary priority. */
-export function hurry(nice = NICE): void {
+export function hurry(nice = NICE, thread = 0): void {
   try {
-    setPriority(nice);
+    setPriority(thread, nice);
   } catch {
     // Not permitted.
   }
@@ -28,7 +29,7 @@ export function hurry(nice = NICE): void {
 export function keepHurrying(
   deadMs: number,
   log: Logger,
-  schedule: (policy: Policy) => boolean = scheduleThread,
+  schedule: (policy: Policy) => boolean = scheduleThreads,
 ): void {
   if (deadMs < REAL_TIME_BELOW_MS) {
     if (schedule("real-time")) return log.info("daemon.real-time", { priority: REAL_TIME_PRIORITY });
@@ -39,14 +40,20 @@ export function keepHurrying(
   if (!schedule("ordinary")) hurry(0);
 }
 
-/** The kernel lets a real-time thread that never waits have 95 % of a processor. */
-function scheduleThread(policy: Policy): boolean {
+/**
+ * The kernel lets a real-time thread that never waits have 95 % of a processor. The other threads collect garbage and start programs for this one, so
+ * they go before ordinary programs too.
+ */
+function scheduleThreads(policy: Policy): boolean {
   try {
     const koffi = loadKoffi();
     const prototype = "int sched_setscheduler(int thread, int policy, const int *parameters)";
     const call = koffi.load("libc.so.6").func(prototype) as (...words: unknown[]) => number;
-    const [kind, priority] = policy === "real-time" ? [SCHED_RR, REAL_TIME_PRIORITY] : [SCHED_OTHER, 0];
-    return call(0, kind | SCHED_RESET_ON_FORK, new Int32Array([priority])) === 0;
+    const schedule = (thread: number, kind: number, priority: number): boolean =>
+      call(thread, kind | SCHED_RESET_ON_FORK, new Int32Array([priority])) === 0;
+    for (const thread of readdirSync("/proc/self/task").map(Number))
+      if (thread !== process.pid && schedule(thread, SCHED_OTHER, 0)) hurry(NICE, thread);
+    return policy === "real-time" ? schedule(0, SCHED_RR, REAL_TIME_PRIORITY) : schedule(0, SCHED_OTHER, 0);
   } catch {
     return false;
   }

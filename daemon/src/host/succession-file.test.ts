@@ -15,6 +15,8 @@ const MODEL = {
   timings: { deadMs: 3000, keepaliveMs: 500 },
 } as unknown as ClusterModel;
 
+const LEFT = { membership: 1, policy: { web: "runs" } };
+
 let directory: string;
 beforeEach(() => (directory = mkdtempSync(join(tmpdir(), "systole-succession-"))));
 afterEach(() => rmSync(directory, { recursive: true, force: true }));
@@ -24,16 +26,35 @@ const path = (): string => join(directory, "successor.json");
 it("gives the next daemon what the last one has left", () => {
   const last = new SuccessionFile(directory, MODEL);
   expect(last.take()).toBeUndefined();
-  expect(last.leave({ generation: 1 })).toBe(true);
-  expect(last.leave({ generation: 2 })).toBe(true);
+  expect(last.leave(LEFT)).toBe(true);
+  expect(last.leave({ ...LEFT, membership: 2 })).toBe(true);
   const next = new SuccessionFile(directory, MODEL);
   expect(next.withinMs).toBe(2300);
-  expect(next.take()).toEqual({ left: { generation: 2 }, agoMs: expect.any(Number) });
+  expect(next.take()).toEqual({ left: { ...LEFT, membership: 2 }, agoMs: expect.any(Number) });
   expect(next.take()?.agoMs).toBeGreaterThan(0);
 });
 
+it("writes the groups only when they have changed, and gives the latest of everything", () => {
+  const last = new SuccessionFile(directory, MODEL);
+  let writes = 0;
+  const counted = (state: string) => ({ toJSON: () => ((writes += 1), state) });
+  const taken = (): unknown => new SuccessionFile(directory, MODEL).take()?.left;
+  const policy = counted("runs");
+  for (const membership of [1000, 1, 100_000]) {
+    last.leave({ membership, policy });
+    expect([taken(), writes]).toEqual([{ membership, policy: "runs" }, 1]);
+  }
+  const membership = "many nodes ".repeat(100);
+  last.leave({ membership, policy });
+  rmSync(path());
+  last.leave({ membership, policy });
+  expect(taken()).toEqual({ membership, policy: "runs" });
+  last.leave({ membership, policy: counted("stopped") });
+  expect(taken()).toEqual({ membership, policy: "stopped" });
+});
+
 it("gives nothing after a daemon that has stopped its groups", () => {
-  new SuccessionFile(directory, MODEL).leave({});
+  new SuccessionFile(directory, MODEL).leave(LEFT);
   const last = new SuccessionFile(directory, MODEL);
   expect(last.leave(undefined)).toBe(true);
   expect(new SuccessionFile(directory, MODEL).take()).toBeUndefined();
@@ -42,15 +63,15 @@ it("gives nothing after a daemon that has stopped its groups", () => {
 it("gives nothing to a daemon with other groups, unless the last one has changed to them", () => {
   const other = { ...MODEL, groups: [] };
   const last = new SuccessionFile(directory, MODEL);
-  last.leave({});
+  last.leave(LEFT);
   expect(new SuccessionFile(directory, other).take()).toBeUndefined();
   last.configured(other);
-  last.leave({});
+  last.leave(LEFT);
   expect(new SuccessionFile(directory, other).take()).toBeDefined();
 });
 
 it("gives nothing after a boot, or from a file that cannot be read", () => {
-  new SuccessionFile(directory, MODEL).leave({});
+  new SuccessionFile(directory, MODEL).leave(LEFT);
   const kept = JSON.parse(readFileSync(path(), "utf8")) as object;
   writeFileSync(path(), JSON.stringify({ ...kept, boot: "another" }));
   expect(new SuccessionFile(directory, MODEL).take()).toBeUndefined();
@@ -59,5 +80,5 @@ it("gives nothing after a boot, or from a file that cannot be read", () => {
 });
 
 it("tells when it cannot be written", () => {
-  expect(new SuccessionFile(join(directory, "missing"), MODEL).leave({})).toBe(false);
+  expect(new SuccessionFile(join(directory, "missing"), MODEL).leave(LEFT)).toBe(false);
 });

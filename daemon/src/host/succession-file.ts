@@ -1,11 +1,13 @@
 // The file in the run directory through which a new daemon goes on where the last one has ended. It is written with every status message, so it belongs
 // on a file system in memory, as /run is.
 import { createHash } from "node:crypto";
-import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ClusterModel, Succession } from "@systole/core";
 import { writtenName } from "@systole/core/ports";
 import { guardTime } from "../config/address-safety.js";
+
+type Left = NonNullable<Parameters<Succession["leave"]>[0]>;
 
 interface Kept {
   /** Monotonic times can be compared only until the machine is booted again. */
@@ -16,12 +18,19 @@ interface Kept {
   readonly left: unknown;
 }
 
+/** A write that stays within one page is carried out completely or not at all, even if the daemon is killed. */
+const PAGE_BYTES = 4096;
+/** Room in the head of the file for numbers that get longer. */
+const SLACK_BYTES = 256;
+
 export class SuccessionFile implements Succession {
   readonly withinMs: number;
   private readonly path: string;
   private readonly boot = bootId();
   private groups: string;
   private isThere = true;
+  /** What the file has after its head, and the length of that head with its padding. */
+  private written: { readonly policy: unknown; readonly headBytes: number } | undefined;
 
   constructor(directory: string, model: ClusterModel) {
     this.path = join(directory, "successor.json");
@@ -41,7 +50,7 @@ export class SuccessionFile implements Succession {
     return agoMs < 0 ? undefined : { left: kept.left, agoMs };
   }
 
-  leave(left: unknown): boolean {
+  leave(left: Left | undefined): boolean {
     try {
       if (left === undefined) this.remove();
       else this.write(left);
@@ -52,13 +61,22 @@ export class SuccessionFile implements Succession {
     }
   }
 
-  private write(left: unknown): void {
-    const { boot, groups } = this;
+  /** The part of the policy grows with the groups, and comes last. While it stays the same, only the head of the file is overwritten. */
+  private write({ policy, ...left }: Left): void {
+    const { boot, groups, path, written } = this;
     if (boot === "") throw new Error("this system has no boot id");
     const kept: Kept = { boot, atMs: monotonicMs(), groups, left };
+    const head = Buffer.from(JSON.stringify(kept).slice(0, -"}}".length));
+    const padded = (bytes: number): Buffer => Buffer.concat([head, Buffer.alloc(bytes - head.length, " ")]);
+    const fits = written !== undefined && head.length <= written.headBytes && written.headBytes <= PAGE_BYTES;
+    if (fits && written.policy === policy && existsSync(path))
+      return writeFileSync(path, padded(written.headBytes), { flag: "r+" });
+    const headBytes = head.length + SLACK_BYTES;
+    const tail = Buffer.from(`,"policy":${JSON.stringify(policy)}}}`);
     // A daemon that is killed must not leave half a file.
-    writeFileSync(`${this.path}.new`, JSON.stringify(kept), { mode: 0o600 });
-    renameSync(`${this.path}.new`, this.path);
+    writeFileSync(`${path}.new`, Buffer.concat([padded(headBytes), tail]), { mode: 0o600 });
+    renameSync(`${path}.new`, path);
+    this.written = { policy, headBytes };
     this.isThere = true;
   }
 

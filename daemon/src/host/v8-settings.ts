@@ -7,8 +7,11 @@ const BUILT_IN = ["assert", "cluster", "crypto", "dns", "fs/promises", "perf_hoo
 const IDLE = "--semi-space-growth-factor=1 --max-optimized-bytecode-size=0";
 /** V8's defaults. With a small heap, a daemon that starts 250 groups spends a third of its time collecting garbage. */
 const BUSY = "--semi-space-growth-factor=2 --max-optimized-bytecode-size=61440";
-/** V8's other threads have ordinary priority. On a busy machine the daemon would wait for them in every collection. */
-const COLLECT_ALONE = "--no-parallel-scavenge";
+/**
+ * The daemon must not wait for V8's other threads, which have no real-time priority. It would do so in every collection of young objects, and the
+ * task that marks old objects would wait for them in a busy loop, which keeps them from that processor. Without the task, allocations drive the marking.
+ */
+const COLLECT_ALONE = "--no-parallel-scavenge --no-incremental-marking-task";
 
 /** The daemon is busy if it has worked for this share of an interval. */
 const BUSY_SHARE = 0.15;

@@ -7,8 +7,8 @@ export const JOURNAL_LIMITS = {
   fileBytes: 2 * 1024 * 1024,
   /** Files, the current one included. */
   files: 5,
-  /** A longer entry is kept without its fields. */
-  entryBytes: 32 * 1024,
+  /** A longer entry is kept without its fields. One names all groups and their resources. */
+  entryBytes: 256 * 1024,
   /** What may wait for a slow disk; beyond it entries are dropped and counted. */
   waitingBytes: 1024 * 1024,
   /** Entries of one name in ten seconds. */

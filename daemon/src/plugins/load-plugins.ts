@@ -77,10 +77,24 @@ export interface LoadedPlugins {
   readonly problems: readonly string[];
 }
 
-/** Loads every plugin of the model. Never rejects: faults of a plugin are returned as problems. */
-export async function loadPlugins(model: ClusterModel): Promise<LoadedPlugins> {
+/** Plugins that were loaded before, by their origin. */
+export type KnownPlugins = Map<string, LoadedPlugin>;
+
+/**
+ * Loads every plugin of the model. Never rejects: faults of a plugin are returned as problems. A running daemon passes `known`, because finding a
+ * package blocks it while the disk hangs.
+ */
+export async function loadPlugins(
+  model: ClusterModel,
+  known: KnownPlugins = new Map(),
+): Promise<LoadedPlugins> {
   const results = [];
-  for (const use of model.plugins) results.push({ use, result: await loadPlugin(use) });
+  for (const use of model.plugins) {
+    const origin = JSON.stringify([use.use, use.from?.specifier, use.from?.directory]);
+    const result = known.get(origin) ?? (await loadPlugin(use));
+    if ("plugin" in result) known.set(origin, result);
+    results.push({ use, result });
+  }
   return {
     loaded: results.flatMap(({ result }) => ("plugin" in result ? [result] : [])),
     problems: results.flatMap(({ result }) => ("problem" in result ? [result.problem] : [])),

@@ -63,22 +63,22 @@ it("treats files as equal if they differ only in comments, formatting or keys", 
   expect(isAgreedAlike(AGREED, `${AGREED}groups: [`)).toBe(false);
 });
 
-it("replaces a file atomically, and keeps the former text; if the file is new already, the text that the daemon used", () => {
+it("replaces a file atomically, and keeps the former text; if the file is new already, the text that the daemon used", async () => {
   const directory = mkdtempSync(join(tmpdir(), "systole-replace-"));
   const path = join(directory, "systole.yaml");
   const former = (): string => readFileSync(`${path}.former`, "utf8");
   try {
     writeFileSync(path, "one\n", { mode: 0o600 });
-    expect(replaceConfiguration(path, "two\n", "one\n")).toBe(`${path}.former`);
+    expect(await replaceConfiguration(path, "two\n", "one\n")).toBe(`${path}.former`);
     expect([readFileSync(path, "utf8"), former(), statSync(path).mode & 0o777]).toEqual([
       "two\n",
       "one\n",
       0o600,
     ]);
     writeFileSync(path, "three\n");
-    replaceConfiguration(path, "three\n", "two\n");
+    await replaceConfiguration(path, "three\n", "two\n");
     expect([readFileSync(path, "utf8"), former()]).toEqual(["three\n", "two\n"]);
-    expect(replaceConfiguration(path, "three\n", "three\n")).toBeUndefined();
+    expect(await replaceConfiguration(path, "three\n", "three\n")).toBeUndefined();
     expect(readdirSync(directory)).toHaveLength(2);
   } finally {
     rmSync(directory, { recursive: true });

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { pluginsWithNewCode } from "./running-configuration.js";
+import { pluginsWithNewCode } from "./changed-code.js";
 
 let root: string;
 beforeEach(() => (root = mkdtempSync(join(tmpdir(), "systole-code-"))));

@@ -38,6 +38,8 @@ export interface ExamineRequest {
   readonly nodes?: ListedNodes;
   /** This node took part in the check: `running` was the agreed configuration until now. */
   readonly wasAsked?: boolean;
+  /** When the daemon started, by the wall clock. Absent: it looks for new code of its plugins itself. */
+  readonly startedAtMs?: number;
 }
 
 /** Keys, which the daemon takes over even when other parts of the configuration have errors. */

@@ -14,7 +14,7 @@ import { SystoleError, type GroupMember, type GroupSpec, type PlacementRules } f
 import type { Terminal } from "../commands/terminal.js";
 import { ConfigFile, readConfigFile } from "../config/config-file.js";
 import { thisMachine, type Machine } from "../config/local-machine.js";
-import { hasErrors, Problems, type Parsed, type Problem } from "../config/problem.js";
+import { hasErrors, Problems, WHOLE_FILE, type Parsed, type Problem } from "../config/problem.js";
 import {
   isGood,
   isWhole,
@@ -28,6 +28,7 @@ import { keysOf, readAuthKeys, type UsableKeys } from "../config/signing-keys.js
 import type { SystoleFile } from "../config/systole-yaml/parse-systole-yaml.js";
 import { EXIT_CODES } from "../exit-codes.js";
 import { refusals, unfitResources } from "../plugins/plugin-problems.js";
+import { pluginsWithNewCode } from "./changed-code.js";
 import {
   needsRestart,
   runningBy,
@@ -44,6 +45,18 @@ import { agreedPath } from "./running-configuration.js";
 const AGENTS_MS = 10_000;
 
 export async function examine(request: ExamineRequest, machine?: Machine): Promise<Examined> {
+  const files = await examineFiles(request, machine);
+  const found = new Problems(files.settingsPath);
+  for (const name of pluginsWithNewCode(request.running.model.plugins, request.startedAtMs ?? Infinity))
+    found.warning(
+      WHOLE_FILE,
+      "plugin.code-changed",
+      `the plugin ${name} has new code, which the daemon only loads when it starts; restart the daemon`,
+    );
+  return { ...files, problems: [...files.problems, ...found.found] };
+}
+
+async function examineFiles(request: ExamineRequest, machine: Machine | undefined): Promise<Examined> {
   const { options, running, systoleYaml, isForAll, wasAsked, nodes } = request;
   const { systoleYamlText: own = "" } = running;
   if (nodes !== undefined) {

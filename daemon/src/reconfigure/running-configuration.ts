@@ -1,22 +1,11 @@
 // The configuration that this daemon uses, and its replacement while the daemon runs: completely, or not at all.
-import {
-  closeSync,
-  fsyncSync,
-  openSync,
-  readdirSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
+import { open, readFile, rename, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import type { ClusterModel, PluginUse } from "@systole/core";
+import type { ClusterModel } from "@systole/core";
 import type { Logger } from "@systole/core/ports";
-import { readConfigFile, type GivenFile } from "../config/config-file.js";
-import { errorsAmong, Problems, sentenceOf, WHOLE_FILE, type Problem } from "../config/problem.js";
+import { decode, type GivenFile } from "../config/config-file.js";
+import { errorsAmong, sentenceOf, type Problem } from "../config/problem.js";
 import type { Answer, ClusterHandle } from "../control/cluster-handle.js";
-import { builtInPlugin } from "../plugins/load-plugins.js";
-import { locatePlugin } from "../plugins/locate-plugin.js";
 import {
   changesSomething,
   continued,
@@ -62,21 +51,14 @@ export class RunningConfiguration {
   }
 
   /** Examines the files of this node, with another systole.yaml if one is given. Changes nothing. */
-  async consider(
+  consider(
     systoleYaml?: GivenFile,
     how: Pick<ExamineRequest, "isForAll" | "wasAsked" | "nodes"> = {},
   ): Promise<Examined> {
     const { running, init } = this;
     const given = systoleYaml === undefined ? {} : { systoleYaml };
-    const examined = await init.examine({ options: init.options, running, ...how, ...given });
-    const found = new Problems(examined.settingsPath);
-    for (const name of pluginsWithNewCode(running.model.plugins))
-      found.warning(
-        WHOLE_FILE,
-        "plugin.code-changed",
-        `the plugin ${name} has new code, which the daemon only loads when it starts; restart the daemon`,
-      );
-    return { ...examined, problems: [...examined.problems, ...found.found] };
+    const startedAtMs = performance.timeOrigin;
+    return init.examine({ options: init.options, running, startedAtMs, ...how, ...given });
   }
 
   /** Applies the configuration in the files, completely or not at all. Never rejects. `first` is called before, with the examined configuration. */
@@ -99,7 +81,7 @@ export class RunningConfiguration {
       const examined = await this.consider(this.fileWith(text), { isForAll: true, wasAsked });
       const answer = await this.goOn(handle, examined, text);
       if (!answer.ok) return answer;
-      this.write(text, changesSomething(examined.change) ? examined.file : undefined, before);
+      await this.write(text, changesSomething(examined.change) ? examined.file : undefined, before);
       if (examined.hasUnagreed === true) this.tellUnagreed();
       return answer;
     });
@@ -147,13 +129,13 @@ export class RunningConfiguration {
   }
 
   /** Logs a failure to write only as a warning, because the cluster record has the text too. */
-  private write(agreed: string, file: string | undefined, before: string): void {
+  private async write(agreed: string, file: string | undefined, before: string): Promise<void> {
     const { log } = this.init;
     const { path } = this;
     try {
-      const former = file === undefined ? undefined : replaceConfiguration(path, file, before);
+      const former = file === undefined ? undefined : await replaceConfiguration(path, file, before);
       if (former !== undefined) log.info("daemon.configuration.written", { path, former });
-      writeWhole(agreedPath(path), agreed);
+      await writeWhole(agreedPath(path), agreed);
     } catch (error) {
       log.warn("daemon.configuration.not-written", { path, error });
     }
@@ -195,15 +177,19 @@ function summaryOf(changes: readonly GroupChange[]): string {
  * file already has the new text, because an operator has edited it. Returns the path of the saved text, or undefined if nothing has changed. Throws
  * errors of the file system.
  */
-export function replaceConfiguration(path: string, text: string, before: string): string | undefined {
-  const there = readConfigFile(path);
-  const found = there.ok ? there.text : "";
+export async function replaceConfiguration(
+  path: string,
+  text: string,
+  before: string,
+): Promise<string | undefined> {
+  const there = await stat(path).catch(() => undefined);
+  const found = there?.isFile() === true ? decode(await readFile(path)).text : "";
   const former = found === text ? before : found;
   if (former === text) return undefined;
   const aside = `${path}.former`;
-  const mode = there.ok ? statSync(path).mode & 0o777 : 0o644;
-  if (former !== "") writeWhole(aside, former, mode);
-  if (found !== text) writeWhole(path, text, mode);
+  const mode = (there?.mode ?? 0o644) & 0o777;
+  if (former !== "") await writeWhole(aside, former, mode);
+  if (found !== text) await writeWhole(path, text, mode);
   return aside;
 }
 
@@ -213,55 +199,16 @@ export function agreedPath(path: string): string {
 }
 
 /** Writes to another file and renames it, so that readers find either the old text or the new one. */
-function writeWhole(path: string, text: string, mode = 0o644): void {
+async function writeWhole(path: string, text: string, mode = 0o644): Promise<void> {
   const fresh = `${path}.new`;
   // It exists if a daemon has ended while it was writing.
-  rmSync(fresh, { force: true });
-  const descriptor = openSync(fresh, "wx", mode);
+  await rm(fresh, { force: true });
+  const file = await open(fresh, "wx", mode);
   try {
-    writeFileSync(descriptor, text);
-    fsyncSync(descriptor);
+    await file.writeFile(text);
+    await file.sync();
   } finally {
-    closeSync(descriptor);
+    await file.close();
   }
-  renameSync(fresh, path);
-}
-
-/** Maximum number of files that are checked in one package. */
-const MAX_FILES = 2000;
-
-/** Returns the plugins whose code has changed since `sinceMs`, a time of the wall clock. Default: since this process has started. */
-export function pluginsWithNewCode(
-  plugins: readonly PluginUse[],
-  sinceMs: number = performance.timeOrigin,
-): readonly string[] {
-  return plugins.flatMap(({ from }) => {
-    if (from === undefined || builtInPlugin(from.specifier) !== undefined) return [];
-    const located = locatePlugin(from);
-    return located.ok && changedSince(located.directory, sinceMs) ? [from.specifier] : [];
-  });
-}
-
-/** Compares ctime, because an installation may keep the modification time of a file. */
-function changedSince(directory: string, sinceMs: number): boolean {
-  const waiting = [directory];
-  let looked = 0;
-  for (let next = waiting.pop(); next !== undefined && looked < MAX_FILES; next = waiting.pop()) {
-    for (const entry of entriesOf(next)) {
-      const path = join(next, entry.name);
-      if (entry.isDirectory() && entry.name !== "node_modules") waiting.push(path);
-      if (!/^package\.json$|\.[cm]?js$/.test(entry.name)) continue;
-      looked += 1;
-      if ((statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? 0) > sinceMs) return true;
-    }
-  }
-  return false;
-}
-
-function entriesOf(directory: string) {
-  try {
-    return readdirSync(directory, { withFileTypes: true });
-  } catch {
-    return [];
-  }
+  await rename(fresh, path);
 }

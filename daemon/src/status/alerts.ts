@@ -300,8 +300,8 @@ function namesText(names: readonly string[], most = 5): string {
 
 /** Groups that are served, but have a failed resource or have failed on other nodes. */
 function failureAlerts({ groups }: Situation): readonly Alert[] {
-  const isServed = ({ key, copyOf = key }: Group): boolean =>
-    groups.some((one) => (one.copyOf ?? one.key) === copyOf && one.state === "started");
+  const served = new Set(groups.flatMap(({ key, copyOf = key, state }) => (state === "started" ? [copyOf] : [])));
+  const isServed = ({ key, copyOf = key }: Group): boolean => served.has(copyOf);
   return groups.filter(isServed).flatMap((group) => {
     const { key, failures = [], owner, state, why, resources } = group;
     const advice = `remove the cause, then run \`systole cleanup ${group.copyOf ?? key}\``;

@@ -12,7 +12,7 @@ export interface LockParts {
   /** Whether a worker process runs on this node. */
   readonly isWorking: () => Promise<boolean>;
   /** Why this node does not accept the job from that node. Undefined: it does. */
-  readonly refusal: (job: Job, from: string) => string | undefined;
+  readonly refusal: (job: Job, from: string) => Promise<string | undefined> | string | undefined;
 }
 
 export class JobLock {
@@ -51,7 +51,7 @@ export class JobLock {
 
   private async reserve(job: Job, from: string): Promise<string | undefined> {
     const { parts, reserved } = this;
-    const refusal = parts.refusal(job, from);
+    const refusal = await parts.refusal(job, from);
     if (refusal !== undefined) throw new Error(refusal);
     if (this.job !== undefined && !hasEnded(this.job)) return busyText(this.job);
     if (reserved !== undefined && parts.nowMs() < reserved.untilMs) return busyText(reserved.job);

@@ -1,6 +1,5 @@
 // The daemon's part in updates and drills: it keeps the job, starts a worker when it is this node's turn, and stops a job that makes no progress.
-import { existsSync } from "node:fs";
-import { readFile, writeFile } from "node:fs/promises";
+import { readFile, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { FileStore } from "@systole/core/node";
 import * as v from "valibot";
@@ -41,15 +40,15 @@ export const keeperOf = oncePerDaemon(async (context) => {
  * A command of a peer runs as root. With `policy: placement` the shared key already allows that, through `systole apply`. The key in heartbeat's
  * authkeys never did, and is often weak, so there root must allow it.
  */
-function commandRefusal(
+async function commandRefusal(
   { order }: Job,
   from: string,
   { model, isSealed, directories }: DaemonContext,
-): string | undefined {
+): Promise<string | undefined> {
   const { self, placement } = model();
   if (order.kind !== "update" || !order.nodes.includes(self) || from === self) return undefined;
   const permission = join(directories.ha, "allow-updates");
-  if (placement !== undefined || isSealed() || existsSync(permission)) return undefined;
+  if (placement !== undefined || isSealed() || (await stat(permission).catch(() => undefined)) !== undefined) return undefined;
   return `it runs no commands for other nodes. If the cluster's key is long and secret, allow it with \`touch ${permission}\` on each node; or use --local on each`;
 }
 

@@ -1,7 +1,16 @@
 // Reads and writes the directory of key files: `node.key` with this node's secret key, `NAME.pub` for each node, and `revoked`. A line of a key file
 // has the word `x25519` and the key in base64; anything after that is a comment. Files that other users could read or replace are refused.
-import { closeSync, constants, fstatSync, lstatSync, openSync, readdirSync, readFileSync } from "node:fs";
-import { mkdir, open, rename, rm } from "node:fs/promises";
+import {
+  closeSync,
+  constants,
+  fstatSync,
+  lstatSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  type Stats,
+} from "node:fs";
+import { lstat, mkdir, open, readdir, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { SystoleError } from "@systole/sdk";
 import { MAX_KEY_FILE_BYTES, MAX_NODE_KEYS, MAX_PEERS, MAX_REVOKED } from "./sealed-limits.js";
@@ -39,19 +48,35 @@ export class KeyDirectory {
     return { own: this.readSecret(), ...this.readPublic() };
   }
 
+  /** As `read`, for a running daemon, which must not wait for the disk. */
+  async load(): Promise<NodeKeys> {
+    const own = this.#secretIn(await loadOptional(this.secretPath, SHARED));
+    this.#judgeDirectory(await lstat(this.path).catch(() => undefined));
+    const texts = new Map<string, string | undefined>();
+    for (const name of (await readdir(this.path)).filter(isPublicFile))
+      texts.set(name, await loadOptional(join(this.path, name), WRITABLE_BY_OTHERS));
+    return { own, ...this.#publicIn(texts) };
+  }
+
   /** As `read`, but without the secret key. */
   readPublic(): Pick<NodeKeys, "nodes" | "revoked"> {
-    this.#judgeDirectory();
-    const revokedText = readOptional(join(this.path, REVOKED_FILE), WRITABLE_BY_OTHERS);
+    this.#judgeDirectory(lstatSync(this.path, { throwIfNoEntry: false }));
+    const names = readdirSync(this.path).filter(isPublicFile);
+    return this.#publicIn(
+      new Map(names.map((name) => [name, readOptional(join(this.path, name), WRITABLE_BY_OTHERS)])),
+    );
+  }
+
+  /** `texts`: by the name of the file. */
+  #publicIn(texts: ReadonlyMap<string, string | undefined>): Pick<NodeKeys, "nodes" | "revoked"> {
+    const revokedText = texts.get(REVOKED_FILE);
     const revoked = revokedText === undefined ? [] : parseRevoked(revokedText, join(this.path, REVOKED_FILE));
     const isRevoked = ({ id }: PublicKey) => revoked.some(({ key }) => key.id === id);
-    const names = readdirSync(this.path)
-      .filter((name) => name.endsWith(PUBLIC_SUFFIX))
-      .map((name) => name.slice(0, -PUBLIC_SUFFIX.length));
     const nodes = new Map<string, readonly PublicKey[]>();
-    for (const name of names.filter(isNodeName)) {
-      const path = this.#publicPath(name);
-      const keys = parsePublicKeys(readOptional(path, WRITABLE_BY_OTHERS) ?? "", path);
+    for (const [file, text = ""] of texts) {
+      if (file === REVOKED_FILE) continue;
+      const name = file.slice(0, -PUBLIC_SUFFIX.length);
+      const keys = parsePublicKeys(text, this.#publicPath(name));
       const usable = keys.filter((key) => !isRevoked(key));
       if (usable.length > 0) nodes.set(name, usable);
     }
@@ -63,7 +88,10 @@ export class KeyDirectory {
   }
 
   readSecret(): readonly SecretKey[] {
-    const text = readOptional(this.secretPath, SHARED);
+    return this.#secretIn(readOptional(this.secretPath, SHARED));
+  }
+
+  #secretIn(text: string | undefined): readonly SecretKey[] {
     if (text !== undefined) return parseSecretKeys(text, this.secretPath);
     const message = `this node has no secret key at ${this.secretPath}; create one with \`systole keys new\``;
     throw new SystoleError("KEYS_INVALID", message);
@@ -100,8 +128,7 @@ export class KeyDirectory {
     return join(this.path, `${node}${PUBLIC_SUFFIX}`);
   }
 
-  #judgeDirectory(): void {
-    const found = lstatSync(this.path, { throwIfNoEntry: false });
+  #judgeDirectory(found: Stats | undefined): void {
     if (found === undefined)
       throw new SystoleError(
         "KEYS_INVALID",
@@ -135,27 +162,56 @@ export class KeyDirectory {
   }
 }
 
+function isPublicFile(name: string): boolean {
+  return (
+    name === REVOKED_FILE ||
+    (name.endsWith(PUBLIC_SUFFIX) && isNodeName(name.slice(0, -PUBLIC_SUFFIX.length)))
+  );
+}
+
+const READ_FLAGS = constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW;
+
 /** Returns undefined if the file does not exist. `forbidden` are the permission bits that the file must not have. */
 function readOptional(path: string, forbidden: number): string | undefined {
   let descriptor: number;
   try {
-    descriptor = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW);
+    descriptor = openSync(path, READ_FLAGS);
   } catch (cause) {
-    const code = cause instanceof Error && "code" in cause ? cause.code : undefined;
-    if (code === "ENOENT") return undefined;
-    if (code === "ELOOP") throw unsafe(path, "is a symbolic link", "replace it with the file itself");
-    throw new SystoleError("KEYS_INVALID", `the key file ${path} cannot be read: ${String(code)}`, { cause });
+    return missing(path, cause);
   }
   try {
-    const found = fstatSync(descriptor);
-    if (!found.isFile()) throw unsafe(path, "is not a regular file", "delete it");
-    judge(path, found, forbidden);
-    if (found.size > MAX_KEY_FILE_BYTES)
-      throw new SystoleError("KEYS_INVALID", `${path} is larger than ${MAX_KEY_FILE_BYTES} bytes`);
+    judgeFile(path, fstatSync(descriptor), forbidden);
     return readFileSync(descriptor, "utf8");
   } finally {
     closeSync(descriptor);
   }
+}
+
+/** As `readOptional`, without blocking. */
+async function loadOptional(path: string, forbidden: number): Promise<string | undefined> {
+  const file = await open(path, READ_FLAGS).catch((cause: unknown) => missing(path, cause));
+  if (file === undefined) return undefined;
+  try {
+    judgeFile(path, await file.stat(), forbidden);
+    return await file.readFile("utf8");
+  } finally {
+    await file.close();
+  }
+}
+
+/** Throws unless the file could not be opened because it does not exist. */
+function missing(path: string, cause: unknown): undefined {
+  const code = cause instanceof Error && "code" in cause ? cause.code : undefined;
+  if (code === "ENOENT") return undefined;
+  if (code === "ELOOP") throw unsafe(path, "is a symbolic link", "replace it with the file itself");
+  throw new SystoleError("KEYS_INVALID", `the key file ${path} cannot be read: ${String(code)}`, { cause });
+}
+
+function judgeFile(path: string, found: Stats, forbidden: number): void {
+  if (!found.isFile()) throw unsafe(path, "is not a regular file", "delete it");
+  judge(path, found, forbidden);
+  if (found.size > MAX_KEY_FILE_BYTES)
+    throw new SystoleError("KEYS_INVALID", `${path} is larger than ${MAX_KEY_FILE_BYTES} bytes`);
 }
 
 function judge(

@@ -115,7 +115,7 @@ export class SealedFrames implements Sealer, Startable {
   }
 
   async #begin(): Promise<void> {
-    this.#read();
+    await this.#read();
     const { self, own } = this.#ring;
     const publicKeys = own.map((key) => key.public);
     const written = this.#ring.keysOf(self).map(({ id }) => id);
@@ -297,9 +297,11 @@ export class SealedFrames implements Sealer, Startable {
     return record;
   }
 
-  #read(): void {
-    const { own, nodes, revoked } = this.#directory.read();
+  async #read(): Promise<void> {
     const before = this.#ring;
+    const { own, nodes, revoked } = await this.#directory.load();
+    // A key was rotated or learned meanwhile.
+    if (this.#ring !== before) return this.#read();
     this.#use(new KeyRing(before.self, own, nodes, revoked));
     for (const node of before.peers) if (this.#ring.keysOf(node).length === 0) this.#records.delete(node);
   }
