@@ -77,6 +77,8 @@ describe.skipIf(!canMakeHosts)("claims of other hosts", () => {
   it.each([VIP, VIP6])("reports a probe for $address", async (vip) => {
     await network.addresses.add(vip);
     listen(vip);
+    // This host's own probe must be over, or the other one would give up before it asks.
+    await new Promise((resolve) => setTimeout(resolve, 50));
     // A host does duplicate address detection before it uses an IPv6 address. For IPv4 a program sends the probe.
     if (vip === VIP6) hosts.ip(`-n ${hosts.right} address add ${vip.address}/64 dev peer0`);
     else hosts.runOnRight(`arping -D -q -c 1 -w 1 -I peer0 ${vip.address}`, "whatever it finds");

@@ -27,6 +27,20 @@ export function ratioOf(own: Figures | undefined, other: Figures | undefined): n
   return Math.round((other.median / own.median) * 100) / 100;
 }
 
+/** Rows as lines, with each column as wide as its widest cell. */
+export function alignColumns(rows: readonly (readonly string[])[]): string {
+  const widths = (rows[0] ?? []).map((_, column) =>
+    Math.max(...rows.map((row) => (row[column] ?? "").length)),
+  );
+  const lines = rows.map((row) =>
+    row
+      .map((text, column) => text.padEnd(widths[column] ?? 0))
+      .join("  ")
+      .trimEnd(),
+  );
+  return lines.join("\n");
+}
+
 export interface BenchOptions {
   readonly json: boolean;
   readonly runs: number;
@@ -35,10 +49,15 @@ export interface BenchOptions {
   /** Only for `bench:failover`. */
   readonly service: "nginx" | "haproxy";
   readonly nodes: 2 | 3;
+  /** Only for `bench:failover`: the numbers of addresses to measure, whether each is a group, and whether they are of IPv6. */
+  readonly addresses: readonly number[];
+  readonly asGroups: boolean;
+  readonly ipv6: boolean;
   /** Systole is the first. */
   readonly implementations: readonly Implementation[];
 }
 
+const MAX_ADDRESSES = 10_000;
 const OTHERS: readonly Implementation[] = ["heartbeat", "keepalived"];
 
 /** Throws TypeError with a sentence for a bad option. */
@@ -48,17 +67,24 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions {
     options: {
       json: { type: "boolean", default: false },
       runs: { type: "string", default: "3" },
-      against: { type: "string", default: "" },
+      against: { type: "string" },
       only: { type: "string", default: "" },
       fast: { type: "boolean", default: false },
       service: { type: "string", default: "nginx" },
       nodes: { type: "string", default: "2" },
+      addresses: { type: "string" },
+      groups: { type: "boolean", default: false },
+      ipv6: { type: "boolean", default: false },
     },
   });
   const runs = Number(values.runs);
   if (!Number.isInteger(runs) || runs < 1 || runs > 100)
     throw new TypeError("--runs takes a number from 1 to 100");
-  const { json, fast, only, against, service } = values;
+  const addresses = values.addresses?.split(",").map(Number) ?? [];
+  if (addresses.some((count) => !Number.isInteger(count) || count < 1 || count > MAX_ADDRESSES))
+    throw new TypeError(`--addresses takes numbers from 1 to ${String(MAX_ADDRESSES)}, such as 1,100,1000`);
+  const isMany = addresses.length > 0;
+  const { json, fast, only, against = isMany ? "keepalived" : "", service, groups: asGroups, ipv6 } = values;
   const nodes = Number(values.nodes);
   if (service !== "nginx" && service !== "haproxy") throw new TypeError("--service takes nginx or haproxy");
   if (nodes !== 2 && nodes !== 3) throw new TypeError("--nodes takes 2 or 3");
@@ -66,7 +92,10 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions {
     only === "" ? (["systole", ...namesIn(against, OTHERS)] as const) : namesIn(only, ["systole", ...OTHERS]);
   if ((service !== "nginx" || nodes !== 2) && (fast || implementations.includes("heartbeat")))
     throw new TypeError("--fast and heartbeat are measured only with nginx on two nodes");
-  return { json, fast, service, nodes, runs, implementations };
+  if (isMany && (fast || service !== "nginx" || nodes !== 2 || implementations.includes("heartbeat")))
+    throw new TypeError("--addresses is measured without --fast, --service, --nodes and heartbeat");
+  if (!isMany && (asGroups || ipv6)) throw new TypeError("--groups and --ipv6 need --addresses");
+  return { json, fast, service, nodes, runs, addresses, asGroups, ipv6, implementations };
 }
 
 function namesIn(list: string, allowed: readonly Implementation[]): Implementation[] {

@@ -4,6 +4,7 @@
 // Usage: node failover.js [--json] [--runs N] [--against heartbeat,keepalived] [--only NAME,...] [--fast] [--service nginx|haproxy] [--nodes 2|3]
 //        --fast: deadtime 100 ms, and nginx runs on both nodes, as the preset `fast` recommends
 //        --nodes 3: Systole has placement rules and a majority, as `systole init` writes them
+//        --addresses N,... [--groups] [--ipv6]: instead, so many addresses beside keepalived, in one group or each in its own (failover-addresses.ts)
 import { cpus, release } from "node:os";
 import { holdsAddress } from "../lab/address-holders.js";
 import { startBackEnd } from "../lab/haproxy.js";
@@ -25,7 +26,15 @@ import {
   waitFor,
 } from "../lab/index.js";
 import { labOptions } from "./failover-clusters.js";
-import { figuresOf, parseBenchOptions, ratioOf, type BenchOptions, type Figures } from "./comparison.js";
+import { benchAddresses } from "./failover-addresses.js";
+import {
+  alignColumns,
+  figuresOf,
+  parseBenchOptions,
+  ratioOf,
+  type BenchOptions,
+  type Figures,
+} from "./comparison.js";
 
 /** ICMP is the last, because keepalived ignores it, and nothing is measured after an act that went wrong. */
 const MEASURED: readonly Act[] = [
@@ -146,16 +155,7 @@ function tableOf(report: FailoverReport, implementations: readonly Implementatio
       ...implementations.flatMap((name) => cells(id, by[name])),
     ]),
   ];
-  const widths = (rows[0] ?? []).map((_, column) =>
-    Math.max(...rows.map((row) => (row[column] ?? "").length)),
-  );
-  const lines = rows.map((row) =>
-    row
-      .map((text, column) => text.padEnd(widths[column] ?? 0))
-      .join("  ")
-      .trimEnd(),
-  );
-  return `${lines.join("\n")}
+  return `${alignColumns(rows)}
 Medians (gap: min-max) of ${String(report.runs)}. gap: longest time between two good answers; lost: requests without an answer, of 200 a second;
 cut: how often a lasting connection was cut, of two: a download, and one with a request every 10 ms.
 `;
@@ -173,6 +173,7 @@ const RUN_LIMIT_MS = 240_000;
 
 async function main(): Promise<void> {
   const options = parseBenchOptions(process.argv.slice(2));
+  if (options.addresses.length > 0) return void process.stdout.write(await benchAddresses(options));
   const measurements: Measurement[] = [];
   for (let run = 1; run <= options.runs; run += 1) {
     for (const implementation of options.implementations) {

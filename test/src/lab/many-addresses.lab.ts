@@ -1,0 +1,98 @@
+// Two real daemons with a thousand addresses. The work for them must cost no sign of life, no lease and no connection.
+import { expect, it, onTestFinished } from "vitest";
+import { sendSignal } from "./host.js";
+import { describeInLab } from "./in-lab.js";
+import { ManyAddresses, type ManyAddressesOptions } from "./many-addresses.js";
+import { pause, waitFor } from "./wait.js";
+
+const TROUBLE =
+  /address\.(?:lapsed|forfeited|put-back|given-up|keep-failed|not-handed-over|rules-(?:lost|unprotected)|contested)|guard\.(?:removed|stands-still)|events-lost|to=dead/gu;
+const SLOW = { timeout: 300_000 };
+
+async function started(options: Omit<ManyAddressesOptions, "implementation">): Promise<ManyAddresses> {
+  const lab = await ManyAddresses.open({ implementation: "systole", ...options });
+  onTestFinished(async () => expect(await lab.hosts.close()).toEqual([]));
+  await lab.start();
+  return lab;
+}
+
+const MIXED = { ipv4: 800, ipv6: 200, asGroups: false };
+
+describeInLab("a thousand addresses", () => {
+  it.each([
+    { as: "one group of both families", ...MIXED },
+    { as: "one group of IPv6", ipv4: 0, ipv6: 1000, asGroups: false },
+    { as: "a thousand groups", ...MIXED, asGroups: true },
+  ])(
+    "move as $as without a lost request or a cut connection, through a reload of the firewall",
+    SLOW,
+    async (options) => {
+      const lab = await started(options);
+      const rules = (name: "alpha" | "bravo"): Promise<string> =>
+        lab.node(name).host.must(["nft", "list", "tables"]);
+      const traffic = await lab.trafficDuring(async () => {
+        await lab.move();
+        await lab.untilAnswers("bravo");
+        for (const name of ["alpha", "bravo"] as const)
+          await lab.node(name).host.must(["nft", "flush", "ruleset"]);
+        await waitFor(
+          "both to restore their rules",
+          () => lab.logs(Infinity).match(/rules-restored/gu)?.length === 2,
+          {
+            timeoutMs: 30_000,
+            describe: () => lab.logs(),
+          },
+        );
+        await pause(1000);
+      });
+      expect(traffic).toMatchObject({ lost: 0, connections: 100, cut: 0 });
+      await lab.untilHolds("alpha", 0);
+      await expect.poll(() => rules("alpha"), { timeout: 30_000 }).toBe("");
+      expect(await lab.held("bravo")).toBe(1000);
+      expect(lab.logs(Infinity).match(TROUBLE)).toBeNull();
+      expect(lab.logs(Infinity).match(/ address\.\S+/gu)?.length).toBeLessThan(200);
+    },
+  );
+
+  it("all answer on the other node after the cable was pulled", SLOW, async () => {
+    const lab = await started(MIXED);
+    await lab.hosts.network.pullCable(lab.node("alpha").host);
+    await lab.untilAnswers("bravo");
+    // Longer than a lease.
+    await pause(8000);
+    expect(await lab.held("bravo")).toBe(1000);
+    expect(lab.node("bravo").logTail(Infinity).match(TROUBLE)).toEqual(["to=dead"]);
+  });
+
+  it("are removed by the guard of a frozen daemon before the other node adds one", SLOW, async () => {
+    const lab = await started(MIXED);
+    lab.node("alpha").freeze();
+    await expectNeverOnBoth(lab);
+  });
+
+  it("are removed by the kernel in time if the guard is killed too, up to 790 of IPv4", SLOW, async () => {
+    const lab = await started({ ipv4: 790, ipv6: 0, asGroups: false });
+    const alpha = lab.node("alpha");
+    alpha.freeze();
+    for (const { pid, program } of alpha.host.processes())
+      if (program === "systole-guard") sendSignal(pid, "SIGKILL");
+    await expectNeverOnBoth(lab);
+  });
+
+  it("are restored when another program removes them all", SLOW, async () => {
+    const lab = await started(MIXED);
+    const lines = lab.addresses.map(
+      (one) => `address del ${one}/${one.includes(":") ? "64" : "16"} dev eth0\n`,
+    );
+    await lab.node("alpha").host.must(["ip", "-batch", "-"], lines.join(""));
+    await lab.untilHolds("alpha", 1000);
+    await lab.untilAnswers("alpha");
+    expect(lab.logs(Infinity)).not.toMatch(/to=dead|given-up|forfeited/u);
+  });
+});
+
+async function expectNeverOnBoth(lab: ManyAddresses): Promise<void> {
+  await waitFor("bravo's first address", async () => (await lab.held("bravo")) > 0, { timeoutMs: 60_000 });
+  expect(await lab.held("alpha")).toBe(0);
+  await lab.untilAnswers("bravo");
+}
