@@ -300,7 +300,9 @@ function namesText(names: readonly string[], most = 5): string {
 
 /** Groups that are served, but have a failed resource or have failed on other nodes. */
 function failureAlerts({ groups }: Situation): readonly Alert[] {
-  const served = new Set(groups.flatMap(({ key, copyOf = key, state }) => (state === "started" ? [copyOf] : [])));
+  const served = new Set(
+    groups.flatMap(({ key, copyOf = key, state }) => (state === "started" ? [copyOf] : [])),
+  );
   const isServed = ({ key, copyOf = key }: Group): boolean => served.has(copyOf);
   return groups.filter(isServed).flatMap((group) => {
     const { key, failures = [], owner, state, why, resources } = group;

@@ -48,7 +48,8 @@ async function commandRefusal(
   const { self, placement } = model();
   if (order.kind !== "update" || !order.nodes.includes(self) || from === self) return undefined;
   const permission = join(directories.ha, "allow-updates");
-  if (placement !== undefined || isSealed() || (await stat(permission).catch(() => undefined)) !== undefined) return undefined;
+  if (placement !== undefined || isSealed() || (await stat(permission).catch(() => undefined)) !== undefined)
+    return undefined;
   return `it runs no commands for other nodes. If the cluster's key is long and secret, allow it with \`touch ${permission}\` on each node; or use --local on each`;
 }
 

@@ -135,8 +135,11 @@ interface IpText {
 export function canonicalAddress(text: string): IpText | undefined {
   const family = isIP(text);
   if ((family !== 4 && family !== 6) || text.includes("%")) return undefined;
-  const { address } = new SocketAddress({ address: text, family: family === 4 ? "ipv4" : "ipv6" });
-  return { address, family };
+  // An IPv4 address has only one valid spelling.
+  return {
+    address: family === 4 ? text : new SocketAddress({ address: text, family: "ipv6" }).address,
+    family,
+  };
 }
 
 /** The last address of an IPv4 network. Undefined for prefixes of 31 and 32 bits, which have no broadcast address. */
@@ -153,9 +156,16 @@ export function broadcastOf(address: string, prefixLength: number): string | und
 
 const PARAMETERS = ["ip", "cidr_netmask", "nic", "broadcast"];
 
+const parsed = new WeakMap<ResourceSpec, Parsed<WantedAddress>>();
+
 /** Reads the argument, and completes it with the parameters. `cidr_netmask` is a prefix length or a netmask. Never throws. */
 export function wantedAddress(resource: ResourceSpec): Parsed<WantedAddress> {
-  const { args, parameters } = resource;
+  const wanted = parsed.get(resource) ?? parseResource(resource);
+  parsed.set(resource, wanted);
+  return wanted;
+}
+
+function parseResource({ args, parameters }: ResourceSpec): Parsed<WantedAddress> {
   const unknown = Object.keys(parameters).find((name) => !PARAMETERS.includes(name));
   if (unknown !== undefined) {
     return {

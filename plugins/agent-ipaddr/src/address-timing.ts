@@ -80,7 +80,7 @@ export interface Lease {
 
 /**
  * The lease of each address on a host that has `counts` of them. For each renewal the kernel walks all addresses of the interface, so the cost of a
- * round grows with the square of their number. Rounds become rarer to keep it below half a percent of a processor: up to a quarter of the lease, and
+ * round grows with the square of their number. Rounds become rarer to keep it near a quarter of a percent of a processor: up to a quarter of the lease, and
  * beyond that only if `mayGrow`, with a lease that is longer by the same whole seconds.
  */
 export function leaseFor(
@@ -103,8 +103,8 @@ export function leaseFor(
 export const ADDRESS_LIMITS = {
   /** How often, at most, a lease is renewed during its lifetime. */
   renewalsPerLease: 10,
-  /** The time between two renewals of a thousand addresses of each family. They take the kernel 5 ms and 410 ms. */
-  roundOfThousandMs: { 4: 2000, 6: 100_000 },
+  /** The time between two renewals of a thousand addresses of each family. They take the kernel 5 to 10 ms, and 410 ms. */
+  roundOfThousandMs: { 4: 5000, 6: 150_000 },
   /** How often within `putBackWindowMs` an address is restored after another program has removed it. After that it is given up. */
   putBacks: 5,
   putBackWindowMs: 60_000,

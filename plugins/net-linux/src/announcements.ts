@@ -78,7 +78,7 @@ export class Announcements {
   begin(key: string, options: AnnounceOptions | undefined, sendOnce: () => Promise<void>): Promise<void> {
     this.cancel(key);
     return new Promise((resolve, reject) => {
-      const series = { key, sendOnce, pausesMs: pausesMs(options).values(), caller: { resolve, reject } };
+      const series = { key, sendOnce, pausesMs: pausesMs(options), caller: { resolve, reject } };
       this.#running.set(key, series);
       // The timer may wait for a slower queue.
       if (this.#first.due.size === 0) this.#stopTimer();
@@ -146,15 +146,11 @@ export class Announcements {
 }
 
 /** The pause before each announcement but the first. */
-function pausesMs({ repeat, intervalMs = QUICK_INTERVAL_MS }: AnnounceOptions = {}): readonly number[] {
+function* pausesMs({ repeat, intervalMs = QUICK_INTERVAL_MS }: AnnounceOptions = {}): Generator<number> {
   const quickMs = Math.max(intervalMs, MIN_INTERVAL_MS);
-  if (repeat !== undefined) {
-    return Array.from({ length: Math.min(Math.max(repeat, 1), MAX_REPEAT) - 1 }, () => quickMs);
-  }
-  const slowMs = Math.max(SLOW_INTERVAL_MS, quickMs);
-  return Array.from({ length: QUICK_REPEAT - 1 + SLOW_REPEAT }, (_, index) =>
-    index < QUICK_REPEAT - 1 ? quickMs : slowMs,
-  );
+  for (let sent = 1; sent < Math.min(repeat ?? QUICK_REPEAT, MAX_REPEAT); sent += 1) yield quickMs;
+  if (repeat !== undefined) return;
+  for (let sent = 0; sent < SLOW_REPEAT; sent += 1) yield Math.max(SLOW_INTERVAL_MS, quickMs);
 }
 
 export function announcementKey(spec: { readonly address: string; readonly interface: string }): string {

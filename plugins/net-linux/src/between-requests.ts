@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { IpFamily } from "@systole/sdk";
 import { groupBy, nextTurn } from "./batches.js";
-import { formatIp, type IpAddress } from "./ip-address.js";
+import { commonBits, formatIp, type IpAddress } from "./ip-address.js";
 import { AF_INET, AF_INET6, type Libc } from "./libc.js";
 import { decodeAttributes, encodeAttribute, type NetlinkMessage } from "./netlink-messages.js";
 import { Errno } from "./network-errors.js";
@@ -70,7 +70,6 @@ export function isBetweenRequests(
 /** A call of `end`. */
 interface Wait {
   readonly ip: IpAddress;
-  readonly address: string;
   readonly beganMs: number;
   readonly withinMs: number;
   readonly signal: AbortSignal;
@@ -93,10 +92,8 @@ export class BetweenRequests {
   /** As `AddressHandover.endBetweenRequests`. Throws `NETWORK_UNSUPPORTED` if the kernel does not list its sockets. */
   end(ip: IpAddress, withinMs: number, signal: AbortSignal): Promise<number> {
     return new Promise((resolve, reject) => {
-      const address = formatIp(ip.bytes);
       this.#waits.add({
         ip,
-        address,
         beganMs: performance.now(),
         withinMs,
         signal,
@@ -140,7 +137,7 @@ export class BetweenRequests {
     let tries = 0;
     this.#known = known;
     for (const wait of this.#waits) {
-      const sockets = byAddress.get(wait.address) ?? [];
+      const sockets = byAddress.get(wait.ip.text) ?? [];
       const share = (nowMs - wait.beganMs) / wait.withinMs;
       let isOver = sockets.length === 0 || !(share < 1) || wait.signal.aborted;
       for (const socket of isOver ? [] : sockets) {
@@ -223,12 +220,6 @@ function localAddressFilter(family: IpFamily, ips: readonly IpAddress[]): Buffer
   const operation = [INET_DIAG_BC_S_COND, length, length + 4, 0];
   const condition = [family === 4 ? AF_INET : AF_INET6, prefixLength, 0, 0, 0xff, 0xff, 0xff, 0xff];
   return Buffer.from([...operation, ...condition, ...bytes]);
-}
-
-/** How many leading bits are equal. */
-function commonBits(a: Buffer, b: Buffer): number {
-  const at = a.findIndex((byte, index) => byte !== b[index]);
-  return at < 0 ? a.length * 8 : at * 8 + Math.clz32((a[at] ?? 0) ^ (b[at] ?? 0)) - 24;
 }
 
 function decodeSocket({ body }: NetlinkMessage): DiagSocket | undefined {

@@ -7,13 +7,29 @@ import { addressFailed, interfaceNotFound } from "./network-errors.js";
 
 export interface IpAddress {
   readonly family: IpFamily;
-  /** 4 or 16 bytes in network order. */
+  /** 4 or 16 bytes in network order. Shared, and never changed. */
   readonly bytes: Buffer;
+  /** The canonical form. */
+  readonly text: string;
 }
+
+/** Each operation on an address parses it, so the results are kept. */
+const parsedIps = new Map<string, IpAddress>();
+const MAX_PARSED = 16_384;
 
 /** Undefined if `text` is not an address, or has a zone or a prefix length. */
 export function parseIp(text: string): IpAddress | undefined {
-  if (isIPv4(text)) return { family: 4, bytes: Buffer.from(text.split(".").map(Number)) };
+  const known = parsedIps.get(text);
+  const bytes = known === undefined ? bytesOf(text) : undefined;
+  if (bytes === undefined) return known;
+  if (parsedIps.size >= MAX_PARSED) parsedIps.clear();
+  const ip: IpAddress = { family: bytes.length === 4 ? 4 : 6, bytes, text: formatIp(bytes) };
+  parsedIps.set(text, ip);
+  return ip;
+}
+
+function bytesOf(text: string): Buffer | undefined {
+  if (isIPv4(text)) return Buffer.from(text.split(".").map(Number));
   if (!isIPv6(text) || text.includes("%")) return undefined;
   const [head = "", tail] = withHexTail(text).split("::");
   const front = groups(head);
@@ -21,7 +37,7 @@ export function parseIp(text: string): IpAddress | undefined {
   const middle = tail === undefined ? [] : Array<number>(8 - front.length - back.length).fill(0);
   const bytes = Buffer.alloc(16);
   [...front, ...middle, ...back].forEach((group, index) => bytes.writeUInt16BE(group, index * 2));
-  return { family: 6, bytes };
+  return bytes;
 }
 
 /** The canonical text of an address of 4 or 16 bytes. */
@@ -41,23 +57,20 @@ export function formatIp(bytes: Uint8Array): string {
 
 /** The canonical text, or `text` itself if it is not an address. */
 export function canonicalIp(text: string): string {
-  const parsed = parseIp(text);
-  return parsed === undefined ? text : formatIp(parsed.bytes);
+  return parseIp(text)?.text ?? text;
 }
 
 /** Whether both addresses have the same first `prefixLength` bits. */
 export function sameNetwork(a: string, b: string, prefixLength: number): boolean {
-  const network = networkOf(a, prefixLength);
-  return network !== undefined && network === networkOf(b, prefixLength);
+  const [left, right] = [parseIp(a), parseIp(b)];
+  if (left === undefined || right === undefined || left.family !== right.family) return false;
+  return commonBits(left.bytes, right.bytes) >= Math.min(prefixLength, left.bytes.length * 8);
 }
 
-/** The first `prefixLength` bits, in hexadecimal and filled with zeros. */
-function networkOf(address: string, prefixLength: number): string | undefined {
-  const bytes = parseIp(address)?.bytes;
-  bytes?.forEach((byte, index) => {
-    bytes[index] = byte & (0xff00 >> Math.min(Math.max(prefixLength - index * 8, 0), 8));
-  });
-  return bytes?.toString("hex");
+/** How many leading bits are equal. */
+export function commonBits(a: Buffer, b: Buffer): number {
+  const at = a.findIndex((byte, index) => byte !== b[index]);
+  return at < 0 ? a.length * 8 : at * 8 + Math.clz32((a[at] ?? 0) ^ (b[at] ?? 0)) - 24;
 }
 
 function groups(text: string): number[] {
@@ -140,7 +153,7 @@ export function checkAddress(spec: AddressSpec): CheckedAddress {
   }
   return {
     ip,
-    address: formatIp(ip.bytes),
+    address: ip.text,
     prefixLength: spec.prefixLength,
     interface: spec.interface,
     ...(spec.label !== undefined && { label: spec.label }),
@@ -200,8 +213,12 @@ export function lostNeighbours(
   before: readonly HeldAddress[],
   after: readonly HeldAddress[],
 ): HeldAddress[] {
-  const subnetOf = (one: Place): string =>
-    placeKey({ ...one, address: networkOf(one.address, one.prefixLength) ?? "" });
+  const subnetOf = (one: Place): string => {
+    const network = Math.floor(
+      (parseIp(one.address)?.bytes.readUInt32BE() ?? 0) / 2 ** (32 - one.prefixLength),
+    );
+    return placeKey({ ...one, address: String(network) });
+  };
   const accounted = new Set([...removed, ...after].map(placeKey));
   const subnets = new Set(removed.map(subnetOf));
   const lost = before.filter(

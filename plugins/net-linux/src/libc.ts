@@ -198,18 +198,12 @@ export function netlinkSocketAddress(groups: number): Buffer {
   return address;
 }
 
-/** A sockaddr_ll: the interface and hardware address to which an Ethernet frame is sent. */
-export function packetSocketAddress(
-  interfaceIndex: number,
-  etherType: number,
-  destination: Uint8Array,
-): Buffer {
+/** A sockaddr_ll: the interface and protocol of Ethernet frames. */
+export function packetSocketAddress(interfaceIndex: number, etherType: number): Buffer {
   const address = Buffer.alloc(20);
   address.writeUInt16LE(AF_PACKET, 0);
   address.writeUInt16BE(etherType, 2);
   address.writeInt32LE(interfaceIndex, 4);
-  address[11] = destination.length;
-  address.set(destination, 12);
   return address;
 }
 

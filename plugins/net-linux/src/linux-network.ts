@@ -25,7 +25,6 @@ import { NativeAddresses } from "./native-addresses.js";
 import { PacketSockets } from "./packet-sockets.js";
 import { type NativeEcho, openBoundUdp, openEchoSocket, openPingEcho } from "./sockets.js";
 import { NativeLinks, ProgramLinks } from "./links.js";
-import { formatIp } from "./ip-address.js";
 import { Rtnetlink } from "./rtnetlink.js";
 import { askOwnerByProgram, PROGRAM_PACE, ProgramAddresses, ProgramAnnouncer } from "./program-addresses.js";
 import { listTranslations } from "./translated-connections.js";
@@ -188,7 +187,7 @@ function openProgramNetwork(log: Logger): BackEnd {
     announcements,
     addresses: new ProgramAddresses(new ProgramAnnouncer(), announcements),
     links,
-    askOwner: (address, sender) => askOwnerByProgram(address, formatIp(sender.bytes)),
+    askOwner: (address, sender) => askOwnerByProgram(address, sender.text),
     watchTables: pollTables,
     // A program would take longer to look and act than a busy connection pauses.
     endBetweenRequests: () => Promise.resolve(0),

@@ -61,9 +61,9 @@ export class NativeAddresses extends AddressTable implements NetworkAddresses {
   async announce(spec: Pick<AddressSpec, "address" | "interface">, options?: AnnounceOptions): Promise<void> {
     const { mirror, packets, announcements } = this.#parts;
     const address = checkAddress({ ...spec, prefixLength: 0 });
-    const { mac, ...link } = mirror.findInterface(address.interface);
-    if (mac === undefined) return;
-    const send = packets.announcer({ ...link, mac }, address);
+    const link = mirror.findInterface(address.interface);
+    if (link.mac === undefined) return;
+    const send = packets.announcer(link, address);
     await announcements.begin(announcementKey(address), options, async () => send());
   }
 

@@ -17,6 +17,11 @@ export const NLMSG_DONE = 3;
 const HEADER_BYTES = 16;
 const NLMSGERR_ATTR_MSG = 1;
 
+/** Zeros from Node's pool, which for a few bytes is several times faster than `Buffer.alloc`. */
+export function smallBuffer(bytes: number): Buffer {
+  return Buffer.allocUnsafe(bytes).fill(0);
+}
+
 export interface NetlinkMessage {
   readonly type: number;
   readonly flags: number;
@@ -63,7 +68,7 @@ export function decodeMessages(bytes: Buffer): NetlinkMessage[] {
 }
 
 export function encodeAttribute(type: number, value: Uint8Array): Buffer {
-  const attribute = Buffer.alloc(padded(4 + value.length));
+  const attribute = smallBuffer(padded(4 + value.length));
   attribute.writeUInt16LE(4 + value.length, 0);
   attribute.writeUInt16LE(type, 2);
   attribute.set(value, 4);
@@ -277,7 +282,7 @@ function preferredLifetime({ ip, lifetimeSeconds = FOREVER }: CheckedAddress): n
 
 /** A struct ifa_cacheinfo with the preferred and the valid lifetime. */
 function cacheInfo(preferredSeconds: number, validSeconds: number): Buffer {
-  const info = Buffer.alloc(16);
+  const info = smallBuffer(16);
   info.writeUInt32LE(preferredSeconds, 0);
   info.writeUInt32LE(validSeconds, 4);
   return info;
@@ -285,7 +290,7 @@ function cacheInfo(preferredSeconds: number, validSeconds: number): Buffer {
 
 function addressHeader(address: CheckedAddress, interfaceIndex: number, flags: number): Buffer {
   const loopback = address.ip.family === 4 && address.ip.bytes[0] === 127;
-  const header = Buffer.alloc(ADDRESS_HEADER_BYTES);
+  const header = smallBuffer(ADDRESS_HEADER_BYTES);
   header[0] = address.ip.family === 4 ? AF_INET : AF_INET6;
   header[1] = address.prefixLength;
   header[2] = flags;

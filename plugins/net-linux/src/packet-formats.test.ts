@@ -32,14 +32,14 @@ describe("gratuitous ARP", () => {
 
 describe("a probe for an address", () => {
   it("has no sender address in ARP", () => {
-    expect(addressProbe(MAC, { family: 4, bytes: IPV4 })).toEqual(
+    expect(addressProbe(MAC, { family: 4, text: "", bytes: IPV4 })).toEqual(
       hex(`ffffffffffff 02fc00000001 0806 0001 0800 06 04 0001
            02fc00000001 00000000 000000000000 0a0ab4dc`),
     );
   });
 
   it("equals the solicitation of duplicate address detection for IPv6, with a correct checksum", () => {
-    const frame = addressProbe(MAC, { family: 6, bytes: IPV6 });
+    const frame = addressProbe(MAC, { family: 6, text: "", bytes: IPV6 });
     const checksum = frame.toString("hex", 56, 58);
     expect(frame).toEqual(
       hex(`3333ff000001 02fc00000001 86dd

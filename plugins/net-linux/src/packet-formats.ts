@@ -2,6 +2,7 @@
 // Also builds the kernel's filters for sockets.
 import type { IpFamily } from "@systole/sdk";
 import type { IpAddress } from "./ip-address.js";
+import { smallBuffer } from "./netlink-messages.js";
 
 export const ETHERTYPE_ARP = 0x0806;
 const BROADCAST_MAC = Buffer.alloc(6, 0xff);
@@ -12,7 +13,7 @@ const BROADCAST_MAC = Buffer.alloc(6, 0xff);
  * @param mac six bytes @param address four bytes
  */
 export function gratuitousArp(form: "request" | "reply", mac: Uint8Array, address: Uint8Array): Buffer {
-  const frame = Buffer.alloc(42);
+  const frame = smallBuffer(42);
   frame.set(BROADCAST_MAC, 0);
   frame.set(mac, 6);
   frame.writeUInt16BE(ETHERTYPE_ARP, 12);
@@ -47,7 +48,7 @@ const TARGET_LINK_LAYER_ADDRESS = 2;
  * @param router whether this host forwards packets: otherwise hosts would no longer use it as a router
  */
 export function unsolicitedAdvertisement(mac: Uint8Array, address: Uint8Array, router = false): Buffer {
-  const frame = Buffer.alloc(86);
+  const frame = smallBuffer(86);
   frame.set(ALL_NODES_MAC, 0);
   frame.set(mac, 6);
   frame.writeUInt16BE(ETHERTYPE_IPV6, 12);
@@ -95,7 +96,7 @@ export function neighbourRequest(mac: Uint8Array, ip: IpAddress, sender: IpAddre
 
 /** Without `sender` it is a probe, at which no host changes its cache. */
 function arpRequest(mac: Uint8Array, address: Uint8Array, sender?: Uint8Array): Buffer {
-  const frame = Buffer.alloc(42);
+  const frame = smallBuffer(42);
   frame.set(BROADCAST_MAC, 0);
   frame.set(mac, 6);
   frame.writeUInt16BE(ETHERTYPE_ARP, 12);
@@ -114,7 +115,7 @@ function arpRequest(mac: Uint8Array, address: Uint8Array, sender?: Uint8Array): 
 function solicitation(mac: Uint8Array, address: Uint8Array, sender?: Uint8Array): Buffer {
   const lastThree = address.subarray(13);
   const group = Buffer.concat([Buffer.from("ff0200000000000000000001ff", "hex"), lastThree]);
-  const frame = Buffer.alloc(sender === undefined ? 78 : 86);
+  const frame = smallBuffer(sender === undefined ? 78 : 86);
   frame.set([0x33, 0x33, 0xff, ...lastThree], 0);
   frame.set(mac, 6);
   frame.writeUInt16BE(ETHERTYPE_IPV6, 12);

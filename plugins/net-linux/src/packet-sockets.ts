@@ -36,7 +36,11 @@ const MAX_FRAMES_AT_ONCE = 256;
 const BUFFER_BYTES = 256;
 const MAC_BYTES = 6;
 
-type EthernetInterface = NetworkInterface & { readonly mac: string };
+/** What a frame needs of its interface. A raw socket takes the destination from the frame, so `to` has none. */
+interface LinkBytes {
+  readonly mac: Buffer;
+  readonly to: Buffer;
+}
 
 interface Watch {
   /** Hosts that only ask whether they may use the address count too. */
@@ -55,6 +59,10 @@ export class PacketSockets {
   /** Bound to no protocol, so it receives nothing. */
   #sender: number | undefined;
   #hasWarned = false;
+  readonly #bytes = {
+    4: new WeakMap<NetworkInterface, LinkBytes>(),
+    6: new WeakMap<NetworkInterface, LinkBytes>(),
+  };
 
   constructor(libc: Libc, mirror: HostMirror, log: Logger) {
     this.#libc = libc;
@@ -63,8 +71,8 @@ export class PacketSockets {
   }
 
   /** Returns a function that sends gratuitous ARP, or an unsolicited neighbour advertisement. Both throw `ADDRESS_FAILED`. */
-  announcer(link: EthernetInterface, { ip, address }: CheckedAddress): () => void {
-    const mac = parseMac(link.mac);
+  announcer(link: NetworkInterface, { ip, address }: CheckedAddress): () => void {
+    const { mac, to } = this.#linkBytes(link, ip.family);
     const frames =
       ip.family === 4
         ? [gratuitousArp("request", mac, ip.bytes), gratuitousArp("reply", mac, ip.bytes)]
@@ -72,7 +80,7 @@ export class PacketSockets {
     const fd = this.#openSender();
     return () => {
       for (const frame of frames) {
-        const sent = sendFrame(this.#libc, fd, link.index, frame);
+        const sent = this.#libc.send(fd, frame, to);
         // A full queue loses the frame as a busy network would, and the announcement is repeated.
         if (sent < 0 && sent !== -Errno.EAGAIN && sent !== -Errno.ENOBUFS)
           throw addressFailed(`announce ${address} on ${link.name}`, errnoText(-sent));
@@ -99,9 +107,9 @@ export class PacketSockets {
    */
   watch(place: CheckedAddress, listener: (claim: AddressClaim) => void, sender?: IpAddress): () => void {
     const { ip, address, interface: name } = place;
-    const { index, mac } = this.#mirror.findInterface(name);
-    const socket = mac === undefined ? undefined : this.#receiver(place, index);
-    if (mac === undefined || socket === undefined) return () => undefined;
+    const link = this.#mirror.findInterface(name);
+    const socket = link.mac === undefined ? undefined : this.#receiver(place, link.index);
+    if (socket === undefined) return () => undefined;
     const watch: Watch = {
       hearsProbes: sender === undefined,
       listener: (claimant) => listener({ address, interface: name, mac: claimant }),
@@ -109,9 +117,9 @@ export class PacketSockets {
     socket.add(place, watch);
     void this.#questions.ask(() => {
       if (!socket.has(address, watch)) return;
-      const own = parseMac(mac);
+      const { mac, to } = this.#linkBytes(link, ip.family);
       // A failure is ignored: on an interface that is down, no host would answer.
-      socket.send(sender === undefined ? addressProbe(own, ip) : neighbourRequest(own, ip, sender));
+      socket.send(sender === undefined ? addressProbe(mac, ip) : neighbourRequest(mac, ip, sender), to);
     });
     return () => socket.delete(address, watch);
   }
@@ -121,6 +129,15 @@ export class PacketSockets {
     this.#receivers.clear();
     if (this.#sender !== undefined) this.#libc.close(this.#sender);
     this.#sender = undefined;
+  }
+
+  #linkBytes(link: NetworkInterface, family: IpFamily): LinkBytes {
+    const bytes = this.#bytes[family].get(link) ?? {
+      mac: parseMac(link.mac ?? ""),
+      to: packetSocketAddress(link.index, ETHERTYPE[family]),
+    };
+    this.#bytes[family].set(link, bytes);
+    return bytes;
   }
 
   #openSender(): number {
@@ -193,8 +210,8 @@ class ClaimSocket {
     this.#endPolling();
   }
 
-  send(frame: Buffer): void {
-    sendFrame(this.#libc, this.#fd, this.index, frame);
+  send(frame: Buffer, to: Buffer): void {
+    this.#libc.send(this.#fd, frame, to);
   }
 
   close(): void {
@@ -247,20 +264,11 @@ function openReceiver(libc: Libc, interfaceIndex: number, family: IpFamily): num
   if (fd < 0) return fd;
   enlargeReceiveBuffer(libc, fd);
   const filtered = libc.attachFilter(fd, claimFilter(family, undefined));
-  const place = packetSocketAddress(interfaceIndex, ETHERTYPE[family], Buffer.alloc(MAC_BYTES));
+  const place = packetSocketAddress(interfaceIndex, ETHERTYPE[family]);
   const bound = filtered < 0 ? filtered : libc.bind(fd, place);
   if (bound >= 0) return fd;
   libc.close(fd);
   return bound;
-}
-
-function sendFrame(libc: Libc, fd: number, interfaceIndex: number, frame: Buffer): number {
-  const to = packetSocketAddress(
-    interfaceIndex,
-    frame.readUInt16BE(2 * MAC_BYTES),
-    frame.subarray(0, MAC_BYTES),
-  );
-  return libc.send(fd, frame, to);
 }
 
 function forwardsIpv6(interfaceName: string): boolean {
