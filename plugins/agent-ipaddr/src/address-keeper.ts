@@ -59,6 +59,9 @@ export class AddressKeeper implements Startable {
   readonly #kept = new Map<string, Kept>();
   readonly #silent = new Map<string, Silent>();
   readonly #downInterfaces = new Set<string>();
+  /** Addresses for which nobody listens to claims yet. */
+  readonly #unwatched = new Set<Kept>();
+  #watchesLeft: number = ADDRESS_LIMITS.watchesPerPulse;
   /** The addresses that are on this host, or are being added. Their number decides the lease. */
   readonly #present: Readonly<Record<IpFamily, Set<string>>> = { 4: new Set(), 6: new Set() };
   /** The length of the lease that was logged last. */
@@ -115,7 +118,7 @@ export class AddressKeeper implements Startable {
           throw error;
         });
     this.#kept.set(place.address, kept);
-    if (this.#ends.length > 0) kept.contested.listen();
+    if (this.#ends.length > 0) this.#listenSoon(kept);
     return result;
   }
 
@@ -144,6 +147,7 @@ export class AddressKeeper implements Startable {
     const kept = this.#kept.get(address);
     if (kept === undefined) return;
     kept.isYielding = true;
+    this.#unwatched.delete(kept);
     kept.contested.close();
     await kept.change;
   }
@@ -156,6 +160,7 @@ export class AddressKeeper implements Startable {
     const kept = this.#kept.get(address);
     if (kept === undefined) return;
     this.#kept.delete(address);
+    this.#unwatched.delete(kept);
     kept.contested.close();
     await kept.change;
   }
@@ -181,6 +186,8 @@ export class AddressKeeper implements Startable {
     const silentMs = nowMs - (this.#lastPulseMs ?? nowMs);
     this.#lastPulseMs = nowMs;
     this.#guard?.feed();
+    this.#watchesLeft = ADDRESS_LIMITS.watchesPerPulse;
+    for (const kept of this.#unwatched) if (this.#watchesLeft > 0) this.#listenSoon(kept);
     const lease = this.#lease();
     this.#logLease(lease);
     this.#renewSilent(lease, nowMs);
@@ -200,6 +207,14 @@ export class AddressKeeper implements Startable {
       nowMs,
       (kept) => this.#renew(kept, nowMs, silentMs),
     );
+  }
+
+  /** Listening begins with a question to the network, which must not delay the announcements of many addresses. */
+  #listenSoon(kept: Kept): void {
+    if (this.#watchesLeft === 0) return void this.#unwatched.add(kept);
+    this.#watchesLeft -= 1;
+    this.#unwatched.delete(kept);
+    kept.contested.listen();
   }
 
   #renewSilent(lease: Lease | undefined, nowMs: number): void {
@@ -386,7 +401,7 @@ export class AddressKeeper implements Startable {
     const nowMs = this.#init.clock.nowMs();
     const result = await this.#add(kept, nowMs);
     this.#init.log.info("address.interface-back", { ...whereOf(kept), address: kept.spec.address, result });
-    kept.contested.listen();
+    this.#listenSoon(kept);
     kept.contested.announceLater();
   }
 

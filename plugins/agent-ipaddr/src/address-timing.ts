@@ -105,6 +105,8 @@ export const ADDRESS_LIMITS = {
   renewalsPerLease: 10,
   /** The time between two renewals of a thousand addresses of each family. They take the kernel 5 to 10 ms, and 410 ms. */
   roundOfThousandMs: { 4: 5000, 6: 150_000 },
+  /** For how many addresses the watch for claims begins between two signs of life. */
+  watchesPerPulse: 128,
   /** How often within `putBackWindowMs` an address is restored after another program has removed it. After that it is given up. */
   putBacks: 5,
   putBackWindowMs: 60_000,

@@ -17,7 +17,7 @@ import { findInterface, listAddresses, type Refusal, type Request, type Rtnetlin
  * The most changes in one turn of the event loop. For each change the kernel walks the interface's addresses; of a thousand that takes 5 to 15 µs with
  * IPv4, and 100 to 400 µs with IPv6.
  */
-export const CHANGES_PER_TURN = { 4: 128, 6: 16 } as const;
+export const CHANGES_PER_TURN = { 4: 64, 6: 16 } as const;
 
 /** What is known of the host without a request to the kernel. */
 export interface KnownAddresses {

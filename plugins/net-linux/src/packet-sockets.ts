@@ -2,7 +2,7 @@
 // family receives. They stay open until `close`, because closing a packet socket blocks for more than 10 ms.
 import { readFileSync } from "node:fs";
 import type { AddressClaim, IpFamily, Logger, NetworkInterface } from "@systole/sdk";
-import { Batches } from "./batches.js";
+import { Batches, settleAll } from "./batches.js";
 import type { HostMirror } from "./host-mirror.js";
 import { type CheckedAddress, formatIp, type IpAddress } from "./ip-address.js";
 import {
@@ -55,7 +55,7 @@ export class PacketSockets {
   /** By name of the interface and family. */
   readonly #receivers = new Map<string, ClaimSocket>();
   /** Questions leave in portions, so that their answers are read in between. */
-  readonly #questions = Batches.of<() => void, void>(async () => (ask) => ask());
+  readonly #questions = new Batches<() => void, void>((jobs) => settleAll(jobs, (ask) => ask()));
   /** Bound to no protocol, so it receives nothing. */
   #sender: number | undefined;
   #hasWarned = false;

@@ -56,8 +56,11 @@ function zoned(address: string, name: string): string {
 
 /** The interface's first address that is not an alias such as `eth0:0`: aliases come and go with resources. */
 export function firstAddress(facts: InterfaceFacts, family: IpFamily): HeldAddress | undefined {
-  const held = facts.addresses.filter((one) => one.family === family && one.duplicate !== true);
-  return held.find((one) => !(one.label ?? "").includes(":")) ?? held[0];
+  const isUsable = (one: HeldAddress): boolean => one.family === family && one.duplicate !== true;
+  const { addresses } = facts;
+  return (
+    addresses.find((one) => isUsable(one) && !(one.label ?? "").includes(":")) ?? addresses.find(isUsable)
+  );
 }
 
 function bits(address: string): number {
