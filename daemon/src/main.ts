@@ -3,7 +3,7 @@
 import { runCommandLine } from "./cli.js";
 import { processTerminal } from "./commands/terminal.js";
 import { hurry } from "./host/priority.js";
-import { adaptV8ToLoad } from "./host/v8-settings.js";
+import { prepareV8 } from "./host/v8-settings.js";
 
 /** A finished command ends after this time, even if a socket or timer was left open. */
 const LINGER_MS = 2000;
@@ -12,7 +12,7 @@ async function main(): Promise<void> {
   const args = process.argv.slice(2);
   if (args[0] === "run") {
     hurry();
-    adaptV8ToLoad();
+    prepareV8();
   }
   process.exitCode = await runCommandLine(args, processTerminal());
   setTimeout(() => process.exit(), LINGER_MS).unref();

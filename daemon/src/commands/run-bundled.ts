@@ -1,7 +1,7 @@
 // `systole run` in the bundle, which has the daemon in a file of its own, `run.cjs`.
 import { fileURLToPath } from "node:url";
 import { CachedCode } from "../host/cached-code.js";
-import { stopAdaptingV8 } from "../host/v8-settings.js";
+import { resetV8 } from "../host/v8-settings.js";
 import type { run as runDaemon } from "./run.js";
 
 export const run: typeof runDaemon = async (...parts) => {
@@ -12,7 +12,7 @@ export const run: typeof runDaemon = async (...parts) => {
   try {
     return await daemon.run(...parts);
   } finally {
-    stopAdaptingV8();
+    resetV8();
     code.keep();
   }
 };

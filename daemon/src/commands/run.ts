@@ -17,6 +17,7 @@ import { posixSpawn } from "../host/posix-spawn.js";
 import { keepHurrying } from "../host/priority.js";
 import { isSucceeded, replaceDaemon } from "../host/replace-daemon.js";
 import { Systemd } from "../host/systemd.js";
+import { adaptV8ToLoad } from "../host/v8-settings.js";
 import type { JournalEntry } from "../journal/journal-entry.js";
 import { Journal, keptBy } from "../journal/journal.js";
 import { journalDirectory } from "../journal/read-journal.js";
@@ -57,6 +58,7 @@ export interface RunParts {
 const PROCESS_PARTS: RunParts = {
   compose: (model, options) => {
     keepHurrying(model.timings.deadMs, options.log);
+    adaptV8ToLoad(model.resources.length);
     return composeCluster(model, options);
   },
   onSignal: (name, listener) => {

@@ -7,7 +7,7 @@ const BUILT = new URL("../../dist/host/v8-settings.js", import.meta.url).href;
 /** Makes garbage without a pause. The program ends each interval itself, so that the speed of the machine does not matter. */
 const PROGRAM = `
   import v8 from "node:v8";
-  import { adaptV8ToLoad, stopAdaptingV8 } from "${BUILT}";
+  import { adaptV8ToLoad, prepareV8, resetV8 } from "${BUILT}";
   let endInterval;
   globalThis.setInterval = (callback) => ((endInterval = callback), { unref() {} });
   function heapAfterWork() {
@@ -16,11 +16,12 @@ const PROGRAM = `
     endInterval();
     return v8.getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space").space_size;
   }
-  adaptV8ToLoad();
+  prepareV8();
+  adaptV8ToLoad(1);
   await new Promise(setImmediate);
   const tag = v8.cachedDataVersionTag();
   const heaps = [heapAfterWork(), heapAfterWork(), heapAfterWork()];
-  stopAdaptingV8();
+  resetV8();
   console.log(JSON.stringify({ heaps, acceptsSavedCode: tag === v8.cachedDataVersionTag() }));
 `;
 

@@ -16,21 +16,26 @@ const COLLECT_ALONE = "--no-parallel-scavenge --no-incremental-marking-task";
 /** The daemon is busy if it has worked for this share of an interval. */
 const BUSY_SHARE = 0.15;
 const INTERVAL_MS = 1000;
-
-let timer: NodeJS.Timeout | undefined;
+/** With so many it counts as busy all the time: a takeover is over before an interval has ended. */
+const MANY_RESOURCES = 100;
 
 function setFlags(flags: string): void {
   process.getBuiltinModule("node:v8").setFlagsFromString(flags);
 }
 
-/** Call this before the daemon's code is loaded. The first interval does not count, because it contains the start. */
-export function adaptV8ToLoad(): void {
+/** Call this before the daemon's code is loaded. */
+export function prepareV8(): void {
   // After a change of V8's flags, Node must compile its own modules instead of using the compiled code that it contains.
   for (const name of BUILT_IN) process.getBuiltinModule(name);
   setFlags(`${IDLE} ${COLLECT_ALONE}`);
+}
+
+/** The first interval does not count, because it contains the start. */
+export function adaptV8ToLoad(resources: number): void {
+  if (resources >= MANY_RESOURCES) return setFlags(BUSY);
   let flags = IDLE;
   let before: ReturnType<typeof performance.eventLoopUtilization> | undefined;
-  timer = setInterval(() => {
+  setInterval(() => {
     const share = before === undefined ? 0 : performance.eventLoopUtilization(before).utilization;
     before = performance.eventLoopUtilization();
     const wanted = share >= BUSY_SHARE ? BUSY : IDLE;
@@ -40,7 +45,6 @@ export function adaptV8ToLoad(): void {
 }
 
 /** Returns to the flags with which a daemon starts. V8 accepts saved code only with the flags that were set when it was saved. */
-export function stopAdaptingV8(): void {
-  clearInterval(timer);
+export function resetV8(): void {
   setFlags(IDLE);
 }
