@@ -411,7 +411,7 @@ class Policy implements PolicyMachine {
     const meant = namedGroups(this.init.groups, name);
     for (const { key, resource } of meant) {
       const had = this.groups.find(key)?.runner.cleanup(resource, this.nowMs) ?? false;
-      if (asked && this.r1 === undefined) this.ownership.cleaned(key);
+      if (asked && this.r1 === undefined) this.ownership.cleaned(this.groups.find(key));
       if (had) this.event("group.cleaned-up", { group: key, resource });
       this.r1?.cleaned(key);
     }

@@ -5,8 +5,8 @@ const BUILT_IN = ["assert", "cluster", "crypto", "dns", "fs/promises", "perf_hoo
 
 /** The heap for new objects stays small, and the optimising compiler does not run. Together they would take 10 MB. */
 const IDLE = "--semi-space-growth-factor=1 --max-optimized-bytecode-size=0";
-/** V8's defaults. With a small heap, a daemon that starts 250 groups spends a third of its time collecting garbage. */
-const BUSY = "--semi-space-growth-factor=2 --max-optimized-bytecode-size=61440";
+/** With a small heap, a daemon that starts 250 groups spends a third of its time collecting garbage. */
+const BUSY = "--semi-space-growth-factor=8 --max-optimized-bytecode-size=61440";
 /**
  * The daemon must not wait for V8's other threads, which have no real-time priority. It would do so in every collection of young objects, and the
  * task that marks old objects would wait for them in a busy loop, which keeps them from that processor. Without the task, allocations drive the marking.

@@ -7,6 +7,10 @@ import type { Journal } from "./journal.js";
 /** Events after which groups are checked at once; otherwise at the next pulse. */
 const MOVES = /^(group|resource|node|fence|isolation)\./;
 
+/** With more groups than this they are checked after a pause, and once for all events of that time: a check takes as long as a decision. */
+const FEW_GROUPS = 32;
+const PAUSE_MS = 250;
+
 export class JournalWatcher {
   private readonly groups = new GroupWatch();
   /** By node: heartbeats that came late. */
@@ -15,6 +19,7 @@ export class JournalWatcher {
   private readonly listeners: { readonly name: string; readonly told: () => void }[] = [];
   private cluster: Pick<Cluster, "view"> | undefined;
   private lastGroups: readonly GroupView[] | undefined;
+  private timer: NodeJS.Timeout | undefined;
 
   constructor(
     private readonly journal: Pick<Journal, "tell"> | undefined,
@@ -60,6 +65,12 @@ export class JournalWatcher {
   }
 
   private look(): void {
+    if ((this.lastGroups?.length ?? 0) <= FEW_GROUPS) this.lookNow();
+    else this.timer ??= setTimeout(() => this.lookNow(), PAUSE_MS).unref();
+  }
+
+  private lookNow(): void {
+    this.timer = undefined;
     if (this.cluster === undefined) return;
     const { groups } = this.cluster.view();
     // One step of the engine can cause an event for each group. The view is the same for all of them.

@@ -211,7 +211,8 @@ export interface GroupChange {
 /** In the order of the new configuration, what is gone at the end. Groups that are the same are left out. */
 function changedGroups(before: ClusterModel, after: ClusterModel): readonly GroupChange[] {
   const origins = predecessors(before.groups, after.groups);
-  const gone = before.groups.filter((group) => ![...origins.values()].includes(group));
+  const continued = new Set(origins.values());
+  const gone = before.groups.filter((group) => !continued.has(group));
   return [
     ...after.groups.flatMap((group): readonly GroupChange[] => {
       const origin = origins.get(group.key);

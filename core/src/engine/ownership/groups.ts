@@ -7,6 +7,7 @@ import type {
   PolicyOutput,
   Reconfigured,
 } from "../../ports/index.js";
+import { type Index, indexOf } from "../lookups.js";
 import type { OperationInit } from "../runner/operation.js";
 import type { Runner } from "../runner/runner.js";
 import { UNCLAIMED } from "./claim-report.js";
@@ -173,7 +174,7 @@ export function predecessors(
   const places = new Map(before.map((group, index) => [group, index]));
   const sharing = ({ resources }: GroupSpec): GroupSpec | undefined =>
     resources
-      .flatMap(({ name }) => owners.get(name) ?? [])
+      .flatMap(({ name }) => owners(name))
       .filter((one) => gone.has(one))
       .toSorted((one, other) => (places.get(one) ?? 0) - (places.get(other) ?? 0))[0];
   for (const group of after) {
@@ -194,7 +195,7 @@ export function strays(
   const owners = ownersIn(before);
   return after.flatMap((group) =>
     group.resources.flatMap(({ name }) => {
-      const from = owners.get(name)?.[0];
+      const from = owners(name)[0];
       return from === undefined || from === former.get(group.key)
         ? []
         : [{ resource: name, from: from.key, to: group.key }];
@@ -203,9 +204,6 @@ export function strays(
 }
 
 /** The groups that have a resource, by its name. */
-function ownersIn(groups: readonly GroupSpec[]): ReadonlyMap<string, readonly GroupSpec[]> {
-  const owners = new Map<string, GroupSpec[]>();
-  for (const group of groups)
-    for (const { name } of group.resources) owners.set(name, [...(owners.get(name) ?? []), group]);
-  return owners;
+function ownersIn(groups: readonly GroupSpec[]): Index<GroupSpec> {
+  return indexOf(groups, ({ resources }) => resources.map(({ name }) => name));
 }

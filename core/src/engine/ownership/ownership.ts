@@ -145,8 +145,7 @@ export class Ownership {
   }
 
   /** An operator has repaired the group. If it stays stopped under its claim, a new claim ends that on every node. */
-  cleaned(key: string): void {
-    const group = this.groups.find(({ spec }) => spec.key === key);
+  cleaned(group: GroupClaim | undefined): void {
     group?.forgetFailure();
     if (group?.down === undefined) return;
     this.claim(group, group.claim.owner, because("cleanup", [], "an operator cleaned up its failures"));
@@ -365,6 +364,8 @@ class GroupDecisions {
   /** For groups that have no address of their own. */
   private answerOfOthers: ElsewhereAnswer | undefined;
   readonly changes: PlannedChanges;
+  /** The network was asked in this step. */
+  #hasAsked = false;
 
   constructor(
     private readonly groups: readonly GroupClaim[],
@@ -383,6 +384,7 @@ class GroupDecisions {
       this.groups.map(({ elsewhere }) => elsewhere),
       nowMs,
     );
+    this.#hasAsked = false;
     this.changes.update();
     // The first round does not act on new claims, because what a group does next depends on where the others go.
     let changed = this.groups.map((group) => this.decide(group, world, nowMs)).includes(true);
@@ -412,7 +414,9 @@ class GroupDecisions {
     const isSettled = byClaims.claim === undefined && byClaims.yieldTo === undefined && !byClaims.renews;
     const decision = isSettled ? this.changes.advance(group, byClaims, world) : byClaims;
     group.settle(decision, nowMs);
-    if (decision.asks === true) for (const { elsewhere } of this.groups) elsewhere.ask(nowMs);
+    if (decision.asks === true && !this.#hasAsked)
+      for (const { elsewhere } of this.groups) elsewhere.ask(nowMs);
+    this.#hasAsked ||= decision.asks === true;
     if (decision.yieldTo !== undefined) {
       const { owner, epoch } = decision.yieldTo;
       this.event("group.yielded", "warn", { group: group.spec.key, to: owner, epoch });

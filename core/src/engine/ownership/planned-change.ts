@@ -24,6 +24,7 @@
 // 7. Every wait for another node has a time limit, after which the group stops in the ordinary way.
 import type { GroupMember, PolicyOutput } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
+import { isAmong } from "../lookups.js";
 import { because, type Reason } from "../reason.js";
 import type { Stage } from "../runner/handover.js";
 import type { Decision, GroupClaim } from "./group-claim.js";
@@ -39,6 +40,8 @@ export interface HandoverTerms {
   demotion(group: GroupClaim): "pending" | "over" | undefined;
   /** Everything that the group needs on this node runs or is prepared, or will not come. */
   mayPrepare(group: GroupClaim): boolean;
+  /** A constraint joins the group with another one. */
+  isBound(group: GroupClaim): boolean;
   /** Constraints join the groups, so one of them may serve the connections of the other's addresses. */
   areBound(one: GroupClaim, other: GroupClaim): boolean;
   /** A group that starts after this one has yet to stop here. */
@@ -50,6 +53,7 @@ export const UNCONSTRAINED: HandoverTerms = {
   obstacle: () => undefined,
   demotion: () => undefined,
   mayPrepare: () => true,
+  isBound: () => false,
   areBound: () => false,
   awaitsFollower: () => false,
 };
@@ -138,7 +142,7 @@ export class PlannedChanges {
       return "stopping";
     }
     if (owner === world.self) return "awaiting-claim";
-    const isPrepared = peerOf(world, owner)?.report?.prepared?.includes(group.spec.key) === true;
+    const isPrepared = isAmong(group.spec.key, peerOf(world, owner)?.report?.prepared);
     // Resources that really stop must wait for the groups that start after them.
     if (!isPrepared || !(handover.isWhole() || decision.wish === "stop")) return "offered";
     const unable = handover.firstUnable();
@@ -176,6 +180,7 @@ export class PlannedChanges {
 
   private isBoundTo(group: GroupClaim, matches: (other: GroupClaim) => boolean): boolean {
     const terms = this.init.terms();
+    if (!terms.isBound(group)) return false;
     for (const other of this.#underWay) if (terms.areBound(group, other) && matches(other)) return true;
     return false;
   }

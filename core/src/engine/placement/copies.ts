@@ -25,8 +25,9 @@ export function withCopies(
   self: string,
 ): readonly GroupSpec[] {
   const names = nodes.map(({ name }) => name);
+  const byName = new Map(rules.map((rule) => [rule.name, rule]));
   return groups.flatMap((group) => {
-    const rule = rules.find(({ name }) => name === group.key);
+    const rule = byName.get(group.key);
     if (!isClone(rule)) return [group];
     const promotions = Array.from({ length: rule?.promotable?.promoted ?? 0 }, (_, index) => ({
       key: nameInInstance(`${group.key}${PROMOTED}`, index + 1),
@@ -113,7 +114,7 @@ interface OwnGroup {
 
 /** The runners of this node's groups and copies, without those of promotion claims. */
 export class OwnGroups {
-  all: readonly OwnGroup[] = [];
+  all: OwnGroup[] = [];
   /** By group: the keys of the promotion claims that require this node's copy to be promoted. */
   private readonly raisedBy = new Map<string, Set<string>>();
 
@@ -131,17 +132,17 @@ export class OwnGroups {
   runnerOf(init: OperationInit & { readonly group: GroupSpec }): Runner {
     const { group: spec } = init;
     const promotes = promotedBy(spec.key);
-    const copy = this.all.find(
-      (one) => promotes !== undefined && one.spec.key === copyKey(promotes, this.self, 1),
-    );
+    const key = promotes === undefined ? undefined : copyKey(promotes, this.self, 1);
+    const copy = key === undefined ? undefined : this.all.find((one) => one.spec.key === key);
     if (promotes !== undefined && copy !== undefined) {
       const raisedBy = this.raisedBy.get(promotes) ?? new Set();
       this.raisedBy.set(promotes, raisedBy);
       return new PromotionRunner({ ...init, movesAfter, copy: copy.runner, raisedBy });
     }
-    const rule = this.rules().groups.find(({ name }) => name === spec.copyOf);
+    const rule =
+      spec.copyOf === undefined ? undefined : this.rules().groups.find(({ name }) => name === spec.copyOf);
     const runner = new Runner({ ...init, movesAfter, promotable: rule?.promotable !== undefined });
-    this.all = [...this.all, { spec, runner }];
+    this.all.push({ spec, runner });
     return runner;
   }
 

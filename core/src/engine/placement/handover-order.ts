@@ -48,7 +48,11 @@ export class HandoverOrder implements HandoverTerms {
     if (this.isBehind) return false;
     const needs = this.needsOf(group).map(({ after }) => after);
     const partners = this.partnersOf(group).map(({ names: [first] }) => first);
-    return !this.groups.some((other) => {
+    const named = [...needs, ...partners].flatMap((name) => [
+      ...this.order.claimsOf(name),
+      ...this.order.promotionsOf(name),
+    ]);
+    return !named.some((other) => {
       const promotes = promotedBy(other.spec.key);
       const name = promotes ?? nameOf(other);
       // A partner that moves too is waited for only by the order, which has no circles.
@@ -62,6 +66,10 @@ export class HandoverOrder implements HandoverTerms {
     });
   }
 
+  isBound(group: GroupClaim): boolean {
+    return familiesOf(this.situation).has(nameOf(group));
+  }
+
   areBound(one: GroupClaim, other: GroupClaim): boolean {
     const families = familiesOf(this.situation);
     const family = families.get(nameOf(one));
@@ -69,8 +77,8 @@ export class HandoverOrder implements HandoverTerms {
   }
 
   awaitsFollower(group: GroupClaim): boolean {
-    return this.situation.starts
-      .filter(({ after }) => after === nameOf(group))
+    return this.situation
+      .dependentsOf(nameOf(group))
       .flatMap((one) => this.order.followersOf(group, one))
       .some((later) => this.endsHere(later) && !later.runner.hasStoppedEverything());
   }
@@ -125,13 +133,13 @@ export class HandoverOrder implements HandoverTerms {
   private rivalOf(group: GroupClaim): string | undefined {
     const { self, order } = this.world;
     const { owner } = group.claim;
-    for (const bond of this.situation.bonds) {
-      if (worthOf(bond) > -MUST_SCORE || !bond.names.includes(nameOf(group))) continue;
+    for (const bond of this.situation.bondsOf(nameOf(group))) {
+      if (worthOf(bond) > -MUST_SCORE) continue;
       const site = (node: string): string | undefined => siteValue(node, bond.by, this.situation);
       const isNear = (node: string | undefined, other: string | undefined): boolean =>
         node !== undefined && other !== undefined && site(node) !== undefined && site(node) === site(other);
-      const rival = this.groups
-        .filter((one) => nameOf(one) !== nameOf(group) && bond.names.includes(nameOf(one)))
+      const rival = bond.names
+        .flatMap((name) => (name === nameOf(group) ? [] : this.order.claimsOf(name)))
         .find(
           (one) =>
             isNear(one.claim.owner, self) ||
@@ -150,16 +158,15 @@ export class HandoverOrder implements HandoverTerms {
 
   private isBeingDemoted(name: string): boolean {
     if (this.copyHere(name)?.runner.stuck() === true) return false;
-    return this.groups.some(
-      (one) => promotedBy(one.spec.key) === name && this.endsHere(one) && one.runner.state() !== "stopped",
-    );
+    return this.order
+      .promotionsOf(name)
+      .some((one) => this.endsHere(one) && one.runner.state() !== "stopped");
   }
 
   /** The operator has put another group between the primary and this one, which therefore stops before the demotion. */
   private stopsBetween(group: GroupClaim, primary: string): boolean {
     const later = new Set([primary]);
-    for (const name of later)
-      for (const { after, start } of this.situation.starts) if (after === name) later.add(start);
+    for (const name of later) for (const { start } of this.situation.dependentsOf(name)) later.add(start);
     return this.needsOf(group).some(({ after }) => after !== primary && later.has(after));
   }
 
@@ -168,16 +175,19 @@ export class HandoverOrder implements HandoverTerms {
   }
 
   private copyHere(name: string): GroupClaim | undefined {
-    return this.groups.find(({ spec }) => spec.copyOf === name && spec.home === this.world.self);
+    return this.order
+      .claimsOf(name)
+      .find(({ spec }) => spec.copyOf === name && spec.home === this.world.self);
   }
 
   private needsOf(group: GroupClaim): readonly StartAfter[] {
-    return this.situation.starts.filter(({ start }) => start === nameOf(group));
+    return this.situation.needsOf(nameOf(group));
   }
 
   /** The constraints that place the group on the node of another one. */
   private partnersOf(group: GroupClaim): readonly Together[] {
-    return this.situation.bonds
+    return this.situation
+      .bondsOf(nameOf(group))
       .filter((one) => one.kind === "together")
       .filter(({ names, by }) => by === undefined && names[1] === nameOf(group));
   }

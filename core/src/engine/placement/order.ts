@@ -1,6 +1,7 @@
 // The order in which groups start and stop. Each node enforces it itself: a group runs only while the groups that it starts after run, and stops only
 // when the groups that start after it have stopped.
 import { MUST_SCORE, type ClusterRecord, type PlacementGroup } from "../../ports/index.js";
+import { type Index, indexOf, isAmong } from "../lookups.js";
 import { because, type Reason } from "../reason.js";
 import type { GroupClaim } from "../ownership/group-claim.js";
 import { isLive, peerOf, type World } from "../ownership/world.js";
@@ -10,16 +11,19 @@ import { promotedBy } from "./copies.js";
 import { isReadyNode, reportOn } from "./cluster-facts.js";
 
 export class Order {
-  private readonly promotions: readonly GroupClaim[];
+  /** By the name of a group: the claims on it or its copies, and those on its promotion. */
+  readonly claimsOf: Index<GroupClaim>;
+  readonly promotionsOf: Index<GroupClaim>;
 
   constructor(
-    private readonly groups: readonly GroupClaim[],
+    groups: readonly GroupClaim[],
     private readonly world: World,
     /** The rules of placement; its state of running groups is not used. */
     private readonly situation: Situation,
     private readonly record: ClusterRecord,
   ) {
-    this.promotions = groups.filter(({ spec }) => promotedBy(spec.key) !== undefined);
+    this.claimsOf = indexOf(groups, (group) => [nameOf(group)]);
+    this.promotionsOf = indexOf(groups, ({ spec }) => [promotedBy(spec.key) ?? ""]);
   }
 
   /** Why a group must not run on this node now. Undefined: it may. */
@@ -34,9 +38,7 @@ export class Order {
 
   /** What a group must wait for on any node because it starts after it. Undefined: nothing. */
   goesAfter(group: GroupClaim): Reason | undefined {
-    const name = nameOf(group);
-    for (const one of this.situation.starts) {
-      if (one.start !== name) continue;
+    for (const one of this.situation.needsOf(nameOf(group))) {
       const waits = this.waitsFor(group, one);
       if (waits !== undefined) return waits;
     }
@@ -47,7 +49,7 @@ export class Order {
   stopBlocker(group: GroupClaim): Reason | undefined {
     // The group also runs on its owner, and the groups that start after it depend on that one.
     if (group.claim.owner !== this.world.self && this.isUp(group)) return undefined;
-    for (const one of this.situation.starts) {
+    for (const one of this.situation.dependentsOf(promotedBy(group.spec.key) ?? nameOf(group))) {
       if (!isNeeded(group, one)) continue;
       const others = this.neededBy(group, one).filter((other) => other !== group);
       if (others.some((other) => this.isUp(other))) continue;
@@ -62,7 +64,7 @@ export class Order {
     }
     // A copy must be demoted before it stops.
     const name = nameOf(group);
-    const raised = this.promotions.find((one) => promotedBy(one.spec.key) === name && one.runningHere());
+    const raised = this.promotionsOf(name).find((one) => one.runningHere());
     return raised === undefined ? undefined : this.stopBlocker(raised);
   }
 
@@ -80,7 +82,7 @@ export class Order {
   }
 
   private promotable(name: string): Reason | undefined {
-    const copy = this.groups.find((one) => nameOf(one) === name && one.runner.state() === "started");
+    const copy = this.claimsOf(name).find((one) => one.runner.state() === "started");
     // If the copy is to stop, the groups that start after its promotion stop first.
     const { self } = this.world;
     if (copy !== undefined) return this.goesAfter(copy);
@@ -103,12 +105,12 @@ export class Order {
 
   /** The groups that `group` can depend on. Between two clones, each copy depends on the one on its own node. */
   neededBy(group: GroupClaim, one: StartAfter): readonly GroupClaim[] {
-    const needed = this.groups.filter((other) => isNeeded(other, one));
+    const needed = one.role === "promoted" ? this.promotionsOf(one.after) : this.claimsOf(one.after);
     return this.isOnEachNode(one) ? needed.filter((other) => nodeOf(other) === nodeOf(group)) : needed;
   }
 
   followersOf(group: GroupClaim, one: StartAfter): readonly GroupClaim[] {
-    const followers = this.groups.filter((other) => nameOf(other) === one.start);
+    const followers = this.claimsOf(one.start);
     return this.isOnEachNode(one) ? followers.filter((other) => nodeOf(other) === nodeOf(group)) : followers;
   }
 
@@ -117,7 +119,7 @@ export class Order {
   }
 
   ruleOf(name: string): PlacementGroup | undefined {
-    return this.situation.groups.find((group) => group.name === name);
+    return this.situation.rulesOf(name)[0];
   }
 
   /** The group runs on its owner, and is not about to stop. */
@@ -138,7 +140,7 @@ export class Order {
     return this.world.peers.filter(isLive).some(({ report }) => {
       if (report?.serves === undefined) return false;
       return (
-        report.serves.includes(spec.key) || (isWhole && report.groups.get(spec.key)?.state === "started")
+        isAmong(spec.key, report.serves) || (isWhole && report.groups.get(spec.key)?.state === "started")
       );
     });
   }
@@ -162,7 +164,7 @@ export class Order {
   /** The group is in maintenance on that node, so nothing will stop it there, and waiting for that would never end. */
   isMaintained(group: GroupClaim, node: string): boolean {
     const { maintenance, modes } = this.record;
-    return maintenance === "cluster" || maintenance.includes(nameOf(group)) || modes[node] === "maintenance";
+    return maintenance === "cluster" || isAmong(nameOf(group), maintenance) || modes[node] === "maintenance";
   }
 
   /** `anyhow`: the group counts while it is in any state but stopped; otherwise only while it is stopping. */
@@ -180,7 +182,7 @@ export class Order {
   private tooMany(group: GroupClaim): Reason | undefined {
     const most = this.ruleOf(nameOf(group))?.clone?.max;
     if (most === undefined) return undefined;
-    const others = this.groups.filter((one) => one !== group && one.spec.copyOf === group.spec.copyOf);
+    const others = this.claimsOf(nameOf(group)).filter((one) => one !== group);
     const nodes = others
       .filter((one) => this.isStillOn(one, one.spec.home, true) || this.isToRun(one))
       .map(({ spec }) => spec.home);
@@ -201,13 +203,13 @@ export class Order {
   /** A group that must be kept apart from this one may still be running here, about to move. */
   private apartFrom(group: GroupClaim): Reason | undefined {
     const name = nameOf(group);
-    for (const bond of this.situation.bonds) {
-      if (worthOf(bond) > -MUST_SCORE || !bond.names.includes(name)) continue;
+    for (const bond of this.situation.bondsOf(name)) {
+      if (worthOf(bond) > -MUST_SCORE) continue;
       const other = bond.names[0] === name ? bond.names[1] : bond.names[0];
       const value = siteValue(this.world.self, bond.by, this.situation);
       if (value === undefined) continue;
       const near = this.world.order.filter((node) => siteValue(node, bond.by, this.situation) === value);
-      for (const one of this.groups.filter((candidate) => nameOf(candidate) === other)) {
+      for (const one of this.claimsOf(other)) {
         const isIdle = (at: string): boolean => at === this.world.self && one.runner.handover.hasIdle();
         const node = near.find((at) => this.isStillOn(one, at, true) || isIdle(at));
         if (node !== undefined)

@@ -10,6 +10,7 @@ import type {
 } from "../../ports/index.js";
 import type { Claim } from "../ownership/claim-report.js";
 import { because, joined, type Reason } from "../reason.js";
+import { type Index, indexOf } from "../lookups.js";
 import { ownerGone } from "../ownership/decide.js";
 import type { Director } from "./strategy.js";
 import type { GroupClaim, GroupFacts, NextClaim } from "../ownership/group-claim.js";
@@ -196,7 +197,7 @@ export class ScoredDirector implements Director {
   private canChange(key: string, { owner }: Assigned, world: World): boolean {
     const spec = this.find(key)?.spec;
     if (spec?.copyOf === undefined || isReadyNode(spec.home, world)) return true;
-    const rule = this.init.rules().groups.find(({ name }) => name === spec.copyOf);
+    const rule = this.situation().rulesOf(spec.copyOf)[0];
     return owner === undefined && rule?.clone?.max !== undefined;
   }
 
@@ -271,11 +272,11 @@ export class ScoredDirector implements Director {
   /** The groups that must stop before this one can, in the order in which they stop. */
   followersOf(name: string, seen = new Set<string>()): readonly string[] {
     seen.add(name);
-    return this.situation().starts.flatMap((one) =>
-      one.after === name && isMust(one) && !seen.has(one.start)
-        ? [...this.followersOf(one.start, seen), one.start]
-        : [],
-    );
+    return this.situation()
+      .dependentsOf(name)
+      .flatMap((one) =>
+        isMust(one) && !seen.has(one.start) ? [...this.followersOf(one.start, seen), one.start] : [],
+      );
   }
 
   /** Why the change that results in `record` cannot take effect now. Undefined: it can, or this node does not decide. */
@@ -411,9 +412,10 @@ function assignmentOf(
   groups: readonly GroupClaim[],
   { instances }: Placement,
 ): ReadonlyMap<string, Assigned> {
+  const byGroup = indexOf(instances, ({ group }) => [group]);
   const promotions = groups.filter(({ spec }) => promotedBy(spec.key) !== undefined);
   const raisedFor = (group: GroupClaim): readonly PlacedInstance[] =>
-    instances.filter((one) => one.role === "promoted" && one.group === promotedBy(group.spec.key));
+    byGroup(promotedBy(group.spec.key) ?? "").filter((one) => one.role === "promoted");
   const isOwn =
     ({ claim }: GroupClaim) =>
     ({ node }: PlacedInstance): boolean =>
@@ -422,24 +424,19 @@ function assignmentOf(
   const kept = promotions.filter((group) => raisedFor(group).some(isOwn(group)));
   const others = promotions.filter((group) => !kept.includes(group));
   const taken = new Set<PlacedInstance>();
-  const byGroup = new Map<string, PlacedInstance[]>(instances.map(({ group }) => [group, []]));
-  for (const instance of instances) byGroup.get(instance.group)?.push(instance);
   return new Map([
     ...groups
       .filter((group) => !promotions.includes(group))
-      .map((group) => assigned(group, placesFor(group, byGroup), instances, new Set())),
-    ...kept.map((group) => assigned(group, raisedFor(group).filter(isOwn(group)), instances, taken)),
-    ...others.map((group) => assigned(group, raisedFor(group), instances, taken)),
+      .map((group) => assigned(group, placesFor(group, byGroup), byGroup, new Set())),
+    ...kept.map((group) => assigned(group, raisedFor(group).filter(isOwn(group)), byGroup, taken)),
+    ...others.map((group) => assigned(group, raisedFor(group), byGroup, taken)),
   ]);
 }
 
 /** For a copy only the instances on its own node count: the second copy gets the second instance. */
-function placesFor(
-  { spec }: GroupClaim,
-  byGroup: ReadonlyMap<string, readonly PlacedInstance[]>,
-): readonly PlacedInstance[] {
+function placesFor({ spec }: GroupClaim, byGroup: Index<PlacedInstance>): readonly PlacedInstance[] {
   const { key, copyOf, home } = spec;
-  const own = byGroup.get(copyOf ?? key) ?? [];
+  const own = byGroup(copyOf ?? key);
   return copyOf === undefined ? own : own.filter(({ node }) => node === home).slice(placeOf(spec) - 1);
 }
 
@@ -447,12 +444,12 @@ function placesFor(
 function assigned(
   { spec }: GroupClaim,
   fitting: readonly PlacedInstance[],
-  instances: readonly PlacedInstance[],
+  byGroup: Index<PlacedInstance>,
   taken: Set<PlacedInstance>,
 ): readonly [string, Assigned] {
   const one = fitting.find((instance) => !taken.has(instance));
   if (one !== undefined) taken.add(one);
-  const why = one === undefined ? whyNot(spec, instances) : reasonOf(one);
+  const why = one === undefined ? whyNot(spec, byGroup) : reasonOf(one);
   return [spec.key, { owner: one?.node, leftAlone: one?.leftAlone === true, why }];
 }
 
@@ -461,9 +458,9 @@ function reasonOf({ cause, about, why }: PlacedInstance): Reason {
 }
 
 /** Why a claim has no owner, even though other copies of the group may run. */
-function whyNot({ key, copyOf }: GroupSpec, instances: readonly PlacedInstance[]): Reason {
+function whyNot({ key, copyOf }: GroupSpec, byGroup: Index<PlacedInstance>): Reason {
   const promotes = promotedBy(key);
-  const own = instances.filter(({ group }) => group === (promotes ?? copyOf ?? key));
+  const own = byGroup(promotes ?? copyOf ?? key);
   const unfit = promotes === undefined ? undefined : own.find((one) => one.whyNotPromoted !== undefined);
   if (unfit?.whyNotPromoted !== undefined) return because("placement", [], unfit.whyNotPromoted);
   const nowhere = own.find(({ node }) => node === undefined);

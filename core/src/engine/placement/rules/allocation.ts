@@ -121,7 +121,8 @@ export class Allocation {
     // A clone with a copy for every node has no choice to make, and keeps its copies where the groups that run with it cannot run.
     const isEverywhere = isClone(group) && (group.clone?.max ?? Infinity) >= this.situation.nodes.length;
     const isOnlyFollowed = this.followers.of(group.name).every(({ kind }) => kind === "together");
-    return isEverywhere && isOnlyFollowed ? sum : withFollowers(sum, group.name, this.followers);
+    const hasNoChoice = isClone(group) ? isEverywhere && isOnlyFollowed : isForced(sum, this.situation);
+    return hasNoChoice ? sum : withFollowers(sum, group.name, this.followers);
   }
 
   private locationOf(group: PlacementGroup): Location {
@@ -152,6 +153,12 @@ export class Allocation {
   private addLoad(node: string, resources: number): void {
     this.load.set(node, (this.load.get(node) ?? 0) + resources);
   }
+}
+
+/** One node can run the group and all others are barred. Its followers cannot change that, and in a chain it would take long to ask them. */
+function isForced(scores: Scores, situation: Situation): boolean {
+  const open = [...scores].filter(([, { barred }]) => barred === undefined);
+  return open.length === 1 && open.every(([node, { score }]) => score >= 0 && isUsable(node, situation));
 }
 
 function bondsBy(position: 0 | 1, { bonds }: Situation): ReadonlyMap<string, readonly Bond[]> {

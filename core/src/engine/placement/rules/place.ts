@@ -1,5 +1,6 @@
 // Computes where every group should run. A pure function of the rules and the state of the cluster, so every node gets the same result.
 import type { PlacementRules } from "../../../ports/index.js";
+import { type Index, indexOf, isAmong } from "../../lookups.js";
 import { because, type Reason } from "../../reason.js";
 import { actionsOf } from "./actions.js";
 import { Allocation, type Allotted, isLeftAlone, NO_PROMOTION, type Slot, slotsFor } from "./allocation.js";
@@ -27,9 +28,10 @@ export function place(rules: PlacementRules, state: PlacementState): Placement {
   const { all, blocked, againAtMs } = settledDecision(situation);
   const instances = all.flatMap((allotted) => instancesOf(allotted, blocked, situation));
   const steps = stepsOf([...all, ...orphansIn(situation)], blocked, situation);
+  const byGroup = indexOf(instances, ({ group }) => [group]);
   return {
     instances,
-    actions: actionsOf(steps, situation, (step) => whyStep(step, instances, situation)),
+    actions: actionsOf(steps, situation, (step) => whyStep(step, byGroup, situation)),
     againAtMs: Math.min(situation.againAtMs, againAtMs),
   };
 }
@@ -104,10 +106,10 @@ function unplaced(allotted: Allotted, situation: Situation): readonly PlacedInst
   }));
 }
 
-function whyStep(step: Step, instances: readonly PlacedInstance[], situation: Situation): string {
+function whyStep(step: Step, byGroup: Index<PlacedInstance>, situation: Situation): string {
   if (step.restart !== undefined) return step.restart;
   const { name } = step.allotted.group;
-  const own = instances.find((one) => one.group === name && one.instance === step.instance);
+  const own = byGroup(name).find((one) => one.instance === step.instance);
   return own?.why ?? whyNowhere(step.allotted, situation).text;
 }
 
@@ -147,7 +149,7 @@ function decide(situation: Situation): Decision {
 
 /** The instances that run after the decision was carried out as far as is possible now. */
 function runningAfter({ all, blocked }: Decision, { state }: Situation): readonly RunningInstance[] {
-  const able = all.filter(({ group }) => state.waiting?.includes(group.name) !== true);
+  const able = all.filter(({ group }) => !isAmong(group.name, state.waiting));
   return able.flatMap(({ group, slots, promotion }) =>
     slots
       .filter((slot) => !blocked.has(slot))
@@ -302,14 +304,15 @@ function restartDependents(steps: readonly Step[], all: readonly Allotted[], sit
   const bySlot = new Map(
     steps.flatMap((step) => (step.slot === undefined ? [] : [[step.slot, step] as const])),
   );
+  const byGroup = indexOf(steps, ({ allotted }) => [allotted.group.name]);
   const musts = situation.starts.filter(isMust);
   for (let changed = true; changed;) {
     changed = false;
     for (const { start, after, role } of musts) {
       const needed = byName.get(after);
       const { reaches } = reachOf(byName.get(start)?.group, needed?.group);
-      for (const step of steps) {
-        if (step.allotted.group.name !== start || needed === undefined || !isRestartable(step)) continue;
+      for (const step of byGroup(start)) {
+        if (needed === undefined || !isRestartable(step)) continue;
         const leans = neededSlots(step.slot, { promoted: role === "promoted", reaches }, needed);
         if (leans.some((slot) => goesOn(bySlot.get(slot), role))) continue;
         step.restart = `${after}, which it starts after, is ${role === "promoted" ? "promoted" : "started"} anew`;

@@ -6,6 +6,7 @@ import {
   type PlacementNode,
   type PlacementRules,
 } from "../../../ports/index.js";
+import { type Index, indexOf } from "../../lookups.js";
 import { because, type Reason } from "../../reason.js";
 import { type Bond, bondsIn, siteValue, worthOf } from "./colocation.js";
 import { freshFailures } from "./node-scores.js";
@@ -21,6 +22,11 @@ export interface Situation {
   /** Constraints between existing groups, with resources replaced by their groups. Neither `bonds` nor `starts` contain circles. */
   readonly bonds: readonly Bond[];
   readonly starts: readonly StartAfter[];
+  /** The same by the name of a group: its rule, its bonds, what it starts after, and what starts after it. */
+  readonly rulesOf: Index<PlacementGroup>;
+  readonly bondsOf: Index<Bond>;
+  readonly needsOf: Index<StartAfter>;
+  readonly dependentsOf: Index<StartAfter>;
   readonly failures: readonly FailureRecord[];
   readonly wishes: readonly OperatorWish[];
   readonly inMaintenance: ReadonlySet<string>;
@@ -39,13 +45,14 @@ export function situationOf(rules: PlacementRules, state: PlacementState): Situa
   const groups = rules.groups.toSorted((a, b) => compareNames(a.name, b.name));
   const groupOf = groupNames(groups);
   const standings = new Map(state.nodes.map(({ name, standing }) => [name, standing]));
-  const running = byGroup(liveOnly(state, standings));
+  const running = indexOf(liveOnly(state, standings), ({ group }) => [group]);
   const { failures, againAtMs } = freshFailures(rules, state);
-  const wishes = state.wishes
+  const wanted = state.wishes
     .map((wish) => ({ ...wish, group: groupOf.get(wish.group) ?? wish.group }))
-    .filter(({ untilMs = Number.POSITIVE_INFINITY }) => untilMs > state.nowMs)
-    .toSorted(byText);
+    .filter(({ untilMs = Number.POSITIVE_INFINITY }) => untilMs > state.nowMs);
+  const wishes = sortedByText(wanted);
   const constraints = betweenGroups(rules.constraints, groupOf);
+  const [bonds, starts] = [bondsIn(constraints), startOrder(constraints)];
   const left =
     state.maintenance === "cluster"
       ? [...groupOf.keys(), ...state.running.map(({ group }) => group)]
@@ -55,14 +62,18 @@ export function situationOf(rules: PlacementRules, state: PlacementState): Situa
     state,
     nodes: rules.nodes.toSorted((a, b) => compareNames(a.name, b.name)),
     groups,
-    bonds: bondsIn(constraints),
-    starts: startOrder(constraints),
+    bonds,
+    starts,
+    rulesOf: indexOf(groups, ({ name }) => [name]),
+    bondsOf: indexOf(bonds, ({ names }) => names),
+    needsOf: indexOf(starts, ({ start }) => [start]),
+    dependentsOf: indexOf(starts, ({ after }) => [after]),
     failures,
     wishes,
     inMaintenance: new Set(left.map((name) => groupOf.get(name) ?? name)),
     againAtMs: Math.min(againAtMs, ...wishes.map(({ untilMs = Number.POSITIVE_INFINITY }) => untilMs)),
     standingOf: (node) => standings.get(node) ?? "lost",
-    runningOf: (group) => running.get(group) ?? [],
+    runningOf: running,
   };
 }
 
@@ -80,8 +91,7 @@ export function beyondReach(group: string, situation: Situation): ReadonlySet<nu
 
 /** The same cluster with other running instances. */
 export function withRunning(situation: Situation, running: readonly RunningInstance[]): Situation {
-  const groups = byGroup(running);
-  return { ...situation, runningOf: (group) => groups.get(group) ?? [] };
+  return { ...situation, runningOf: indexOf(running, ({ group }) => [group]) };
 }
 
 /** Maps each name of a group or resource to the name of its group. */
@@ -90,16 +100,6 @@ export function groupNames(groups: readonly PlacementGroup[]): ReadonlyMap<strin
   for (const { name, resources } of groups) for (const resource of resources) names.set(resource.name, name);
   for (const { name } of groups) names.set(name, name);
   return names;
-}
-
-function byGroup(all: readonly RunningInstance[]): ReadonlyMap<string, readonly RunningInstance[]> {
-  const found = new Map<string, RunningInstance[]>();
-  for (const one of all) {
-    const list = found.get(one.group);
-    if (list === undefined) found.set(one.group, [one]);
-    else list.push(one);
-  }
-  return found;
 }
 
 function liveOnly(
@@ -121,7 +121,7 @@ function betweenGroups(
     if (one.kind === "start-after") return [{ ...one, after: first, start: second }];
     return [{ ...one, names: [first, second] }];
   });
-  return found.toSorted(byText);
+  return sortedByText(found);
 }
 
 /** The first name is the group that is started or placed first. */
@@ -129,8 +129,11 @@ export function namesIn(one: PlacementConstraint): readonly [first: string, seco
   return one.kind === "start-after" ? [one.after, one.start] : one.names;
 }
 
-function byText(one: object, other: object): number {
-  return compareNames(textOf(one), textOf(other));
+function sortedByText<Item extends object>(items: readonly Item[]): readonly Item[] {
+  return items
+    .map((item) => ({ item, text: textOf(item) }))
+    .toSorted((one, other) => compareNames(one.text, other.text))
+    .map(({ item }) => item);
 }
 
 function textOf(one: object): string {
