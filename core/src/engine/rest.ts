@@ -111,7 +111,7 @@ export class Rest {
     answered.clear();
     const due: Runner[] = [];
     runners.forEach((atMs, runner) => atMs <= nowMs && due.push(runner));
-    if (!due.every((runner) => runner.isSteady())) {
+    if (!due.every((runner) => runner.isSteady() && nowMs < runner.recovery.failuresExpireAtMs())) {
       this.disturb();
       return false;
     }

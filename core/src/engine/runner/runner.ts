@@ -13,20 +13,11 @@ import { Adoption } from "./adoption.js";
 import { Handover, type Stage } from "./handover.js";
 import { Maintenance, type Wish } from "./maintenance.js";
 import { Member, type StartFailure } from "./member.js";
-import {
-  CurrentOperations,
-  firstOf,
-  groupState,
-  isUnknown,
-  lastOf,
-  stepOf,
-  type NextStep,
-  type Operation,
-  type OperationInit,
-} from "./operation.js";
+import { CurrentOperations, groupState, type Operation, type OperationInit } from "./operation.js";
 import { Promotion, type Role } from "./promotion.js";
 import { faultOf, Recovery, stuckText } from "./recovery.js";
 import { Replacement } from "./replacement.js";
+import { Sequence } from "./sequence.js";
 
 export interface RunnerInit extends OperationInit {
   readonly group: GroupSpec;
@@ -55,6 +46,7 @@ export class Runner {
   readonly handover: Handover;
   private readonly adoption: Adoption;
   private readonly maintenance: Maintenance;
+  private readonly sequence: Sequence;
 
   constructor(private readonly init: RunnerInit) {
     const { group } = init;
@@ -69,6 +61,18 @@ export class Runner {
     const event = this.event.bind(this);
     this.recovery = new Recovery(this.members, event, init.movesAfter);
     this.promotion = new Promotion({ recovery: this.recovery, event, shouldRun: () => this.shouldRun() });
+    const { members, maintenance, promotion, recovery, replacement, handover } = this;
+    this.sequence = new Sequence({
+      members,
+      maintenance,
+      promotion,
+      recovery,
+      replacement,
+      handover,
+      shouldRun: () => this.shouldRun(),
+      isUrgent: () => this.urgent,
+      allStarted: () => (this.startFailure = undefined),
+    });
     if (init.promotable === true) this.promotion.enable(group);
     this.promotion.follow(this.members);
     // All resources are checked before the first one is stopped, because a promoted one must be demoted first.
@@ -191,7 +195,7 @@ export class Runner {
   deadline(): number {
     const expiresMs = this.recovery.failuresExpireAtMs();
     if (this.isMaintained() || this.operation.isRunning()) return expiresMs;
-    const promotesMs = (this.nextPromotion() && this.promotion.heldUntilMs()) ?? Infinity;
+    const promotesMs = (this.sequence.toPromote() && this.promotion.heldUntilMs()) ?? Infinity;
     if (this.retryAtMs !== undefined) return Math.min(expiresMs, promotesMs, this.retryAtMs);
     if (!this.shouldRun()) return expiresMs;
     const monitorMs = this.members.reduce((atMs, member) => Math.min(atMs, member.nextMonitorMs()), Infinity);
@@ -207,10 +211,6 @@ export class Runner {
     if (!isOwn) return this.handover.drained(id);
     this.advance(nowMs);
     return true;
-  }
-
-  isBusy(): boolean {
-    return this.operation.isRunning();
   }
 
   /** The group should run, and nothing is under way that could change its state without an event or an order to an agent. */
@@ -338,72 +338,9 @@ export class Runner {
     if (check !== undefined) return this.operation.begin(...check);
     if (this.isMaintained() || nowMs < (this.retryAtMs ?? nowMs)) return;
     const restarts = this.shouldRun();
-    const next = restarts ? this.nextUp(nowMs) : (this.nextDown(() => true) ?? this.handover.next());
+    const next = restarts ? this.sequence.up(nowMs) : this.sequence.down();
     const urgent = this.urgent || this.handover.stage === "cut";
     if (next !== undefined) this.operation.begin(...next, { urgent, restarts });
-  }
-
-  /** The next step while the group should run: check, demote, stop what must be restarted or replaced, start, promote, monitor. */
-  private nextUp(nowMs: number): NextStep {
-    const look = this.maintenance.nextLook();
-    if (look !== undefined) return look;
-    const promoted = this.promotion.nextToDemote();
-    if (promoted !== undefined) return [[promoted], "demote"];
-    const { replacement } = this;
-    const isDue =
-      replacement.isUnderWay() && !replacement.isHeld && !this.handover.isIn("offered", "released");
-    const down = isDue ? this.nextDown((one) => replacement.replaces(one)) : undefined;
-    const next = down ?? this.nextStart(nowMs);
-    if (next !== undefined && next[1] !== "monitor") return next;
-    const unpromoted = this.nextPromotion();
-    if (unpromoted === undefined || nowMs < (this.promotion.heldUntilMs() ?? nowMs)) return next;
-    this.promotion.begins(unpromoted);
-    return [[unpromoted], "promote"];
-  }
-
-  private nextStart(nowMs: number): NextStep {
-    const from = this.recovery.stopsFrom();
-    const down = from === undefined ? undefined : this.nextDown((_, index) => index >= from);
-    if (down !== undefined) return down;
-    this.recovery.allStopped();
-    if (!this.recovery.isHeldDown(nowMs)) {
-      const early = this.handover.nextToStart();
-      const due = early.length > 0 ? early : firstOf(this.members, (one) => !one.isStarted());
-      if (due.length > 0) return stepOf(due.filter(isUnknown), "look") ?? [due, "start"];
-      this.startFailure = undefined;
-      this.recovery.done(nowMs);
-    }
-    return stepOf(
-      firstOf(this.members, (member) => nowMs >= member.nextMonitorMs()),
-      "monitor",
-    );
-  }
-
-  /** The next step for stopping some resources: check, demote, stop; then the changed resources replace them. */
-  private nextDown(isMeant: (member: Member, index: number) => boolean): NextStep {
-    const look = this.maintenance.nextLook();
-    if (look !== undefined) return look;
-    const promoted = this.members.filter(isMeant).findLast((member) => this.promotion.mayBePromoted(member));
-    if (promoted !== undefined) return [[promoted], "demote"];
-    const stop = this.nextStop(this.members.filter(isMeant));
-    if (stop !== undefined || !this.replacement.complete()) return stop;
-    this.promotion.follow(this.members);
-    return this.nextStop(this.members.filter(isMeant));
-  }
-
-  private nextStop(members: readonly Member[]): NextStep {
-    const last = lastOf(members, ({ state }) => state !== "stopped");
-    const [member] = last;
-    if (member === undefined) return undefined;
-    if (isUnknown(member)) return [last.filter(isUnknown), "look"];
-    const known = last.filter((one) => !isUnknown(one));
-    if (this.shouldRun() || this.urgent) return [known, "stop"];
-    return this.handover.keeps(member) ? undefined : this.handover.nextDown(known);
-  }
-
-  private nextPromotion(): Member | undefined {
-    const runs = this.members.every((member) => member.isStarted());
-    return this.shouldRun() && runs ? this.promotion.nextToPromote() : undefined;
   }
 
   private settle(operation: Operation, result: OperationResult, nowMs: number): void {

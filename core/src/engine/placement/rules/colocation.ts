@@ -91,6 +91,8 @@ function withOwn(
       by === undefined ? own.get(node) : bestOf(own, siteValue(node, by, situation), by, situation);
     // If a group that must be kept apart cannot run on this node anyway, that is no reason to prefer the node.
     if (worth === undefined || (factor < 0 && worth.score < 0)) return score;
+    const sum = plus(score, worth, undefined, factor);
+    if (sum.score > -MUST_SCORE || sum.barred !== undefined) return sum;
     const { barred } = worth;
     const text = `${group} runs with it${barred === undefined ? "" : `, and ${barred.text}`}`;
     return plus(score, worth, joined(text, because("together", [group], text), barred), factor);
@@ -114,11 +116,14 @@ export function isUsable(node: string, situation: Situation): boolean {
 }
 
 function isAnyUsable(scores: Scores, situation: Situation): boolean {
-  return [...scores].some(([node, { score }]) => score >= 0 && isUsable(node, situation));
+  for (const [node, { score }] of scores) if (score >= 0 && isUsable(node, situation)) return true;
+  return false;
 }
 
 function mapScores(scores: Scores, change: (score: NodeScore, node: string) => NodeScore): Scores {
-  return new Map([...scores].map(([node, score]) => [node, change(score, node)]));
+  const changed = new Map<string, NodeScore>();
+  scores.forEach((score, node) => changed.set(node, change(score, node)));
+  return changed;
 }
 
 /**

@@ -1,0 +1,95 @@
+// The order of the operations of a group: which step comes next, for which resources.
+import type { Handover } from "./handover.js";
+import type { Maintenance } from "./maintenance.js";
+import type { Member } from "./member.js";
+import { firstOf, isUnknown, lastOf, type NextStep, stepOf } from "./operation.js";
+import type { Promotion } from "./promotion.js";
+import type { Recovery } from "./recovery.js";
+import type { Replacement } from "./replacement.js";
+
+interface SequenceInit {
+  readonly members: readonly Member[];
+  readonly maintenance: Maintenance;
+  readonly promotion: Promotion;
+  readonly recovery: Recovery;
+  readonly replacement: Replacement;
+  readonly handover: Handover;
+  readonly shouldRun: () => boolean;
+  /** Another node may run the group already. */
+  readonly isUrgent: () => boolean;
+  readonly allStarted: () => void;
+}
+
+export class Sequence {
+  constructor(private readonly init: SequenceInit) {}
+
+  /** The next step while the group should be stopped. */
+  down(): NextStep {
+    return this.nextDown(() => true) ?? this.init.handover.next();
+  }
+
+  /** The next step while the group should run: check, demote, stop what must be restarted or replaced, start, promote, monitor. */
+  up(nowMs: number): NextStep {
+    const look = this.init.maintenance.nextLook();
+    if (look !== undefined) return look;
+    const promoted = this.init.promotion.nextToDemote();
+    if (promoted !== undefined) return [[promoted], "demote"];
+    const { replacement } = this.init;
+    const isDue =
+      replacement.isUnderWay() && !replacement.isHeld && !this.init.handover.isIn("offered", "released");
+    const down = isDue ? this.nextDown((one) => replacement.replaces(one)) : undefined;
+    const next = down ?? this.nextStart(nowMs);
+    if (next !== undefined && next[1] !== "monitor") return next;
+    const unpromoted = this.toPromote();
+    if (unpromoted === undefined || nowMs < (this.init.promotion.heldUntilMs() ?? nowMs)) return next;
+    this.init.promotion.begins(unpromoted);
+    return [[unpromoted], "promote"];
+  }
+
+  private nextStart(nowMs: number): NextStep {
+    const from = this.init.recovery.stopsFrom();
+    const down = from === undefined ? undefined : this.nextDown((_, index) => index >= from);
+    if (down !== undefined) return down;
+    this.init.recovery.allStopped();
+    if (!this.init.recovery.isHeldDown(nowMs)) {
+      const early = this.init.handover.nextToStart();
+      const due = early.length > 0 ? early : firstOf(this.init.members, (one) => !one.isStarted());
+      if (due.length > 0) return stepOf(due.filter(isUnknown), "look") ?? [due, "start"];
+      this.init.allStarted();
+      this.init.recovery.done(nowMs);
+    }
+    return stepOf(
+      firstOf(this.init.members, (member) => nowMs >= member.nextMonitorMs()),
+      "monitor",
+    );
+  }
+
+  /** The next step for stopping some resources: check, demote, stop; then the changed resources replace them. */
+  private nextDown(isMeant: (member: Member, index: number) => boolean): NextStep {
+    const look = this.init.maintenance.nextLook();
+    if (look !== undefined) return look;
+    const promoted = this.init.members
+      .filter(isMeant)
+      .findLast((member) => this.init.promotion.mayBePromoted(member));
+    if (promoted !== undefined) return [[promoted], "demote"];
+    const stop = this.nextStop(this.init.members.filter(isMeant));
+    if (stop !== undefined || !this.init.replacement.complete()) return stop;
+    this.init.promotion.follow(this.init.members);
+    return this.nextStop(this.init.members.filter(isMeant));
+  }
+
+  private nextStop(members: readonly Member[]): NextStep {
+    const last = lastOf(members, ({ state }) => state !== "stopped");
+    const [member] = last;
+    if (member === undefined) return undefined;
+    if (isUnknown(member)) return [last.filter(isUnknown), "look"];
+    const known = last.filter((one) => !isUnknown(one));
+    if (this.init.shouldRun() || this.init.isUrgent()) return [known, "stop"];
+    return this.init.handover.keeps(member) ? undefined : this.init.handover.nextDown(known);
+  }
+
+  toPromote(): Member | undefined {
+    const runs = this.init.members.every((member) => member.isStarted());
+    return this.init.shouldRun() && runs ? this.init.promotion.nextToPromote() : undefined;
+  }
+}
