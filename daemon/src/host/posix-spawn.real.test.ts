@@ -1,10 +1,13 @@
 // Tests programs that are started with `posix_spawn`: their input, output and environment, their exit status, and errors.
-import { chmodSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { once } from "node:events";
+import { chmodSync, closeSync, mkdtempSync, openSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
 import { NodeProcesses } from "@systole/core/node";
 import type { ProcessResult } from "@systole/core/ports";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { loadKoffi } from "./koffi.js";
 import { posixSpawn } from "./posix-spawn.js";
 
 const start = posixSpawn();
@@ -63,6 +66,24 @@ it("returns the error of the system if a program cannot be started, and leaves n
   expect(await refused("no-such-program")).toBe("ENOENT");
   expect(await refused("true", { cwd: "/no/such/directory" })).toBe("ENOENT");
   expect(open()).toBe(before);
+});
+
+it("does not block the caller while the file of a program cannot be read", async () => {
+  const script = join(directory, "slow");
+  writeFileSync(script, "#!/bin/sh\necho read\n", { mode: 0o755 });
+  // A lease makes everybody wait who opens the file, as a disk that hangs does. Its holder gets a signal then.
+  const fcntl = loadKoffi().load("libc.so.6").func("int fcntl(int fd, int command, int kind)");
+  const descriptor = openSync(script, "r");
+  const [F_SETLEASE, F_WRLCK, F_UNLCK] = [1024, 1, 2];
+  expect(fcntl(descriptor, F_SETLEASE, F_WRLCK)).toBe(0);
+  const isOpened = once(process, "SIGIO");
+  const ran = run(script);
+  await isOpened;
+  expect(await Promise.race([ran, pause(300, "waits")])).toBe("waits");
+  // The program has a copy of the descriptor until it has been read.
+  fcntl(descriptor, F_SETLEASE, F_UNLCK);
+  closeSync(descriptor);
+  expect(await ran).toMatchObject({ stdout: "read\n" });
 });
 
 it("returns the right exit code of each of a hundred programs", async () => {

@@ -2,6 +2,7 @@
 import { expect, it, onTestFinished } from "vitest";
 import { describeInLab } from "./in-lab.js";
 import { openManyGroups, runningOn } from "./many-groups.js";
+import { LAUNCHER } from "./programs.js";
 import { waitFor } from "./wait.js";
 
 const GROUPS = 1000;
@@ -14,7 +15,7 @@ const PATIENCE_MS = 300_000;
 
 describeInLab("1000 groups with rules of placement", () => {
   it(
-    "all start, and the survivors stop none when the coordinator is lost",
+    "all start, and the survivors stop none at a reload or when the coordinator is lost",
     { timeout: 2 * PATIENCE_MS },
     async () => {
       const lab = await openManyGroups(NODES, GROUPS, "policy: placement\n");
@@ -29,6 +30,7 @@ describeInLab("1000 groups with rules of placement", () => {
 
       await lab.start();
       await allRunOn([...NODES.keys()]);
+      for (const { host } of lab.nodes.values()) await host.must([process.execPath, LAUNCHER, "reload"]);
       await lab.node("alpha").losePower(NODES.get("alpha") ?? "");
       await allRunOn(survivors);
 

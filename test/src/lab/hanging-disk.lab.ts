@@ -1,0 +1,95 @@
+// Two real daemons, one of which has a disk that hangs: a frozen file system. Its peer must keep hearing it, and it must still start groups.
+import { expect, it, onTestFinished } from "vitest";
+import { describeInLab } from "./in-lab.js";
+import type { LabNode } from "./lab-node.js";
+import { openManyGroups, runningOn } from "./many-groups.js";
+import type { ManyNodes } from "./many-nodes.js";
+import { LAUNCHER } from "./programs.js";
+import { labAbility } from "./requirements.js";
+import { pause, waitFor } from "./wait.js";
+
+const NODES = new Map([
+  ["alpha", "10.10.180.221"],
+  ["bravo", "10.10.180.222"],
+]);
+const GROUPS = 4;
+const SETTINGS = "policy: placement\nlogging: { file: /var/log/info, debug-file: /var/log/debug }\n";
+const TWO_DEADTIMES_MS = 4000;
+const DISK = "/run/disk";
+const MOUNT = `
+  truncate -s 32M ${DISK}.img && mkfs.ext4 -q ${DISK}.img && mkdir ${DISK} && mount -o loop ${DISK}.img ${DISK}
+  for path in /etc/ha.d /var/lib/systole /var/log; do
+    mkdir -p $path ${DISK}$path && cp -a $path/. ${DISK}$path && mount --bind ${DISK}$path $path || exit
+  done`;
+
+function until(lab: ManyNodes, what: string, probe: () => boolean): Promise<unknown> {
+  return waitFor(what, probe, { timeoutMs: 60_000, describe: () => lab.node("alpha").logTail() });
+}
+
+/** Configuration, state, journal and logs of `alpha` are on a disk that takes no writes from now on. */
+async function withFrozenAlpha(): Promise<{
+  readonly lab: ManyNodes;
+  readonly thaw: () => Promise<unknown>;
+}> {
+  const lab = await openManyGroups(NODES, GROUPS, SETTINGS);
+  const { host } = lab.node("alpha");
+  const thaw = (): Promise<unknown> => host.run(["fsfreeze", "--unfreeze", DISK]);
+  onTestFinished(async () => {
+    await thaw();
+    expect(await lab.close()).toEqual([]);
+  });
+  await host.must(["sh", "-ec", MOUNT]);
+  await lab.start();
+  await until(lab, "all groups to run", () =>
+    [...lab.nodes.values()].every((one) => runningOn(one) === GROUPS / 2),
+  );
+  await host.must(["fsfreeze", "--freeze", DISK]);
+  return { lab, thaw };
+}
+
+function systole({ host }: LabNode<string>, ...args: string[]): Promise<unknown> {
+  return host.run([process.execPath, LAUNCHER, ...args], "", 120_000);
+}
+
+async function expectNoDeath(lab: ManyNodes): Promise<void> {
+  await pause(TWO_DEADTIMES_MS);
+  expect(
+    lab
+      .node("bravo")
+      .logTail(Infinity)
+      .match(/node\.changed .* to=dead/g),
+  ).toBeNull();
+}
+
+describeInLab("a node whose disk hangs", () => {
+  const isRoot = labAbility().kind === "root";
+
+  it.runIf(isRoot)("stays alive at SIGHUP, which opens its logs again, and takes groups over", async () => {
+    const { lab } = await withFrozenAlpha();
+    const alpha = lab.node("alpha");
+    alpha.reload();
+    // Each file that cannot be written keeps a thread, and so do the probes of `status`.
+    await systole(alpha, "status");
+    await expectNoDeath(lab);
+    await lab.node("bravo").losePower(NODES.get("bravo") ?? "");
+    await until(lab, "alpha to run all groups", () => runningOn(alpha) === GROUPS);
+  });
+
+  it.runIf(isRoot)("stays alive while it applies a configuration, and writes the file later", async () => {
+    const { lab, thaw } = await withFrozenAlpha();
+    const [alpha, bravo] = [lab.node("alpha"), lab.node("bravo")];
+    const path = "/etc/ha.d/systole.yaml";
+    bravo.write([{ path, text: bravo.read(path).replace("arguments: [g0]", "arguments: [changed]") }]);
+    const applied = systole(bravo, "apply");
+    await until(lab, "alpha to use the change", () =>
+      alpha.logTail(Infinity).includes("daemon.reconfigured"),
+    );
+    await expectNoDeath(lab);
+    await thaw();
+    await applied;
+    await until(lab, "the file to be written", () =>
+      alpha.logTail(Infinity).includes("configuration.written"),
+    );
+    expect(await alpha.host.must(["cat", path])).toContain("arguments: [changed]");
+  });
+});
