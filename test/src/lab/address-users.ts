@@ -1,5 +1,5 @@
 // The users of many addresses, and their server. Each is a process on a host of the lab, and answers each line of input with a line of JSON.
-// Usage: node address-users.js serve NAME | ask ADDRESS...
+// Usage: node address-users.js serve NAME OWN_IPV6 | ask ADDRESS...
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { connect, createServer, isIPv6, type Socket } from "node:net";
@@ -10,6 +10,7 @@ const PORT = 7007;
 const BUFFER_BYTES = 4 * 1024 * 1024;
 /** A sweep asks this many addresses each millisecond; until the first answer only two. */
 const SWEEP_PER_MS = 64;
+const ASK_AGAIN_MS = 20;
 const SWEEP_LIMIT_MS = 30_000;
 const KEPT_CONNECTIONS = 100;
 const KEPT_PAUSE_MS = 100;
@@ -35,16 +36,18 @@ export interface Traffic {
 
 const say = (answer: unknown): void => void process.stdout.write(`${JSON.stringify(answer)}\n`);
 
-/** Answers with its name, by TCP and UDP. */
-async function serve(name: string): Promise<void> {
+/** Answers with its name, by TCP and UDP. IPv6 answers leave from `own`, because the kernel is slow to choose among a thousand addresses. */
+async function serve(name: string, own: string): Promise<void> {
   const tcp = createServer((socket) =>
     socket.on("data", () => socket.write(name)).on("error", () => undefined),
   );
   const udp = createSocket({ type: "udp6", recvBufferSize: BUFFER_BYTES });
-  udp.on("message", (text, from) =>
-    udp.send(`${name} ${String(text)}`, from.port, from.address, () => undefined),
+  const sender = createSocket("udp6");
+  udp.on("message", (text, { port, address }) =>
+    (address.includes(".") ? udp : sender).send(`${name} ${String(text)}`, port, address, () => undefined),
   );
-  await Promise.all([once(tcp.listen(PORT, "::"), "listening"), once(udp.bind(PORT, "::"), "listening")]);
+  const sockets = [tcp.listen(PORT, "::"), udp.bind(PORT, "::"), sender.bind(0, own)];
+  await Promise.all(sockets.map((socket) => once(socket, "listening")));
   say("ready");
 }
 
@@ -52,6 +55,7 @@ async function serve(name: string): Promise<void> {
 async function sweep(addresses: readonly string[], name: string): Promise<Sweep> {
   const socket = createSocket({ type: "udp6", recvBufferSize: BUFFER_BYTES });
   const open = new Set(addresses);
+  const askedMs = new Map<string, number>();
   let lastAtMs = 0;
   socket.on("message", (text) => {
     const [by, address = ""] = String(text).split(" ");
@@ -63,6 +67,8 @@ async function sweep(addresses: readonly string[], name: string): Promise<Sweep>
       lastAtMs === 0 ? new Set([addresses[0], addresses.at(-1)]) : [...open].slice(0, SWEEP_PER_MS);
     for (const address of some) {
       if (address === undefined) continue;
+      if (lastAtMs > 0 && Date.now() - (askedMs.get(address) ?? 0) < ASK_AGAIN_MS) break;
+      if (lastAtMs > 0) askedMs.set(address, Date.now());
       socket.send(address, PORT, isIPv6(address) ? address : `::ffff:${address}`, () => undefined);
       if (open.delete(address)) open.add(address);
     }
@@ -135,4 +141,4 @@ async function ask(addresses: readonly string[]): Promise<void> {
 }
 
 const [, , role, ...words] = process.argv;
-await (role === "serve" ? serve(words.join()) : ask(words));
+await (role === "serve" ? serve(words[0] ?? "", words[1] ?? "") : ask(words));

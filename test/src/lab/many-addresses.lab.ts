@@ -6,12 +6,15 @@ import { ManyAddresses, type ManyAddressesOptions } from "./many-addresses.js";
 import { pause, waitFor } from "./wait.js";
 
 const TROUBLE =
-  /address\.(?:lapsed|forfeited|put-back|given-up|keep-failed|not-handed-over|rules-(?:lost|unprotected)|contested)|guard\.(?:removed|stands-still)|events-lost|to=dead/gu;
+  /address\.(?:lapsed|forfeited|put-back|given-up|keep-failed|not-handed-over|rules-(?:lost|unprotected)|contested)|guard\.(?:removed|stands-still)|events-lost|node\.changed .* to=dead/gu;
 const SLOW = { timeout: 300_000 };
 
 async function started(options: Omit<ManyAddressesOptions, "implementation">): Promise<ManyAddresses> {
   const lab = await ManyAddresses.open({ implementation: "systole", ...options });
-  onTestFinished(async () => expect(await lab.hosts.close()).toEqual([]));
+  onTestFinished(async () => {
+    lab.node("alpha").thaw();
+    expect(await lab.hosts.close()).toEqual([]);
+  });
   await lab.start();
   return lab;
 }
@@ -61,7 +64,9 @@ describeInLab("a thousand addresses", () => {
     // Longer than a lease.
     await pause(8000);
     expect(await lab.held("bravo")).toBe(1000);
-    expect(lab.node("bravo").logTail(Infinity).match(TROUBLE)).toEqual(["to=dead"]);
+    expect(lab.node("bravo").logTail(Infinity).match(TROUBLE)).toEqual([
+      "node.changed node=alpha from=active to=dead",
+    ]);
   });
 
   it("are removed by the guard of a frozen daemon before the other node adds one", SLOW, async () => {

@@ -1,0 +1,94 @@
+// The leases and the log of a host with many addresses. Network, clock and pulse are simulated.
+import type { AddressSpec } from "@systole/sdk";
+import { MemoryPulse, RecordingLogger, VirtualClock } from "@systole/sdk/testkit";
+import { describe, expect, it } from "vitest";
+import { AddressKeeper } from "./address-keeper.js";
+import { type AddressConfig, leaseFor } from "./address-timing.js";
+import { SummaryLog } from "./summary-log.js";
+import { FakeGuard, FakeNetwork } from "./testing/fake-network.js";
+
+const KEEPALIVE_MS = 500;
+const CONFIG = { leaseMs: 1000, guardMs: 2300, deadMs: 3000 };
+const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+
+/** Holds addresses, and notes when the kernel would remove each. */
+async function holding(count: number, config: AddressConfig) {
+  const [network, pulse, clock] = [new FakeNetwork(), new MemoryPulse(), new VirtualClock()];
+  const endsMs = new Map<string, number>();
+  const calls = { renewals: 0 };
+  const lease = ({ address, lifetimeMs = 0 }: AddressSpec): void =>
+    void endsMs.set(address, clock.nowMs() + lifetimeMs);
+  network.guard = new FakeGuard();
+  Object.assign(network.addresses, {
+    add: async (spec: AddressSpec) => (lease(spec), "added"),
+    renew: async (specs: readonly AddressSpec[]) => ((calls.renewals += 1), specs.forEach(lease), []),
+  });
+  const keeper = new AddressKeeper({ network, pulse, clock, log: new RecordingLogger(), config });
+  await keeper.start(new AbortController().signal);
+  for (let at = 0; at < count; at += 1)
+    await keeper.hold({ address: `10.0.${at >> 8}.${at & 255}`, prefixLength: 16, interface: "eth0" });
+  const leftMs = (): number[] => [...endsMs.values()].map((endMs) => endMs - clock.nowMs());
+  /** Resolves to the least and the most time that a lease had left. */
+  async function beat(times: number): Promise<readonly [number, number]> {
+    let [least, most] = [Infinity, 0];
+    for (let done = 0; done < times; done += 1) {
+      clock.advance(KEEPALIVE_MS);
+      least = Math.min(least, ...leftMs());
+      pulse.beat();
+      await settled();
+      most = Math.max(most, ...leftMs());
+    }
+    return [least, most];
+  }
+  return { beat, calls };
+}
+
+describe("the leases of many addresses", () => {
+  it("are longer, never lapse, and are renewed with few calls", async () => {
+    const { beat, calls } = await holding(1000, CONFIG);
+    expect(await beat(40)).toEqual([500, 5000]);
+    expect(calls.renewals).toBeLessThanOrEqual(20);
+  });
+
+  it.each([
+    { why: "the operator has written their length", config: { ...CONFIG, exactLease: true } },
+    { why: "there is no guard", config: { leaseMs: 1000, deadMs: 3000 } },
+    { why: "the guard acts too late", config: { ...CONFIG, guardMs: 6000 } },
+  ])("stay short if $why", async ({ config }) => {
+    expect(await (await holding(1000, config)).beat(4)).toEqual([500, 1000]);
+  });
+
+  it("have three quarters of the ordinary lease left when their renewal is due", () => {
+    for (const leaseMs of [1000, 2000, 8000, 28_000]) {
+      for (let count = 0; count <= 4000; count += 37) {
+        const { lifetimeMs, renewAfterMs } = leaseFor(leaseMs, { 4: count, 6: count >> 2 }, true);
+        expect(lifetimeMs % 1000).toBe(0);
+        expect(lifetimeMs - renewAfterMs).toBeGreaterThanOrEqual(0.75 * leaseMs);
+      }
+    }
+  });
+
+  it("are the ordinary ones up to the documented numbers", () => {
+    const lengths = (leaseMs: number, ...counts: readonly (readonly [number, number])[]): number[] =>
+      counts.map(([ipv4, ipv6]) => leaseFor(leaseMs, { 4: ipv4, 6: ipv6 }, true).lifetimeMs / 1000);
+    expect(lengths(1000, [499, 0], [500, 0], [0, 91], [0, 92], [0, 1000])).toEqual([1, 2, 1, 2, 150]);
+    expect(lengths(8000, [774, 0], [1000, 0], [0, 141], [0, 1000])).toEqual([8, 11, 8, 156]);
+  });
+});
+
+describe("the log of many addresses", () => {
+  it("has the first events as they are, and one line for the others with the sums", () => {
+    const [lines, clock] = [new RecordingLogger(), new VirtualClock()];
+    const log = new SummaryLog(lines, clock);
+    for (let at = 1; at <= 1000; at += 1) log.warn("address.drain-expired", { address: at, cut: 2 });
+    log.info("address.added", { address: 0 });
+    clock.advance(1000);
+    log.warn("address.drain-expired", { address: 7, cut: 1 });
+    expect(lines.entries.map(({ fields }) => fields)).toEqual([
+      ...[1, 2, 3, 4, 5].map((address) => ({ address, cut: 2 })),
+      { address: 0 },
+      { address: 1000, cut: 1990, more: 994 },
+      { address: 7, cut: 1 },
+    ]);
+  });
+});
