@@ -97,6 +97,27 @@ describe("announcements", () => {
     );
   });
 
+  it("of a thousand addresses are paced, and each address has its first before any has its second", async () => {
+    const keys = Array.from({ length: 1000 }, (_, index) => String(index));
+    for (const key of keys) void announcements.begin(key, { repeat: 5, intervalMs: 10 }, send(key));
+    expect(sent).toHaveLength(64);
+    await vi.advanceTimersByTimeAsync(500);
+    expect(sent.slice(0, 1000)).toEqual(keys);
+    expect(sent.length).toBeLessThanOrEqual(1000 + 64 + 2 * 500);
+    await vi.advanceTimersByTimeAsync(5000);
+    expect(sent).toHaveLength(5000);
+  });
+
+  it("that are cancelled while they wait for their turn are not sent, and resolve", async () => {
+    const begun = Array.from({ length: 100 }, (_, key) =>
+      announcements.begin(String(key), { repeat: 1 }, send(String(key))),
+    );
+    announcements.cancel("99");
+    await vi.advanceTimersByTimeAsync(100);
+    await Promise.all(begun);
+    expect(sent).toHaveLength(99);
+  });
+
   it("are limited in number and rate", async () => {
     await announcements.begin("a", { repeat: 1e9, intervalMs: 0 }, send("a"));
     await vi.advanceTimersByTimeAsync(100_000);

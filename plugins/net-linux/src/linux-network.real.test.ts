@@ -79,6 +79,28 @@ describe.skipIf(!canMakeHosts).each(["native", "programs"] as const)("the %s bac
     expect(await held(second.address)).toEqual([]);
   });
 
+  it("changes many addresses at once, and gives each its own result", async () => {
+    const many = Array.from({ length: 200 }, (_, at) => ({
+      address: `10.89.0.${at + 1}`,
+      prefixLength: 16,
+      interface: "eth1",
+      lifetimeMs: 60_000,
+    }));
+    hosts.ip("address add 10.89.0.70/16 dev eth1");
+    const refused = { address: "ff02::77", prefixLength: 64, interface: "eth1" };
+    const all = [{ ...VIP6, address: "fd77::101" }, refused, VIP6, ...many];
+    const added = await Promise.all(all.map((one) => network.addresses.add(one).catch(() => "refused")));
+    expect(added).toEqual(
+      all.map((one) => (one === refused ? "refused" : one === many[69] ? "present" : "added")),
+    );
+    hosts.ip("address del 10.89.0.9/16 dev eth1");
+    const rest = all.filter((one) => one !== refused && one !== many[199]);
+    const removed = await Promise.all(rest.map((one) => network.addresses.remove(one)));
+    expect(removed).toEqual(rest.map((one) => (one === many[8] ? "absent" : "removed")));
+    expect(hosts.ip("address show dev eth1").match(/10\.89\.[\d.]+/gu)).toEqual(["10.89.0.200"]);
+    hosts.ip("address del 10.89.0.200/16 dev eth1");
+  });
+
   it("refuses an interface that does not exist", async () => {
     const nowhere = { ...VIP, interface: "eth9" };
     const error = { code: "INTERFACE_NOT_FOUND", details: { interface: "eth9" } };

@@ -47,6 +47,31 @@ describe.skipIf(!canMakeHosts)("features of the native back end only", () => {
     }
   });
 
+  it("renews the leases of addresses that are there, and adds none that is gone", async () => {
+    const specs = ["10.77.0.101", "10.77.0.102", "fd77::101", "fd77::102"].map((address) => ({
+      ...VIP,
+      address,
+      lifetimeMs: 5000,
+    }));
+    await Promise.all(specs.map((one) => network.addresses.add(one)));
+    for (const address of ["10.77.0.102", "fd77::102"]) hosts.ip(`address del ${address}/24 dev eth0`);
+    const longer = specs.map((one) => ({ ...one, lifetimeMs: 100_000 }));
+    expect(await network.addresses.renew?.(longer)).toEqual([longer[1], longer[3]]);
+    const leased = (await network.addresses.list()).filter(({ lifetimeMs = 0 }) => lifetimeMs > 5000);
+    expect(leased.map(({ address }) => address)).toEqual(["10.77.0.101", "fd77::101"]);
+    await Promise.all(specs.map((one) => network.addresses.remove(one)));
+  });
+
+  it("has a snapshot that shows each change of another program at once", async () => {
+    const has = async (): Promise<boolean | undefined> =>
+      (await network.addresses.snapshot?.())?.some(({ address }) => address === "10.77.0.103");
+    expect(await network.addresses.snapshot?.()).toBe(await network.addresses.snapshot?.());
+    hosts.ip("address add 10.77.0.103/24 dev eth0");
+    expect(await has()).toBe(true);
+    hosts.ip("address del 10.77.0.103/24 dev eth0");
+    expect(await has()).toBe(false);
+  });
+
   it("separates two interfaces that use the same UDP port", async () => {
     const sockets: Socket[] = [];
     const wrap = async (fd: number | undefined): Promise<Socket> => {

@@ -57,6 +57,19 @@ describeInLab("a thousand addresses", () => {
     },
   );
 
+  it("keep their connections when the new owner's daemon is replaced during the drain", SLOW, async () => {
+    const lab = await started(MIXED);
+    const traffic = await lab.trafficDuring(async () => {
+      await lab.move();
+      await lab.systole("bravo", "restart-daemon");
+      const tables = (): Promise<string> => lab.node("bravo").host.must(["nft", "list", "tables"]);
+      await expect.poll(tables, { timeout: 20_000 }).toContain("_owned");
+      await pause(2000);
+    });
+    expect(traffic).toMatchObject({ lost: 0, cut: 0 });
+    expect(lab.logs(Infinity).match(TROUBLE)).toBeNull();
+  });
+
   it("all answer on the other node after the cable was pulled", SLOW, async () => {
     const lab = await started(MIXED);
     await lab.hosts.network.pullCable(lab.node("alpha").host);

@@ -83,11 +83,11 @@ export class ManyAddresses {
         const own = [`10.20.255.${String(index + 1)}/16`, `fd20::${String(index + 1)}/64 nodad`];
         await host.must(["ip", "-batch", "-"], own.map((one) => `address add dev eth0 ${one}\n`).join(""));
       }
-      for (const name of PAIR) {
+      for (const [index, name] of PAIR.entries()) {
         const node = hosts.node(name);
         node.write([{ path: "/etc/keepalived/keepalived.conf", text: keepalivedConf(name, addresses) }]);
         node.become(options.implementation);
-        await new Dialogue(node.host, ["serve", name]).answer();
+        await new Dialogue(node.host, ["serve", name, `fd20::${String(index + 1)}`]).answer();
       }
       await knowNeighbours(hosts, addresses);
       const users = new Dialogue(hosts.node("client").host, ["ask", ...addresses]);
@@ -142,14 +142,17 @@ export class ManyAddresses {
 
   /** Gives the addresses of `alpha` to `bravo`. keepalived has no command for that, and is stopped. */
   async move(): Promise<void> {
-    const alpha = this.node("alpha");
-    if (this.options.implementation === "keepalived") return void (await alpha.stop());
-    const { code, stdout, stderr } = await alpha.host.run(
-      [process.execPath, LAUNCHER, "standby"],
+    if (this.options.implementation === "keepalived") await this.node("alpha").stop();
+    else await this.systole("alpha", "standby");
+  }
+
+  async systole(name: Pair, command: string): Promise<void> {
+    const { code, stdout, stderr } = await this.node(name).host.run(
+      [process.execPath, LAUNCHER, command],
       "",
       PATIENCE_MS,
     );
-    if (code !== 0) throw new LabError(`standby has failed: ${stdout}${stderr}`);
+    if (code !== 0) throw new LabError(`${command} has failed: ${stdout}${stderr}`);
   }
 
   logs(lines = 20): string {
