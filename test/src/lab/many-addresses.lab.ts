@@ -58,7 +58,8 @@ describeInLab("a thousand addresses", () => {
   );
 
   it("keep their connections when the new owner's daemon is replaced during the drain", SLOW, async () => {
-    const lab = await started(MIXED);
+    // A new daemon must have started within it.
+    const lab = await started({ ...MIXED, deadMs: 10_000 });
     const traffic = await lab.trafficDuring(async () => {
       await lab.move();
       await lab.systole("bravo", "restart-daemon");

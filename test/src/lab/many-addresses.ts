@@ -18,6 +18,8 @@ export interface ManyAddressesOptions {
   readonly ipv6: number;
   /** Each address is a group of its own. keepalived has one instance in any case, because an interface can have only 255. */
   readonly asGroups: boolean;
+  /** Systole's `deadtime`, instead of `DEAD_MS`. */
+  readonly deadMs?: number;
 }
 
 const USERS = fileURLToPath(new URL("../../dist/lab/address-users.js", import.meta.url));
@@ -179,11 +181,14 @@ function withPrefix(address: string): string {
   return `${address}/${address.includes(":") ? "64" : "16"}`;
 }
 
-function systoleYaml(addresses: readonly string[], { asGroups }: ManyAddressesOptions): string {
+function systoleYaml(
+  addresses: readonly string[],
+  { asGroups, deadMs = DEAD_MS.systole }: ManyAddressesOptions,
+): string {
   const resources = addresses.map((address) => `"${withPrefix(address)}/eth0"`);
   const groups = asGroups ? resources : [resources.join(", ")];
   return `cluster: many-addresses
-timings: { keepalive: 500ms, deadtime: ${String(DEAD_MS.systole)}ms, initdead: 10s }
+timings: { keepalive: 500ms, deadtime: ${String(deadMs)}ms, initdead: 20s }
 nodes: { alpha: { address: ${NODE_ADDRESSES.alpha} }, bravo: { address: ${NODE_ADDRESSES.bravo} } }
 media: [{ unicast: { interface: eth0 } }]
 authentication: { method: sha1, key: { file: cluster.key } }
