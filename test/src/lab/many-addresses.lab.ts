@@ -6,12 +6,15 @@ import { ManyAddresses, type ManyAddressesOptions } from "./many-addresses.js";
 import { pause, waitFor } from "./wait.js";
 
 const TROUBLE =
-  /address\.(?:lapsed|forfeited|put-back|given-up|keep-failed|not-handed-over|rules-(?:lost|unprotected)|contested)|guard\.(?:removed|stands-still)|events-lost|to=dead/gu;
+  /address\.(?:lapsed|forfeited|put-back|given-up|keep-failed|not-handed-over|rules-(?:lost|unprotected)|contested)|guard\.(?:removed|stands-still)|events-lost|node\.changed .* to=dead/gu;
 const SLOW = { timeout: 300_000 };
 
 async function started(options: Omit<ManyAddressesOptions, "implementation">): Promise<ManyAddresses> {
   const lab = await ManyAddresses.open({ implementation: "systole", ...options });
-  onTestFinished(async () => expect(await lab.hosts.close()).toEqual([]));
+  onTestFinished(async () => {
+    lab.node("alpha").thaw();
+    expect(await lab.hosts.close()).toEqual([]);
+  });
   await lab.start();
   return lab;
 }
@@ -54,6 +57,20 @@ describeInLab("a thousand addresses", () => {
     },
   );
 
+  it("keep their connections when the new owner's daemon is replaced during the drain", SLOW, async () => {
+    // A new daemon must have started within it.
+    const lab = await started({ ...MIXED, deadMs: 10_000 });
+    const traffic = await lab.trafficDuring(async () => {
+      await lab.move();
+      await lab.systole("bravo", "restart-daemon");
+      const tables = (): Promise<string> => lab.node("bravo").host.must(["nft", "list", "tables"]);
+      await expect.poll(tables, { timeout: 20_000 }).toContain("_owned");
+      await pause(2000);
+    });
+    expect(traffic).toMatchObject({ lost: 0, cut: 0 });
+    expect(lab.logs(Infinity).match(TROUBLE)).toBeNull();
+  });
+
   it("all answer on the other node after the cable was pulled", SLOW, async () => {
     const lab = await started(MIXED);
     await lab.hosts.network.pullCable(lab.node("alpha").host);
@@ -61,7 +78,9 @@ describeInLab("a thousand addresses", () => {
     // Longer than a lease.
     await pause(8000);
     expect(await lab.held("bravo")).toBe(1000);
-    expect(lab.node("bravo").logTail(Infinity).match(TROUBLE)).toEqual(["to=dead"]);
+    expect(lab.node("bravo").logTail(Infinity).match(TROUBLE)).toEqual([
+      "node.changed node=alpha from=active to=dead",
+    ]);
   });
 
   it("are removed by the guard of a frozen daemon before the other node adds one", SLOW, async () => {

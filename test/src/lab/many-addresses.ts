@@ -18,6 +18,8 @@ export interface ManyAddressesOptions {
   readonly ipv6: number;
   /** Each address is a group of its own. keepalived has one instance in any case, because an interface can have only 255. */
   readonly asGroups: boolean;
+  /** Systole's `deadtime`, instead of `DEAD_MS`. */
+  readonly deadMs?: number;
 }
 
 const USERS = fileURLToPath(new URL("../../dist/lab/address-users.js", import.meta.url));
@@ -83,11 +85,11 @@ export class ManyAddresses {
         const own = [`10.20.255.${String(index + 1)}/16`, `fd20::${String(index + 1)}/64 nodad`];
         await host.must(["ip", "-batch", "-"], own.map((one) => `address add dev eth0 ${one}\n`).join(""));
       }
-      for (const name of PAIR) {
+      for (const [index, name] of PAIR.entries()) {
         const node = hosts.node(name);
         node.write([{ path: "/etc/keepalived/keepalived.conf", text: keepalivedConf(name, addresses) }]);
         node.become(options.implementation);
-        await new Dialogue(node.host, ["serve", name]).answer();
+        await new Dialogue(node.host, ["serve", name, `fd20::${String(index + 1)}`]).answer();
       }
       await knowNeighbours(hosts, addresses);
       const users = new Dialogue(hosts.node("client").host, ["ask", ...addresses]);
@@ -142,14 +144,17 @@ export class ManyAddresses {
 
   /** Gives the addresses of `alpha` to `bravo`. keepalived has no command for that, and is stopped. */
   async move(): Promise<void> {
-    const alpha = this.node("alpha");
-    if (this.options.implementation === "keepalived") return void (await alpha.stop());
-    const { code, stdout, stderr } = await alpha.host.run(
-      [process.execPath, LAUNCHER, "standby"],
+    if (this.options.implementation === "keepalived") await this.node("alpha").stop();
+    else await this.systole("alpha", "standby");
+  }
+
+  async systole(name: Pair, command: string): Promise<void> {
+    const { code, stdout, stderr } = await this.node(name).host.run(
+      [process.execPath, LAUNCHER, command],
       "",
       PATIENCE_MS,
     );
-    if (code !== 0) throw new LabError(`standby has failed: ${stdout}${stderr}`);
+    if (code !== 0) throw new LabError(`${command} has failed: ${stdout}${stderr}`);
   }
 
   logs(lines = 20): string {
@@ -176,11 +181,14 @@ function withPrefix(address: string): string {
   return `${address}/${address.includes(":") ? "64" : "16"}`;
 }
 
-function systoleYaml(addresses: readonly string[], { asGroups }: ManyAddressesOptions): string {
+function systoleYaml(
+  addresses: readonly string[],
+  { asGroups, deadMs = DEAD_MS.systole }: ManyAddressesOptions,
+): string {
   const resources = addresses.map((address) => `"${withPrefix(address)}/eth0"`);
   const groups = asGroups ? resources : [resources.join(", ")];
   return `cluster: many-addresses
-timings: { keepalive: 500ms, deadtime: ${String(DEAD_MS.systole)}ms, initdead: 10s }
+timings: { keepalive: 500ms, deadtime: ${String(deadMs)}ms, initdead: 20s }
 nodes: { alpha: { address: ${NODE_ADDRESSES.alpha} }, bravo: { address: ${NODE_ADDRESSES.bravo} } }
 media: [{ unicast: { interface: eth0 } }]
 authentication: { method: sha1, key: { file: cluster.key } }
