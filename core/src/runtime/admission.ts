@@ -10,6 +10,8 @@ export interface Applicant {
 }
 
 export abstract class Admission {
+  /** No applicant waits longer than a few turns of the event loop. */
+  abstract readonly isPrompt: boolean;
   /** By rank, in the order of their applications. */
   private readonly waiting = new Map<number, Set<Applicant>>();
   private readonly ranks = new Map<Applicant, number>();
@@ -57,6 +59,7 @@ const LATELY_MS = 1000;
 
 /** For services, whose agents start programs. */
 export class FewAtOnce extends Admission {
+  readonly isPrompt = false;
   private lately = 0;
 
   begun(): () => void {
@@ -80,18 +83,27 @@ export class FewAtOnce extends Admission {
   }
 }
 
-/** Operations that begin in one turn of the event loop. */
-const SLICE = 256;
+/** Operations that begin in one turn of the event loop: one for each millisecond of `keepalive`, within these bounds. */
+const SMALLEST_SLICE = 16;
+const LARGEST_SLICE = 256;
 
 /** For addresses, whose agent passes the operations of one turn to the kernel together. None waits for the end of another. */
 export class InSlices extends Admission {
-  private room = SLICE;
+  readonly isPrompt = true;
+  private readonly slice: number;
+  private room: number;
+
+  constructor(clock: Clock, keepaliveMs = Infinity) {
+    super(clock);
+    this.slice = Math.min(LARGEST_SLICE, Math.max(SMALLEST_SLICE, Math.floor(keepaliveMs)));
+    this.room = this.slice;
+  }
 
   begun(): () => void {
     this.room -= 1;
     if (this.room === 0)
       this.clock.wakeAt(this.clock.nowMs(), () => {
-        this.room = SLICE;
+        this.room = this.slice;
         this.admit();
       });
     return () => undefined;

@@ -26,6 +26,8 @@ export interface OperationsInit {
   readonly clock: Clock;
   /** The name of this node. */
   readonly node: string;
+  /** The shorter it is, the less is done in one turn of the event loop. Absent: there is no hurry. */
+  readonly keepaliveMs?: number;
   /** By resource name. */
   readonly resources: ReadonlyMap<string, Target>;
   /** `expectsMore`: operations of the same pace are running or waiting. */
@@ -47,6 +49,7 @@ export interface OperationView {
 interface UnderWay {
   readonly order: AgentOrder;
   readonly controller: AbortController;
+  readonly queue: ResourceQueue | undefined;
   readonly sinceMs: number;
 }
 
@@ -69,7 +72,7 @@ export class Operations {
   constructor(private readonly init: OperationsInit) {
     this.resources = init.resources;
     this.fewAtOnce = new FewAtOnce(init.clock);
-    this.inSlices = new InSlices(init.clock);
+    this.inSlices = new InSlices(init.clock, init.keepaliveMs);
   }
 
   run(id: number, order: AgentOrder): void {
@@ -78,14 +81,21 @@ export class Operations {
 
   /** Ends an operation early. It is reported nevertheless, and the next one waits until it has ended. */
   cancel(id: number): void {
-    this.underWay.get(id)?.controller.abort(new Error("no longer wanted"));
+    const { queue, controller } = this.underWay.get(id) ?? {};
+    queue?.cancel(
+      (turn) => turn.controller === controller,
+      () => new Error("no longer wanted"),
+    );
   }
 
   /** Runs an operation that the engine has not requested, after the engine has failed. Cancels all requested operations of this resource first. */
   execute(order: AgentOrder): Promise<OperationResult> {
-    const name = this.resources.get(order.resource)?.spec.name ?? order.resource;
-    this.queues.get(name)?.cancelAll(new Error(`gave way to a ${order.action}`));
-    return this.enqueue(order, new AbortController());
+    const queue = this.queueOf(order);
+    queue?.cancel(
+      () => true,
+      () => new Error(`gave way to a ${order.action}`),
+    );
+    return this.enqueue(order, queue, new AbortController());
   }
 
   /** Operations that are running or waiting, the oldest first. */
@@ -99,10 +109,11 @@ export class Operations {
   private async runAndReport(id: number, order: AgentOrder): Promise<void> {
     const controller = new AbortController();
     const sinceMs = this.init.clock.nowMs();
-    this.underWay.set(id, { order, controller, sinceMs });
+    const queue = this.queueOf(order);
+    this.underWay.set(id, { order, controller, queue, sinceMs });
     const pace = this.paceOf(order);
     this.outstanding[pace] += 1;
-    const result = await this.enqueue(order, controller);
+    const result = await this.enqueue(order, queue, controller);
     this.outstanding[pace] -= 1;
     this.underWay.delete(id);
     if (result.ok) this.tell(order, Math.round(this.init.clock.nowMs() - sinceMs));
@@ -122,10 +133,14 @@ export class Operations {
     this.init.done?.({ name, level: "info", fields: { resource: known, tookMs } });
   }
 
-  private enqueue(order: AgentOrder, controller: AbortController): Promise<OperationResult> {
+  private enqueue(
+    order: AgentOrder,
+    queue: ResourceQueue | undefined,
+    controller: AbortController,
+  ): Promise<OperationResult> {
     const { resource, action, timeoutMs, urgent = false } = order;
     const target = this.resources.get(resource);
-    if (target === undefined)
+    if (target === undefined || queue === undefined)
       return Promise.resolve({ ok: false, kind: "error", reason: `no such resource: ${resource}` });
     const options = { node: this.init.node, withinMs: timeoutMs };
     const perform = async (signal: AbortSignal): Promise<OperationResult> => {
@@ -137,9 +152,6 @@ export class Operations {
         this.services.use(spec, resource, "serves");
       return result;
     };
-    // A drain only waits. It delays neither the other operations of its resource, nor those of the node.
-    const queue =
-      action === "drain" ? new ResourceQueue(resource, this.init.clock, this.inSlices) : this.queueOf(target);
     return queue.run({ action, urgent, timeoutMs, controller, perform });
   }
 
@@ -160,8 +172,12 @@ export class Operations {
     return result.ok ? IDLE : result;
   }
 
-  /** A replaced resource has another internal name, but must use the same queue as its successor. */
-  private queueOf(target: Target): ResourceQueue {
+  private queueOf({ resource, action }: AgentOrder): ResourceQueue | undefined {
+    const target = this.resources.get(resource);
+    if (target === undefined) return undefined;
+    // A drain only waits. It delays neither the other operations of its resource, nor those of the node.
+    if (action === "drain") return new ResourceQueue(resource, this.init.clock, this.inSlices);
+    // A replaced resource has another internal name, but must use the same queue as its successor.
     const { name } = target.spec;
     const admission = isAddress(target) ? this.inSlices : this.fewAtOnce;
     const queue = this.queues.get(name) ?? new ResourceQueue(name, this.init.clock, admission);

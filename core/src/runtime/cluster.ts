@@ -315,6 +315,7 @@ class RunningCluster implements Cluster {
     return new Operations({
       clock: host.clock,
       node: model.self,
+      keepaliveMs: model.timings.keepaliveMs,
       resources: this.configuration.targets,
       report: (id, result, expectsMore) => results.add(id, result, expectsMore),
       done: (event) => this.record(event),

@@ -34,7 +34,8 @@ const RANKS: readonly AgentAction[] = [
 
 interface Waiting {
   readonly turn: Turn;
-  readonly begin: () => void;
+  readonly resolve: (result: OperationResult) => void;
+  cancelTimer?: () => void;
   /** It has waited so long for other resources that it now begins before them. */
   isOverdue: boolean;
 }
@@ -52,7 +53,8 @@ export class ResourceQueue {
     begin: () => {
       const next = this.#waiting.shift();
       this.#current = next?.turn;
-      next?.begin();
+      next?.cancelTimer?.();
+      if (next !== undefined) void this.#begin(next.turn, next.resolve);
     },
   };
 
@@ -62,10 +64,11 @@ export class ResourceQueue {
     private readonly admission: Admission,
   ) {}
 
-  /** Aborts all waiting and running operations. They are answered nevertheless. */
-  cancelAll(reason: Error): void {
-    const turns = [this.#current, ...this.#waiting.map(({ turn }) => turn)];
-    for (const turn of turns) turn?.controller.abort(reason);
+  /** Aborts the waiting and running operations that match. They are answered nevertheless. */
+  cancel(matches: (turn: Turn) => boolean, reason: () => Error): void {
+    for (const waiting of this.#waiting.filter(({ turn }) => matches(turn)))
+      this.#giveUp(waiting, "was cancelled before it began");
+    if (this.#current !== undefined && matches(this.#current)) this.#current.controller.abort(reason());
   }
 
   /**
@@ -77,52 +80,41 @@ export class ResourceQueue {
       const reason = `${MAX_WAITING} operations wait for ${this.resource} already`;
       return Promise.resolve({ ok: false, kind: "error", reason });
     }
-    if (turn.action === "start" || turn.action === "stop") this.#silence(turn.action);
+    if (turn.action === "start" || turn.action === "stop")
+      this.cancel(
+        ({ action }) => action === "announce" || action === "elsewhere",
+        () => new Error(`gave way to a ${turn.action}`),
+      );
     return new Promise((resolve) => {
-      const giveUp = (reason: string): void => {
-        const index = this.#waiting.indexOf(waiting);
-        if (index < 0) return;
-        this.#waiting.splice(index, 1);
-        settleWait();
-        resolve({ ok: false, kind: "timeout", reason });
-        this.#next();
-      };
-      const cancelled = (): void =>
-        giveUp(`the ${turn.action} of ${this.resource} was cancelled before it began`);
-      let cancelWait = (): void => undefined;
-      const watch = (): void => {
-        cancelWait = this.clock.wakeAt(this.clock.nowMs() + turn.timeoutMs + GRACE_MS, () => {
-          waiting.isOverdue = true;
-          if (this.#current !== undefined)
-            return giveUp(
-              `the ${turn.action} of ${this.resource} could not begin: its ${this.#current.action} has not ended`,
-            );
-          watch();
-          this.#next();
-        });
-      };
-      const settleWait = (): void => {
-        cancelWait();
-        turn.controller.signal.removeEventListener("abort", cancelled);
-      };
-      const begin = (): void => {
-        settleWait();
-        void this.#begin(turn, resolve);
-      };
-      const waiting: Waiting = { turn, begin, isOverdue: false };
+      const waiting: Waiting = { turn, resolve, isOverdue: false };
+      const isNext = this.#current === undefined && this.#waiting.length === 0;
       this.#waiting.push(waiting);
       this.#next();
-      if (!this.#waiting.includes(waiting)) return;
-      watch();
-      turn.controller.signal.addEventListener("abort", cancelled, { once: true });
+      if (this.#waiting.includes(waiting) && !(isNext && this.admission.isPrompt)) this.#watch(waiting);
     });
   }
 
-  #silence(by: AgentAction): void {
-    const turns = [this.#current, ...this.#waiting.map(({ turn }) => turn)];
-    for (const turn of turns)
-      if (turn?.action === "announce" || turn?.action === "elsewhere")
-        turn.controller.abort(new Error(`gave way to a ${by}`));
+  #watch(waiting: Waiting): void {
+    waiting.cancelTimer = this.clock.wakeAt(this.clock.nowMs() + waiting.turn.timeoutMs + GRACE_MS, () => {
+      waiting.isOverdue = true;
+      if (this.#current !== undefined)
+        return this.#giveUp(waiting, `could not begin: its ${this.#current.action} has not ended`);
+      this.#watch(waiting);
+      this.#next();
+    });
+  }
+
+  #giveUp(waiting: Waiting, why: string): void {
+    const index = this.#waiting.indexOf(waiting);
+    if (index < 0) return;
+    this.#waiting.splice(index, 1);
+    waiting.cancelTimer?.();
+    waiting.resolve({
+      ok: false,
+      kind: "timeout",
+      reason: `the ${waiting.turn.action} of ${this.resource} ${why}`,
+    });
+    this.#next();
   }
 
   #next(): void {
