@@ -217,8 +217,15 @@ class RunningCluster implements Cluster {
   }
 
   view(): ReturnType<Cluster["view"]> {
-    const operations = this.operations.views();
-    return { ...this.engine.view(), counters: this.media.counters(), operations };
+    const { operations } = this;
+    return {
+      ...this.engine.view(),
+      counters: this.media.counters(),
+      // There may be a thousand, and most callers want the groups.
+      get operations() {
+        return operations.views();
+      },
+    };
   }
 
   async request(request: OperatorRequest): Promise<Answer> {

@@ -9,6 +9,8 @@ import { Script } from "node:vm";
 const DIRECTORY = "/var/cache/systole";
 /** Others may read the directory, but not write to it: the daemon runs what it finds there. */
 const WRITABLE_BY_OTHERS = 0o022;
+/** Modules that are loaded later are compiled without the directory: a running daemon must not wait for its disk. */
+const START_MS = 3000;
 
 type Require = (name: string) => unknown;
 type ModuleBody = (
@@ -27,6 +29,7 @@ const importModule = (specifier: string): Promise<unknown> => import(specifier) 
 export class CachedCode {
   readonly #modules = new Map<string, { readonly exports: object }>();
   readonly #scripts = new Map<string, { readonly script: Script; readonly isKept: boolean }>();
+  readonly #sinceMs = performance.now();
 
   constructor(private readonly directory = DIRECTORY) {}
 
@@ -69,7 +72,8 @@ export class CachedCode {
     const source = readFileSync(file, "latin1");
     // V8 itself compares only the length of the source.
     const name = createHash("sha1").update(file).update(source, "latin1").digest("hex");
-    const cachedData = this.#read(name);
+    const isStarting = performance.now() < this.#sinceMs + START_MS;
+    const cachedData = isStarting ? this.#read(name) : undefined;
     const script = new Script(
       `(function (exports, require, module, __filename, __dirname, importModule) {${source}\n})`,
       {
@@ -78,7 +82,7 @@ export class CachedCode {
       },
     );
     const isKept = cachedData !== undefined && script.cachedDataRejected === false;
-    this.#scripts.set(name, { script, isKept });
+    if (isStarting) this.#scripts.set(name, { script, isKept });
     return script;
   }
 

@@ -7,8 +7,8 @@ import type { Journal } from "./journal.js";
 /** Events after which groups are checked at once; otherwise at the next pulse. */
 const MOVES = /^(group|resource|node|fence|isolation)\./;
 
-/** With more groups than this they are checked after a pause, and once for all events of that time: a check takes as long as a decision. */
-const FEW_GROUPS = 32;
+/** With more resources than this, groups are checked after a pause, and once for all events of that time: a check takes as long as a decision. */
+const FEW_RESOURCES = 32;
 const PAUSE_MS = 250;
 
 export class JournalWatcher {
@@ -19,6 +19,7 @@ export class JournalWatcher {
   private readonly listeners: { readonly name: string; readonly told: () => void }[] = [];
   private cluster: Pick<Cluster, "view"> | undefined;
   private lastGroups: readonly GroupView[] | undefined;
+  private resources = 0;
   private timer: NodeJS.Timeout | undefined;
 
   constructor(
@@ -65,7 +66,7 @@ export class JournalWatcher {
   }
 
   private look(): void {
-    if ((this.lastGroups?.length ?? 0) <= FEW_GROUPS) this.lookNow();
+    if (this.resources <= FEW_RESOURCES) this.lookNow();
     else this.timer ??= setTimeout(() => this.lookNow(), PAUSE_MS).unref();
   }
 
@@ -76,6 +77,7 @@ export class JournalWatcher {
     // One step of the engine can cause an event for each group. The view is the same for all of them.
     if (groups === this.lastGroups) return;
     this.lastGroups = groups;
+    this.resources = groups.reduce((sum, { resources }) => sum + resources.length, 0);
     this.unservedGroups.look(groups, this.clock.nowMs());
     if (this.journal !== undefined) for (const event of this.groups.changes(groups)) this.journal.tell(event);
   }

@@ -51,7 +51,7 @@ function systole({ host }: LabNode<string>, ...args: string[]): Promise<unknown>
   return host.run([process.execPath, LAUNCHER, ...args], "", 120_000);
 }
 
-async function expectNoDeath(lab: ManyNodes): Promise<void> {
+async function deathsSeenByBravo(lab: ManyNodes): Promise<readonly string[]> {
   await pause(TWO_DEADTIMES_MS);
   expect(
     lab
@@ -70,7 +70,7 @@ describeInLab("a node whose disk hangs", () => {
     alpha.reload();
     // Each file that cannot be written keeps a thread, and so do the probes of `status`.
     await systole(alpha, "status");
-    await expectNoDeath(lab);
+    expect(await deathsSeenByBravo(lab)).toEqual([]);
     await lab.node("bravo").losePower(NODES.get("bravo") ?? "");
     await until(lab, "alpha to run all groups", () => runningOn(alpha) === GROUPS);
   });
@@ -84,7 +84,7 @@ describeInLab("a node whose disk hangs", () => {
     await until(lab, "alpha to use the change", () =>
       alpha.logTail(Infinity).includes("daemon.reconfigured"),
     );
-    await expectNoDeath(lab);
+    expect(await deathsSeenByBravo(lab)).toEqual([]);
     await thaw();
     await applied;
     await until(lab, "the file to be written", () =>

@@ -33,7 +33,6 @@ describe("the published code", () => {
       "daemon/src/host/systemd.ts",
       "daemon/src/host/watchdog.ts",
       "daemon/src/plugins/develop-plugin.ts",
-      "daemon/src/reconfigure/examine-beside.ts",
       "daemon/src/update/update-turn.ts",
       "daemon/src/update/worker-process.ts",
       "daemon/src/wire/sniff.ts",
