@@ -259,7 +259,8 @@ function checked(reading: Reading, written: Written): LoadedConfig {
     checkSelf(self, cluster, found);
     checkStonith(self.name, cluster, settings.quorum, found);
     const times = membershipTimings(cluster, found, written.times);
-    checkFastTimes(cluster, times, machine, found);
+    const resources = written.groups.reduce((sum, group) => sum + group.resources.length, 0);
+    checkFastTimes(cluster, times, machine, resources, found);
     return times;
   });
   const security = securityChoice({

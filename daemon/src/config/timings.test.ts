@@ -65,10 +65,14 @@ describe("membershipTimings", () => {
 });
 
 describe("a deadtime below 500 ms", () => {
-  const warned = (text: string, machine: { isVirtual(): boolean; processors(): number }): string => {
+  const warned = (
+    text: string,
+    machine: { isVirtual(): boolean; processors(): number },
+    resources = 100,
+  ): string => {
     const problems = new Problems("ha.cf");
     const cluster = parseHaCf(text, "ha.cf").value;
-    checkFastTimes(cluster, membershipTimings(cluster, problems), machine, problems);
+    checkFastTimes(cluster, membershipTimings(cluster, problems), machine, resources, problems);
     return problems.found.map(({ code, message }) => `${code}: ${message}`).join("\n");
   };
   const physical = { isVirtual: () => false, processors: () => 4 };
@@ -85,6 +89,10 @@ describe("a deadtime below 500 ms", () => {
   ])("is reported where delays are normal", (text, machine, reason) => {
     expect(warned(text, machine)).toContain("deadtime.unsuitable: deadtime 100 ms is not suitable here");
     expect(warned(text, machine)).toContain(reason);
+  });
+
+  it("is reported with more resources than milliseconds", () => {
+    expect(warned(FAST, physical, 101)).toContain("a step for 101 resources can take longer");
   });
 
   it("is the limit", () => {

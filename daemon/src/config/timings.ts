@@ -82,11 +82,12 @@ export function membershipTimings(
 /** Below this deadtime, delays that are normal elsewhere make a node count as dead. */
 const FAST_DEADTIME_MS = 500;
 
-/** Warns about a short deadtime where this machine or a medium is often late for longer. */
+/** Warns about a short deadtime where this machine or a medium is often late for longer. A node needs a millisecond for each resource. */
 export function checkFastTimes(
   { times, serialPorts, brokers }: Pick<ClusterSettings, "times" | "serialPorts" | "brokers">,
   { deadMs }: Pick<MembershipTimings, "deadMs">,
   machine: Pick<Machine, "isVirtual" | "processors">,
+  resources: number,
   problems: Problems,
 ): void {
   if (deadMs >= FAST_DEADTIME_MS) return;
@@ -95,6 +96,7 @@ export function checkFastTimes(
     ...(machine.processors() < 2 ? ["this machine has one processor, which any program can keep busy"] : []),
     ...(serialPorts.length > 0 ? ["a serial line is too slow for so many status messages"] : []),
     ...(brokers.length > 0 ? ["messages through an MQTT broker can take longer"] : []),
+    ...(resources > deadMs ? [`a step for ${resources} resources can take longer`] : []),
   ];
   if (reasons.length === 0) return;
   const message = `deadtime ${formatMs(deadMs)} is not suitable here: ${reasons.join("; ")}. Groups will move although no node has failed; write 500 ms or more, or use another preset`;

@@ -53,12 +53,12 @@ function systole({ host }: LabNode<string>, ...args: string[]): Promise<unknown>
 
 async function deathsSeenByBravo(lab: ManyNodes): Promise<readonly string[]> {
   await pause(TWO_DEADTIMES_MS);
-  expect(
+  return (
     lab
       .node("bravo")
       .logTail(Infinity)
-      .match(/node\.changed .* to=dead/g),
-  ).toBeNull();
+      .match(/node\.changed .* to=dead/g) ?? []
+  );
 }
 
 describeInLab("a node whose disk hangs", () => {

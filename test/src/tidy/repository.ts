@@ -32,6 +32,9 @@ interface Manifest {
 /** Every package.json. */
 export const manifests: readonly Manifest[] = files
   .filter(({ path }) => path === "package.json" || path.endsWith("/package.json"))
+
+  // That one only says that the launcher is CommonJS.
+  .filter(({ path }) => path !== "bin/package.json")
   .map(({ path, text }) => ({ path, json: JSON.parse(text) as Manifest["json"] }));
 
 /** Returns the text of a file. Throws if it does not exist. */

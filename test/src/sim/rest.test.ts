@@ -1,0 +1,28 @@
+// A policy at rest skips its decisions. Random lives must send the same frames and run the same operations as with a policy that never rests.
+import { lifeOfSeed, live } from "@systole/sim";
+import { afterEach, describe, expect, it, vi } from "vitest";
+import { Rest } from "../../../core/src/engine/rest.js";
+import { AUTHENTICATOR } from "./simulated-cluster.js";
+
+/** Further lives of each kind. */
+const COUNT = Number(process.env.SYSTOLE_SIM_SEEDS ?? 0);
+const seeds = (...first: number[]): number[] => [
+  ...new Set([...first, ...Array.from({ length: COUNT }, (_, at) => at + 1)]),
+];
+
+afterEach(() => void vi.restoreAllMocks());
+
+describe.each([
+  [undefined, seeds(1)],
+  // In these, isolation changes without an event, and failures expire, during a rest.
+  ["placed", seeds(21, 44)],
+] as const)("lives of kind %s", (kind, all) => {
+  it.each(all)("seed %i: is the same without rest", (seed) => {
+    const begin = vi.spyOn(Rest.prototype, "begin");
+    const rested = live(lifeOfSeed(seed, AUTHENTICATOR, kind));
+    const isBesideHeartbeat = lifeOfSeed(seed, AUTHENTICATOR, kind).scene.heartbeats !== undefined;
+    expect(begin.mock.calls.length > 0 || isBesideHeartbeat).toBe(true);
+    begin.mockImplementation(() => undefined);
+    expect(live(lifeOfSeed(seed, AUTHENTICATOR, kind)).fingerprint).toBe(rested.fingerprint);
+  });
+});
