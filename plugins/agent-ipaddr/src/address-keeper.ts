@@ -14,20 +14,11 @@ import {
   type Token,
 } from "@systole/sdk";
 import { entriesOf, heldAddresses } from "./address-placement.js";
-import { ADDRESS_LIMITS, type AddressConfig, type Lease, leaseFor } from "./address-timing.js";
+import { ADDRESS_LIMITS, type AddressConfig } from "./address-timing.js";
 import { ContestedAddress } from "./contested-address.js";
+import { endOf, isDue, type Lease, type Leased, leaseFor, withLease } from "./lease.js";
 
 export const Keeper: Token<AddressKeeper> = token<AddressKeeper>("ipaddr-keeper", 1);
-
-/** An address that this process has added. */
-interface Leased {
-  /** With the lifetime that the kernel was given last. */
-  spec: AddressSpec;
-  /** When the lease was last renewed. */
-  renewedMs: number;
-  /** The change of this address that is in progress. */
-  change?: Promise<void> | undefined;
-}
 
 interface Kept extends Leased {
   readonly contested: ContestedAddress;
@@ -251,22 +242,22 @@ export class AddressKeeper implements Startable {
     const specs = due.map((one) => withLease(one.spec, lifetimeOf(one)));
     const renewal = specs[0]?.lifetimeMs === undefined ? undefined : addresses.renew?.(specs);
     if (renewal === undefined) return due.forEach((one) => this.#change(one, () => renewOne(one)));
-    const all = renewal
-      .catch(() => specs)
-      .then(async (left) => {
-        const missed = new Set(left);
-        const others: (Promise<void> | undefined)[] = [];
-        for (const [index, one] of due.entries()) {
-          const spec = specs[index] ?? one.spec;
-          // Otherwise the address was forfeited meanwhile.
-          if (one.change !== all) continue;
-          one.change = undefined;
-          if (missed.has(spec)) this.#change(one, () => renewOne(one));
-          else Object.assign(one, { spec, renewedMs: nowMs });
-          if (missed.has(spec)) others.push(one.change);
-        }
-        await Promise.all(others);
-      });
+    const finish = async (): Promise<void> => {
+      const missed = new Set(await renewal.catch(() => specs));
+      const others: Leased[] = [];
+      for (const [index, one] of due.entries()) {
+        const spec = specs[index] ?? one.spec;
+        // Otherwise the address was forfeited meanwhile.
+        if (one.change !== all) continue;
+        one.change = undefined;
+        if (missed.has(spec)) {
+          this.#change(one, () => renewOne(one));
+          others.push(one);
+        } else Object.assign(one, { spec, renewedMs: nowMs });
+      }
+      await Promise.all(others.map(({ change }) => change));
+    };
+    const all = finish();
     for (const one of due) one.change = all;
   }
 
@@ -455,23 +446,6 @@ export class AddressKeeper implements Startable {
     const { clock, config } = this.#init;
     return clock.nowMs() - (this.#lastPulseMs ?? clock.nowMs()) < (this.#removedAfterMs() ?? config.deadMs);
   }
-}
-
-/** The same object if it has that lifetime already. */
-function withLease(spec: AddressSpec, lifetimeMs: number | undefined): AddressSpec {
-  return lifetimeMs === undefined || spec.lifetimeMs === lifetimeMs ? spec : { ...spec, lifetimeMs };
-}
-
-/** When the kernel removes the address. */
-function endOf({ spec, renewedMs }: Leased): number {
-  return renewedMs + (spec.lifetimeMs ?? Number.POSITIVE_INFINITY);
-}
-
-/** The address may have got its lease when there were fewer addresses, or more. */
-function isDue(kept: Kept, lease: Lease | undefined, nowMs: number): boolean {
-  if (lease === undefined) return false;
-  const renewedMs = Math.min(kept.renewedMs, endOf(kept) - lease.lifetimeMs);
-  return nowMs - renewedMs >= lease.renewAfterMs;
 }
 
 function whereOf({ spec }: Leased): { readonly address: string; readonly interface: string } {

@@ -1,5 +1,5 @@
 // The timing of held addresses: the times that the daemon sets for its cluster, and fixed limits.
-import type { IpFamily, StandardSchema } from "@systole/sdk";
+import type { StandardSchema } from "@systole/sdk";
 
 export interface AddressConfig {
   /** The kernel removes an address that was not renewed for this long. A multiple of 1000. Absent: addresses have no lease. */
@@ -70,33 +70,6 @@ function isDrain(value: unknown): value is number {
 
 function isPositive(value: unknown): value is number {
   return typeof value === "number" && Number.isFinite(value) && value > 0;
-}
-
-export interface Lease {
-  readonly lifetimeMs: number;
-  /** It is renewed with the first sign of life after this time. */
-  readonly renewAfterMs: number;
-}
-
-/**
- * The lease of each address on a host that has `counts` of them. For each renewal the kernel walks all addresses of the interface, so the cost of a
- * round grows with the square of their number. Rounds become rarer to keep it near a quarter of a percent of a processor: up to a quarter of the lease, and
- * beyond that only if `mayGrow`, with a lease that is longer by the same whole seconds.
- */
-export function leaseFor(
-  leaseMs: number,
-  counts: Readonly<Record<IpFamily, number>>,
-  mayGrow: boolean,
-): Lease {
-  const { roundOfThousandMs, renewalsPerLease } = ADDRESS_LIMITS;
-  const wantedMs =
-    roundOfThousandMs[4] * (counts[4] / 1000) ** 2 + roundOfThousandMs[6] * (counts[6] / 1000) ** 2;
-  const spareMs = leaseMs / 4;
-  const extraMs = mayGrow ? Math.floor(Math.max(0, wantedMs - spareMs) / SECOND_MS) * SECOND_MS : 0;
-  return {
-    lifetimeMs: leaseMs + extraMs,
-    renewAfterMs: Math.max(leaseMs / renewalsPerLease, Math.min(wantedMs, spareMs + extraMs)),
-  };
 }
 
 /** Fixed limits. docs/limits.md says what happens when one is reached. */

@@ -3,7 +3,8 @@ import type { AddressSpec } from "@systole/sdk";
 import { MemoryPulse, RecordingLogger, VirtualClock } from "@systole/sdk/testkit";
 import { describe, expect, it } from "vitest";
 import { AddressKeeper } from "./address-keeper.js";
-import { type AddressConfig, leaseFor } from "./address-timing.js";
+import type { AddressConfig } from "./address-timing.js";
+import { leaseFor } from "./lease.js";
 import { SummaryLog } from "./summary-log.js";
 import { FakeGuard, FakeNetwork } from "./testing/fake-network.js";
 

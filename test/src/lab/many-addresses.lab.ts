@@ -86,7 +86,7 @@ describeInLab("a thousand addresses", () => {
   it("are removed by the guard of a frozen daemon before the other node adds one", SLOW, async () => {
     const lab = await started(MIXED);
     lab.node("alpha").freeze();
-    await expectNeverOnBoth(lab);
+    expect(await leftAtTakeover(lab)).toBe(0);
   });
 
   it("are removed by the kernel in time if the guard is killed too, up to 499 of IPv4", SLOW, async () => {
@@ -95,7 +95,7 @@ describeInLab("a thousand addresses", () => {
     alpha.freeze();
     for (const { pid, program } of alpha.host.processes())
       if (program === "systole-guard") sendSignal(pid, "SIGKILL");
-    await expectNeverOnBoth(lab);
+    expect(await leftAtTakeover(lab)).toBe(0);
   });
 
   it("are restored when another program removes them all", SLOW, async () => {
@@ -110,8 +110,10 @@ describeInLab("a thousand addresses", () => {
   });
 });
 
-async function expectNeverOnBoth(lab: ManyAddresses): Promise<void> {
+/** How many addresses `alpha` still has when `bravo` has its first. */
+async function leftAtTakeover(lab: ManyAddresses): Promise<number> {
   await waitFor("bravo's first address", async () => (await lab.held("bravo")) > 0, { timeoutMs: 60_000 });
-  expect(await lab.held("alpha")).toBe(0);
+  const left = await lab.held("alpha");
   await lab.untilAnswers("bravo");
+  return left;
 }

@@ -1,0 +1,59 @@
+// The lease of an address: how long it is, when it is renewed, and when it ends.
+import type { AddressSpec, IpFamily } from "@systole/sdk";
+import { ADDRESS_LIMITS } from "./address-timing.js";
+
+const SECOND_MS = 1000;
+
+/** An address that this process has added. */
+export interface Leased {
+  /** With the lifetime that the kernel was given last. */
+  spec: AddressSpec;
+  /** When the lease was last renewed. */
+  renewedMs: number;
+  /** The change of this address that is in progress. */
+  change?: Promise<void> | undefined;
+}
+
+export interface Lease {
+  readonly lifetimeMs: number;
+  /** It is renewed with the first sign of life after this time. */
+  readonly renewAfterMs: number;
+}
+
+/**
+ * The lease of each address on a host that has `counts` of them. For each renewal the kernel walks all addresses of the interface, so the cost of a
+ * round grows with the square of their number. Rounds become rarer to keep it near a quarter of a percent of a processor: up to a quarter of the lease, and
+ * beyond that only if `mayGrow`, with a lease that is longer by the same whole seconds.
+ */
+export function leaseFor(
+  leaseMs: number,
+  counts: Readonly<Record<IpFamily, number>>,
+  mayGrow: boolean,
+): Lease {
+  const { roundOfThousandMs, renewalsPerLease } = ADDRESS_LIMITS;
+  const wantedMs =
+    roundOfThousandMs[4] * (counts[4] / 1000) ** 2 + roundOfThousandMs[6] * (counts[6] / 1000) ** 2;
+  const spareMs = leaseMs / 4;
+  const extraMs = mayGrow ? Math.floor(Math.max(0, wantedMs - spareMs) / SECOND_MS) * SECOND_MS : 0;
+  return {
+    lifetimeMs: leaseMs + extraMs,
+    renewAfterMs: Math.max(leaseMs / renewalsPerLease, Math.min(wantedMs, spareMs + extraMs)),
+  };
+}
+
+/** The same object if it has that lifetime already. */
+export function withLease(spec: AddressSpec, lifetimeMs: number | undefined): AddressSpec {
+  return lifetimeMs === undefined || spec.lifetimeMs === lifetimeMs ? spec : { ...spec, lifetimeMs };
+}
+
+/** When the kernel removes the address. */
+export function endOf({ spec, renewedMs }: Leased): number {
+  return renewedMs + (spec.lifetimeMs ?? Number.POSITIVE_INFINITY);
+}
+
+/** The address may have got its lease when there were fewer addresses, or more. */
+export function isDue(leased: Leased, lease: Lease | undefined, nowMs: number): boolean {
+  if (lease === undefined) return false;
+  const renewedMs = Math.min(leased.renewedMs, endOf(leased) - lease.lifetimeMs);
+  return nowMs - renewedMs >= lease.renewAfterMs;
+}
