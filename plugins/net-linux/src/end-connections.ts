@@ -83,5 +83,6 @@ function hostOf(address: string): string {
 
 /** `[::ffff:192.0.2.1]:80`, `192.0.2.1%eth0:80` and `192.0.2.1:80` have the same address. */
 function addressOf(end: string): string {
-  return canonicalIp(end.replace(/(?:%[^:\]]+)?\]?:\d+$/u, "").replace(/^\[(?:::ffff:(?=\d+\.))?|\]$/gu, ""));
+  const [address = ""] = end.slice(0, end.lastIndexOf(":")).replace(/[[\]]/gu, "").split("%");
+  return canonicalIp(address).replace(/^::ffff:(?=\d+\.)/u, "");
 }

@@ -202,10 +202,14 @@ export function parseTable(name: string, text: string): Table {
   const named = formatIp(Buffer.from(name.split("_")[1] ?? "", "hex"));
   const table = { name, family: familyOf(named), sinceMs: performance.now() };
   const after = (words: string): string | undefined =>
-    new RegExp(`${words} "?([^\\s"]+)`, "u").exec(text)?.[1];
+    text.split(`${words} `)[1]?.split(/\s/u)[0]?.replaceAll('"', "");
   if (!name.startsWith("netdev")) {
     const [ownerMac] = parseElements("present", text);
-    const job: Silence = { purpose: "silence", sender: after("saddr(?: ip)? set") ?? named, ownerMac };
+    const job: Silence = {
+      purpose: "silence",
+      sender: after("saddr ip set") ?? after("saddr set") ?? named,
+      ownerMac,
+    };
     // In version 1.0.0 a table has one address, and no set of them.
     const addresses = parseElements("silent", text);
     return { ...table, job, addresses: addresses.length === 0 ? [named] : addresses };
@@ -219,7 +223,7 @@ export function parseTable(name: string, text: string): Table {
 
 /** The elements of a set, from the output of `nft list`. */
 export function parseElements(set: string, text: string): readonly string[] {
-  const elements = new RegExp(`set ${set} \\{[^{}]*elements = \\{([^}]*)\\}`, "u").exec(text)?.[1];
+  const elements = text.split(`set ${set} {`)[1]?.split("}")[0]?.split("elements = {")[1];
   return elements?.split(",").map((one) => canonicalIp(one.trim().split(" ")[0] ?? "")) ?? [];
 }
 

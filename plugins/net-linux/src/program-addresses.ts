@@ -130,6 +130,9 @@ type Failures = ReadonlyMap<CheckedAddress, string>;
 /** Lines in one call of `ip`, so that it ends well within its time limit. */
 const LINES_AT_ONCE = 1000;
 
+/** Follows the reason. */
+const FAILED_LINE = /^Command failed -:(\d+)$/u;
+
 async function runBatch(
   addresses: readonly CheckedAddress[],
   verb: string,
@@ -150,12 +153,14 @@ async function runBatch(
     const input = `${lines.join("\n")}\n`;
     const { exitCode, errorText } = await runProgram("ip", ["-force", "-batch", "-"], undefined, input);
     if (exitCode === 0) continue;
-    const failedLines = [...errorText.matchAll(/(.*?);? ?Command failed -:(\d+)(?:; )?/gu)];
+    const parts = errorText.split("; ");
     // After an error of syntax the program ends, and names no line.
-    if (!/Command failed -:\d+$/u.test(errorText)) for (const one of some) failures.set(one, errorText);
-    for (const [, reason = "", line] of failedLines) {
-      const address = some[Number(line) - 1];
-      if (address !== undefined) failures.set(address, reason);
+    if (!FAILED_LINE.test(parts.at(-1) ?? "")) for (const one of some) failures.set(one, errorText);
+    let reasons: string[] = [];
+    for (const part of parts) {
+      const address = some[Number(FAILED_LINE.exec(part)?.[1]) - 1];
+      if (address !== undefined) failures.set(address, reasons.join("; "));
+      reasons = address === undefined ? [...reasons, part] : [];
     }
   }
   return failures;
