@@ -1,4 +1,6 @@
 // Two real daemons, one of which has a disk that hangs: a frozen file system. Its peer must keep hearing it, and it must still start groups.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { expect, it, onTestFinished } from "vitest";
 import { describeInLab } from "./in-lab.js";
 import type { LabNode } from "./lab-node.js";
@@ -21,6 +23,9 @@ const MOUNT = `
   for path in /etc/ha.d /var/lib/systole /var/log; do
     mkdir -p $path ${DISK}$path && cp -a $path/. ${DISK}$path && mount --bind ${DISK}$path $path || exit
   done`;
+/** Thaws at the end of its input, also when the test is killed: nothing can end a process that waits for a frozen disk. */
+const FREEZE =
+  'exec 3<"$0"; fsfreeze --freeze /dev/fd/3 && echo frozen; read -r _; fsfreeze --unfreeze /dev/fd/3';
 
 function until(lab: ManyNodes, what: string, probe: () => boolean): Promise<unknown> {
   return waitFor(what, probe, { timeoutMs: 60_000, describe: () => lab.node("alpha").logTail() });
@@ -33,7 +38,7 @@ async function withFrozenAlpha(): Promise<{
 }> {
   const lab = await openManyGroups(NODES, GROUPS, SETTINGS);
   const { host } = lab.node("alpha");
-  const thaw = (): Promise<unknown> => host.run(["fsfreeze", "--unfreeze", DISK]);
+  let thaw = (): Promise<unknown> => Promise.resolve();
   onTestFinished(async () => {
     await thaw();
     expect(await lab.close()).toEqual([]);
@@ -43,7 +48,10 @@ async function withFrozenAlpha(): Promise<{
   await until(lab, "all groups to run", () =>
     [...lab.nodes.values()].every((one) => runningOn(one) === GROUPS / 2),
   );
-  await host.must(["fsfreeze", "--freeze", DISK]);
+  const keeper = spawn("sh", ["-c", FREEZE, `/proc/${String(host.pid)}/root${DISK}`], { detached: true });
+  const ended = once(keeper, "exit");
+  thaw = () => (keeper.stdin.end(), ended);
+  await once(keeper.stdout, "data");
   return { lab, thaw };
 }
 
