@@ -152,9 +152,17 @@ function addressOf(host: string): string | undefined {
   return /^[\d.]+/.exec(stdout ?? "")?.[0];
 }
 
+let listed: ReturnType<typeof networkInterfaces> | undefined;
+
+/** Listed once for all addresses of a configuration, which is checked without a pause. */
+function interfacesNow(): ReturnType<typeof networkInterfaces> {
+  if (listed === undefined) queueMicrotask(() => (listed = undefined));
+  return (listed ??= networkInterfaces());
+}
+
 /** False while a daemon runs: the address may then belong to one of its groups. */
 function isOwnAddress(address: string): boolean {
-  const own = Object.entries(networkInterfaces()).find(([, held]) =>
+  const own = Object.entries(interfacesNow()).find(([, held]) =>
     held?.some((one) => one.address === address),
   );
   const [name = "", held = []] = own ?? [];
