@@ -11,9 +11,10 @@ import {
   type ResourceAgent,
   type ResourceSpec,
 } from "../ports/index.js";
+import { FewAtOnce, InSlices } from "./admission.js";
 import type { ClusterModel } from "./cluster-model.js";
 import { isOperationResult, noAnswer } from "./plugin-call.js";
-import { Admission, ResourceQueue } from "./resource-queue.js";
+import { ResourceQueue } from "./resource-queue.js";
 
 /** A resource and the agent that manages it. */
 export interface Target {
@@ -25,9 +26,12 @@ export interface OperationsInit {
   readonly clock: Clock;
   /** The name of this node. */
   readonly node: string;
+  /** The shorter it is, the less is done in one turn of the event loop. Absent: there is no hurry. */
+  readonly keepaliveMs?: number;
   /** By resource name. */
   readonly resources: ReadonlyMap<string, Target>;
-  readonly report: (id: number, result: OperationResult) => void;
+  /** `expectsMore`: operations of the same pace are running or waiting. */
+  readonly report: (id: number, result: OperationResult, expectsMore: boolean) => void;
   /** Called for `resource.started` and `resource.stopped`, before the operation is reported. */
   readonly done?: (event: EngineEvent) => void;
 }
@@ -45,15 +49,21 @@ export interface OperationView {
 interface UnderWay {
   readonly order: AgentOrder;
   readonly controller: AbortController;
+  readonly queue: ResourceQueue | undefined;
   readonly sinceMs: number;
 }
+
+/** Operations of one pace tend to end together: those of addresses within milliseconds, of services when programs end, and those that wait for the network. */
+type Pace = "address" | "service" | "waits";
 
 const IDLE: OperationResult = { ok: true, state: "stopped", idle: true };
 
 export class Operations {
   private readonly underWay = new Map<number, UnderWay>();
   private readonly queues = new Map<string, ResourceQueue>();
-  private readonly admission: Admission;
+  private readonly outstanding: Record<Pace, number> = { address: 0, service: 0, waits: 0 };
+  private readonly fewAtOnce: FewAtOnce;
+  private readonly inSlices: InSlices;
   private readonly services = new SharedServices();
 
   /** In the order in which they start. */
@@ -61,7 +71,8 @@ export class Operations {
 
   constructor(private readonly init: OperationsInit) {
     this.resources = init.resources;
-    this.admission = new Admission(init.clock);
+    this.fewAtOnce = new FewAtOnce(init.clock);
+    this.inSlices = new InSlices(init.clock, init.keepaliveMs);
   }
 
   run(id: number, order: AgentOrder): void {
@@ -70,18 +81,21 @@ export class Operations {
 
   /** Ends an operation early. It is reported nevertheless, and the next one waits until it has ended. */
   cancel(id: number): void {
-    this.underWay.get(id)?.controller.abort(new Error("no longer wanted"));
+    const { queue, controller } = this.underWay.get(id) ?? {};
+    queue?.cancel(
+      (turn) => turn.controller === controller,
+      () => new Error("no longer wanted"),
+    );
   }
 
   /** Runs an operation that the engine has not requested, after the engine has failed. Cancels all requested operations of this resource first. */
   execute(order: AgentOrder): Promise<OperationResult> {
-    const name = this.resources.get(order.resource)?.spec.name ?? order.resource;
-    this.queues.get(name)?.cancelAll(new Error(`gave way to a ${order.action}`));
-    return this.enqueue(order, new AbortController());
-  }
-
-  isBusy(): boolean {
-    return this.underWay.size > 0;
+    const queue = this.queueOf(order);
+    queue?.cancel(
+      () => true,
+      () => new Error(`gave way to a ${order.action}`),
+    );
+    return this.enqueue(order, queue, new AbortController());
   }
 
   /** Operations that are running or waiting, the oldest first. */
@@ -95,11 +109,20 @@ export class Operations {
   private async runAndReport(id: number, order: AgentOrder): Promise<void> {
     const controller = new AbortController();
     const sinceMs = this.init.clock.nowMs();
-    this.underWay.set(id, { order, controller, sinceMs });
-    const result = await this.enqueue(order, controller);
+    const queue = this.queueOf(order);
+    this.underWay.set(id, { order, controller, queue, sinceMs });
+    const pace = this.paceOf(order);
+    this.outstanding[pace] += 1;
+    const result = await this.enqueue(order, queue, controller);
+    this.outstanding[pace] -= 1;
     this.underWay.delete(id);
     if (result.ok) this.tell(order, Math.round(this.init.clock.nowMs() - sinceMs));
-    this.init.report(id, result);
+    this.init.report(id, result, this.outstanding[pace] > 0);
+  }
+
+  private paceOf({ resource, action }: AgentOrder): Pace {
+    if (action === "drain" || action === "elsewhere") return "waits";
+    return isAddress(this.resources.get(resource)) ? "address" : "service";
   }
 
   private tell({ resource, action }: AgentOrder, tookMs: number): void {
@@ -110,10 +133,14 @@ export class Operations {
     this.init.done?.({ name, level: "info", fields: { resource: known, tookMs } });
   }
 
-  private enqueue(order: AgentOrder, controller: AbortController): Promise<OperationResult> {
+  private enqueue(
+    order: AgentOrder,
+    queue: ResourceQueue | undefined,
+    controller: AbortController,
+  ): Promise<OperationResult> {
     const { resource, action, timeoutMs, urgent = false } = order;
     const target = this.resources.get(resource);
-    if (target === undefined)
+    if (target === undefined || queue === undefined)
       return Promise.resolve({ ok: false, kind: "error", reason: `no such resource: ${resource}` });
     const options = { node: this.init.node, withinMs: timeoutMs };
     const perform = async (signal: AbortSignal): Promise<OperationResult> => {
@@ -125,13 +152,7 @@ export class Operations {
         this.services.use(spec, resource, "serves");
       return result;
     };
-    // A drain only waits. It delays neither the other operations of its resource, nor those of the node.
-    if (action === "drain") {
-      const queue = new ResourceQueue(resource, this.init.clock, new Admission(this.init.clock));
-      return queue.run({ action, urgent, timeoutMs, controller, perform });
-    }
-    // A replaced resource has another internal name, but must use the same queue as its successor.
-    return this.queueOf(target.spec.name).run({ action, urgent, timeoutMs, controller, perform });
+    return queue.run({ action, urgent, timeoutMs, controller, perform });
   }
 
   /** Lets a resource run without serving its group. If its agent knows nothing of that, it is simply started early, and stopped late. */
@@ -151,11 +172,22 @@ export class Operations {
     return result.ok ? IDLE : result;
   }
 
-  private queueOf(resource: string): ResourceQueue {
-    const queue = this.queues.get(resource) ?? new ResourceQueue(resource, this.init.clock, this.admission);
-    this.queues.set(resource, queue);
+  private queueOf({ resource, action }: AgentOrder): ResourceQueue | undefined {
+    const target = this.resources.get(resource);
+    if (target === undefined) return undefined;
+    // A drain only waits. It delays neither the other operations of its resource, nor those of the node.
+    if (action === "drain") return new ResourceQueue(resource, this.init.clock, this.inSlices);
+    // A replaced resource has another internal name, but must use the same queue as its successor.
+    const { name } = target.spec;
+    const admission = isAddress(target) ? this.inSlices : this.fewAtOnce;
+    const queue = this.queues.get(name) ?? new ResourceQueue(name, this.init.clock, admission);
+    this.queues.set(name, queue);
     return queue;
   }
+}
+
+function isAddress(target: Target | undefined): boolean {
+  return target?.agent.supports.announce === true;
 }
 
 /** An exception of an agent counts as a failed operation. */
@@ -226,8 +258,8 @@ export class SharedServices {
 }
 
 /**
- * Stops all configured resources after the engine has failed: in the reverse order of the configuration, and urgently, because another node may run
- * them already. Never rejects.
+ * Stops all configured resources after the engine has failed: in the reverse order of the configuration, neighbouring addresses
+ * side by side, and urgently, because another node may run them already. Never rejects.
  */
 export async function stopAllResources(
   model: ClusterModel,
@@ -235,8 +267,14 @@ export async function stopAllResources(
   logger: Logger,
 ): Promise<void> {
   const stop = { action: "stop", timeoutMs: model.operationTimeoutMs.stop, urgent: true } as const;
-  for (const resource of [...operations.resources.keys()].toReversed()) {
+  const stopOne = async (resource: string): Promise<void> => {
     const result = await operations.execute({ ...stop, resource });
     if (!result.ok) logger.error("resource.stop-failed", { resource, reason: result.reason });
+  };
+  const addresses: Promise<void>[] = [];
+  for (const [resource, target] of [...operations.resources].toReversed()) {
+    if (isAddress(target)) addresses.push(stopOne(resource));
+    else await Promise.all(addresses.splice(0)).then(() => stopOne(resource));
   }
+  await Promise.all(addresses);
 }

@@ -217,8 +217,15 @@ class RunningCluster implements Cluster {
   }
 
   view(): ReturnType<Cluster["view"]> {
-    const operations = this.operations.views();
-    return { ...this.engine.view(), counters: this.media.counters(), operations };
+    const { operations } = this;
+    return {
+      ...this.engine.view(),
+      counters: this.media.counters(),
+      // There may be a thousand, and most callers want the groups.
+      get operations() {
+        return operations.views();
+      },
+    };
   }
 
   async request(request: OperatorRequest): Promise<Answer> {
@@ -310,14 +317,14 @@ class RunningCluster implements Cluster {
     const results = new ResultBatches({
       clock: host.clock,
       resourceCount: () => this.operations.resources.size,
-      expectsMore: () => this.operations.isBusy(),
       input: (input) => this.driver.input(input),
     });
     return new Operations({
       clock: host.clock,
       node: model.self,
+      keepaliveMs: model.timings.keepaliveMs,
       resources: this.configuration.targets,
-      report: (id, result) => results.add(id, result),
+      report: (id, result, expectsMore) => results.add(id, result, expectsMore),
       done: (event) => this.record(event),
     });
   }

@@ -1,6 +1,7 @@
-// When an operation begins: one at a time for each resource, and a few at a time on the whole node, the most urgent first. Two simultaneous
-// operations of one resource would conflict: a stop that overtakes a start reports "stopped" and leaves the resource running.
+// Runs the operations of one resource one at a time. Two simultaneous operations would conflict: a stop that overtakes a start reports "stopped" and
+// leaves the resource running.
 import type { AgentAction, Clock, OperationResult } from "../ports/index.js";
+import type { Admission, Applicant } from "./admission.js";
 
 /** An operation that is waiting or running. */
 interface Turn {
@@ -33,7 +34,8 @@ const RANKS: readonly AgentAction[] = [
 
 interface Waiting {
   readonly turn: Turn;
-  readonly begin: () => void;
+  readonly resolve: (result: OperationResult) => void;
+  cancelTimer?: () => void;
   /** It has waited so long for other resources that it now begins before them. */
   isOverdue: boolean;
 }
@@ -46,8 +48,15 @@ interface Waiting {
 export class ResourceQueue {
   readonly #waiting: Waiting[] = [];
   #current: Turn | undefined;
-  /** The queue has asked `Admission` to begin its next operation. */
-  #applies = false;
+  readonly #applicant: Applicant = {
+    rank: () => rankOf(this.#waiting[0]),
+    begin: () => {
+      const next = this.#waiting.shift();
+      this.#current = next?.turn;
+      next?.cancelTimer?.();
+      if (next !== undefined) void this.#begin(next.turn, next.resolve);
+    },
+  };
 
   constructor(
     private readonly resource: string,
@@ -55,10 +64,11 @@ export class ResourceQueue {
     private readonly admission: Admission,
   ) {}
 
-  /** Aborts all waiting and running operations. They are answered nevertheless. */
-  cancelAll(reason: Error): void {
-    const turns = [this.#current, ...this.#waiting.map(({ turn }) => turn)];
-    for (const turn of turns) turn?.controller.abort(reason);
+  /** Aborts the waiting and running operations that match. They are answered nevertheless. */
+  cancel(matches: (turn: Turn) => boolean, reason: () => Error): void {
+    for (const waiting of this.#waiting.filter(({ turn }) => matches(turn)))
+      this.#giveUp(waiting, "was cancelled before it began");
+    if (this.#current !== undefined && matches(this.#current)) this.#current.controller.abort(reason());
   }
 
   /**
@@ -70,72 +80,54 @@ export class ResourceQueue {
       const reason = `${MAX_WAITING} operations wait for ${this.resource} already`;
       return Promise.resolve({ ok: false, kind: "error", reason });
     }
-    if (turn.action === "start" || turn.action === "stop") this.#silence(turn.action);
+    if (turn.action === "start" || turn.action === "stop")
+      this.cancel(
+        ({ action }) => action === "announce" || action === "elsewhere",
+        () => new Error(`gave way to a ${turn.action}`),
+      );
     return new Promise((resolve) => {
-      const giveUp = (reason: string): void => {
-        const index = this.#waiting.indexOf(waiting);
-        if (index < 0) return;
-        this.#waiting.splice(index, 1);
-        settleWait();
-        resolve({ ok: false, kind: "timeout", reason });
-      };
-      const cancelled = (): void =>
-        giveUp(`the ${turn.action} of ${this.resource} was cancelled before it began`);
-      let cancelWait = (): void => undefined;
-      const watch = (): void => {
-        cancelWait = this.clock.wakeAt(this.clock.nowMs() + turn.timeoutMs + GRACE_MS, () => {
-          waiting.isOverdue = true;
-          if (this.#current === undefined) watch();
-          else
-            giveUp(
-              `the ${turn.action} of ${this.resource} could not begin: its ${this.#current.action} has not ended`,
-            );
-        });
-      };
-      const settleWait = (): void => {
-        cancelWait();
-        turn.controller.signal.removeEventListener("abort", cancelled);
-      };
-      const begin = (): void => {
-        settleWait();
-        void this.#begin(turn, resolve);
-      };
-      const waiting: Waiting = { turn, begin, isOverdue: false };
-      watch();
-      turn.controller.signal.addEventListener("abort", cancelled, { once: true });
+      const waiting: Waiting = { turn, resolve, isOverdue: false };
+      const isNext = this.#current === undefined && this.#waiting.length === 0;
       this.#waiting.push(waiting);
+      this.#next();
+      if (this.#waiting.includes(waiting) && !(isNext && this.admission.isPrompt)) this.#watch(waiting);
+    });
+  }
+
+  #watch(waiting: Waiting): void {
+    waiting.cancelTimer = this.clock.wakeAt(this.clock.nowMs() + waiting.turn.timeoutMs + GRACE_MS, () => {
+      waiting.isOverdue = true;
+      if (this.#current !== undefined)
+        return this.#giveUp(waiting, `could not begin: its ${this.#current.action} has not ended`);
+      this.#watch(waiting);
       this.#next();
     });
   }
 
-  #silence(by: AgentAction): void {
-    const turns = [this.#current, ...this.#waiting.map(({ turn }) => turn)];
-    for (const turn of turns)
-      if (turn?.action === "announce" || turn?.action === "elsewhere")
-        turn.controller.abort(new Error(`gave way to a ${by}`));
+  #giveUp(waiting: Waiting, why: string): void {
+    const index = this.#waiting.indexOf(waiting);
+    if (index < 0) return;
+    this.#waiting.splice(index, 1);
+    waiting.cancelTimer?.();
+    waiting.resolve({
+      ok: false,
+      kind: "timeout",
+      reason: `the ${waiting.turn.action} of ${this.resource} ${why}`,
+    });
+    this.#next();
   }
 
   #next(): void {
-    if (this.#current !== undefined || this.#applies || this.#waiting.length === 0) return;
-    this.#applies = true;
-    this.admission.apply({
-      rank: () => rankOf(this.#waiting[0]),
-      begin: () => {
-        this.#applies = false;
-        const next = this.#waiting.shift();
-        if (next === undefined) return;
-        this.#current = next.turn;
-        next.begin();
-      },
-    });
+    if (this.#current === undefined && this.#waiting.length > 0) this.admission.apply(this.#applicant);
   }
 
   async #begin(turn: Turn, resolve: (result: OperationResult) => void): Promise<void> {
     const { action, timeoutMs, controller } = turn;
     const beganMs = this.clock.nowMs();
     const ended = this.admission.begun();
-    const overdue = new Error(`${action} of ${this.resource} took longer than ${timeoutMs} ms`);
-    const cancelTimeout = this.clock.wakeAt(beganMs + timeoutMs, () => controller.abort(overdue));
+    const cancelTimeout = this.clock.wakeAt(beganMs + timeoutMs, () =>
+      controller.abort(new Error(`${action} of ${this.resource} took longer than ${timeoutMs} ms`)),
+    );
     const cancelGrace = this.clock.wakeAt(beganMs + timeoutMs + GRACE_MS, () => {
       const reason = `the agent does not end its ${action} of ${this.resource}`;
       resolve({ ok: false, kind: "timeout", reason });
@@ -159,58 +151,4 @@ export class ResourceQueue {
 function rankOf(first: Waiting | undefined): number {
   if (first === undefined || first.turn.urgent) return -1;
   return first.isOverdue ? 0 : RANKS.indexOf(first.turn.action);
-}
-
-/** Maximum number of operations of the node that began within `LATELY_MS` and have not ended. Most take milliseconds. */
-const AT_ONCE = 6;
-/** An operation that takes longer than this is waiting for something, and no longer delays others. */
-const LATELY_MS = 1000;
-
-/** A queue that wants to begin its next operation. */
-export interface Applicant {
-  /** The lowest rank begins first. Called each time, because the next operation of a queue can change. */
-  readonly rank: () => number;
-  readonly begin: () => void;
-}
-
-/**
- * Limits how many operations begin at the same time. A node that takes over hundreds of groups starts hundreds of programs, and must be able to send
- * and receive status messages meanwhile.
- */
-export class Admission {
-  private readonly waiting = new Set<Applicant>();
-  private lately = 0;
-
-  constructor(private readonly clock: Clock) {}
-
-  /** `begin` is called once, now or later. */
-  apply(applicant: Applicant): void {
-    this.waiting.add(applicant);
-    this.admit();
-  }
-
-  /** Must be called when an operation begins. Returns a function to call when it has ended. */
-  begun(): () => void {
-    this.lately += 1;
-    let counts = true;
-    const forget = (): void => {
-      if (!counts) return;
-      counts = false;
-      this.lately -= 1;
-      this.admit();
-    };
-    const cancel = this.clock.wakeAt(this.clock.nowMs() + LATELY_MS, forget);
-    return () => {
-      cancel();
-      forget();
-    };
-  }
-
-  private admit(): void {
-    while (this.waiting.size > 0 && this.lately < AT_ONCE) {
-      const first = [...this.waiting].reduce((best, one) => (one.rank() < best.rank() ? one : best));
-      this.waiting.delete(first);
-      first.begin();
-    }
-  }
 }

@@ -16,7 +16,7 @@ function failure(reason: string, missing = false): FileText {
 }
 
 /** UTF-16 as editors of Windows save it, UTF-8 where it is valid, else Latin-1, in which a comment with an umlaut may have been written long ago. */
-function decode(bytes: Buffer): { text: string; utf8: boolean } {
+export function decode(bytes: Buffer): { text: string; utf8: boolean } {
   const utf16 = utf16Of(bytes);
   if (utf16 !== undefined) return { text: new TextDecoder(utf16).decode(bytes), utf8: true };
   const utf8 = isUtf8(bytes);
@@ -120,7 +120,7 @@ export interface Word extends Position {
 }
 
 /** Longest line that is read, as in heartbeat. */
-const MAX_LINE_CHARACTERS = 5120;
+export const MAX_LINE_CHARACTERS = 5120;
 
 // eslint-disable-next-line no-control-regex -- control characters are what it looks for
 const CONTROL_CHARACTER = /[\u0000-\u0008\u000b-\u001f\u007f]/;

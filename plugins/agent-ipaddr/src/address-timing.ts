@@ -4,6 +4,8 @@ import type { StandardSchema } from "@systole/sdk";
 export interface AddressConfig {
   /** The kernel removes an address that was not renewed for this long. A multiple of 1000. Absent: addresses have no lease. */
   readonly leaseMs?: number;
+  /** Many addresses do not get a longer lease than `leaseMs`, whatever its renewal costs. See `leaseFor`. */
+  readonly exactLease?: boolean;
   /** The guard process removes the addresses if the daemon is silent for this long. Should be less than `deadMs`. Absent: there is no guard. */
   readonly guardMs?: number;
   /** If this node is silent for this long, another node may take over its addresses. The cluster's `deadtime`. */
@@ -22,7 +24,7 @@ const SECOND_MS = 1000;
 /** The daemon ends a drain after 60 s, so this is the longest time that leaves it some seconds. */
 const MOST_DRAIN_MS = 50_000;
 
-/** Accepts `undefined` and `{ leaseMs?, guardMs?, deadMs?, probe?, drainMs? }`. */
+/** Accepts `undefined` and `{ leaseMs?, exactLease?, guardMs?, deadMs?, probe?, drainMs? }`. */
 export const AddressConfig: StandardSchema<AddressConfig> = {
   "~standard": {
     version: 1,
@@ -33,6 +35,7 @@ export const AddressConfig: StandardSchema<AddressConfig> = {
       }
       const {
         leaseMs,
+        exactLease = false,
         guardMs,
         deadMs = DEFAULT_DEAD_MS,
         probe = true,
@@ -40,7 +43,7 @@ export const AddressConfig: StandardSchema<AddressConfig> = {
         ...others
       }: Partial<Record<string, unknown>> = { ...value };
       const issues = Object.keys(others).map((key) => ({
-        message: "is not a setting; use leaseMs, guardMs, deadMs, probe or drainMs",
+        message: "is not a setting; use leaseMs, exactLease, guardMs, deadMs, probe or drainMs",
         path: [key],
       }));
       if (!isPositive(deadMs)) issues.push({ message: "must be a positive number", path: ["deadMs"] });
@@ -48,11 +51,12 @@ export const AddressConfig: StandardSchema<AddressConfig> = {
         issues.push({ message: "must be a positive number", path: ["guardMs"] });
       if (leaseMs !== undefined && !(isPositive(leaseMs) && leaseMs % SECOND_MS === 0))
         issues.push({ message: "must be a multiple of 1000 ms", path: ["leaseMs"] });
-      if (typeof probe !== "boolean") issues.push({ message: "must be true or false", path: ["probe"] });
+      for (const [key, flag] of Object.entries({ probe, exactLease }))
+        if (typeof flag !== "boolean") issues.push({ message: "must be true or false", path: [key] });
       if (drainMs !== undefined && !isDrain(drainMs))
         issues.push({ message: `must be a number from 0 to ${MOST_DRAIN_MS}`, path: ["drainMs"] });
       if (issues.length > 0 || !isPositive(deadMs) || typeof probe !== "boolean") return { issues };
-      const lease = isPositive(leaseMs) ? { leaseMs } : {};
+      const lease = isPositive(leaseMs) ? { leaseMs, ...(exactLease === true && { exactLease }) } : {};
       const guard = isPositive(guardMs) ? { guardMs } : {};
       const drain = isDrain(drainMs) ? { drainMs } : {};
       return { value: { deadMs, ...lease, ...guard, ...drain, ...(!probe && { probe }) } };
@@ -72,6 +76,10 @@ function isPositive(value: unknown): value is number {
 export const ADDRESS_LIMITS = {
   /** How often, at most, a lease is renewed during its lifetime. */
   renewalsPerLease: 10,
+  /** The time between two renewals of a thousand addresses of each family. They take the kernel 5 to 10 ms, and 410 ms. */
+  roundOfThousandMs: { 4: 5000, 6: 150_000 },
+  /** For how many addresses the watch for claims begins between two signs of life. */
+  watchesPerPulse: 128,
   /** How often within `putBackWindowMs` an address is restored after another program has removed it. After that it is given up. */
   putBacks: 5,
   putBackWindowMs: 60_000,

@@ -7,13 +7,29 @@ import { addressFailed, interfaceNotFound } from "./network-errors.js";
 
 export interface IpAddress {
   readonly family: IpFamily;
-  /** 4 or 16 bytes in network order. */
+  /** 4 or 16 bytes in network order. Shared, and never changed. */
   readonly bytes: Buffer;
+  /** The canonical form. */
+  readonly text: string;
 }
+
+/** Each operation on an address parses it, so the results are kept. */
+const parsedIps = new Map<string, IpAddress>();
+const MAX_PARSED = 16_384;
 
 /** Undefined if `text` is not an address, or has a zone or a prefix length. */
 export function parseIp(text: string): IpAddress | undefined {
-  if (isIPv4(text)) return { family: 4, bytes: Buffer.from(text.split(".").map(Number)) };
+  const known = parsedIps.get(text);
+  const bytes = known === undefined ? bytesOf(text) : undefined;
+  if (bytes === undefined) return known;
+  if (parsedIps.size >= MAX_PARSED) parsedIps.clear();
+  const ip: IpAddress = { family: bytes.length === 4 ? 4 : 6, bytes, text: formatIp(bytes) };
+  parsedIps.set(text, ip);
+  return ip;
+}
+
+function bytesOf(text: string): Buffer | undefined {
+  if (isIPv4(text)) return Buffer.from(text.split(".").map(Number));
   if (!isIPv6(text) || text.includes("%")) return undefined;
   const [head = "", tail] = withHexTail(text).split("::");
   const front = groups(head);
@@ -21,13 +37,13 @@ export function parseIp(text: string): IpAddress | undefined {
   const middle = tail === undefined ? [] : Array<number>(8 - front.length - back.length).fill(0);
   const bytes = Buffer.alloc(16);
   [...front, ...middle, ...back].forEach((group, index) => bytes.writeUInt16BE(group, index * 2));
-  return { family: 6, bytes };
+  return bytes;
 }
 
 /** The canonical text of an address of 4 or 16 bytes. */
 export function formatIp(bytes: Uint8Array): string {
+  if (bytes.length === 4) return `${bytes[0]}.${bytes[1]}.${bytes[2]}.${bytes[3]}`;
   const view = Buffer.from(bytes);
-  if (view.length === 4) return view.join(".");
   const words = Array.from({ length: 8 }, (_, index) => view.readUInt16BE(index * 2));
   if (words.slice(0, 5).every((word) => word === 0) && words[5] === 0xffff) {
     return `::ffff:${view.subarray(12).join(".")}`;
@@ -41,20 +57,20 @@ export function formatIp(bytes: Uint8Array): string {
 
 /** The canonical text, or `text` itself if it is not an address. */
 export function canonicalIp(text: string): string {
-  const parsed = parseIp(text);
-  return parsed === undefined ? text : formatIp(parsed.bytes);
+  return parseIp(text)?.text ?? text;
 }
 
 /** Whether both addresses have the same first `prefixLength` bits. */
 export function sameNetwork(a: string, b: string, prefixLength: number): boolean {
-  const left = parseIp(a);
-  const right = parseIp(b);
+  const [left, right] = [parseIp(a), parseIp(b)];
   if (left === undefined || right === undefined || left.family !== right.family) return false;
-  return left.bytes.every((byte, index) => {
-    const bits = Math.min(Math.max(prefixLength - index * 8, 0), 8);
-    const mask = (0xff << (8 - bits)) & 0xff;
-    return (byte & mask) === ((right.bytes[index] ?? 0) & mask);
-  });
+  return commonBits(left.bytes, right.bytes) >= Math.min(prefixLength, left.bytes.length * 8);
+}
+
+/** How many leading bits are equal. */
+export function commonBits(a: Buffer, b: Buffer): number {
+  const at = a.findIndex((byte, index) => byte !== b[index]);
+  return at < 0 ? a.length * 8 : at * 8 + Math.clz32((a[at] ?? 0) ^ (b[at] ?? 0)) - 24;
 }
 
 function groups(text: string): number[] {
@@ -137,7 +153,7 @@ export function checkAddress(spec: AddressSpec): CheckedAddress {
   }
   return {
     ip,
-    address: formatIp(ip.bytes),
+    address: ip.text,
     prefixLength: spec.prefixLength,
     interface: spec.interface,
     ...(spec.label !== undefined && { label: spec.label }),
@@ -168,31 +184,45 @@ const SHORTEST_LIFETIME_MS = 1000;
 /**
  * Enables `promote_secondaries` on an interface before an address is added. Without it, Linux removes all IPv4 addresses of a subnet and their routes
  * together with the first one, so that the host could lose its own address when the daemon, the guard or the kernel removes the cluster's. The
- * setting stays; systemd enables it by default.
+ * setting stays; systemd enables it by default. Returns whether it is in effect.
  */
-export function promoteSecondaries(interfaceName: string): void {
-  const path = `/proc/sys/net/ipv4/conf/${interfaceName}/promote_secondaries`;
+export function promoteSecondaries(interfaceName: string): boolean {
+  const pathOf = (name: string): string => `/proc/sys/net/ipv4/conf/${name}/promote_secondaries`;
+  const isSet = (name: string): boolean => readFileSync(pathOf(name), "latin1").trim() !== "0";
+  let isSetForAll = false;
   try {
-    if (readFileSync(path, "latin1").trim() === "0") writeFileSync(path, "1\n");
+    isSetForAll = isSet("all");
+    if (!isSet(interfaceName)) writeFileSync(pathOf(interfaceName), "1\n");
+    return true;
   } catch {
     // Not writable in most containers. `lostNeighbours` then finds the addresses to restore. If the interface is missing, the next call reports it.
+    return isSetForAll;
   }
 }
 
-/** The addresses of the same subnet that the kernel has removed together with `removed`, and that must be added again. */
+type Place = Pick<AddressSpec, "address" | "prefixLength" | "interface">;
+
+/** Identifies an entry of the kernel's table of addresses. */
+export function placeKey({ address, prefixLength, interface: name }: Place): string {
+  return `${address}/${prefixLength} ${name}`;
+}
+
+/** The addresses of the same subnets that the kernel has removed together with `removed`, and that must be added again. */
 export function lostNeighbours(
-  removed: { readonly address: string; readonly prefixLength: number; readonly interface: string },
+  removed: readonly Place[],
   before: readonly HeldAddress[],
   after: readonly HeldAddress[],
 ): HeldAddress[] {
+  const subnetOf = (one: Place): string => {
+    const network = Math.floor(
+      (parseIp(one.address)?.bytes.readUInt32BE() ?? 0) / 2 ** (32 - one.prefixLength),
+    );
+    return placeKey({ ...one, address: String(network) });
+  };
+  const accounted = new Set([...removed, ...after].map(placeKey));
+  const subnets = new Set(removed.map(subnetOf));
   const lost = before.filter(
-    (held) =>
-      held.family === 4 &&
-      held.interface === removed.interface &&
-      held.address !== removed.address &&
-      held.prefixLength === removed.prefixLength &&
-      sameNetwork(held.address, removed.address, removed.prefixLength) &&
-      !after.some((one) => one.address === held.address && one.interface === held.interface),
+    (held) => held.family === 4 && !accounted.has(placeKey(held)) && subnets.has(subnetOf(held)),
   );
   // The kernel rounds the remaining lifetime down to whole seconds, possibly to 0.
   return lost.map((held) =>

@@ -40,6 +40,8 @@ export class Ownership {
   private standing: Standing;
   private readonly accusations: SilentNodes;
   private leaving = false;
+  /** This node neither owns nor runs a group. */
+  private isIdle = true;
   private released = false;
   private readonly fenceWish: FenceRequests;
   private readonly outlet: ReportPublisher;
@@ -65,19 +67,12 @@ export class Ownership {
   step(input: PolicyInput, nodes: readonly NodeView[], nowMs: number): void {
     this.absorb(input, nodes, nowMs);
     const ours = this.groups.filter(({ claim }) => claim.owner === this.init.policy.self).length;
-    const { by: gaveWay, to } = this.givingWay;
-    const watched = {
-      idle: ours === 0 && !this.groups.some((group) => group.runningHere()),
-      deaf: this.reports.notHearingThisNode(nowMs),
-      leaving: this.reports.leaving,
-      gaveWay,
-      hasGivenWay: to.length > 0,
-    };
+    this.isIdle = ours === 0 && !this.groups.some((group) => group.runningHere());
     // Peers may take the groups that this node has reported as stopped while it is isolated. This uses the standing of the previous step, so that it
     // also covers a claim that arrives with the message that ends the isolation.
     if (!this.standing.serves)
       for (const group of this.groups) if (group.runner.state() === "stopped") group.distrustClaim();
-    this.standing = this.init.isolation.step(nodes, watched, nowMs);
+    this.standing = this.judgeIsolation(nodes, nowMs);
     this.accusations.addUnheard(() => this.world(nodes, nowMs), nodes);
     this.accusations.advance(this.standing, ours < this.groups.length, nodes, nowMs);
     this.reports.comparePings(pingsOf(nodes), nowMs);
@@ -95,6 +90,24 @@ export class Ownership {
     this.outlet.persist(this.groups, this.givingWay.to);
     this.publish(nodes, nowMs);
     if (mayLeave) this.release();
+  }
+
+  /** No decision depends on the time, but for the deadline and for isolation. */
+  isCalm(nowMs: number): boolean {
+    const { leaving, standing, reports, groups } = this;
+    if (leaving || reports.leaving.size > 0 || standing.take === "after a fence") return false;
+    return (
+      ![...reports.byName().values()].some(({ alone }) => alone) &&
+      groups.every((group) => group.isCalm(nowMs))
+    );
+  }
+
+  /** All that a node at rest has to do in a step. */
+  judgeIsolation(nodes: readonly NodeView[], nowMs: number): Standing {
+    const { reports, givingWay, isIdle: idle } = this;
+    const [deaf, hasGivenWay] = [reports.notHearingThisNode(nowMs), givingWay.to.length > 0];
+    const watched = { idle, deaf, leaving: reports.leaving, gaveWay: givingWay.by, hasGivenWay };
+    return this.init.isolation.step(nodes, watched, nowMs);
   }
 
   deadline(nowMs: number): number {
@@ -132,8 +145,7 @@ export class Ownership {
   }
 
   /** An operator has repaired the group. If it stays stopped under its claim, a new claim ends that on every node. */
-  cleaned(key: string): void {
-    const group = this.groups.find(({ spec }) => spec.key === key);
+  cleaned(group: GroupClaim | undefined): void {
     group?.forgetFailure();
     if (group?.down === undefined) return;
     this.claim(group, group.claim.owner, because("cleanup", [], "an operator cleaned up its failures"));
@@ -168,8 +180,6 @@ export class Ownership {
         if (input.request.kind === "stop") this.leave(input.id);
         return;
       case "agent.reported":
-        for (const { elsewhere } of this.groups) elsewhere.report(input.id, input.result, nowMs);
-        return;
       case "fence.reported":
       case "message.delivered":
       case "quorum.reported":
@@ -354,6 +364,8 @@ class GroupDecisions {
   /** For groups that have no address of their own. */
   private answerOfOthers: ElsewhereAnswer | undefined;
   readonly changes: PlannedChanges;
+  /** The network was asked in this step. */
+  #hasAsked = false;
 
   constructor(
     private readonly groups: readonly GroupClaim[],
@@ -372,6 +384,7 @@ class GroupDecisions {
       this.groups.map(({ elsewhere }) => elsewhere),
       nowMs,
     );
+    this.#hasAsked = false;
     this.changes.update();
     // The first round does not act on new claims, because what a group does next depends on where the others go.
     let changed = this.groups.map((group) => this.decide(group, world, nowMs)).includes(true);
@@ -401,7 +414,9 @@ class GroupDecisions {
     const isSettled = byClaims.claim === undefined && byClaims.yieldTo === undefined && !byClaims.renews;
     const decision = isSettled ? this.changes.advance(group, byClaims, world) : byClaims;
     group.settle(decision, nowMs);
-    if (decision.asks === true) for (const { elsewhere } of this.groups) elsewhere.ask(nowMs);
+    if (decision.asks === true && !this.#hasAsked)
+      for (const { elsewhere } of this.groups) elsewhere.ask(nowMs);
+    this.#hasAsked ||= decision.asks === true;
     if (decision.yieldTo !== undefined) {
       const { owner, epoch } = decision.yieldTo;
       this.event("group.yielded", "warn", { group: group.spec.key, to: owner, epoch });

@@ -1,5 +1,5 @@
-// Runs one group of resources on this node: starts them in order and stops them in the reverse order, one operation at a time, monitors them, and
-// restarts what fails. Ownership and placement decide whether the group should run here; the runner tells them when the group should move.
+// Runs one group of resources on this node: starts them in order and stops them in the reverse order, neighbouring addresses side by side, monitors
+// them, and restarts what fails. Ownership and placement decide whether the group should run here; the runner tells them when the group should move.
 import type {
   EngineEvent,
   GroupSpec,
@@ -13,16 +13,11 @@ import { Adoption } from "./adoption.js";
 import { Handover, type Stage } from "./handover.js";
 import { Maintenance, type Wish } from "./maintenance.js";
 import { Member, type StartFailure } from "./member.js";
-import {
-  CurrentOperation,
-  groupState,
-  type NextStep,
-  type Operation,
-  type OperationInit,
-} from "./operation.js";
+import { CurrentOperations, groupState, type Operation, type OperationInit } from "./operation.js";
 import { Promotion, type Role } from "./promotion.js";
 import { faultOf, Recovery, stuckText } from "./recovery.js";
 import { Replacement } from "./replacement.js";
+import { Sequence } from "./sequence.js";
 
 export interface RunnerInit extends OperationInit {
   readonly group: GroupSpec;
@@ -38,8 +33,10 @@ export class Runner {
   private wish: Wish = "stop";
   /** Another node may run the group already, so stops do not wait for anything to finish first. */
   private urgent = false;
-  private readonly operation: CurrentOperation;
+  private readonly operation: CurrentOperations;
   private stopFailures = 0;
+  /** One of the current stops has failed. Together they count as one attempt. */
+  private hasStopFailed = false;
   private retryAtMs: number | undefined;
   /** Set when a start failed. After a failed first start the group is stopped, and must be told to run again; a failed restart is retried. */
   startFailure: StartFailure | undefined;
@@ -49,11 +46,12 @@ export class Runner {
   readonly handover: Handover;
   private readonly adoption: Adoption;
   private readonly maintenance: Maintenance;
+  private readonly sequence: Sequence;
 
   constructor(private readonly init: RunnerInit) {
     const { group } = init;
     this.key = group.key;
-    this.operation = new CurrentOperation(init);
+    this.operation = new CurrentOperations(init);
     // The state before this node restarted is unknown: each resource is checked, and stopped if it runs, before anything else.
     this.members = group.resources.map((resource) => new Member(resource));
     this.replacement = new Replacement(this.members);
@@ -63,6 +61,18 @@ export class Runner {
     const event = this.event.bind(this);
     this.recovery = new Recovery(this.members, event, init.movesAfter);
     this.promotion = new Promotion({ recovery: this.recovery, event, shouldRun: () => this.shouldRun() });
+    const { members, maintenance, promotion, recovery, replacement, handover } = this;
+    this.sequence = new Sequence({
+      members,
+      maintenance,
+      promotion,
+      recovery,
+      replacement,
+      handover,
+      shouldRun: () => this.shouldRun(),
+      isUrgent: () => this.urgent,
+      allStarted: () => (this.startFailure = undefined),
+    });
     if (init.promotable === true) this.promotion.enable(group);
     this.promotion.follow(this.members);
     // All resources are checked before the first one is stopped, because a promoted one must be demoted first.
@@ -163,9 +173,7 @@ export class Runner {
     this.promotion.rename(former);
     if (this.init.promotable === true) this.promotion.enable(group);
     if (!this.replacement.plan(resources, former, nowMs)) return;
-    const { current } = this.operation;
-    if (current !== undefined && this.replacement.replaces(current.member))
-      this.operation.cancel(["start", "monitor", "warm"]);
+    this.operation.cancel(["start", "monitor", "warm"], (member) => this.replacement.replaces(member));
     // The change may have repaired something, so a resource that is held down is retried. No resource has an empty name: the failure counts stay.
     this.cleanup("", nowMs);
   }
@@ -187,21 +195,38 @@ export class Runner {
   deadline(): number {
     const expiresMs = this.recovery.failuresExpireAtMs();
     if (this.isMaintained() || this.operation.isRunning()) return expiresMs;
-    const promotesMs = (this.nextPromotion() && this.promotion.heldUntilMs()) ?? Infinity;
+    const promotesMs = (this.sequence.toPromote() && this.promotion.heldUntilMs()) ?? Infinity;
     if (this.retryAtMs !== undefined) return Math.min(expiresMs, promotesMs, this.retryAtMs);
     if (!this.shouldRun()) return expiresMs;
-    const monitorMs = Math.min(...this.members.map((member) => member.nextMonitorMs()));
+    const monitorMs = this.members.reduce((atMs, member) => Math.min(atMs, member.nextMonitorMs()), Infinity);
     return Math.min(expiresMs, promotesMs, monitorMs, this.recovery.restartAtMs());
   }
 
   /** Returns true when the report belongs to this group. */
   report(id: number, result: OperationResult, nowMs: number): boolean {
-    const operation = this.operation.end(id);
-    if (operation === undefined) return this.handover.drained(id);
-    const left = this.promotion.handleResult(operation, result, nowMs);
-    if (left !== undefined) this.settle(operation, left, nowMs);
+    const isOwn = this.operation.end(id, result, (operation, answer) => {
+      const left = this.promotion.handleResult(operation, answer, nowMs);
+      if (left !== undefined) this.settle(operation, left, nowMs);
+    });
+    if (!isOwn) return this.handover.drained(id);
     this.advance(nowMs);
     return true;
+  }
+
+  /** The group should run, and nothing is under way that could change its state without an event or an order to an agent. */
+  isSteady(): boolean {
+    const { recovery, replacement, promotion, maintenance } = this;
+    if (recovery.underWay() || recovery.stopsFrom() !== undefined || replacement.isUnderWay()) return false;
+    return (
+      this.shouldRun() && this.startFailure === undefined && !maintenance.isOn && !promotion.isUnderWay()
+    );
+  }
+
+  /** The result is that of a monitor, and confirms what is known. */
+  isRoutine(id: number, result: OperationResult): boolean {
+    const operation = this.operation.find(id);
+    if (operation?.step !== "monitor" || operation.cancelled || !this.isSteady()) return false;
+    return operation.member.isConfirmedBy(result) && this.promotion.isConfirmedBy(operation.member, result);
   }
 
   /** Announces the addresses of the group on the network again. The result is ignored, because agents repeat announcements themselves. */
@@ -218,9 +243,7 @@ export class Runner {
 
   /** No resource runs, not even one that does not serve the group, and none is being prepared. */
   hasStoppedEverything(): boolean {
-    return (
-      this.state() === "stopped" && !this.handover.hasIdle() && this.operation.current?.step !== "prepare"
-    );
+    return this.state() === "stopped" && !this.handover.hasIdle() && this.operation.step() !== "prepare";
   }
 
   /** Users are served although the group is not `started`: it is handed over, or only its addresses change. */
@@ -238,7 +261,7 @@ export class Runner {
     const member = this.members.find(({ canWarm, warmed, isIdle }) => canWarm && !warmed && !isIdle);
     if (member === undefined) return;
     member.warmed = true;
-    this.operation.begin(member, "warm");
+    this.operation.begin([member], "warm");
   }
 
   /** This node is leaving: resources that were prepared for a quick start are stopped as well. */
@@ -310,73 +333,14 @@ export class Runner {
     if (this.maintenance.hadToStop && this.wanted() === "run" && this.state() === "started")
       this.maintenance.hadToStop = false;
     if (this.operation.isRunning()) return;
+    this.hasStopFailed = false;
     const check = this.adoption.next() ?? (this.isMaintained() ? this.maintenance.nextStep() : undefined);
     if (check !== undefined) return this.operation.begin(...check);
     if (this.isMaintained() || nowMs < (this.retryAtMs ?? nowMs)) return;
     const restarts = this.shouldRun();
-    const next = restarts ? this.nextUp(nowMs) : (this.nextDown(() => true) ?? this.handover.next());
+    const next = restarts ? this.sequence.up(nowMs) : this.sequence.down();
     const urgent = this.urgent || this.handover.stage === "cut";
     if (next !== undefined) this.operation.begin(...next, { urgent, restarts });
-  }
-
-  /** The next step while the group should run: check, demote, stop what must be restarted or replaced, start, promote, monitor. */
-  private nextUp(nowMs: number): NextStep {
-    const look = this.maintenance.nextLook();
-    if (look !== undefined) return look;
-    const promoted = this.promotion.nextToDemote();
-    if (promoted !== undefined) return [promoted, "demote"];
-    const { replacement } = this;
-    const isDue =
-      replacement.isUnderWay() && !replacement.isHeld && !this.handover.isIn("offered", "released");
-    const down = isDue ? this.nextDown((one) => replacement.replaces(one)) : undefined;
-    const next = down ?? this.nextStart(nowMs);
-    if (next !== undefined && next[1] !== "monitor") return next;
-    const unpromoted = this.nextPromotion();
-    if (unpromoted === undefined || nowMs < (this.promotion.heldUntilMs() ?? nowMs)) return next;
-    this.promotion.begins(unpromoted);
-    return [unpromoted, "promote"];
-  }
-
-  private nextStart(nowMs: number): NextStep {
-    const from = this.recovery.stopsFrom();
-    const down = from === undefined ? undefined : this.nextDown((_, index) => index >= from);
-    if (down !== undefined) return down;
-    this.recovery.allStopped();
-    if (!this.recovery.isHeldDown(nowMs)) {
-      const member = this.handover.nextToStart() ?? this.members.find((one) => !one.isStarted());
-      if (member !== undefined) return [member, member.state === "unknown" ? "look" : "start"];
-      this.startFailure = undefined;
-      this.recovery.done(nowMs);
-    }
-    const due = this.members.find((member) => nowMs >= member.nextMonitorMs());
-    return due && [due, "monitor"];
-  }
-
-  /** The next step for stopping some resources: check, demote, stop; then the changed resources replace them. */
-  private nextDown(isMeant: (member: Member, index: number) => boolean): NextStep {
-    const look = this.maintenance.nextLook();
-    if (look !== undefined) return look;
-    const promoted = this.members.filter(isMeant).findLast((member) => this.promotion.mayBePromoted(member));
-    if (promoted !== undefined) return [promoted, "demote"];
-    const stop = this.nextStop(this.members.filter(isMeant));
-    if (stop !== undefined || !this.replacement.complete()) return stop;
-    this.promotion.follow(this.members);
-    return this.nextStop(this.members.filter(isMeant));
-  }
-
-  private nextStop(members: readonly Member[]): NextStep {
-    const member = members.findLast(({ state }) => state !== "stopped");
-    if (member === undefined) return undefined;
-    if (member.state === "unknown") return [member, "look"];
-    if (this.shouldRun() || this.urgent) return [member, "stop"];
-    if (this.handover.keeps(member)) return undefined;
-    const released = this.handover.nextToRelease(member);
-    return released === undefined ? [member, "stop"] : [released, "release"];
-  }
-
-  private nextPromotion(): Member | undefined {
-    const runs = this.members.every((member) => member.isStarted());
-    return this.shouldRun() && runs ? this.promotion.nextToPromote() : undefined;
   }
 
   private settle(operation: Operation, result: OperationResult, nowMs: number): void {
@@ -388,7 +352,8 @@ export class Runner {
         if (this.adoption.fails(member)) this.wish = "stop";
         return;
       case "monitor":
-        return cancelled ? undefined : this.recovery.monitored(member, result, nowMs);
+        if (!cancelled) this.recovery.monitored(member, result, nowMs);
+        break;
       case "warm":
       case "prepare":
       case "release":
@@ -398,8 +363,10 @@ export class Runner {
           return this.startFailed(member, result, nowMs);
         return this.event("resource.warm-failed", "warn", member, { reason: result.reason });
       default:
-        return this.ended(operation, result, nowMs);
+        this.ended(operation, result, nowMs);
     }
+    // The addresses after a failed one stop with it, so their failures do not count.
+    if (member.state === "failed" && !cancelled) this.operation.cancel(["start", "monitor"]);
   }
 
   private foundAtStart(member: Member, result: OperationResult, nowMs: number): void {
@@ -437,9 +404,10 @@ export class Runner {
     if (result.ok) {
       member.settle(starts ? "started" : "stopped");
       if (starts) member.scheduleMonitor(nowMs, true);
-      else this.stopFailures = 0;
+      else if (!this.hasStopFailed) this.stopFailures = 0;
       // It may have ended since its status was checked.
-      if (step === "adopt" && result.state !== "running") this.recovery.monitored(member, result, nowMs);
+      if (step === "adopt" && !cancelled && result.state !== "running")
+        this.recovery.monitored(member, result, nowMs);
       return;
     }
     member.state = "failed";
@@ -447,7 +415,7 @@ export class Runner {
     // A cancelled operation is repeated at once.
     if (cancelled) return;
     if (starts) this.startFailed(member, result, nowMs);
-    else this.stopFailed(member, result.reason, nowMs);
+    else if (!this.hasStopFailed) this.stopFailed(member, result.reason, nowMs);
   }
 
   private startFailed(
@@ -461,9 +429,11 @@ export class Runner {
     if (this.recovery.underWay()) this.recovery.restartFailed(member, reason, nowMs);
     else this.wish = "stop";
     this.adoption.underWay = false;
+    this.operation.cancel(["adopt"]);
   }
 
   private stopFailed(member: Member, reason: string, nowMs: number): void {
+    this.hasStopFailed = true;
     this.stopFailures += 1;
     const retryInMs = this.stuck() ? LIMITS.stuckStopRetryMs : LIMITS.stopRetryMs;
     this.retryAtMs = nowMs + retryInMs;
