@@ -1,8 +1,8 @@
 // Removes the addresses that a killed daemon has left on this machine: before a daemon serves, and by `systole reap`, which systemd runs as
 // ExecStopPost. Only addresses with Systole's own tag are touched; the kernel keeps the tag since Linux 5.18.
 import { composePlugins, hostService } from "@systole/core";
-import { NodeClock } from "@systole/core/node";
-import { Clock, Logger, Network, SystoleError, type HeldAddress } from "@systole/core/ports";
+import { NodeClock, NodeProcesses } from "@systole/core/node";
+import { Clock, Logger, Network, Processes, SystoleError, type HeldAddress } from "@systole/core/ports";
 import type { Terminal } from "../commands/terminal.js";
 import { probeSocket } from "../control/control-client.js";
 import { controlSocketPath } from "../control/run-directory.js";
@@ -67,7 +67,11 @@ async function withNetwork<Result>(log: Logger, use: (network: Network) => Promi
     plugins: [{ plugin: loaded.plugin }],
     required: [{ port: Network }],
     services: {},
-    hostServices: [hostService(Clock, new NodeClock()), hostService(Logger, log)],
+    hostServices: [
+      hostService(Clock, new NodeClock()),
+      hostService(Logger, log),
+      hostService(Processes, new NodeProcesses()),
+    ],
   });
   await composed.start(new AbortController().signal);
   try {

@@ -76,8 +76,11 @@ function isPositive(value: unknown): value is number {
 export const ADDRESS_LIMITS = {
   /** How often, at most, a lease is renewed during its lifetime. */
   renewalsPerLease: 10,
-  /** The time between two renewals of a thousand addresses of each family. They take the kernel 5 to 10 ms, and 410 ms. */
-  roundOfThousandMs: { 4: 5000, 6: 150_000 },
+  /** How long the kernel needs to renew a thousand addresses of each family. */
+  roundOfThousandMs: { 4: 10, 6: 410 },
+  /** The share of a processor that renewals should take, and the one beyond which a short lease is given up. */
+  cheapShare: 0.0025,
+  largestShare: 0.2,
   /** For how many addresses the watch for claims begins between two signs of life. */
   watchesPerPulse: 128,
   /** How often within `putBackWindowMs` an address is restored after another program has removed it. After that it is given up. */

@@ -22,19 +22,21 @@ export interface Lease {
 
 /**
  * The lease of each address on a host that has `counts` of them. For each renewal the kernel walks all addresses of the interface, so the cost of a
- * round grows with the square of their number. Rounds become rarer to keep it near a quarter of a percent of a processor: up to a quarter of the lease, and
- * beyond that only if `mayGrow`, with a lease that is longer by the same whole seconds.
+ * round grows with the square of their number. Rounds become rarer, up to a quarter of the lease. If they would still take too much of a processor, and
+ * `mayGrow`, the lease becomes longer by whole seconds.
  */
 export function leaseFor(
   leaseMs: number,
   counts: Readonly<Record<IpFamily, number>>,
   mayGrow: boolean,
 ): Lease {
-  const { roundOfThousandMs, renewalsPerLease } = ADDRESS_LIMITS;
-  const wantedMs =
+  const { roundOfThousandMs, renewalsPerLease, cheapShare, largestShare } = ADDRESS_LIMITS;
+  const roundMs =
     roundOfThousandMs[4] * (counts[4] / 1000) ** 2 + roundOfThousandMs[6] * (counts[6] / 1000) ** 2;
+  const wantedMs = roundMs / cheapShare;
   const spareMs = leaseMs / 4;
-  const extraMs = mayGrow ? Math.floor(Math.max(0, wantedMs - spareMs) / SECOND_MS) * SECOND_MS : 0;
+  const grows = mayGrow && roundMs / spareMs > largestShare;
+  const extraMs = grows ? Math.floor((wantedMs - spareMs) / SECOND_MS) * SECOND_MS : 0;
   return {
     lifetimeMs: leaseMs + extraMs,
     renewAfterMs: Math.max(leaseMs / renewalsPerLease, Math.min(wantedMs, spareMs + extraMs)),

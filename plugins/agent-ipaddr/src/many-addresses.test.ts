@@ -31,7 +31,7 @@ async function holding(count: number, config: AddressConfig) {
   const keeper = new AddressKeeper({ network, pulse, clock, log: new RecordingLogger(), config });
   await keeper.start(new AbortController().signal);
   for (let at = 0; at < count; at += 1)
-    await keeper.hold({ address: `10.0.${at >> 8}.${at & 255}`, prefixLength: 16, interface: "eth0" });
+    await keeper.hold({ address: `fd00::${at.toString(16)}`, prefixLength: 64, interface: "eth0" });
   const leftMs = (): number[] => [...endsMs.values()].map((endMs) => endMs - clock.nowMs());
   /** Resolves to the least and the most time that a lease had left. */
   async function beat(times: number): Promise<readonly [number, number]> {
@@ -48,11 +48,11 @@ async function holding(count: number, config: AddressConfig) {
   return { beat, calls };
 }
 
-describe("the leases of many addresses", () => {
+describe("the leases of many IPv6 addresses", () => {
   it("are longer, never lapse, and are renewed less often", async () => {
     const { beat, calls } = await holding(1000, CONFIG);
-    expect(await beat(40)).toEqual([500, 5000]);
-    expect(calls.renewals).toBeLessThanOrEqual(5 * 1000);
+    expect(await beat(400)).toEqual([500, 164_000]);
+    expect(calls.renewals).toBeLessThanOrEqual(3 * 1000);
   });
 
   it.each([
@@ -76,8 +76,8 @@ describe("the leases of many addresses", () => {
   it("are the ordinary ones up to the documented numbers", () => {
     const lengths = (leaseMs: number, ...counts: readonly (readonly [number, number])[]): number[] =>
       counts.map(([ipv4, ipv6]) => leaseFor(leaseMs, { 4: ipv4, 6: ipv6 }, true).lifetimeMs / 1000);
-    expect(lengths(1000, [499, 0], [500, 0], [0, 91], [0, 92], [0, 1000])).toEqual([1, 2, 1, 2, 150]);
-    expect(lengths(8000, [774, 0], [1000, 0], [0, 141], [0, 1000])).toEqual([8, 11, 8, 156]);
+    expect(lengths(1000, [2236, 0], [2237, 0], [0, 349], [0, 1000])).toEqual([1, 20, 1, 164]);
+    expect(lengths(8000, [6324, 0], [0, 987], [0, 1000])).toEqual([8, 8, 170]);
   });
 });
 

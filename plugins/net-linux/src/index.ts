@@ -1,5 +1,6 @@
 /** Reads and changes addresses, interfaces and sockets of Linux: provides the `Network` port under the name `linux`. @packageDocumentation */
-import { Logger, Network, definePlugin } from "@systole/sdk";
+import { Logger, Network, Processes, definePlugin } from "@systole/sdk";
+import { runProgramsWith } from "./ip-command.js";
 import { LinuxNetwork, NetLinuxConfig } from "./linux-network.js";
 
 export type { NetLinuxConfig } from "./linux-network.js";
@@ -11,8 +12,11 @@ const netLinux = definePlugin({
   config: NetLinuxConfig,
   register(host, config) {
     host.provide(Network, "linux", {
-      inject: [Logger],
-      create: (log) => new LinuxNetwork(config, log),
+      inject: [Logger, Processes],
+      create: (log, processes) => {
+        runProgramsWith(processes);
+        return new LinuxNetwork(config, log);
+      },
     });
   },
 });

@@ -1,7 +1,14 @@
 // Runs the programs ip, arping and ping, and parses the output of `ip -json`, on hosts where koffi cannot be loaded.
 import { type ChildProcess, type ChildProcessByStdio, execFile, spawn, spawnSync } from "node:child_process";
 import type { Readable, Writable } from "node:stream";
-import { type HeldAddress, type NetworkInterface, SystoleError } from "@systole/sdk";
+import {
+  type HeldAddress,
+  type NetworkInterface,
+  type Processes,
+  type ProcessRequest,
+  type ProcessResult,
+  SystoleError,
+} from "@systole/sdk";
 import { Batches } from "./batches.js";
 import { canonicalIp, checkInterfaceName, ownerOfTag } from "./ip-address.js";
 import { interfaceNotFound } from "./network-errors.js";
@@ -17,49 +24,63 @@ export interface ProgramResult {
 }
 
 /** The environment for programs. The PATH of a daemon often lacks sbin. */
-export function programEnvironment(): NodeJS.ProcessEnv {
+export function programEnvironment(): Readonly<Record<string, string>> {
   return {
     PATH: `${process.env["PATH"] ?? ""}:/usr/sbin:/usr/bin:/sbin:/bin`,
     LC_ALL: "C",
   };
 }
 
+/** One for this process, as the kernel is. The address guard has none, and starts its programs itself. */
+let processes: Processes | undefined;
+
+/** Node.js blocks its thread until a program has started, which takes long on a busy machine. A host's port does not. */
+export function runProgramsWith(port: Processes): void {
+  processes = port;
+}
+
 /** Resolves with any exit status. Throws `NETWORK_UNSUPPORTED` if the program is not installed. `input` is its standard input. */
 export async function runProgram(
   command: string,
   args: readonly string[],
-  signal?: AbortSignal,
-  input?: string,
+  signal = new AbortController().signal,
+  input = "",
 ): Promise<ProgramResult> {
-  return await new Promise((resolve, reject) => {
-    const options = {
-      env: programEnvironment(),
-      timeout: TIMEOUT_MS,
-      killSignal: "SIGKILL" as const,
-      maxBuffer: MAX_OUTPUT_BYTES,
-      ...(signal !== undefined && { signal }),
-    };
+  const env = programEnvironment();
+  const request = { command, args, input, env, timeoutMs: TIMEOUT_MS, maxOutputBytes: MAX_OUTPUT_BYTES };
+  try {
+    const { exitCode, stdout, stderr } = await (processes?.run(request, signal) ??
+      runItself(request, signal));
+    const lines = stderr.split("\n").flatMap((line) => line.trim() || []);
+    if (lines.length === 0 && exitCode !== 0)
+      lines.push(`${command} ${exitCode === null ? "did not finish" : `ended with status ${exitCode}`}`);
+    return { exitCode: exitCode ?? -1, stdout, errorText: lines.join("; ") };
+  } catch (error) {
+    if (error instanceof SystoleError && error.details["errno"] === "ENOENT") throw programMissing(command);
+    return { exitCode: -1, stdout: "", errorText: error instanceof Error ? error.message : String(error) };
+  }
+}
+
+function runItself(
+  { command, args, env, input }: ProcessRequest,
+  signal: AbortSignal,
+): Promise<Pick<ProcessResult, "exitCode" | "stdout" | "stderr">> {
+  const options = {
+    env,
+    signal,
+    timeout: TIMEOUT_MS,
+    killSignal: "SIGKILL",
+    maxBuffer: MAX_OUTPUT_BYTES,
+  } as const;
+  return new Promise((resolve, reject) => {
     const child = execFile(command, [...args], options, (error, stdout, stderr) => {
-      if (error !== null && "code" in error && (error.code as unknown) === "ENOENT") {
-        reject(programMissing(command));
-        return;
-      }
-      const exitCode = error === null ? 0 : typeof error.code === "number" ? error.code : -1;
-      const errorText = stderr
-        .split("\n")
-        .map((line) => line.trim())
-        .filter((line) => line !== "")
-        .join("; ");
-      resolve({
-        exitCode,
-        stdout,
-        errorText: errorText === "" && error !== null ? error.message : errorText,
-      });
+      if (error === null || typeof error.code !== "string")
+        resolve({ exitCode: child.exitCode, stdout, stderr });
+      else
+        reject(new SystoleError("PROCESS_SPAWN_FAILED", error.message, { details: { errno: error.code } }));
     });
-    if (input === undefined) return;
     // A program that ended early closes its input; its exit status tells why.
-    child.stdin?.on("error", () => undefined);
-    child.stdin?.end(input);
+    child.stdin?.on("error", () => undefined).end(input);
   });
 }
 

@@ -22,6 +22,8 @@ export interface NativeParts {
 interface Renewal {
   readonly spec: AddressSpec;
   readonly address: CheckedAddress;
+  /** The host's count of removals when the address was last seen on it. */
+  seenAt?: number;
   encoded?: { readonly index: number; readonly request: Request };
 }
 
@@ -87,7 +89,10 @@ export class NativeAddresses extends AddressTable implements NetworkAddresses {
     const { mirror } = this.#parts;
     const host = mirror.current();
     const removals = host.removals;
-    const isPresent = ({ address }: Renewal): boolean => host.rankOf(address) !== undefined;
+    for (const renewal of renewals)
+      if (renewal.seenAt !== removals && host.rankOf(renewal.address) !== undefined)
+        renewal.seenAt = removals;
+    const isPresent = ({ seenAt }: Renewal): boolean => seenAt === removals;
     const refusals = this.#parts.renewals.changeAll(renewals.filter(isPresent), (renewal) => {
       const index = host.interfaceNamed(renewal.address.interface)?.index ?? 0;
       if (renewal.encoded?.index !== index)

@@ -89,8 +89,8 @@ describeInLab("a thousand addresses", () => {
     expect(await leftAtTakeover(lab)).toBe(0);
   });
 
-  it("are removed by the kernel in time if the guard is killed too, up to 499 of IPv4", SLOW, async () => {
-    const lab = await started({ ipv4: 499, ipv6: 0, asGroups: false });
+  it("are removed by the kernel in time if the guard is killed too", SLOW, async () => {
+    const lab = await started(MIXED);
     const alpha = lab.node("alpha");
     alpha.freeze();
     for (const { pid, program } of alpha.host.processes())
