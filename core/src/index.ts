@@ -1,6 +1,7 @@
 /** The model of a cluster, and the runtime that drives it. @packageDocumentation */
 export {
   asciiJson,
+  firstOnes,
   tooLongFor,
   contradictionsIn,
   DEFAULT_FENCING_RULES,

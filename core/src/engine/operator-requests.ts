@@ -1,6 +1,7 @@
 // Requests of operators about groups. Each is answered once, with a sentence and within a bounded time.
 import { textField, textMessage, type GroupSpec, type Message, type PolicyOutput } from "../ports/index.js";
 import { LIMITS } from "./limits.js";
+import { firstOnes } from "./reason.js";
 
 export interface Answer {
   readonly ok: boolean;
@@ -78,7 +79,7 @@ export function namedGroups(groups: readonly GroupSpec[], name: string | undefin
 
 /** For the answer to a request that names no existing group. */
 export function groupsText(groups: readonly GroupSpec[]): string {
-  return `the groups are ${groups.map(({ key }) => key).join(", ") || "none"}`;
+  return `the groups are ${firstOnes(groups.map(({ key }) => key)).join(", ") || "none"}`;
 }
 
 const CLEANUP = "systole_cleanup";

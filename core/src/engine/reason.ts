@@ -17,3 +17,12 @@ export function joined(text: string, first: Reason, ...others: readonly (Reason 
   const about = [first, ...others].flatMap((one) => one?.about ?? []);
   return { cause: first.cause, about: [...new Set(about)], text };
 }
+
+/** A sentence names at most so many groups. */
+const MOST_NAMED = 20;
+
+/** The first items of a list in a sentence, and then the number of the others. */
+export function firstOnes(items: readonly string[]): readonly string[] {
+  const more = items.length - MOST_NAMED;
+  return more > 1 ? [...items.slice(0, MOST_NAMED), `and ${more} more`] : items;
+}

@@ -1,7 +1,9 @@
 // Programs end when they should, with all their processes after a timeout, and without affecting others.
+import { EventEmitter } from "node:events";
 import { chmod, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { PassThrough } from "node:stream";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import type { ProcessResult } from "../ports/index.js";
 import { NodeProcesses } from "./node-processes.js";
@@ -104,6 +106,27 @@ describe("a program that ends by itself", () => {
     expect(cut.stdout.length).toBeLessThan(64 + 40);
     const none = await shell("echo a; echo b", { maxOutputBytes: 0 });
     expect(none.stdout).toBe("\n[4 bytes dropped]\n");
+  });
+
+  test("returns all output that was written, however long the turns of the event loop are", async () => {
+    const slow = new NodeProcesses(async () => {
+      const child = Object.assign(new EventEmitter(), {
+        stdin: null,
+        stdout: new PassThrough(),
+        stderr: null,
+      });
+      setImmediate(() => {
+        child.emit("exit", 0, null);
+        setImmediate(() => {
+          Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300);
+          setImmediate(() => child.stdout.end("last words"));
+        });
+      });
+      return child;
+    });
+    expect((await slow.run({ command: "any", args: [], timeoutMs: 15_000 }, never)).stdout).toBe(
+      "last words",
+    );
   });
 
   test("is not delayed by a daemon that keeps the output open and continues to run", async () => {

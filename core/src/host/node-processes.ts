@@ -213,7 +213,9 @@ function signalGroup(group: number, signal: NodeJS.Signals | 0): boolean {
 async function drained(...captures: readonly Capture[]): Promise<void> {
   const until = performance.now() + DRAIN_MS;
   let seen = -1;
-  for (let quiet = 0; quiet < QUIET_TURNS && performance.now() < until; quiet += 1) {
+  // One turn of a busy daemon can take longer than the whole time.
+  const hasTime = (turns: number): boolean => turns < QUIET_TURNS || performance.now() < until;
+  for (let turns = 0, quiet = 0; quiet < QUIET_TURNS && hasTime(turns); turns += 1, quiet += 1) {
     if (captures.every((capture) => capture.ended)) return;
     const total = captures.reduce((sum, capture) => sum + capture.totalBytes, 0);
     if (total !== seen) quiet = 0;

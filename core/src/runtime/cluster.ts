@@ -431,7 +431,7 @@ class RunningCluster implements Cluster {
 }
 
 const CANNOT_DEPART =
-  "another node could take over meanwhile, so the groups would have to stop: this node is not active, does not hear every living peer, waits for a fence, or has a peer that runs heartbeat; see `systole status`";
+  "another node could take over meanwhile, so the groups would have to stop: this node is not active, does not hear every living peer, waits for a fence, has a peer that runs heartbeat, or uses the membership swim; see `systole status`";
 
 function otherNodes(view: ClusterView, self: string): readonly string[] {
   return [...namesOf(view)].filter((name) => name !== self);

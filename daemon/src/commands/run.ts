@@ -1,6 +1,6 @@
 // `systole run`: runs the daemon in the foreground, from reading the configuration to the last line of the log.
 import { dirname, join, resolve } from "node:path";
-import type { ClusterModel } from "@systole/core";
+import { type ClusterModel, firstOnes } from "@systole/core";
 import { FileStore, NodeClock, NodeProcesses } from "@systole/core/node";
 import type { Logger } from "@systole/core/ports";
 import { Alerts } from "../alerts/alerts.js";
@@ -445,7 +445,7 @@ function answerToStop(
       ? `${name} runs on ${nodes.join(", ")}`
       : `${name} runs on no node now: ${instances[0]?.why}`;
   });
-  return { ok: true, reason: [...states, `${self} has stopped`].join("; ") };
+  return { ok: true, reason: [...firstOnes(states), `${self} has stopped`].join("; ") };
 }
 
 /** The exit code and reason after a second signal. */

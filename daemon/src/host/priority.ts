@@ -1,6 +1,6 @@
 // The priority of the daemon's threads, so that it sends and judges status messages in time on a busy machine. Programs that the daemon starts run
 // with ordinary priority.
-import { readdirSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { setPriority } from "node:os";
 import type { Logger } from "@systole/core/ports";
 import { loadKoffi } from "./koffi.js";
@@ -31,6 +31,7 @@ export function keepHurrying(
   log: Logger,
   schedule: (policy: Policy) => boolean = scheduleThreads,
 ): void {
+  hurrySession();
   if (deadMs < REAL_TIME_BELOW_MS) {
     if (schedule("real-time")) return log.info("daemon.real-time", { priority: REAL_TIME_PRIORITY });
     const advice = "start it as root with koffi installed, or use a deadtime of 500 ms or more";
@@ -38,6 +39,17 @@ export function keepHurrying(
   }
   // Otherwise all programs would inherit the daemon's priority.
   if (!schedule("ordinary")) hurry(0);
+}
+
+/** With the kernel's autogroups, a nice value counts only within a session. A session that the daemon does not lead belongs to someone's shell. */
+function hurrySession(): void {
+  try {
+    const stat = readFileSync("/proc/self/stat", "latin1");
+    const [, , , session] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+    if (session === String(process.pid)) writeFileSync("/proc/self/autogroup", String(NICE));
+  } catch {
+    // Not permitted, or the kernel has no autogroups.
+  }
 }
 
 /**

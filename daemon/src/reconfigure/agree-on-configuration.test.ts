@@ -7,6 +7,7 @@ import { loggerOf } from "../host/log.js";
 import { FakeCluster, sampleStatus } from "../testkit/fake-cluster.js";
 import { makeWholeDirectory, runningIn, type HaDirectory } from "../testkit/seed-files.js";
 import { Agreement } from "./agree-on-configuration.js";
+import { examine } from "./examine.js";
 
 const FILE = `policy: placement
 nodes: { master: {}, cluster1: {} }
@@ -45,9 +46,9 @@ function record(configuration?: string): void {
   };
 }
 
-function agreement(): Agreement {
+function agreement(by = examine): Agreement {
   const log = loggerOf((level, name) => void logged.push(`${level} ${name}`));
-  return new Agreement({ handle: cluster, configuration: runningIn(made.path, log), log });
+  return new Agreement({ handle: cluster, configuration: runningIn(made.path, log, by), log });
 }
 
 const file = (name = "systole.yaml"): string => readFileSync(join(made.path, name), "utf8");
@@ -131,6 +132,15 @@ describe("the shared configuration", () => {
     agreement();
     await expect.poll(() => cluster.followed, { timeout: 10_000 }).toEqual([GIVEN.text, FILE]);
     expect(file()).toBe(own);
+  });
+
+  it("is checked again by a node whose check did not finish, which stays", { timeout: 20_000 }, async () => {
+    record(GIVEN.text);
+    agreement((...request) =>
+      logged.length === 0 ? Promise.reject(new Error("too slow")) : examine(...request),
+    );
+    await expect.poll(() => cluster.followed, { timeout: 15_000 }).toEqual([GIVEN.text]);
+    expect([logged[0], cluster.stops]).toEqual(["warn daemon.configuration.unchecked", 0]);
   });
 
   it("stops a node that cannot use it", async () => {

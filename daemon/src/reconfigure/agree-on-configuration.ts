@@ -1,7 +1,8 @@
 // `systole apply`: all living nodes check another systole.yaml, and when all of them can run with it, it becomes part of the cluster record.
 // Each node then follows the record, also one that was away.
 import { randomUUID } from "node:crypto";
-import { asciiJson, tooLongFor } from "@systole/core";
+import { setTimeout as sleep } from "node:timers/promises";
+import { asciiJson, firstOnes, tooLongFor } from "@systole/core";
 import { textField, textMessage, type Logger, type Message } from "@systole/core/ports";
 import { timeLimit } from "@systole/sdk";
 import * as v from "valibot";
@@ -17,6 +18,10 @@ const CHECK_MS = 30_000;
 const CHARACTERS_PER_SECOND = 100_000;
 /** How long a node stays reserved for one configuration when no `done` comes. */
 const PROMISE_MS = 180_000;
+
+/** How often a node begins to check the agreed configuration if no check finishes, and the pause between two attempts. */
+const FOLLOW_ATTEMPTS = 10;
+const FOLLOW_PAUSE_MS = 2000;
 
 /** The messages by which nodes check a configuration together. */
 const TYPE = "systole_check";
@@ -126,21 +131,27 @@ export class Agreement {
         ({ key, copyOf, state }) => copyOf === undefined && changed.includes(key) && state !== "started",
       );
     if (down.length > 0) {
-      const why = down.map(({ key, why: reason }) => `${key} does not run: ${reason}`).join("; ");
+      const why = firstOnes(down.map(({ key, why: reason }) => `${key} does not run: ${reason}`)).join("; ");
       return { ok: false, reason: `every node uses the new configuration, but ${why}` };
     }
     const told = groups.map(({ group, kind }) => `${group} ${kind}`);
-    const what = [...told, ...(rules === undefined ? [] : [rules])].join(", ");
+    const what = [...firstOnes(told), ...(rules === undefined ? [] : [rules])].join(", ");
     return { ok: true, reason: `every node uses the new configuration${what === "" ? "" : `: ${what}`}` };
   }
 
-  /** A node that cannot run with the agreed configuration stops its groups and leaves the cluster. */
+  /** A node that cannot run with the agreed configuration stops its groups and leaves the cluster. One that is too busy to check it tries again. */
   private async follow(): Promise<void> {
     const { handle, configuration, log } = this.init;
     const { agreed } = this;
     if (agreed === undefined || agreed === this.followed) return;
     this.followed = agreed;
-    const answer = await configuration.follow(handle, agreed);
+    let answer = await configuration.follow(handle, agreed);
+    for (let attempt = 1; answer.mayStillHappen === true && attempt < FOLLOW_ATTEMPTS; attempt += 1) {
+      log.warn("daemon.configuration.unchecked", { reason: answer.reason, attempt });
+      await sleep(FOLLOW_PAUSE_MS, undefined, { ref: false });
+      if (agreed !== this.followed) return;
+      answer = await configuration.follow(handle, agreed);
+    }
     if (answer.ok) return;
     const advice =
       "this node leaves the cluster; correct the problem on this machine, or run `systole apply` with another file on another node, and start the daemon again";

@@ -7,26 +7,29 @@ import { PROGRAM } from "../version.js";
 import { EXAMINE_COMMAND } from "./change-commands.js";
 import type { Examined, ExamineRequest } from "./configuration-change.js";
 
-/** Limits of the process: it is killed after this time, and a longer answer is not read. */
+/** Limits of the process: it is killed after this time, which grows with the request, and a longer answer is not read. */
 const EXAMINE_MS = 25_000;
+const CHARACTERS_PER_SECOND = 200_000;
 const MAX_EXAMINED_BYTES = 128 * 1024 * 1024;
 
 /** Throws `CONFIG_INVALID` if the process fails, with the end of its stderr as the reason. */
 export async function examineBeside(request: ExamineRequest): Promise<Examined> {
+  const input = JSON.stringify(request);
+  const timeoutMs = EXAMINE_MS + 1000 * Math.floor(input.length / CHARACTERS_PER_SECOND);
   const program = {
     command: process.execPath,
     args: [PROGRAM, EXAMINE_COMMAND],
     cwd: process.cwd(),
     // The configuration may take keys from the environment.
     env: process.env as Record<string, string>,
-    input: JSON.stringify(request),
-    timeoutMs: EXAMINE_MS,
+    input,
+    timeoutMs,
     maxOutputBytes: MAX_EXAMINED_BYTES,
   };
   const { exitCode, stdout, stderr, timedOut } = await new NodeProcesses(posixSpawn())
     .run(program, new AbortController().signal)
     .catch((error: Error) => fail(error.message));
-  if (timedOut) fail(`that took longer than ${EXAMINE_MS / 1000} s`);
+  if (timedOut) fail(`that took longer than ${timeoutMs / 1000} s`);
   const end = `the process that checks it ended with ${exitCode === null ? "a signal" : `code ${exitCode}`}`;
   return (exitCode === 0 ? readAnswer(stdout) : undefined) ?? fail(stderr.slice(-1000).trim() || end);
 }

@@ -11,19 +11,20 @@ resources:
   nginx: { parameters: { configfile: /no/such.conf } }
 groups:
   web: { resources: [nginx], prefer: [master] }
+  site: { resources: [127.0.9.1/8/lo], prefer: [master] }
 `;
 let made: HaDirectory;
 
 beforeEach(() => (made = makeWholeDirectory(FILE)));
 afterEach(() => made.remove());
 
-async function severityOf(text: string): Promise<readonly string[]> {
+async function severityOf(text: string, wanted = "resource.unfit"): Promise<readonly string[]> {
   const options = { haDirectory: made.path, node: "master" };
   const { model, effective = [] } = loadConfig(options);
   if (model === undefined) throw new Error("no model");
   const running = { model, effective, systoleYamlText: FILE, isWhole: true };
   const { problems } = await examine({ options, running, systoleYaml: { path: "new.yaml", text } });
-  return problems.filter(({ code }) => code === "resource.unfit").map(({ severity }) => severity);
+  return problems.filter(({ code }) => code === wanted).map(({ severity }) => severity);
 }
 
 it(
@@ -33,5 +34,19 @@ it(
     const isRoot = process.getuid?.() === 0;
     expect(await severityOf(FILE)).toEqual(["warning"]);
     expect(await severityOf(FILE.replace("/no/such", "/nor/this"))).toEqual([isRoot ? "error" : "warning"]);
+  },
+);
+
+it.each([
+  ["refuses", "to a group that runs", FILE.replace("127.0.9.1/8/lo", "127.0.9.1/8/lo, ADDRESS"), "error"],
+  ["warns of", "in a new group", `${FILE}  new: { resources: [ADDRESS] }\n`, "warning"],
+  ["warns of", "behind a service", FILE.replace("[nginx]", "[nginx, ADDRESS]"), "warning"],
+])(
+  "%s an address without an interface that is added %s",
+  { timeout: 60_000 },
+  async (_, __, text, severity) => {
+    expect(await severityOf(text.replace("ADDRESS", "192.0.2.1/24/none0"), "interface.missing")).toEqual([
+      severity,
+    ]);
   },
 );

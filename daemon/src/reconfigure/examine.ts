@@ -3,6 +3,7 @@
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import {
+  firstOnes,
   isSameData,
   isSameResource,
   predecessors,
@@ -74,7 +75,7 @@ async function examineFiles(request: ExamineRequest, machine: Machine | undefine
     there.ok &&
     !isAgreedAlike(there.text, before) &&
     !isAgreedAlike(there.text, text);
-  const found = await examined({ options, running, systoleYaml: { path, text } }, machine);
+  const found = await examined({ options, running, systoleYaml: { path, text } }, machine, wasAsked !== true);
   if (hasUnagreed || !there.ok) return { ...found, hasUnagreed };
   // Keys in the file may be newer than the running ones. A file that means the same stays as its author wrote it.
   const isSo = isAgreedAlike(there.text, text);
@@ -85,6 +86,7 @@ async function examineFiles(request: ExamineRequest, machine: Machine | undefine
 async function examined(
   { options, running, systoleYaml }: ExamineRequest,
   machine: Machine | undefined,
+  isAgreed = false,
 ): Promise<Examined> {
   const asked = {
     ...options,
@@ -98,7 +100,7 @@ async function examined(
     ...loaded.problems,
     ...(await refusals(loaded, options.haDirectory)),
     ...(machine === undefined ? await unfit(loaded, running) : []),
-  ];
+  ].map(isAgreed ? (problem) => problem : endangering(loaded, running));
   const keys = readKeys(options.haDirectory, file, parsed);
   const common = { keys, settingsPath: loaded.settingsPath, resourcesPath: loaded.resourcesPath, problems };
   return hasErrors(problems) || !isGood(loaded) ? common : { ...common, change: changeTo(loaded, running) };
@@ -118,6 +120,35 @@ async function unfit(loaded: LoadedConfig, { model }: Running): Promise<readonly
       ? { ...problem, severity: "warning" }
       : problem,
   );
+}
+
+/**
+ * At a start, an address without its interface is only warned of, because that may appear later. In a change it is an error if it would stop a group
+ * that runs, unless an earlier service of the group may make the interface.
+ */
+function endangering(
+  { draft, resourcePlaces }: LoadedConfig,
+  { model }: Running,
+): (problem: Problem) => Problem {
+  const origins = predecessors(model.groups, draft?.groups ?? []);
+  const isForbidden = (key: string): boolean =>
+    draft?.placement?.groups.find(({ name }) => name === key)?.never?.includes(model.self) === true;
+  const places = (draft?.groups ?? []).flatMap(({ key, resources }) => {
+    const origin = origins.get(key);
+    if (origin === undefined || isForbidden(key)) return [];
+    const service = resources.findIndex(({ agent }) => agent !== "ipaddr");
+    const addresses = service < 0 ? resources : resources.slice(0, service);
+    return addresses
+      .filter((one) => memberOf(origin, one) === undefined)
+      .map(({ name }) => resourcePlaces.get(name));
+  });
+  return (problem) => {
+    const { code, line, column } = problem;
+    if (code !== "interface.missing" && code !== "resource.unfit") return problem;
+    if (!places.some((place) => place?.line === line && place?.column === column)) return problem;
+    const message = `${problem.message}. The group would stop: correct the address, or name this node under \`never\``;
+    return { ...problem, severity: "error", message };
+  };
 }
 
 function changeTo(loaded: GoodConfig, running: Running): Change {
@@ -279,8 +310,10 @@ function changeOf(
   if (stops.length > 0 || starts.length > 0) {
     const removed = stops.filter((name) => !starts.includes(name)).toReversed();
     const why = [
-      ...(removed.length > 0 ? [`${removed.join(", ")} was removed from the group`] : []),
-      ...added.flatMap((member) => differenceOf(member, memberOf(origin, member), before, after) ?? []),
+      ...(removed.length > 0 ? [`${firstOnes(removed).join(", ")} was removed from the group`] : []),
+      ...firstOnes(
+        added.flatMap((member) => differenceOf(member, memberOf(origin, member), before, after) ?? []),
+      ),
     ].join("; ");
     return [{ group: group.key, ...named, kind: "changed", stops, starts, why: why || "its order changed" }];
   }

@@ -1,7 +1,7 @@
 // The configuration that this daemon uses, and its replacement while the daemon runs: completely, or not at all.
 import { open, readFile, rename, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import type { ClusterModel } from "@systole/core";
+import { type ClusterModel, firstOnes } from "@systole/core";
 import type { Logger } from "@systole/core/ports";
 import { decode, type GivenFile } from "../config/config-file.js";
 import { errorsAmong, sentenceOf, type Problem } from "../config/problem.js";
@@ -72,13 +72,14 @@ export class RunningConfiguration {
 
   /**
    * Applies the systole.yaml on which all nodes have agreed, and writes it to this node's file, unless that has edits that were not applied. Keys,
-   * and settings that need a restart, stay as they are in this node's file.
+   * and settings that need a restart, stay as they are in this node's file. `mayStillHappen`: the check did not finish, so another may pass.
    */
   follow(handle: ClusterHandle, text: string): Promise<Answer> {
     return this.inTurn(async () => {
       const before = this.running.systoleYamlText ?? "";
       const wasAsked = this.asked === text;
-      const examined = await this.consider(this.fileWith(text), { isForAll: true, wasAsked });
+      const examined = await this.consider(this.fileWith(text), { isForAll: true, wasAsked }).catch(reasonOf);
+      if (typeof examined === "string") return { ok: false, reason: examined, mayStillHappen: true };
       const answer = await this.goOn(handle, examined, text);
       if (!answer.ok) return answer;
       await this.write(text, changesSomething(examined.change) ? examined.file : undefined, before);
@@ -100,7 +101,7 @@ export class RunningConfiguration {
 
   private inTurn(change: () => Promise<Answer>): Promise<Answer> {
     const done = this.last.then(change).catch((error: unknown) => {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = reasonOf(error);
       this.init.log.error("daemon.configuration.kept", { reason, advice: KEPT });
       return { ok: false, reason };
     });
@@ -165,11 +166,15 @@ export function nothingChanged({ problems }: Pick<Examined, "problems">): string
   return ["no group has changed", ...code].join("; ");
 }
 
+function reasonOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
 const KEPT = "the daemon continues with its present configuration; correct the problem and try again";
 
 /** `web changed, print added`. */
 function summaryOf(changes: readonly GroupChange[]): string {
-  return changes.map(({ group, kind }) => `${group} ${kind}`).join(", ");
+  return firstOnes(changes.map(({ group, kind }) => `${group} ${kind}`)).join(", ");
 }
 
 /**

@@ -105,14 +105,14 @@ export function seedMachine(changes: Partial<Machine> = {}): Machine {
 const SILENT = loggerOf(() => undefined);
 
 /** The configuration of a daemon that was started with the files of a directory. */
-export function runningIn(haDirectory: string, log: Logger = SILENT): RunningConfiguration {
+export function runningIn(haDirectory: string, log: Logger = SILENT, by = examine): RunningConfiguration {
   const [options, machine] = [{ haDirectory, node: "master" }, seedMachine()];
   const loaded = loadConfig({ ...options, machine });
   if (!isGood(loaded)) throw new Error(JSON.stringify(loaded.problems));
   return new RunningConfiguration({
     options,
     running: runningBy(loaded),
-    examine: (request) => examine(request, machine),
+    examine: (request) => by(request, machine),
     log,
     holds: () => undefined,
   });

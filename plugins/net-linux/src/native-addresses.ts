@@ -18,6 +18,9 @@ export interface NativeParts {
   readonly announcements: Announcements;
 }
 
+/** More would delay a status message, and have a lease that is long enough to wait. */
+const IPV6_RENEWALS_AT_ONCE = 352;
+
 /** A lease is renewed with the same message each time. */
 interface Renewal {
   readonly spec: AddressSpec;
@@ -47,14 +50,15 @@ export class NativeAddresses extends AddressTable implements NetworkAddresses {
     return await super.remove(spec);
   }
 
-  /** Does not wait for additions and removals. */
+  /** Waits neither for additions and removals, nor for other work: the turns of a busy daemon are long. */
   async renew(specs: readonly AddressSpec[]): Promise<readonly AddressSpec[]> {
     const renewals = specs.map((spec) => this.#renewalOf(spec));
     const missed: AddressSpec[] = [];
+    let ipv6 = 0;
     for (const [family, alike] of groupBy(renewals, ({ address }) => address.ip.family)) {
       for (const some of slices(alike, CHANGES_PER_TURN[family])) {
+        if (family === 6 && (ipv6 += some.length) > IPV6_RENEWALS_AT_ONCE) await nextTurn();
         missed.push(...this.#renewNow(some).map(({ spec }) => spec));
-        await nextTurn();
       }
     }
     return missed;

@@ -62,6 +62,16 @@ describe.skipIf(!canMakeHosts)("features of the native back end only", () => {
     await Promise.all(specs.map((one) => network.addresses.remove(one)));
   });
 
+  it("renews hundreds of addresses without waiting for other work", async () => {
+    const specs = Array.from({ length: 100 }, (_, at) => [`10.77.0.${at + 110}`, `fd77::1:${at}`])
+      .flat()
+      .map((address) => ({ ...VIP, address, lifetimeMs: 60_000 }));
+    await Promise.all(specs.map((one) => network.addresses.add(one)));
+    const otherWork = new Promise((resolve) => setImmediate(resolve, "other work"));
+    expect(await Promise.race([otherWork, network.addresses.renew?.(specs)])).toEqual([]);
+    await Promise.all(specs.map((one) => network.addresses.remove(one)));
+  });
+
   it("has a snapshot that shows each change of another program at once", async () => {
     const has = async (): Promise<boolean | undefined> =>
       (await network.addresses.snapshot?.())?.some(({ address }) => address === "10.77.0.103");

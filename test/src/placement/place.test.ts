@@ -19,6 +19,13 @@ function why(placement: Placement, group: string): string | undefined {
   return placement.instances.find((one) => one.group === group)?.why;
 }
 
+describe("automatic failback", () => {
+  it.each([1, 64, 100, 1024])("returns a group of %i resources to its first node", (length) => {
+    const web = { resources: Array.from({ length }, (_, at) => `r${at}`), prefer: ["alpha", "bravo"] };
+    expect(where(placed({ groups: { web }, runs: ["web bravo"] }), "web")).toBe("alpha");
+  });
+});
+
 describe("failback after a time", () => {
   const web = { groups: { web: { prefer: ["alpha"], failback: { afterMs: 300_000 } } }, runs: ["web bravo"] };
   const online = (sinceMs: number) => ({

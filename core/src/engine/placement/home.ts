@@ -12,7 +12,7 @@ import type {
   RecoveryRules,
 } from "../../ports/index.js";
 import { type Answer, groupsText, namedGroups, PendingRequests } from "../operator-requests.js";
-import { because, joined } from "../reason.js";
+import { because, firstOnes, joined } from "../reason.js";
 import { mayRunUnheard, ownerGone, rivalFor, takeoverBlocker } from "../ownership/decide.js";
 import type { GroupClaim, GroupFacts, NextClaim } from "../ownership/group-claim.js";
 import { UNCONSTRAINED } from "../ownership/planned-change.js";
@@ -193,10 +193,10 @@ function outcomeOf({ verb, moves }: Moves, world: World, isLate: boolean): Answe
   }
   if (open.length === 0) {
     const moved = moves.map(({ group, to }) => `${group.spec.key} runs on ${to}`);
-    return { ok: true, reason: moved.join("; ") };
+    return { ok: true, reason: firstOnes(moved).join("; ") };
   }
   if (!isLate) return undefined;
-  const reason = `${verb} was not finished in time, and continues; still waiting for ${open.join(", ")}`;
+  const reason = `${verb} was not finished in time, and continues; still waiting for ${firstOnes(open).join(", ")}`;
   return { ok: false, reason, mayStillHappen: true };
 }
 

@@ -12,6 +12,7 @@ import type {
   RecordStamp,
 } from "../../ports/index.js";
 import { PendingRequests, type Answer } from "../operator-requests.js";
+import { firstOnes } from "../reason.js";
 import type { RecordKeeper } from "../record/record-keeper.js";
 import { groupNames } from "./rules/situation.js";
 import { place, type PlacementState, whyNotPlaced } from "./rules/index.js";
@@ -163,7 +164,7 @@ function modeOutcome(
 ): Answer {
   if (mode === "maintenance") return { ok: true, reason: `${node} is in maintenance` };
   const here = groups.filter(({ owner }) => owner === node).map(({ key }) => key);
-  const runs = here.length === 0 ? "nothing" : here.join(", ");
+  const runs = here.length === 0 ? "nothing" : firstOnes(here).join(", ");
   return {
     ok: mode === "online" || here.length === 0,
     reason: `${node} is ${mode === "online" ? "online" : "in standby"}, and runs ${runs}`,
@@ -262,7 +263,7 @@ function groupNamed(name: string, { groups }: PlacementRules): PlacementGroup | 
   const key = groupNames(groups).get(name);
   const group = groups.find((one) => one.name === key);
   if (group !== undefined) return group;
-  const known = groups.map((one) => one.name).join(", ") || "none";
+  const known = firstOnes(groups.map((one) => one.name)).join(", ") || "none";
   return { refused: `there is no group or resource ${name}; the groups are ${known}` };
 }
 

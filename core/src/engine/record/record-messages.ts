@@ -6,6 +6,7 @@ import {
   textField,
   textMessage,
 } from "../../ports/index.js";
+import { onceEach } from "../once-each.js";
 import {
   type ChangeId,
   type KeptRecord,
@@ -30,15 +31,17 @@ export type RecordMessage =
 
 const TYPE = "systole_record";
 
-export function recordMessage(kept: KeptRecord): Message {
-  return textMessage({ t: TYPE, is: "record", record: asciiJson(encodeRecord(kept)) });
-}
+export const recordMessage: (kept: KeptRecord) => Message = onceEach((kept) =>
+  textMessage({ t: TYPE, is: "record", record: asciiJson(encodeRecord(kept)) }),
+);
 
 export const ASK_MESSAGE: Message = textMessage({ t: TYPE, is: "ask" });
 
 export function changeMessage(id: ChangeId, change: RecordChange): Message {
-  return textMessage({ t: TYPE, is: "change", ...idFields(id), change: asciiJson(change) });
+  return textMessage({ t: TYPE, is: "change", ...idFields(id), change: changeText(change) });
 }
+
+const changeText = onceEach((change: RecordChange) => asciiJson(change));
 
 export function verdictMessage(id: ChangeId, verdict: Verdict): Message {
   return textMessage({ t: TYPE, is: "verdict", ...idFields(id), verdict: asciiJson(verdict) });
@@ -49,15 +52,22 @@ export function readRecordMessage(message: Message): RecordMessage | undefined {
   if (textField(message, "t") !== TYPE) return undefined;
   const kind = textField(message, "is");
   if (kind === "ask") return { kind };
-  if (kind === "record")
-    return { kind, record: decodeRecord(parsedJson(textField(message, "record") ?? "")) };
+  if (kind === "record") return { kind, record: decodeRecord(jsonIn(message, "record")) };
   const id = readId(message);
   if (id === undefined) return undefined;
-  if (kind === "change") return { kind, id, change: parsedJson(textField(message, "change") ?? "") };
-  const verdict =
-    kind === "verdict" ? readVerdict(parsedJson(textField(message, "verdict") ?? "")) : undefined;
+  if (kind === "change") return { kind, id, change: jsonIn(message, "change") };
+  const verdict = kind === "verdict" ? readVerdict(jsonIn(message, "verdict")) : undefined;
   return verdict === undefined ? undefined : { kind: "verdict", id, verdict };
 }
+
+function jsonIn({ fields }: Message, name: string): unknown {
+  const field = fields.find((one) => one.name === name);
+  return field && parsedField(field);
+}
+
+const parsedField = onceEach(({ type, value }: Message["fields"][number]) =>
+  type === "string" ? parsedJson(value) : undefined,
+);
 
 function idFields({ life, number }: ChangeId): Readonly<Record<string, string>> {
   return { life, number: String(number) };

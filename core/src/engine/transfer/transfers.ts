@@ -85,8 +85,10 @@ export class Transfers {
   /** There is a peer that this node does not hear, or has not heard yet. */
   private missesPeer = true;
   private nextUnasked = 0;
-  /** The fields in the text of a report. A cache, which keeps the strings identical from status to status. */
+  /** The fields in the text of each download. A cache, which keeps them identical when a version is named again. */
   readonly #fields = new WeakMap<Download, { readonly version: number; readonly of: Message | undefined }>();
+  /** The last long message. A cache, because its sender repeats it until it has arrived. */
+  #last: { readonly message: Message; readonly text: string | undefined } | undefined;
 
   constructor(private readonly init: TransfersInit) {}
 
@@ -112,7 +114,7 @@ export class Transfers {
     const isLong = lengthOf(message.fields) > TRANSFER_LIMITS.longMessageCharacters;
     // The sender of a message without a number repeats it itself.
     const stays = !isLong || isForOlder || isUnsequenced(textField(message, "t") ?? "");
-    const text = stays ? undefined : textOf(message);
+    const text = stays ? undefined : this.textOf(message);
     if (text === undefined) return this.pass(message, to, now);
     if (text.length <= TRANSFER_LIMITS.characters)
       return this.pass(announcement(this.sources.message.add(text, now)), to, now);
@@ -250,11 +252,8 @@ export class Transfers {
     if (status === undefined || numberField(status, VERSION_FIELD, 16) !== report.version) return false;
     inbox.status = undefined;
     inbox.incomplete = undefined;
-    const cached = this.#fields.get(report);
-    const of = cached?.version === report.version ? cached.of : messageIn(report.text);
-    this.#fields.set(report, { version: report.version, of });
     // Of two fields with one name the first counts, so the published fields replace the brief ones.
-    const message = { fields: [...(of?.fields ?? []), ...status.fields] };
+    const message = { fields: [...(this.messageIn(report)?.fields ?? []), ...status.fields] };
     this.init.toPolicy({ kind: "status.heard", from, message }, now);
     return true;
   }
@@ -265,13 +264,31 @@ export class Transfers {
     this.fetching.add(from);
     if (first?.version !== inbox.message.version) return;
     inbox.announced = others;
-    const sent = messageIn(inbox.message.text);
+    const sent = this.messageIn(inbox.message);
     const envelope = first.envelope.fields.filter(({ name }) => name !== "t" && name !== VERSION_FIELD);
     if (sent !== undefined) {
       const message = { fields: [...sent.fields, ...envelope] };
       this.init.toPolicy({ kind: "message.delivered", from, message }, now);
     }
     this.deliverMessages(from, inbox, now);
+  }
+
+  private textOf(message: Message): string | undefined {
+    const known = this.#last?.message.fields ?? [];
+    const isSame = message.fields.every(
+      ({ name, value }, at) => known[at]?.name === name && known[at].value === value,
+    );
+    if (this.#last === undefined || !isSame || known.length !== message.fields.length)
+      this.#last = { message, text: textOf(message) };
+    return this.#last.text;
+  }
+
+  private messageIn(download: Download): Message | undefined {
+    const { version, text } = download;
+    const cached = this.#fields.get(download);
+    const of = cached?.version === version ? cached.of : messageIn(text);
+    this.#fields.set(download, { version, of });
+    return of;
   }
 
   private sendPieces(

@@ -29,7 +29,9 @@ interface GuardProcess {
   readonly ended: Promise<void>;
   ready: boolean;
   heardMs: number;
+  /** Turns of the event loop in which it was fed, since its last answer. Within one turn its answers are not read. */
   unanswered: number;
+  isFed?: boolean;
 }
 
 export class ProcessGuard implements AddressGuard {
@@ -83,7 +85,11 @@ export class ProcessGuard implements AddressGuard {
     const watching = this.#watching;
     if (watching === undefined) return;
     this.#say({ kind: "beat", atMs: this.#lastBeatMs });
-    watching.unanswered += 1;
+    if (watching.isFed !== true) {
+      watching.isFed = true;
+      watching.unanswered += 1;
+      setImmediate(() => (watching.isFed = false));
+    }
     const silentMs = this.#lastBeatMs - watching.heardMs;
     const isStuck = watching.unanswered >= GUARD_LIMITS.unanswered && silentMs >= GUARD_LIMITS.unansweredMs;
     const { pid, stdin } = watching.child;

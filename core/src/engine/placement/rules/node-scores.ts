@@ -12,7 +12,8 @@ import type { FailureRecord, PlacementState, Situation } from "./situation.js";
 
 /** Difference in score between two neighbouring places in a list of preferred nodes. */
 const ORDER_STEP = 100;
-const DEFAULT_STICKINESS = 1;
+/** The default is 1 for each resource, up to this sum, so that it never outweighs `ORDER_STEP`. */
+const MOST_DEFAULT_STICKINESS = 64;
 /** Higher than any sum of preferences, and lower than `MUST_SCORE`. */
 export const MANUAL_STICKINESS = 100_000;
 
@@ -64,7 +65,10 @@ function withWishes(score: NodeScore, group: PlacementGroup, node: string, { wis
 function stayingIn(group: PlacementGroup, { wishes }: Situation, lastResort: boolean): number {
   if (wishes.some((wish) => wish.kind === "move" && wish.group === group.name)) return 0;
   if (group.failback === "manual" || lastResort) return MANUAL_STICKINESS;
-  return (group.stickiness ?? DEFAULT_STICKINESS) * group.resources.length;
+  const { stickiness, resources } = group;
+  return stickiness === undefined
+    ? Math.min(resources.length, MOST_DEFAULT_STICKINESS)
+    : stickiness * resources.length;
 }
 
 /** Until a node has been back for `failback.afterMs`, it scores lower than the node on which the group runs. */
