@@ -82,6 +82,8 @@ interface Act {
   readonly run: (sites: ThreeSites) => Promise<void>;
   /** The site that must serve at the end. `nobody`: neither site can find out whether the other one serves. */
   readonly endsAt: SiteName | "one of them" | "nobody";
+  /** The next site starts the shop before the former one stops it. */
+  readonly isPlanned?: true;
 }
 
 const ACTS: readonly Act[] = [
@@ -101,7 +103,7 @@ const ACTS: readonly Act[] = [
     },
     endsAt: "west",
   },
-  { title: "stop west", run: (sites) => sites.stopDaemon("west"), endsAt: "east" },
+  { title: "stop west", run: (sites) => sites.stopDaemon("west"), endsAt: "east", isPlanned: true },
   {
     title: "start west again",
     run: async (sites) => {
@@ -161,11 +163,12 @@ async function runAct(
       ),
   });
   const mostAtOnce = recorder.mostAtOnce(sinceMs);
-  const verdict = mostAtOnce <= 1 ? "ok" : "FAILED";
+  const isRight = mostAtOnce <= 1 || act.isPlanned === true;
+  const verdict = isRight ? "ok" : "FAILED";
   print(
     `${row(act.title, `${recorder.longestGapMs(sinceMs)} ms`, answering, String(mostAtOnce))}  ${verdict}`,
   );
-  return mostAtOnce <= 1;
+  return isRight;
 }
 
 function row(act: string, gap: string, answering: string, atOnce: string): string {

@@ -37,8 +37,12 @@ describeInLab("invalid packets", () => {
   let genuine: Buffer;
 
   beforeAll(async () => {
-    // Broadcasts, because the gateway must receive genuine packets to repeat them.
-    lab = await openStarted({ implementation: "systole", variant: { medium: "bcast" } });
+    // Broadcasts, because the gateway must receive genuine packets to repeat them. Some of its own are large.
+    lab = await openStarted({
+      implementation: "systole",
+      variant: { medium: "bcast" },
+      carriesFragments: true,
+    });
     intruder = new Intruder(lab);
     const fromMaster = await waitFor(
       "a status of master",

@@ -26,7 +26,7 @@ const servedBy = (node: NodeName): Promise<unknown> => settled(lab, node, 1000, 
 /** Opens a lab in which `former` is about to start. */
 async function open(former: ClusterProgram): Promise<void> {
   requireAbility(former);
-  lab = await Lab.open({ implementation: "systole", clientIntervalMs: 20 });
+  lab = await Lab.open({ implementation: "systole", clientIntervalMs: 20, carriesFragments: true });
   for (const name of NODE_NAMES) {
     await sh(name, `rm /etc/ha.d/*\n${former.prepare}`);
     lab.node(name).become(former);

@@ -45,8 +45,8 @@ export interface LabOptions {
   readonly files?: Readonly<Record<NodeName, readonly ViewFile[]>>;
   /** The files of a third node, `cluster2`. Faults are only for the first two. */
   readonly third?: readonly ViewFile[];
-  /** A node will run an older release, which needs a network that carries IP fragments. Default false. */
-  readonly olderRelease?: boolean;
+  /** For a node that will run an older release, or another program. Default: only beside heartbeat. */
+  readonly carriesFragments?: boolean;
   /** How often the client sends a request and the holders of the address are recorded. Default 5 ms. */
   readonly clientIntervalMs?: number;
 }
@@ -128,7 +128,7 @@ export class Lab {
       { host: gateway, address: `${GATEWAY}/24` },
       { host: client, address: `${CLIENT}/24` },
     ];
-    const carriesFragments = options.olderRelease ?? programs.some(({ name }) => name === "heartbeat");
+    const carriesFragments = options.carriesFragments ?? programs.some(({ name }) => name === "heartbeat");
     const network = await LabNetwork.build(switchHost, attachments, { carriesFragments });
     for (const program of programs) for (const node of nodes) await prepare(node, program, directory);
     const answers = new AnswerLog(options.clientIntervalMs ?? 5);

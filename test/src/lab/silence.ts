@@ -3,13 +3,35 @@
 import type { ChildProcess, StdioOptions } from "node:child_process";
 import { createInterface } from "node:readline";
 
+const RESTART_MS = 200;
+
 export class Silence {
   isSilent = false;
-  private readonly monitor: ChildProcess;
+  private monitor: ChildProcess | undefined;
+  private restart: NodeJS.Timeout | undefined;
 
   /** `spawn` starts a program on the host. */
-  constructor(address: string, spawn: (argv: readonly string[], stdio: StdioOptions) => ChildProcess) {
-    this.monitor = spawn(["nft", "monitor"], ["ignore", "pipe", "ignore"]);
+  constructor(
+    private readonly address: string,
+    private readonly spawn: (argv: readonly string[], stdio: StdioOptions) => ChildProcess,
+  ) {
+    this.watch();
+  }
+
+  close(): void {
+    clearTimeout(this.restart);
+    this.monitor?.removeAllListeners("exit").kill();
+  }
+
+  private watch(): void {
+    const { address } = this;
+    this.monitor = this.spawn(["nft", "monitor"], ["ignore", "pipe", "ignore"]);
+    // A reset of the machine kills all its processes.
+    this.monitor.on("exit", (_, signal) => {
+      if (signal !== "SIGKILL") return;
+      this.isSilent = false;
+      this.restart = setTimeout(() => this.watch(), RESTART_MS);
+    });
     // Without nftables no address can be silent.
     this.monitor.on("error", () => undefined);
     if (this.monitor.stdout === null) return;
@@ -26,9 +48,5 @@ export class Silence {
       else if (verb === "add" && (table === `systole_${hex.join("")}` || rest === `silent { ${address} }`))
         tables.add(table);
     });
-  }
-
-  close(): void {
-    this.monitor.kill();
   }
 }

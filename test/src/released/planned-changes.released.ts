@@ -50,7 +50,7 @@ async function start(yaml: string, oldNodes: readonly NodeName[]): Promise<NodeN
   ];
   lab = await Lab.open({
     implementation: "systole",
-    olderRelease: true,
+    carriesFragments: true,
     files: { master: files, cluster1: files },
   });
   for (const name of NODE_NAMES) {

@@ -71,7 +71,11 @@ function upgradesFrom(release: Release): void {
     it.each([["master", "cluster1"] as const, ["cluster1", "master"] as const])(
       `serve together with ${name}, %s upgraded first, and back`,
       async (first, second) => {
-        const open = (lab = await Lab.open({ implementation: "systole", olderRelease: true, ...options }));
+        const open = (lab = await Lab.open({
+          implementation: "systole",
+          carriesFragments: true,
+          ...options,
+        }));
         const runs = new Map<NodeName, ClusterProgram>();
         for (const node of [first, second]) {
           if (options.files !== undefined)
