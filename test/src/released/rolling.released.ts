@@ -38,6 +38,20 @@ const CONFIGURATIONS: readonly (readonly [string, Pick<LabOptions, "files">])[] 
 ];
 const TIMEOUT_MS = 400_000;
 
+const command = (open: Lab, node: NodeName, program: ClusterProgram, ...args: readonly string[]) =>
+  // The command line of the same program, up to `run`.
+  open.node(node).host.must([...program.command(node).slice(0, 2), ...args]);
+
+/** Gives the groups to the peer, replaces the program, and takes them back as failback asks. */
+async function replace(open: Lab, node: NodeName, program: ClusterProgram): Promise<void> {
+  await open.node(node).stop();
+  expect(await settledOn(open, open.peerOf(node))).toBe(open.peerOf(node));
+  open.node(node).become(program);
+  await open.node(node).start();
+  for (const one of [node, open.peerOf(node)]) await joined(open, one);
+  expect(await settledOn(open, "master")).toBe("master");
+}
+
 for (const release of RELEASES)
   describeInLab(`release ${release} and today's program`, () => upgradesFrom(release));
 
@@ -52,20 +66,6 @@ function upgradesFrom(release: Release): void {
     await closeLab(lab);
     lab = undefined;
   });
-
-  const command = (open: Lab, node: NodeName, program: ClusterProgram, ...args: readonly string[]) =>
-    // The command line of the same program, up to `run`.
-    open.node(node).host.must([...program.command(node).slice(0, 2), ...args]);
-
-  /** Gives the groups to the peer, replaces the program, and takes them back as failback asks. */
-  async function replace(open: Lab, node: NodeName, program: ClusterProgram): Promise<void> {
-    await open.node(node).stop();
-    expect(await settledOn(open, open.peerOf(node))).toBe(open.peerOf(node));
-    open.node(node).become(program);
-    await open.node(node).start();
-    for (const one of [node, open.peerOf(node)]) await joined(open, one);
-    expect(await settledOn(open, "master")).toBe("master");
-  }
 
   for (const [name, options] of CONFIGURATIONS)
     it.each([["master", "cluster1"] as const, ["cluster1", "master"] as const])(
