@@ -106,6 +106,9 @@ export const PLACEMENT_LIMITS = {
   /** The same, and bytes of the configuration, while a node runs Systole 1.0 or earlier: it needs the whole record in one datagram. */
   olderRecordPartBytes: 4000,
   olderConfigurationBytes: 36_000,
+  /** Length of the value of an attribute, and bytes of all attributes that one node keeps until its reboot. */
+  attributeCharacters: 4096,
+  nodeAttributeBytes: 256_000,
   /** Changes of the cluster record that one node has requested and that are not answered yet. */
   recordChanges: 64,
   /** An unanswered request for a change, or for the record, is repeated after this time. */

@@ -8,6 +8,8 @@ export interface RecordedWish {
   readonly kind: "move" | "ban";
   readonly group: string;
   readonly node: string;
+  /** Of a ban: the copy on the node may run, but is not promoted. Absent: the group does not run there. */
+  readonly role?: "promoted";
   /** The request expires this long after it was recorded; each node measures the time itself. Absent: it does not expire. */
   readonly forMs?: number;
 }
@@ -28,6 +30,10 @@ export interface ClusterRecord extends RecordStamp {
   readonly wishes: readonly RecordedWish[];
   /** Attributes by node and name. They override those in the configuration. */
   readonly attributes: Readonly<Record<string, Readonly<Record<string, string>>>>;
+  /** Attributes of the whole cluster, by name. Absent: none. */
+  readonly clusterAttributes?: Readonly<Record<string, string>>;
+  /** Groups that must not run anywhere. Absent: none. */
+  readonly disabled?: readonly string[];
   /** Failure counts that have not expired, by node and resource. */
   readonly failures: Readonly<Record<string, Readonly<Record<string, number>>>>;
   /**
@@ -50,12 +56,18 @@ export type RecordChange =
   | { readonly kind: "wish"; readonly wish: RecordedWish }
   /** Ends all moves and bans of a group; without `group`, of all groups. */
   | { readonly kind: "clear"; readonly group?: string }
+  /** Ends one move or ban. */
+  | { readonly kind: "revoke"; readonly wish: RecordedWish }
+  | { readonly kind: "disable"; readonly group: string; readonly on: boolean }
+  | { readonly kind: "cluster-attribute"; readonly name: string; readonly value?: string }
   | {
       readonly kind: "attribute";
       readonly node: string;
       readonly name: string;
       /** Absent: the value from the configuration applies again. */
       readonly value?: string;
+      /** The node keeps it in memory, and the record does not change. Absent: false. */
+      readonly untilReboot?: boolean;
     }
   | { readonly kind: "failures"; readonly node: string; readonly counts: Readonly<Record<string, number>> }
   | { readonly kind: "configuration"; readonly text: string };

@@ -9,13 +9,39 @@ export interface ResourceSpec {
   readonly args: readonly string[];
   /** Named parameters, for agents that support them. */
   readonly parameters: Readonly<Record<string, string>>;
+  /** Set for one of several copies. Absent: the resource runs once in the cluster. */
+  readonly clone?: {
+    /** Maximum number of copies in the cluster, and on one node. */
+    readonly copies: number;
+    readonly perNode: number;
+    /** The number of this copy, counted from 0. No other copy in the cluster has it. */
+    readonly instance: number;
+  };
   /** Set for one of several copies, some of which are promoted. Absent: the resource is never promoted. */
   readonly promotable?: {
     /** Maximum number of copies in the cluster. */
     readonly copies: number;
     /** Number of promoted copies. */
     readonly promoted: number;
+    /** Maximum number of promoted copies on one node. Absent: 1. */
+    readonly perNode?: number;
   };
+}
+
+/** The operations of a copy about which all copies are notified, in the order in which they follow each other within one transition. */
+export const NOTIFIED_ACTIONS = ["demote", "stop", "start", "promote"] as const;
+export type NotifiedAction = (typeof NOTIFIED_ACTIONS)[number];
+
+/**
+ * A change of the copies of a resource, such as a switchover, as lists of nodes: where copies ran when it began, and where each action has been or is
+ * about to be carried out.
+ */
+export type Transition = Readonly<Record<"promoted" | "unpromoted" | NotifiedAction, readonly string[]>>;
+
+/** A copy, on this node or another one, is about to carry out an action (`pre`), or has done so (`post`). */
+export interface CopyNotification {
+  readonly when: "pre" | "post";
+  readonly action: NotifiedAction;
 }
 
 export type ResourceAction =
@@ -28,8 +54,8 @@ export type ResourceAction =
   | "promote"
   | "demote";
 
-/** Every operation of an agent. `drain` has the node's time limit of `stop`, and `adopt` that of `start`. */
-export type AgentAction = ResourceAction | "drain" | "adopt";
+/** Every operation of an agent. `drain` has the node's time limit of `stop`, and `adopt`, `notify` and `reload` have that of `start`. */
+export type AgentAction = ResourceAction | "drain" | "adopt" | "notify" | "reload";
 
 /** `running`: it works completely. `stopped`: nothing of it runs on this node. `failed`: a part of it runs, or it does not work. */
 export type ResourceState = "running" | "stopped" | "failed";
@@ -44,6 +70,13 @@ export type OperationResult =
       readonly role?: "promoted";
       /** How suitable this node is for promoting the resource, a whole number. Negative: not suitable. Absent: unchanged. */
       readonly promotionScore?: number;
+      /**
+       * Of `status`, in any state: the promotion score of a node is the value of this attribute, so that other nodes can set it too. Without a value the
+       * node is not suitable. Absent: the score is `promotionScore`.
+       */
+      readonly promotionAttribute?: string;
+      /** Of `status`, in any state: the copies of this resource need `notify`. Absent: they do not. */
+      readonly needsNotifications?: boolean;
       /** With `stopped`: a planned move has left it running without serving its group. A `stop` ends it. */
       readonly idle?: boolean;
     }
@@ -67,6 +100,12 @@ export interface OperationOptions {
    * do this now changes nothing, and answers with the state.
    */
   readonly handover?: boolean;
+  /** Of `status`, for a resource that was started here: the pause between its checks, and whether it should be promoted. Absent: a single check. */
+  readonly monitor?: { readonly everyMs: number; readonly role?: "promoted" };
+  /** With `needsNotifications`, of `notify` and of the actions that are notified: the transition that the operation belongs to. */
+  readonly transition?: Transition;
+  /** Of `notify`. */
+  readonly notification?: CopyNotification;
 }
 
 export interface StopOptions extends OperationOptions {
@@ -130,6 +169,15 @@ export interface ResourceAgent {
   promote?(resource: ResourceSpec, signal: AbortSignal, options?: OperationOptions): Promise<OperationResult>;
   /** Success means that the resource still runs but no longer leads, so that another copy may be promoted. Only with `supports.promote`. */
   demote?(resource: ResourceSpec, signal: AbortSignal, options?: OperationOptions): Promise<OperationResult>;
+  /**
+   * Tells a running copy of `options.notification`. The copy that acts waits for all others, before its action and after it. A failure is only logged.
+   * Only after `status` has returned `needsNotifications`.
+   */
+  notify?(resource: ResourceSpec, signal: AbortSignal, options?: OperationOptions): Promise<OperationResult>;
+  /** Whether `reload` can apply this change of the parameters. Changes nothing. Absent or false: the resource is restarted. */
+  canReload?(before: ResourceSpec, after: ResourceSpec, signal: AbortSignal): Promise<boolean>;
+  /** Applies changed parameters to a running resource. After a failure it is restarted. */
+  reload?(resource: ResourceSpec, signal: AbortSignal, options?: OperationOptions): Promise<OperationResult>;
   /** Problems with the parameters that can be found without starting anything. Empty: none. */
   validate(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]>;
   /** What works less well on this node than it could, such as for lack of a program, as sentences. `systole check` shows them as warnings. */
@@ -149,6 +197,8 @@ export type OnFail = "restart" | "move" | "stop" | "ignore" | "fence";
 export interface RecoveryRules {
   /** Pause between two status checks of a started resource, from the end of one to the start of the next. 0: it is not monitored. */
   readonly monitorEveryMs: number;
+  /** The same while the resource is promoted. Absent: `monitorEveryMs`. */
+  readonly promotedMonitorEveryMs?: number;
   readonly onFail: OnFail;
   /** Number of failures on one node after which the group moves to another one. 0: it never moves for this reason. */
   readonly migrationThreshold: number;

@@ -1,4 +1,5 @@
 // The resource policy decides which node runs which group. It is a state machine without I/O, on top of membership and agents.
+import type { AttributesView } from "./attributes.js";
 import type { ClusterRecord, RecordChange } from "./cluster-record.js";
 import type { FenceCaseView, FenceResult, FencingRules } from "./fencing.js";
 import type { EngineEvent, FormerDaemon, NodeState, NodeView, SelfJudgement } from "./membership.js";
@@ -6,7 +7,13 @@ import type { Message } from "./message.js";
 import type { PlacementRules } from "./placement-rules.js";
 import { token, type Token } from "./plugin.js";
 import type { NamedQuorumAnswer, QuorumQuestion } from "./quorum.js";
-import type { AgentAction, OperationResult, RecoveryRules, ResourceAction } from "./resource-agent.js";
+import type {
+  AgentAction,
+  OperationOptions,
+  OperationResult,
+  RecoveryRules,
+  ResourceAction,
+} from "./resource-agent.js";
 
 /** A resource of a group: its name in the configuration, and the agent that manages it. */
 export interface GroupMember {
@@ -71,7 +78,12 @@ export type OperatorRequest =
    * Changes the cluster record. Completed when the cluster has reached the state that follows from the change. Names of resources stand for their
    * groups. Only with the policy `placement`.
    */
-  | { readonly kind: "record"; readonly change: RecordChange }
+  | {
+      readonly kind: "record";
+      readonly change: RecordChange;
+      /** Completed as soon as all nodes have the change, as with `Attributes.write`. For agents, for whose operation the cluster may be waiting. */
+      readonly recordOnly?: boolean;
+    }
   /** Restarts a resource on its node, with all resources that were started after it; or a whole group. */
   | { readonly kind: "restart"; readonly name: string }
   /** Fences a node with the devices of this node, whether it is dead or alive. */
@@ -161,10 +173,12 @@ export interface Reconfigured {
   readonly agreed?: string;
   /** Resources whose definition changed under the same name, each with the name that the old one has until it has stopped. */
   readonly former: Readonly<Record<string, string>>;
+  /** Resources whose agent can apply the changed definition while they run. Absent: none. */
+  readonly reloads?: readonly string[];
 }
 
 /** An operation for an agent. */
-export interface AgentOrder {
+export interface AgentOrder extends Pick<OperationOptions, "monitor" | "transition" | "notification"> {
   readonly resource: string;
   readonly action: AgentAction;
   readonly timeoutMs: number;
@@ -279,6 +293,11 @@ export interface GroupView {
   readonly role?: "promoted";
   /** At least one copy of its group should be promoted. Absent: none. */
   readonly promotable?: true;
+  /**
+   * Of a copy that is promotable or notified: what its agent has achieved last, whatever is claimed or under way. Absent: it is stopped, or its node is
+   * dead.
+   */
+  readonly runsAs?: "started" | "promoted";
 }
 
 /** Failures of a group on one node. */
@@ -316,6 +335,8 @@ export interface PolicyView {
   readonly coordinator?: string;
   /** The cluster record. Absent: this policy has none. */
   readonly record?: ClusterRecord;
+  /** Absent: this policy has none. */
+  readonly attributes?: AttributesView;
 }
 
 /** An action that would follow from other rules. */

@@ -142,7 +142,14 @@ export class Operations {
     const target = this.resources.get(resource);
     if (target === undefined || queue === undefined)
       return Promise.resolve({ ok: false, kind: "error", reason: `no such resource: ${resource}` });
-    const options = { node: this.init.node, withinMs: timeoutMs };
+    const { monitor, transition, notification } = order;
+    const options = {
+      node: this.init.node,
+      withinMs: timeoutMs,
+      ...(monitor && { monitor }),
+      ...(transition && { transition }),
+      ...(notification && { notification }),
+    };
     const perform = async (signal: AbortSignal): Promise<OperationResult> => {
       const { spec } = target;
       if (action === "stop" && this.services.isStillUsed(spec, order)) return { ok: true, state: "stopped" };

@@ -2,6 +2,7 @@
 // work without tsyringe.
 import { TsyringeTable } from "../di/tsyringe-table.js";
 import {
+  Attributes,
   Authenticator,
   Clock,
   ClusterAccess,
@@ -44,12 +45,20 @@ export async function checkCluster(
   runtime: RuntimeName,
 ): Promise<readonly PluginProblem[]> {
   // Only their presence is checked, so they need no values.
-  const services = [Clock, ClusterAccess, Confirmations, Logger, Pulse, SelfReset, Store, Processes].map(
-    (token) => ({
-      token,
-      value: undefined,
-    }),
-  );
+  const services = [
+    Attributes,
+    Clock,
+    ClusterAccess,
+    Confirmations,
+    Logger,
+    Pulse,
+    SelfReset,
+    Store,
+    Processes,
+  ].map((token) => ({
+    token,
+    value: undefined,
+  }));
   const missing = missingPlugins(model, plugins);
   return [...missing, ...(await checkPlugins(composition(model, plugins, runtime, services)))];
 }

@@ -1,7 +1,9 @@
 // The services around a node: those of its host, and those that the node itself offers to its plugins.
 import type { Engine } from "../engine/index.js";
 import {
+  Attributes,
   Clock,
+  NO_ATTRIBUTES,
   ClusterAccess,
   Confirmations,
   Logger,
@@ -10,11 +12,13 @@ import {
   SelfReset,
   Store,
   SystoleError,
+  type AttributeChange,
   type ClusterHappening,
   type ClusterSituation,
   type EngineEvent,
   type Message,
   type OperatorRequest,
+  type RecordChange,
   type RuntimeName,
   type SelfObserved,
 } from "../ports/index.js";
@@ -86,9 +90,31 @@ export function pluginServices(
   return [
     ...servicesOf(host),
     hostService(ClusterAccess, access),
+    hostService(Attributes, attributesOf(access)),
     hostService(Confirmations, confirmations),
     hostService(Pulse, pulse),
   ];
+}
+
+function attributesOf(access: ClusterAccess): Attributes {
+  return {
+    view: () => access.view().attributes ?? NO_ATTRIBUTES,
+    write: (change, signal) =>
+      new Promise((resolve) => {
+        const giveUp = (): void => resolve({ ok: false, reason: `${change.name} was not written in time` });
+        if (signal.aborted) return giveUp();
+        signal.addEventListener("abort", giveUp);
+        void access
+          .request({ kind: "record", change: recordChangeOf(change), recordOnly: true })
+          .then(resolve)
+          .finally(() => signal.removeEventListener("abort", giveUp));
+      }),
+  };
+}
+
+function recordChangeOf({ node, lifetime, ...attribute }: AttributeChange): RecordChange {
+  if (node === undefined) return { kind: "cluster-attribute", ...attribute };
+  return { kind: "attribute", node, ...attribute, ...(lifetime === "reboot" && { untilReboot: true }) };
 }
 
 interface RunningNode {

@@ -26,6 +26,8 @@ const RANKS: readonly AgentAction[] = [
   "adopt",
   "start",
   "promote",
+  "notify",
+  "reload",
   "announce",
   "elsewhere",
   "status",

@@ -136,7 +136,8 @@ class RunningResources {
 
 /** Ignores the numbers of copies and promoted copies. The agent gets them with every call, so a change does not require a restart. */
 export function isSameResource(one: ResourceSpec, other: ResourceSpec): boolean {
-  return isSameData({ ...one, promotable: undefined }, { ...other, promotable: undefined });
+  const uncounted = { clone: undefined, promotable: undefined };
+  return isSameData({ ...one, ...uncounted }, { ...other, ...uncounted });
 }
 
 /** The agents of a node: those that were created with it, and those that later configurations needed. */

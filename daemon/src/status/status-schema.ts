@@ -97,6 +97,8 @@ const UnderWay = z.object({
     "demote",
     "drain",
     "adopt",
+    "notify",
+    "reload",
   ]),
   forMs: Count.describe("time since the operation was requested"),
   timeoutMs: Count.describe("time after which the operation is aborted"),

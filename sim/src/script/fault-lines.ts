@@ -340,9 +340,7 @@ function changeLine(change: RecordChange): string {
     }
     case "clear":
       return `clear ${change.group ?? ""}`.trimEnd();
-    case "attribute":
-    case "failures":
-    case "configuration":
+    default:
       throw new Error(`a script cannot contain a change of ${change.kind}`);
   }
 }

@@ -66,7 +66,13 @@ export function stateOf({ rules, groups, world, record, readySinceMs, scores }: 
     running,
     waiting: groups.filter((group) => isWaiting(group, world)).map(({ spec }) => spec.key),
     failures,
-    wishes: record.wishes.map(({ kind, group, node }) => ({ kind, group, node })),
+    wishes: record.wishes.map(({ kind, group, node, role }) => ({
+      kind,
+      group,
+      node,
+      ...(role && { role }),
+    })),
+    ...(record.disabled && { disabled: record.disabled }),
     promotion: [...scores].flatMap(([node, said]) =>
       Object.entries(said).map(([group, score]) => ({ group, node, score })),
     ),

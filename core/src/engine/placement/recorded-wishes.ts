@@ -142,7 +142,20 @@ function outcomeOf(change: RecordChange, groups: readonly GroupView[]): Answer {
         ok: true,
         reason: `no \`move\` or \`ban\` of ${change.group ?? "any group"} is in force`,
       };
+    case "disable": {
+      const named = viewsOf(change.group, groups);
+      const owners = named.flatMap(({ owner, state }) => (state === "stopped" ? [] : (owner ?? [])));
+      const where = owners.length === 0 ? "nowhere" : `on ${owners.join(", ")}`;
+      const ok = change.on === (owners.length === 0);
+      const why = ok ? "" : `: ${named[0]?.why ?? "it is not known why"}`;
+      return {
+        ok,
+        reason: `${change.group} is ${change.on ? "disabled" : "enabled"}, and runs ${where}${why}`,
+      };
+    }
+    case "revoke":
     case "attribute":
+    case "cluster-attribute":
     case "failures":
     case "configuration":
       return { ok: true, reason: "it is recorded on every node" };
@@ -240,10 +253,15 @@ export function judgeChange(
     case "attribute":
       return nodeProblem(change.node, rules) ?? change;
     case "clear":
+    case "disable":
     case "maintenance": {
       if (change.group === undefined) return change;
       const group = groupNamed(change.group, rules);
       return "refused" in group ? group : { ...change, group: group.name };
+    }
+    case "revoke": {
+      const group = groupNamed(change.wish.group, rules);
+      return "refused" in group ? group : { ...change, wish: { ...change.wish, group: group.name } };
     }
     case "wish": {
       const group = groupNamed(change.wish.group, rules);
@@ -253,6 +271,7 @@ export function judgeChange(
         nodeProblem(node, rules) ?? (kind === "move" ? moveProblem(group, node, record) : undefined);
       return problem ?? { kind: "wish", wish: { ...change.wish, group: group.name } };
     }
+    case "cluster-attribute":
     case "failures":
     case "configuration":
       return change;

@@ -1,5 +1,6 @@
 // Parses a cluster record, and changes to it, from a disk or from another node. Invalid data is refused with the place of the error.
 import type { ClusterRecord, RecordChange, RecordedWish } from "../../ports/index.js";
+import { PLACEMENT_LIMITS } from "../limits.js";
 
 const maintenance: Read<"cluster" | readonly string[]> = (value, place) =>
   value === "cluster" ? value : listOf(name)(value, place);
@@ -10,6 +11,7 @@ const wish: Read<RecordedWish> = (value, place) => {
     kind: oneOf("move", "ban")(from["kind"], `${place}.kind`),
     group: name(from["group"], `${place}.group`),
     node: name(from["node"], `${place}.node`),
+    ...optional("role", oneOf("promoted"), from),
     ...optional("forMs", duration, from),
   };
 };
@@ -29,6 +31,8 @@ export function readRecord(value: unknown): ClusterRecord {
     maintenance: maintenance(from["maintenance"], "maintenance"),
     wishes: listOf(wish)(from["wishes"], "wishes"),
     attributes: mapOf(mapOf(text))(from["attributes"], "attributes"),
+    ...optional("clusterAttributes", mapOf(text), from),
+    ...optional("disabled", listOf(name), from),
     failures: mapOf(mapOf(count))(from["failures"], "failures"),
     ...optional("configuration", text, from),
   };
@@ -42,7 +46,10 @@ export function readChange(value: unknown): RecordChange {
     "maintenance",
     "wish",
     "clear",
+    "revoke",
+    "disable",
     "attribute",
+    "cluster-attribute",
     "failures",
     "configuration",
   )(from["kind"], "the kind of change");
@@ -52,17 +59,31 @@ export function readChange(value: unknown): RecordChange {
     case "maintenance":
       return { kind, on: from["on"] === true, ...optional("group", name, from) };
     case "wish":
+    case "revoke":
       return { kind, wish: wish(from["wish"], "wish") };
     case "clear":
       return { kind, ...optional("group", name, from) };
+    case "disable":
+      return { kind, group: name(from["group"], "group"), on: from["on"] === true };
     case "attribute":
-      return { kind, node: node(), name: name(from["name"], "name"), ...optional("value", name, from) };
+      return { kind, node: node(), ...readAttribute(from) };
+    case "cluster-attribute":
+      return { kind, ...readAttribute(from) };
     case "failures":
       return { kind, node: node(), counts: mapOf(count)(from["counts"], "counts") };
     case "configuration":
       return { kind, text: text(from["text"], "the configuration") };
   }
 }
+
+export function readAttribute(from: Readonly<Record<string, unknown>>): { name: string; value?: string } {
+  return { name: name(from["name"], "name"), ...optional("value", attributeValue, from) };
+}
+
+const attributeValue: Read<string> = (value, place) =>
+  typeof value === "string" && value.length <= PLACEMENT_LIMITS.attributeCharacters
+    ? value
+    : refuse(place, `a text of at most ${PLACEMENT_LIMITS.attributeCharacters} characters`);
 
 /**
  * Parses a value of unknown type. Throws Misshapen, which names the place of the error, because the data comes from a disk or from a node of another

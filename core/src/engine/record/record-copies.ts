@@ -211,8 +211,8 @@ export type DecodedRecord =
   | { readonly kind: "later"; readonly stamp: RecordStamp }
   | { readonly kind: "broken"; readonly why: string };
 
-function wishKey({ kind, group, node }: RecordedWish): string {
-  return JSON.stringify([kind, group, node]);
+export function wishKey({ kind, group, node, role }: RecordedWish): string {
+  return JSON.stringify([kind, group, node, ...(role ? [role] : [])]);
 }
 
 /** Creates the next version of a record. `stamp.by` is its author; `asked` is the change that caused it, if any. */

@@ -6,7 +6,7 @@ import type {
   RecordedWish,
   RecordStamp,
 } from "../../ports/index.js";
-import { type ChangeId, nextVersion, type OtherCopies, type OwnCopy } from "./record-copies.js";
+import { type ChangeId, nextVersion, type OtherCopies, type OwnCopy, wishKey } from "./record-copies.js";
 import { recordMessage, type Verdict, verdictMessage } from "./record-messages.js";
 import { asciiJson, attempt, readChange } from "./read-record.js";
 import { PLACEMENT_LIMITS } from "../limits.js";
@@ -141,6 +141,8 @@ const PARTS = {
   maintenance: "put the whole cluster into maintenance instead",
   wishes: "end some with `systole clear GROUP`",
   attributes: "write them into the configuration instead",
+  clusterAttributes: "delete some",
+  disabled: "remove groups from the configuration instead",
   failures: "forget some with `systole cleanup`",
 } as const;
 
@@ -155,12 +157,24 @@ export function overfull(before: ClusterRecord, next: ClusterRecord, olderNode?:
   for (const [name, advice] of Object.entries(PARTS)) {
     const part = name as keyof typeof PARTS;
     if (next[part] === before[part]) continue;
-    const bytes = asciiJson(next[part]).length;
-    if (bytes > most && bytes > asciiJson(before[part]).length)
+    const bytes = asciiJson(next[part] ?? "").length;
+    if (bytes > most && bytes > asciiJson(before[part] ?? "").length)
       return `the cluster record has no room for more ${part}: it would be ${bytes} bytes, and ${most} are the most; ${upgrade}${advice}`;
   }
+  const later =
+    olderNode === undefined
+      ? undefined
+      : laterSettings(next).find((one) => !laterSettings(before).includes(one));
+  if (later !== undefined)
+    return `${olderNode} runs an older Systole, which would forget that ${later}; upgrade that node first`;
   const isNew = next.configuration !== before.configuration;
   return isNew ? tooLongFor(olderNode, next.configuration ?? "") : undefined;
+}
+
+/** The settings that Systole 1.0 and earlier do not know. */
+function laterSettings(record: ClusterRecord): readonly string[] {
+  const wishes = record.wishes.filter(({ role }) => role !== undefined);
+  return settingsOf({ ...record, modes: {}, maintenance: [], attributes: {}, failures: {}, wishes });
 }
 
 /** Why a node with Systole 1.0 or earlier cannot get this configuration. Undefined: it can, or there is no such node. */
@@ -196,6 +210,19 @@ export function changedRecord(record: ClusterRecord, change: RecordChange): Clus
       const left = record.wishes.filter(({ group }) => change.group !== undefined && group !== change.group);
       return left.length === record.wishes.length ? record : { ...record, wishes: left };
     }
+    case "revoke": {
+      const left = record.wishes.filter((wish) => wishKey(wish) !== wishKey(change.wish));
+      return withPart(record, "wishes", left);
+    }
+    case "disable": {
+      const others = (record.disabled ?? []).filter((group) => group !== change.group);
+      const disabled = change.on ? [...others, change.group].toSorted() : others;
+      return withPart(record, "disabled", disabled.length === 0 ? undefined : disabled);
+    }
+    case "cluster-attribute": {
+      const named = withEntry(record.clusterAttributes ?? {}, change.name, change.value);
+      return withPart(record, "clusterAttributes", filled(named));
+    }
     case "attribute": {
       const { node, name, value } = change;
       const named = withEntry(record.attributes[node] ?? {}, name, value);
@@ -216,9 +243,10 @@ function wished(wishes: readonly RecordedWish[], wish: RecordedWish): readonly R
   return isThere ? wishes : [...wishes.filter((other) => !contradicts(wish, other)), wish];
 }
 
-/** A group can be moved to one node only, but banned from several. */
+/** A group can be moved to one node only, but banned from several. A ban on promotion protects data, so only another one replaces it. */
 function contradicts(wish: RecordedWish, before: RecordedWish): boolean {
   if (wish.group !== before.group) return false;
+  if (wish.role !== before.role) return false;
   return wish.node === before.node || (wish.kind === "move" && before.kind === "move");
 }
 
@@ -242,7 +270,10 @@ function withPart<Part extends keyof ClusterRecord>(
   part: Part,
   value: ClusterRecord[Part],
 ): ClusterRecord {
-  return sameData(record[part], value) ? record : { ...record, [part]: value };
+  if (sameData(record[part], value)) return record;
+  const next = { ...record, [part]: value };
+  if (value === undefined) delete next[part];
+  return next;
 }
 
 function withEntry<Item>(before: Named<Item>, name: string, value: Item | undefined): Named<Item> {
@@ -283,6 +314,12 @@ function changeText(change: RecordChange): string {
       const { node, name, value } = change;
       return `${name} of ${node} is ${value ?? "as the configuration says"}`;
     }
+    case "revoke":
+      return `it has ended that ${wishText(change.wish)}`;
+    case "disable":
+      return `${change.group} is ${change.on ? "disabled" : "enabled"}`;
+    case "cluster-attribute":
+      return `${change.name} of the cluster is ${change.value ?? "deleted"}`;
     case "failures":
       return `the failures on ${change.node} are counted`;
     case "configuration":
@@ -290,7 +327,8 @@ function changeText(change: RecordChange): string {
   }
 }
 
-function wishText({ kind, group, node }: RecordedWish): string {
+function wishText({ kind, group, node, role }: RecordedWish): string {
+  if (role !== undefined) return `${group} is not to be promoted on ${node}`;
   return kind === "move" ? `${group} is to run on ${node}` : `${group} is kept away from ${node}`;
 }
 
@@ -303,12 +341,15 @@ export function settingsOnlyIn(one: ClusterRecord, other: ClusterRecord): readon
   return only.length <= NAMED ? only : [...only.slice(0, NAMED), `and ${only.length - NAMED} more`];
 }
 
-function settingsOf({ modes, maintenance, wishes, attributes, failures }: ClusterRecord): string[] {
+function settingsOf(record: ClusterRecord): string[] {
+  const { modes, maintenance, wishes, attributes, failures, clusterAttributes = {}, disabled = [] } = record;
   const leftAlone = maintenance === "cluster" ? ["the cluster"] : maintenance;
   return [
     ...Object.entries(modes).map(([node, mode]) => `${node} is in ${mode}`),
     ...leftAlone.map((name) => `${name} is in maintenance`),
     ...wishes.map(wishText),
+    ...disabled.map((group) => `${group} is disabled`),
+    ...Object.entries(clusterAttributes).map(([name, value]) => `${name} of the cluster is ${value}`),
     ...pairs(attributes).map(([node, name, value]) => `${name} of ${node} is ${value}`),
     ...pairs(failures).map(([node, resource, times]) => `${resource} failed on ${node}: ${times}`),
   ];

@@ -159,7 +159,7 @@ export class CurrentOperations {
   /** A drain does not have the resource's own limit of a stop, which may be short. */
   timeoutOf({ rules }: Member, action: AgentAction): number {
     if (action === "drain") return this.init.timeoutMs.stop;
-    const limited = action === "adopt" ? "start" : action;
+    const limited = action === "adopt" || action === "notify" || action === "reload" ? "start" : action;
     return rules.operationTimeoutMs[limited] ?? this.init.timeoutMs[limited];
   }
 

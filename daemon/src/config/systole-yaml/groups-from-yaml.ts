@@ -6,7 +6,8 @@ import type { WrittenGroup } from "../cluster-settings.js";
 import type { Word } from "../config-file.js";
 import type { Problems } from "../problem.js";
 import { looksLikeAddress, nativeAgent } from "../resolve-resource.js";
-import type { GroupYaml, ResourceYaml } from "./group-schema.js";
+import type { GroupYaml } from "./group-schema.js";
+import type { ResourceYaml } from "./resource-schema.js";
 import type { SystoleSettings } from "./parse-systole-yaml.js";
 import type { SystoleYaml } from "./schema.js";
 

@@ -12,7 +12,8 @@ import type {
 } from "@systole/core/ports";
 import { memberNames, type WrittenGroup } from "../cluster-settings.js";
 import type { Position, Problems } from "../problem.js";
-import type { ConstraintYaml, FailbackYaml, GroupYaml, ResourceRules } from "./group-schema.js";
+import type { ConstraintYaml, FailbackYaml, GroupYaml } from "./group-schema.js";
+import type { ResourceRules } from "./resource-schema.js";
 import { noQuorumOf } from "./isolation.js";
 import type { SystoleSettings } from "./parse-systole-yaml.js";
 import type { SystoleYaml } from "./schema.js";
@@ -213,11 +214,14 @@ export function recoveryRules(rules: ResourceRules = {}): Partial<RecoveryRules>
   const operationTimeoutMs = {
     ...(timeouts?.start !== undefined && { start: timeouts.start }),
     ...(timeouts?.stop !== undefined && { stop: timeouts.stop }),
+    ...(timeouts?.promote !== undefined && { promote: timeouts.promote }),
+    ...(timeouts?.demote !== undefined && { demote: timeouts.demote }),
     ...(timeouts?.monitor !== undefined && { status: timeouts.monitor }),
   };
   const { "on-fail": onFail, "migration-threshold": threshold, "failure-timeout": failureTimeoutMs } = rules;
   return {
     ...(monitor?.every !== undefined && { monitorEveryMs: monitor.every }),
+    ...(monitor?.promoted !== undefined && { promotedMonitorEveryMs: monitor.promoted }),
     ...(onFail !== undefined && { onFail }),
     ...(threshold !== undefined && { migrationThreshold: threshold }),
     ...(failureTimeoutMs !== undefined && { failureTimeoutMs }),

@@ -3,7 +3,8 @@ import { z } from "zod";
 import { Alerts } from "../../alerts/alerts-yaml-schema.js";
 import { Fencing } from "../../fencing/fencing-yaml-schema.js";
 import { Authentication, clusterKeys, Heartbeat, Media } from "./cluster-schema.js";
-import { Failback, placementKeys, Resource, rules, Sync } from "./group-schema.js";
+import { Failback, placementKeys, Sync } from "./group-schema.js";
+import { Resource, rules } from "./resource-schema.js";
 import { duration, LIST, mapping, MAPPING, NAME, names } from "./schema-parts.js";
 
 const LEASE = "write `auto`, `off`, or a time in whole seconds such as `2s`";

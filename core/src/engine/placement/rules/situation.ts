@@ -188,6 +188,8 @@ export interface OperatorWish {
   /** The name of a group, or of a resource in it. */
   readonly group: string;
   readonly node: string;
+  /** Of a ban: the copy on the node may run, but is not promoted. */
+  readonly role?: "promoted";
   readonly untilMs?: number;
 }
 
@@ -209,6 +211,8 @@ export interface PlacementState {
   readonly failures: readonly FailureRecord[];
   readonly wishes: readonly OperatorWish[];
   readonly promotion: readonly PromotionScore[];
+  /** Groups that an operator has disabled. Absent: none. */
+  readonly disabled?: readonly string[];
   /** The whole cluster, or names of groups and resources. */
   readonly maintenance: "cluster" | readonly string[];
 }
