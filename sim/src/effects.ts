@@ -170,6 +170,8 @@ function resultOf(
     case "adopt":
     case "announce":
     case "drain":
+    case "notify":
+    case "reload":
       break;
   }
   // The agent of a service does not know whether it serves its group.

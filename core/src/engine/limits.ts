@@ -22,7 +22,7 @@ export const LIMITS = {
   troubleMs: 60_000,
   /** Every tenth message of a peer is acknowledged. */
   ackEvery: 10,
-  /** Further attempts to stop a resource before its group counts as stuck. They are `stopRetryMs` apart, and `stuckStopRetryMs` after that. */
+  /** Without fencing: further attempts to stop a resource before its group counts as stuck. They are `stopRetryMs` apart, and `stuckStopRetryMs` after that. */
   stopRetries: 10,
   stopRetryMs: 1000,
   stuckStopRetryMs: 30_000,
@@ -32,6 +32,8 @@ export const LIMITS = {
   claimMs: 5000,
   /** A claim that takes a group from a node with Systole 1.0 waits at most this long for the new node to prepare the group. */
   olderOwnerMs: 10_000,
+  /** A promotion waits at most this long for the copies to be monitored anew. */
+  surveyMs: 60_000,
   /** Pause before a failed start is tried again on this node when no other node can run the group. */
   startRetryMs: 30_000,
   /** Pause before the second restart of a failing resource. It doubles with each further failure, up to `longestHoldDownMs`. */
@@ -109,6 +111,8 @@ export const PLACEMENT_LIMITS = {
   /** Length of the value of an attribute, and bytes of all attributes that one node keeps until its reboot. */
   attributeCharacters: 4096,
   nodeAttributeBytes: 256_000,
+  /** Versions that the cluster record skips when a node is lost. */
+  skippedVersions: 1000,
   /** Changes of the cluster record that one node has requested and that are not answered yet. */
   recordChanges: 64,
   /** An unanswered request for a change, or for the record, is repeated after this time. */

@@ -17,6 +17,7 @@ import type {
   Reconfigured,
   ResourcePolicy,
 } from "../ports/index.js";
+import { Announcements } from "./announcements.js";
 import { fenceMessage, FencingCases, readFenceMessage } from "./fencing/fencing.js";
 import { livingOf } from "./fencing/race.js";
 import { isolationOf, type IsolationWatch, UNWATCHED } from "./isolation/isolation.js";
@@ -41,6 +42,9 @@ export const haresourcesPolicy: ResourcePolicy = { create: (init) => new Policy(
 export const placementPolicy: ResourcePolicy = { create: (init) => new Policy(init, ScoredStrategy) };
 
 type StrategyClass = new (init: PolicyInit, emit: (output: PolicyOutput) => void) => PlacementStrategy;
+
+/** A key of the continuation that no group can have. */
+const LEFT_BY_PLACEMENT = "";
 
 class Policy implements PolicyMachine {
   /** Must stay the first field: a snapshot writes an object where it meets it first, and the other fields refer to the groups. */
@@ -102,7 +106,7 @@ class Policy implements PolicyMachine {
     this.nowMs = nowMs;
     if (input.kind === "agent.reported") {
       this.#rest.expect(this.groups.askerOf(input.id)?.runner, input.id, input.result);
-      this.groups.report(input.id, input.result, nowMs);
+      if (this.placement.passesOn(input)) this.groups.report(input.id, input.result, nowMs);
       if (!this.#rest.isResting()) this.#cached = {};
       if (input.moreFollow === true) return [];
     }
@@ -154,6 +158,7 @@ class Policy implements PolicyMachine {
     this.placement.prepare(nodes, nowMs);
     if (this.groups.forgetStopped(nowMs)) this.placement.follow(this.groups.all);
     // Operations that are due.
+    for (const { id, result } of this.placement.heldResults()) this.groups.report(id, result, nowMs);
     for (const { runner } of this.groups.all) runner.tick(nowMs);
     // Which node runs which group, by claims or by heartbeat's protocol.
     this.chooseProtocol(nodes);
@@ -232,13 +237,15 @@ class Policy implements PolicyMachine {
     if (this.r1 !== undefined || this.leaving || this.fencing.rivals().size > 0) return undefined;
     // Another node may be about to take over.
     if (!serves || take !== "yes") return undefined;
-    return (this.#cached.continuation ??= Object.fromEntries(
-      this.groups.all.map((group) => [group.spec.key, group.left()]),
-    ));
+    return (this.#cached.continuation ??= Object.fromEntries([
+      ...this.groups.all.map((group) => [group.spec.key, group.left()]),
+      [LEFT_BY_PLACEMENT, this.placement.left()],
+    ]));
   }
 
   private adopt({ state, atMs }: FormerDaemon): void {
     const left = state as Readonly<Record<string, LeftGroup>>;
+    this.placement.adopt(left[LEFT_BY_PLACEMENT]);
     for (const group of this.groups.all) {
       const former = left[group.spec.key];
       if (former !== undefined) group.adopt(former, atMs);
@@ -441,42 +448,4 @@ function restoredEpochs(restored: unknown): ReadonlyMap<string, number> {
     if (Number.isSafeInteger(epoch) && epoch >= 0) epochs.set(key, epoch);
   }
   return epochs;
-}
-
-/** Joins what ownership and placement publish in status messages and save to the disk. When either part changes, both are sent and saved. */
-class Announcements {
-  private report: Extract<PolicyOutput, { kind: "publish" }> = { kind: "publish", fields: {} };
-  private state: object = {};
-  /** What placement had published and saved at the last step: as text, and by identity. */
-  private published = "{}";
-  private persisted: readonly unknown[] = [];
-
-  /** Sorts the outputs of a step: first what must be saved, then what is published, then the rest. */
-  inOrder(
-    outputs: readonly PolicyOutput[],
-    published: Readonly<Record<string, string>>,
-    persisted: Readonly<Record<string, unknown>>,
-  ): readonly PolicyOutput[] {
-    const text = JSON.stringify(published);
-    const parts = Object.values(persisted);
-    let publishes = text !== this.published;
-    let persists = parts.some((part, index) => part !== this.persisted[index]);
-    this.published = text;
-    this.persisted = parts;
-    const others: PolicyOutput[] = [];
-    for (const output of outputs) {
-      if (output.kind === "publish") {
-        this.report = output;
-        publishes = true;
-      } else if (output.kind === "state.persist") {
-        this.state = output.state as object;
-        persists = true;
-      } else others.push(output);
-    }
-    return [
-      ...(persists ? [{ kind: "state.persist", state: { ...this.state, ...persisted } } as const] : []),
-      ...(publishes ? [{ ...this.report, fields: { ...this.report.fields, ...published } }] : []),
-      ...others,
-    ];
-  }
 }

@@ -294,8 +294,8 @@ export interface GroupView {
   /** At least one copy of its group should be promoted. Absent: none. */
   readonly promotable?: true;
   /**
-   * Of a copy that is promotable or notified: what its agent has achieved last, whatever is claimed or under way. Absent: it is stopped, or its node is
-   * dead.
+   * Of a copy whose agent has returned `promotionAttribute` or `needsNotifications`: what it has achieved last, whatever is claimed or under way.
+   * Absent: it is stopped, or its node is known to run nothing.
    */
   readonly runsAs?: "started" | "promoted";
 }

@@ -4,6 +4,7 @@ import {
   Network,
   ResourceAgent,
   SystoleError,
+  timeLimit,
   type NodeRequest,
   type OperatorRequest,
   type PlacementGroup,
@@ -76,7 +77,9 @@ export class RunningConfiguration {
         details: { obstacles },
       });
     await this.agents.make(model, plugins);
-    const former = this.resources.replace(resourcesOf(model, this.agents), model);
+    const targets = resourcesOf(model, this.agents);
+    const reloads = await this.resources.reloadable(targets);
+    const former = this.resources.replace(targets, model, reloads);
     this.model = model;
     const { nodes, failback, placement } = model;
     const groups = groupsOf(model, this.agents);
@@ -84,6 +87,7 @@ export class RunningConfiguration {
       kind: "reconfigured",
       groups,
       former,
+      ...(reloads.length > 0 && { reloads }),
       nodes,
       failback,
       ...(placement !== undefined && { placement }),
@@ -94,6 +98,8 @@ export class RunningConfiguration {
 
 /** Number of removed or changed resources that are remembered, the latest ones, because they may still have to be stopped. */
 const FORMER_RESOURCES = 1000;
+/** Time limit of `canReload`. */
+const RELOAD_QUESTION_MS = 10_000;
 
 /** The definition and agent of each resource. A resource that was started before a change is stopped with its old definition. */
 class RunningResources {
@@ -105,12 +111,31 @@ class RunningResources {
 
   constructor(private readonly monitors: RequestMonitors) {}
 
+  /** The resources whose parameters change in a way that their agent can apply while they run. */
+  async reloadable(next: ReadonlyMap<string, Target>): Promise<readonly string[]> {
+    const names: string[] = [];
+    for (const [name, { agent, spec }] of next) {
+      const before = this.plain.get(name);
+      if (before?.agent !== agent || agent.canReload === undefined || isSameResource(before.spec, spec))
+        continue;
+      const asked = agent.canReload(before.spec, spec, timeLimit(RELOAD_QUESTION_MS));
+      if (await asked.catch(() => false)) names.push(name);
+    }
+    return names;
+  }
+
   /** Returns the names under which the engine must stop replaced resources. */
-  replace(next: ReadonlyMap<string, Target>, model: ClusterModel): Reconfigured["former"] {
+  replace(
+    next: ReadonlyMap<string, Target>,
+    model: ClusterModel,
+    reloads: readonly string[] = [],
+  ): Reconfigured["former"] {
     this.changes += 1;
     const gone = [...this.plain].filter(([name, target]) => {
       const other = next.get(name);
-      return other?.agent !== target.agent || !isSameResource(target.spec, other.spec);
+      return (
+        other?.agent !== target.agent || !(isSameResource(target.spec, other.spec) || reloads.includes(name))
+      );
     });
     const specs = new Map(
       [...this.plain.values()].map(({ spec }) => [spec.name, spec] as const).toReversed(),

@@ -61,7 +61,11 @@ export class Groups {
   }
 
   /** Must be called before the groups are decided, which starts and stops what the change requires. */
-  change({ groups, former }: Pick<Reconfigured, "groups" | "former">, nowMs: number): void {
+  change(
+    { groups, former, reloads = [] }: Pick<Reconfigured, "groups" | "former" | "reloads">,
+    nowMs: number,
+  ): void {
+    for (const { runner } of this.all) runner.reload(reloads);
     const before = new Map(this.all.map((claim) => [claim.spec, claim]));
     const origins = predecessors([...before.keys()], groups);
     const present = groups.map((spec) => {
@@ -100,6 +104,7 @@ export class Groups {
     const runner: Runner = runnerOf({
       group: spec,
       timeoutMs: configuration.operationTimeoutMs,
+      canFence: configuration.fencing,
       nextId,
       emit,
     });

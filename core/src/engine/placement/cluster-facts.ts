@@ -1,5 +1,5 @@
 // Converts what the coordinator knows about the cluster into the input of `place`: claims, reports of the nodes, and the cluster record.
-import type { ClusterRecord, GroupSpec, PlacementRules } from "../../ports/index.js";
+import type { AttributeValues, ClusterRecord, GroupSpec, PlacementRules } from "../../ports/index.js";
 import { type GroupReport, sameClaim } from "../ownership/claim-report.js";
 import { because } from "../reason.js";
 import { ownerGone, takeoverBlocker } from "../ownership/decide.js";
@@ -31,10 +31,13 @@ export interface Known {
   readonly readySinceMs: ReadonlyMap<string, number>;
   /** Promotion scores that agents report, by node and group. */
   readonly scores: ReadonlyMap<string, Readonly<Record<string, number>>>;
+  /** Attributes that last until a reboot, by node. */
+  readonly attributes: Readonly<Record<string, AttributeValues>>;
 }
 
 /** Only a coordinator calls this, and a coordinator has quorum. */
-export function stateOf({ rules, groups, world, record, readySinceMs, scores }: Known): PlacementState {
+export function stateOf(known: Known): PlacementState {
+  const { rules, groups, world, record, readySinceMs, scores } = known;
   const promotions = groups.filter(({ spec }) => promotedBy(spec.key) !== undefined);
   const running: RunningInstance[] = [];
   const failures: FailureRecord[] = [];
@@ -53,14 +56,14 @@ export function stateOf({ rules, groups, world, record, readySinceMs, scores }: 
     quorum: true,
     nodes: world.order.map((name): NodeInPlacement => {
       const onlineSinceMs = readySinceMs.get(name);
-      const attributes = record.attributes[name];
+      const attributes = { ...record.attributes[name], ...known.attributes[name] };
       const standing = standingOf(name, world, record);
       return {
         name,
         standing,
         isUnready: standing === "standby" && record.modes[name] !== "standby",
         ...(onlineSinceMs !== undefined && { onlineSinceMs }),
-        ...(attributes !== undefined && { attributes }),
+        attributes,
       };
     }),
     running,
@@ -85,6 +88,14 @@ export function isReadyNode(name: string, world: World): boolean {
   if (name === world.self) return world.active && !world.leaving && world.standing.serves;
   const peer = peerOf(world, name);
   return peer !== undefined && isReady(peer);
+}
+
+/** The peer has left, or this side of the cluster goes on without it: it is fenced, or counts as running nothing. */
+export function isGone(peer: Peer, world: World): boolean {
+  const { name, state, stopped = false } = peer;
+  if (state !== "dead" || stopped) return stopped;
+  const isUnclean = world.mustBeFenced.has(name) || world.rivals.has(name);
+  return world.standing.take !== "no" && !isUnclean && heardElsewhere(name, world) === undefined;
 }
 
 /** What the node reports about a group. Undefined: unknown. */

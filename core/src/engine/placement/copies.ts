@@ -121,6 +121,8 @@ export class OwnGroups {
   constructor(
     private readonly self: string,
     private readonly rules: () => PlacementRules,
+    /** The value of an attribute of this node. */
+    private readonly attribute: (name: string) => string | undefined,
   ) {}
 
   /** Sets the groups of this node. */
@@ -141,7 +143,12 @@ export class OwnGroups {
     }
     const rule =
       spec.copyOf === undefined ? undefined : this.rules().groups.find(({ name }) => name === spec.copyOf);
-    const runner = new Runner({ ...init, movesAfter, promotable: rule?.promotable !== undefined });
+    const runner = new Runner({
+      ...init,
+      movesAfter,
+      promotable: rule?.promotable !== undefined,
+      attribute: this.attribute,
+    });
     this.all.push({ spec, runner });
     return runner;
   }

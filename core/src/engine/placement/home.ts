@@ -49,6 +49,22 @@ export class HomeStrategy implements PlacementStrategy {
     return this.moves.ask(input.id, input.request, owned, nowMs) ? { kind: "tick" } : input;
   }
 
+  passesOn(): boolean {
+    return true;
+  }
+
+  heldResults(): readonly [] {
+    return [];
+  }
+
+  left(): undefined {
+    return undefined;
+  }
+
+  adopt(): void {
+    return;
+  }
+
   prepare(): void {
     return;
   }

@@ -54,6 +54,11 @@ export class RecordRequests {
     this.requests.add(id, { change, ticket, stamp: undefined }, nowMs + timeoutMs);
   }
 
+  /** Takes over a request whose change is recorded already. */
+  follow(id: number, change: RecordChange, stamp: RecordStamp, untilMs: number): void {
+    this.requests.add(id, { change, ticket: 0, stamp }, untilMs);
+  }
+
   refuse(id: number, reason: string): void {
     this.requests.refuse(id, reason);
   }

@@ -34,6 +34,7 @@ import { isMust, type Situation, situationOf } from "./rules/situation.js";
 import { placeOf, promotedBy } from "./copies.js";
 import { assignmentBlocker, isReadyNode, type Known, stateOf } from "./cluster-facts.js";
 import { obstacleTo } from "./recorded-wishes.js";
+import type { Elections } from "./election.js";
 import { Order } from "./order.js";
 import { HandoverOrder } from "./handover-order.js";
 import { type HandoverTerms, UNCONSTRAINED } from "../ownership/planned-change.js";
@@ -43,6 +44,8 @@ export interface DirectorInit {
   readonly record: () => ClusterRecord;
   /** Promotion scores that agents report, by node and group. */
   readonly scores: () => Known["scores"];
+  readonly attributes: () => Known["attributes"];
+  readonly elections: Elections;
   readonly emit: (output: PolicyOutput) => void;
   /** This node does not use the configuration in the cluster record yet, so it neither starts groups nor decides. */
   readonly isBehind: () => boolean;
@@ -73,14 +76,8 @@ export class ScoredDirector implements Director {
     this.groups = groups;
     this.world = world;
     this.#byKey = undefined;
-    this.#order = new Order(groups, world, this.situation(), this.init.record());
-    this.#handoverOrder = new HandoverOrder(
-      this.#order,
-      groups,
-      world,
-      this.situation(),
-      this.init.isBehind(),
-    );
+    const order = (this.#order = new Order(groups, world, this.situation(), this.init.record()));
+    this.#handoverOrder = new HandoverOrder(order, groups, world, this.situation(), this.init.isBehind());
     this.noteReady(world);
     const coordinator = coordinatorOf(world);
     if (coordinator !== this.coordinator) {
@@ -90,7 +87,8 @@ export class ScoredDirector implements Director {
     }
     const mayDecide = world.standing.take !== "no" && !this.init.isBehind() && !world.peers.some(isUnknown);
     const decides = coordinator === world.self && mayDecide;
-    this.decided = decides ? this.decide(groups, world) : undefined;
+    this.decided = decides ? this.decide(groups, order, world) : undefined;
+    if (!decides) this.init.elections.resign();
   }
 
   /** Nothing else has changed since `update`. Plans are made for the present time. */
@@ -107,16 +105,18 @@ export class ScoredDirector implements Director {
     const heard = owner === undefined ? undefined : heardElsewhere(owner, world);
     if (heard !== undefined) return { waiting: heard };
     if (assigned.leftAlone) return undefined;
-    if (assigned.owner === owner) return owner === undefined ? { waiting: assigned.why } : undefined;
+    const election =
+      assigned.owner === undefined ? this.init.elections.waitOf(promotedBy(group.key)) : undefined;
+    const why = election ?? assigned.why;
+    if (assigned.owner === owner) return owner === undefined ? { waiting: why } : undefined;
     // The group was claimed in this step for a node that cannot hear this one. The placement must be computed again before it is claimed again.
     if (this.decided?.claims.get(group.key) !== group.claim) return this.waitFor(group, world);
     const gone = owner === world.self ? undefined : ownerGone(group, world);
     const isTaken = gone !== undefined && spec.copyOf === undefined;
     if (isTaken && assigned.owner === undefined)
-      return { waiting: joined(`${gone.text}; ${assigned.why.text}`, gone, assigned.why) };
+      return { waiting: joined(`${gone.text}; ${why.text}`, gone, why) };
     const unready = gone === undefined ? this.notLookedYet(group.key, assigned.owner, world) : undefined;
     if (unready !== undefined) return unready;
-    const { why } = assigned;
     const claim = { owner: assigned.owner, why: isTaken ? reasonAfterTakeover(owner, gone, why) : why };
     return assignmentBlocker(group, spec, world) ?? claim;
   }
@@ -182,7 +182,7 @@ export class ScoredDirector implements Director {
   /** The version of the record according to which this node has claimed all groups. 0: not all are claimed, or this node does not decide. */
   settledVersion(): number {
     const { decided, world } = this;
-    if (decided === undefined || world === undefined) return 0;
+    if (decided === undefined || world === undefined || this.init.elections.areUnderWay()) return 0;
     const isSettled = [...decided.assigned].every(([key, assigned]) => {
       const { owner, leftAlone } = assigned;
       return leftAlone || !this.canChange(key, assigned, world) || this.find(key)?.claim.owner === owner;
@@ -221,9 +221,10 @@ export class ScoredDirector implements Director {
     return { waiting: joined(`${gone.text}; ${next}`, gone) };
   }
 
-  private decide(groups: readonly GroupClaim[], world: World): Decided {
+  private decide(groups: readonly GroupClaim[], order: Order, world: World): Decided {
     const rules = this.init.rules();
-    const state = this.stateBy(rules, groups, world);
+    const scores = this.init.elections.admitted(this.init.scores(), groups, order, world);
+    const state = this.stateBy(rules, groups, world, undefined, scores);
     const { version } = this.init.record();
     const claims = new Map(groups.map(({ spec, claim }) => [spec.key, claim]));
     const known = JSON.stringify({ ...state, nowMs: 0 });
@@ -293,9 +294,10 @@ export class ScoredDirector implements Director {
     groups: readonly GroupClaim[],
     world: World,
     record = this.init.record(),
+    scores = this.init.scores(),
   ): PlacementState {
-    const scores = this.init.scores();
-    return stateOf({ rules, groups, world, record, readySinceMs: this.readySinceMs, scores });
+    const attributes = this.init.attributes();
+    return stateOf({ rules, groups, world, record, readySinceMs: this.readySinceMs, scores, attributes });
   }
 
   private find(key: string): GroupClaim | undefined {

@@ -3,7 +3,6 @@
 import {
   type ClusterRecord,
   type GroupSpec,
-  type Message,
   type NodeView,
   type OperatorRequest,
   type PlacementRules,
@@ -14,8 +13,6 @@ import {
   type PolicyOutput,
   type PolicyView,
   type RecordChange,
-  type RecordStamp,
-  textField,
 } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import { livingOf } from "../fencing/race.js";
@@ -25,7 +22,18 @@ import { readRecordMessage } from "../record/record-messages.js";
 import { changedRecord, overfull } from "../record/write-record.js";
 import type { OperationInit } from "../runner/operation.js";
 import type { Runner } from "../runner/runner.js";
+import { isGone } from "./cluster-facts.js";
+import { isWrite } from "./confirmed-writes.js";
+import { Cooperation } from "./cooperation.js";
 import { groupViews, OwnGroups, withCopies } from "./copies.js";
+import type { Reported } from "./notifications.js";
+import {
+  encodePlacementStatus,
+  PLACEMENT_FIELD,
+  type PlacementStatus,
+  readPlacementStatus,
+} from "./placement-status.js";
+import { RecordApplier } from "./record-applier.js";
 import { judgeChange, recordedBy, RecordRequests } from "./recorded-wishes.js";
 import { restartPlan } from "./request-plan.js";
 import { ScoredDirector } from "./scored-director.js";
@@ -39,6 +47,7 @@ export class ScoredStrategy implements PlacementStrategy {
   private readonly agreed: AgreedConfiguration;
   private readonly own: OwnGroups;
   private readonly upkeep: RecordApplier;
+  private readonly cooperation: Cooperation;
   private rules: PlacementRules = { nodes: [], groups: [], constraints: [] };
   /** The configured groups. */
   private configured: readonly GroupSpec[] = [];
@@ -66,12 +75,29 @@ export class ScoredStrategy implements PlacementStrategy {
     this.requests = new RecordRequests({ keeper: this.keeper, timeoutMs, emit });
     const record = (): ClusterRecord => this.keeper.record();
     this.agreed = new AgreedConfiguration(record, emit);
-    this.own = new OwnGroups(self, () => this.rules);
+    const attribute = (name: string): string | undefined =>
+      this.cooperation.attributes.of(self)[name] ??
+      record().attributes[self]?.[name] ??
+      this.rules.nodes.find((node) => node.name === self)?.attributes[name];
+    this.own = new OwnGroups(self, () => this.rules, attribute);
+    const timeoutOf = (copy: string, resource: string): number =>
+      this.own.all.find(({ spec }) => spec.key === copy)?.runner.timeoutOf(resource, "notify") ??
+      init.operationTimeoutMs.start;
+    this.cooperation = new Cooperation({
+      self,
+      keeper: this.keeper,
+      requests: this.requests,
+      timeoutMs,
+      emit,
+      timeoutOf,
+    });
     this.upkeep = new RecordApplier(self, this.keeper, this.own);
     this.director = new ScoredDirector({
       rules: () => this.rules,
       record,
       scores: () => this.scores(),
+      attributes: () => this.cooperation.attributes.all(),
+      elections: this.cooperation.elections,
       emit,
       isBehind: () => this.agreed.isBehind(),
     });
@@ -87,7 +113,10 @@ export class ScoredStrategy implements PlacementStrategy {
   }
 
   runnerOf(init: OperationInit & { readonly group: GroupSpec }): Runner {
-    return this.own.runnerOf(init);
+    if (init.group.copyOf === undefined) return this.own.runnerOf(init);
+    const emit = (output: PolicyOutput): void =>
+      this.cooperation.notifications.fromRunner(init.group, output);
+    return this.own.runnerOf({ ...init, emit });
   }
 
   follow(groups: readonly GroupClaim[]): void {
@@ -100,11 +129,14 @@ export class ScoredStrategy implements PlacementStrategy {
         const told = readPlacementStatus(input.message);
         if (told === undefined) return input;
         this.told.set(input.from, told);
+        this.cooperation.hear(input.from, told.agents);
         this.keeper.heardStamp(input.from, told.stamp, nowMs);
         return input;
       }
       case "node.changed":
-        if (input.to === "dead") this.told.delete(input.node);
+        if (input.to !== "dead" || input.node === this.init.self) return input;
+        this.told.delete(input.node);
+        this.cooperation.died(input.node);
         return input;
       case "message.delivered":
         this.keeper.delivered(input.from, input.message, nowMs);
@@ -114,11 +146,20 @@ export class ScoredStrategy implements PlacementStrategy {
         return this.requested(input.id, input.request, owned, nowMs) ? { kind: "tick" } : input;
       case "reconfigured":
         this.agreed.follow(input.agreed);
+        this.cooperation.notifications.rename(input.former);
         if (input.agreed !== undefined) this.holdChanges(nowMs + LIMITS.claimMs, nowMs);
         return input;
       default:
         return input;
     }
+  }
+
+  passesOn(reported: Reported): boolean {
+    return this.cooperation.notifications.fromAgent(reported);
+  }
+
+  heldResults(): readonly Reported[] {
+    return this.cooperation.notifications.takeResults();
   }
 
   prepare(nodes: readonly NodeView[], nowMs: number): void {
@@ -129,6 +170,10 @@ export class ScoredStrategy implements PlacementStrategy {
   }
 
   conclude(owned: Owned, nowMs: number): void {
+    const world = owned.world();
+    const lost = world.peers.filter((peer) => peer.stopped !== true && isGone(peer, world));
+    this.keeper.lose(lost.map(({ name }) => name));
+    this.cooperation.advance(owned.groups, world);
     this.settled = this.director.settledVersion();
     this.follows = this.agreed.step();
     const coordinator = this.told.get(this.director.coordinator ?? "");
@@ -142,6 +187,7 @@ export class ScoredStrategy implements PlacementStrategy {
 
   rests(input: PolicyInput, nowMs: number): boolean {
     this.director.passTime(nowMs);
+    if (this.cooperation.isBusy()) return false;
     return input.kind !== "message.delivered" || readRecordMessage(input.message) === undefined;
   }
 
@@ -153,11 +199,19 @@ export class ScoredStrategy implements PlacementStrategy {
   published(): Readonly<Record<string, string>> {
     const { settled, follows } = this;
     const said = { stamp: this.keeper.stamp(), settled, scores: this.own.scores(), follows };
-    return { [PLACEMENT_FIELD]: encodePlacementStatus(said) };
+    return { [PLACEMENT_FIELD]: encodePlacementStatus({ ...said, agents: this.cooperation.published() }) };
   }
 
   persisted(): Readonly<Record<string, unknown>> {
     return { record: this.keeper.persisted() };
+  }
+
+  left(): unknown {
+    return this.cooperation.left();
+  }
+
+  adopt(left: unknown): void {
+    this.cooperation.adopt(left);
   }
 
   isMoving(): boolean {
@@ -174,15 +228,16 @@ export class ScoredStrategy implements PlacementStrategy {
     });
     return {
       ...seen,
-      groups: groupViews(groups, this.copies, this.configured),
+      groups: this.cooperation.withRoles(groupViews(groups, this.copies, this.configured)),
+      attributes: this.cooperation.attributesView(this.rules, this.keeper.record()),
       ...(coordinator !== undefined && { coordinator }),
       record: this.keeper.record(),
     };
   }
 
   deadline(): number {
-    const { director, keeper, requests, changesHeldUntilMs = Infinity } = this;
-    return Math.min(director.deadline(), keeper.deadline(), requests.deadline(), changesHeldUntilMs);
+    const parts = [this.director, this.keeper, this.requests, this.cooperation];
+    return Math.min(this.changesHeldUntilMs ?? Infinity, ...parts.map((part) => part.deadline()));
   }
 
   preview(rules: PlacementRules): readonly PlannedAction[] {
@@ -222,6 +277,7 @@ export class ScoredStrategy implements PlacementStrategy {
     const recorded = recordedBy(request, this.init.self, () => this.view(owned.view()).groups);
     if (recorded === undefined) return false;
     if ("refused" in recorded) this.requests.refuse(id, recorded.refused);
+    else if (request.kind === "record" && isWrite(request)) this.cooperation.writes.ask(id, request, nowMs);
     else this.requests.ask(id, recorded, nowMs);
     return true;
   }
@@ -282,123 +338,5 @@ class AgreedConfiguration {
       });
     }
     return this.version;
-  }
-}
-
-/** The field of every status message in which nodes with placement by rules exchange more than claims: a line of JSON. */
-const PLACEMENT_FIELD = "systole-placement";
-
-interface PlacementStatus {
-  /** The version of the cluster record that the node has. */
-  readonly stamp: RecordStamp;
-  /**
-   * Published by the coordinator: the version of the record according to which all groups are claimed. 0: not all are, or the node is not the
-   * coordinator.
-   */
-  readonly settled: number;
-  /** How suitable the node's agents consider it for promoting each group. */
-  readonly scores: Readonly<Record<string, number>>;
-  /** The latest version of the record whose configuration the node uses. */
-  readonly follows: number;
-}
-
-function encodePlacementStatus({
-  stamp: { version, by },
-  settled,
-  scores,
-  follows,
-}: PlacementStatus): string {
-  return JSON.stringify([version, by, settled, scores, follows]);
-}
-
-/** Undefined when the message has no such field, or an invalid one. */
-function readPlacementStatus(message: Message): PlacementStatus | undefined {
-  const text = textField(message, PLACEMENT_FIELD);
-  if (text === undefined || text.length > LIMITS.longestReportBytes) return undefined;
-  const [version, by, settled, scores, follows] = parsed(text);
-  if (!isCount(version) || typeof by !== "string" || !isCount(settled) || !isCount(follows)) return undefined;
-  return { stamp: { version, by }, settled, scores: wholeNumbers(scores), follows };
-}
-
-function wholeNumbers(value: unknown): Readonly<Record<string, number>> {
-  if (typeof value !== "object" || value === null) return {};
-  const numbers = Object.entries(value).filter((one): one is [string, number] =>
-    Number.isSafeInteger(one[1]),
-  );
-  return Object.fromEntries(numbers);
-}
-
-function parsed(text: string): readonly unknown[] {
-  try {
-    const value: unknown = JSON.parse(text);
-    return Array.isArray(value) ? value : [];
-  } catch {
-    return [];
-  }
-}
-
-function isCount(value: unknown): value is number {
-  return Number.isSafeInteger(value) && Number(value) >= 0;
-}
-
-/**
- * Applies the cluster record to the groups of this node: sets maintenance, and restores the failure counts from before a restart. New failures on
- * this node are written to the record.
- */
-class RecordApplier {
-  /** This node has become active: from now on its own failure counts replace those in the record. */
-  private hasJoined = false;
-  private isLeaving = false;
-  private restored: ClusterRecord | undefined;
-  /** Identifies the last change of failure counts that this node requested. */
-  private ticket: number | undefined;
-
-  constructor(
-    private readonly self: string,
-    private readonly keeper: RecordKeeper,
-    private readonly own: OwnGroups,
-  ) {}
-
-  /** This node is leaving, so groups in maintenance must be stopped as well. */
-  leave(): void {
-    this.isLeaving = true;
-  }
-
-  /** Called once in each step. `active`: this node is active. */
-  step(active: boolean, nowMs: number): void {
-    const record = this.keeper.record();
-    this.setMaintenance(record, nowMs);
-    if (this.hasJoined) this.writeFailures(record, nowMs);
-    else if (record !== this.restored) {
-      this.restored = record;
-      const counts = record.failures[this.self] ?? {};
-      for (const { runner } of this.own.all) runner.recovery.restoreFailures(counts, nowMs);
-    }
-    this.hasJoined ||= active;
-  }
-
-  private setMaintenance({ maintenance, modes }: ClusterRecord, nowMs: number): void {
-    const all = maintenance === "cluster" || modes[this.self] === "maintenance";
-    for (const { spec, runner } of this.own.all)
-      runner.setMaintenance(!this.isLeaving && (all || maintenance.includes(spec.copyOf ?? spec.key)), nowMs);
-  }
-
-  private writeFailures({ failures }: ClusterRecord, nowMs: number): void {
-    if (this.ticket !== undefined && this.keeper.outcome(this.ticket) === undefined) return;
-    this.ticket = undefined;
-    const counts = this.failuresHere();
-    const known = failures[this.self] ?? {};
-    const names = new Set([...Object.keys(known), ...Object.keys(counts)]);
-    if ([...names].every((name) => known[name] === counts[name])) return;
-    this.ticket = this.keeper.change({ kind: "failures", node: this.self, counts }, nowMs);
-  }
-
-  private failuresHere(): Readonly<Record<string, number>> {
-    const counts = this.own.all.flatMap(({ runner }) =>
-      runner
-        .resources()
-        .flatMap(({ name, failures = 0 }) => (failures === 0 ? [] : [[name, failures] as const])),
-    );
-    return Object.fromEntries(counts);
   }
 }

@@ -17,6 +17,7 @@ import type { World } from "../ownership/world.js";
 import type { OperationInit } from "../runner/operation.js";
 import type { Followers } from "../runner/restarts.js";
 import type { Runner } from "../runner/runner.js";
+import type { Reported } from "./notifications.js";
 import type { Reason } from "../reason.js";
 
 /** Answers ownership's questions about each group in every step. */
@@ -62,6 +63,10 @@ export interface PlacementStrategy {
   follow(groups: readonly GroupClaim[]): void;
   /** Handles inputs that concern only placement, such as a request to move a group. Returns the input that the rest of the policy must handle. */
   handle(input: PolicyInput, owned: Owned, nowMs: number): PolicyInput;
+  /** Returns false for the result of an agent that no runner gets now. */
+  passesOn(reported: Reported): boolean;
+  /** Results that were held back, and are now due for their runners. */
+  heldResults(): readonly Reported[];
   /** Called before groups are decided. */
   prepare(nodes: readonly NodeView[], nowMs: number): void;
   /** Called after groups were decided: answers requests of operators. */
@@ -72,6 +77,9 @@ export interface PlacementStrategy {
   published(): Readonly<Record<string, string>>;
   /** What placement saves to the disk. */
   persisted(): Readonly<Record<string, unknown>>;
+  /** What placement leaves to the next daemon of this node, which gets it in `adopt`. Undefined: nothing. */
+  left(): unknown;
+  adopt(left: unknown): void;
   /** A request of an operator is not finished. */
   isMoving(): boolean;
   view(seen: PolicyView): PolicyView;

@@ -120,7 +120,7 @@ export const count: Read<number> = (value, place) =>
     ? value
     : refuse(place, "a whole number, 0 or more");
 
-function oneOf<Word extends string>(...words: readonly Word[]): Read<Word> {
+export function oneOf<Word extends string>(...words: readonly Word[]): Read<Word> {
   return (value, place) =>
     words.find((word) => word === value) ?? refuse(place, `one of ${words.join(", ")}`);
 }

@@ -156,6 +156,11 @@ export class OtherCopies {
     );
   }
 
+  /** Undefined: the node was not heard. */
+  versionOf(node: string): number | undefined {
+    return this.stamps.get(node)?.version;
+  }
+
   highestVersion(): number {
     return Math.max(0, ...[...this.stamps.values()].map(({ version }) => version));
   }

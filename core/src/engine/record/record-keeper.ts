@@ -49,6 +49,7 @@ export class RecordKeeper {
   private life = "";
   private coordinator: string | undefined;
   private live: readonly string[] = [];
+  private lost: readonly string[] = [];
   /** An input has arrived that the next step must process. */
   private news = true;
 
@@ -101,6 +102,38 @@ export class RecordKeeper {
   /** Undefined: not finished. Each outcome is returned once. */
   outcome(ticket: number): Outcome | undefined {
     return this.own.take(ticket);
+  }
+
+  /** Gives up a change. It may have been made already. */
+  withdraw(ticket: number): void {
+    this.own.refused(ticket, "");
+    this.own.take(ticket);
+  }
+
+  /** This node's record is that version, or was derived from it. */
+  contains(stamp: RecordStamp): boolean {
+    return descendsFrom(this.copy.kept.line, stamp);
+  }
+
+  /** The node has that version, or a later one. */
+  isAt(node: string, stamp: RecordStamp): boolean {
+    return this.others.have(stamp, [node]);
+  }
+
+  /** Sets the nodes that fell silent, and that this side of the cluster goes on without. */
+  lose(nodes: readonly string[]): void {
+    this.news ||= !sameItems(nodes, this.lost);
+    this.lost = nodes;
+  }
+
+  /** A lost node may have written a later version than this node's. One that is known to have a later one may keep it: this node has missed changes. */
+  mustOvertake(): boolean {
+    if (this.coordinator !== this.init.self || this.hindrance() !== undefined) return false;
+    const { version } = this.stamp();
+    return this.lost.some((node) => {
+      const lead = version - (this.others.versionOf(node) ?? Infinity);
+      return lead >= 0 && lead < PLACEMENT_LIMITS.skippedVersions;
+    });
   }
 
   /** Called once in each step of the policy, after the inputs. `coordinator`: undefined while no node may change the record. */
@@ -212,6 +245,7 @@ export class RecordKeeper {
     const { copy, writer, own, init, life } = this;
     const before = copy.kept;
     const whyUnwritable = this.hindrance();
+    if (this.mustOvertake()) writer.overtake(nowMs);
     if (whyUnwritable === undefined) writer.endWishes(nowMs);
     writer.answerRequests(whyUnwritable, nowMs);
     for (const { number, change } of own.missing()) {

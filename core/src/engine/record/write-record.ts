@@ -111,6 +111,16 @@ export class Writer {
       this.write(copy.current, "a move or ban with a time limit has ended", undefined, nowMs);
   }
 
+  /**
+   * Skips versions, so that this record is later than any that lost nodes have written before they noticed that they have no quorum. No write of
+   * theirs was confirmed after that, and each node has few unconfirmed ones.
+   */
+  overtake(nowMs: number): void {
+    const { self, copy } = this.init;
+    const version = copy.stamp().version + PLACEMENT_LIMITS.skippedVersions;
+    copy.replace(nextVersion(copy.kept, copy.current, { version, by: self }), nowMs);
+  }
+
   private judged(asked: Asked, hindrance: string | undefined, nowMs: number): Decision {
     return hindrance === undefined ? this.decide(asked, nowMs) : refusal(hindrance);
   }
@@ -276,7 +286,7 @@ function withPart<Part extends keyof ClusterRecord>(
   return next;
 }
 
-function withEntry<Item>(before: Named<Item>, name: string, value: Item | undefined): Named<Item> {
+export function withEntry<Item>(before: Named<Item>, name: string, value: Item | undefined): Named<Item> {
   const others = Object.entries(before).filter(([other]) => other !== name);
   const entries = value === undefined ? others : [...others, [name, value] as const];
   return byName(entries);

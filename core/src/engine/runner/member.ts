@@ -1,6 +1,7 @@
 // One resource of a group on this node: its state, its failures, and when it is monitored next.
 import type {
   GroupMember,
+  OperationOptions,
   OperationResult,
   RecoveryRules,
   ResourceView,
@@ -45,7 +46,11 @@ export class Member {
   /** Old init scripts may never report "running". Their "stopped" counts only after they have reported "running" once. */
   private readonly silentStatus: boolean;
   private monitorAtMs = Number.POSITIVE_INFINITY;
-  private everyMs: number;
+  /** Its definition has changed, and its agent can apply that while it runs. */
+  mustReload = false;
+  /** A monitor must begin now, even if the resource is not monitored otherwise. */
+  mustMonitor = false;
+  private isPromoted = false;
 
   constructor(spec: GroupMember) {
     this.name = spec.name;
@@ -56,14 +61,27 @@ export class Member {
     this.isAddress = spec.isAddress === true;
     this.canHandOver = spec.canHandOver === true;
     this.silentStatus = spec.silentStatus === true;
-    const { monitorEveryMs } = this.rules;
-    const spread = this.isAddress ? 0 : jitter(spec.name);
-    this.everyMs = monitorEveryMs === 0 ? Number.POSITIVE_INFINITY : monitorEveryMs * (1 + spread);
+  }
+
+  /** The pause between monitors in the present role, and that role. */
+  monitoring(): NonNullable<OperationOptions["monitor"]> {
+    const { monitorEveryMs, promotedMonitorEveryMs = monitorEveryMs } = this.rules;
+    return this.isPromoted
+      ? { everyMs: promotedMonitorEveryMs, role: "promoted" }
+      : { everyMs: monitorEveryMs };
+  }
+
+  /** The next monitor comes a whole pause after a change of the role. */
+  setPromoted(isPromoted: boolean, nowMs: number): void {
+    if (isPromoted === this.isPromoted) return;
+    this.isPromoted = isPromoted;
+    this.scheduleMonitor(nowMs);
   }
 
   /** The first monitor is due at once. Addresses are monitored at multiples of their interval, so that those of a node share one turn. */
   scheduleMonitor(nowMs: number, first = false): void {
-    const { everyMs } = this;
+    const spread = this.isAddress ? 0 : jitter(this.name);
+    const everyMs = (this.monitoring().everyMs || Infinity) * (1 + spread);
     if (first && Number.isFinite(everyMs) && !this.seenRunning) this.monitorAtMs = nowMs;
     else this.monitorAtMs = this.isAddress ? (Math.floor(nowMs / everyMs) + 1) * everyMs : nowMs + everyMs;
   }
@@ -106,17 +124,16 @@ export class Member {
 
   /** Infinity while the resource is not monitored. */
   nextMonitorMs(): number {
-    return this.isStarted() ? this.monitorAtMs : Number.POSITIVE_INFINITY;
+    if (!this.isStarted()) return Number.POSITIVE_INFINITY;
+    return this.mustMonitor ? 0 : this.monitorAtMs;
   }
 
   /** Applies changed rules to a resource that keeps running. Its failures stay counted. */
   changeRules(spec: GroupMember, nowMs: number): void {
-    const { rules, everyMs, canHandOver } = new Member(spec);
-    this.canHandOver = canHandOver;
-    Object.assign(this.rules, rules);
-    if (everyMs === this.everyMs) return;
-    this.everyMs = everyMs;
-    this.scheduleMonitor(nowMs);
+    const { everyMs } = this.monitoring();
+    this.canHandOver = spec.canHandOver === true;
+    Object.assign(this.rules, { promotedMonitorEveryMs: undefined }, rulesOf(spec));
+    if (everyMs !== this.monitoring().everyMs) this.scheduleMonitor(nowMs);
   }
 
   view(): ResourceView {

@@ -25,7 +25,8 @@ export type Step =
   | "release"
   | "quit"
   | "promote"
-  | "demote";
+  | "demote"
+  | "reload";
 
 export type NextStep = readonly [readonly Member[], Step] | undefined;
 
@@ -67,6 +68,7 @@ const ACTIONS: Readonly<Record<Step, AgentAction>> = {
   quit: "stop",
   promote: "promote",
   demote: "demote",
+  reload: "reload",
 };
 
 export interface Operation {
@@ -81,6 +83,8 @@ export interface Operation {
 
 export interface OperationInit {
   readonly timeoutMs: Readonly<Record<ResourceAction, number>>;
+  /** Fence devices are configured. Absent: none is. */
+  readonly canFence?: boolean;
   /** Ids are unique among all runners of a policy. */
   readonly nextId: () => number;
   readonly emit: (output: PolicyOutput) => void;
@@ -112,9 +116,11 @@ export class CurrentOperations {
     for (const member of members) {
       if (step === "start") member.state = "starting";
       if (step === "stop" || step === "release") member.state = "stopping";
+      if (step === "start" || step === "reload") member.mustReload = false;
+      if (step === "monitor") member.mustMonitor = false;
       const id = this.init.nextId();
       this.open.set(id, { id, member, step, cancelled: false });
-      this.ask(member, ACTIONS[step], id, how);
+      this.ask(member, ACTIONS[step], id, step === "monitor" ? { monitor: member.monitoring() } : how);
     }
   }
 
@@ -167,7 +173,7 @@ export class CurrentOperations {
     member: Member,
     action: AgentAction,
     id: number,
-    { urgent = false, restarts = false, handover = false }: Partial<AgentOrder> = {},
+    { urgent = false, restarts = false, handover = false, monitor }: Partial<AgentOrder> = {},
   ): void {
     const order = {
       id,
@@ -176,7 +182,7 @@ export class CurrentOperations {
       timeoutMs: this.timeoutOf(member, handover ? "start" : action),
     };
     const how = { ...(urgent && { urgent }), ...(restarts && { restarts }), ...(handover && { handover }) };
-    this.init.emit({ kind: "agent.run", ...order, ...how });
+    this.init.emit({ kind: "agent.run", ...order, ...how, ...(monitor && { monitor }) });
   }
 }
 
@@ -186,7 +192,7 @@ interface GroupFactors {
   readonly shouldRun: boolean;
   /** The group was running, and a failed resource is being restarted. */
   readonly recovering: boolean;
-  /** Stopping a resource has failed more than `LIMITS.stopRetries` times. */
+  /** A resource cannot be stopped. */
   readonly stuck: boolean;
 }
 

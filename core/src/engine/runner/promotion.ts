@@ -15,6 +15,8 @@ export interface PromotionInit {
   readonly event: MemberEvent;
   /** Whether the group should run. */
   readonly shouldRun: () => boolean;
+  /** The value of an attribute of this node. */
+  readonly attribute: (name: string) => string | undefined;
 }
 
 export class Promotion {
@@ -24,6 +26,10 @@ export class Promotion {
   /** By name of the resource. */
   private readonly standings = new Map<string, Progress>();
   private readonly scores = new Map<string, number>();
+  /** The attributes that hold the scores of resources, by name of the resource. */
+  private readonly attributes = new Map<string, string>();
+  /** The resources have run since the group was told to. */
+  private hasRun = false;
   private members: readonly Member[] = [];
   /** A failed promotion is not retried before `untilMs`. */
   private held: { readonly text: string; readonly untilMs: number } | undefined;
@@ -74,6 +80,7 @@ export class Promotion {
 
   /** The group should stop, which ends the request for a role. */
   forgetWish(): void {
+    this.hasRun = false;
     this.wished = "started";
     this.held = undefined;
   }
@@ -97,7 +104,13 @@ export class Promotion {
     // An adopted primary must not lose its place before its agents were asked.
     if (this.role() === "promoted" && this.members.some(({ state }) => state === "unknown"))
       return MUST_SCORE - 1;
-    return this.scores.size === 0 ? undefined : Math.min(...this.scores.values());
+    // An agent that keeps its score during a restart says that its copy is still the best.
+    const counts = this.hasRun && this.init.shouldRun() && this.init.recovery.reasonToMove() === undefined;
+    const written = [...this.attributes.values()].map((name) =>
+      counts ? scoreIn(this.init.attribute(name)) : -1,
+    );
+    const scores = [...this.scores.values(), ...written];
+    return scores.length === 0 ? undefined : Math.min(...scores);
   }
 
   isUnderWay(): boolean {
@@ -108,9 +121,8 @@ export class Promotion {
   isConfirmedBy({ name }: Member, result: OperationResult): boolean {
     const standing = this.standings.get(name);
     if (standing === undefined) return true;
-    return (
-      result.ok && (result.role ?? "started") === standing && result.promotionScore === this.scores.get(name)
-    );
+    if (!result.ok || (result.role ?? "started") !== standing) return false;
+    return this.attributes.has(name) || result.promotionScore === this.scores.get(name);
   }
 
   /** Why the group is not promoted yet, as a sentence. */
@@ -156,9 +168,20 @@ export class Promotion {
 
   /** Processes the result of an operation. Returns what the runner must process as well; undefined: nothing. */
   handleResult(operation: Operation, result: OperationResult, nowMs: number): OperationResult | undefined {
-    const { member, step, cancelled } = operation;
+    const { member } = operation;
     if (!this.standings.has(member.name)) return result;
-    if (step !== "adopt") this.learnScore(member, result);
+    this.learnScore(member, result);
+    const left = this.changeStanding(operation, result, nowMs);
+    member.setPromoted(this.standings.get(member.name) === "promoted", nowMs);
+    return left;
+  }
+
+  private changeStanding(
+    operation: Operation,
+    result: OperationResult,
+    nowMs: number,
+  ): OperationResult | undefined {
+    const { member, step, cancelled } = operation;
     switch (step) {
       case "promote":
         this.promoted(operation, result, nowMs);
@@ -167,6 +190,7 @@ export class Promotion {
         this.demoted(member, result, nowMs);
         return undefined;
       case "adopt":
+      case "reload":
         return result;
       case "monitor":
         return cancelled ? undefined : this.monitored(member, result, nowMs);
@@ -181,12 +205,15 @@ export class Promotion {
   private forget(name: string): void {
     this.standings.delete(name);
     this.scores.delete(name);
+    this.attributes.delete(name);
   }
 
-  /** Scores are valid while the resource runs. */
+  /** A score in a result is valid while the resource runs. */
   private learnScore({ name }: Member, result: OperationResult): void {
     if (!result.ok) return;
-    if (result.state === "stopped") this.scores.delete(name);
+    if (result.promotionAttribute !== undefined) this.attributes.set(name, result.promotionAttribute);
+    this.hasRun ||= result.state === "running" && this.init.shouldRun();
+    if (result.state === "stopped" || this.attributes.has(name)) this.scores.delete(name);
     else if (result.promotionScore !== undefined) this.scores.set(name, result.promotionScore);
   }
 
@@ -252,4 +279,10 @@ export class Promotion {
   ): void {
     this.init.event(name, level, member, fields);
   }
+}
+
+/** A missing or invalid score forbids a promotion. */
+function scoreIn(text = ""): number {
+  const [, sign = "", digits] = /^([+-]?)(?:(\d+)|infinity)$/i.exec(text.trim()) ?? [undefined, "-", "1"];
+  return (sign === "-" ? -1 : 1) * Math.min(Number(digits ?? MUST_SCORE), MUST_SCORE);
 }

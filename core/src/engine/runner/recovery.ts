@@ -75,6 +75,14 @@ export class Recovery {
     this.repair(member, reason, onFail === "move" || onFail === "fence", nowMs);
   }
 
+  /** A resource that cannot apply its changed definition is restarted with it. */
+  reloaded(member: Member, result: OperationResult, nowMs: number): void {
+    member.scheduleMonitor(nowMs);
+    if (result.ok) return this.event("resource.reloaded", "info", member, {});
+    this.event("resource.reload-failed", "warn", member, { reason: result.reason });
+    this.restart(member.name);
+  }
+
   /** The restart failed, so the group should move to another node. */
   restartFailed(member: Member, reason: string, nowMs: number): void {
     this.repair(member, reason, true, nowMs);

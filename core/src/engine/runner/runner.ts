@@ -1,6 +1,7 @@
 // Runs one group of resources on this node: starts them in order and stops them in the reverse order, neighbouring addresses side by side, monitors
 // them, and restarts what fails. Ownership and placement decide whether the group should run here; the runner tells them when the group should move.
 import type {
+  AgentAction,
   EngineEvent,
   GroupSpec,
   OperationResult,
@@ -9,6 +10,7 @@ import type {
   RunState,
 } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
+import { isAmong } from "../lookups.js";
 import { Adoption } from "./adoption.js";
 import { Handover, type Stage } from "./handover.js";
 import { Maintenance, type Wish } from "./maintenance.js";
@@ -23,6 +25,8 @@ export interface RunnerInit extends OperationInit {
   readonly group: GroupSpec;
   /** Copies of the group run on several nodes, and some of them are promoted. Absent: its resources are never promoted. */
   readonly promotable?: boolean;
+  /** The value of an attribute of this node. Absent: it has none. */
+  readonly attribute?: (name: string) => string | undefined;
   /** Number of failures of a resource after which the group runs here only when no other node can run it. Infinity: it stays. */
   readonly movesAfter: (rules: RecoveryRules) => number;
 }
@@ -60,7 +64,9 @@ export class Runner {
     this.adoption = new Adoption(this.members);
     const event = this.event.bind(this);
     this.recovery = new Recovery(this.members, event, init.movesAfter);
-    this.promotion = new Promotion({ recovery: this.recovery, event, shouldRun: () => this.shouldRun() });
+    const shouldRun = (): boolean => this.shouldRun();
+    const { attribute = () => undefined } = init;
+    this.promotion = new Promotion({ recovery: this.recovery, event, shouldRun, attribute });
     const { members, maintenance, promotion, recovery, replacement, handover } = this;
     this.sequence = new Sequence({
       members,
@@ -69,7 +75,7 @@ export class Runner {
       recovery,
       replacement,
       handover,
-      shouldRun: () => this.shouldRun(),
+      shouldRun,
       isUrgent: () => this.urgent,
       allStarted: () => (this.startFailure = undefined),
     });
@@ -176,6 +182,33 @@ export class Runner {
     this.operation.cancel(["start", "monitor", "warm"], (member) => this.replacement.replaces(member));
     // The change may have repaired something, so a resource that is held down is retried. No resource has an empty name: the failure counts stay.
     this.cleanup("", nowMs);
+  }
+
+  /** The agents of these resources can apply their changed definitions. Names of other groups are ignored. */
+  reload(names: readonly string[]): void {
+    for (const member of this.members) member.mustReload ||= isAmong(member.name, names);
+  }
+
+  /** Monitors the running resources now. */
+  monitorAnew(nowMs: number): void {
+    for (const member of this.members) member.mustMonitor = member.isStarted() && !this.isMaintained();
+    this.advance(nowMs);
+  }
+
+  /** Until the monitors of `monitorAnew` have ended. */
+  isMonitoredAnew(): boolean {
+    const isDue = this.isSteady() && this.members.some(({ mustMonitor }) => mustMonitor);
+    return isDue || this.operation.step() === "monitor";
+  }
+
+  /** Resources are stopped in order to be started here again. */
+  isRestarting(): boolean {
+    return this.shouldRun() && (this.recovery.stopsFrom() !== undefined || this.replacement.isUnderWay());
+  }
+
+  timeoutOf(resource: string, action: AgentAction): number | undefined {
+    const member = this.members.find(({ name }) => name === resource);
+    return member && this.operation.timeoutOf(member, action);
   }
 
   /** See `Replacement.isHeld`. */
@@ -302,9 +335,9 @@ export class Runner {
     return (stuck === undefined ? this.recovery.note() : stuckText(stuck)) ?? this.promotion.note();
   }
 
-  /** Stopping a resource has failed more than `LIMITS.stopRetries` times. */
+  /** A resource cannot be stopped. If the node can be fenced, that is quicker and surer than another attempt. */
   stuck(): boolean {
-    return this.stopFailures > LIMITS.stopRetries;
+    return this.stopFailures > (this.init.canFence === true ? 0 : LIMITS.stopRetries);
   }
 
   wanted(): Wish {
@@ -353,6 +386,9 @@ export class Runner {
         return;
       case "monitor":
         if (!cancelled) this.recovery.monitored(member, result, nowMs);
+        break;
+      case "reload":
+        this.recovery.reloaded(member, result, nowMs);
         break;
       case "warm":
       case "prepare":
@@ -435,7 +471,7 @@ export class Runner {
   private stopFailed(member: Member, reason: string, nowMs: number): void {
     this.hasStopFailed = true;
     this.stopFailures += 1;
-    const retryInMs = this.stuck() ? LIMITS.stuckStopRetryMs : LIMITS.stopRetryMs;
+    const retryInMs = this.stopFailures > LIMITS.stopRetries ? LIMITS.stuckStopRetryMs : LIMITS.stopRetryMs;
     this.retryAtMs = nowMs + retryInMs;
     this.event("resource.stop-failed", "error", member, { reason, attempt: this.stopFailures, retryInMs });
   }

@@ -57,6 +57,8 @@ export class Sequence {
       if (due.length > 0) return stepOf(due.filter(isUnknown), "look") ?? [due, "start"];
       this.init.allStarted();
       this.init.recovery.done(nowMs);
+      const changed = this.init.members.find(({ mustReload }) => mustReload);
+      if (changed !== undefined) return [[changed], "reload"];
     }
     return stepOf(
       firstOf(this.init.members, (member) => nowMs >= member.nextMonitorMs()),

@@ -1,0 +1,116 @@
+// Writes of attributes, and other changes that agents make. They succeed when no node can act without knowing of them; `Attributes.write` states the
+// promise. An operator's write then also waits until the groups have moved, like the other requests in recorded-wishes.ts.
+import type { OperatorRequest, PolicyOutput, RecordStamp } from "../../ports/index.js";
+import { PLACEMENT_LIMITS } from "../limits.js";
+import type { Answer } from "../operator-requests.js";
+import { heardElsewhere, isAloneForLong, type Peer, type World } from "../ownership/world.js";
+import type { RecordKeeper } from "../record/record-keeper.js";
+import type { Calls } from "./calls.js";
+import { isGone } from "./cluster-facts.js";
+import type { NodeAttributes } from "./node-attributes.js";
+import type { RecordRequests } from "./recorded-wishes.js";
+
+type RecordRequest = Extract<OperatorRequest, { readonly kind: "record" }>;
+
+type Write = { readonly id: number; readonly request: RecordRequest; readonly untilMs: number } & (
+  | { readonly call: string; readonly node: string }
+  /** `stamp`: the version of the record that contains the change. */
+  | { readonly ticket: number; stamp?: RecordStamp }
+);
+
+export interface ConfirmedWritesInit {
+  readonly keeper: RecordKeeper;
+  readonly attributes: NodeAttributes;
+  readonly calls: Calls;
+  readonly requests: RecordRequests;
+  readonly timeoutMs: number;
+  readonly emit: (output: PolicyOutput) => void;
+}
+
+export function isWrite({ recordOnly = false, change }: RecordRequest): boolean {
+  return recordOnly || change.kind === "attribute" || change.kind === "cluster-attribute";
+}
+
+export class ConfirmedWrites {
+  private open: readonly Write[] = [];
+
+  constructor(private readonly init: ConfirmedWritesInit) {}
+
+  ask(id: number, request: RecordRequest, nowMs: number): void {
+    const { change } = request;
+    const { keeper, attributes, timeoutMs } = this.init;
+    const untilMs = nowMs + timeoutMs;
+    if (this.open.length >= PLACEMENT_LIMITS.recordChanges)
+      return this.answer(id, {
+        ok: false,
+        reason: "too many writes are waiting; try again when they are done",
+      });
+    if (change.kind !== "attribute" || change.untilReboot !== true)
+      return void (this.open = [
+        ...this.open,
+        { id, request, untilMs, ticket: keeper.change(change, nowMs) },
+      ]);
+    const call = attributes.write(change, nowMs);
+    if (typeof call === "string")
+      this.open = [...this.open, { id, request, untilMs, call, node: change.node }];
+    else this.answer(id, call);
+  }
+
+  advance(world: World): void {
+    const { keeper, attributes, calls, requests } = this.init;
+    this.open = this.open.filter((write) => {
+      const outcome =
+        "call" in write ? attributes.outcome(write.call, write.node, world) : this.recorded(write, world);
+      const answer = outcome ?? (world.nowMs < write.untilMs ? undefined : LATE);
+      if (answer === undefined) return true;
+      if ("call" in write) calls.end(write.call);
+      else keeper.withdraw(write.ticket);
+      const { id, request, untilMs } = write;
+      const stamp = "ticket" in write && answer.ok && request.recordOnly !== true ? write.stamp : undefined;
+      if (stamp === undefined) this.answer(id, answer);
+      else requests.follow(id, request.change, stamp, untilMs);
+      return false;
+    });
+  }
+
+  deadline(): number {
+    return Math.min(Infinity, ...this.open.map(({ untilMs }) => untilMs));
+  }
+
+  private recorded(write: Extract<Write, { readonly ticket: number }>, world: World): Answer | undefined {
+    const { keeper } = this.init;
+    const outcome = write.stamp === undefined ? keeper.outcome(write.ticket) : undefined;
+    if (outcome?.ok === false) return outcome;
+    if (outcome?.stamp !== undefined) write.stamp = outcome.stamp;
+    const { stamp } = write;
+    const { standing, peers } = world;
+    // It must not wait for the partition to heal, and then replace what the other side has written meanwhile.
+    if (standing.take === "no" && peers.some(({ state }) => state === "dead"))
+      return { ok: false, reason: `this node has no quorum: ${standing.why}`, mayStillHappen: true };
+    if (stamp === undefined || keeper.mustOvertake()) return undefined;
+    if (!keeper.contains(stamp))
+      return {
+        ok: false,
+        reason: "the record of another part of the cluster has replaced it; write it again",
+      };
+    const has = ({ name }: Peer): boolean => keeper.isAt(name, stamp);
+    // A node that only others hear gets the record from them.
+    const isSafe = (peer: Peer): boolean =>
+      has(peer) ||
+      isGone(peer, world) ||
+      isAloneForLong(peer, world) ||
+      heardElsewhere(peer.name, world) !== undefined;
+    return peers.every(isSafe) ? { ok: true, reason: "it is recorded on every node" } : undefined;
+  }
+
+  private answer(id: number, answer: Answer): void {
+    this.init.emit({ kind: "operator.answered", id, ...answer });
+  }
+}
+
+const LATE: Answer = {
+  ok: false,
+  reason:
+    "not every node has confirmed it in time; `systole status` shows which node is silent or waits to be fenced",
+  mayStillHappen: true,
+};

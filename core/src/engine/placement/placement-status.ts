@@ -1,0 +1,129 @@
+// The field of every status message in which nodes with placement by rules exchange more than claims: a line of JSON.
+import {
+  type AttributeValues,
+  type Message,
+  NOTIFIED_ACTIONS,
+  type RecordStamp,
+  textField,
+} from "../../ports/index.js";
+import { LIMITS } from "../limits.js";
+import {
+  asciiJson,
+  attempt,
+  isObject,
+  listOf,
+  mapOf,
+  name,
+  object,
+  oneOf,
+  parsedJson,
+  type Read,
+  readAttribute,
+  text,
+} from "../record/read-record.js";
+import type { Call, CallsStatus, OpenCall } from "./calls.js";
+import type { CopyRole } from "./transitions.js";
+
+export const PLACEMENT_FIELD = "systole-placement";
+
+export interface PlacementStatus {
+  /** The version of the cluster record that the node has. */
+  readonly stamp: RecordStamp;
+  /**
+   * Published by the coordinator: the version of the record according to which all groups are claimed. 0: not all are, or the node is not the
+   * coordinator.
+   */
+  readonly settled: number;
+  /** How suitable the node's agents consider it for promoting each group. */
+  readonly scores: Readonly<Record<string, number>>;
+  /** The latest version of the record whose configuration the node uses. */
+  readonly follows: number;
+  /** Undefined: the node has version 1.0 or older. */
+  readonly agents: AgentsStatus | undefined;
+}
+
+/** What the agents of different nodes share. */
+export interface AgentsStatus extends CallsStatus {
+  /** Those that the node keeps until its reboot. */
+  readonly attributes: AttributeValues;
+  readonly roles: readonly CopyRole[];
+}
+
+/** Empty parts are left out. */
+export function encodePlacementStatus({ stamp, settled, scores, follows, agents }: PlacementStatus): string {
+  const filled = Object.entries(agents ?? {}).filter(([, part]) => Object.keys(part).length > 0);
+  return asciiJson([stamp.version, stamp.by, settled, scores, follows, Object.fromEntries(filled)]);
+}
+
+/** Undefined when the message has no such field, or an invalid one. */
+export function readPlacementStatus(message: Message): PlacementStatus | undefined {
+  const written = textField(message, PLACEMENT_FIELD);
+  if (written === undefined || written.length > LIMITS.longestReportBytes) return undefined;
+  const parsed = parsedJson(written);
+  const [version, by, settled, scores, follows, agents]: unknown[] = Array.isArray(parsed) ? parsed : [];
+  if (!isCount(version) || typeof by !== "string" || !isCount(settled) || !isCount(follows)) return undefined;
+  return { stamp: { version, by }, settled, scores: wholeNumbers(scores), follows, agents: agentsIn(agents) };
+}
+
+/** Undefined: the value is missing or invalid. */
+export function agentsIn(value: unknown): AgentsStatus | undefined {
+  const read = attempt((): AgentsStatus => {
+    const { attributes = {}, roles = [], calls = [], answers = [] } = object(value, "agents");
+    return {
+      attributes: mapOf(text)(attributes, "attributes"),
+      roles: listOf(copyRole)(roles, "roles"),
+      calls: listOf(openCalls)(calls, "calls").flat(),
+      answers: listOf(text)(answers, "answers"),
+    };
+  });
+  return "value" in read ? read.value : undefined;
+}
+
+const copyRole: Read<CopyRole> = (value, place) => {
+  const { copy, resource, role } = object(value, place);
+  return {
+    copy: text(copy, place),
+    resource: text(resource, place),
+    role: oneOf("started", "promoted")(role, place),
+  };
+};
+
+/** Empty for a call that only a later version knows. */
+const openCalls: Read<readonly OpenCall[]> = (value, place) => {
+  const { id, to, call: written } = object(value, place);
+  const read = attempt(() => call(written, place));
+  if ("why" in read) return [];
+  return [{ id: text(id, place), call: read.value, ...(to !== undefined && { to: name(to, place) }) }];
+};
+
+const call: Read<Call> = (value, place) => {
+  const from = object(value, place);
+  const kind = oneOf("write", "rate", "notify")(from["kind"], place);
+  if (kind === "write") return { kind, ...readAttribute(from) };
+  if (kind === "rate") return { kind, group: text(from["group"], place) };
+  const nodes = (list: string): readonly string[] =>
+    listOf(name)(object(from["transition"], place)[list], place);
+  return {
+    kind,
+    resource: text(from["resource"], place),
+    when: oneOf("pre", "post")(from["when"], place),
+    action: oneOf(...NOTIFIED_ACTIONS)(from["action"], place),
+    transition: {
+      promoted: nodes("promoted"),
+      unpromoted: nodes("unpromoted"),
+      demote: nodes("demote"),
+      stop: nodes("stop"),
+      start: nodes("start"),
+      promote: nodes("promote"),
+    },
+  };
+};
+
+function wholeNumbers(value: unknown): Readonly<Record<string, number>> {
+  const entries = isObject(value) ? Object.entries(value) : [];
+  return Object.fromEntries(entries.filter((one): one is [string, number] => Number.isSafeInteger(one[1])));
+}
+
+function isCount(value: unknown): value is number {
+  return Number.isSafeInteger(value) && Number(value) >= 0;
+}
