@@ -1,12 +1,6 @@
 // What the agents of different nodes need of each other: attributes, notifications, and fresh scores before a promotion. This file connects those
 // parts with the calls that carry them, and with the status that each node publishes.
-import type {
-  AttributesView,
-  ClusterRecord,
-  GroupView,
-  PlacementRules,
-  PolicyOutput,
-} from "../../ports/index.js";
+import type { AttributesView, ClusterRecord, GroupView, PlacementRules } from "../../ports/index.js";
 import type { GroupClaim } from "../ownership/group-claim.js";
 import type { World } from "../ownership/world.js";
 import { Calls } from "./calls.js";
