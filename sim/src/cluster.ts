@@ -31,6 +31,12 @@ export class SimulatedCluster extends SimulationLog {
   readonly switches = new Map<string, SwitchBehaviour>();
   /** The promotion score that an agent reports, by `node resource`. */
   readonly promotionScores = new Map<string, number>();
+  /** Resources whose agents need notifications. */
+  readonly notified = new Set<string>();
+  /** The attribute that holds the promotion score, by resource. */
+  readonly promotionAttributes = new Map<string, string>();
+  /** How long an operation takes instead of `operationMs` or `lookMs`, by `node resource action`. */
+  readonly durationsMs = new Map<string, number>();
   /** Addresses that a host outside the cluster uses. */
   readonly squatted = new Set<string>();
   /** How long an agent takes to start or stop a resource. */

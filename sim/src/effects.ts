@@ -100,7 +100,8 @@ function startOperation(cluster: SimulatedCluster, node: SimNode, id: number, or
   }
   // A resource that was prepared for a planned move runs already.
   const isLong = action === "stop" || (action === "start" && !node.idle.has(resource));
-  const takesMs = isLong ? cluster.operationMs : cluster.lookMs;
+  const usualMs = isLong ? cluster.operationMs : cluster.lookMs;
+  const takesMs = cluster.durationsMs.get(`${node.name} ${resource} ${action}`) ?? usualMs;
   const trouble = cluster.troubleOf(node.name, resource, action);
   const timeout: OperationResult = { ok: false, kind: "timeout", reason: `no answer within ${timeoutMs} ms` };
   if (trouble !== undefined && "kind" in trouble && trouble.kind === "hangs")
@@ -181,6 +182,7 @@ function resultOf(
     ok: true,
     state: node.running.has(resource) ? "running" : "stopped",
     ...(node.idle.has(resource) && { idle: true }),
+    ...(cluster.notified.has(resource) && { needsNotifications: true }),
     ...roleAt(cluster, node, resource),
   };
 }
@@ -198,10 +200,13 @@ function roleAt(
   cluster: SimulatedCluster,
   node: SimNode,
   resource: string,
-): Pick<Extract<OperationResult, { ok: true }>, "role" | "promotionScore"> {
+): Pick<Extract<OperationResult, { ok: true }>, "role" | "promotionScore" | "promotionAttribute"> {
+  const promotionAttribute = cluster.promotionAttributes.get(resource);
+  const role = node.running.has(resource) && node.promoted.has(resource) && ({ role: "promoted" } as const);
+  if (promotionAttribute !== undefined) return { promotionAttribute, ...role };
   const promotionScore = cluster.promotionScores.get(`${node.name} ${resource}`);
   if (promotionScore === undefined || !node.running.has(resource)) return {};
-  return { promotionScore, ...(node.promoted.has(resource) && { role: "promoted" }) };
+  return { promotionScore, ...role };
 }
 
 /** Asks all quorums of the cluster, and reports their answers together. */

@@ -379,6 +379,7 @@ export function clusterOf(
   for (const { name } of promotable)
     for (const [index, node] of nodes.entries())
       cluster.promotionScores.set(`${node} ${name}`, BEST_SCORE - index);
+  for (const { name } of promotable) cluster.notified.add(name);
   witness?.attach(cluster);
   if (witness !== undefined) quorums.set("witness", witness);
   if (around === "majority" || special.includes("majority-too")) quorums.set("majority", majorityOf(cluster));

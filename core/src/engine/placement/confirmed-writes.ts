@@ -3,7 +3,7 @@
 import type { OperatorRequest, PolicyOutput, RecordStamp } from "../../ports/index.js";
 import { PLACEMENT_LIMITS } from "../limits.js";
 import type { Answer } from "../operator-requests.js";
-import { heardElsewhere, isAloneForLong, type Peer, type World } from "../ownership/world.js";
+import { isAloneForLong, type Peer, type World } from "../ownership/world.js";
 import type { RecordKeeper } from "../record/record-keeper.js";
 import type { Calls } from "./calls.js";
 import { isGone } from "./cluster-facts.js";
@@ -93,13 +93,8 @@ export class ConfirmedWrites {
         ok: false,
         reason: "the record of another part of the cluster has replaced it; write it again",
       };
-    const has = ({ name }: Peer): boolean => keeper.isAt(name, stamp);
-    // A node that only others hear gets the record from them.
     const isSafe = (peer: Peer): boolean =>
-      has(peer) ||
-      isGone(peer, world) ||
-      isAloneForLong(peer, world) ||
-      heardElsewhere(peer.name, world) !== undefined;
+      keeper.isAt(peer.name, stamp) || isGone(peer, world) || isAloneForLong(peer, world);
     return peers.every(isSafe) ? { ok: true, reason: "it is recorded on every node" } : undefined;
   }
 

@@ -59,9 +59,7 @@ export class NodeAttributes {
     const peer = peerOf(world, node);
     if (peer === undefined || isGone(peer, world))
       return { ok: true, reason: `${node} is down, and starts without such attributes` };
-    const isUndecided = isLive(peer)
-      ? peer.report === undefined
-      : peer.state === "init" || world.mustBeFenced.has(node);
+    const isUndecided = isLive(peer) ? peer.report === undefined : world.standing.take !== "no";
     if (isUndecided || this.calls.callees(world).includes(node)) return undefined;
     return { ok: false, reason: `${node} cannot be reached from here, or runs an older Systole` };
   }

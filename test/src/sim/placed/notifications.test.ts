@@ -1,0 +1,177 @@
+import { describe, expect, it } from "vitest";
+import { Database, THREE } from "./database-cluster.js";
+
+/** The operations in order, each once, with the nodes on which it ran. */
+function phases({ asked }: Database): readonly string[] {
+  const nodes = new Map<string, string[]>();
+  for (const [node = "", what = ""] of asked.map((one) => one.split(" ")))
+    nodes.set(what, [...(nodes.get(what) ?? []), node]);
+  return [...nodes].map(([what, where]) => `${what}: ${where.toSorted().join(" ")}`);
+}
+
+describe("notifications", () => {
+  it("surround each step of a switchover on every copy", () => {
+    const db = new Database().boot();
+    db.cluster.move("charlie", "db", "bravo");
+    db.untilServedBy("bravo");
+    expect(phases(db)).toEqual([
+      "pre-demote: alpha bravo charlie",
+      "demote: alpha",
+      "post-demote: alpha bravo charlie",
+      "pre-promote: alpha bravo charlie",
+      "promote: bravo",
+      "post-promote: alpha bravo charlie",
+    ]);
+    const switchover = { promoted: "alpha", unpromoted: "bravo charlie", demote: "alpha", promote: "bravo" };
+    for (const what of db.asked) expect(db.transitions.get(what), what).toEqual(switchover);
+  });
+
+  it("delay the next step, and what depends on it, until the slowest copy has handled them", () => {
+    const db = new Database().boot();
+    const { cluster } = db;
+    cluster.durationsMs.set("charlie db notify", 500);
+    cluster.move("alpha", "db", "bravo");
+    expect(cluster.until(() => db.asked.includes("alpha demote"), 5000, "demote")).toBeGreaterThan(500);
+    expect(cluster.until(() => db.asked.includes("bravo promote"), 5000, "promote")).toBeGreaterThan(1000);
+    cluster.run(100);
+    expect(cluster.view("charlie").groups.find(({ key }) => key === "db@bravo")?.runsAs).toBe("promoted");
+    expect(cluster.holders("address")).toEqual([]);
+    db.untilServedBy("bravo");
+  });
+
+  it("reach a copy only while it runs", () => {
+    const db = new Database().boot();
+    const mode = (to: "standby" | "online"): void =>
+      void db.answerTo(
+        db.cluster.ask("alpha", { kind: "record", change: { kind: "mode", node: "charlie", mode: to } }),
+      );
+    mode("standby");
+    mode("online");
+    expect(phases(db)).toEqual([
+      "pre-stop: alpha bravo charlie",
+      "stop: charlie",
+      "post-stop: alpha bravo",
+      "pre-start: alpha bravo",
+      "start: charlie",
+      "post-start: alpha bravo charlie",
+    ]);
+    expect(db.transitions.get("charlie start")).toEqual({
+      promoted: "alpha",
+      unpromoted: "bravo",
+      start: "charlie",
+    });
+  });
+
+  it("tell the survivors that a lost primary is demoted and stopped, but only after its fence", () => {
+    const db = new Database({ fencing: true }).boot();
+    const { cluster } = db;
+    cluster.switches.set("alpha", "fails");
+    cluster.freeze("alpha");
+    cluster.run(3000);
+    expect(db.asked).toEqual([]);
+    cluster.switches.delete("alpha");
+    cluster.until(() => cluster.holders("address").join() === "bravo", 20_000, "bravo serves");
+    expect(phases(db)).toEqual([
+      "post-demote: bravo charlie",
+      "post-stop: bravo charlie",
+      "pre-promote: bravo charlie",
+      "promote: bravo",
+      "post-promote: bravo charlie",
+    ]);
+    expect(db.transitions.get("charlie post-stop")).toMatchObject({ demote: "alpha", stop: "alpha" });
+    expect(db.transitions.get("bravo promote")).toEqual({ unpromoted: "bravo charlie", promote: "bravo" });
+  });
+
+  it("tell of a promotion that happens while a copy starts, without waiting for that start", () => {
+    const db = new Database().boot();
+    const { cluster } = db;
+    cluster.durationsMs.set("charlie db start", 3000);
+    cluster.restart("charlie", "db");
+    cluster.until(() => db.asked.includes("charlie start"), 1000, "charlie starts");
+    db.asked.length = 0;
+    cluster.move("alpha", "db", "bravo");
+    cluster.until(() => cluster.holders("address").join() === "bravo", 1000, "bravo serves");
+    db.untilServedBy("bravo");
+    expect(db.asked.filter((one) => one.startsWith("charlie"))).toEqual([
+      "charlie post-demote",
+      "charlie post-promote",
+      "charlie post-start",
+    ]);
+  });
+
+  it("do not delay a node that has lost the quorum", () => {
+    const db = new Database().boot();
+    const { cluster } = db;
+    cluster.durationsMs.set("alpha db notify", 30_000);
+    cluster.isolate("alpha");
+    cluster.until(() => !cluster.holders("db").includes("alpha"), 1500, "alpha stops");
+    expect(db.asked.filter((one) => one.startsWith("alpha"))).toEqual(["alpha demote", "alpha stop"]);
+  });
+
+  it("only cost a warning when they fail", () => {
+    const db = new Database().boot();
+    const { cluster } = db;
+    cluster.failures.set("charlie db notify", { ok: false, kind: "error", reason: "broken" });
+    cluster.move("alpha", "db", "bravo");
+    db.untilServedBy("bravo");
+    const warned = cluster.events.filter(({ event }) => event.name === "resource.notify-failed");
+    expect(warned.map(({ node }) => node)).toEqual(Array(4).fill("charlie"));
+    expect(cluster.holders("db")).toEqual([...THREE]);
+  });
+});
+
+describe("the choice of the copy that is promoted", () => {
+  it("waits for a better copy that is still starting", () => {
+    const db = new Database();
+    db.cluster.durationsMs.set("charlie db start", 3000);
+    for (const node of THREE) {
+      db.cluster.start(node);
+      db.rate(node, node === "charlie" ? 1000 : 10);
+    }
+    db.untilServedBy("charlie");
+    expect(db.promotions()).toEqual(["charlie promote"]);
+  });
+
+  it("does not wait for a copy whose start has failed", () => {
+    const db = new Database();
+    db.cluster.failures.set("charlie db start", { ok: false, kind: "error", reason: "broken" });
+    for (const node of THREE) {
+      db.cluster.start(node);
+      db.rate(node, { alpha: 10, bravo: 20, charlie: 1000 }[node]);
+    }
+    db.cluster.until(() => db.promotions().length > 0, 3000, "a promotion");
+    expect(db.promotions()).toEqual(["bravo promote"]);
+  });
+
+  it("asks the survivors anew after a loss, and waits for the slowest", () => {
+    const db = new Database().boot();
+    const { cluster } = db;
+    cluster.durationsMs.set("charlie db status", 800);
+    cluster.kill("alpha", true);
+    const from = cluster.operations.length;
+    cluster.until(
+      () => cluster.operations.slice(from).includes("charlie status db"),
+      3000,
+      "charlie is asked",
+    );
+    cluster.run(700);
+    db.rate("charlie", 500);
+    cluster.until(() => cluster.holders("address").length > 0, 3000, "a node serves");
+    expect(db.promotions()).toEqual(["charlie promote"]);
+  });
+
+  it.each([
+    ["keeps its score", 100, "alpha"],
+    ["withdraws its score", undefined, "bravo"],
+  ])("follows the agent of a crashed primary that %s", (_, score, serves) => {
+    const db = new Database().boot();
+    const { cluster } = db;
+    cluster.durationsMs.set("alpha db start", 2000);
+    cluster.crash("alpha", "db");
+    cluster.until(() => db.asked.includes("alpha stop"), 12_000, "the crash is noticed");
+    db.rate("alpha", score);
+    const tookMs = cluster.until(() => db.promotions().length > 0, 5000, "a promotion");
+    expect(db.promotions()).toEqual([`${serves} promote`]);
+    expect(tookMs > 2000).toBe(serves === "alpha");
+  });
+});
