@@ -2,5 +2,6 @@
 export * from "@systole/core/ports";
 export * from "./agent-program.js";
 export { definePlugin, SDK_VERSION } from "./define-plugin.js";
+export * from "./memory-attributes.js";
 export * from "./nearest-word.js";
 export * from "./secrets.js";

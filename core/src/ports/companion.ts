@@ -46,6 +46,14 @@ export interface ClusterAccess {
 
 export const ClusterAccess: Token<ClusterAccess> = token<ClusterAccess>("cluster-access", 1);
 
+/** Lets a plugin tell operators of a problem on this node. */
+export interface NodeProblems {
+  /** `systole status` shows `sentence` for an hour. A later report with the same `subject` replaces it. */
+  report(subject: string, sentence: string): void;
+}
+
+export const NodeProblems: Token<NodeProblems> = token<NodeProblems>("node-problems", 1);
+
 /** An event of the cluster, for people and programs outside it. */
 export interface ClusterEvent {
   /** The name from the table of events, for example `group.started`. */

@@ -1,4 +1,5 @@
 // All ports of Systole with their tokens. Plugins import them from `@systole/sdk`.
+export * from "./agent-programs.js";
 export * from "./attributes.js";
 export * from "./cluster-record.js";
 export * from "./companion.js";

@@ -219,6 +219,8 @@ export interface AgentParameter {
   /** The agent's own word: `string`, `integer`, `boolean`, `time` … */
   readonly type: string;
   readonly default?: string;
+  /** A change of it can be applied while the resource runs. Absent: the resource is restarted. */
+  readonly reloadable?: boolean;
   /** One line. */
   readonly title: string;
   /** May be long. Empty when there is nothing to add to the title. */

@@ -218,8 +218,11 @@ class RunningCluster implements Cluster {
 
   view(): ReturnType<Cluster["view"]> {
     const { operations } = this;
+    const view = this.engine.view();
+    const reported = this.services.problems.sentences();
     return {
-      ...this.engine.view(),
+      ...view,
+      ...(reported.length > 0 && { problems: [...(view.problems ?? []), ...reported] }),
       counters: this.media.counters(),
       // There may be a thousand, and most callers want the groups.
       get operations() {

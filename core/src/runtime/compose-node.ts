@@ -8,7 +8,7 @@ import {
   ClusterAccess,
   Confirmations,
   Logger,
-  Network,
+  NodeProblems,
   Processes,
   Pulse,
   ResourceAgent,
@@ -18,7 +18,7 @@ import {
   type Plugin,
   type RuntimeName,
 } from "../ports/index.js";
-import { checkPlugins, inspectComposition } from "./check-plugins.js";
+import { checkPlugins, inspectComposition, type Declaration } from "./check-plugins.js";
 import type { ClusterModel, PluginUse } from "./cluster-model.js";
 import {
   composeInto,
@@ -37,6 +37,7 @@ import {
   type ClusterHost,
   type NodeServices,
 } from "./node-services.js";
+import { ReportedProblems } from "./reported-problems.js";
 
 /** Returns all problems that prevent a node with this model from being created. Creates and opens nothing. Every start begins with this. */
 export async function checkCluster(
@@ -51,6 +52,7 @@ export async function checkCluster(
     ClusterAccess,
     Confirmations,
     Logger,
+    NodeProblems,
     Pulse,
     SelfReset,
     Store,
@@ -85,6 +87,7 @@ export async function composeNode(
   const services: NodeServices = {
     access: new CompanionAccess(host.logger),
     confirmations: new ConfirmationDesk(),
+    problems: new ReportedProblems(host.clock),
     pulse: new EnginePulse(host),
   };
   const offered = pluginServices(host, services);
@@ -92,10 +95,24 @@ export async function composeNode(
   return { composed, services };
 }
 
-/**
- * Creates agents without a cluster, to answer questions about resources. Only their own plugins and that of the network are used; an agent that needs
- * more is left out. Starts nothing.
- */
+/** Names of the plugins that provide these agents, and all that they need besides the services of the host. */
+export function pluginsBehind(
+  agents: readonly string[],
+  declarations: readonly Declaration[],
+  hostServices: readonly HostService[],
+): readonly string[] {
+  const needed = new Set(
+    declarations.filter(({ token, name }) => token.id === ResourceAgent.id && agents.includes(name)),
+  );
+  for (const { inject } of needed)
+    for (const { id } of inject) {
+      if (hostServices.some(({ token }) => token.id === id)) continue;
+      for (const other of declarations) if (other.token.id === id) needed.add(other);
+    }
+  return [...needed].map(({ owner }) => owner);
+}
+
+/** Creates agents without a cluster, to answer questions about resources. An agent that cannot be created is left out. Starts nothing. */
 export async function agentsAlone(
   names: readonly string[],
   plugins: readonly PluginEntry[],
@@ -106,11 +123,7 @@ export async function agentsAlone(
   const { declarations } = await inspectComposition({ ...parts, plugins, required: [] });
   const made = new Map<string, ResourceAgent>();
   for (const wanted of names) {
-    const owners = declarations
-      .filter(
-        ({ token, name }) => token.id === Network.id || (token.id === ResourceAgent.id && name === wanted),
-      )
-      .map(({ owner }) => owner);
+    const owners = pluginsBehind([wanted], declarations, hostServices);
     const composed = await composePlugins({
       ...parts,
       plugins: plugins.filter(({ plugin }) => owners.includes(plugin.name)),

@@ -7,6 +7,7 @@ import {
   ClusterAccess,
   Confirmations,
   Logger,
+  NodeProblems,
   Processes,
   Pulse,
   SelfReset,
@@ -25,6 +26,7 @@ import {
 import { hostService, type HostService } from "./composition.js";
 import type { Answer, Driver } from "./engine-driver.js";
 import type { ConfirmationDesk } from "./fencing/node-fencing.js";
+import type { ReportedProblems } from "./reported-problems.js";
 import type { RequestProblem } from "./request-monitors.js";
 import type { Succession } from "./succession.js";
 
@@ -79,19 +81,21 @@ const NO_WATCHDOG: SelfReset = { stopFeeding: () => undefined };
 export interface NodeServices {
   readonly access: CompanionAccess;
   readonly confirmations: ConfirmationDesk;
+  readonly problems: ReportedProblems;
   readonly pulse: EnginePulse;
 }
 
 /** All services that plugins can use: the host's and the node's. */
 export function pluginServices(
   host: ClusterHost,
-  { access, confirmations, pulse }: NodeServices,
+  { access, confirmations, problems, pulse }: NodeServices,
 ): readonly HostService[] {
   return [
     ...servicesOf(host),
     hostService(ClusterAccess, access),
     hostService(Attributes, attributesOf(access)),
     hostService(Confirmations, confirmations),
+    hostService(NodeProblems, problems),
     hostService(Pulse, pulse),
   ];
 }

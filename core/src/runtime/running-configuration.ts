@@ -15,7 +15,7 @@ import {
 import type { Target } from "./agent-operations.js";
 import { inspectComposition } from "./check-plugins.js";
 import type { ClusterModel, PluginUse } from "./cluster-model.js";
-import { composePlugins } from "./compose-node.js";
+import { composePlugins, pluginsBehind } from "./compose-node.js";
 import type { ComposedPlugins } from "./compose-plugins.js";
 import { hostService, problemsError, type HostService } from "./composition.js";
 import type { Answer } from "./engine-driver.js";
@@ -166,15 +166,14 @@ export class RunningAgents implements Pick<ComposedPlugins, "get"> {
     const { declarations, problems } = await inspectComposition(whole);
     const [first, ...others] = problems;
     if (first !== undefined) throw problemsError([first, ...others]);
-    const makers = declarations.filter(
-      ({ token, name }) => token.id === ResourceAgent.id && names.includes(name),
-    );
+    const hostServices = [...pluginServices(this.host, this.services), ...this.networkHere(model)];
+    const owners = pluginsBehind(names, declarations, hostServices);
     const made = await composePlugins({
       runtime,
-      plugins: whole.plugins.filter(({ plugin }) => makers.some(({ owner }) => owner === plugin.name)),
+      plugins: whole.plugins.filter(({ plugin }) => owners.includes(plugin.name)),
       required: [{ port: ResourceAgent, names }],
       services: {},
-      hostServices: [...pluginServices(this.host, this.services), ...this.networkHere(model)],
+      hostServices,
     });
     await made.start(new AbortController().signal);
     this.further.push(made);

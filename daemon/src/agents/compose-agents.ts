@@ -1,21 +1,12 @@
 // Composes the agent plugins of this machine without a cluster, for `systole agents`.
 import { join } from "node:path";
-import { composePlugins, hostService, type PluginEntry, type PluginUse } from "@systole/core";
-import { NodeClock, NodeProcesses } from "@systole/core/node";
-import {
-  AgentCatalogue,
-  Clock,
-  Logger,
-  Processes,
-  Pulse,
-  ResourceAgent,
-  SystoleError,
-  type ResourceSpec,
-} from "@systole/core/ports";
+import { composePlugins, type PluginEntry, type PluginUse } from "@systole/core";
+import { AgentCatalogue, ResourceAgent, SystoleError, type ResourceSpec } from "@systole/core/ports";
 import { thisMachine, type Machine } from "../config/local-machine.js";
 import { lookupOn, resolveResource, type AgentName, type Resolution } from "../config/resolve-resource.js";
 import { EXIT_CODES } from "../exit-codes.js";
 import { loadPlugin } from "../plugins/load-plugins.js";
+import { loneServices } from "./lone-services.js";
 
 interface LocalAgents {
   /** By class, in the order in which they are shown. */
@@ -31,11 +22,6 @@ export interface LocalAgentsOptions {
 
 const CATALOGUES: readonly AgentName[] = ["ipaddr", "nginx", "haproxy", "ocf", "heartbeat", "lsb", "systemd"];
 
-/** Only the answers of agents are shown, not their log. */
-const silent: Logger = { debug() {}, info() {}, warn() {}, error() {}, child: () => silent };
-/** Without a cluster there are no heartbeats, and no address has a lease. */
-const still: Pulse = { onPulse: () => () => undefined };
-
 /**
  * Creates the catalogues of agents, and the one agent `wanted`. Throws a `SystoleError` when a plugin is missing or does not
  * start; nothing is left open then.
@@ -49,12 +35,7 @@ export async function openLocalAgents(options: LocalAgentsOptions, wanted?: Agen
       { port: ResourceAgent, names: wanted === undefined ? [] : [wanted] },
     ],
     services: {},
-    hostServices: [
-      hostService(Clock, new NodeClock()),
-      hostService(Logger, silent),
-      hostService(Processes, new NodeProcesses()),
-      hostService(Pulse, still),
-    ],
+    hostServices: loneServices(),
   });
   await composed.start(new AbortController().signal);
   return {
@@ -78,6 +59,7 @@ function pluginUses({ haDir, machine }: LocalAgentsOptions): readonly PluginUse[
     { use: "agent-nginx" },
     { use: "agent-haproxy" },
     { use: "agent-ocf" },
+    { use: "api-pacemaker" },
     { use: "agent-lsb", with: { resourceDirectory: join(haDir, "resource.d"), initDirectory } },
     { use: "agent-systemd" },
   ];

@@ -126,7 +126,7 @@ export interface TestAgentOptions extends LocalAgentsOptions {
 }
 
 /** A promotable resource with two copies, of which one is promoted. */
-const COPIES = { copies: 2, promoted: 1 };
+const COPIES = { clone: { copies: 2, perNode: 1, instance: 0 }, promotable: { copies: 2, promoted: 1 } };
 
 interface Verdict {
   readonly resource: string;
@@ -147,7 +147,7 @@ export async function testAgent(
   signal: AbortSignal,
 ): Promise<number> {
   const { resolution, resource: written } = resourceOf(words, options);
-  const resource = options.promote === true ? { ...written, promotable: COPIES } : written;
+  const resource = options.promote === true ? { ...written, ...COPIES } : written;
   const out = options.json === true ? { write: () => undefined, hasColours: false } : terminal.out;
   const local = await openLocalAgents(options, resolution.agent);
   try {

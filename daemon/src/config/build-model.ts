@@ -126,7 +126,7 @@ function withRules(member: GroupMember, { defaults, resources }: SystoleYaml): G
 
 /** Each service once, however many groups name it; then the further instances of those that run several times on a node. */
 function resourceSpecs(
-  { groups, resolutions, yaml }: ModelParts,
+  { self, groups, resolutions, yaml }: ModelParts,
   members: readonly GroupSpec[],
   placement: PlacementRules | undefined,
 ): readonly ResourceSpec[] {
@@ -137,22 +137,31 @@ function resourceSpecs(
       const resolution = resolutions.get(name);
       if (resolution === undefined || (names.get(word) ?? name) !== name) return [];
       const parameters = { ...resolution.parameters, ...yaml.resources?.[name]?.parameters };
-      return [withCopies({ name, args: resolution.args, parameters }, placement)];
+      return [withCopies({ name, args: resolution.args, parameters }, placement, self)];
     }),
   );
   if (placement === undefined) return resources;
   return [...resources, ...members.flatMap((group) => furtherInstances(group, resources, yaml))];
 }
 
-/** Agents need to know how many copies there are, and how many of them are promoted. */
-function withCopies(resource: ResourceSpec, placement: PlacementRules | undefined): ResourceSpec {
+/** Agents need to know how many copies there are, and how many of them are promoted. Copies are numbered in the order of their nodes' names. */
+function withCopies(
+  resource: ResourceSpec,
+  placement: PlacementRules | undefined,
+  self: string,
+): ResourceSpec {
   const rule = placement?.groups.find(({ resources }) =>
     resources.some(({ name }) => name === resource.name),
   );
-  if (placement === undefined || rule?.promotable === undefined) return resource;
-  const { max, perNode = 1 } = rule.clone ?? {};
+  if (placement === undefined || (rule?.clone ?? rule?.promotable) === undefined) return resource;
+  const { max, perNode = 1 } = rule?.clone ?? {};
   const copies = max ?? placement.nodes.length * perNode;
-  return { ...resource, promotable: { copies, promoted: rule.promotable.promoted } };
+  const instance = placement.nodes.filter(({ name }) => name < self).length * perNode;
+  return {
+    ...resource,
+    clone: { copies, perNode, instance },
+    ...(rule?.promotable && { promotable: { copies, ...rule.promotable } }),
+  };
 }
 
 function furtherInstances(
@@ -163,7 +172,11 @@ function furtherInstances(
   const perNode = groups?.[key]?.clone?.["per-node"] ?? 1;
   const own = resources.filter(({ name }) => members.some((member) => member.name === name));
   return Array.from({ length: perNode - 1 }, (_, index) =>
-    own.map((resource) => ({ ...resource, name: nameInInstance(resource.name, index + 2) })),
+    own.map(({ clone, ...resource }) => ({
+      ...resource,
+      name: nameInInstance(resource.name, index + 2),
+      ...(clone && { clone: { ...clone, instance: clone.instance + index + 1 } }),
+    })),
   ).flat();
 }
 

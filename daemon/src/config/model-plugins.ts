@@ -1,13 +1,15 @@
 // Lists the plugins of the model with their configurations: those that the cluster's settings need, and those under `plugins` in systole.yaml.
 import { OPERATION_TIMEOUT_MS, type PluginUse } from "@systole/core";
 import type { MembershipTimings } from "@systole/core/ports";
-import { stonithPlugin } from "../fencing/fencing-config.js";
+import { fenceDevices, ownFenceDevices, stonithPlugin } from "../fencing/fencing-config.js";
 import type { ModelParts } from "./build-model.js";
 import { DEFAULT_UDP_PORT, mediumTarget, type ClusterSettings, type Medium } from "./cluster-settings.js";
 import type { SystoleYaml } from "./systole-yaml/schema.js";
 
 /** The plugin to which heartbeat's client programs connect. */
 export const CLIENT_API = "api-heartbeat";
+/** The programs that OCF agents call. Operators write this path into the configuration of DRBD. */
+const AGENT_PROGRAMS = "/run/systole/pacemaker";
 const MQTT = "transport-mqtt";
 
 /** `agents`: names of the agents that the groups need. */
@@ -89,6 +91,7 @@ function agentPlugins(parts: ModelParts, agents: ReadonlySet<string>): readonly 
   const { resourceDirectory, initDirectory } = lookup;
   const { start, stop, status } = OPERATION_TIMEOUT_MS;
   const environment = scriptEnvironment(parts);
+  const fencing = fenceDevices(parts.yaml, ownFenceDevices(parts.self, parts.cluster)).length > 0;
   const hasScripts = agents.has("heartbeat") || agents.has("lsb");
   // Before the agent was built in, a plugin of the operator could have its name.
   const hasOwnHaproxy = parts.yaml.plugins?.some(({ use }) => use.includes("haproxy")) === true;
@@ -98,7 +101,10 @@ function agentPlugins(parts: ModelParts, agents: ReadonlySet<string>): readonly 
     ...(agents.has("haproxy") && !hasOwnHaproxy ? [{ use: "agent-haproxy" }] : []),
     ...(hasScripts ? [{ use: "agent-lsb", with: { resourceDirectory, initDirectory, environment } }] : []),
     ...(agents.has("ocf")
-      ? [{ use: "agent-ocf", with: { timeoutMs: { start, stop, status }, environment } }]
+      ? [
+          { use: "agent-ocf", with: { timeoutMs: { start, stop, status }, environment } },
+          { use: "api-pacemaker", with: { directory: AGENT_PROGRAMS, fencing } },
+        ]
       : []),
     ...(agents.has("systemd") ? [{ use: "agent-systemd" }] : []),
   ];

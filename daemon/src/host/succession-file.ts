@@ -99,7 +99,9 @@ export class SuccessionFile implements Succession {
 function groupsIn(model: ClusterModel): string {
   const { self, nodes, groups, resources, placement, providers } = withHaproxyAsScript(model);
   const { policy, membership } = providers;
-  const what = [self, nodes, groups, resources, placement, policy, membership];
+  // Release 1.0.0 had no `clone`, which follows from the placement.
+  const specs = resources.map(({ clone: _clone, ...spec }) => spec);
+  const what = [self, nodes, groups, specs, placement, policy, membership];
   return createHash("sha256").update(JSON.stringify(what)).digest("hex");
 }
 

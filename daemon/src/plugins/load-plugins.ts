@@ -23,6 +23,7 @@ const BUILT_IN_PLUGINS: Readonly<Record<string, () => Promise<unknown>>> = {
   "agent-command": () => import("@systole/agent-command"),
   "agent-systemd": () => import("@systole/agent-systemd"),
   "api-heartbeat": () => import("@systole/api-heartbeat"),
+  "api-pacemaker": () => import("@systole/api-pacemaker"),
   "auth-classic": () => import("@systole/auth-classic"),
   "auth-sealed": () => import("@systole/auth-sealed"),
   "fence-agents": () => import("@systole/fence-agents"),

@@ -2,21 +2,9 @@
 // Nothing is started.
 import { readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
+import { agentsAlone, complaintsOf, specOf, type ClusterModel, type PluginUse } from "@systole/core";
 import {
-  agentsAlone,
-  complaintsOf,
-  hostService,
-  specOf,
-  type ClusterModel,
-  type PluginUse,
-} from "@systole/core";
-import { NodeClock, NodeProcesses } from "@systole/core/node";
-import {
-  Clock,
   FenceDevice,
-  Logger,
-  Processes,
-  Pulse,
   timeLimit,
   type GroupMember,
   type ResourceAgent,
@@ -24,6 +12,7 @@ import {
 } from "@systole/core/ports";
 import { readSecret, type SecretPlaces, type SecretSource } from "@systole/sdk";
 import { readAuthority } from "@systole/sdk/functions/node";
+import { loneServices } from "../agents/lone-services.js";
 import { checkComposition } from "../compose.js";
 import { Problems, WHOLE_FILE, type Problem } from "../config/problem.js";
 import type { LoadedConfig } from "../config/read-config.js";
@@ -128,8 +117,6 @@ interface AgentRefusal {
 
 const AT_ONCE = 4;
 const ALL_WITHIN_MS = 60_000;
-const silent: Logger = { debug() {}, info() {}, warn() {}, error() {}, child: () => silent };
-const still: Pulse = { onPulse: () => () => undefined };
 
 interface Question {
   readonly member: GroupMember;
@@ -198,12 +185,7 @@ export async function agentsOf(
     const found = loaded.find(({ plugin }) => plugin.name === use);
     return found === undefined ? [] : [{ plugin: found.plugin, with: config }];
   });
-  return agentsAlone(names, plugins, "node", [
-    hostService(Clock, new NodeClock()),
-    hostService(Logger, silent),
-    hostService(Processes, new NodeProcesses()),
-    hostService(Pulse, still),
-  ]);
+  return agentsAlone(names, plugins, "node", loneServices(model));
 }
 
 interface UnreadableSecret {

@@ -251,6 +251,7 @@ const TOLD_OTHERWISE: ReadonlySet<string> = new Set([
   "auth-sealed",
   "agent-lsb",
   "agent-ocf",
+  "api-pacemaker",
 ]);
 
 const API = "api-heartbeat";

@@ -2,11 +2,10 @@
 import { rm } from "node:fs/promises";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { NodeProcesses } from "@systole/core/node";
-import { caseApplies, contractFor, RecordingLogger, runCase } from "@systole/sdk/testkit";
+import { caseApplies, contractFor, runCase } from "@systole/sdk/testkit";
 import { describe, expect, it } from "vitest";
 import { OcfAgent } from "./ocf-agent.js";
-import { hasPackage, openOcfDirectory } from "./testing/ocf-directory.js";
+import { hasPackage, openOcfDirectory, testServices } from "./testing/ocf-directory.js";
 
 const contract = contractFor("resource-agent");
 
@@ -18,7 +17,7 @@ describe.runIf(hasPackage)("ocf:heartbeat:Dummy", () => {
       const state = join(ocf.directory, "dummy.state");
       const result = await runCase(contract, contractCase, {
         open: () => ({
-          agent: new OcfAgent(ocf.config, new NodeProcesses(), new RecordingLogger()),
+          agent: new OcfAgent(ocf.config, testServices()),
           resource: ocf.packaged("Dummy", { state }),
           broken: ocf.packaged("Dummy", { state: "/proc/no/such/place" }),
           crash: () => rm(state),

@@ -1,5 +1,14 @@
 /** The resource agent `ocf`, which runs agents of the Open Cluster Framework unchanged. @packageDocumentation */
-import { AgentCatalogue, definePlugin, Logger, Processes, ResourceAgent } from "@systole/sdk";
+import {
+  AgentCatalogue,
+  AgentPrograms,
+  Attributes,
+  ClusterAccess,
+  definePlugin,
+  Logger,
+  Processes,
+  ResourceAgent,
+} from "@systole/sdk";
 import { OcfCatalogue } from "./ocf-catalogue.js";
 import { OcfConfig } from "./ocf-environment.js";
 import { OcfAgent } from "./ocf-agent.js";
@@ -11,12 +20,13 @@ const plugin = definePlugin({
   config: OcfConfig,
   register(host, config) {
     host.provide(ResourceAgent, "ocf", {
-      inject: [Processes, Logger],
-      create: (processes, log) => new OcfAgent(config, processes, log),
+      inject: [Processes, AgentPrograms, ClusterAccess, Attributes, Logger],
+      create: (processes, programs, cluster, attributes, log) =>
+        new OcfAgent(config, { processes, programs, cluster, attributes, log }),
     });
     host.provide(AgentCatalogue, "ocf", {
-      inject: [Processes],
-      create: (processes) => new OcfCatalogue(config, processes),
+      inject: [Processes, AgentPrograms],
+      create: (processes, programs) => new OcfCatalogue(config, { processes, programs }),
     });
   },
 });

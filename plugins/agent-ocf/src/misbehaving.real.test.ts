@@ -1,12 +1,11 @@
 // Tests OCF agents that hang, ignore signals, leave processes behind, print too much or report wrong states.
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { NodeProcesses } from "@systole/core/node";
 import type { OperationResult } from "@systole/sdk";
 import { RecordingLogger } from "@systole/sdk/testkit";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { OcfAgent } from "./ocf-agent.js";
-import { METADATA, openOcfDirectory, type OcfDirectory } from "./testing/ocf-directory.js";
+import { METADATA, openOcfDirectory, type OcfDirectory, testServices } from "./testing/ocf-directory.js";
 
 const live = (): AbortSignal => new AbortController().signal;
 const reasonOf = (result: OperationResult): string => (result.ok ? "" : result.reason);
@@ -18,7 +17,7 @@ let log: RecordingLogger;
 beforeEach(async () => {
   ocf = await openOcfDirectory();
   log = new RecordingLogger();
-  agent = new OcfAgent(ocf.config, new NodeProcesses(), log);
+  agent = new OcfAgent(ocf.config, { ...testServices(), log });
 });
 afterEach(() => ocf.close());
 

@@ -3,6 +3,9 @@
 import { mkdir, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import {
+  type AgentProgram,
+  type AgentPrograms,
+  type ClusterAccess,
   endingOf,
   type FailedOperation,
   lastWords,
@@ -11,18 +14,12 @@ import {
   type OperationResult,
   type Processes,
   type ProcessResult,
+  type ProgramRun,
   type ResourceSpec,
   runAgentProgram,
 } from "@systole/sdk";
-import {
-  copiesEnvironment,
-  instanceName,
-  MONITOR_INTERVAL_MS,
-  type OcfAction,
-  type OcfConfig,
-  ocfEnvironment,
-  PromotionScore,
-} from "./ocf-environment.js";
+import { cloneMeta, transitionMeta } from "./clone-meta.js";
+import { instanceName, type OcfAction, type OcfConfig, ocfEnvironment } from "./ocf-environment.js";
 
 export type ActionRun =
   | { readonly ran: true; readonly result: ProcessResult; readonly reason: string }
@@ -32,61 +29,100 @@ export type ActionRun =
 const TIMEOUTS = {
   start: "start",
   promote: "start",
+  notify: "start",
+  reload: "start",
+  "reload-agent": "start",
   stop: "stop",
   demote: "stop",
   monitor: "status",
   "validate-all": "status",
 } as const;
 
+const DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+
+export interface ScriptServices {
+  readonly processes: Processes;
+  readonly programs: AgentPrograms;
+}
+
+export interface ActionServices extends ScriptServices {
+  readonly cluster: ClusterAccess;
+  readonly log: Logger;
+}
+
+/** Runs an agent so that it finds the programs of the cluster first. Never throws. */
+export function runScript(
+  { processes, programs }: ScriptServices,
+  script: AgentProgram,
+  signal: AbortSignal,
+): Promise<ProgramRun> {
+  const run = (directory: string): Promise<ProgramRun> => {
+    const path = `${directory}:${script.env?.["PATH"] ?? DEFAULT_PATH}`;
+    // Most agents call the programs by their full path. Debian's take nothing else from this directory.
+    const env = { ...script.env, PATH: path, HA_SBIN_DIR: directory };
+    return runAgentProgram(processes, { ...script, env }, signal);
+  };
+  return programs.offer(run).catch((cause: unknown) => {
+    const reason = `the programs that agents call cannot be offered: ${String(cause)}`;
+    return { ran: false, answer: { ok: false, kind: "error", reason } };
+  });
+}
+
 export class OcfActions {
   readonly #config: OcfConfig;
-  readonly #processes: Processes;
-  readonly #log: Logger;
+  readonly #services: ActionServices;
 
-  constructor(config: OcfConfig, processes: Processes, log: Logger) {
+  constructor(config: OcfConfig, services: ActionServices) {
     this.#config = config;
-    this.#processes = processes;
-    this.#log = log;
+    this.#services = services;
   }
 
-  /** `recurs`: the action is the regular monitor of a resource that was started on this node. */
+  /** `notified`: the copies of the resource get notifications. */
   async run(
     resource: ResourceSpec,
     action: OcfAction,
     signal: AbortSignal,
-    { recurs = false, node, withinMs }: OperationOptions & { readonly recurs?: boolean } = {},
+    options: OperationOptions & { readonly notified: boolean },
   ): Promise<ActionRun> {
     const located = await locateAgent(this.#config.root, resource.args);
     if (!located.found) {
       return { ran: false, answer: { ok: false, kind: "not-here", reason: located.problem } };
     }
     const { file } = located;
-    const timeoutMs = withinMs ?? this.#config.timeoutMs[TIMEOUTS[action]];
-    const operation = { action, timeoutMs, intervalMs: recurs ? MONITOR_INTERVAL_MS : 0 };
-    await this.#createTemporaryDirectory();
-    const env = {
-      ...ocfEnvironment(this.#config, file, resource, operation),
-      ...(resource.promotable && {
-        ...copiesEnvironment(resource.promotable, node),
-        ...(await this.#scoreOf(resource).prepare()),
-      }),
-    };
-    const run = await runAgentProgram(this.#processes, { command: file.path, args: [action], env }, signal);
+    const { programs, log } = this.#services;
+    const { name, parameters } = resource;
     const agent = `ocf:${file.provider}:${file.type}`;
+    const instance = instanceName(name, file.type);
+    const settings = cloneMeta(resource, options.notified);
+    programs.introduce({ name, instance, agent, parameters, meta: settings });
+    const meta = { ...settings, ...this.#operationMeta(resource, instance, action, options) };
+    const env = ocfEnvironment(this.#config, file, resource, action, meta);
+    await this.#createTemporaryDirectory();
+    const run = await runScript(this.#services, { command: file.path, args: [action], env }, signal);
     if (!run.ran) return run;
     const { result } = run;
-    this.#log.debug("ocf.ran", { agent, action, exitCode: result.exitCode, said: exitReason(result) });
+    log.debug("ocf.ran", { agent, action, exitCode: result.exitCode, said: exitReason(result) });
     return { ran: true, result, reason: failureReason(agent, action, result) };
   }
 
-  /** Adds the promotion score to the answer for a promotable resource. */
-  async withScore(resource: ResourceSpec, answer: OperationResult): Promise<OperationResult> {
-    if (!answer.ok || answer.state === "stopped" || resource.promotable === undefined) return answer;
-    return { ...answer, promotionScore: await this.#scoreOf(resource).read() };
-  }
-
-  #scoreOf({ name, args: [, type = ""] }: ResourceSpec): PromotionScore {
-    return new PromotionScore(this.#config, instanceName(name, type));
+  #operationMeta(
+    resource: ResourceSpec,
+    instance: string,
+    action: OcfAction,
+    { node, withinMs, monitor, transition, notification }: OperationOptions,
+  ): Readonly<Record<string, string>> {
+    const { cluster } = this.#services;
+    const nodes = (): readonly string[] =>
+      cluster.view().nodes.flatMap(({ name, kind }) => (kind === "normal" ? name : []));
+    return {
+      name: action,
+      timeout: String(withinMs ?? this.#config.timeoutMs[TIMEOUTS[action]]),
+      interval: String(monitor?.everyMs ?? 0),
+      "on-node": node ?? cluster.view().node,
+      ...(monitor && resource.promotable && { role: monitor.role ? "Promoted" : "Unpromoted" }),
+      ...(transition && transitionMeta(transition, resource, instance, nodes())),
+      ...(notification && { "notify-type": notification.when, "notify-operation": notification.action }),
+    };
   }
 
   /** Creates the directory for state files, which agents expect and only some systems create at boot. */
@@ -94,7 +130,7 @@ export class OcfActions {
     try {
       await mkdir(this.#config.temporaryDirectory, { recursive: true, mode: 0o1755 });
     } catch (cause) {
-      this.#log.warn("ocf.no-temporary-directory", {
+      this.#services.log.warn("ocf.no-temporary-directory", {
         path: this.#config.temporaryDirectory,
         reason: String(cause),
       });
@@ -231,22 +267,25 @@ export function answerToDemote(result: ProcessResult, reason: string): Operation
   return result.exitCode === 7 ? { ok: true, state: "stopped" } : failure(kindOf(result), reason);
 }
 
+/** Exit codes by which an agent says that it cannot work with these parameters on this node. */
+const CANNOT_WORK: ReadonlySet<number | null> = new Set([2, 5, 6]);
+
 /**
- * "Not running" is a successful stop. So is "not installed", unless the resource was started on this node. After any other failure the resource may
- * still be running, even if `monitor` reports that it is stopped.
+ * "Not running" is a successful stop. So are "not installed" and "configured wrongly", unless the resource has run on this node. After any other
+ * failure the resource may still be running, even if `monitor` reports that it is stopped.
  */
-export function answerToStop(result: ProcessResult, reason: string, startedHere: boolean): OperationResult {
+export function answerToStop(result: ProcessResult, reason: string, hasRun: boolean): OperationResult {
   const { exitCode } = result;
-  if (exitCode === 0 || exitCode === 7 || (exitCode === 5 && !startedHere))
+  if (exitCode === 0 || exitCode === 7 || (CANNOT_WORK.has(exitCode) && !hasRun))
     return { ok: true, state: "stopped" };
   return failure(kindOf(result) === "timeout" ? "timeout" : "error", reason);
 }
 
-/** "Not installed" means stopped, unless the resource was started on this node. */
+/** "Not installed" means stopped, unless the resource has run on this node. */
 export function answerToMonitor(
   result: ProcessResult,
   reason: string,
-  { startedHere, promotable }: { readonly startedHere: boolean; readonly promotable: boolean },
+  { hasRun, promotable }: { readonly hasRun: boolean; readonly promotable: boolean },
 ): OperationResult {
   if (promotable && (result.exitCode === 8 || result.exitCode === 191)) return PROMOTED;
   if (promotable && result.exitCode === 9) return { ok: true, state: "failed", role: "promoted" };
@@ -257,7 +296,7 @@ export function answerToMonitor(
     case 7:
       return { ok: true, state: "stopped" };
     case 5:
-      return startedHere ? failure("not-here", reason) : { ok: true, state: "stopped" };
+      return hasRun ? failure("not-here", reason) : { ok: true, state: "stopped" };
     case 3:
       return failure("error", reason);
     default: {

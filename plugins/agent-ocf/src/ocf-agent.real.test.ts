@@ -1,12 +1,16 @@
 // Tests the environment that OCF agents get, and how their exit codes and output are translated.
 import { chmod, readFile, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { NodeProcesses } from "@systole/core/node";
 import type { OperationResult } from "@systole/sdk";
-import { RecordingLogger } from "@systole/sdk/testkit";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { OcfAgent } from "./ocf-agent.js";
-import { hasPackage, METADATA, openOcfDirectory, type OcfDirectory } from "./testing/ocf-directory.js";
+import {
+  hasPackage,
+  METADATA,
+  openOcfDirectory,
+  type OcfDirectory,
+  testServices,
+} from "./testing/ocf-directory.js";
 
 const live = (): AbortSignal => new AbortController().signal;
 const reasonOf = (result: OperationResult): string => (result.ok ? "" : result.reason);
@@ -16,7 +20,7 @@ let agent: OcfAgent;
 
 beforeEach(async () => {
   ocf = await openOcfDirectory();
-  agent = new OcfAgent(ocf.config, new NodeProcesses(), new RecordingLogger());
+  agent = new OcfAgent(ocf.config, testServices());
 });
 afterEach(() => ocf.close());
 
@@ -63,21 +67,14 @@ describe("the environment", () => {
     expect(await Promise.all(times)).toEqual(["90000", "7000", "300000"]);
   });
 
-  it("has an interval only for the monitor of a started or adopted resource, and the check level for every monitor", async () => {
+  it("has an interval only for a regular monitor, and the check level for every monitor", async () => {
     const resource = ocf.resource("Env", { OCF_CHECK_LEVEL: "10" });
     await agent.status(resource, live());
     expect((await variables("monitor")).get("OCF_RESKEY_CRM_meta_interval")).toBe("0");
-    await agent.start(resource, live());
-    await agent.status(resource, live());
+    await agent.status(resource, live(), { monitor: { everyMs: 7000 } });
     const recurring = await variables("monitor");
-    expect(recurring.get("OCF_RESKEY_CRM_meta_interval")).toBe("10000");
+    expect(recurring.get("OCF_RESKEY_CRM_meta_interval")).toBe("7000");
     expect(recurring.get("OCF_CHECK_LEVEL")).toBe("10");
-    await agent.stop(resource, live());
-    await agent.status(resource, live());
-    expect((await variables("monitor")).get("OCF_RESKEY_CRM_meta_interval")).toBe("0");
-    await agent.adopt(resource);
-    await agent.status(resource, live());
-    expect((await variables("monitor")).get("OCF_RESKEY_CRM_meta_interval")).toBe("10000");
   });
 });
 
@@ -133,9 +130,9 @@ describe("the exit code", () => {
   it.each([
     [0, state("stopped")],
     [1, failure("error")],
-    [2, failure("error")],
+    [2, state("stopped")],
     [5, state("stopped")],
-    [6, failure("error")],
+    [6, state("stopped")],
     [7, state("stopped")],
     [8, failure("error")],
     [198, failure("timeout")],

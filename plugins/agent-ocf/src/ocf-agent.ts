@@ -1,16 +1,16 @@
 // The resource agent `ocf`: runs the actions of OCF agents that each operation needs, and checks whether an agent suits a resource.
 import type {
   AgentDescription,
-  Logger,
+  Attributes,
   OperationOptions,
   OperationResult,
-  Processes,
   ResourceAgent,
   ResourceSpec,
 } from "@systole/sdk";
-import { OcfCatalogue, promotionRefusal } from "./ocf-catalogue.js";
-import type { OcfConfig } from "./ocf-environment.js";
+import { refusalOf } from "./known-agents.js";
 import {
+  type ActionRun,
+  type ActionServices,
   answerToDemote,
   answerToMonitor,
   answerToPromote,
@@ -18,24 +18,43 @@ import {
   answerToStop,
   OcfActions,
 } from "./ocf-actions.js";
+import { OcfCatalogue } from "./ocf-catalogue.js";
+import type { OcfAction, OcfConfig } from "./ocf-environment.js";
+import { promotionAttribute, takeOverScore } from "./promotion-score.js";
+
+export interface OcfServices extends ActionServices {
+  readonly attributes: Attributes;
+}
+
+/** What is known about the agent of a resource before it is run. */
+interface Suitability {
+  /** Absent: the agent has no valid description, and is used nevertheless. */
+  readonly description?: AgentDescription;
+  /** Why the agent must not be run for this resource. */
+  readonly refusal?: string | undefined;
+}
+
+const STOPPED = { ok: true, state: "stopped" } as const;
 
 /**
  * `args` of a resource are provider and type, `parameters` go to the agent. After a start the agent's exit code is trusted, because the regular
- * status notices a resource that does not run. An agent is refused with `not-here` if it is useful only in promotable groups and the group is not
- * promotable, or if the group is promotable and the agent cannot be promoted.
+ * status notices a resource that does not run. An agent that is refused is only asked for its description: its resource counts as stopped, and its
+ * start fails with `not-here`.
  */
 export class OcfAgent implements ResourceAgent {
   readonly supports = { announce: false, promote: true };
-  readonly #log: Logger;
+  readonly #config: OcfConfig;
+  readonly #services: OcfServices;
   readonly #catalogue: OcfCatalogue;
   readonly #actions: OcfActions;
-  /** Resources that were started on this node. Their agents are told that `monitor` is called regularly. */
-  readonly #started = new Set<string>();
+  /** Resources that were started or found running on this node, and not stopped since. Their agents are not judged again. */
+  readonly #running = new Map<string, Suitability>();
 
-  constructor(config: OcfConfig, processes: Processes, log: Logger) {
-    this.#log = log;
-    this.#catalogue = new OcfCatalogue(config, processes);
-    this.#actions = new OcfActions(config, processes, log);
+  constructor(config: OcfConfig, services: OcfServices) {
+    this.#config = config;
+    this.#services = services;
+    this.#catalogue = new OcfCatalogue(config, services);
+    this.#actions = new OcfActions(config, services);
   }
 
   async start(
@@ -43,18 +62,12 @@ export class OcfAgent implements ResourceAgent {
     signal: AbortSignal,
     options?: OperationOptions,
   ): Promise<OperationResult> {
-    const refusal = await this.#refusal(resource, signal);
-    if (refusal !== undefined) return { ok: false, kind: "not-here", reason: refusal };
-    const run = await this.#actions.run(resource, "start", signal, options);
+    const agent = await this.#suitability(resource, signal);
+    const run = await this.#run(resource, "start", signal, options, agent);
     if (!run.ran) return run.answer;
     const answer = answerToStart(run.result, run.reason, resource.promotable !== undefined);
-    if (answer.ok) this.#started.add(resource.name);
-    return this.#actions.withScore(resource, answer);
-  }
-
-  adopt(resource: ResourceSpec): Promise<OperationResult> {
-    this.#started.add(resource.name);
-    return Promise.resolve({ ok: true, state: "running" });
+    if (answer.ok) this.#running.set(resource.name, agent);
+    return answer;
   }
 
   async stop(
@@ -62,15 +75,16 @@ export class OcfAgent implements ResourceAgent {
     signal: AbortSignal,
     options?: OperationOptions,
   ): Promise<OperationResult> {
-    let run = await this.#actions.run(resource, "stop", signal, options);
+    const hasRun = this.#running.has(resource.name);
+    let run = await this.#run(resource, "stop", signal, options);
     // Some agents refuse to stop a promoted resource.
     if (run.ran && (run.result.exitCode === 8 || run.result.exitCode === 9)) {
-      await this.#actions.run(resource, "demote", signal, options);
-      run = await this.#actions.run(resource, "stop", signal, options);
+      await this.#run(resource, "demote", signal, options);
+      run = await this.#run(resource, "stop", signal, options);
     }
-    if (!run.ran) return run.answer;
-    const answer = answerToStop(run.result, run.reason, this.#started.has(resource.name));
-    if (answer.ok) this.#started.delete(resource.name);
+    if (!run.ran) return run.answer.kind === "not-here" && !hasRun ? STOPPED : run.answer;
+    const answer = answerToStop(run.result, run.reason, hasRun);
+    if (answer.ok) this.#running.delete(resource.name);
     return answer;
   }
 
@@ -79,8 +93,8 @@ export class OcfAgent implements ResourceAgent {
     signal: AbortSignal,
     options?: OperationOptions,
   ): Promise<OperationResult> {
-    const run = await this.#actions.run(resource, "promote", signal, options);
-    return run.ran ? this.#actions.withScore(resource, answerToPromote(run.result, run.reason)) : run.answer;
+    const run = await this.#run(resource, "promote", signal, options);
+    return run.ran ? answerToPromote(run.result, run.reason) : run.answer;
   }
 
   async demote(
@@ -88,8 +102,38 @@ export class OcfAgent implements ResourceAgent {
     signal: AbortSignal,
     options?: OperationOptions,
   ): Promise<OperationResult> {
-    const run = await this.#actions.run(resource, "demote", signal, options);
-    return run.ran ? this.#actions.withScore(resource, answerToDemote(run.result, run.reason)) : run.answer;
+    const run = await this.#run(resource, "demote", signal, options);
+    return run.ran ? answerToDemote(run.result, run.reason) : run.answer;
+  }
+
+  async notify(
+    resource: ResourceSpec,
+    signal: AbortSignal,
+    options?: OperationOptions,
+  ): Promise<OperationResult> {
+    const run = await this.#run(resource, "notify", signal, options);
+    return run.ran ? answerToStart(run.result, run.reason, false) : run.answer;
+  }
+
+  async canReload(before: ResourceSpec, after: ResourceSpec, signal: AbortSignal): Promise<boolean> {
+    if (before.args.join(":") !== after.args.join(":")) return false;
+    const { description } = await this.#suitability(after, signal);
+    const changed = Object.keys({ ...before.parameters, ...after.parameters }).filter(
+      (name) => before.parameters[name] !== after.parameters[name],
+    );
+    const reloadable = description?.parameters.flatMap((one) => (one.reloadable ? one.name : [])) ?? [];
+    return changed.length > 0 && changed.every((name) => reloadable.includes(name));
+  }
+
+  async reload(
+    resource: ResourceSpec,
+    signal: AbortSignal,
+    options?: OperationOptions,
+  ): Promise<OperationResult> {
+    const agent = await this.#suitability(resource, signal);
+    const action = offers(agent, "reload-agent") ? "reload-agent" : "reload";
+    const run = await this.#run(resource, action, signal, options, agent);
+    return run.ran ? answerToStart(run.result, run.reason, resource.promotable !== undefined) : run.answer;
   }
 
   async status(
@@ -97,39 +141,73 @@ export class OcfAgent implements ResourceAgent {
     signal: AbortSignal,
     options?: OperationOptions,
   ): Promise<OperationResult> {
-    const startedHere = this.#started.has(resource.name);
-    const run = await this.#actions.run(resource, "monitor", signal, { ...options, recurs: startedHere });
+    const agent = await this.#suitability(resource, signal);
+    if (agent.refusal !== undefined) return STOPPED;
+    const run = await this.#run(resource, "monitor", signal, options, agent);
     if (!run.ran) return run.answer;
     const promotable = resource.promotable !== undefined;
-    const answer = answerToMonitor(run.result, run.reason, { startedHere, promotable });
-    const isDegraded = run.result.exitCode === 190 || run.result.exitCode === 191;
-    if (answer.ok && (answer.state === "failed" || isDegraded))
-      this.#log.warn("ocf.monitor-complains", { resource: resource.name, reason: run.reason });
-    // Reads the agent's description now, so that the first start does not have to wait for it.
-    if (!startedHere) await this.#catalogue.describe(resource.args, signal);
-    return this.#actions.withScore(resource, answer);
+    const hasRun = this.#running.has(resource.name);
+    const answer = answerToMonitor(run.result, run.reason, { hasRun, promotable });
+    if (!answer.ok) return answer;
+    if (answer.state === "failed" || run.result.exitCode === 190 || run.result.exitCode === 191)
+      this.#services.log.warn("ocf.monitor-complains", { resource: resource.name, reason: run.reason });
+    if (answer.state === "running" && !hasRun) {
+      this.#running.set(resource.name, agent);
+      if (promotable) await takeOverScore(resource, this.#config, this.#services, signal);
+    }
+    return {
+      ...answer,
+      ...(promotable && { promotionAttribute: promotionAttribute(resource) }),
+      ...(isNotified(resource, agent) && { needsNotifications: true }),
+    };
   }
 
   async validate(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
     const lookup = await this.#catalogue.describe(resource.args, signal);
     if (!lookup.ok) return [lookup.reason];
-    const refusal = await this.#refusal(resource, signal);
-    const problems = [...parameterProblems(resource, lookup.description)];
-    if (refusal !== undefined) problems.push(refusal);
-    const run = await this.#actions.run(resource, "validate-all", signal);
+    const problems = parameterProblems(resource, lookup.description);
+    const run = await this.#run(resource, "validate-all", signal);
     if (!run.ran) return [...problems, run.answer.reason];
     // Exit code 3 means that the agent does not support this action.
     const isValid = run.result.exitCode === 0 || run.result.exitCode === 3;
     return isValid ? problems : [...problems, run.reason];
   }
 
-  /** Returns why the agent cannot be used for this resource, or undefined. An agent that has no valid description is used. */
-  async #refusal({ args, promotable }: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {
-    const lookup = await this.#catalogue.describe(args, signal);
-    if (!lookup.ok) return undefined;
-    const [provider = "", type = ""] = args;
-    return promotionRefusal({ provider, type }, lookup.description, promotable !== undefined);
+  async #run(
+    resource: ResourceSpec,
+    action: OcfAction,
+    signal: AbortSignal,
+    options?: OperationOptions,
+    known?: Suitability,
+  ): Promise<ActionRun> {
+    const agent = known ?? (await this.#suitability(resource, signal));
+    if (agent.refusal !== undefined)
+      return { ran: false, answer: { ok: false, kind: "not-here", reason: agent.refusal } };
+    return this.#actions.run(resource, action, signal, { ...options, notified: isNotified(resource, agent) });
   }
+
+  async #suitability(
+    { name, args, clone, promotable }: ResourceSpec,
+    signal: AbortSignal,
+  ): Promise<Suitability> {
+    const known = this.#running.get(name);
+    // Only the description says whether a clone needs notifications.
+    if (known !== undefined && (known.description !== undefined || clone === undefined)) return known;
+    const lookup = await this.#catalogue.describe(args, signal);
+    const description = lookup.ok ? lookup.description : undefined;
+    const [provider = "", type = ""] = args;
+    const hasAttributes = this.#services.cluster.view().attributes !== undefined;
+    const use = { promotable: promotable !== undefined, hasAttributes };
+    return { ...(description && { description }), refusal: refusalOf({ provider, type }, description, use) };
+  }
+}
+
+function offers({ description }: Suitability, action: OcfAction): boolean {
+  return description?.actions.some(({ name }) => name === action) === true;
+}
+
+function isNotified({ clone, promotable }: ResourceSpec, agent: Suitability): boolean {
+  return (clone ?? promotable) !== undefined && offers(agent, "notify");
 }
 
 /** Variables of the cluster manager. They may be set for every resource, although agents do not list them as parameters. */

@@ -1,9 +1,8 @@
 // Tests how the descriptions of OCF agents are read, and that invalid ones are refused with a reason.
-import { NodeProcesses } from "@systole/core/node";
 import { describe, expect, it } from "vitest";
 import { milliseconds, OcfCatalogue, parseMetadata } from "./ocf-catalogue.js";
 import { instanceName } from "./ocf-environment.js";
-import { hasPackage } from "./testing/ocf-directory.js";
+import { hasPackage, testServices } from "./testing/ocf-directory.js";
 
 const TEXT = `INFO: something first
 <?xml version="1.0"?>
@@ -89,7 +88,7 @@ it.runIf(hasPackage)(
       timeoutMs,
       environment,
     };
-    const catalogue = new OcfCatalogue(config, new NodeProcesses());
+    const catalogue = new OcfCatalogue(config, testServices());
     const names = await catalogue.list(new AbortController().signal);
     expect(names.length).toBeGreaterThan(100);
     const incomplete: string[] = [];

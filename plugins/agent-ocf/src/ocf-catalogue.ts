@@ -5,9 +5,7 @@ import {
   type AgentLookup,
   type AgentParameter,
   endingOf,
-  type Processes,
   quotedWords,
-  runAgentProgram,
   timeLimit,
 } from "@systole/sdk";
 import { type Document, DOMParser, type Element } from "@xmldom/xmldom";
@@ -18,17 +16,18 @@ import {
   METADATA_TIMEOUT_MS,
   type OcfConfig,
 } from "./ocf-environment.js";
-import { listAgents, locateAgent, type OcfAgentFile } from "./ocf-actions.js";
+import { refusalOf } from "./known-agents.js";
+import { listAgents, locateAgent, type OcfAgentFile, runScript, type ScriptServices } from "./ocf-actions.js";
 
 export class OcfCatalogue implements AgentCatalogue {
   readonly #config: OcfConfig;
-  readonly #processes: Processes;
+  readonly #services: ScriptServices;
   /** Descriptions by path. Each is kept until the agent's file changes. */
   readonly #known = new Map<string, { readonly version: string; readonly lookup: AgentLookup }>();
 
-  constructor(config: OcfConfig, processes: Processes) {
+  constructor(config: OcfConfig, services: ScriptServices) {
     this.#config = config;
-    this.#processes = processes;
+    this.#services = services;
   }
 
   async list(_signal: AbortSignal): Promise<readonly string[]> {
@@ -55,8 +54,8 @@ export class OcfCatalogue implements AgentCatalogue {
     file: OcfAgentFile,
     signal: AbortSignal,
   ): Promise<{ lookup: AgentLookup; final: boolean }> {
-    const run = await runAgentProgram(
-      this.#processes,
+    const run = await runScript(
+      this.#services,
       {
         command: file.path,
         args: ["meta-data"],
@@ -91,44 +90,8 @@ export class OcfCatalogue implements AgentCatalogue {
 }
 
 function withRefusal(file: OcfAgentFile, description: AgentDescription): AgentDescription {
-  const refusal = promotionRefusal(file, description, false);
+  const refusal = refusalOf(file, description, { promotable: false, hasAttributes: true });
   return refusal === undefined ? description : { ...description, refusal };
-}
-
-/** Agents that can be promoted, but are also useful as plain resources. */
-const USEFUL_WITHOUT_PROMOTION: ReadonlySet<string> = new Set([
-  "heartbeat:SAPInstance",
-  "heartbeat:db2",
-  "heartbeat:mysql",
-  "heartbeat:pgsql",
-]);
-/** Agents that support the action `notify`, but work without it. */
-const WORK_WITHOUT_NOTIFY: ReadonlySet<string> = new Set(["linbit:drbd", "pacemaker:Stateful"]);
-/** Agents that need Pacemaker's database to find their copies on other nodes. */
-const NEED_PACEMAKER: ReadonlySet<string> = new Set(["heartbeat:SAPInstance", "heartbeat:galera"]);
-
-type AgentName = Pick<OcfAgentFile, "provider" | "type">;
-
-/** Returns why the agent cannot be used, or undefined. `promotable`: its group is promotable. */
-export function promotionRefusal(
-  { provider, type }: AgentName,
-  { actions }: Pick<AgentDescription, "actions">,
-  promotable: boolean,
-): string | undefined {
-  const name = `${provider}:${type}`;
-  const supports = (action: string): boolean => actions.some(({ name }) => name === action);
-  const obstacle =
-    (supports("notify") && !WORK_WITHOUT_NOTIFY.has(name)) || NEED_PACEMAKER.has(name)
-      ? "it needs information about its copies on other nodes, which Systole does not provide"
-      : undefined;
-  if (promotable) {
-    if (!supports("promote"))
-      return `ocf:${name} cannot be promoted: move it to another group, which starts after this one`;
-    return obstacle && `ocf:${name} cannot be used in a promotable group: ${obstacle}`;
-  }
-  if (!supports("promote") || USEFUL_WITHOUT_PROMOTION.has(name)) return undefined;
-  const condition = `ocf:${name} is useful only when one of its copies is promoted`;
-  return obstacle === undefined ? `${condition}: make its group promotable` : `${condition}; but ${obstacle}`;
 }
 
 /** Parses the output of `meta-data`. Throws an `Error` with the reason when it is not the description of an agent. */
@@ -136,12 +99,22 @@ export function parseMetadata(text: string): AgentDescription {
   const root = documentOf(text).documentElement;
   if (root?.tagName !== "resource-agent") throw new Error("its outermost element is not <resource-agent>");
   const version = childText(root, "version") || root.getAttribute("version");
+  const actions = elements(root, "actions").flatMap((list) => elements(list, "action").map(actionOf));
+  const offers = (action: string): boolean => actions.some(({ name }) => name === action);
+  // Since OCF 1.1 `reload` concerns the service's own configuration, and `reload-agent` the parameters.
+  const reloadsParameters = offers("reload") && !/^1\.[1-9]/.test(childText(root, "version"));
+  const isReloadable = (parameter: Element): boolean =>
+    offers("reload-agent")
+      ? isTrue(parameter.getAttribute("reloadable"))
+      : reloadsParameters && !isTrue(parameter.getAttribute("unique"));
   return {
     title: oneLine(inEnglish(root, "shortdesc")),
     text: unindented(inEnglish(root, "longdesc")),
     ...(version && { version }),
-    parameters: elements(root, "parameters").flatMap((list) => elements(list, "parameter").map(parameterOf)),
-    actions: elements(root, "actions").flatMap((list) => elements(list, "action").map(actionOf)),
+    parameters: elements(root, "parameters")
+      .flatMap((list) => elements(list, "parameter"))
+      .map((one) => ({ ...parameterOf(one), ...(isReloadable(one) && { reloadable: true }) })),
+    actions,
   };
 }
 

@@ -5,6 +5,7 @@ export * from "./contracts.js";
 export * from "./expectations.js";
 export * from "./fence-device-contract.js";
 export * from "./membership-contract.js";
+export * from "../memory-attributes.js";
 export * from "./memory-services.js";
 export * from "./memory-network.js";
 export * from "./memory-providers.js";

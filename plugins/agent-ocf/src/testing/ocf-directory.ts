@@ -3,7 +3,10 @@ import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { NodeProcesses } from "@systole/core/node";
 import type { ResourceSpec } from "@systole/sdk";
+import { MemoryAttributes, MemoryClusterAccess, RecordingLogger } from "@systole/sdk/testkit";
+import type { OcfServices } from "../ocf-agent.js";
 import type { OcfConfig } from "../ocf-environment.js";
 
 const DEBIAN_ROOT = "/usr/lib/ocf";
@@ -11,9 +14,16 @@ const DEBIAN_ROOT = "/usr/lib/ocf";
 export const hasPackage =
   existsSync(`${DEBIAN_ROOT}/resource.d/heartbeat/Dummy`) || process.env["CI"] === "true";
 
-/** Whether the package pacemaker-resource-agents is installed, which contains the agents of provider `pacemaker`. */
-export const hasPacemakerAgents =
-  existsSync(`${DEBIAN_ROOT}/resource.d/pacemaker/Stateful`) || process.env["CI"] === "true";
+/** Agents run as they are, beside a cluster in memory. The directory of its programs is empty. */
+export function testServices() {
+  return {
+    processes: new NodeProcesses(),
+    programs: { introduce: () => undefined, offer: (run) => run("/no/programs") },
+    cluster: new MemoryClusterAccess(),
+    attributes: new MemoryAttributes(),
+    log: new RecordingLogger(),
+  } satisfies OcfServices;
+}
 
 export interface OcfDirectory {
   readonly directory: string;

@@ -1,0 +1,58 @@
+// The services of agents that run without a daemon: a cluster in memory, in which only this node is alive and no group runs.
+import { hostname } from "node:os";
+import { hostService, type ClusterModel, type HostService } from "@systole/core";
+import { NodeClock, NodeProcesses } from "@systole/core/node";
+import {
+  Attributes,
+  Clock,
+  ClusterAccess,
+  Logger,
+  NodeProblems,
+  Processes,
+  Pulse,
+  type NodeView,
+} from "@systole/core/ports";
+import { MemoryAttributes } from "@systole/sdk";
+
+/** Only the answers of agents are shown, not their log. */
+const silent: Logger = { debug() {}, info() {}, warn() {}, error() {}, child: () => silent };
+/** Without a cluster there are no status messages, and no address has a lease. */
+const still: Pulse = { onPulse: () => () => undefined };
+
+/** Without a model the cluster has one node, and attributes. */
+export function loneServices(model?: ClusterModel): readonly HostService[] {
+  const self = model?.self ?? hostname().toLowerCase();
+  const peers = model?.nodes.filter((name) => name !== self) ?? [];
+  const nodes = [nodeView(self, "active"), ...peers.map((name) => nodeView(name, "init"))];
+  const attributes = new MemoryAttributes();
+  const hasAttributes = model === undefined || model.placement !== undefined;
+  if (!hasAttributes) attributes.refusal = "only a cluster with `policy: placement` has attributes";
+  const why = "the agent runs without a cluster";
+  const cluster: ClusterAccess = {
+    view: () => ({
+      node: self,
+      nodes,
+      stable: true,
+      why,
+      groups: [],
+      ...(hasAttributes && { attributes: attributes.view() }),
+    }),
+    watch: () => () => undefined,
+    send: () => undefined,
+    request: () => Promise.resolve({ ok: false, reason: why }),
+  };
+  return [
+    hostService(Attributes, attributes),
+    hostService(Clock, new NodeClock()),
+    hostService(ClusterAccess, cluster),
+    hostService(Logger, silent),
+    hostService(NodeProblems, { report: () => undefined }),
+    hostService(Processes, new NodeProcesses()),
+    hostService(Pulse, still),
+  ];
+}
+
+function nodeView(name: string, state: NodeView["state"]): NodeView {
+  const unheard = { generation: 0, links: [], heardAtMs: undefined };
+  return { name, kind: "normal", state, reason: "started", dialect: "systole", ...unheard };
+}

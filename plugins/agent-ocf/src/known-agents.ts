@@ -1,0 +1,79 @@
+// Which agents are refused, and why. Most of it follows from an agent's description; the lists have what only its source shows.
+import type { AgentDescription } from "@systole/sdk";
+import type { OcfAgentFile } from "./ocf-actions.js";
+
+/** Agents that can be promoted, but are also useful as plain resources. */
+const USEFUL_WITHOUT_PROMOTION: ReadonlySet<string> = new Set([
+  "heartbeat:SAPInstance",
+  "heartbeat:db2",
+  "heartbeat:mysql",
+  "heartbeat:pgsql",
+]);
+
+const WRITES_PAGE = "it runs crm_mon to write a page; use `systole web`";
+const STANDBY = "it puts nodes into standby through Pacemaker's scheduler";
+const LOCK_MANAGER = "it needs the process groups of corosync";
+
+/** Agents that cannot work with Systole, with the reason. */
+export const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
+  ["heartbeat:ClusterMon", WRITES_PAGE],
+  ["heartbeat:NodeUtilization", "Systole does not place groups by utilization"],
+  ["heartbeat:azure-events", STANDBY],
+  ["heartbeat:azure-events-az", STANDBY],
+  ["heartbeat:clvm", LOCK_MANAGER],
+  [
+    "heartbeat:rabbitmq-server-ha",
+    "it calls Pacemaker's programs in fixed places; use ocf:heartbeat:rabbitmq-cluster",
+  ],
+  ["pacemaker:ClusterMon", WRITES_PAGE],
+  ["pacemaker:controld", LOCK_MANAGER],
+  ["pacemaker:o2cb", LOCK_MANAGER],
+  ["pacemaker:remote", "Systole has no remote nodes"],
+]);
+
+/** Agents that cannot work without attributes, even as plain resources. */
+export const NEED_ATTRIBUTES: ReadonlySet<string> = new Set([
+  "heartbeat:SysInfo",
+  "heartbeat:ethmonitor",
+  "heartbeat:lxd-info",
+  "heartbeat:machine-info",
+  "heartbeat:openstack-cinder-volume",
+  "heartbeat:openstack-floating-ip",
+  "heartbeat:openstack-info",
+  "heartbeat:openstack-virtual-ip",
+  "heartbeat:ovsmonitor",
+  "heartbeat:rabbitmq-cluster",
+  "heartbeat:storage-mon",
+  "linbit:drbd-attr",
+  "pacemaker:HealthCPU",
+  "pacemaker:HealthIOWait",
+  "pacemaker:HealthSMART",
+  "pacemaker:SysInfo",
+  "pacemaker:attribute",
+  "pacemaker:ifspeed",
+  "pacemaker:ping",
+]);
+
+interface Use {
+  /** The group of the resource is promotable. */
+  readonly promotable: boolean;
+  readonly hasAttributes: boolean;
+}
+
+/** Returns why the agent cannot be used, or undefined. Without a description only its name counts. */
+export function refusalOf(
+  { provider, type }: Pick<OcfAgentFile, "provider" | "type">,
+  description: Pick<AgentDescription, "actions"> | undefined,
+  { promotable, hasAttributes }: Use,
+): string | undefined {
+  const name = `${provider}:${type}`;
+  if (UNSUPPORTED.has(name)) return `ocf:${name} cannot be used: ${UNSUPPORTED.get(name)}`;
+  if (NEED_ATTRIBUTES.has(name) && !hasAttributes)
+    return `ocf:${name} needs attributes of nodes, which only a cluster with \`policy: placement\` has`;
+  const promotes = description?.actions.some((action) => action.name === "promote");
+  if (promotable && promotes === false)
+    return `ocf:${name} cannot be promoted: move it to another group, which starts after this one`;
+  if (!promotable && promotes === true && !USEFUL_WITHOUT_PROMOTION.has(name))
+    return `ocf:${name} is useful only when one of its copies is promoted: make its group promotable`;
+  return undefined;
+}
