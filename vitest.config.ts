@@ -141,6 +141,16 @@ export default defineConfig({
         ...shared,
         test: {
           ...patient,
+          name: "databases",
+          include: ["test/src/databases/*.databases.ts"],
+          testTimeout: 900_000,
+          hookTimeout: 120_000,
+        },
+      },
+      {
+        ...shared,
+        test: {
+          ...patient,
           name: "lab",
           include: ["test/src/lab/**/*.lab.ts"],
           testTimeout: 120_000,

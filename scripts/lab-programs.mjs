@@ -42,6 +42,16 @@ const COMPARISON_PACKAGES = {
   chromium: "chromium",
   sos: "sosreport",
 };
+/** Replicated databases with their agents, and the cluster manager that they are compared under. */
+const DATABASE_PACKAGES = {
+  corosync: "corosync",
+  pacemakerd: "pacemaker",
+  pg_createcluster: "postgresql-15",
+  "/usr/lib/ocf/resource.d/heartbeat/pgsqlms": "resource-agents-paf",
+  "redis-server": "redis-server",
+  mariadbd: "mariadb-server",
+  xmllint: "libxml2-utils",
+};
 const SYSTEM_DIRECTORIES = ["/usr/local/sbin", "/usr/sbin", "/sbin", "/usr/local/bin", "/usr/bin", "/bin"];
 /** Services that Debian starts when their package is installed. `packageName` is set if it differs from the name of the program. */
 const SERVICES = [
@@ -51,6 +61,9 @@ const SERVICES = [
   { name: "prometheus", pidFile: "/run/prometheus/prometheus.pid" },
   { name: "corosync", pidFile: "/run/corosync.pid" },
   { name: "pacemaker", pidFile: "/run/pacemakerd.pid" },
+  { name: "postgresql", packageName: "postgresql-15", pidFile: "/run/postgresql/15-main.pid" },
+  { name: "redis-server", pidFile: "/run/redis/redis-server.pid" },
+  { name: "mariadb", packageName: "mariadb-server", pidFile: "/run/mysqld/mysqld.pid" },
   { name: "etcd", packageName: "etcd-server", pidFile: "/run/etcd.pid" },
 ];
 
@@ -63,12 +76,20 @@ function missingPrograms(packages) {
 }
 
 /** Installs missing programs if it runs as root on Debian. Returns a sentence about programs that are still missing, or undefined. */
-export async function prepareLab({ run, say, interop = false, broker = interop, comparison = false }) {
+export async function prepareLab({
+  run,
+  say,
+  interop = false,
+  broker = interop,
+  comparison = false,
+  databases = false,
+}) {
   const needed = {
     ...PACKAGES,
     ...(interop ? { ...INTEROP_PACKAGES, ...WITNESS_PACKAGES } : {}),
     ...(broker ? BROKER_PACKAGES : {}),
     ...(comparison ? COMPARISON_PACKAGES : {}),
+    ...(databases ? DATABASE_PACKAGES : {}),
   };
   const missing = missingPrograms(needed);
   if (missing.length === 0) return undefined;

@@ -5,6 +5,7 @@
 //   --broker       as --lab, and an MQTT broker
 //   --interop      as --broker, and heartbeat
 //   --comparison   as --interop, and keepalived, Pacemaker, Prometheus, Chromium and sos
+//   --databases    as --interop, and Pacemaker, PostgreSQL with PAF, Redis, and MariaDB with Galera
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
@@ -13,20 +14,22 @@ import { prepareLab } from "./lab-programs.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const stampFile = `${root}node_modules/.systole-setup.json`;
-const USAGE = "Usage: npm run setup -- [--lab | --broker | --interop | --comparison] [--quiet]";
+const USAGE = "Usage: npm run setup -- [--lab | --broker | --interop | --comparison | --databases] [--quiet]";
 const given = process.argv.slice(2);
-const unknown = given.find((option) => !/^--(lab|broker|interop|comparison|quiet)$/.test(option));
+const unknown = given.find((option) => !/^--(lab|broker|interop|comparison|databases|quiet)$/.test(option));
 if (unknown !== undefined) {
   console.error(unknown === "--help" ? USAGE : `setup: there is no option ${unknown}\n${USAGE}`);
   process.exit(unknown === "--help" ? 0 : 64);
 }
 const comparison = given.includes("--comparison");
-const interop = comparison || given.includes("--interop");
+const databases = given.includes("--databases");
+const interop = comparison || databases || given.includes("--interop");
 const broker = interop || given.includes("--broker");
 const options = {
   interop,
   broker,
   comparison,
+  databases,
   lab: broker || given.includes("--lab"),
   quiet: given.includes("--quiet"),
 };

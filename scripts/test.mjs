@@ -26,6 +26,7 @@ const SETS = {
     "sim -- --seeds 24 --placed",
     "test:hosts",
     "test:lab",
+    "test:databases",
     "test:safety",
     "test:interop",
     "test:released",

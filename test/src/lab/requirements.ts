@@ -39,7 +39,7 @@ const PROGRAMS: readonly (readonly [program: string, debianPackage: string])[] =
 ];
 
 /** The flags that give a host its own mounts, network, name and process numbers. */
-export const HOST_NAMESPACES = ["--mount", "--net", "--uts", "--pid"] as const;
+export const HOST_NAMESPACES = ["--mount", "--net", "--uts", "--pid", "--ipc"] as const;
 
 const TRIAL = "ip link add name trial type bridge && mount --bind /tmp /tmp";
 

@@ -1,0 +1,77 @@
+// `npm run bench:database`: a replicated database through four acts, under Systole and under Pacemaker in turns, with the same agent and the same time
+// until a silent node counts as dead. Prints how long the client could not write. Not a test: nothing here passes or fails.
+// Usage: node database.js [--agent pgsqlms|pgsql|redis|mariadb|galera] [--nodes 2|3] [--runs N]
+import { parseArgs } from "node:util";
+import { type Outcome, playActs } from "../databases/acts.js";
+import { DatabaseLab } from "../databases/database-lab.js";
+import { type Manager, PACEMAKER, SYSTOLE } from "../databases/managers.js";
+import { GALERA, MARIADB } from "../databases/mariadb.js";
+import { PAF, PGSQL } from "../databases/postgresql.js";
+import { REDIS } from "../databases/redis.js";
+import { alignColumns, type Figures, figuresOf, ratioOf } from "./comparison.js";
+
+const { values } = parseArgs({
+  options: {
+    agent: { type: "string", default: "pgsqlms" },
+    nodes: { type: "string", default: "3" },
+    runs: { type: "string", default: "3" },
+  },
+});
+const database = [PAF, PGSQL, REDIS, MARIADB, GALERA].find(({ agent }) => agent === values.agent);
+if (database === undefined || !/^[23]$/.test(values.nodes) || !/^[1-9]\d?$/.test(values.runs)) {
+  console.error(
+    "Usage: npm run bench:database -- [--agent pgsqlms|pgsql|redis|mariadb|galera] [--nodes 2|3] [--runs N]",
+  );
+  process.exit(64);
+}
+
+const results = [SYSTOLE, PACEMAKER].map((manager) => ({
+  manager,
+  outcomes: [] as Outcome[],
+  twoPrimaries: 0,
+}));
+for (let run = 1; run <= Number(values.runs); run += 1)
+  for (const result of results) {
+    console.error(`run ${run} of ${values.runs}: ${result.manager.name}`);
+    const lab = await DatabaseLab.open(database, result.manager, Number(values.nodes));
+    try {
+      for await (const outcome of playActs(lab)) result.outcomes.push(outcome);
+    } catch (error) {
+      console.error(`${result.manager.name} did not recover: ${String(error)}`);
+    }
+    result.twoPrimaries += lab.twoPrimaries.length;
+    await lab.close();
+  }
+
+function timesOf(manager: Manager, act: string): Figures | undefined {
+  const outcomes = results.find((one) => one.manager === manager)?.outcomes ?? [];
+  return figuresOf(
+    outcomes.filter((one) => one.act === act).map(({ withoutWritesMs }) => withoutWritesMs / 1000),
+  );
+}
+
+function cell(figures: Figures | undefined): string {
+  return figures === undefined
+    ? "-"
+    : `${figures.median.toFixed(1)} (${figures.min.toFixed(1)}-${figures.max.toFixed(1)})`;
+}
+
+const acts = new Set(results.flatMap(({ outcomes }) => outcomes.map(({ act }) => act)));
+const rows = [...acts].map((act) => {
+  const [own, other] = [timesOf(SYSTOLE, act), timesOf(PACEMAKER, act)];
+  return [`${act}: s without writes`, cell(own), cell(other), String(ratioOf(other, own) ?? "-")];
+});
+console.log(
+  alignColumns([
+    [`${database.name}, ${values.nodes} nodes`, "Systole", "Pacemaker", "ratio"],
+    ...rows,
+    [
+      "acknowledged rows lost",
+      ...results.map(({ outcomes }) => String(outcomes.reduce((sum, { lost }) => sum + lost, 0))),
+    ],
+    ["two primaries seen", ...results.map(({ twoPrimaries }) => String(twoPrimaries))],
+  ]),
+);
+console.log(
+  `Medians (min-max) of ${values.runs}. A silent node counts as dead after 5 s; the primary is monitored every 2 s, a standby every 3 s.`,
+);
