@@ -14,7 +14,7 @@ export interface Outcome {
   readonly lostWrongly: number;
 }
 
-const PATIENCE_MS = 180_000;
+const PATIENCE_MS = 120_000;
 /** Longer than two monitors, by which the agents rate the copies. */
 const REST_MS = 7000;
 
@@ -74,6 +74,16 @@ export async function* playActs(lab: DatabaseLab): AsyncGenerator<Outcome> {
   });
 }
 
+/** All machines lose power at once, and boot. Returns the number of acknowledged rows that are missing afterwards. */
+export async function playBlackout(lab: DatabaseLab): Promise<number> {
+  const before = (await lab.lost()).length;
+  await Promise.all(lab.machines.map((machine) => lab.cutPower(machine)));
+  for (const machine of lab.machines) await lab.boot(machine);
+  await Promise.all(lab.machines.map((machine) => machine.start()));
+  await settled(lab);
+  return (await lab.lost()).length - before;
+}
+
 function serversOn({ database }: DatabaseLab, { host }: Machine): readonly number[] {
   return host.processes().flatMap(({ program, pid }) => (database.server.test(program) ? [pid] : []));
 }
@@ -107,6 +117,9 @@ async function until<Value>(
     const seen = await Promise.all(
       lab.powered().map(async (one) => `${one.name}:\n${await lab.manager.status(one)}`),
     );
-    throw new Error(`${String(cause)}\n${seen.join("\n")}`, { cause });
+    throw new Error(
+      `${String(cause)}; ${lab.acknowledged.length} rows; last refusal: ${lab.lastRefusal}\n${seen.join("\n")}`,
+      { cause },
+    );
   }
 }

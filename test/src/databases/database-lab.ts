@@ -47,6 +47,8 @@ export class DatabaseLab {
   readonly twoPrimaries: string[] = [];
   /** Machines that were fenced while they had power. */
   readonly fenced: string[] = [];
+  /** Why the client's last write that failed did. */
+  lastRefusal = "";
   private isOpen = true;
   private watchers: Promise<unknown> = Promise.resolve();
 
@@ -87,13 +89,14 @@ export class DatabaseLab {
   async start(): Promise<void> {
     const writer = this.client.spawn(
       [process.execPath, WRITER, this.database.protocol, "write"],
-      ["ignore", "pipe", "inherit"],
+      ["ignore", "pipe", "pipe"],
     );
     if (writer.stdout !== null)
       createInterface(writer.stdout).on("line", (line) => {
         const [n = 0, atMs = 0] = line.split(" ").map(Number);
         this.acknowledged.push({ n, atMs });
       });
+    writer.stderr?.on("data", (text) => (this.lastRefusal = String(text)));
     await Promise.all(this.machines.map((machine) => machine.start()));
     this.watchers = Promise.all([this.servePower(), this.watchPrimaries()]);
   }
@@ -167,10 +170,17 @@ export class DatabaseLab {
 
 async function machineOf(name: string, manager: Manager, { directory, start }: LabHosts): Promise<Machine> {
   const own = [...OWN_DIRECTORIES, ...OWN, "/var/lib/pacemaker"];
-  const view = new HostView({ labDir: directory, hostName: name, own, ownFiles: OWN_FILES });
+  const view = new HostView({
+    labDir: directory,
+    hostName: name,
+    own,
+    ownFiles: [...OWN_FILES, "/etc/resolv.conf"],
+  });
   const hosts = Object.entries(NODES).map(([node, address]) => `${address} ${node}\n`);
   view.write([
     { path: "/etc/hosts", text: `127.0.0.1 localhost\n${hosts.join("")}` },
+    // An unknown name must fail at once: Redis stands still while it looks up its agent's `no-such-master`.
+    { path: "/etc/resolv.conf", text: "nameserver 127.0.0.1\n" },
     { path: "/etc/hostname", text: `${name}\n` },
   ]);
   const mounts = `${view.mounts()}\nmount -t tmpfs none /dev/shm\nmount --bind ${directory}/fence /usr/sbin/fence_dummy\n${BOOT}`;

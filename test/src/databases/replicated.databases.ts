@@ -1,7 +1,7 @@
 // Debian's unmodified agents for replicated databases, through a switchover, a killed server, a lost machine and its return.
 import { expect, it, onTestFinished } from "vitest";
 import { describeInLab } from "../lab/in-lab.js";
-import { playActs } from "./acts.js";
+import { playActs, playBlackout } from "./acts.js";
 import { DatabaseLab } from "./database-lab.js";
 import { SYSTOLE } from "./managers.js";
 import { GALERA, MARIADB } from "./mariadb.js";
@@ -19,6 +19,7 @@ for (const database of [PAF, PGSQL, REDIS, MARIADB, GALERA])
         );
         expect({ act, lostWrongly }).toEqual({ act, lostWrongly: 0 });
       }
+      if (database === PAF && count === 3) expect(await playBlackout(lab)).toBe(0);
       expect(lab.twoPrimaries).toEqual([]);
       expect(lab.fenced).toEqual([]);
     });

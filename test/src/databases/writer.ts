@@ -81,8 +81,9 @@ async function write(protocol: Database["protocol"]): Promise<void> {
       connection ??= await open(protocol);
       const late = pause(WRITE_MS).then(() => Promise.reject(new Error("no answer")));
       await Promise.race([connection.write(n), late]);
-      console.log(n, monotonicMs());
-    } catch {
+      console.log(`${n} ${monotonicMs()}`);
+    } catch (error) {
+      console.error(String(error));
       connection?.close();
       connection = undefined;
     }

@@ -1,6 +1,6 @@
 // A resource that fails to stop: no other node starts it, not even after its node has left.
 import { expect, it } from "vitest";
-import { SimulatedCluster } from "./simulated-cluster.js";
+import { bootServing, SimulatedCluster } from "./simulated-cluster.js";
 
 const BUSY = { ok: false, kind: "error", reason: "target is busy" } as const;
 
@@ -36,4 +36,14 @@ it("a resource that failed to stop is managed again when its node returns", () =
   cluster.run(10_000);
   expect(cluster.holders()).toHaveLength(1);
   expect(cluster.stable()).toBe(true);
+});
+
+it("a node that can be fenced is fenced after the first stop that fails", () => {
+  const cluster = bootServing({ fencing: true });
+  cluster.failures.set("master nginx stop", BUSY);
+  cluster.operations.length = 0;
+  cluster.request("master", "standby");
+  cluster.until(() => cluster.holders().join() === "cluster1", 5000, "the other node serves");
+  expect(cluster.operations.filter((one) => one === "master stop nginx")).toHaveLength(1);
+  expect(cluster.node("master").alive).toBe(false);
 });

@@ -12,7 +12,7 @@
 // 1. An agent has one operation at a time, and notifications come before an operation that is due. A node delivers them in every phase but
 //    `running`, so two nodes never wait for each other.
 // 2. Only a running copy is notified. One that is starting delays nobody: it gets the `post` notifications after its start.
-// 3. Every wait has a time limit. An urgent stop, and a node that may not serve, wait for nothing.
+// 3. Every wait has a time limit. An urgent stop, and a node that may not serve, wait for nothing, unless the copy has crashed.
 import {
   type AgentOrder,
   type GroupSpec,
@@ -23,7 +23,7 @@ import {
   type Transition,
 } from "../../ports/index.js";
 import type { GroupClaim } from "../ownership/group-claim.js";
-import { isAlone, peerOf, type World } from "../ownership/world.js";
+import { isAlone, isLive, peerOf, type World } from "../ownership/world.js";
 import type { Role } from "../runner/promotion.js";
 import type { Calls, NotifyCall } from "./calls.js";
 import { isGone } from "./cluster-facts.js";
@@ -69,6 +69,8 @@ interface Local {
   /** What its agent has asked for: `role` only needs the roles of the copies. */
   needs: "role" | "notifications" | undefined;
   role: Role | undefined;
+  /** See `Copies.crashed`. Until it has stopped. */
+  isCrashed: boolean;
   operation: Operation | undefined;
   inbox: readonly Delivery[];
   /** The id of the agent's `notify` for the first of `inbox`. */
@@ -214,6 +216,7 @@ export class Notifications {
       group: spec.copyOf ?? "",
       needs: undefined,
       role: undefined,
+      isCrashed: false,
       operation: undefined,
       inbox: [],
       notifying: undefined,
@@ -222,10 +225,14 @@ export class Notifications {
     return local;
   }
 
-  private copiesOf({ group, resource }: Local, claims: readonly GroupClaim[], world: World): Copies {
+  private copiesOf(
+    { group, resource, copy: own, isCrashed }: Local,
+    claims: readonly GroupClaim[],
+    world: World,
+  ): Copies {
     const roleOf = (copy: string): Role | undefined =>
       this.roles().find((one) => one.copy === copy && one.resource === resource)?.role;
-    return { group, claims, roleOf, world };
+    return { group, claims, roleOf, world, crashed: isCrashed ? own : undefined };
   }
 
   /** A resource that has failed keeps its role until it is stopped. */
@@ -235,8 +242,10 @@ export class Notifications {
     if (!result.ok || action === "adopt" || action === "reload") return;
     if (result.needsNotifications === true) local.needs = "notifications";
     else if (result.promotionAttribute !== undefined) local.needs = "role";
+    const isFound = result.state === "failed" && local.role === undefined;
+    local.isCrashed = isFound || (local.isCrashed && action !== "stop" && action !== "start");
     if (action === "stop") local.role = undefined;
-    else if (result.state === "running") local.role = result.role ?? "started";
+    else if (result.state === "running" || isFound) local.role = result.role ?? "started";
   }
 
   /** A resource that was stopped by hand, during maintenance, needs no stop. */
@@ -251,9 +260,10 @@ export class Notifications {
     if (action === undefined || phase === "due" || phase === "running") return;
     const { calls, timeoutOf } = this.init;
     const { world } = copies;
-    const { resource } = local;
+    const { resource, isCrashed } = local;
+    if (isCrashed && phase === "asked" && !knowsPeers(world)) return;
     const transition = (operation.transition ??= transitionOf(action, this.last.get(resource), copies));
-    const mayWait = order.urgent !== true && world.standing.serves;
+    const mayWait = isCrashed || (order.urgent !== true && world.standing.serves);
     if (mayWait && waits === undefined) {
       const when = phase === "post" ? "post" : "pre";
       // Another copy may have to end an operation of its own first.
@@ -300,7 +310,7 @@ export class Notifications {
   /** Gives the agent its next operation, if it is free. */
   private serve(local: Local): void {
     const { operation, name } = local;
-    const isUrgent = operation?.order.urgent === true;
+    const isUrgent = operation?.order.urgent === true && !local.isCrashed;
     if (local.notifying !== undefined && isUrgent && this.running.delete(local.notifying)) {
       this.init.emit({ kind: "agent.cancel", id: local.notifying });
       local.notifying = undefined;
@@ -368,6 +378,10 @@ function notifiedAction({ action }: Order): NotifiedAction | undefined {
 
 function isStarting({ operation }: Local): boolean {
   return operation?.order.action === "start" && operation.phase !== "post";
+}
+
+function knowsPeers({ active, leaving, peers }: World): boolean {
+  return leaving || (active && peers.every((peer) => !isLive(peer) || peer.report !== undefined));
 }
 
 function isLost(node: string, world: World): boolean {

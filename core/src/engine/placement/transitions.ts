@@ -24,13 +24,24 @@ export interface Copies {
   readonly claims: readonly GroupClaim[];
   readonly roleOf: (copy: string) => Role | undefined;
   readonly world: World;
+  /**
+   * A copy on this node that was found failed at the daemon's start, as after a power failure. It is stopped before anything is claimed, but counts as
+   * restarted in its role, because some agents can stop a crashed server only after they have recovered it for that.
+   */
+  readonly crashed: string | undefined;
 }
 
 /** What the claims demand of the copies. */
-export function plannedTransition({ group, claims, roleOf, world }: Copies): Transition {
+export function plannedTransition({ group, claims, roleOf, world, crashed }: Copies): Transition {
   const copies = claims.filter(({ spec }) => spec.copyOf === group);
   const raised = claims.filter(({ spec }) => promotedBy(spec.key) === group).map(({ claim }) => claim.owner);
   const changes = copies.map(({ spec: { key, home: node }, claim, runner }) => {
+    if (key === crashed) {
+      const isReplaced =
+        raised.some((owner = node) => owner !== node) ||
+        copies.some(({ spec }) => spec.key !== key && roleOf(spec.key) === "promoted");
+      return { node, from: roleOf(key), to: isReplaced ? "started" : roleOf(key), restarts: true };
+    }
     const runs = claim.owner === node && isReadyNode(node, world);
     const to = runs ? (raised.includes(node) ? "promoted" : "started") : undefined;
     return { node, from: roleOf(key), to, restarts: runner.isRestarting() };
@@ -56,7 +67,8 @@ export function transitionOf(
   const { self } = copies.world;
   const isAhead =
     last !== undefined && NOTIFIED_ACTIONS.indexOf(last.action) <= NOTIFIED_ACTIONS.indexOf(action);
-  if (isAhead && last.transition[action].includes(self)) return last.transition;
+  if (isAhead && copies.crashed === undefined && last.transition[action].includes(self))
+    return last.transition;
   const planned = plannedTransition(copies);
   return planned[action].includes(self) ? planned : { ...planned, [action]: [...planned[action], self] };
 }

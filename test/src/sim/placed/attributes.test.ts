@@ -20,6 +20,16 @@ describe("an attribute that lasts until a reboot", () => {
     for (const node of THREE) expect(cluster.view(node).attributes?.reboot["charlie"]).toBeUndefined();
   });
 
+  it("outlasts the replacement of the daemon, and so does the promotion that rests on it", () => {
+    const db = new Database({ guardAfterMs: 700 }).boot();
+    db.cluster.kill("alpha");
+    db.cluster.run(300);
+    db.cluster.start("alpha");
+    db.cluster.run(1500);
+    expect(db.cluster.view("bravo").attributes?.reboot["alpha"]).toEqual({ score: "100" });
+    expect(db.asked).toEqual(["alpha adopt"]);
+  });
+
   it("takes effect as a score without waiting for a monitor", () => {
     const db = new Database().boot();
     db.rate("charlie", 500, "alpha");

@@ -12,7 +12,7 @@ export class Database {
   /** The lists of the last such operation, without the empty ones. */
   readonly transitions = new Map<string, Readonly<Record<string, string>>>();
 
-  constructor(options: Pick<SimOptions, "fencing"> = {}) {
+  constructor(options: Pick<SimOptions, "fencing" | "guardAfterMs"> = {}) {
     this.cluster = placed({
       nodes: THREE,
       ...options,

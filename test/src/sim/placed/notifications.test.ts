@@ -108,6 +108,29 @@ describe("notifications", () => {
     expect(db.asked.filter((one) => one.startsWith("alpha"))).toEqual(["alpha demote", "alpha stop"]);
   });
 
+  it.each([
+    ["is to be promoted again if no other copy is", THREE, { promote: "alpha" }],
+    ["is only restarted beside another primary", ["alpha"], {}],
+  ])("say that a primary found crashed at the start %s", (_, starting, promotion) => {
+    const db = new Database();
+    const { cluster } = db;
+    if (starting.length === 1) {
+      db.boot().cluster.kill("alpha", true);
+      db.untilServedBy("bravo");
+    }
+    cluster.failures.set("alpha db status", {
+      ok: true,
+      state: "failed",
+      role: "promoted",
+      needsNotifications: true,
+    });
+    for (const node of starting) cluster.start(node);
+    cluster.until(() => db.asked.includes("alpha demote"), 3000, "alpha is demoted");
+    const { demote, stop, start, promote } = db.transitions.get("alpha pre-demote") ?? {};
+    expect({ demote, stop, promote }).toEqual({ demote: "alpha", stop: "alpha", ...promotion });
+    expect(start).toContain("alpha");
+  });
+
   it("only cost a warning when they fail", () => {
     const db = new Database().boot();
     const { cluster } = db;
