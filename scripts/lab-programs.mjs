@@ -50,6 +50,7 @@ const DATABASE_PACKAGES = {
   "/usr/lib/ocf/resource.d/heartbeat/pgsqlms": "resource-agents-paf",
   "redis-server": "redis-server",
   mariadbd: "mariadb-server",
+  bc: "bc",
   xmllint: "libxml2-utils",
 };
 const SYSTEM_DIRECTORIES = ["/usr/local/sbin", "/usr/sbin", "/sbin", "/usr/local/bin", "/usr/bin", "/bin"];

@@ -22,7 +22,7 @@ export interface Database {
   create(machines: readonly Machine[]): Promise<void>;
   /** Whether the machine would accept a write now. */
   isPrimary(machine: Machine): Promise<boolean>;
-  /** The number of other copies that follow the primary without delay. */
+  /** The number of other copies that follow the primary; 0 while none is synchronous that should be. */
   followers(primary: Machine): Promise<number>;
   /** What the agent's manual asks of the operator before a former primary is started again. Returns whether there was anything to do. */
   repair?(machine: Machine, after: "switchover" | "crash" | "loss"): Promise<boolean>;

@@ -92,10 +92,13 @@ function pairs(kind: string, id: string, values: Readonly<Record<string, string>
 }
 
 function cib(database: Database, nodes: readonly string[]): string {
-  const options = { "dc-deadtime": "5s", "stonith-action": "off" };
+  // Of two nodes, the one without the primary waits before it fences, as long as with Systole.
+  const delay = nodes.length === 2 ? "5s" : "0s";
+  const options = { "dc-deadtime": "5s", "stonith-action": "off", "priority-fencing-delay": delay };
   const clone = {
     promotable: "true",
     notify: "true",
+    priority: "1",
     "promoted-max": String(database.promotesAll ? nodes.length : 1),
   };
   const monitors = Object.entries(MONITORS).map(

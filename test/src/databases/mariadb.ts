@@ -6,9 +6,14 @@ const CONFIGURATION = "/etc/mysql/my.cnf";
 const SOCKET = "/run/mysqld/mysqld.sock";
 const PASSWORD = "a-password-of-this-test";
 
-const SCHEMA = `flush privileges; create database lab; create table lab.numbers (n int primary key);
-create user writer; grant insert, select on lab.* to writer;
-create user agent identified by '${PASSWORD}', agent@localhost identified by '${PASSWORD}'; grant all on *.* to agent, agent@localhost;`;
+/** `--bootstrap` takes one statement a line. */
+const SCHEMA = `flush privileges;
+create database lab;
+create table lab.numbers (n int primary key);
+create user writer;
+grant insert, select on lab.* to writer;
+create user agent identified by '${PASSWORD}', agent@localhost identified by '${PASSWORD}';
+grant all on *.* to agent, agent@localhost;`;
 
 function sql(machine: Machine, statement: string): Promise<string> {
   return ask(machine, `timeout 5 mariadb -NBe "${statement}"`);
@@ -25,7 +30,7 @@ skip_name_resolve\ninnodb_buffer_pool_size=16M\ninnodb_log_file_size=8M\nbinlog_
     machine.write([{ path: CONFIGURATION, text }]);
     await sh(
       machine,
-      `chown mysql: ${DATA}; mariadb-install-db --skip-test-db; echo "${SCHEMA}" | mariadbd --bootstrap`,
+      `install -d -o mysql ${DATA} /var/log/mysql; mariadb-install-db --skip-test-db; echo "${SCHEMA}" | mariadbd --bootstrap`,
     );
     machine.write([{ path: CONFIGURATION, text: text + settings(machine.name) }]);
   };
@@ -68,7 +73,7 @@ export const MARIADB: Database = {
     // The agent chooses the first primary by GTID, and there is none before the first transaction.
     const first = `install -d -o mysql /run/mysqld; mariadbd --skip-networking >/dev/null 2>&1 &
 for _ in $(seq 300); do mariadb-admin ping && break; sleep 0.2; done
-mariadb -e "set server_id = 99; create database first"; mariadb-admin shutdown; wait`;
+mariadb -e "set server_id = 99; create database first; set global gtid_slave_pos = '0-99-1'"; mariadb-admin shutdown; wait`;
     await Promise.all(machines.map((machine) => sh(machine, first)));
   },
   isPrimary: async (machine) => (await sql(machine, "select @@read_only")) === "0",
@@ -96,7 +101,7 @@ export const GALERA: Database = {
       (
         name,
       ) => `wsrep_on=ON\nwsrep_provider=/usr/lib/galera/libgalera_smm.so\nwsrep_provider_options=gcache.size=16M
-wsrep_node_address=${name}\nwsrep_sst_method=rsync\ninnodb_autoinc_lock_mode=2\n`,
+wsrep_node_address=${name}\nwsrep_cluster_address=gcomm://${machines.map((one) => one.name).join(",")}\nwsrep_sst_method=rsync\ninnodb_autoinc_lock_mode=2\n`,
     ),
   isPrimary: async (machine) => (await statusOf(machine, "wsrep_local_state_comment")) === "Synced",
   followers: async (primary) => Number(await statusOf(primary, "wsrep_cluster_size")) - 1,

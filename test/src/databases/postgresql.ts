@@ -80,7 +80,7 @@ export const PGSQL: Database = {
   create: (machines) => create(machines, ["synchronous_standby_names", "primary_conninfo"]),
   async followers(primary) {
     const states = await standbys(primary);
-    return states.includes("async") ? 0 : states.length;
+    return states.includes("sync") ? states.length : 0;
   },
   /** The agent leaves a lock file on every former primary. */
   async repair(machine) {
