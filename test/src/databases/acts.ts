@@ -20,7 +20,7 @@ const REST_MS = 7000;
 
 /** Starts the cluster, and yields the outcome of each act. Throws when the cluster does not recover. */
 export async function* playActs(lab: DatabaseLab): AsyncGenerator<Outcome> {
-  const { database, manager, machines } = lab;
+  const { database, machines } = lab;
   const missing = new Set<number>();
   const play = async (
     act: string,
@@ -44,22 +44,12 @@ export async function* playActs(lab: DatabaseLab): AsyncGenerator<Outcome> {
   };
   await lab.start();
   await settled(lab);
-  yield await play("switchover", false, async (primary) => {
-    await manager.setStandby(primary, true);
-    await until(lab, "another node to serve", () => lab.serving() !== primary && lab.isWriting());
-    await until(
-      lab,
-      "the old primary to stop",
-      async () => serversOn(lab, primary).length === 0 && manager.isIdle(primary),
-    );
-    await database.repair?.(primary, "switchover");
-    await manager.setStandby(primary, false);
-  });
+  yield await play("switchover", false, (primary) => throughStandby(lab, primary, "switchover"));
   yield await play("killed server", true, async (primary) => {
     for (const pid of serversOn(lab, primary)) sendSignal(pid, "SIGKILL");
     await writesAgain(lab);
-    await until(lab, "the recovery to end", () => manager.isIdle(primary));
-    if ((await database.repair?.(primary, "crash")) === true) await manager.cleanUp(primary);
+    if (database.repair !== undefined && lab.serving() !== primary)
+      await throughStandby(lab, primary, "crash");
   });
   yield await play("lost machine", true, async (primary) => {
     await lab.cutPower(primary);
@@ -82,6 +72,23 @@ export async function playBlackout(lab: DatabaseLab): Promise<number> {
   await Promise.all(lab.machines.map((machine) => machine.start()));
   await settled(lab);
   return (await lab.lost()).length - before;
+}
+
+/** Takes a machine out of service, repairs its copy as its agent demands, and brings it back. */
+async function throughStandby(
+  lab: DatabaseLab,
+  machine: Machine,
+  after: "switchover" | "crash",
+): Promise<void> {
+  const { database, manager } = lab;
+  await manager.setStandby(machine, true);
+  await until(lab, "another node to serve", () => lab.serving() !== machine && lab.isWriting());
+  const hasStopped = async (): Promise<boolean> =>
+    serversOn(lab, machine).length === 0 && manager.isIdle(machine);
+  await until(lab, "the old primary to stop", hasStopped);
+  await database.repair?.(machine, after);
+  if (after === "crash") await manager.cleanUp(machine);
+  await manager.setStandby(machine, false);
 }
 
 function serversOn({ database }: DatabaseLab, { host }: Machine): readonly number[] {

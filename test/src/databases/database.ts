@@ -24,8 +24,8 @@ export interface Database {
   isPrimary(machine: Machine): Promise<boolean>;
   /** The number of other copies that follow the primary; 0 while none is synchronous that should be. */
   followers(primary: Machine): Promise<number>;
-  /** What the agent's manual asks of the operator before a former primary is started again. Returns whether there was anything to do. */
-  repair?(machine: Machine, after: "switchover" | "crash" | "loss"): Promise<boolean>;
+  /** What the agent's manual asks of the operator before a former primary is started again. */
+  repair?(machine: Machine, after: "switchover" | "crash" | "loss"): Promise<void>;
 }
 
 /** Runs a shell script on a machine, and returns its output. Throws when it fails. */

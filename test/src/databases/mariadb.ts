@@ -1,5 +1,5 @@
 // MariaDB, with semi-synchronous replication and with Galera.
-import { ask, type Database, type Machine, sh } from "./database.js";
+import { ADDRESS, ask, type Database, type Machine, sh } from "./database.js";
 
 const DATA = "/var/lib/mysql";
 const CONFIGURATION = "/etc/mysql/my.cnf";
@@ -37,6 +37,13 @@ skip_name_resolve\ninnodb_buffer_pool_size=16M\ninnodb_log_file_size=8M\nbinlog_
   await Promise.all(machines.map(install));
 }
 
+/** Runs a script while a server runs that no other machine can reach. */
+function withServer(machine: Machine, script: string): Promise<string> {
+  const start = `install -d -o mysql /run/mysqld; mariadbd --skip-networking --skip-slave-start >/dev/null 2>&1 &
+for _ in $(seq 300); do mariadb-admin ping && break; sleep 0.2; done`;
+  return sh(machine, `${start}\n${script}\nmariadb-admin shutdown; wait`);
+}
+
 const COMMON = {
   protocol: "mysql",
   server: /^(mariadbd|mysqld)(.safe)?$/,
@@ -64,17 +71,19 @@ export const MARIADB: Database = {
     test_table: "mysql.user",
   }),
   async create(machines) {
-    // With `rpl_semi_sync_slave_enabled`, a former primary drops at its start what no replica has confirmed.
-    await create(
-      machines,
-      () =>
-        "log_bin=binary\nrelay_log=relay\nread_only\nrpl_semi_sync_slave_enabled=1\ninit_rpl_role=SLAVE\nslave_net_timeout=4\n",
-    );
+    await create(machines, () => "log_bin=binary\nrelay_log=relay\nread_only\nslave_net_timeout=4\n");
     // The agent chooses the first primary by GTID, and there is none before the first transaction.
-    const first = `install -d -o mysql /run/mysqld; mariadbd --skip-networking >/dev/null 2>&1 &
-for _ in $(seq 300); do mariadb-admin ping && break; sleep 0.2; done
-mariadb -e "set server_id = 99; create database first; set global gtid_slave_pos = '0-99-1'"; mariadb-admin shutdown; wait`;
-    await Promise.all(machines.map((machine) => sh(machine, first)));
+    const first = `mariadb -e "set server_id = 99; create database first; set global gtid_slave_pos = '0-99-1'"`;
+    await Promise.all(machines.map((machine) => withServer(machine, first)));
+  },
+  /** A crashed primary may have a transaction that no replica has received. */
+  async repair(machine, after) {
+    if (after === "switchover") return;
+    const dump = `mariadb-dump -h ${ADDRESS} -u agent -p${PASSWORD} --single-transaction --gtid --master-data --databases lab`;
+    await withServer(
+      machine,
+      `mariadb -e "reset master"; ${dump} | mariadb --init-command="set sql_log_bin = 0"`,
+    );
   },
   isPrimary: async (machine) => (await sql(machine, "select @@read_only")) === "0",
   followers: async (primary) =>

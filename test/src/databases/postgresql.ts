@@ -56,7 +56,6 @@ export const PAF: Database = {
   followers: async (primary) => (await standbys(primary)).length,
   async repair(machine, after) {
     if (after === "loss") await sh(machine, copyFrom(ADDRESS));
-    return after === "loss";
   },
 };
 
@@ -85,6 +84,5 @@ export const PGSQL: Database = {
   /** The agent leaves a lock file on every former primary. */
   async repair(machine) {
     if (machine.has(LOCK)) await sh(machine, `${copyFrom(ADDRESS)}; rm ${LOCK}`);
-    return true;
   },
 };

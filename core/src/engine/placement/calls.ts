@@ -15,6 +15,8 @@ export interface NotifyCall extends CopyNotification {
   readonly kind: "notify";
   readonly resource: string;
   readonly transition: Transition;
+  /** Of `post` `stop`: the copy was promoted until then, so the others get `post` `demote` first. */
+  readonly wasPromoted?: boolean;
 }
 
 export interface OpenCall {
@@ -59,11 +61,15 @@ export class Calls {
     else this.heard.set(from, status);
   }
 
+  /** The calls to this node, whether it has answered them or not. */
+  open(): readonly OpenCall[] {
+    const all = [...this.own, ...[...this.heard.values()].flatMap(({ calls }) => calls)];
+    return all.filter(({ to = this.self }) => to === this.self);
+  }
+
   /** Returns each call to this node once. */
   take(): readonly OpenCall[] {
-    const open = [...this.own, ...[...this.heard.values()].flatMap(({ calls }) => calls)].filter(
-      ({ to = this.self }) => to === this.self,
-    );
+    const open = this.open();
     const ids = new Set(open.map(({ id }) => id));
     for (const id of this.taken.keys()) if (!ids.has(id)) this.taken.delete(id);
     const fresh = open.filter(({ id }) => !this.taken.has(id));

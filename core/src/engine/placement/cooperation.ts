@@ -31,7 +31,7 @@ export class Cooperation {
     const attributes = (this.attributes = new NodeAttributes(init.self, calls));
     this.writes = new ConfirmedWrites({ ...init, attributes, calls });
     this.notifications = new Notifications({ ...init, calls });
-    this.elections = new Elections(calls);
+    this.elections = new Elections(calls, this.notifications);
   }
 
   /** `status` is undefined for a peer of an older version. */

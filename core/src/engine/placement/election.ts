@@ -1,8 +1,8 @@
 // Makes sure that the best copy is promoted, not the first one to report a score. While a promotion has no suitable holder, the coordinator gives it to
 // no copy until these have happened, in this order:
 // 1. The former holder is demoted, or its node is known to run nothing, so that the other copies receive nothing more from it.
-// 2. The copies that are starting have started. One that has failed is not waited for.
-// 3. Every running copy has been monitored anew, so that its score is not older than the loss.
+// 2. The copies that are starting have started, except the former holder and those that keep failing.
+// 3. Every running copy has been notified of all this, and monitored anew, so that its score is not older than the loss.
 // A planned switchover needs none of this, because its holder is suitable until the promotion is claimed for another node.
 import type { GroupClaim } from "../ownership/group-claim.js";
 import { isLive, peerOf, type World } from "../ownership/world.js";
@@ -11,6 +11,7 @@ import { because, type Reason } from "../reason.js";
 import type { Calls } from "./calls.js";
 import { type Known, reportOn } from "./cluster-facts.js";
 import { promotedBy } from "./copies.js";
+import type { Notifications } from "./notifications.js";
 import type { Order } from "./order.js";
 
 interface Survey {
@@ -26,7 +27,13 @@ export class Elections {
   private readonly surveys = new Map<string, Survey>();
   private readonly waits = new Map<string, Reason>();
 
-  constructor(private readonly calls: Calls) {}
+  /** The holders when no promotion was missing last. */
+  private readonly lastHolders = new Map<string, readonly string[]>();
+
+  constructor(
+    private readonly calls: Calls,
+    private readonly notifications: Notifications,
+  ) {}
 
   /** The scores by which the coordinator may promote now. */
   admitted(
@@ -44,6 +51,7 @@ export class Elections {
       );
       if (holders.length === promotions.length) {
         this.endSurvey(group);
+        this.lastHolders.set(group, holders);
         continue;
       }
       const waits = this.obstacle(group, holders, order, world);
@@ -88,16 +96,26 @@ export class Elections {
     );
     const former = formerHolder(order.promotionsOf(group), holders, world);
     if (former !== undefined && !hasData) return undefined;
-    const starting = copies.find((one) => order.isDue(one) && !hasFailed(one, world))?.spec.home;
+    const starting = copies.find((one) => order.isDue(one) && !this.isDoubtful(group, one, world))?.spec.home;
     if (former !== undefined || starting !== undefined) this.endSurvey(group);
     if (former !== undefined)
       return because("placement", [former], `no other copy is promoted while that on ${former} may be`);
     if (starting !== undefined)
       return because("placement", [starting], `no copy is promoted before that on ${starting} has started`);
     const running = copies.filter((one) => order.isUp(one)).map(({ spec }) => spec.key);
-    if (!hasData || running.length === 0 || this.isSurveyed(group, [...holders, ...running].join(), world))
-      return undefined;
+    if (!hasData || running.length === 0) return undefined;
+    const of = [...holders, ...running].join();
+    const mayAsk = this.surveys.get(group)?.of === of || !this.notifications.isUnsettled(copies, holders);
+    if (mayAsk && this.isSurveyed(group, of, world)) return undefined;
     return because("placement", [], "the agents are asked which copy is the best");
+  }
+
+  /** The copy is the failed holder, whose agent has withdrawn its score, or it fails again and again. */
+  private isDoubtful(group: string, copy: GroupClaim, world: World): boolean {
+    const { home } = copy.spec;
+    const { reason, failures = [] } = reportOn(copy, home, world) ?? {};
+    if (reason === undefined) return false;
+    return this.lastHolders.get(group)?.includes(home) === true || failures.some((count) => count > 1);
   }
 
   private isSurveyed(group: string, of: string, world: World): boolean {
@@ -141,8 +159,4 @@ function formerHolder(
       ["started", "stopping"].includes(reportOn(one, node, world)?.state ?? ""),
     );
   });
-}
-
-function hasFailed(copy: GroupClaim, world: World): boolean {
-  return reportOn(copy, copy.spec.home, world)?.reason !== undefined;
 }

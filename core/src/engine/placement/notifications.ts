@@ -51,6 +51,8 @@ interface Operation {
   /** In `pre` and `post`: the call to all nodes, and its time limit. */
   waits?: { readonly call: string; readonly untilMs: number } | undefined;
   result?: OperationResult;
+  /** It stops a copy that has not been demoted, because that has failed or the copy has crashed. */
+  readonly wasPromoted: boolean;
 }
 
 /** A notification for a copy on this node, and the call to answer afterwards. */
@@ -120,7 +122,8 @@ export class Notifications {
     if (output.kind !== "agent.run" || !IN_TURN.has(output.action)) return this.init.emit(output);
     const local = this.localOf(copy, output.resource);
     const isNotified = local.needs === "notifications" && notifiedAction(output) !== undefined;
-    local.operation = { order: output, phase: isNotified ? "asked" : "due" };
+    const wasPromoted = output.action === "stop" && local.role === "promoted";
+    local.operation = { order: output, phase: isNotified ? "asked" : "due", wasPromoted };
     this.serve(local);
   }
 
@@ -179,6 +182,17 @@ export class Notifications {
       this.serve(local);
       if (local.needs !== undefined && local.operation === undefined) this.forgetStopped(local, claims);
     }
+  }
+
+  /** The copies of the group have yet to hear the end of a change: a notification is under way, or a copy beside `holders` is still promoted. */
+  isUnsettled(copies: readonly GroupClaim[], holders: readonly string[]): boolean {
+    const resources = copies.flatMap(({ spec }) => spec.resources.map(({ name }) => name));
+    if (
+      this.init.calls.open().some(({ call }) => call.kind === "notify" && resources.includes(call.resource))
+    )
+      return true;
+    const others = copies.filter(({ spec }) => !holders.includes(spec.home)).map(({ spec }) => spec.key);
+    return this.roles().some(({ copy, role }) => role === "promoted" && others.includes(copy));
   }
 
   isBusy(): boolean {
@@ -268,7 +282,11 @@ export class Notifications {
       const when = phase === "post" ? "post" : "pre";
       // Another copy may have to end an operation of its own first.
       const untilMs = world.nowMs + order.timeoutMs + 2 * timeoutOf(local.copy, local.name);
-      const call = calls.make({ kind: "notify", resource, when, action, transition }, world.nowMs);
+      const wasPromoted = when === "post" && operation.wasPromoted;
+      const call = calls.make(
+        { kind: "notify", resource, when, action, transition, wasPromoted },
+        world.nowMs,
+      );
       return void Object.assign(operation, { phase: when, waits: { call, untilMs } });
     }
     if (
@@ -299,6 +317,8 @@ export class Notifications {
   }
 
   private deliver({ notice, call }: Delivery): void {
+    if (notice.wasPromoted === true)
+      this.deliver({ notice: { ...notice, action: "demote", wasPromoted: false } });
     for (const local of this.locals.values()) {
       if (local.resource !== notice.resource || local.needs !== "notifications") continue;
       const isKept = isStarting(local) ? notice.when === "post" : local.role !== undefined;
@@ -364,9 +384,10 @@ export class Notifications {
       if (local === undefined) continue;
       const transition = transitionAfterLoss(node, this.copiesOf(local, claims, world));
       this.last.delete(resource);
-      for (const action of ["demote", "stop"] as const)
-        if (transition[action].length > 0)
-          this.deliver({ notice: { kind: "notify", resource, when: "post", action, transition } });
+      const wasPromoted = transition.demote.length > 0;
+      this.deliver({
+        notice: { kind: "notify", resource, when: "post", action: "stop", transition, wasPromoted },
+      });
     }
     this.peerRoles.delete(node);
   }

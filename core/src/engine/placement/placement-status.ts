@@ -108,6 +108,7 @@ const call: Read<Call> = (value, place) => {
     resource: text(from["resource"], place),
     when: oneOf("pre", "post")(from["when"], place),
     action: oneOf(...NOTIFIED_ACTIONS)(from["action"], place),
+    wasPromoted: from["wasPromoted"] === true,
     transition: {
       promoted: nodes("promoted"),
       unpromoted: nodes("unpromoted"),

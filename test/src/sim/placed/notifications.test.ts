@@ -155,6 +155,30 @@ describe("the choice of the copy that is promoted", () => {
     expect(db.promotions()).toEqual(["charlie promote"]);
   });
 
+  it("waits for a standby that fails with its primary, and asks no copy before it knows of the loss", () => {
+    const db = new Database().boot();
+    const { cluster } = db;
+    cluster.durationsMs.set("bravo db start", 2000);
+    cluster.durationsMs.set("alpha db stop", 500);
+    cluster.crash("alpha", "db");
+    cluster.until(() => db.asked.includes("alpha stop"), 12_000, "the crash is noticed");
+    cluster.run(50);
+    cluster.crash("bravo", "db");
+    db.rate("alpha", undefined);
+    const from = cluster.operations.length;
+    cluster.until(() => db.asked.includes("bravo stop"), 1000, "bravo is found failed");
+    expect(db.asked.filter((one) => one.startsWith("charlie post")).slice(0, 2)).toEqual([
+      "charlie post-demote",
+      "charlie post-stop",
+    ]);
+    expect(cluster.operations.slice(from).find((one) => one.startsWith("charlie"))).toBe("charlie notify db");
+    db.rate("bravo", undefined);
+    cluster.run(1500);
+    db.rate("bravo", 500);
+    cluster.until(() => db.promotions().length > 0, 3000, "a promotion");
+    expect(db.promotions()).toEqual(["bravo promote"]);
+  });
+
   it("does not wait for a copy whose start has failed", () => {
     const db = new Database();
     db.cluster.failures.set("charlie db start", { ok: false, kind: "error", reason: "broken" });
