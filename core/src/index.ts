@@ -4,6 +4,8 @@ export {
   firstOnes,
   tooLongFor,
   contradictionsIn,
+  type Contradiction,
+  meets,
   DEFAULT_FENCING_RULES,
   predecessors,
   undisturbed,

@@ -5,6 +5,7 @@ import { addAlertsCommands } from "./alerts/alerts-commands.js";
 import type { CheckOptions } from "./commands/check.js";
 import type { CompletionOptions } from "./commands/completion.js";
 import type { InitOptions } from "./commands/init.js";
+import { addAttributeCommands } from "./commands/attributes.js";
 import { addNodeCommands, addOperatorCommands } from "./commands/operator-commands.js";
 import { runDir, stateDir } from "./commands/operate.js";
 import type { RunOptions } from "./commands/run.js";
@@ -48,6 +49,7 @@ Examples:
   systole move web                 move one group to another node
   systole restart nginx            restart one resource where it runs
   systole ban web bravo            keep a group off a node until \`systole clear web\`
+  systole disable web              stop a group, and those that need it, until \`systole enable web\`
   systole standby                  move all groups of this node to other nodes
   systole node add third           add a node to the cluster
   systole fence list               show the fence devices, and the nodes that each can switch off
@@ -329,6 +331,7 @@ export function makeProgram(terminal: Terminal, done: Done, first?: string): Com
   addConvertCommand(program, terminal, done);
   addKeysCommands(program, terminal, done);
   addNodeCommands(program, terminal, done);
+  addAttributeCommands(program, terminal, done);
   addFenceCommands(program, terminal, done);
   addAlertsCommands(program, terminal, done);
   addCompatCommand(program, terminal, done);

@@ -15,6 +15,7 @@ export { heartbeatMembership } from "./membership/heartbeat.js";
 export { SeededRandom } from "./membership/random.js";
 export { readSavedNodes, savedNodes, type SavedNode, type SavedNodes } from "./membership/saved-nodes.js";
 export { ROWS as ISOLATION_ROWS } from "./isolation/table.js";
+export { meets } from "./placement/rules/attributes.js";
 export { StateMismatch } from "./whole-state.js";
 export {
   contradictionsIn,

@@ -293,6 +293,10 @@ export interface GroupView {
   readonly role?: "promoted";
   /** At least one copy of its group should be promoted. Absent: none. */
   readonly promotable?: true;
+  /** The group that an operator has disabled: this one, or one without which it cannot run. Absent: none. */
+  readonly disabledBy?: string;
+  /** Of a copy: an operator has banned its promotion. Absent: not banned. */
+  readonly promotionBanned?: true;
   /**
    * Of a copy that is promotable or notified: what its agent has achieved last, whatever is claimed or under way. Absent: it is stopped, or its node is
    * dead.

@@ -11,6 +11,7 @@ import {
   nodeState,
   RUN_STATES,
   stateOn,
+  unservedState,
   type Group,
   type Node,
 } from "./states.js";
@@ -28,7 +29,7 @@ export function GroupView({ name, status }: { name: string; status: StatusDocume
     <>
       <p class="lead">
         <Badge
-          state={group.isServed ? [`served by ${group.servers.join(", ")}`, "good"] : ["not served", "bad"]}
+          state={group.isServed ? [`served by ${group.servers.join(", ")}`, "good"] : unservedState(group)}
         />{" "}
         <Words text={group.why} />
       </p>
@@ -97,7 +98,9 @@ function NodeRow({ node, group, status }: { node: Node; group: Group; status: St
   const { name } = node;
   const state = stateOn(group, name, status);
   const failed = group.copies.flatMap(({ failures = [] }) => failures).find((one) => one.node === name);
-  const wish = status.record?.wishes.find((one) => one.group === group.name && one.node === name)?.kind;
+  const wish = status.record?.wishes.find(
+    (one) => one.group === group.name && one.node === name && one.role === undefined,
+  )?.kind;
   return (
     <tr>
       <th scope="row">

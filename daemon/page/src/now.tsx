@@ -5,7 +5,16 @@ import { useState } from "preact/hooks";
 import { ActionButton } from "./actions.js";
 import type { Told } from "./cluster.js";
 import { Badge, counted, durationText, Events, linkTo, Section, useFirst, Words } from "./elements.js";
-import { alertsAbout, groupsOf, membersOf, nodeState, stateOn, type Group, type Node } from "./states.js";
+import {
+  alertsAbout,
+  groupsOf,
+  membersOf,
+  nodeState,
+  stateOn,
+  unservedState,
+  type Group,
+  type Node,
+} from "./states.js";
 
 type Alert = NonNullable<StatusDocument["alerts"]>[number];
 
@@ -155,7 +164,10 @@ function Groups({ groups, status }: { groups: readonly Group[]; status: StatusDo
     .filter((group) =>
       [group.name, ...group.servers, ...resourcesOf(group)].join(" ").toLowerCase().includes(wanted),
     )
-    .map((group) => ({ group, rank: group.isServed ? Math.sign(alertsAbout(group, status).length) : 2 }))
+    .map((group) => ({
+      group,
+      rank: group.isServed || group.isDisabled ? Math.sign(alertsAbout(group, status).length) : 2,
+    }))
     .toSorted((one, other) => other.rank - one.rank);
   const [shown, more] = useFirst(found, FIRST_GROUPS);
   const members = membersOf(status).map(({ name }) => name);
@@ -211,7 +223,7 @@ function GroupRow({
   return (
     <tr>
       <th scope="row">
-        <a href={linkTo("group", name)}>{name}</a> {!isServed && <Badge state={["not served", "bad"]} />}
+        <a href={linkTo("group", name)}>{name}</a> {!isServed && <Badge state={unservedState(group)} />}
         <small>
           {resourcesOf(group)
             .filter((resource) => resource !== name)

@@ -11,6 +11,8 @@ export interface Group {
   /** One for an ordinary group. */
   readonly copies: readonly Copy[];
   readonly isServed: boolean;
+  /** An operator has disabled it, or a group that it needs. */
+  readonly isDisabled: boolean;
   /** The nodes on which it runs. */
   readonly servers: readonly string[];
   readonly why: string;
@@ -26,7 +28,15 @@ export function groupsOf({ groups }: StatusDocument): readonly Group[] {
     const started = copies.filter(({ state }) => state === "started");
     const serving = started.find(({ promotable, role }) => promotable === undefined || role === "promoted");
     const servers = [...new Set(started.flatMap(({ owner }) => owner ?? []))];
-    return { name, copies, isServed: serving !== undefined, servers, why: (serving ?? copies[0])?.why ?? "" };
+    const isDisabled = copies.some(({ disabledBy }) => disabledBy !== undefined);
+    return {
+      name,
+      copies,
+      isServed: serving !== undefined,
+      isDisabled,
+      servers,
+      why: (serving ?? copies[0])?.why ?? "",
+    };
   });
 }
 
@@ -46,6 +56,10 @@ export const RUN_STATES: Readonly<Record<Copy["state"], State>> = {
   stopped: ["stopped", "quiet"],
 };
 
+export function unservedState({ isDisabled }: Group): State {
+  return isDisabled ? ["disabled", "quiet"] : ["not served", "bad"];
+}
+
 /** The state of a group on one node. Undefined: the node has nothing to do with it. */
 export function stateOn(
   { name, copies }: Group,
@@ -59,7 +73,7 @@ export function stateOn(
   if (copies.some(({ failures }) => failures?.some((one) => one.node === node)))
     return ["has failed", "warn"];
   const isBanned = record?.wishes.some(
-    (one) => one.kind === "ban" && one.group === name && one.node === node,
+    (one) => one.kind === "ban" && one.role === undefined && one.group === name && one.node === node,
   );
   return isBanned === true ? ["banned", "quiet"] : undefined;
 }

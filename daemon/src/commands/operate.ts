@@ -124,9 +124,9 @@ export async function operate(
 /** The command as the user typed it. */
 function typed(request: Operation): string {
   if (request.command === "node") return `node ${request.edit.kind}`;
-  return request.command === "node-mode"
-    ? `node ${request.mode}`
-    : request.command.replace(/^(fence|keys)-/, "$1 ");
+  if (request.command === "node-mode") return `node ${request.mode}`;
+  if (request.command === "cluster-attribute") return "attributes";
+  return request.command.replace(/^(fence|keys)-/, "$1 ").replace(/-(promotion|until-reboot)$/, " --$1");
 }
 
 // Progress, on one line that is overwritten; only on a terminal.

@@ -86,15 +86,38 @@ export function addOperatorCommands(
   );
 }
 
+type BanOptions = OperateOptions & { readonly promotion?: boolean };
+
+const SWITCHES = {
+  disable: "stop a group and the groups that need it, and keep them stopped",
+  enable: "let a disabled group run again, and the groups that need it",
+} as const;
+
 /** `done` receives the exit code. */
 function addRecordCommands(program: Command, terminal: Terminal, done: (exitCode: number) => void): void {
   addOperation(program, "ban", "keep a group off a node; without a node, off the one where it runs")
     .argument("<group-or-resource>", "as `systole status` shows it, or one of its resources")
     .argument("[node]", "the node that must not run it")
+    .option("--promotion", "let the copy on the node run, but never promote it")
     .addOption(lasting())
-    .action(async (group: string, node: string | undefined, options: OperateOptions & Lasting) => {
-      done(await operate({ command: "ban", group, node, forMs: options.for }, options, terminal));
+    .action(async (group: string, node: string | undefined, options: BanOptions & Lasting) => {
+      const command = options.promotion === true ? "ban-promotion" : "ban";
+      done(await operate({ command, group, node, forMs: options.for }, options, terminal));
     });
+  addOperation(program, "unban", "end one ban, and keep the other moves and bans of the group")
+    .argument("<group-or-resource>", "as `systole status` shows it, or one of its resources")
+    .argument("<node>", "the node that it is banned from")
+    .option("--promotion", "end the ban on the promotion")
+    .action(async (group: string, node: string, options: BanOptions) => {
+      const command = options.promotion === true ? "unban-promotion" : "unban";
+      done(await operate({ command, group, node }, options, terminal));
+    });
+  for (const command of ["disable", "enable"] as const)
+    addOperation(program, command, SWITCHES[command])
+      .argument("<group-or-resource>", "as `systole status` shows it, or one of its resources")
+      .action(async (group: string, options: OperateOptions) => {
+        done(await operate({ command, group }, options, terminal));
+      });
   addOperation(program, "clear", "remove the placement that `move` and `ban` set for a group, or for all")
     .argument("[group-or-resource]", "as `systole status` shows it; without it, everything")
     .action(async (group: string | undefined, options: OperateOptions) => {
@@ -223,8 +246,19 @@ function addModeCommands(node: Command, terminal: Terminal, done: (exitCode: num
     .argument("<node>", "as `systole status` shows it")
     .argument("<name>", "name of the attribute")
     .argument("[value]", "without it, the configured value counts again")
-    .action(async (name: string, attribute: string, value: string | undefined, options: OperateOptions) => {
-      const request = { command: "node-attribute", node: name, name: attribute, value } as const;
-      done(await operate(request, options, terminal));
-    });
+    .option(
+      "--until-reboot",
+      "the node keeps the value only until its daemon stops; it overrides a lasting one",
+    )
+    .action(
+      async (
+        name: string,
+        attribute: string,
+        value: string | undefined,
+        options: OperateOptions & { untilReboot?: boolean },
+      ) => {
+        const command = options.untilReboot === true ? "node-attribute-until-reboot" : "node-attribute";
+        done(await operate({ command, node: name, name: attribute, value }, options, terminal));
+      },
+    );
 }

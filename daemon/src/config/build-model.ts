@@ -152,7 +152,8 @@ function withCopies(resource: ResourceSpec, placement: PlacementRules | undefine
   if (placement === undefined || rule?.promotable === undefined) return resource;
   const { max, perNode = 1 } = rule.clone ?? {};
   const copies = max ?? placement.nodes.length * perNode;
-  return { ...resource, promotable: { copies, promoted: rule.promotable.promoted } };
+  const { promoted, perNode: most } = rule.promotable;
+  return { ...resource, promotable: { copies, promoted, ...(most !== undefined && { perNode: most }) } };
 }
 
 function furtherInstances(

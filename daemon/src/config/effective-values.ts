@@ -195,6 +195,8 @@ function placedGroupValues(key: string, { settings, place }: SystoleSettings): r
 
 function writtenOf({
   never,
+  rules = [],
+  "ignore-health": ignoresHealth,
   stickiness,
   clone,
   promotable,
@@ -202,10 +204,28 @@ function writtenOf({
   const most = clone?.max === undefined ? "" : `, at most ${clone.max}`;
   return [
     ...(never === undefined ? [] : [["never", never.join(", ")] as const]),
+    ...(rules.length === 0 ? [] : [["rules", rules.map(ruleText).join("; ")] as const]),
+    ...(ignoresHealth === true ? [["ignore-health", "true"] as const] : []),
     ...(stickiness === undefined ? [] : [["stickiness", String(stickiness)] as const]),
     ...(clone === undefined ? [] : [["clone", `${clone["per-node"] ?? 1} on each node${most}`] as const]),
-    ...(promotable === undefined ? [] : [["promotable", `${promotable.promoted ?? 1} promoted`] as const]),
+    ...(promotable === undefined ? [] : [["promotable", promotionText(promotable)] as const]),
   ];
+}
+
+function ruleText({ never, score, if: condition }: NonNullable<GroupYaml["rules"]>[number]): string {
+  if (never !== undefined) return `never if ${never.text}`;
+  return `score ${score}${condition === undefined ? "" : ` if ${condition.text}`}`;
+}
+
+function promotionText(promotable: NonNullable<GroupYaml["promotable"]>): string {
+  const { promoted = 1, "per-node": perNode, prefer, never, rules = [] } = promotable;
+  return [
+    `${promoted} promoted`,
+    ...(perNode === undefined ? [] : [`at most ${perNode} on a node`]),
+    ...(prefer === undefined ? [] : [`prefer ${preferText(prefer)}`]),
+    ...(never === undefined ? [] : [`never on ${never.join(", ")}`]),
+    ...rules.map(ruleText),
+  ].join("; ");
 }
 
 function preferText(prefer: readonly string[] | Readonly<Record<string, number>>): string {

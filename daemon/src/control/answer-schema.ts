@@ -140,6 +140,15 @@ const Peer = z.object({
   trusts: z.array(z.string()).describe("nodes whose keys this node has revoked and the peer still trusts"),
 });
 
+const AttributeValues = z.record(z.string(), z.string());
+
+/** `systole attributes --json` */
+const AttributesDocument = z.object({
+  cluster: AttributeValues,
+  forever: z.record(z.string(), AttributeValues).describe("by node; includes those of the configuration"),
+  reboot: z.record(z.string(), AttributeValues).describe("by node; they take precedence"),
+});
+
 /** `systole keys status --json` */
 export const KeyDocument = z.object({
   schemaVersion: z.literal(1),
@@ -191,6 +200,7 @@ export const ControlResponse = z.union([
     status: StatusDocument.optional(),
     fence: FenceDocument.optional(),
     keys: KeyDocument.optional(),
+    attributes: AttributesDocument.optional(),
     plan: PlanDocument.optional(),
     answers: z.array(NodeAnswer).readonly().optional(),
   }),

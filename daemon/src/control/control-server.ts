@@ -1,6 +1,6 @@
 // The server of the control socket: answers questions and performs operations. Sockets for groups of users accept fewer requests.
 import { createServer, type Server, type Socket } from "node:net";
-import type { GroupView, KeyReport, Logger, OperatorRequest } from "@systole/core/ports";
+import type { KeyReport, Logger } from "@systole/core/ports";
 import { timeLimit } from "@systole/sdk";
 import { fenceDocument } from "../fencing/fence-document.js";
 import type { RecentEntries } from "../journal/journal.js";
@@ -8,8 +8,9 @@ import type { DaemonServices } from "../peers/daemon-services.js";
 import { statusDocument } from "../status/status-document.js";
 import type { StatusDocument } from "../status/status-schema.js";
 import type { ControlResponse, FailureCode, KeyDocument } from "./answer-schema.js";
-import type { Answer, ClusterHandle, ClusterStatus, DaemonRequests } from "./cluster-handle.js";
+import type { Answer, ClusterHandle, DaemonRequests } from "./cluster-handle.js";
 import { Connection, followEvents } from "./connection.js";
+import { policyRequest } from "./policy-request.js";
 import {
   endsDaemon,
   isFenceQuestion,
@@ -22,10 +23,7 @@ import {
   onlyReads,
   type ControlRequest,
   type Operation,
-  type RecordOperation,
-  type RoutineOperation,
 } from "./protocol.js";
-import { localRequest, ownersOf } from "./routed-operations.js";
 import {
   controlSocketPath,
   operatorSocketPath,
@@ -35,6 +33,7 @@ import {
 import { claimSocket, type Release } from "./socket-claim.js";
 
 const DEFAULT_TIMEOUT_MS = 180_000;
+const NO_ATTRIBUTES = "only a cluster with `policy: placement` has attributes";
 const NOT_SEALED =
   "this node does not seal its messages, it only signs them; to seal them, begin with `security: { mode: receive-only }` in systole.yaml";
 /** How long `close` waits for pending answers. */
@@ -180,6 +179,10 @@ export class ControlServer {
         const { keys } = handle.status();
         return keys === undefined ? failure("refused", NOT_SEALED) : { ...good, keys: keyDocument(keys) };
       }
+      if (request.command === "attributes") {
+        const { attributes } = handle.status().policy;
+        return attributes === undefined ? failure("refused", NO_ATTRIBUTES) : { ...good, attributes };
+      }
       if (request.command === "call") {
         const answers = await attached.services?.request(request, this.options.readers !== undefined);
         return answers === undefined
@@ -316,65 +319,6 @@ function perform(
     case "fence-confirm":
       return handle.request({ kind: operation.command, node: operation.node }, signal);
   }
-}
-
-/** The request to the policy for an operation, or a message that says why it is refused. */
-export function policyRequest(
-  operation: RecordOperation | RoutineOperation,
-  { self, policy }: Pick<ClusterStatus, "self" | "policy">,
-): OperatorRequest | { readonly refused: string } {
-  switch (operation.command) {
-    case "move": {
-      const { group, to, forMs } = operation;
-      return { kind: "move", group, ...(to !== undefined && { to }), ...(forMs !== undefined && { forMs }) };
-    }
-    case "restart":
-    case "cleanup":
-      return localRequest(operation);
-    case "standby":
-    case "takeover":
-      return { kind: operation.command, set: operation.set };
-    case "ban": {
-      const { group, node = ownerOf(group, policy.groups), forMs: lastsMs } = operation;
-      if (typeof node !== "string") return node;
-      const wish = { kind: "ban", group, node, ...(lastsMs !== undefined && { forMs: lastsMs }) } as const;
-      return { kind: "record", change: { kind: "wish", wish } };
-    }
-    case "clear":
-      return { kind: "record", change: { kind: "clear", ...groupIn(operation) } };
-    case "maintenance":
-      return { kind: "record", change: { kind: "maintenance", on: operation.on, ...groupIn(operation) } };
-    case "node-mode": {
-      const { mode, node = self } = operation;
-      // For this node, these two work with every policy, even with those that keep no record.
-      if (node === self && mode === "standby") return { kind: "standby", set: "all" };
-      if (node === self && mode === "online") return { kind: "takeover", set: "local" };
-      return { kind: "record", change: { kind: "mode", node, mode } };
-    }
-    case "node-attribute": {
-      const { node, name, value } = operation;
-      const optional = value === undefined ? {} : { value };
-      return { kind: "record", change: { kind: "attribute", node, name, ...optional } };
-    }
-  }
-}
-
-function groupIn({ group }: { readonly group?: string | undefined }): { readonly group?: string } {
-  return group === undefined ? {} : { group };
-}
-
-/** The node for a ban that names none: the one that runs the group, or the group of that resource. */
-function ownerOf(name: string, groups: readonly GroupView[]): string | { readonly refused: string } {
-  const owners = ownersOf(name, groups);
-  const [owner] = owners;
-  if (owner === undefined)
-    return {
-      refused: `${name} runs on no node, so name the node to keep it off: \`systole ban ${name} NODE\``,
-    };
-  if (owners.length === 1) return owner;
-  return {
-    refused: `${name} runs on ${owners.join(", ")}, so name the node to keep it off: \`systole ban ${name} NODE\``,
-  };
 }
 
 // The sockets.

@@ -53,9 +53,17 @@ const FENCE_OPERATIONS = [
   v.object({ command: v.literal("fence-confirm"), node: Name, timeoutMs }),
 ] as const;
 
-/** Operations on the cluster record, which all nodes keep. */
+/** Longest value of an attribute. */
+const attributeValue = v.optional(text(4096));
+
+/** Operations on the cluster record, which all nodes keep. Variants are commands of their own, because an older daemon would ignore a new field. */
 const RECORD_OPERATIONS = [
   v.object({ command: v.literal("ban"), group: Name, node: v.optional(Name), forMs, timeoutMs }),
+  v.object({ command: v.literal("ban-promotion"), group: Name, node: v.optional(Name), forMs, timeoutMs }),
+  v.object({ command: v.literal("unban"), group: Name, node: Name, timeoutMs }),
+  v.object({ command: v.literal("unban-promotion"), group: Name, node: Name, timeoutMs }),
+  v.object({ command: v.literal("disable"), group: Name, timeoutMs }),
+  v.object({ command: v.literal("enable"), group: Name, timeoutMs }),
   v.object({ command: v.literal("clear"), group: v.optional(Name), timeoutMs }),
   v.object({ command: v.literal("maintenance"), on: v.boolean(), group: v.optional(Name), timeoutMs }),
   /** Absent `node`: the node that receives the request. */
@@ -69,9 +77,17 @@ const RECORD_OPERATIONS = [
     command: v.literal("node-attribute"),
     node: Name,
     name: Name,
-    value: v.optional(Name),
+    value: attributeValue,
     timeoutMs,
   }),
+  v.object({
+    command: v.literal("node-attribute-until-reboot"),
+    node: Name,
+    name: Name,
+    value: attributeValue,
+    timeoutMs,
+  }),
+  v.object({ command: v.literal("cluster-attribute"), name: Name, value: attributeValue, timeoutMs }),
 ] as const;
 const RecordOperation = v.variant("command", RECORD_OPERATIONS);
 export type RecordOperation = v.InferOutput<typeof RecordOperation>;
@@ -122,6 +138,7 @@ export const ControlRequest = v.variant("command", [
   /** `look`: the answer waits until disks and quorums have been checked. `peers`: it includes the problems that they report. */
   v.object({ command: v.literal("status"), look: v.optional(v.boolean()), peers: v.optional(v.boolean()) }),
   v.object({ command: v.literal("keys") }),
+  v.object({ command: v.literal("attributes") }),
   v.object({ command: v.literal("events"), afterSeq: v.optional(Count) }),
   v.object({ command: v.literal("keys-rotate"), timeoutMs }),
   v.object({ command: v.literal("keys-reload"), timeoutMs }),
@@ -155,7 +172,17 @@ export type ControlRequest = v.InferOutput<typeof ControlRequest>;
 /** Requests that change something; all others are questions. */
 export type Operation = Exclude<
   ControlRequest,
-  { command: "ping" | "status" | "keys" | "events" | "plan" | "call" | FenceQuestion["command"] }
+  {
+    command:
+      | "ping"
+      | "status"
+      | "keys"
+      | "attributes"
+      | "events"
+      | "plan"
+      | "call"
+      | FenceQuestion["command"];
+  }
 >;
 
 /**
@@ -167,6 +194,7 @@ export function onlyReads(request: ControlRequest): boolean {
     case "ping":
     case "status":
     case "keys":
+    case "attributes":
     case "events":
     case "call":
     case "fence-list":
@@ -190,10 +218,17 @@ export function onlyReads(request: ControlRequest): boolean {
     case "stop":
     case "restart-daemon":
     case "ban":
+    case "ban-promotion":
+    case "unban":
+    case "unban-promotion":
+    case "disable":
+    case "enable":
     case "clear":
     case "maintenance":
     case "node-mode":
     case "node-attribute":
+    case "node-attribute-until-reboot":
+    case "cluster-attribute":
       return false;
   }
 }
@@ -203,6 +238,11 @@ const ROUTINE = [
   "takeover",
   "move",
   "ban",
+  "ban-promotion",
+  "unban",
+  "unban-promotion",
+  "disable",
+  "enable",
   "clear",
   "restart",
   "cleanup",

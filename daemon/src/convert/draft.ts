@@ -45,20 +45,15 @@ export class Draft {
   constraints: DraftConstraint[] = [];
   readonly alerts: Mapping[] = [];
   readonly secrets: WrittenFile[] = [];
-  /** systole.yaml itself contains a password. */
-  isSecret = false;
   private readonly remarks: Leftover[] = [];
 
   /** Comments with the groups that must not run. */
   private readonly disabled: string[] = [];
 
-  /** Turns groups into a comment, with all groups that cannot run without them. */
-  disable(first: ReadonlySet<string>): void {
-    if (first.size === 0) return;
-    const names = new Set(first);
-    for (const name of names)
-      for (const { together, start = "", after, score } of this.constraints)
-        if (score === undefined && (together?.[0] ?? after) === name) names.add(together?.[1] ?? start);
+  /** Turns groups into a comment, with their resources and constraints. `reasons`: by the name of each group. */
+  disable(reasons: ReadonlyMap<string, string>): void {
+    if (reasons.size === 0) return;
+    const names = new Set(reasons.keys());
     const isAffected = ({ together, apart, start = "", after = "" }: DraftConstraint): boolean =>
       (together ?? apart ?? [start, after]).some((name) => names.has(name));
     const groups = takenFrom(this.groups, names);
@@ -69,9 +64,10 @@ export class Draft {
     const text = yamlOf({ groups, resources, constraints: this.constraints.filter(isAffected) });
     this.constraints = this.constraints.filter((one) => !isAffected(one));
     this.disabled.push(`Disabled:\n${text}`.trimEnd().split("\n").map(comment).join(""));
-    this.todo(
-      `These groups are disabled, have no node, or need such a group: ${[...names].join(", ")}. To run one, move it from the comment "Disabled" below into the configuration.`,
-    );
+    const advice = {
+      text: 'These groups are disabled. To run one, remove the cause, and move it from the comment "Disabled" below into the configuration.',
+    };
+    this.remarks.unshift(...[...reasons].map(([name, why]) => ({ advice, quote: `${name}: ${why}` })));
   }
 
   /** Adds a task for the operator. */
@@ -99,7 +95,7 @@ export class Draft {
     const text = [head, ...tasks, body, ...this.disabled, ...this.comments(true, "Not needed")].join("\n");
     const count = tasks.length === 1 ? "1 comment" : `${tasks.length} comments`;
     return {
-      files: [{ name: "systole.yaml", text, mode: this.isSecret ? 0o600 : 0o644 }, ...this.secrets],
+      files: [{ name: "systole.yaml", text, mode: 0o644 }, ...this.secrets],
       notes:
         tasks.length === 0
           ? []

@@ -137,6 +137,18 @@ class Standing {
     });
     const without = [...this.copies].filter(([, { owner }]) => typeof owner !== "string");
     const missing = without.map(([copy]) => copy.slice(key.length + 1)).toSorted();
-    return `${key} is ${states.join(", ") || "on no node"}${missing.length === 0 ? "" : `; not on ${missing.join(", ")}`}`;
+    const disabled = without.find(([, { disabledBy }]) => disabledBy !== undefined);
+    if (disabled !== undefined && places.length === 0)
+      return `${key} is on no node: ${String(disabled[1]["why"])}`;
+    const banned = [...this.copies].flatMap(([copy, { promotionBanned }]) =>
+      promotionBanned === true ? [copy.slice(key.length + 1)] : [],
+    );
+    return [
+      `${key} is ${states.join(", ") || "on no node"}`,
+      ...(missing.length === 0 ? [] : [`not on ${missing.join(", ")}`]),
+      ...(banned.length === 0
+        ? []
+        : [`an operator has banned its promotion on ${banned.toSorted().join(", ")}`]),
+    ].join("; ");
   }
 }

@@ -46,6 +46,11 @@ export class UnservedSpans {
   private seen(entry: JournalEntry, group: string): readonly Span[] {
     const { node, fields } = entry;
     const standings = this.standings(node);
+    // The time in which a group is disabled is no outage, and nor is its next start.
+    if (fields["disabledBy"] !== undefined) {
+      standings.delete(group);
+      return [];
+    }
     const before = standings.get(group);
     const owner = typeof fields["owner"] === "string" ? fields["owner"] : "";
     if (fields["state"] === "started") {

@@ -87,15 +87,20 @@ export class JournalWatcher {
 export class GroupWatch {
   private readonly seen = new Map<string, string>();
 
-  /** `group.seen` for each group whose node, state or role has changed since the last call. */
+  /** `group.seen` for each group whose node, state or role, or an operator's setting for it, has changed since the last call. */
   changes(groups: readonly GroupView[]): readonly EngineEvent[] {
-    return groups.flatMap(({ key, owner, state, role, why, cause, about }) => {
-      const now = `${state} ${owner ?? ""} ${role ?? ""}`;
+    return groups.flatMap(({ key, owner, state, role, why, cause, about, disabledBy, promotionBanned }) => {
+      const now = [state, owner, role, disabledBy, promotionBanned].join(" ");
       if (this.seen.get(key) === now) return [];
       this.seen.set(key, now);
       const reason = { why, ...(cause !== undefined && { cause, about }) };
       const place = { group: key, owner: owner ?? null, state, ...(role !== undefined && { role }) };
-      const fields = { ...place, ...reason };
+      const fields = {
+        ...place,
+        ...reason,
+        ...(disabledBy !== undefined && { disabledBy }),
+        ...(promotionBanned && { promotionBanned }),
+      };
       return [{ name: "group.seen", level: "info", fields } as const];
     });
   }
@@ -103,7 +108,7 @@ export class GroupWatch {
 
 /**
  * Since when no node has served a group, as far as this daemon has seen. Of a group with copies one is enough; of a promotable group it must be a
- * promoted one.
+ * promoted one. A disabled group does not count.
  */
 export class UnservedGroups {
   /** By name; monotonic milliseconds. */
@@ -112,8 +117,12 @@ export class UnservedGroups {
   /** Call it whenever a group may have moved. */
   look(groups: readonly GroupView[], nowMs: number): void {
     const served = new Set<string>();
-    for (const { key, copyOf = key, state, role, promotable } of groups)
-      if (state === "started" && (promotable === undefined || role === "promoted")) served.add(copyOf);
+    for (const { key, copyOf = key, state, role, promotable, disabledBy } of groups)
+      if (
+        disabledBy !== undefined ||
+        (state === "started" && (promotable === undefined || role === "promoted"))
+      )
+        served.add(copyOf);
     const names = new Set(groups.map(({ key, copyOf = key }) => copyOf));
     for (const name of this.sinceMs.keys())
       if (served.has(name) || !names.has(name)) this.sinceMs.delete(name);

@@ -223,13 +223,13 @@ interface Outage {
   readonly failed: boolean;
 }
 
-/** Why a group is not served; undefined: it is served. One running copy is enough; a promotable group also needs a promoted copy. */
+/** Why a group is not served; undefined: it is served, or disabled. One running copy is enough; a promotable group also needs a promoted copy. */
 function outageOf(key: string, copies: readonly Group[], status: Situation): Outage | undefined {
   const isServed = copies.some(({ state }) => state === "started");
   const isPromoted =
     copies.every(({ promotable }) => promotable === undefined) ||
     copies.some(({ role }) => role === "promoted");
-  if (isServed && isPromoted) return undefined;
+  if ((isServed && isPromoted) || copies.some(({ disabledBy }) => disabledBy !== undefined)) return undefined;
   const { record, stable } = status;
   const isLeftAlone = record?.maintenance === "cluster" || record?.maintenance.includes(key) === true;
   const failed = copies.some(
@@ -303,11 +303,13 @@ function failureAlerts({ groups }: Situation): readonly Alert[] {
   const served = new Set(
     groups.flatMap(({ key, copyOf = key, state }) => (state === "started" ? [copyOf] : [])),
   );
-  const isServed = ({ key, copyOf = key }: Group): boolean => served.has(copyOf);
+  // A disabled group has no alert of its own that would show a failed stop.
+  const isServed = ({ key, copyOf = key, disabledBy }: Group): boolean =>
+    served.has(copyOf) || disabledBy !== undefined;
   return groups.filter(isServed).flatMap((group) => {
     const { key, failures = [], owner, state, why, resources } = group;
     const advice = `remove the cause, then run \`systole cleanup ${group.copyOf ?? key}\``;
-    // Only a copy can have failed here: other copies serve.
+    // Other copies serve, or the group is disabled.
     if (state === "failed") return [degraded("copy-failed", [key], `${key} has failed: ${why}`, advice)];
     const broken = resources.filter((resource) => resource.state === "failed");
     const nodes = failures.filter(({ node, exhausted }) => exhausted && node !== owner);

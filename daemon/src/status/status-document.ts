@@ -59,7 +59,7 @@ function groupDocument(
   { owner, copyOf, role, promotable, failures, resources, ...group }: GroupView,
   unserved: ClusterStatus["unserved"],
 ): GroupDocument {
-  const { key, home, state, epoch, why, cause, about } = group;
+  const { key, home, state, epoch, why, cause, about, disabledBy } = group;
   const unservedMs = unserved?.get(copyOf ?? key);
   return {
     key,
@@ -75,6 +75,7 @@ function groupDocument(
     ...(failures !== undefined && { failures: failures.map((one) => ({ ...one })) }),
     ...(unservedMs !== undefined && { unservedMs }),
     ...(promotable !== undefined && { promotable }),
+    ...(disabledBy !== undefined && { disabledBy }),
     resources: resources.map((resource) => ({
       name: resource.name,
       agent: resource.agent,
@@ -131,6 +132,7 @@ function recordDocument({ configuration, ...record }: ClusterRecord): NonNullabl
     modes,
     maintenance: maintenance === "cluster" ? maintenance : [...maintenance],
     wishes: wishes.map((wish) => ({ ...wish })),
+    ...(record.disabled !== undefined && { disabled: [...record.disabled] }),
     attributes,
     failures,
     agreedConfiguration: configuration !== undefined,

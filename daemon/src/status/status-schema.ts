@@ -59,6 +59,10 @@ const Group = z.object({
     .literal(true)
     .optional()
     .describe("true: the group needs a promoted copy; absent: it needs none"),
+  disabledBy: z
+    .string()
+    .optional()
+    .describe("the group that an operator has disabled: this one, or one that it needs; absent: none"),
   resources: z.array(Resource).describe("in the order in which they start"),
 });
 
@@ -159,9 +163,14 @@ const RecordDocument = z.object({
         .describe("`move`: the group runs on the node if it can; `ban`: it never runs there"),
       group: z.string(),
       node: z.string(),
+      role: z
+        .literal("promoted")
+        .optional()
+        .describe("of a ban: the copy on the node runs, but is not promoted"),
       forMs: Count.optional().describe("how long it lasts; absent: until `systole clear`"),
     }),
   ),
+  disabled: z.array(z.string()).optional().describe("groups that an operator has disabled; absent: none"),
   attributes: z
     .record(z.string(), z.record(z.string(), z.string()))
     .describe("by node and name; they override the configuration"),

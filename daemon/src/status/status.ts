@@ -339,16 +339,22 @@ function refusedFrames(count: number): Sentence {
   return { text: `${count} frames were refused; see --json for the reasons`, indent: "  ", style: "yellow" };
 }
 
-// Moves, bans and attributes that operators have set, each with the command that ends it.
+// Disabled groups, moves, bans and attributes that operators have set, each with the command that ends it.
 
 /** One sentence for each; empty when there are none. */
 export function recordLines({ record }: Pick<StatusDocument, "record">): readonly string[] {
   if (record === undefined) return [];
-  const { wishes, attributes } = record;
+  const { disabled = [], wishes, attributes } = record;
   return [
-    ...wishes.map(({ kind, group, node, forMs }) => {
+    ...disabled.map((group) => ended(`${group} is disabled`, `enable ${group}`)),
+    ...wishes.map(({ kind, group, node, role, forMs }) => {
       const where = kind === "move" ? `is moved to ${node}` : `is banned from ${node}`;
       const until = forMs === undefined ? "" : ` for ${spanText(forMs)}`;
+      if (role !== undefined)
+        return ended(
+          `${group} must not be promoted on ${node}${until}`,
+          `unban ${group} ${node} --promotion`,
+        );
       return ended(`${group} ${where}${until}`, `clear ${group}`);
     }),
     ...Object.entries(attributes).flatMap(([node, values]) =>

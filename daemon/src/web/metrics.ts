@@ -39,14 +39,7 @@ export function nodeMetrics({ status, version, pid }: Seen, settings?: Settings)
       settings === undefined ? [] : [{ labels: { digest: settings.digest }, value: 1 }],
     ),
     gauge("systole_daemon_pid", "The process id of the daemon.", [{ value: pid }]),
-    gauge(
-      "systole_group_serving",
-      "1 if this node serves the group. The sum over all nodes should be 1, or more for a group with copies.",
-      groupNames(status).map((group) => ({
-        labels: { group, copies: status.groups.some(({ copyOf }) => copyOf === group) ? "yes" : undefined },
-        value: flag(servesHere(status, group) === true),
-      })),
-    ),
+    ...groupMetrics(status),
     ...peerMetrics(status),
     gauge("systole_quorate", "1 if this node may run groups.", [
       { value: flag(isolation?.serves !== false) },
@@ -65,6 +58,30 @@ export function nodeMetrics({ status, version, pid }: Seen, settings?: Settings)
       "systole_engine_lag_seconds",
       "The longest delay of the daemon's own timers in the last five minutes.",
       health === undefined ? [] : [{ value: health.lateMs / 1000 }],
+    ),
+  ];
+}
+
+/** A disabled group has no sample of `systole_group_serving`, so that no rule for outages fires. */
+function groupMetrics(status: StatusDocument): readonly Family[] {
+  const disabled = new Set(
+    status.groups.flatMap(({ key, copyOf = key, disabledBy }) => (disabledBy === undefined ? [] : [copyOf])),
+  );
+  return [
+    gauge(
+      "systole_group_serving",
+      "1 if this node serves the group. The sum over all nodes should be 1, or more for a group with copies.",
+      groupNames(status)
+        .filter((group) => !disabled.has(group))
+        .map((group) => ({
+          labels: { group, copies: status.groups.some(({ copyOf }) => copyOf === group) ? "yes" : undefined },
+          value: flag(servesHere(status, group) === true),
+        })),
+    ),
+    gauge(
+      "systole_group_disabled",
+      "1 if an operator has disabled the group, or one that it needs.",
+      groupNames(status).map((group) => ({ labels: { group }, value: flag(disabled.has(group)) })),
     ),
   ];
 }

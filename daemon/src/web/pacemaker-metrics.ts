@@ -153,12 +153,12 @@ function failCounts({ record, groups }: StatusDocument): readonly Sample[] {
 }
 
 function wishes({ record }: StatusDocument): readonly Sample[] {
-  return (record?.wishes ?? []).map(({ kind, group, node }) => ({
+  return (record?.wishes ?? []).map(({ kind, group, node, role = "started" }) => ({
     labels: {
       constraint: `cli-${kind === "ban" ? "ban" : "prefer"}-${group}`,
       node,
       resource: group,
-      role: "started",
+      role,
     },
     value: kind === "ban" ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY,
   }));

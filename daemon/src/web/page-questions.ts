@@ -1,20 +1,22 @@
 // The questions that `systole web` puts to the service `page` of its daemon, their answers, and the actions that the page offers.
 import * as v from "valibot";
 import type { PlanStep } from "../control/answer-schema.js";
-import { ControlRequest, isRoutine, type RoutineOperation } from "../control/protocol.js";
+import { ControlRequest, type RoutineOperation } from "../control/protocol.js";
 import { DEEDS, SIMULATE_LIMITS } from "../simulate/steps.js";
 import type { WhatIf } from "../simulate/what-if.js";
 
 /** A simulation is ended after this time. */
 export const SIMULATION_MS = 120_000;
 
-export type Action = Exclude<RoutineOperation, { command: "standby" | "takeover" }>;
-
 /** `node-mode` stands for `standby` and `takeover`. */
+const OFFERED = ["move", "ban", "clear", "restart", "cleanup", "maintenance", "node-mode"] as const;
+
+export type Action = Extract<RoutineOperation, { command: (typeof OFFERED)[number] }>;
+
 export const Action = v.pipe(
   ControlRequest,
   v.check(
-    (request) => isRoutine(request) && request.command !== "standby" && request.command !== "takeover",
+    (request) => OFFERED.some((command) => command === request.command),
     "the page does not offer this command",
   ),
   v.transform((request) => request as Action),

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { RECOVERY_DEFAULTS, type ClusterModel } from "@systole/core";
 import { NodeProcesses } from "@systole/core/node";
 import type { ClusterHandle } from "../control/cluster-handle.js";
-import { policyRequest } from "../control/control-server.js";
+import { policyRequest } from "../control/policy-request.js";
 import { EXIT_CODES } from "../exit-codes.js";
 import { posixSpawn } from "../host/posix-spawn.js";
 import { MAX_BODY_BYTES, type Service, type ServiceContext } from "../peers/service.js";

@@ -10,7 +10,12 @@ const MAX_CHECKS = 64;
 const MAX_WEIGHT = 254;
 /** Keeps the score above zero with any weights, because a negative score forbids the node. */
 const BASE_SCORE = 20_000;
-const NOTIFICATIONS = new Set(["on-backup", "on-fault", "on-stop"]);
+/** The parameters that belong to no check. */
+const OWN_PARAMETERS = new Set(["on-backup", "on-fault", "on-stop", "preempt-delay"]);
+/** A slower check continues in the background, so that it does not delay the others. */
+const CHECK_WAIT_MS = 200;
+/** The score of a node that may be promoted, but only if no other node can be. */
+const LAST_RESORT = 1;
 
 function numberFrom(least: number, most: number) {
   const advice = `write a number from ${least} to ${most}`;
@@ -66,11 +71,13 @@ const Checks = v.pipe(
   v.maxSize(MAX_CHECKS, `at most ${MAX_CHECKS} checks are possible`),
 );
 
+const PreemptDelay = v.optional(numberFrom(0, 86_400), "0");
+
 /** Parameters are `CHECK.KEY`. */
 function checksOf({ parameters }: ResourceSpec): v.SafeParseResult<typeof Checks> {
   const checks = new Map<string, Record<string, string>>();
   for (const [parameter, value] of Object.entries(parameters)) {
-    if (NOTIFICATIONS.has(parameter)) continue;
+    if (OWN_PARAMETERS.has(parameter)) continue;
     const dot = parameter.lastIndexOf(".");
     const name = dot < 0 ? "check" : parameter.slice(0, dot);
     checks.set(name, { ...checks.get(name), [parameter.slice(dot + 1)]: value });
@@ -85,6 +92,18 @@ interface Health {
   readonly dueAtMs: number;
 }
 
+/** What is known about one resource while it runs. */
+interface Tracked {
+  /** By check. */
+  readonly health: Map<string, Health>;
+  readonly underWay: Set<string>;
+  /** Ends the checks that are under way. */
+  readonly stopping: AbortController;
+  /** The score that was reported last, and since when the checks have given a higher one. */
+  reported?: number;
+  risenAtMs?: number | undefined;
+}
+
 export interface TrackParts {
   readonly shell: Shell;
   readonly states: StateFiles;
@@ -95,8 +114,7 @@ export interface TrackParts {
 
 export class TrackAgent implements ResourceAgent {
   readonly supports = { announce: false, promote: true, handover: true };
-  /** By resource, then by check. */
-  private readonly health = new Map<string, Map<string, Health>>();
+  private readonly tracked = new Map<string, Tracked>();
 
   constructor(private readonly parts: TrackParts) {}
 
@@ -129,7 +147,8 @@ export class TrackAgent implements ResourceAgent {
     const { states, shell } = this.parts;
     if (states.read(resource) !== undefined) await shell.notify(resource, "on-stop");
     states.remove(resource);
-    this.health.delete(resource.name);
+    this.tracked.get(resource.name)?.stopping.abort();
+    this.tracked.delete(resource.name);
     return { ok: true, state: "stopped" };
   }
 
@@ -137,6 +156,8 @@ export class TrackAgent implements ResourceAgent {
     const problems = (checksOf(resource).issues ?? []).map(
       (issue) => `${v.getDotPath(issue) ?? "parameters"}: ${issue.message}`,
     );
+    for (const { message } of v.safeParse(PreemptDelay, resource.parameters["preempt-delay"]).issues ?? [])
+      problems.push(`preempt-delay: ${message}`);
     if (resource.promotable === undefined) problems.push("its group needs `promotable: {}`");
     return Promise.resolve(problems);
   }
@@ -165,13 +186,24 @@ export class TrackAgent implements ResourceAgent {
     const { states, shell } = this.parts;
     const checks = checksOf(resource);
     if (!checks.success) return { ok: false, kind: "error", reason: checks.issues[0].message };
+    const tracked: Tracked = this.tracked.get(resource.name) ?? {
+      health: new Map(),
+      underWay: new Set(),
+      stopping: new AbortController(),
+    };
+    this.tracked.set(resource.name, tracked);
     const points = await Promise.all(
       [...checks.output].map(async ([name, check]) =>
-        pointsOf(check, await this.passes(resource.name, name, check, signal)),
+        pointsOf(check, await this.passes(resource.name, tracked, name, check, signal)),
       ),
     );
     if (signal.aborted) return ABORTED;
-    const promotionScore = Math.max(-1, Math.round(points.reduce((sum, one) => sum + one, BASE_SCORE)));
+    const score = Math.max(-1, Math.round(points.reduce((sum, one) => sum + one, BASE_SCORE)));
+    const promotionScore = this.delayed(
+      score,
+      tracked,
+      isPromoted ? 0 : Number(resource.parameters["preempt-delay"] ?? 0),
+    );
     const unpromoted = promotionScore < 0 ? "fault" : "backup";
     const state = isPromoted ? "promoted" : unpromoted;
     if (states.read(resource) !== state) {
@@ -181,25 +213,66 @@ export class TrackAgent implements ResourceAgent {
     return { ok: true, state: "running", promotionScore, ...(isPromoted && { role: "promoted" }) };
   }
 
+  /** A higher score counts only after the delay. A node that has recovered is the last resort meanwhile. */
+  private delayed(score: number, tracked: Tracked, delaySeconds: number): number {
+    const { reported = score } = tracked;
+    if (delaySeconds > 0 && score > reported) {
+      const nowMs = this.parts.clock.nowMs();
+      tracked.risenAtMs ??= nowMs;
+      if (nowMs < tracked.risenAtMs + delaySeconds * 1000) return Math.max(LAST_RESORT, reported);
+    }
+    tracked.risenAtMs = undefined;
+    tracked.reported = score;
+    return score;
+  }
+
+  /** Runs the check if it is due. Waits for its first result, and only briefly for later ones. */
+  private async passes(
+    resource: string,
+    tracked: Tracked,
+    name: string,
+    check: Check,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const { clock } = this.parts;
+    const { health, underWay, stopping } = tracked;
+    const before = health.get(name);
+    if (before === undefined) await this.run(resource, health, name, check, signal);
+    else if (!underWay.has(name) && clock.nowMs() >= before.dueAtMs) {
+      const running = this.run(resource, health, name, check, stopping.signal).finally(() =>
+        underWay.delete(name),
+      );
+      underWay.add(name);
+      let cancel = (): void => undefined;
+      const waited = new Promise<void>(
+        (resolve) => (cancel = clock.wakeAt(clock.nowMs() + CHECK_WAIT_MS, resolve)),
+      );
+      await Promise.race([running, waited]).finally(cancel);
+    }
+    return health.get(name)?.passes === true;
+  }
+
   /** The first result counts at once, later ones after `rise` or `fall` of them in a row. */
-  private async passes(resource: string, name: string, check: Check, signal: AbortSignal): Promise<boolean> {
+  private async run(
+    resource: string,
+    health: Map<string, Health>,
+    name: string,
+    check: Check,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { clock, log } = this.parts;
-    const all = this.health.get(resource) ?? new Map<string, Health>();
-    this.health.set(resource, all);
-    const before = all.get(name);
-    if (before !== undefined && clock.nowMs() < before.dueAtMs) return before.passes;
+    const before = health.get(name);
     const reason = await this.failureOf(check, signal);
-    if (signal.aborted) return false;
+    if (signal.aborted) return;
     const result = reason === undefined;
     const contrary = before === undefined || before.passes === result ? 0 : before.contrary + 1;
     const counts = contrary === 0 || contrary >= (result ? check.rise : check.fall);
     const passes = counts ? result : !result;
     const dueAtMs = clock.nowMs() + (check.interface === undefined ? check.interval * 1000 : 0);
-    all.set(name, { passes, contrary: counts ? 0 : contrary, dueAtMs });
-    if (passes === (before?.passes ?? true)) return passes;
+    health.set(name, { passes, contrary: counts ? 0 : contrary, dueAtMs });
+    if (passes === (before?.passes ?? true)) return;
     if (reason === undefined) log.info("track.check-passed", { resource, check: name });
     else log.warn("track.check-failed", { resource, check: name, reason });
-    return passes;
   }
 
   private async failureOf(check: Check, signal: AbortSignal): Promise<string | undefined> {

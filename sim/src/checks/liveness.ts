@@ -200,7 +200,13 @@ function partlyRunning(cluster: SimulatedCluster, { key, resources, node }: Clai
 function stateOf(cluster: SimulatedCluster, claimed: readonly ClaimedGroup[]): PlacementState {
   const isAlive = (name: string): boolean => cluster.nodes.get(name)?.alive === true;
   const asked = cluster.names.find(isAlive) ?? "";
-  const { modes, attributes, wishes, maintenance } = cluster.view(asked).record ?? EMPTY_RECORD;
+  const {
+    modes,
+    attributes,
+    wishes,
+    maintenance,
+    disabled = [],
+  } = cluster.view(asked).record ?? EMPTY_RECORD;
   return {
     nowMs: cluster.nowMs,
     quorum: true,
@@ -221,7 +227,8 @@ function stateOf(cluster: SimulatedCluster, claimed: readonly ClaimedGroup[]): P
       })),
     ),
     failures: failuresIn(cluster, claimed),
-    wishes: wishes.map(({ kind, group, node }) => ({ kind, group, node })),
+    wishes,
+    disabled,
     promotion: claimed.flatMap((one) =>
       runsOn(cluster, one).flatMap((node) => promotionScore(cluster, one, node)),
     ),

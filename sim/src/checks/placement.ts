@@ -51,7 +51,7 @@ type ApartConstraint = Extract<PlacementConstraint, { readonly kind: "apart" }>;
 
 /**
  * Check `apart`: groups that must be apart are never on one node, and on one site only for as long as nodes need to settle which of them serves.
- * Constraints with a score are preferences, and are not checked.
+ * Constraints with a score or about roles are not checked.
  */
 class ApartCheck {
   private readonly constraints: readonly ApartConstraint[];
@@ -65,7 +65,9 @@ class ApartCheck {
   ) {
     this.claimed = claimedGroups(cluster.plan);
     const all = cluster.plan.placement?.constraints ?? [];
-    this.constraints = all.filter((one) => one.kind === "apart").filter(({ score }) => score === undefined);
+    this.constraints = all
+      .filter((one) => one.kind === "apart")
+      .filter((one) => (one.score ?? one.role ?? one.forPromotion) === undefined);
   }
 
   look(nowMs: number): void {
@@ -210,7 +212,7 @@ class StartAfterCheck {
     const { placement } = cluster.plan;
     const constraints = (placement?.constraints ?? [])
       .filter((one) => one.kind === "start-after")
-      .filter(({ score }) => score === undefined);
+      .filter((one) => (one.score ?? one.oneOf ?? one.forPromotion) === undefined);
     const claimed = claimedGroups(cluster.plan);
     const dependencies = constraints.flatMap((one) => dependenciesOf(one, claimed));
     // A resource whose failures are ignored always counts as running.
@@ -275,9 +277,9 @@ class StartAfterCheck {
   }
 }
 
-/** If both groups have copies, each copy depends on the copy on its own node. */
+/** If both groups have copies, each copy depends on the copy on its own node, unless the constraint counts copies. */
 function dependenciesOf(
-  { start, after, role }: StartAfterConstraint,
+  { start, after, role, copies }: StartAfterConstraint,
   claimed: readonly ClaimedGroup[],
 ): readonly Dependency[] {
   const required = claimed.filter(({ group }) => group === after);
@@ -287,7 +289,8 @@ function dependenciesOf(
       group,
       after,
       required: required.filter(
-        ({ node }) => group.node === undefined || node === undefined || node === group.node,
+        ({ node }) =>
+          copies !== undefined || group.node === undefined || node === undefined || node === group.node,
       ),
       isPromoted: role === "promoted",
       upAtMs: Number.NEGATIVE_INFINITY,

@@ -335,11 +335,13 @@ function changeLine(change: RecordChange): string {
     case "maintenance":
       return ["maintenance", change.on ? "on" : "off", change.group ?? ""].join(" ").trimEnd();
     case "wish": {
-      const { kind, group, node, forMs } = change.wish;
-      return `${kind} ${group} ${node}${forMs === undefined ? "" : ` for ${spanText(forMs)}`}`;
+      const { kind, group, node, role, forMs } = change.wish;
+      return `${role === undefined ? kind : "ban-promotion"} ${group} ${node}${forMs === undefined ? "" : ` for ${spanText(forMs)}`}`;
     }
     case "clear":
       return `clear ${change.group ?? ""}`.trimEnd();
+    case "disable":
+      return `${change.on ? "disable" : "enable"} ${change.group}`;
     default:
       throw new Error(`a script cannot contain a change of ${change.kind}`);
   }
@@ -356,10 +358,15 @@ function parseChange(words: readonly string[]): RecordChange | undefined {
     case "maintenance":
       return { kind, on: one === "on", ...(other !== "" && { group: other }) };
     case "move":
-    case "ban": {
+    case "ban":
+    case "ban-promotion": {
       const lasts = span === undefined ? {} : { forMs: parseSpan(span) };
-      return { kind: "wish", wish: { kind, group: one, node: other, ...lasts } };
+      const what = kind === "ban-promotion" ? ({ kind: "ban", role: "promoted" } as const) : { kind };
+      return { kind: "wish", wish: { ...what, group: one, node: other, ...lasts } };
     }
+    case "disable":
+    case "enable":
+      return { kind: "disable", group: one, on: kind === "disable" };
     case "clear":
       return { kind, ...(one !== "" && { group: one }) };
     default:

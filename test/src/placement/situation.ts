@@ -2,7 +2,7 @@
 import type { NodeStanding, PlacementState, RunningInstance } from "@systole/core/engine";
 import type { PlacementConstraint, PlacementGroup, PlacementRules, RecoveryRules } from "@systole/core/ports";
 
-type GroupWords = Omit<PlacementGroup, "name" | "resources"> & {
+type GroupWords = Omit<PlacementGroup, "name" | "resources" | "rules"> & {
   /** Absent: one resource with the group's name. */
   readonly resources?: readonly string[];
   readonly rules?: Partial<Pick<RecoveryRules, "onFail" | "migrationThreshold" | "failureTimeoutMs">>;

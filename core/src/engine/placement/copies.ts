@@ -47,7 +47,7 @@ export function withCopies(
 }
 
 /** The number of the copy on its node, counted from 1. */
-export function placeOf({ key, copyOf = "", home }: GroupSpec): number {
+export function placeOf({ key, copyOf = "", home }: Omit<GroupSpec, "resources">): number {
   const rest = key.slice(`${copyOf}@${home}.`.length);
   return rest === "" ? 1 : Number(rest);
 }
@@ -81,7 +81,8 @@ export function groupViews(
     const members = membersOf.get(copyOf) ?? [];
     const told = members.map(({ name, agent }) => ({ name, agent, state: view.state }));
     const promotions = promotionsOf.get(copyOf) ?? [];
-    const isPromoted = promotions.some(({ owner, state }) => owner === view.home && state === "started");
+    const here = promotions.filter(({ owner, state }) => owner === view.home && state === "started");
+    const isPromoted = here.length >= placeOf({ ...view, copyOf });
     return [
       {
         ...view,
@@ -117,6 +118,8 @@ export class OwnGroups {
   all: OwnGroup[] = [];
   /** By group: the keys of the promotion claims that require this node's copy to be promoted. */
   private readonly raisedBy = new Map<string, Set<string>>();
+  /** A cache of `promotableCopies`. */
+  readonly #promotable = new Map<string, readonly Runner[]>();
 
   constructor(
     private readonly self: string,
@@ -126,24 +129,38 @@ export class OwnGroups {
   /** Sets the groups of this node. */
   follow(groups: readonly OwnGroup[]): void {
     this.all = groups.filter(({ spec }) => promotedBy(spec.key) === undefined);
+    this.#promotable.clear();
   }
 
   /** Must be called for a copy before the promotion claims of its group. */
   runnerOf(init: OperationInit & { readonly group: GroupSpec }): Runner {
     const { group: spec } = init;
     const promotes = promotedBy(spec.key);
-    const key = promotes === undefined ? undefined : copyKey(promotes, this.self, 1);
-    const copy = key === undefined ? undefined : this.all.find((one) => one.spec.key === key);
-    if (promotes !== undefined && copy !== undefined) {
+    const copies = (): readonly Runner[] => this.promotableCopies(promotes ?? "");
+    if (promotes !== undefined && copies().length > 0) {
       const raisedBy = this.raisedBy.get(promotes) ?? new Set();
       this.raisedBy.set(promotes, raisedBy);
-      return new PromotionRunner({ ...init, movesAfter, copy: copy.runner, raisedBy });
+      return new PromotionRunner({ ...init, movesAfter, copies, raisedBy });
     }
     const rule =
       spec.copyOf === undefined ? undefined : this.rules().groups.find(({ name }) => name === spec.copyOf);
     const runner = new Runner({ ...init, movesAfter, promotable: rule?.promotable !== undefined });
     this.all.push({ spec, runner });
+    this.#promotable.clear();
     return runner;
+  }
+
+  /** The copies on this node that may be promoted, in the order in which they are. */
+  private promotableCopies(group: string): readonly Runner[] {
+    const known = this.#promotable.get(group);
+    if (known !== undefined) return known;
+    const perNode = this.rules().groups.find(({ name }) => name === group)?.promotable?.perNode ?? 1;
+    const runners = this.all
+      .filter(({ spec }) => spec.copyOf === group && spec.home === this.self)
+      .filter(({ spec, runner }) => placeOf(spec) <= perNode || runner.promotion.role() === "promoted")
+      .map(({ runner }) => runner);
+    this.#promotable.set(group, runners);
+    return runners;
   }
 
   /** By group: how suitable its agents consider this node for a promotion. */
@@ -157,34 +174,35 @@ export class OwnGroups {
 }
 
 interface PromotionRunnerInit extends RunnerInit {
-  /** The runner of the copy on this node. */
-  readonly copy: Runner;
-  /** Keys of all claims that require the promotion. A second one has no further effect. */
+  /** The runners of the copies on this node that may be promoted. */
+  readonly copies: () => readonly Runner[];
+  /** Keys of all claims that require a promotion on this node. Each promotes one more copy, as long as there is one. */
   readonly raisedBy: Set<string>;
 }
 
 /**
- * Carries out a promotion claim such as `db!promoted`. The claim has no resources of its own: this runner promotes and demotes the copy on this node.
+ * Carries out a promotion claim such as `db!promoted`. The claim has no resources of its own: this runner promotes and demotes a copy on this node.
  */
 class PromotionRunner extends Runner {
-  private readonly copy: Runner;
+  private readonly copies: () => readonly Runner[];
   private readonly raisedBy: Set<string>;
 
   constructor(init: PromotionRunnerInit) {
     super(init);
-    this.copy = init.copy;
+    this.copies = init.copies;
     this.raisedBy = init.raisedBy;
   }
 
   override want(wish: Wish, nowMs: number): void {
     if (wish === "run") this.raisedBy.add(this.key);
     else this.raisedBy.delete(this.key);
-    this.copy.setRole(this.raisedBy.size > 0 ? "promoted" : "started", nowMs);
+    for (const [index, copy] of this.copies().entries())
+      copy.setRole(index < this.raisedBy.size ? "promoted" : "started", nowMs);
   }
 
   override adopt(): void {
     this.raisedBy.add(this.key);
-    this.copy.promotion.adopt();
+    this.ownCopy()?.promotion.adopt();
   }
 
   override wanted(): Wish {
@@ -192,8 +210,14 @@ class PromotionRunner extends Runner {
   }
 
   override state(): RunState {
-    const { promotion } = this.copy;
-    if (this.wanted() === "run") return promotion.role() === "promoted" ? "started" : "starting";
-    return this.raisedBy.size > 0 || promotion.isDemoted() ? "stopped" : "stopping";
+    if (this.wanted() === "run")
+      return this.ownCopy()?.promotion.role() === "promoted" ? "started" : "starting";
+    const surplus = this.copies().slice(this.raisedBy.size);
+    return surplus.every(({ promotion }) => promotion.isDemoted()) ? "stopped" : "stopping";
+  }
+
+  private ownCopy(): Runner | undefined {
+    const copies = this.copies();
+    return copies[[...this.raisedBy].indexOf(this.key)] ?? copies.at(-1);
   }
 }

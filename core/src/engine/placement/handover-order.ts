@@ -1,15 +1,13 @@
 // What the constraints between groups demand of a planned change (ownership/planned-change.ts) on this node.
-import { MUST_SCORE } from "../../ports/index.js";
 import type { GroupClaim } from "../ownership/group-claim.js";
 import type { HandoverTerms } from "../ownership/planned-change.js";
 import type { World } from "../ownership/world.js";
 import { because, type Reason } from "../reason.js";
 import { promotedBy } from "./copies.js";
 import { nameOf, type Order } from "./order.js";
-import { type Bond, siteValue, worthOf } from "./rules/colocation.js";
-import { isMust, namesIn, type Situation, type StartAfter } from "./rules/situation.js";
-
-type Together = Extract<Bond, { readonly kind: "together" }>;
+import { type Bond, siteValue } from "./rules/colocation.js";
+import { isMet, isMust, type StartAfter } from "./rules/needs.js";
+import { namesIn, type Situation } from "./rules/situation.js";
 
 export class HandoverOrder implements HandoverTerms {
   readonly claimsComeLater = true;
@@ -36,7 +34,9 @@ export class HandoverOrder implements HandoverTerms {
   }
 
   demotion(group: GroupClaim): "pending" | "over" | undefined {
-    const beside = this.partnersOf(group).flatMap(({ names, role }) => (role ? [names[0]] : []));
+    const beside = this.partnersOf(group).flatMap(({ names, role }) =>
+      role === "promoted" ? [names[0]] : [],
+    );
     const after = this.needsOf(group).flatMap((one) => (one.role ? [one.after] : []));
     const primaries = [...beside, ...after].filter((name) => this.carriesConnections(name));
     if (primaries.some((name) => this.isBeingDemoted(name) && !this.stopsBetween(group, name)))
@@ -114,14 +114,15 @@ export class HandoverOrder implements HandoverTerms {
 
   /** The needed group runs without interruption, or is a promotion that moves along with this group. */
   private isMet(group: GroupClaim, one: StartAfter): boolean {
-    return this.order.neededBy(group, one).some((other) => {
+    const running = this.order.neededBy(group, one).filter((other) => {
       const movesAlong = one.role === "promoted" && other.claim.owner === group.claim.owner;
       return movesAlong || this.order.isUp(other) || this.order.keepsServing(other);
     });
+    return isMet(one, running);
   }
 
   /** The group follows a clone whose copy here has failed, so its connections are not worth keeping. */
-  private isBrokenHere({ names: [first], role }: Together): boolean {
+  private isBrokenHere({ names: [first], role }: Bond): boolean {
     const copy = this.copyHere(first);
     if (copy === undefined || (role === "promoted" && this.carriesConnections(first))) return false;
     const { runner } = copy;
@@ -134,18 +135,17 @@ export class HandoverOrder implements HandoverTerms {
     const { self, order } = this.world;
     const { owner } = group.claim;
     for (const bond of this.situation.bondsOf(nameOf(group))) {
-      if (worthOf(bond) > -MUST_SCORE) continue;
       const site = (node: string): string | undefined => siteValue(node, bond.by, this.situation);
       const isNear = (node: string | undefined, other: string | undefined): boolean =>
         node !== undefined && other !== undefined && site(node) !== undefined && site(node) === site(other);
-      const rival = bond.names
-        .flatMap((name) => (name === nameOf(group) ? [] : this.order.claimsOf(name)))
+      const rival = this.order
+        .rivalsOf(group, bond)
         .find(
           (one) =>
             isNear(one.claim.owner, self) ||
             order.some((node) => isNear(node, owner) && this.order.isStillOn(one, node, true)),
         );
-      if (rival !== undefined) return nameOf(rival);
+      if (rival !== undefined) return promotedBy(rival.spec.key) ?? nameOf(rival);
     }
     return undefined;
   }
@@ -185,10 +185,10 @@ export class HandoverOrder implements HandoverTerms {
   }
 
   /** The constraints that place the group on the node of another one. */
-  private partnersOf(group: GroupClaim): readonly Together[] {
+  private partnersOf(group: GroupClaim): readonly Bond[] {
     return this.situation
       .bondsOf(nameOf(group))
-      .filter((one) => one.kind === "together")
+      .filter(({ kind, forPromotion }) => kind === "together" && !forPromotion)
       .filter(({ names, by }) => by === undefined && names[1] === nameOf(group));
   }
 }

@@ -5,8 +5,9 @@ import { type Index, indexOf, isAmong } from "../lookups.js";
 import { because, type Reason } from "../reason.js";
 import type { GroupClaim } from "../ownership/group-claim.js";
 import { isLive, peerOf, type World } from "../ownership/world.js";
-import { siteValue, worthOf } from "./rules/colocation.js";
-import { isMust, isOnEachNode, type Situation, type StartAfter } from "./rules/situation.js";
+import { type Bond, siteValue, worthOf } from "./rules/colocation.js";
+import { alternativesOf, isMet, isMust, isOnEachNode, type StartAfter } from "./rules/needs.js";
+import type { Situation } from "./rules/situation.js";
 import { promotedBy } from "./copies.js";
 import { isReadyNode, reportOn } from "./cluster-facts.js";
 
@@ -29,8 +30,8 @@ export class Order {
   /** Why a group must not run on this node now. Undefined: it may. */
   runBlocker(group: GroupClaim): Reason | undefined {
     const promotes = promotedBy(group.spec.key);
-    if (promotes !== undefined) return this.promotable(promotes);
     return (
+      (promotes === undefined ? undefined : this.promotable(promotes)) ??
       this.goesAfter(group) ??
       (group.runningHere() ? undefined : (this.apartFrom(group) ?? this.tooMany(group)))
     );
@@ -38,7 +39,9 @@ export class Order {
 
   /** What a group must wait for on any node because it starts after it. Undefined: nothing. */
   goesAfter(group: GroupClaim): Reason | undefined {
-    for (const one of this.situation.needsOf(nameOf(group))) {
+    const { needsOf, promotionNeedsOf } = this.situation;
+    const promotes = promotedBy(group.spec.key);
+    for (const one of promotes === undefined ? needsOf(nameOf(group)) : promotionNeedsOf(promotes)) {
       const waits = this.waitsFor(group, one);
       if (waits !== undefined) return waits;
     }
@@ -49,11 +52,16 @@ export class Order {
   stopBlocker(group: GroupClaim): Reason | undefined {
     // The group also runs on its owner, and the groups that start after it depend on that one.
     if (group.claim.owner !== this.world.self && this.isUp(group)) return undefined;
-    for (const one of this.situation.dependentsOf(promotedBy(group.spec.key) ?? nameOf(group))) {
+    for (const one of this.situation.dependentsOf(ruleNameOf(group))) {
       if (!isNeeded(group, one)) continue;
       const others = this.neededBy(group, one).filter((other) => other !== group);
-      if (others.some((other) => this.isUp(other))) continue;
+      const isSpare = isMet(
+        one,
+        others.filter((other) => this.isUp(other)),
+      );
       for (const later of this.followersOf(group, one)) {
+        // Other copies meet the constraint, but a copy that leaves this node too stops first.
+        if (isSpare && !(one.copies !== undefined && this.leavesToo(later))) continue;
         const node = this.world.order.find(
           (at) => this.holdsUp(later, at, one) && !this.isMaintained(later, at),
         );
@@ -81,6 +89,11 @@ export class Order {
     return isThere || (isMust(one) && one.role === undefined && runner.handover.hasIdle());
   }
 
+  private leavesToo({ spec, claim }: GroupClaim): boolean {
+    const { self, leaving } = this.world;
+    return spec.copyOf !== undefined && spec.home === self && (leaving || claim.owner !== self);
+  }
+
   private promotable(name: string): Reason | undefined {
     const copy = this.claimsOf(name).find((one) => one.runner.state() === "started");
     // If the copy is to stop, the groups that start after its promotion stop first.
@@ -91,12 +104,14 @@ export class Order {
 
   private waitsFor(group: GroupClaim, one: StartAfter): Reason | undefined {
     const needed = this.neededBy(group, one);
-    const runs = needed.some(
+    const running = needed.filter(
       (other) => this.isUp(other) || (group.runningHere() && this.keepsServing(other)),
     );
     const { after } = one;
-    if (isMust(one) && !runs)
-      return because("start-order", [after], `it starts only after ${after}, which does not run`);
+    if (isMust(one) && !isMet(one, running)) {
+      const lack = (one.copies ?? 1) > 1 ? "too few copies of which run" : "which does not run";
+      return because("start-order", [after], `it starts only after ${after}, ${lack}`);
+    }
     const coming = group.runningHere() ? undefined : needed.find((other) => this.isAboutToStart(other));
     return coming === undefined
       ? undefined
@@ -104,18 +119,38 @@ export class Order {
   }
 
   /** The groups that `group` can depend on. Between two clones, each copy depends on the one on its own node. */
-  neededBy(group: GroupClaim, one: StartAfter): readonly GroupClaim[] {
-    const needed = one.role === "promoted" ? this.promotionsOf(one.after) : this.claimsOf(one.after);
-    return this.isOnEachNode(one) ? needed.filter((other) => nodeOf(other) === nodeOf(group)) : needed;
+  neededBy(group: GroupClaim, constraint: StartAfter): readonly GroupClaim[] {
+    return alternativesOf(constraint, this.situation).flatMap((one) =>
+      this.within(
+        group,
+        one,
+        one.role === "promoted" ? this.promotionsOf(one.after) : this.claimsOf(one.after),
+      ),
+    );
   }
 
   followersOf(group: GroupClaim, one: StartAfter): readonly GroupClaim[] {
-    const followers = this.claimsOf(one.start);
-    return this.isOnEachNode(one) ? followers.filter((other) => nodeOf(other) === nodeOf(group)) : followers;
+    if (one.forPromotion !== true) return this.within(group, one, this.claimsOf(one.start));
+    // A promotion that has a new owner still needs the group on the node that it leaves.
+    const isHere = (later: GroupClaim): boolean => this.isStillOn(later, this.world.self, true);
+    return this.promotionsOf(one.start).filter((later) => !this.isOnEachNode(one) || isHere(later));
   }
 
-  isOnEachNode({ start, after }: StartAfter): boolean {
-    return isOnEachNode(this.ruleOf(start), this.ruleOf(after));
+  private within(group: GroupClaim, one: StartAfter, claims: readonly GroupClaim[]): readonly GroupClaim[] {
+    return this.isOnEachNode(one) ? claims.filter((other) => nodeOf(other) === nodeOf(group)) : claims;
+  }
+
+  isOnEachNode(one: StartAfter): boolean {
+    return isOnEachNode(one, this.situation);
+  }
+
+  /** The claims that must not be on one node or site with this one, according to the constraint. */
+  rivalsOf(group: GroupClaim, bond: Bond): readonly GroupClaim[] {
+    if (worthOf(bond) > -MUST_SCORE || bond.role === "unpromoted") return [];
+    const [first, second] = bond.names;
+    const firsts = bond.role === "promoted" ? this.promotionsOf(first) : this.claimsOf(first);
+    const seconds = bond.forPromotion ? this.promotionsOf(second) : this.claimsOf(second);
+    return firsts.includes(group) ? seconds : seconds.includes(group) ? firsts : [];
   }
 
   ruleOf(name: string): PlacementGroup | undefined {
@@ -164,7 +199,9 @@ export class Order {
   /** The group is in maintenance on that node, so nothing will stop it there, and waiting for that would never end. */
   isMaintained(group: GroupClaim, node: string): boolean {
     const { maintenance, modes } = this.record;
-    return maintenance === "cluster" || isAmong(nameOf(group), maintenance) || modes[node] === "maintenance";
+    return (
+      maintenance === "cluster" || isAmong(ruleNameOf(group), maintenance) || modes[node] === "maintenance"
+    );
   }
 
   /** `anyhow`: the group counts while it is in any state but stopped; otherwise only while it is stopping. */
@@ -202,14 +239,15 @@ export class Order {
 
   /** A group that must be kept apart from this one may still be running here, about to move. */
   private apartFrom(group: GroupClaim): Reason | undefined {
-    const name = nameOf(group);
+    const name = ruleNameOf(group);
     for (const bond of this.situation.bondsOf(name)) {
-      if (worthOf(bond) > -MUST_SCORE) continue;
+      const rivals = this.rivalsOf(group, bond);
+      if (rivals.length === 0) continue;
       const other = bond.names[0] === name ? bond.names[1] : bond.names[0];
       const value = siteValue(this.world.self, bond.by, this.situation);
       if (value === undefined) continue;
       const near = this.world.order.filter((node) => siteValue(node, bond.by, this.situation) === value);
-      for (const one of this.claimsOf(other)) {
+      for (const one of rivals) {
         const isIdle = (at: string): boolean => at === this.world.self && one.runner.handover.hasIdle();
         const node = near.find((at) => this.isStillOn(one, at, true) || isIdle(at));
         if (node !== undefined)
@@ -228,6 +266,11 @@ function isNeeded(group: GroupClaim, { after, role }: StartAfter): boolean {
 /** The node of a copy or of a promotion. */
 function nodeOf({ spec, claim }: GroupClaim): string | undefined {
   return spec.copyOf === undefined ? claim.owner : spec.home;
+}
+
+/** The name under which the rules know a group, a copy of it, or its promotion. */
+function ruleNameOf(group: GroupClaim): string {
+  return promotedBy(group.spec.key) ?? nameOf(group);
 }
 
 export function nameOf({ spec }: GroupClaim): string {

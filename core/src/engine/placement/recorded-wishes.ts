@@ -107,6 +107,7 @@ function beginsMaintenance(change: RecordChange): boolean {
 /** How an operator can revoke the change. */
 function howToRevoke(change: RecordChange): string {
   if (change.kind === "wish") return `, unless \`systole clear ${change.wish.group}\` ends it`;
+  if (change.kind === "disable" && change.on) return `, unless \`systole enable ${change.group}\` ends it`;
   if (change.kind === "mode" && change.mode !== "online")
     return `, unless \`systole node online ${change.node}\` ends it`;
   return "";
@@ -125,9 +126,10 @@ function outcomeOf(change: RecordChange, groups: readonly GroupView[]): Answer {
       };
     }
     case "wish": {
-      const { kind, group: name, node } = change.wish;
+      const { kind, group: name, node, role: banned } = change.wish;
       const named = viewsOf(name, groups);
-      const promotes = kind === "move" && named.some(({ promotable }) => promotable);
+      const promotes =
+        (kind === "move" || banned !== undefined) && named.some(({ promotable }) => promotable);
       const meant = promotes ? named.filter(({ role }) => role === "promoted") : named;
       const owners = meant.flatMap(({ owner }) => owner ?? []);
       const where = owners.length === 0 ? "nowhere" : `on ${owners.join(", ")}`;
@@ -266,7 +268,11 @@ export function judgeChange(
     case "wish": {
       const group = groupNamed(change.wish.group, rules);
       if ("refused" in group) return group;
-      const { node, kind } = change.wish;
+      const { node, kind, role } = change.wish;
+      if (role !== undefined && group.promotable === undefined)
+        return {
+          refused: `${group.name} is not promotable; \`systole ban ${group.name} ${node}\` keeps it off the node`,
+        };
       const problem =
         nodeProblem(node, rules) ?? (kind === "move" ? moveProblem(group, node, record) : undefined);
       return problem ?? { kind: "wish", wish: { ...change.wish, group: group.name } };
@@ -322,6 +328,7 @@ interface Changed {
 /** Why the change cannot take effect, as a sentence. Undefined: it can. */
 export function obstacleTo(change: RecordChange, changed: Changed): string | undefined {
   if (change.kind === "mode" && change.mode === "standby") return whyItStays(changed, { node: change.node });
+  if (change.kind === "disable" && change.on) return whyItStays(changed, { group: change.group });
   if (change.kind !== "wish") return undefined;
   const { kind, group, node } = change.wish;
   if (kind === "ban") return whyItStays(changed, { group, node });

@@ -30,7 +30,8 @@ import {
   type PlacementAction,
   type PlacementState,
 } from "./rules/index.js";
-import { isMust, type Situation, situationOf } from "./rules/situation.js";
+import { isMust } from "./rules/needs.js";
+import { type Situation, situationOf } from "./rules/situation.js";
 import { placeOf, promotedBy } from "./copies.js";
 import { assignmentBlocker, isReadyNode, type Known, stateOf } from "./cluster-facts.js";
 import { obstacleTo } from "./recorded-wishes.js";
@@ -275,7 +276,9 @@ export class ScoredDirector implements Director {
     return this.situation()
       .dependentsOf(name)
       .flatMap((one) =>
-        isMust(one) && !seen.has(one.start) ? [...this.followersOf(one.start, seen), one.start] : [],
+        isMust(one) && !one.forPromotion && !seen.has(one.start)
+          ? [...this.followersOf(one.start, seen), one.start]
+          : [],
       );
   }
 

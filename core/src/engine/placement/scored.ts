@@ -26,6 +26,7 @@ import { changedRecord, overfull } from "../record/write-record.js";
 import type { OperationInit } from "../runner/operation.js";
 import type { Runner } from "../runner/runner.js";
 import { groupViews, OwnGroups, withCopies } from "./copies.js";
+import { withOperatorSettings } from "./operator-views.js";
 import { judgeChange, recordedBy, RecordRequests } from "./recorded-wishes.js";
 import { restartPlan } from "./request-plan.js";
 import { ScoredDirector } from "./scored-director.js";
@@ -174,7 +175,11 @@ export class ScoredStrategy implements PlacementStrategy {
     });
     return {
       ...seen,
-      groups: groupViews(groups, this.copies, this.configured),
+      groups: withOperatorSettings(
+        groupViews(groups, this.copies, this.configured),
+        this.rules,
+        this.keeper.record(),
+      ),
       ...(coordinator !== undefined && { coordinator }),
       record: this.keeper.record(),
     };

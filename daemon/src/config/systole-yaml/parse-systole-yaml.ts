@@ -13,7 +13,7 @@ import {
   type YAMLMap,
 } from "yaml";
 import { z } from "zod";
-import { Problems, WHOLE_FILE, type Parsed, type Position } from "../problem.js";
+import { Problems, type Problem, WHOLE_FILE, type Parsed, type Position } from "../problem.js";
 import { SystoleYaml } from "./schema.js";
 
 type Path = readonly PropertyKey[];
@@ -108,6 +108,34 @@ export interface SystoleFile extends SystoleSettings {
 }
 
 export function parseSystoleYaml(text: string, file: string): Parsed<SystoleFile> {
+  // YAML allows CR alone as the end of a line, but the library does not.
+  const parsed = parseText(text.replaceAll(/\r(?!\n)/g, "\n"), file);
+  const pasted = parsed.problems.length === 0 ? [] : pastingProblems(text, file);
+  return pasted.length === 0 ? parsed : { ...parsed, problems: pasted };
+}
+
+/** What a web page or a chat adds to a copied text. It causes other errors, which would only mislead. */
+const PASTED = [
+  [/^```/, "this line belongs to Markdown, not to the configuration; delete it"],
+  [
+    /(?<=^[^#"']*)[^\P{Zs} ]/u,
+    "this is a no-break space or another special blank; replace it with an ordinary space",
+  ],
+] as const;
+
+function pastingProblems(text: string, file: string): readonly Problem[] {
+  const problems = new Problems(file);
+  for (const [index, line] of text.split(/\r\n?|\n/).entries())
+    for (const [pattern, message] of PASTED) {
+      const at = line.slice(0, MAX_SEARCHED_CHARACTERS).search(pattern);
+      if (at >= 0) problems.error({ line: index + 1, column: at + 1 }, "yaml.syntax", message);
+    }
+  return problems.found;
+}
+
+const MAX_SEARCHED_CHARACTERS = 200;
+
+function parseText(text: string, file: string): Parsed<SystoleFile> {
   const problems = new Problems(file);
   const read = readDocument(text, problems);
   if (read === undefined) {
@@ -213,13 +241,28 @@ function reportIssues(
         "yaml.missing-key",
         `${named(issue.path.slice(0, -1))} has no \`${String(issue.path.at(-1))}\`; ${issue.message}`,
       );
-    else
-      problems.error(
-        places.ofValue(issue.path),
-        "yaml.invalid-value",
-        `${named(issue.path)} is ${isSecret(issue.path) ? "not valid" : shown(valueAt(value, issue.path))}; ${issue.message}`,
-      );
+    else {
+      const quoted = quotedNumberIn(issue, value);
+      const path = quoted ?? issue.path;
+      const advice =
+        quoted === undefined ? issue.message : "the quotes make it a text; write the number without them";
+      const message = `${named(path)} is ${isSecret(path) ? "not valid" : shown(valueAt(value, path))}; ${advice}`;
+      problems.error(places.ofValue(path), "yaml.invalid-value", message);
+    }
   }
+}
+
+/** The path of a number in quotes where the schema expects a number, as templates write it. */
+function quotedNumberIn(issue: Issue, value: unknown, base: Path = []): Path | undefined {
+  const path = [...base, ...issue.path];
+  if (issue.code === "invalid_union")
+    return issue.errors
+      .flat()
+      .map((one) => quotedNumberIn(one, value, path))
+      .find(Boolean);
+  const found = valueAt(value, path);
+  const wantsNumber = issue.code === "invalid_type" && issue.expected === "number";
+  return wantsNumber && typeof found === "string" && /^-?\d+$/.test(found) ? path : undefined;
 }
 
 /** Paths that are wrong only because a key is misspelt: that is reported once, at the key. */

@@ -1,8 +1,10 @@
 // Where groups run, as systole.yaml says it: which policy the file needs, the rules that the policy is given, and what in them contradicts itself.
 // `policy: haresources` knows one home of each group; everything more needs `policy: placement`. Pure.
 import { contradictionsIn, type RulesPath } from "@systole/core";
+import { MUST_SCORE } from "@systole/core/ports";
 import type {
   IsolationPolicy,
+  NodePreferences,
   PlacementConstraint,
   PlacementGroup,
   PlacementNode,
@@ -72,11 +74,12 @@ export function placementNeeds(settings: SystoleYaml): readonly SettingPath[] {
       if (node[key] !== undefined) found.push(["nodes", name, key]);
   for (const [name, group] of Object.entries(groups)) {
     if (hasAnOrder(group, settings)) found.push(["groups", name, "prefer"]);
-    for (const key of ["never", "stickiness", "clone", "promotable"] as const)
+    for (const key of ["never", "rules", "ignore-health", "stickiness", "clone", "promotable"] as const)
       if (group[key] !== undefined) found.push(["groups", name, key]);
   }
   if (constraints.length > 0) found.push(["constraints"]);
-  if (defaults?.["no-quorum"] !== undefined) found.push(["defaults", "no-quorum"]);
+  for (const key of ["no-quorum", "health"] as const)
+    if (defaults?.[key] !== undefined) found.push(["defaults", key]);
   return [...found, ...failbackNeeds(settings)];
 }
 
@@ -109,11 +112,14 @@ export function placementRulesOf(
   isolation: IsolationPolicy = "release",
 ): PlacementRules {
   const names = memberNames(groups);
+  const { health } = settings.defaults ?? {};
+  const { red = -MUST_SCORE, yellow = 0, green = 0, base = 0 } = health ?? {};
   return {
     nodes: Object.entries(settings.nodes ?? {}).map(([name, node]) => nodeOf(name, node)),
     groups: groups.map((group) => groupOf(group, names, settings)),
     constraints: (settings.constraints ?? []).map(constraintOf),
     noQuorum: noQuorumOf(settings, isolation),
+    ...(health !== undefined && { health: { red, yellow, green, base } }),
   };
 }
 
@@ -130,18 +136,13 @@ function groupOf(
   settings: SystoleYaml,
 ): PlacementGroup {
   const group = settings.groups?.[key];
-  const { prefer, never, stickiness, clone, promotable } = group ?? {};
+  const { stickiness, clone, promotable } = group ?? {};
   const failback = failbackOf(group?.failback ?? settings.defaults?.failback);
-  const lower = (names: readonly string[]): readonly string[] => names.map((name) => name.toLowerCase());
   return {
     name: key,
     resources: resources.map((word) => resourceOf(names.get(word) ?? word.text, word.text, settings)),
-    ...(prefer !== undefined && {
-      prefer: Array.isArray(prefer)
-        ? lower(prefer)
-        : Object.fromEntries(Object.entries(prefer).map(([name, score]) => [name.toLowerCase(), score])),
-    }),
-    ...(never !== undefined && { never: lower(never) }),
+    ...preferencesOf(group ?? {}),
+    ...(group?.["ignore-health"] === true && { ignoresHealth: true }),
     ...(stickiness !== undefined && { stickiness }),
     failback,
     ...(clone !== undefined && {
@@ -150,7 +151,32 @@ function groupOf(
         ...(clone["per-node"] !== undefined && { perNode: clone["per-node"] }),
       },
     }),
-    ...(promotable !== undefined && { promotable: { promoted: promotable.promoted ?? 1 } }),
+    ...(promotable !== undefined && {
+      promotable: {
+        promoted: promotable.promoted ?? 1,
+        ...(promotable["per-node"] !== undefined && { perNode: promotable["per-node"] }),
+        ...preferencesOf(promotable),
+      },
+    }),
+  };
+}
+
+function preferencesOf({
+  prefer,
+  never,
+  rules,
+}: Pick<GroupYaml, "prefer" | "never" | "rules">): NodePreferences {
+  const lower = (names: readonly string[]): readonly string[] => names.map((name) => name.toLowerCase());
+  return {
+    ...(prefer !== undefined && {
+      prefer: Array.isArray(prefer)
+        ? lower(prefer)
+        : Object.fromEntries(Object.entries(prefer).map(([name, score]) => [name.toLowerCase(), score])),
+    }),
+    ...(never !== undefined && { never: lower(never) }),
+    ...(rules !== undefined && {
+      rules: rules.map((rule) => ({ score: rule.score ?? -MUST_SCORE, ...(rule.never ?? rule.if) })),
+    }),
   };
 }
 
@@ -171,22 +197,26 @@ function failbackOf(failback: FailbackYaml = "manual"): NonNullable<PlacementGro
   return failback === "legacy" ? "auto" : failback;
 }
 
-function constraintOf({
-  together,
-  apart,
-  start = "",
-  after = "",
-  score,
-  by,
-  role,
-}: ConstraintYaml): PlacementConstraint {
-  const worth = score === undefined ? {} : { score };
-  const compared = by === undefined ? {} : { by };
-  const promoted = role === undefined ? {} : { role };
-  if (together !== undefined)
-    return { kind: "together", names: together, ...worth, ...compared, ...promoted };
-  if (apart !== undefined) return { kind: "apart", names: apart, ...worth, ...compared };
-  return { kind: "start-after", start, after, ...worth, ...promoted };
+function constraintOf(written: ConstraintYaml): PlacementConstraint {
+  const { together, apart, start = "", after = "", score, by, role, copies, "one-of": oneOf } = written;
+  const common = {
+    ...(score !== undefined && { score }),
+    ...(written.for !== undefined && { forPromotion: true }),
+  };
+  const names = together ?? apart;
+  if (names !== undefined) {
+    const kind = together === undefined ? "apart" : "together";
+    return { kind, names, ...common, ...(by !== undefined && { by }), ...(role !== undefined && { role }) };
+  }
+  return {
+    kind: "start-after",
+    start,
+    after,
+    ...common,
+    ...(role === "promoted" && { role }),
+    ...(copies !== undefined && { copies }),
+    ...(oneOf !== undefined && { oneOf }),
+  };
 }
 
 /** Refuses rules that contradict each other, with the lines of all of them. Unknown names are reported elsewhere. */

@@ -3,7 +3,7 @@ import { z } from "zod";
 import { Alerts } from "../../alerts/alerts-yaml-schema.js";
 import { Fencing } from "../../fencing/fencing-yaml-schema.js";
 import { Authentication, clusterKeys, Heartbeat, Media } from "./cluster-schema.js";
-import { Failback, placementKeys, Sync } from "./group-schema.js";
+import { Failback, Health, placementKeys, Sync } from "./group-schema.js";
 import { Resource, rules } from "./resource-schema.js";
 import { duration, LIST, mapping, MAPPING, NAME, names } from "./schema-parts.js";
 
@@ -176,6 +176,9 @@ export const SystoleYaml = mapping({
       .describe(
         "What a part of the cluster without quorum does, in Pacemaker's words: `stop` its groups, `freeze` (keep its groups and start no others), or `ignore` the missing quorum. The same as `isolation` with release, freeze or hold, so set only one of the two.",
       ),
+    health: Health.optional().describe(
+      "Lets the attributes whose names begin with `#health` count for every group. With `{}`, groups leave a node on which one is `red`.",
+    ),
   })
     .optional()
     .describe("Rules of all groups and resources that do not set their own."),

@@ -4,7 +4,7 @@ import { isIP } from "node:net";
 import { MAX_GROUPS, MAX_NODES, NODE_NAME } from "../../config/cluster-settings.js";
 import { parseBoolean } from "../../config/config-file.js";
 import { durationText } from "../../config/timings.js";
-import { addressKeys, Draft, unlessEmpty, type Mapping, type Surroundings } from "../draft.js";
+import { addressKeys, Draft, unlessEmpty, type Surroundings } from "../draft.js";
 import {
   numberIn,
   splitAt,
@@ -13,6 +13,7 @@ import {
   type Source,
   type Statement,
 } from "../statement.js";
+import { electionOf } from "./election.js";
 import { conditionNames, isCalled, parseKeepalived, withIncluded } from "./parse-keepalived.js";
 import { addGroup, globalSetting, type VrrpGroup } from "./vrrp-group.js";
 
@@ -119,7 +120,14 @@ export function fromKeepalived(sources: readonly Source[], around: Surroundings)
   };
   const user = around.userExists("keepalived_script") ? ["keepalived_script"] : [];
   for (const group of groupsOf(root, instances))
-    addGroup(group, { root, draft, devices, user, ...placementOf(group, nodes, draft) });
+    addGroup(group, {
+      root,
+      draft,
+      devices,
+      user,
+      around,
+      election: electionOf(group.instances, twinsOn(group, nodes), draft),
+    });
   if (draft.resources.size > 0) draft.plugins.push({ use: "agent-command" });
   addMail(root, draft);
   for (const other of others) compare(root, other, draft);
@@ -268,73 +276,14 @@ function groupsOf(root: Statement, instances: readonly Statement[]): readonly Vr
   return [...synced, ...[...free.values()].map((block) => ({ block, instances: [block] }))];
 }
 
-function placementOf(
+/** The instances of the group in the file of each node. Undefined: that file was not given. */
+function twinsOn(
   { instances }: VrrpGroup,
   nodes: readonly VrrpNode[],
-  draft: Draft,
-): { readonly priorities: ReadonlyMap<string, number>; readonly placement: Mapping } {
-  const priorities = new Map<string, number>();
-  const failbacks = new Map<string, string>();
-  const never: string[] = [];
-  const states = instances.map((one) => one.value("state")?.toUpperCase());
-  for (const { name, root } of nodes) {
-    const twins = instances.flatMap((one) => twinOf(one, root) ?? []);
-    const [own, ...more] = twins.map((one) => ({
-      priority: Math.round(one.one("priority")?.as(numberIn(1, 255)) ?? 100),
-      failback: failbackOf(one, draft),
-      one,
-    }));
-    for (const { priority, failback, one } of more)
-      if (priority !== own?.priority || failback !== own.failback)
-        draft.todo(
-          "A sync group has the priority and preemption of its first instance. Check `prefer` and `failback`.",
-          one,
-        );
-    if (own !== undefined) {
-      priorities.set(name, own.priority);
-      failbacks.set(name, own.failback);
-    } else if (root === undefined) {
-      const [first = 100] = priorities.values();
-      const isFirstPreferred = states[0] === "MASTER" || first > 100;
-      priorities.set(name, first + (isFirstPreferred ? -1 : 1));
-      draft.todo(
-        `The priority of ${name} under \`prefer\` is a guess. Convert again with the keepalived.conf of every node.`,
-      );
-    } else never.push(name);
-  }
-  // Only the node with the highest priority has a reason to preempt.
-  const [best] = [...failbacks].toSorted(
-    ([one], [other]) => (priorities.get(other) ?? 0) - (priorities.get(one) ?? 0),
+): ReadonlyMap<string, readonly Statement[] | undefined> {
+  return new Map(
+    nodes.map(({ name, root }) => [name, root && instances.flatMap((one) => twinOf(one, root) ?? [])]),
   );
-  return {
-    priorities,
-    placement: {
-      prefer: priorities,
-      never: unlessEmpty(never),
-      failback: best?.[1],
-      stickiness: best?.[1] === "manual" ? undefined : stickinessOf(priorities),
-    },
-  };
-}
-
-/** A difference of 1 between priorities must move the group. Between equal nodes it must not move to spread the load. */
-function stickinessOf(priorities: ReadonlyMap<string, number>): number | undefined {
-  const [best, second] = [...priorities.values()].toSorted((one, other) => other - one);
-  return best === second ? undefined : 0;
-}
-
-function failbackOf(instance: Statement, draft: Draft): string {
-  const stays = instance.one("nopreempt");
-  const delay = instance.one("preempt_delay");
-  instance.one("preempt");
-  if (instance.value("state")?.toUpperCase() === "MASTER" && (stays ?? delay) !== undefined)
-    draft.todo(
-      "keepalived does not obey this with `state MASTER`, but Systole does. If the group should return at once, write `failback: auto`.",
-      stays ?? delay,
-    );
-  const seconds = Math.ceil(delay?.as(numberIn(0, 1000)) ?? 0);
-  if (stays !== undefined) return "manual";
-  return seconds > 0 ? `after ${seconds}s` : "auto";
 }
 
 function addMail(root: Statement, draft: Draft): void {

@@ -50,6 +50,17 @@ function pathOf(pattern: string, source: Source, main: Source): string {
   return resolve(dirname(main.path), pattern.slice(USUAL_DIRECTORY.length));
 }
 
+/** The text of a script that the statement names. Undefined: it cannot be read here. */
+export function scriptText(path: string, { at }: Statement, around: Surroundings): string | undefined {
+  const source = { path: at.path, text: "" };
+  try {
+    return around.filesMatching(pathOf(path, source, source))[0]?.text;
+  } catch (error) {
+    if (error instanceof Unreadable) return undefined;
+    throw error;
+  }
+}
+
 /** The nodes that `@NODE` and `@^NODE` name. */
 export function conditionNames(lines: readonly Line[]): readonly string[] {
   return [...new Set(lines.flatMap(({ text }) => CONDITION.exec(text)?.[2]?.toLowerCase() ?? []))];

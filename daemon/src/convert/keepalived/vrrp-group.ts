@@ -3,7 +3,9 @@
 import { isIPv6 } from "node:net";
 import { hostAndPort, httpUrl } from "@systole/sdk/node";
 import { parseAddressResource } from "../../config/resolve-resource.js";
-import { unlessEmpty, type Draft, type Mapping } from "../draft.js";
+import { unlessEmpty, type Draft, type Mapping, type Surroundings } from "../draft.js";
+import { type Election, placementOf } from "./election.js";
+import { scriptText } from "./parse-keepalived.js";
 import { numberIn, splitAt, Unreadable, type Statement } from "../statement.js";
 
 export interface VrrpGroup {
@@ -19,8 +21,8 @@ interface GroupContext {
   readonly devices: readonly string[];
   /** The user of scripts if the file names none. Empty: root. */
   readonly user: readonly string[];
-  readonly priorities: ReadonlyMap<string, number>;
-  readonly placement: Mapping;
+  readonly around: Surroundings;
+  readonly election: Election;
 }
 
 export function globalSetting(root: Statement, key: string): Statement | undefined {
@@ -50,8 +52,14 @@ export function addGroup(group: VrrpGroup, context: GroupContext): void {
   if (onMaster !== undefined) addCommand("notify", { "on-start": onMaster });
   if (resources.length === 0)
     return block.report("This has no address, no route and no notify script. Correct it, and convert again.");
-  draft.groups.set(name, { resources, ...context.placement });
-  return addTracking(name, blocks, checksOf(blocks, used, context), context);
+  const { placement, checks } = placementOf(
+    context.election,
+    checksOf(blocks, used, context),
+    resources.length,
+    draft,
+  );
+  draft.groups.set(name, { resources, ...placement });
+  return addTracking(name, blocks, checks, context);
 }
 
 function addTracking(
@@ -60,7 +68,7 @@ function addTracking(
   checks: ReadonlyMap<string, Mapping>,
   context: GroupContext,
 ): void {
-  const { draft, placement } = context;
+  const { draft, election } = context;
   const notifications = unlessEmpty(
     Object.fromEntries(
       ["backup", "fault", "stop"].map((state) => [`on-${state}`, notification(blocks, state, context)]),
@@ -82,13 +90,18 @@ function addTracking(
   const limit = `${Math.ceil(seconds) + 10}s`;
   draft.resources.set(track, {
     agent: "track",
-    parameters: { ...Object.fromEntries(parameters), ...notifications },
+    parameters: {
+      ...Object.fromEntries(parameters),
+      "preempt-delay": election.delaySeconds,
+      ...notifications,
+    },
     monitor: { every: "500ms" },
     timeouts: seconds > 10 ? { start: limit, monitor: limit } : undefined,
   });
   // Stickiness would outweigh small weights. Between equal nodes the promoted copy stays anyway.
-  if (placement["failback"] !== "manual") Object.assign(draft.groups.get(name) ?? {}, { stickiness: 0 });
-  draft.groups.set(track, { resources: [track], promotable: {}, never: placement["never"] });
+  const group = draft.groups.get(name);
+  if (group !== undefined && group["failback"] !== "manual") group["stickiness"] ??= 0;
+  draft.groups.set(track, { resources: [track], promotable: {}, never: group?.["never"] });
   draft.constraints.push({ together: [track, name], role: "promoted" });
   // Scripts expect that the addresses are gone when they hear of BACKUP or FAULT.
   if (notifications !== undefined) draft.constraints.push({ start: name, after: track, role: "promoted" });
@@ -154,14 +167,14 @@ function routeOf(line: Statement): Mapping {
   }
   const route = words.join(" ");
   const start = `${ip} route replace ${route}`;
-  // The kernel deletes routes when their interface goes down, so the monitor restores them, and a missing one counts as stopped.
-  return { start, monitor: start, stop: `${ip} route del ${route} || true` };
+  // As in keepalived, a route that cannot be added is only logged. The kernel deletes routes when their interface goes down, so the monitor restores them.
+  return { "on-start": start, monitor: `${start} || true`, stop: `${ip} route del ${route} || true` };
 }
 
 function ruleOf(line: Statement): Mapping {
   const { ip, words } = ipCommand(line);
   const stop = `${ip} rule del ${words.join(" ")} || true`;
-  return { start: `${stop}; ${ip} rule add ${words.join(" ")}`, stop };
+  return { "on-start": `${stop}; ${ip} rule add ${words.join(" ")}`, stop };
 }
 
 /** `account`: user and group; empty for those of `script_user`. */
@@ -174,18 +187,21 @@ function asUser(command: string, account: readonly string[], { root, user: usual
   return `setpriv --reuid ${quoted(user)} --regid ${gid} --init-groups ${program}`;
 }
 
-/** The scripts for one state, one on each line. The script of `notify` gets keepalived's four arguments. */
+/** The scripts for one state, which run at the same time. The script of `notify` gets keepalived's four arguments. */
 function notification(
   blocks: readonly Statement[],
   state: string,
   context: GroupContext,
 ): string | undefined {
-  const cases = [...context.priorities].map(([node, priority]) => `${quoted(node)}) echo ${priority};;`);
+  const cases = [...context.election.priorities].map(
+    ([node, priority]) => `${quoted(node)}) echo ${priority};;`,
+  );
   const priority = `"$(case $(uname -n | tr A-Z a-z) in ${cases.join(" ")} esac)"`;
   const commands = blocks.flatMap((block) =>
     [`notify_${state}`, "notify"].flatMap((key) => {
       const [script, ...account] = block.one(key)?.takeWords() ?? [];
       if (script === undefined) return [];
+      reportControl(script, block.one(key), context);
       if (account.length > 0)
         context.draft.todo(
           "Words after a script name its user and group. If they are meant as arguments, put quotes around the whole command, and convert again.",
@@ -197,7 +213,29 @@ function notification(
       return [`${asUser(command, account, context)} ${isInstance ? priority : 0}`];
     }),
   );
-  return unlessEmpty(commands)?.join("\n");
+  return commands.length > 1 ? `${commands.map((one) => `(${one}) &\n`).join("")}wait` : commands[0];
+}
+
+const CONTROLS_KEEPALIVED =
+  /^[^#\n]*(?:\b(?:stop|restart|p?kill(?:all)?)\b[^#\n]{0,100}keepalived|keepalived\S{0,20} +(?:stop|restart))/m;
+
+/** Reports a script that stops keepalived. Returns false if its file cannot be read here. */
+function reportControl(
+  command: string,
+  line: Statement | undefined,
+  { draft, around }: GroupContext,
+): boolean {
+  if (line === undefined) return true;
+  const paths = command
+    .split(/\s+/)
+    .filter((word) => /^\/(?!(usr\/)?s?bin\/[^.]*$|dev\/)[\w./-]+$/.test(word));
+  const texts = paths.map((path) => scriptText(path, line, around));
+  if ([command, ...texts].some((text) => CONTROLS_KEEPALIVED.test(text ?? "")))
+    draft.todo(
+      "This script stops keepalived, which moves nothing under Systole. A check must exit with 1 instead; any other script can run `systole standby`.",
+      line,
+    );
+  return !command.startsWith(paths[0] ?? " ") || texts[0] !== undefined;
 }
 
 /** The parameters of each check, by its name. */
@@ -273,6 +311,11 @@ function weightOf(line: Statement | undefined): Mapping {
 function scriptCheck(script: Statement, context: GroupContext): Mapping {
   const [program = "", ...words] = script.one("script")?.takeWords() ?? [];
   const written = [program, ...words.map(quoted)].join(" ");
+  if (!reportControl(written, script.one("script"), context))
+    context.draft.todo(
+      "This script could not be read here. If it stops keepalived to force a failover, let it exit with 1 instead.",
+      script.one("script"),
+    );
   // Only bash knows /dev/tcp.
   const command = /^<\s*\/dev\/(tcp|udp)\//.test(written) ? `bash -c ${quoted(written)}` : written;
   const account = script.one("user")?.takeWords() ?? [];

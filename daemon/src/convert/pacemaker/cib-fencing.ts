@@ -2,8 +2,8 @@
 import { join } from "node:path";
 import { unlessEmpty, type Mapping } from "../draft.js";
 import { numberIn, SECRET_NAME, type Statement } from "../statement.js";
-import type { Primitive } from "./cib-resources.js";
-import { Attributes, parseTime, parseTimeout, roleOf, type NodeAttributes } from "./cib-values.js";
+import type { CibResources, Primitive } from "./cib-resources.js";
+import { type Attributes, parseTime, parseTimeout, roleOf, type NodeAttributes } from "./cib-values.js";
 import type { PacemakerFiles } from "./corosync.js";
 
 /** Agents of management controllers, which switch one machine and take no plug. */
@@ -11,24 +11,43 @@ const WITHOUT_PLUG = /^fence_(ipmilan|ilo(?!_moonshot)|idrac|imm|drac$|redfish|a
 /** Parameters that Pacemaker reads itself. */
 const OF_PACEMAKER = /^(pcmk_|(action|priority|provides|stonith-timeout)$)/;
 
+function isFencingEnabled({ properties }: PacemakerFiles): boolean {
+  return (properties.flag("stonith-enabled") ?? properties.flag("fencing-enabled")) !== false;
+}
+
+/** Pacemaker starts nothing that requires fencing while it has no means to fence. A text without any property is taken for an excerpt. */
+export function disableUnfenced(files: PacemakerFiles, resources: CibResources): void {
+  const { properties } = files;
+  const watchdog = properties.get("stonith-watchdog-timeout", "fencing-watchdog-timeout");
+  watchdog?.report(
+    "A watchdog does not count as fencing. Set `watchdog: /dev/watchdog`, and use a fence device or a witness.",
+  );
+  const hasMeans =
+    resources.devices.length > 0 || (watchdog !== undefined && parseTime(watchdog.first) !== "0s");
+  if (!isFencingEnabled(files) || hasMeans || properties.sets.length === 0) return;
+  const members = resources.families.flatMap((family) => family.members);
+  const fenced = members.filter(({ meta }) => !/^(nothing|quorum)$/.test(meta.get("requires")?.first ?? ""));
+  resources.disable(fenced, "it requires fencing, and there is no fence device");
+}
+
 export function addFencing(
   files: PacemakerFiles,
   primitives: readonly Primitive[],
   nodes: NodeAttributes,
 ): void {
   const { properties, draft } = files;
-  const isEnabled = (properties.flag("stonith-enabled") ?? properties.flag("fencing-enabled")) !== false;
+  const isEnabled = isFencingEnabled(files);
   const usable = primitives.filter(({ element, meta, type }) => {
     if (!isEnabled || roleOf(meta.get("target-role")?.first) === "stopped")
-      element.report(
+      return element.report(
         "Fencing or this device is disabled, so the device was left out. To use it, enable it, and convert again.",
       );
-    else if (type.endsWith("sbd"))
-      element.report(
-        "SBD was left out, because its daemon runs with Corosync. Use a power switch or a hypervisor (docs/fencing.md), or a witness and `watchdog`.",
+    if (type.endsWith("sbd"))
+      draft.todo(
+        "This device fences only a node on which the daemon of SBD runs, and Corosync starts that daemon. Start it on every node without Corosync and Pacemaker (SBD_PACEMAKER=no), and try `systole fence NODE`; or use another device (docs/fencing.md).",
+        element,
       );
-    else return true;
-    return false;
+    return true;
   });
   if (usable.length === 0) {
     if (isEnabled)
@@ -57,27 +76,26 @@ export function addFencing(
   addLevels(files.cib, names, nodes, ofNodes);
   draft.settings.fence = names;
   draft.settings.fencing = {
-    action: properties.get("stonith-action")?.as((text) =>
+    action: properties.get("stonith-action", "fencing-action")?.as((text) =>
       new Map([
         ["reboot", "reset"],
         ["off", "off"],
         ["poweroff", "off"],
       ]).get(text),
     ),
-    timeout: properties.get("stonith-timeout")?.as(parseTimeout),
+    timeout: properties.get("stonith-timeout", "fencing-timeout")?.as(parseTimeout),
     "priority-delay": properties.get("priority-fencing-delay")?.as(parseTimeout),
     nodes: unlessEmpty(Object.fromEntries([...ofNodes].map(([name, keys]) => [name, unlessEmpty(keys)]))),
   };
 }
 
 function deviceOf(
-  { element, definitions, containers, type }: Primitive,
+  { element, definitions, attributes, type }: Primitive,
   ofNodes: ReadonlyMap<string, Mapping>,
   files: PacemakerFiles,
 ): Mapping {
   for (const op of definitions.flatMap((one) => one.all("op")))
     op.report("Systole does not monitor fence devices. Run `systole fence test NODE` from a timer.");
-  const attributes = Attributes.of("instance_attributes", ...definitions, ...containers);
   const given = attributes.pairs((name) => !OF_PACEMAKER.test(name));
   if (!type.startsWith("fence_")) return { type, parameters: withSecretFiles(element.first, given, files) };
   const plug = given.get("plug") ?? given.get("port");

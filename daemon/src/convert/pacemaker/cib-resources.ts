@@ -1,24 +1,9 @@
-// Converts Pacemaker's primitives, groups, clones and promotable clones. Each outermost one becomes a group.
-import { basename } from "node:path";
-import { MUST_SCORE } from "@systole/core/ports";
-import { parseBoolean, parseInteger } from "../../config/config-file.js";
-import { isProxy } from "../../config/handover.js";
-import { parseAddressResource } from "../../config/resolve-resource.js";
-import { unlessEmpty, type Mapping } from "../draft.js";
-import { SECRET_NAME, type Statement } from "../statement.js";
-import { Attributes, parseScore, parseTime, parseTimeout, roleOf } from "./cib-values.js";
+// Reads Pacemaker's primitives, groups and clones, finds those that must not run, and says which resources an id in a constraint stands for.
+import { parseInteger } from "../../config/config-file.js";
+import type { Statement } from "../statement.js";
+import type { RuleSubject } from "./cib-rules.js";
+import { Attributes, roleOf } from "./cib-values.js";
 import type { PacemakerFiles } from "./corosync.js";
-
-export interface CibGroup {
-  readonly name: string;
-  readonly resources: string[];
-  readonly keys: Mapping;
-  /** The sum of location constraints, by node. */
-  readonly scores: Map<string, number>;
-  /** The same for the promoted role. */
-  readonly promotionScores: Map<string, number>;
-  readonly isStopped: boolean;
-}
 
 export interface Primitive {
   readonly element: Statement;
@@ -30,70 +15,167 @@ export interface Primitive {
   readonly provider: string;
   readonly type: string;
   readonly meta: Attributes;
+  readonly attributes: Attributes;
 }
 
-export interface CibResources {
-  /** By the id of each primitive, group and clone. */
-  readonly groups: ReadonlyMap<string, CibGroup>;
-  readonly devices: readonly Primitive[];
+/** An outermost primitive, group or clone. It becomes one group, unless it must be divided. */
+export interface Family {
+  readonly id: string;
+  readonly members: readonly Primitive[];
+  /** The meta attributes of the clone. Undefined: it is none. */
+  readonly clone: Attributes | undefined;
+  readonly isPromotable: boolean;
+  /** The members run on one node, and start one after the other. */
+  readonly isCollocated: boolean;
+  readonly isOrdered: boolean;
+}
+
+/** What an id stands for: one member of a family, or all. */
+export interface Target {
+  readonly family: Family;
+  readonly members: readonly Primitive[];
 }
 
 const KINDS = ["primitive", "group", "clone", "master"];
-const UNUSABLE: readonly (readonly [RegExp, string])[] = [
-  [
-    /^ocf:(pacemaker|heartbeat):(pingd?|ethmonitor|ifspeed|Health\w+)$/,
-    "This agent only sets attributes in Pacemaker, and was left out. Write its test as a check of the agent `track` (plugins/agent-command/README.md).",
-  ],
-  [
-    /^ocf:(pacemaker|heartbeat):(ClusterMon|SysInfo|NodeUtilization|attribute)$/,
-    "This agent needs Pacemaker's database, and was left out. Use `alerts` or the metrics (docs/monitoring.md).",
-  ],
-  [
-    /^ocf:pacemaker:remote$/,
-    "Systole has no remote nodes. Install Systole on the machine, and add it under `nodes`.",
-  ],
-  [
-    /^(?!(ocf|lsb|systemd|service|heartbeat|stonith):)/,
-    "Systole has no such class of agents, so the resource was left out. Use a systemd unit, or the agent `command`.",
-  ],
-];
 
-export function convertResources(files: PacemakerFiles): CibResources {
-  const { cib } = files;
-  const elements = cib.all(...KINDS);
-  const members = new Set(elements.flatMap((one) => one.all("resource_ref").map(({ first }) => first)));
-  const tree = new ResourceTree(cib, elements);
-  const groups = new Map<string, CibGroup>();
-  const devices: Primitive[] = [];
-  for (const element of elements.filter(({ first }) => !members.has(first))) {
-    const all = tree.primitivesOf(element, []);
-    devices.push(...all.filter(({ agentClass }) => agentClass === "stonith"));
-    const primitives = all.filter(({ agentClass }) => agentClass !== "stonith");
-    // A stopped member keeps the members after it from running.
-    const stopped = primitives.map((one) => isStopped(one, files)).indexOf(true);
-    const rest = stopped < 0 ? [] : primitives.splice(stopped);
-    for (const part of [rest, primitives]) {
-      if (part.length === 0) continue;
-      const name = part === rest && stopped > 0 ? `${element.first}-stopped` : element.first;
-      const group = {
-        name,
-        resources: part.map((one) => one.element.first),
-        keys: groupKeys(element, part, files),
-        scores: new Map(),
-        promotionScores: new Map(),
-        isStopped: part === rest,
-      };
-      for (const { first } of part.flatMap((one) => [one.element, ...one.containers]))
-        groups.set(first, group);
-      for (const one of part)
-        files.draft.resources.set(one.element.first, {
-          ...(nativeProxy(one, files) ?? withHandover(agentKeys(one, files))),
-          ...recoveryKeys(one, files),
-        });
+export class CibResources {
+  readonly families: Family[] = [];
+  readonly devices: Primitive[] = [];
+  /** The primitives that must not run, and the families of which no copy may be promoted, each with the reason. */
+  readonly disabled = new Map<Primitive, string>();
+  readonly unpromoted = new Map<Family, string>();
+  private readonly targets = new Map<string, Target>();
+  private readonly deviceIds = new Set<string>();
+  /** The ids that each template and tag stands for. */
+  private readonly lists = new Map<string, string[]>();
+
+  constructor(private readonly files: PacemakerFiles) {
+    const { cib } = files;
+    const elements = cib.all(...KINDS);
+    const members = new Set(elements.flatMap((one) => one.all("resource_ref").map(({ first }) => first)));
+    const tree = new ResourceTree(cib, elements);
+    for (const { key, first } of cib.children) if (key === "template") this.lists.set(first, []);
+    for (const element of elements)
+      if (!members.has(element.first)) this.add(element, tree.primitivesOf(element, []));
+    tree.reportUnreached(elements);
+    for (const tag of cib.all("tag"))
+      this.lists.set(
+        tag.first,
+        tag.all("obj_ref").map(({ first }) => first),
+      );
+  }
+
+  /** Undefined: there is no such resource. */
+  targetOf(id: string): Target | undefined {
+    return this.targets.get(id);
+  }
+
+  /** Replaces a template or tag by its resources. Fence devices are left out, because they neither start nor have a node. */
+  expanded(id: string): readonly string[] {
+    return (this.lists.get(id) ?? [id]).filter((one) => this.targets.has(one) || !this.deviceIds.has(one));
+  }
+
+  /** The first reason counts. */
+  disable(members: readonly Primitive[], why: string): void {
+    for (const member of members) if (!this.disabled.has(member)) this.disabled.set(member, why);
+  }
+
+  /** Disables the target, or only its promotion. */
+  forbid({ family, members }: Target, isPromotion: boolean, why: string): void {
+    if (!isPromotion) this.disable(members, why);
+    else if (family.isPromotable && !this.unpromoted.has(family)) this.unpromoted.set(family, why);
+  }
+
+  private add(element: Statement, all: readonly Primitive[]): void {
+    const members = all.filter(({ agentClass }) => agentClass !== "stonith");
+    for (const one of all) {
+      this.lists.get(one.definitions[1]?.first ?? "")?.push(one.element.first);
+      if (one.agentClass !== "stonith") continue;
+      this.devices.push(one);
+      for (const { first } of [one.element, ...one.containers]) this.deviceIds.add(first);
+    }
+    if (members.length === 0) return;
+    const family = familyOf(element, members);
+    this.families.push(family);
+    for (const member of members) {
+      this.targets.set(member.element.first, { family, members: [member] });
+      for (const { first } of member.containers) this.targets.set(first, { family, members });
+      const why = whyNotStarted(member, family, this.files);
+      if (why !== undefined) this.disable([member], why);
+      if (roleOf(member.meta.get("target-role")?.first) === "unpromoted")
+        this.forbid({ family, members }, true, "its target-role is Unpromoted");
     }
   }
-  tree.reportUnreached(elements);
-  return { groups, devices };
+}
+
+function familyOf(element: Statement, members: readonly Primitive[]): Family {
+  const clone = /^(clone|master)$/.test(element.key) ? Attributes.of("meta_attributes", element) : undefined;
+  const group = Attributes.of(
+    "meta_attributes",
+    ...(members[0]?.containers ?? []).filter(({ key }) => key === "group"),
+  );
+  const isCollocated = group.flag("collocated") !== false;
+  return {
+    id: element.first,
+    members,
+    clone,
+    isPromotable: clone?.flag("promotable") === true || element.key === "master",
+    isCollocated,
+    // Members that share a node are started in order anyway.
+    isOrdered: group.flag("ordered") !== false || isCollocated,
+  };
+}
+
+/** Undefined: nothing in the resource itself keeps it from running. */
+function whyNotStarted(
+  primitive: Primitive,
+  { clone }: Family,
+  { properties, draft }: PacemakerFiles,
+): string | undefined {
+  const { element, agentClass, provider, type, meta, attributes } = primitive;
+  // Reads the values that the primitive overrides too.
+  for (const name of ["target-role", "is-managed", "maintenance"]) meta.get(name);
+  if (`${agentClass}:${provider}:${type}` === "ocf:pacemaker:remote") {
+    draft.todo(
+      "Systole has no remote nodes. Install Systole on the machine, and add it under `nodes`.",
+      element,
+    );
+    return "it is a remote node";
+  }
+  if (!/^(ocf|lsb|systemd|service|heartbeat)$/.test(agentClass)) {
+    draft.todo("Systole has no such class of agents. Use a systemd unit, or the agent `command`.", element);
+    return "its class of agents is unknown";
+  }
+  if (properties.flag("stop-all-resources") === true) return "stop-all-resources is set";
+  if (roleOf(meta.get("target-role")?.first) === "stopped") return "its target-role is Stopped";
+  if (properties.flag("maintenance-mode") === true)
+    return "the cluster is in maintenance-mode, so Pacemaker would not start it";
+  const isManaged = meta.flag("is-managed") ?? properties.flag("is-managed-default") ?? true;
+  if (!isManaged || meta.flag("maintenance") === true)
+    return "it is unmanaged or in maintenance, so Pacemaker would not start it";
+  if (countIn(clone, "clone-max") === 0 || countIn(clone, "clone-node-max") === 0)
+    return "its clone has no copies";
+  return attributes.isPartial ? "some of its parameters depend on a rule" : undefined;
+}
+
+/** A number of copies in the meta attributes of a clone. `names`: its spellings. */
+export function countIn(clone: Attributes | undefined, ...names: readonly string[]): number | undefined {
+  return clone?.get(...names)?.as((text) => parseInteger(text, 0, 100));
+}
+
+/** The resource, as the rules in sets of defaults see it. */
+export function subjectOf({
+  agentClass,
+  provider,
+  type,
+}: Pick<Primitive, "agentClass" | "provider" | "type">): RuleSubject {
+  const agent = Object.entries({ class: agentClass, provider, type });
+  return {
+    facts: {
+      rsc_expression: (expression) =>
+        agent.every(([key, value]) => (expression.value(key) ?? value) === value),
+    },
+  };
 }
 
 /** Finds the primitives of groups and clones, which contain their members or name them. */
@@ -148,209 +230,10 @@ class ResourceTree {
     const [agentClass = "", provider = "", type = ""] = ["class", "provider", "type"].map(
       (key) => new Attributes(definitions).get(key)?.first,
     );
-    const advice = UNUSABLE.find(([pattern]) => pattern.test(`${agentClass}:${provider}:${type}`))?.[1];
-    if (advice !== undefined) return element.report(advice) ?? [];
-    const meta = Attributes.of("meta_attributes", ...definitions, ...containers, ...this.defaults);
-    return [{ element, definitions, containers, agentClass, provider, type, meta }];
+    const agent = { agentClass, provider, type };
+    const owners = [...definitions, ...containers];
+    const meta = Attributes.for(subjectOf(agent), "meta_attributes", [...owners, ...this.defaults]);
+    const attributes = Attributes.for(subjectOf(agent), "instance_attributes", owners);
+    return [{ element, definitions, containers, ...agent, meta, attributes }];
   }
 }
-
-function isStopped({ meta, containers }: Primitive, { properties }: PacemakerFiles): boolean {
-  const roles = [meta, ...containers.map((one) => Attributes.of("meta_attributes", one))].flatMap(
-    (one) => one.get("target-role") ?? [],
-  );
-  for (const role of roles)
-    if (roleOf(role.first) === "unpromoted")
-      role.report("Systole will promote a copy. To prevent that, remove the group from this file.");
-  for (const [key, unusual] of [
-    ["is-managed", false],
-    ["maintenance", true],
-  ] as const)
-    if (meta.flag(key) === unusual)
-      meta
-        .get(key)
-        ?.report(
-          "Systole will start and manage this resource. Remove it from this file, or run `systole maintenance on GROUP` after the start.",
-        );
-  return (
-    properties.flag("stop-all-resources") === true || roles.some(({ first }) => roleOf(first) === "stopped")
-  );
-}
-
-function groupKeys(
-  element: Statement,
-  primitives: readonly Primitive[],
-  { properties }: PacemakerFiles,
-): Mapping {
-  const isClone = element.key === "clone" || element.key === "master";
-  const usual = properties.get("default-resource-stickiness");
-  const parse = (text: string): number | undefined => (text.startsWith("-") ? undefined : parseScore(text));
-  const each = primitives.map(
-    ({ meta }) => (meta.get("resource-stickiness") ?? usual)?.as(parse) ?? Number(isClone),
-  );
-  // Both systems add up the stickiness of all members, but Systole has one value for them.
-  const stickiness = each.includes(MUST_SCORE)
-    ? MUST_SCORE
-    : Math.ceil(each.reduce((sum, one) => sum + one, 0) / each.length);
-  if (!isClone) return { stickiness };
-  const meta = Attributes.of("meta_attributes", element);
-  const count = (...names: string[]): number | undefined =>
-    meta.get(...names)?.as((text) => parseInteger(text, 1, 100));
-  const perNode = count("clone-node-max");
-  const clone = { max: count("clone-max"), "per-node": perNode === 1 ? undefined : perNode };
-  if (meta.flag("promotable") !== true && element.key !== "master") return { stickiness, clone };
-  return {
-    stickiness,
-    clone: unlessEmpty(clone),
-    promotable: { promoted: count("promoted-max", "master-max") },
-  };
-}
-
-/** Systole's own agents also end kept connections between two requests. Undefined: they cannot take the resource's place. */
-function nativeProxy(
-  { element, definitions, containers, agentClass, type }: Primitive,
-  { draft }: PacemakerFiles,
-): Mapping | undefined {
-  const agent = /^(nginx|haproxy)(?:\.service)?$/.exec(type)?.[1];
-  if (agent === undefined || agentClass === "heartbeat") return undefined;
-  if (agentClass !== "ocf") {
-    draft.todo(
-      `Systole's own agent runs ${agent}, so that planned moves cut no connection. If you have changed its unit or init script, write \`agent: ${agentClass === "lsb" ? "lsb" : "systemd"}:${agent}\` and \`handover: true\`.`,
-      element,
-    );
-    return { agent };
-  }
-  const pairs = [...Attributes.of("instance_attributes", ...definitions, ...containers).pairs()];
-  const parameters = pairs.map(
-    ([name, value]) => [NATIVE_PARAMETERS.get(`${agent} ${name}`), value] as const,
-  );
-  if (parameters.some(([name]) => name === undefined)) return undefined;
-  return { agent, parameters: unlessEmpty(Object.fromEntries(parameters) as Mapping) };
-}
-
-const NATIVE_PARAMETERS: ReadonlyMap<string, string> = new Map([
-  ["nginx configfile", "configfile"],
-  ["nginx httpd", "httpd"],
-  ["haproxy conffile", "configfile"],
-  ["haproxy binpath", "binpath"],
-]);
-
-function withHandover(keys: Mapping): Mapping {
-  return isProxy(String(keys["agent"])) ? { ...keys, handover: true } : keys;
-}
-
-function agentKeys(
-  { element, definitions, containers, agentClass, provider, type }: Primitive,
-  { draft }: PacemakerFiles,
-): Mapping {
-  if (agentClass === "service")
-    draft.todo(
-      "The class `service` was read as a systemd unit. For an init script, write `lsb:` instead.",
-      element,
-    );
-  if (agentClass === "service" || agentClass === "systemd") return { agent: `systemd:${type}` };
-  if (agentClass === "lsb" && type.startsWith("/"))
-    draft.todo(
-      "Systole looks for this script in /etc/init.d. Put a link to it there on every node.",
-      element,
-    );
-  if (agentClass === "lsb") return { agent: `lsb:${basename(type)}` };
-  const attributes = Attributes.of("instance_attributes", ...definitions, ...containers);
-  // The keys of an object that are numbers are sorted.
-  if (agentClass === "heartbeat")
-    return {
-      agent: `heartbeat:${type}`,
-      arguments: Object.values(Object.fromEntries(attributes.pairs((key) => /^\d+$/.test(key)))),
-    };
-  const parameters = Object.fromEntries(attributes.pairs());
-  if (/^(controld|o2cb|clvmd?|lvmlockd)$/.test(type) || /^(gfs2|ocfs2)$/.test(parameters["fstype"] ?? ""))
-    draft.todo(
-      "Cluster file systems and their lock manager need Corosync and Pacemaker's fencing. Keep Pacemaker for this cluster, or use a file system that one node mounts.",
-      element,
-    );
-  if (type === "nginx" && parameters["status10url"] === undefined)
-    draft.todo(
-      "If `systole check` says that STATUSURL is invalid, add the parameter `status10url: http://localhost/`, or use Systole's own `agent: nginx`.",
-      element,
-    );
-  if (provider === "heartbeat" && /^(IPaddr2?|IPv6addr)$/.test(type)) {
-    const isCloned = containers.some(({ key }) => key !== "group");
-    if (isCloned)
-      draft.todo(
-        "Nodes cannot share the load of one address. Move the address into a group that is no clone.",
-        element,
-      );
-    const address = nativeAddress(parameters);
-    if (address !== undefined) return { agent: "ipaddr", arguments: [address] };
-    draft.todo(
-      "With these parameters the address keeps its OCF agent, and has no address guard. If you can, write `agent: ipaddr` and `arguments: [ADDRESS/PREFIX/INTERFACE]`.",
-      element,
-    );
-  }
-  if (Object.keys(parameters).some((name) => SECRET_NAME.test(name))) {
-    draft.isSecret = true;
-    draft.todo(
-      "A parameter of this resource looks like a password. Keep this file readable only by root.",
-      element,
-    );
-  }
-  return { agent: `ocf:${provider}:${type}`, parameters: unlessEmpty(parameters) };
-}
-
-/** The address as Systole's own agent takes it. Undefined: that agent cannot express the parameters. */
-function nativeAddress(parameters: Readonly<Record<string, string>>): string | undefined {
-  const { ip, ipv6addr, cidr_netmask: prefix, nic, iflabel, broadcast, ...others } = parameters;
-  if (Object.keys(others).length > 0 || (iflabel && !nic) || ((nic || broadcast) && !prefix))
-    return undefined;
-  const text = [ip ?? ipv6addr, prefix, iflabel ? `${nic}:${iflabel}` : nic, broadcast]
-    .filter(Boolean)
-    .join("/");
-  return parseAddressResource(text).ok ? text : undefined;
-}
-
-function recoveryKeys({ definitions, meta }: Primitive, { cib, properties, draft }: PacemakerFiles): Mapping {
-  const defaults = Attributes.of("meta_attributes", ...cib.all("op_defaults")).sets;
-  const found = new Map<string, Attributes>();
-  // The monitor of the promoted copy matters most.
-  const isPromoted = (op: Statement): number => Number(roleOf(op.peek("role")?.first) === "promoted");
-  for (const op of definitions
-    .flatMap((one) => one.all("op"))
-    .toSorted((one, other) => isPromoted(other) - isPromoted(one))) {
-    const name = op.value("name") ?? "";
-    const isRepeated = (op.one("interval")?.as(parseTime) ?? "0s") !== "0s";
-    if (op.one("enabled")?.as(parseBoolean) === false) op.report("This operation is disabled.", true);
-    else if (name === "promote" || name === "demote")
-      op.report(
-        "Promotion and demotion have no time limits of their own. Try them with `systole agents test --promote`.",
-      );
-    else if (!["start", "stop", "monitor"].includes(name))
-      op.report("Systole does not call this action.", true);
-    else if (found.has(name) || roleOf(op.value("role")) === "stopped" || (name === "monitor" && !isRepeated))
-      op.report(
-        "A resource has one monitor for all roles, and another operation was converted or none. Check its `monitor` and `timeouts`.",
-      );
-    else found.set(name, new Attributes([op, ...Attributes.of("meta_attributes", op).sets, ...defaults]));
-  }
-  const timeout = (name: string): string | undefined =>
-    (
-      (found.get(name) ?? new Attributes(defaults)).get("timeout") ?? properties.get("default-action-timeout")
-    )?.as(parseTimeout);
-  const every = found.get("monitor")?.get("interval")?.as(parseTime);
-  const reaction = found.get("monitor")?.get("on-fail");
-  const onFail = ON_FAIL.get(reaction?.first ?? "");
-  if (reaction !== undefined && reaction.first !== onFail)
-    draft.todo(
-      `Systole has no such reaction, and uses \`on-fail: ${onFail ?? "restart"}\`. See docs/resources.md for the others.`,
-      reaction,
-    );
-  const threshold = meta.get("migration-threshold")?.as(parseScore) ?? 0;
-  return {
-    monitor: unlessEmpty({ every }),
-    timeouts: unlessEmpty({ start: timeout("start"), stop: timeout("stop"), monitor: timeout("monitor") }),
-    "on-fail": onFail,
-    "migration-threshold": threshold > 0 && threshold < MUST_SCORE ? Math.min(1000, threshold) : undefined,
-    "failure-timeout": meta.get("failure-timeout")?.as(parseTime),
-  };
-}
-
-const ON_FAIL: ReadonlyMap<string, string> = new Map(Object.entries({ restart: "restart", stop: "stop", ignore: "ignore", fence: "fence", standby: "move", block: "ignore" })); // prettier-ignore

@@ -3,32 +3,46 @@ import { MUST_SCORE } from "@systole/core/ports";
 import { parseBoolean } from "../../config/config-file.js";
 import { durationText } from "../../config/timings.js";
 import type { Statement } from "../statement.js";
+import { truthOf, type RuleSubject } from "./cib-rules.js";
 
 /** The attributes of each node, by its name in lower case. */
 export type NodeAttributes = ReadonlyMap<string, ReadonlyMap<string, string>>;
 
 /** Name-value pairs of several sets. The first set that has a name decides. */
 export class Attributes {
-  constructor(readonly sets: readonly Statement[]) {}
+  /** `isPartial`: a set was left out, because its rule cannot be decided. */
+  constructor(
+    readonly sets: readonly Statement[],
+    readonly isPartial = false,
+  ) {}
 
   /** The sets of one kind in these elements. Sets that depend on a rule are reported. */
   static of(kind: string, ...owners: readonly Statement[]): Attributes {
+    return Attributes.for({}, kind, owners);
+  }
+
+  /** The same with the sets whose rules hold for the subject. */
+  static for(subject: RuleSubject, kind: string, owners: readonly Statement[]): Attributes {
     const worth = (set: Statement): number => set.one("score")?.as(parseScore) ?? 0;
     const sets = owners.flatMap((owner) =>
-      owner
-        .all(kind)
-        .map((set) => ({ set, score: worth(set) }))
-        .toSorted((one, other) => other.score - one.score),
+      owner.all(kind).toSorted((one, other) => worth(other) - worth(one)),
     );
-    return new Attributes(
-      sets.flatMap(({ set }) =>
-        set.peek("rule") === undefined
-          ? [set]
-          : (set.report(
-              "Values that depend on a rule were left out. Choose one value for all nodes and times, and write it into this file.",
-            ) ?? []),
-      ),
-    );
+    let isPartial = false;
+    const applying = sets.filter((set) => {
+      const rule = set.peek("rule");
+      // pcs prints a rule as words.
+      const truth = rule === undefined || (rule.words.length > 0 ? undefined : truthOf(rule, subject));
+      if (truth === false) set.takeWhole();
+      else if (truth === true) rule?.takeWhole();
+      else {
+        isPartial = true;
+        set.report(
+          "Values that depend on a rule were left out. Choose one value for all nodes and times, and write it into this file.",
+        );
+      }
+      return truth === true;
+    });
+    return new Attributes(applying, isPartial);
   }
 
   /** `names`: the spellings of one name. */

@@ -68,7 +68,7 @@ export function addNodes(files: PacemakerFiles): NodeAttributes {
   draft.settings.nodes = new Map(
     [...nodes].map(([name, attributes], index) => {
       const weight = listed.get(name)?.one("quorum_votes")?.as(numberIn(0, 1000));
-      const { site, ...others } = Object.fromEntries(attributes);
+      const { site, "#id": _, ...others } = Object.fromEntries(attributes);
       return [
         name,
         {
@@ -113,10 +113,9 @@ function nodesOfCib(cib: Statement): Map<string, ReadonlyMap<string, string>> {
           ?.report(
             `This node will run groups. To prevent that, run \`systole node ${state} ${name}\` after the start.`,
           );
-    nodes.set(
-      name,
-      new Map([...(nodes.get(name) ?? []), ...attributes.pairs((key) => !states.includes(key))]),
-    );
+    const pairs = new Map([...(nodes.get(name) ?? []), ...attributes.pairs((key) => !states.includes(key))]);
+    const id = node.value("id");
+    nodes.set(name, id === undefined ? pairs : pairs.set("#id", id));
   }
   return nodes;
 }

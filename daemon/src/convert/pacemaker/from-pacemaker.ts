@@ -1,11 +1,14 @@
 // Converts a Pacemaker configuration with its corosync.conf, and says what to do about each setting that Systole does not have.
+import { MUST_SCORE } from "@systole/core/ports";
 import { parseBoolean } from "../../config/config-file.js";
-import { Draft, unlessEmpty, type Surroundings } from "../draft.js";
+import { Draft, unlessEmpty, type Mapping, type Surroundings } from "../draft.js";
 import { Unreadable, type AdviceTable, type Statement } from "../statement.js";
 import { Constraints } from "./cib-constraints.js";
-import { addFencing, withSecretFiles } from "./cib-fencing.js";
-import { convertResources } from "./cib-resources.js";
-import { Attributes, parseTimeout } from "./cib-values.js";
+import { addFencing, disableUnfenced, withSecretFiles } from "./cib-fencing.js";
+import { Groups } from "./cib-groups.js";
+import { Locations } from "./cib-locations.js";
+import { CibResources } from "./cib-resources.js";
+import { Attributes, parseScore, parseTimeout } from "./cib-values.js";
 import { addNodes, addQuorum, type PacemakerFiles } from "./corosync.js";
 
 const ADVICE: AdviceTable = [
@@ -18,7 +21,7 @@ const ADVICE: AdviceTable = [
   [
     /ticket/i,
     {
-      text: "Systole has no tickets, so these resources start without one. Use one cluster for all sites, with a witness (docs/witness.md).",
+      text: "Systole has no tickets. Use one cluster for all sites, with a witness (docs/witness.md).",
     },
   ],
   [
@@ -32,15 +35,19 @@ const ADVICE: AdviceTable = [
     { text: "Systole has no access lists. `security.readers` names a group that may read the status." },
   ],
   [
-    /^notify$/,
+    /^ordered$/,
+    { text: "The copies of a clone start at the same time. Check that this suits the resource." },
+  ],
+  [
+    /^globally-unique$/,
     {
-      text: "Systole sends no notifications to the copies of a clone. docs/resources.md lists the agents that work without them.",
+      text: "A copy has the number of its node and place, and does not keep it when it moves. Check that this suits the agent.",
     },
   ],
   [
-    /^(interleave|ordered|collocated|clone-min|globally-unique|require-all|(master|promoted)-node-max)$/,
+    /^(influence|critical)$/,
     {
-      text: "Members of a group run together and in order, copies of a clone start at the same time, and a group waits for all groups that it starts after. Try this with `systole simulate`.",
+      text: "A group is always placed with regard to the groups that must be together with it. Check that it may move for their sake.",
     },
   ],
   [
@@ -81,12 +88,6 @@ const ADVICE: AdviceTable = [
   ],
   [/^OCF_CHECK_LEVEL$|^depth$/, { text: "Write OCF_CHECK_LEVEL under `parameters` of the resource." }],
   [
-    /^maintenance-mode$/,
-    {
-      text: "Systole will start and manage all groups. Run `systole maintenance on` after the start if it should not.",
-    },
-  ],
-  [
     /watchdog/,
     {
       text: "A watchdog does not count as fencing. Set `watchdog: /dev/watchdog`, and use a fence device or a witness.",
@@ -116,7 +117,7 @@ const ADVICE: AdviceTable = [
   ],
   [
     /^(id-ref|nvpair|operations|xml|@.*)$/,
-    { text: "References and embedded XML are not followed. Write their values into this file." },
+    { text: "References and embedded XML were not followed here. Write their values into this file." },
   ],
   [
     /^select/,
@@ -142,7 +143,7 @@ const UNKNOWN =
 
 /** Values that say what Systole does anyway. */
 const AS_IN_SYSTOLE: ReadonlyMap<string, string | boolean> = new Map(Object.entries({
-  interleave: true, notify: false, "globally-unique": false, "require-all": true, "master-node-max": "1", "promoted-node-max": "1", "allow-migrate": false,
+  "globally-unique": false, "require-all": true, "allow-migrate": false, ordered: false, influence: true, critical: true,
   "maintenance-mode": false, "have-watchdog": false, "start-failure-is-fatal": true, "startup-fencing": true, "placement-strategy": "default", "is-managed": true,
   "start-delay": "0", depth: "0", "on-fail": "restart", pcmk_host_check: "static-list", crypto_cipher: "none", secauth: false,
 })); // prettier-ignore
@@ -163,8 +164,19 @@ export function fromPacemaker(cib: Statement, corosync: Statement, around: Surro
   );
   draft.settings.cluster = name?.as((text) => /^[\w.-]{1,64}$/.exec(text)?.[0]);
   const nodes = addNodes(files);
-  const resources = convertResources(files);
-  new Constraints(files, resources, nodes).convert();
+  const resources = new CibResources(files);
+  const locations = new Locations(files, resources, nodes);
+  const { relations } = new Constraints(files, resources);
+  disableUnfenced(files, resources);
+  const strategy = properties.get("node-health-strategy")?.first;
+  new Groups({
+    files,
+    resources,
+    locations,
+    relations,
+    nodes: [...nodes.keys()],
+    ignoresHealth: strategy === "custom",
+  }).write();
   addFencing(files, resources.devices, nodes);
   // Pacemaker's defaults, where those of Systole differ.
   draft.settings.defaults = {
@@ -173,6 +185,7 @@ export function fromPacemaker(cib: Statement, corosync: Statement, around: Surro
     monitor: { every: "0s" },
     "migration-threshold": 0,
     "failure-timeout": "0s",
+    health: healthOf(strategy, properties),
   };
   for (const alert of cib.all("alert")) addAlert(alert, files);
   for (const root of [cib, corosync]) {
@@ -180,6 +193,16 @@ export function fromPacemaker(cib: Statement, corosync: Statement, around: Surro
     draft.account(root, ADVICE, UNKNOWN);
   }
   return draft;
+}
+
+function healthOf(strategy: string | undefined, properties: Attributes): Mapping | undefined {
+  const scores = ["red", "yellow", "green", "base"].map((name) => {
+    const score = properties.get(`node-health-${name}`)?.as(parseScore);
+    return [name, score === -MUST_SCORE && name !== "base" ? "never" : score] as const;
+  });
+  if (strategy === "progressive" || strategy === "custom") return Object.fromEntries(scores);
+  if (strategy === "only-green") return { yellow: "never" };
+  return strategy === "migrate-on-red" ? {} : undefined;
 }
 
 function addAlert(alert: Statement, files: PacemakerFiles): void {
@@ -191,12 +214,12 @@ function addAlert(alert: Statement, files: PacemakerFiles): void {
   });
 }
 
-/** Also opens the sets that were not read, so that each of their values gets its own advice. */
+/** Also opens the sets that were not read, so that each of their values gets its own advice. A clone is notified if its agent can be, whatever `notify` says. */
 function takeAgreeing(parent: Statement): void {
   for (const child of parent.children) {
     const usual = AS_IN_SYSTOLE.get(child.key);
     const agrees = usual !== undefined && (usual === child.first || usual === parseBoolean(child.first));
-    if (agrees || /^(instance_attributes|meta_attributes|op_defaults)$/.test(child.key)) child.take();
+    if (agrees || /^(instance_attributes|meta_attributes|op_defaults|notify)$/.test(child.key)) child.take();
     takeAgreeing(child);
   }
 }

@@ -1,7 +1,7 @@
 // Parses Pacemaker's cib.xml. The parsers of the two text forms build the same tree: an element is a statement with its id as the first word, and
 // attributes and name-value pairs are its children.
 import { DOMParser, type Element } from "@xmldom/xmldom";
-import { rootOf, Unreadable, type Source, type Statement } from "../statement.js";
+import { MAX_LINES, rootOf, Unreadable, type Source, type Statement } from "../statement.js";
 
 /** Elements that only hold others. The tree does without them, as the text forms do. */
 const WRAPPERS = new Set(["crm_config", "nodes", "resources", "constraints", "operations", "attributes", "fencing-topology", "alerts", "tags"]); // prettier-ignore
@@ -10,7 +10,24 @@ const UNNAMED = new Set(["instance_attributes", "meta_attributes", "cluster_prop
 
 export function parseCib(source: Source): Statement {
   const root = rootOf(source);
-  addElements(root, configurationOf(source));
+  const configuration = configurationOf(source);
+  const byId = new Map(
+    [...configuration.getElementsByTagName("*")].map((one) => [
+      `${one.tagName} ${one.getAttribute("id")}`,
+      one,
+    ]),
+  );
+  let references = 0;
+  const resolve = (element: Element): Element => {
+    const target = element.hasAttribute("id-ref")
+      ? byId.get(`${element.tagName} ${element.getAttribute("id-ref")}`)
+      : undefined;
+    references += target === undefined ? 0 : 1 + target.getElementsByTagName("*").length;
+    return references > MAX_LINES ? element : (target ?? element);
+  };
+  addElements(root, configuration, resolve);
+  // A CIB is always complete, even if it sets no property.
+  root.add("cluster_property_set");
   return root;
 }
 
@@ -42,20 +59,23 @@ function configurationOf({ path, text }: Source): Element {
   return found;
 }
 
-function addElements(parent: Statement, from: Element): void {
-  for (const element of from.children) {
+/** `resolve` returns the element that an `id-ref` names. */
+function addElements(parent: Statement, from: Element, resolve: (element: Element) => Element): void {
+  for (const written of from.children) {
+    const element = resolve(written);
     const { tagName } = element;
     const at = { path: parent.at.path, line: element.lineNumber ?? 0 };
-    const name = element.getAttribute("name");
+    const name = written.getAttribute("name") ?? element.getAttribute("name");
     if (tagName === "nvpair" && name !== null) parent.add(name, [element.getAttribute("value") ?? ""], at);
     else if (WRAPPERS.has(tagName) && !WRAPPERS.has(from.tagName) && !element.hasAttribute("id-ref"))
-      addElements(parent, element);
+      addElements(parent, element, resolve);
     else {
       const id = element.getAttribute("uname") ?? element.getAttribute("id");
       const statement = parent.add(tagName, id === null || UNNAMED.has(tagName) ? [] : [id], at);
       for (const attribute of element.attributes)
-        if (!["id", "uname"].includes(attribute.name)) statement.add(attribute.name, [attribute.value]);
-      addElements(statement, element);
+        if (attribute.name !== "uname" && (attribute.name !== "id" || tagName === "node"))
+          statement.add(attribute.name, [attribute.value]);
+      addElements(statement, element, resolve);
     }
   }
 }

@@ -51,6 +51,7 @@ export function parseCrm(source: Source): Statement {
     else if (command === "property") addSet(root.add("cluster_property_set", [], line), words);
     else if (command === "rsc_defaults" || command === "op_defaults")
       addSet(root.add(command, [], line).add("meta_attributes"), words);
+    else if (command === "tag") tag(root, words, line);
     else if (command === "fencing_topology") topology(root, words, line);
     else root.add(command, words, line);
   }
@@ -105,8 +106,17 @@ function addSections(element: Statement, words: readonly string[]): readonly str
 function node(root: Statement, words: readonly string[], line: Line): void {
   const [written = "", ...rest] = /^\$id=|:$/.test(words[0] ?? "") ? words.slice(1) : words;
   const [name, type] = splitAt(written, ":");
-  const element = root.add("node", [name], line).set({ type });
+  const id = /^\$id=(.+)|^(.+):$/
+    .exec(words[0] ?? "")
+    ?.slice(1)
+    .join("");
+  const element = root.add("node", [name], line).set({ type, id });
   addPairs(element, addSections(element, rest));
+}
+
+function tag(root: Statement, [name = "", ...members]: readonly string[], line: Line): void {
+  const element = root.add("tag", [name.replace(/:$/, "")], line);
+  for (const member of members) element.add("obj_ref", [member]);
 }
 
 function primitive(element: Statement, [agent = "", ...words]: readonly string[]): void {

@@ -1,15 +1,8 @@
 // Converts the steps of all instances into actions. Each action lists those that must be completed before it; the others may run at the same time.
 import type { PlacementAction, PlacementActionKind } from "./outcome.js";
-import {
-  compareNames,
-  isClone,
-  isOnEachNode,
-  mayFence,
-  type Situation,
-  type StartAfter,
-} from "./situation.js";
-import { siteValue, worthOf } from "./colocation.js";
-import { MUST_SCORE } from "../../../ports/index.js";
+import { compareNames, isClone, mayFence, type Situation } from "./situation.js";
+import { isStrictlyApart, siteValue } from "./colocation.js";
+import { isOnEachNode, type StartAfter } from "./needs.js";
 import type { Step } from "./place.js";
 
 interface Draft {
@@ -44,7 +37,7 @@ export function actionsOf(
   const byGroup = grouped(drafts);
   for (const own of byGroup.values()) orderWithin(own);
   orderAfterFences(byGroup, drafts, steps);
-  for (const one of situation.starts) orderStarts(byGroup, one);
+  for (const one of situation.starts) orderStarts(byGroup, one, isOnEachNode(one, situation));
   orderApart(byGroup, situation);
   return drafts.map(actionOf).toSorted((a, b) => compareNames(a.id, b.id));
 }
@@ -137,16 +130,19 @@ function orderAfterFences(byGroup: ByGroup, drafts: readonly Draft[], steps: rea
   }
 }
 
-function orderStarts(byGroup: ByGroup, { start, after, role }: StartAfter): void {
+function orderStarts(
+  byGroup: ByGroup,
+  { start, after, role, forPromotion }: StartAfter,
+  here: boolean,
+): void {
   const up = role === "promoted" ? "promote" : "start";
   const down = role === "promoted" ? "demote" : "stop";
   const later = byGroup.get(start) ?? [];
   const earlier = byGroup.get(after) ?? [];
-  const here = isOnEachNode(later[0]?.step?.allotted.group, earlier[0]?.step?.allotted.group);
   for (const one of later) {
-    if (one.kind === "start")
+    if (one.kind === (forPromotion ? "promote" : "start"))
       addWhere(one, earlier, ({ kind, node }) => kind === up && (!here || node === one.node));
-    if (one.kind !== "stop") continue;
+    if (one.kind !== (forPromotion ? "demote" : "stop")) continue;
     for (const other of earlier)
       if (other.kind === down && (!here || other.node === one.node)) other.after.add(one.id);
   }
@@ -155,7 +151,7 @@ function orderStarts(byGroup: ByGroup, { start, after, role }: StartAfter): void
 /** Groups that must be kept apart are never on the same node or site, not even while one of them moves. */
 function orderApart(byGroup: ByGroup, situation: Situation): void {
   for (const one of situation.bonds) {
-    if (worthOf(one) > -MUST_SCORE) continue;
+    if (!isStrictlyApart(one)) continue;
     const both = one.names.map((name) => byGroup.get(name) ?? []);
     for (const [comes, goes] of [both, both.toReversed()]) {
       for (const start of comes ?? []) {

@@ -1,20 +1,27 @@
 // Assigns nodes to every group, one group after the other: first the groups that others are bound to, otherwise in the order of their names.
-import type { PlacementGroup } from "../../../ports/index.js";
+import { MUST_SCORE, type PlacementGroup } from "../../../ports/index.js";
 import { because, type Reason } from "../../reason.js";
-import { type Bond, boundTo, type Followers, isUsable, withFollowers } from "./colocation.js";
+import {
+  type Bond,
+  boundTo,
+  type Followers,
+  isStrictlyApart,
+  isUsable,
+  withFollowers,
+} from "./colocation.js";
 import {
   compareScores,
   exhaustedOn,
   keptDown,
   type Location,
   locationOf,
-  MOVED,
   NO_SCORE,
   type NodeScore,
   plus,
-  preferenceFor,
+  promotionScoreOf,
   type Scores,
 } from "./node-scores.js";
+import { slotsInRole } from "./needs.js";
 import { STANDINGS } from "./outcome.js";
 import { isClone, beyondReach, compareNames, type RunningInstance, type Situation } from "./situation.js";
 
@@ -51,7 +58,10 @@ export class Allocation {
     this.followers = {
       situation,
       of: (group) => bonds.first.get(group) ?? [],
-      ownScores: (group) => this.locationOf(this.groupNamed(group)).scores,
+      ownScores: ({ names: [, name], forPromotion }) =>
+        forPromotion
+          ? promotionWishes(this.groupNamed(name), situation)
+          : this.locationOf(this.groupNamed(name)).scores,
       isDecided: (group) => this.done.has(group) || this.isHeld(group),
     };
     for (const group of situation.groups) this.allot(group);
@@ -99,28 +109,38 @@ export class Allocation {
       group.promotable === undefined || held !== undefined
         ? NO_PROMOTION
         : promotedAmong(group, slots, situation, (own) =>
-            withFollowers(own, group.name, this.followers, "promoted"),
+            withFollowers(this.bound(own, bonds, true), group.name, this.followers, "promoted"),
           );
     return { group, slots, promotion, scores, held, room: room.count };
   }
 
-  private scoresOf(group: PlacementGroup, { scores }: Location, bonds: readonly Bond[]): Scores {
+  /** Applies the constraints that place the group, or those that place its promotion. */
+  private bound(scores: Scores, bonds: readonly Bond[], forPromotion: boolean): Scores {
     let sum = scores;
     for (const bond of bonds) {
       const first = this.done.get(bond.names[0]);
-      if (first !== undefined) sum = boundTo(sum, bond, placesOf(first, bond), this.situation);
+      if (first === undefined || (bond.forPromotion === true) !== forPromotion) continue;
+      const places = new Set(slotsInRole(first, bond.role).map(({ node }) => node));
+      sum = boundTo(sum, bond, [...places], this.situation);
     }
+    return sum;
+  }
+
+  private scoresOf(group: PlacementGroup, { scores }: Location, bonds: readonly Bond[]): Scores {
+    let sum = this.bound(scores, bonds, false);
     // A group that is left alone cannot make way.
     for (const bond of this.followers.of(group.name)) {
       const [first, second] = bond.names;
-      if (bond.kind !== "apart" || bond.score !== undefined) continue;
+      if (!isStrictlyApart(bond)) continue;
       const kept = this.situation.runningOf(second).filter((one) => isLeftAlone(one, this.situation));
       const nodes = kept.map(({ node }) => node);
       sum = boundTo(sum, { ...bond, names: [second, first] }, nodes, this.situation);
     }
     // A clone with a copy for every node has no choice to make, and keeps its copies where the groups that run with it cannot run.
     const isEverywhere = isClone(group) && (group.clone?.max ?? Infinity) >= this.situation.nodes.length;
-    const isOnlyFollowed = this.followers.of(group.name).every(({ kind }) => kind === "together");
+    const isOnlyFollowed = this.followers
+      .of(group.name)
+      .every(({ kind, role }) => kind === "together" || role !== undefined);
     const hasNoChoice = isClone(group) ? isEverywhere && isOnlyFollowed : isForced(sum, this.situation);
     return hasNoChoice ? sum : withFollowers(sum, group.name, this.followers);
   }
@@ -172,13 +192,6 @@ function bondsBy(position: 0 | 1, { bonds }: Situation): ReadonlyMap<string, rea
   return found;
 }
 
-/** The nodes of the first group of a constraint, limited to promoted instances if the constraint asks for that. */
-function placesOf({ slots, promotion }: Allotted, bond: Bond): readonly string[] {
-  const promotedOnly = bond.kind === "together" && bond.role === "promoted";
-  const counted = promotedOnly ? slots.filter(({ instance }) => promotion.promoted.has(instance)) : slots;
-  return [...new Set(counted.map(({ node }) => node))];
-}
-
 /** Why the group is not placed by scores: it is left alone, or must not run anywhere. */
 function heldBack(group: PlacementGroup, situation: Situation): Reason | undefined {
   const { name } = group;
@@ -195,10 +208,16 @@ function heldBack(group: PlacementGroup, situation: Situation): Reason | undefin
           [left.node],
           `${left.node} ${STANDINGS[situation.standingOf(left.node)]}: it is left as it is there`,
         );
+  const by = situation.disabledBy.get(name);
+  if (by !== undefined) return because("operator", [by], disabledText(name, by));
   if (!state.quorum && (rules.noQuorum ?? "stop") === "stop")
     return because("isolation", [], "there is no quorum: everything is stopped");
   const down = keptDown(group, situation.failures);
   return down === undefined ? undefined : because("failed", [], down);
+}
+
+export function disabledText(group: string, by: string): string {
+  return by === group ? "an operator has disabled it" : `it needs ${by}, which an operator has disabled`;
 }
 
 export function isLeftAlone({ group, node, condition }: RunningInstance, situation: Situation): boolean {
@@ -340,25 +359,25 @@ interface PromotionChoice {
   readonly why: string | undefined;
 }
 
-/** `withFollowers` adds the preferences of groups that are bound to the promoted role. */
+/** `withConstraints` adds the scores that follow from other groups. */
 function promotedAmong(
   group: PlacementGroup,
   slots: readonly Slot[],
   situation: Situation,
-  withFollowers: (own: Scores) => Scores,
+  withConstraints: (own: Scores) => Scores,
 ): PromotionChoice {
-  const wanted = group.promotable?.promoted ?? 0;
+  const { promoted: wanted = 0, perNode = 1 } = group.promotable ?? {};
   const kept = slots.filter(({ leftAlone, runs }) => leftAlone && runs?.role === "promoted");
   const promoted = new Set(kept.map(({ instance }) => instance));
   const fit = slots.filter(
     ({ node, leftAlone }) => !leftAlone && fitness(group, node, situation) !== undefined,
   );
-  const scores = withFollowers(
+  const scores = withConstraints(
     new Map(fit.map(({ node }) => [node, ownScore(group, node, situation)] as const)),
   );
   const worth = ({ node }: Slot): NodeScore => scores.get(node) ?? NO_SCORE;
   const line = fit
-    .filter((slot) => worth(slot).score >= 0 && isAllowed(group, slot, situation))
+    .filter((slot) => worth(slot).score >= 0 && isAllowed(slot, situation))
     .toSorted(
       (a, b) =>
         compareScores(worth(a), worth(b)) ||
@@ -366,21 +385,32 @@ function promotedAmong(
         compareNames(a.node, b.node) ||
         a.instance - b.instance,
     );
-  for (const { instance } of line.slice(0, Math.max(0, wanted - promoted.size))) promoted.add(instance);
-  return { promoted, why: promoted.size < wanted ? tooFew(group, slots, fit) : undefined };
+  for (const { node, instance } of line) {
+    const here = slots.filter((slot) => slot.node === node && promoted.has(slot.instance));
+    if (promoted.size < wanted && here.length < perNode) promoted.add(instance);
+  }
+  const barred = new Set(fit.flatMap((slot) => worth(slot).barred?.text ?? []));
+  const why = barred.size > 0 ? [...barred].join("; ") : tooFew(group, slots, fit);
+  return { promoted, why: promoted.size < wanted ? why : undefined };
 }
 
 /** Without quorum and with `noQuorum: freeze`, no further instance is promoted. */
-function isAllowed(_group: PlacementGroup, { runs }: Slot, { state, rules }: Situation): boolean {
+function isAllowed({ runs }: Slot, { state, rules }: Situation): boolean {
   return state.quorum || rules.noQuorum !== "freeze" || runs?.role === "promoted";
 }
 
 function ownScore(group: PlacementGroup, node: string, situation: Situation): NodeScore {
-  const own = plus(plus(NO_SCORE, fitness(group, node, situation) ?? -1), preferenceFor(group, node));
-  const isMoved = situation.wishes.some(
-    (one) => one.kind === "move" && one.group === group.name && one.node === node,
-  );
-  return isMoved ? plus(own, MOVED) : own;
+  return plus(promotionScoreOf(group, node, situation), fitness(group, node, situation) ?? -1);
+}
+
+/** Where a promotion that follows another group can be. The size of the agent's score does not count, because it changes with the role. */
+function promotionWishes(group: PlacementGroup, situation: Situation): Scores {
+  const scoreOn = (node: string): NodeScore =>
+    plus(
+      promotionScoreOf(group, node, situation),
+      fitness(group, node, situation) === undefined ? -MUST_SCORE : 0,
+    );
+  return new Map(situation.nodes.map(({ name }) => [name, scoreOn(name)]));
 }
 
 /** The promotion score that the agent reports for a node. Undefined: there is none, or the node is not suitable. */

@@ -3,6 +3,7 @@
 import { MUST_SCORE, type PlacementConstraint } from "../../../ports/index.js";
 import { because, joined } from "../../reason.js";
 import { compareScores, type NodeScore, plus, type Scores } from "./node-scores.js";
+import { lackText } from "./needs.js";
 import type { Situation } from "./situation.js";
 import { leadsTo, withLink } from "./circles.js";
 
@@ -10,18 +11,22 @@ import { leadsTo, withLink } from "./circles.js";
 export function boundTo(scores: Scores, one: Bond, places: readonly string[], situation: Situation): Scores {
   const worth = worthOf(one);
   const [first] = one.names;
+  const verb = one.forPromotion ? "is promoted" : "runs";
   if (places.length === 0) {
     if (worth < MUST_SCORE) return scores;
-    const not = one.kind === "together" && one.role === "promoted" ? "is not promoted" : "does not run";
-    const reason = because("together", [first], `it runs only with ${first}, which ${not}`);
+    const reason = because("together", [first], `it ${verb} only with ${lackText(one)}`);
     return mapScores(scores, (score) => plus(score, -MUST_SCORE, reason));
   }
   const by = one.by;
   const values = new Set(places.map((node) => siteValue(node, by, situation)));
   values.delete(undefined);
   const where = `${first}, which is on ${places.join(", ")}`;
-  const apart = because("apart", [first, ...places], `it is never to run with ${where}`);
-  const together = because("together", [first, ...places], `it runs only with ${where}`);
+  const apart = because(
+    "apart",
+    [first, ...places],
+    `it is never to ${one.forPromotion ? "be promoted" : "run"} with ${where}`,
+  );
+  const together = because("together", [first, ...places], `it ${verb} only with ${where}`);
   const bound = mapScores(scores, (score, node) => {
     const value = siteValue(node, by, situation);
     if (value !== undefined && values.has(value)) return plus(score, worth, apart);
@@ -36,8 +41,8 @@ export interface Followers {
   readonly situation: Situation;
   /** Constraints in which the group is the first. */
   readonly of: (group: string) => readonly Bond[];
-  /** The scores of a group without constraints. */
-  readonly ownScores: (group: string) => Scores;
+  /** The scores of the second group, or of its promotion, without constraints. */
+  readonly ownScores: (bond: Bond) => Scores;
   /** The group is placed already, or is not placed by scores. */
   readonly isDecided: (group: string) => boolean;
 }
@@ -51,41 +56,40 @@ export function withFollowers(
 ): Scores {
   let sum = scores;
   for (const one of followers.of(group)) {
-    if (followers.isDecided(one.names[1])) continue;
-    if ((one.kind === "together" && one.role === "promoted") !== (role === "promoted")) continue;
-    sum = withWishesOf(one.names[1], sum, worthOf(one) / MUST_SCORE, one.by, followers, new Set([group]));
+    if (followers.isDecided(one.names[1]) || (one.role === undefined) !== (role === "any")) continue;
+    // Where a group wants an unpromoted instance, it does not want the promoted one.
+    const factor = (one.role === "unpromoted" ? -1 : 1) * (worthOf(one) / MUST_SCORE);
+    sum = withWishesOf(one, sum, factor, followers, new Set([group]));
   }
   return sum;
 }
 
 function withWishesOf(
-  group: string,
+  bond: Bond,
   scores: Scores,
   factor: number,
-  by: string | undefined,
   followers: Followers,
   seen: Set<string>,
 ): Scores {
+  const [, group] = bond.names;
   if (seen.has(group)) return scores;
   seen.add(group);
-  let sum = withOwn(group, scores, factor, by, followers);
+  let sum = withOwn(bond, scores, factor, followers);
   if (!isAnyUsable(sum, followers.situation)) return scores;
   for (const one of followers.of(group)) {
-    if (followers.isDecided(one.names[1])) continue;
+    if (followers.isDecided(one.names[1]) || one.role === "unpromoted") continue;
     const further = factor * (worthOf(one) / MUST_SCORE);
-    sum = withWishesOf(one.names[1], sum, further, one.by, followers, seen);
+    sum = withWishesOf(one, sum, further, followers, seen);
   }
   return sum;
 }
 
-function withOwn(
-  group: string,
-  scores: Scores,
-  factor: number,
-  by: string | undefined,
-  { situation, ownScores }: Followers,
-): Scores {
-  const own = ownScores(group);
+function withOwn(bond: Bond, scores: Scores, factor: number, { situation, ownScores }: Followers): Scores {
+  const {
+    by,
+    names: [, group],
+  } = bond;
+  const own = ownScores(bond);
   return mapScores(scores, (score, node) => {
     const worth =
       by === undefined ? own.get(node) : bestOf(own, siteValue(node, by, situation), by, situation);
@@ -137,6 +141,11 @@ export function worthOf({ kind, score = MUST_SCORE }: Bond): number {
   return kind === "together" ? score : -score;
 }
 
+/** The groups themselves must never share a node or site, in whatever role. */
+export function isStrictlyApart(bond: Bond): boolean {
+  return worthOf(bond) <= -MUST_SCORE && bond.role === undefined && bond.forPromotion !== true;
+}
+
 /** Removes circles. Mandatory `together` constraints take precedence, then mandatory `apart` constraints. */
 export function bondsIn(constraints: readonly PlacementConstraint[]): readonly Bond[] {
   const all = constraints.filter((one): one is Bond => one.kind !== "start-after");
@@ -156,20 +165,20 @@ function rankOf(bond: Bond): number {
   return bond.kind === "together" ? 0 : 1;
 }
 
-function turned(bond: Bond): Bond {
-  const names = [bond.names[1], bond.names[0]] as const;
-  if (bond.kind === "apart") return { ...bond, names };
-  const { kind, score, by } = bond;
-  return { kind, names, ...(score === undefined ? {} : { score }), ...(by === undefined ? {} : { by }) };
+function turned({ names: [first, second], role, forPromotion, ...rest }: Bond): Bond {
+  // A preference for the promoted copy that closes a circle counts for any copy.
+  const keepsRole = role === "promoted" && (rest.kind === "apart" || forPromotion === true);
+  return {
+    ...rest,
+    names: [second, first],
+    ...(forPromotion && { role: "promoted" }),
+    ...(keepsRole && { forPromotion: true }),
+  };
 }
 
 // What a constraint compares between two nodes: their names, their sites, or another attribute.
 
 /** Undefined: the node does not have the attribute, and so matches no other node. */
 export function siteValue(node: string, by: string | undefined, situation: Situation): string | undefined {
-  if (by === undefined) return node;
-  const rules = situation.nodes.find(({ name }) => name === node);
-  if (by === "site" && rules?.site !== undefined) return rules.site;
-  const told = situation.state.nodes.find(({ name }) => name === node)?.attributes;
-  return told?.[by] ?? rules?.attributes[by];
+  return by === undefined ? node : situation.attributesOf(node).get(by);
 }

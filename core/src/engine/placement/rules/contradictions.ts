@@ -1,11 +1,13 @@
 // Finds contradictions in the rules of placement before they are used, so that a configuration can be refused with its line numbers.
 import {
   MUST_SCORE,
+  type NodePreferences,
   type PlacementConstraint,
   type PlacementGroup,
   type PlacementRules,
 } from "../../../ports/index.js";
 import { LIMITS, PLACEMENT_LIMITS } from "../../limits.js";
+import { startOrder } from "./needs.js";
 import { groupNames, isClone, namesIn } from "./situation.js";
 import { preferenceFor } from "./node-scores.js";
 
@@ -38,7 +40,13 @@ function nameContradictions(rules: PlacementRules): readonly Contradiction[] {
   const tooMany = boundsPassed(rules);
   // Rules beyond the bounds are not checked further.
   if (tooMany.length > 0) return tooMany;
-  return [...unknownNodes(rules), ...usedTwice(rules), ...constraintNames(rules), ...promotedCounts(rules)];
+  return [
+    ...unknownNodes(rules),
+    ...usedTwice(rules),
+    ...constraintNames(rules),
+    ...promotedCounts(rules),
+    ...missingRoles(rules),
+  ];
 }
 
 function boundsPassed({ nodes, groups, constraints }: PlacementRules): readonly Contradiction[] {
@@ -65,37 +73,33 @@ function boundsPassed({ nodes, groups, constraints }: PlacementRules): readonly 
 
 function unknownNodes({ nodes, groups }: PlacementRules): readonly Contradiction[] {
   const known = new Set(nodes.map(({ name }) => name));
-  return groups.flatMap((group) => {
-    const preferred = preferredNodes(group);
-    const lists: readonly (readonly [string, readonly string[]])[] = [
-      ["prefer", preferred],
-      ["never", group.never ?? []],
-    ];
-    const unknown = lists.flatMap(([key, names]) =>
+  const check = (name: string, of: NodePreferences, path: RulesPath): readonly Contradiction[] => {
+    const { prefer = [], never = [] } = of;
+    const preferred: readonly string[] = Array.isArray(prefer) ? prefer : Object.keys(prefer);
+    const unknown = Object.entries({ prefer: preferred, never }).flatMap(([key, names]) =>
       names
-        .filter((name) => !known.has(name))
-        .map((name): Contradiction => ({
-          message: `${group.name}: ${key} names ${name}, which is not among the nodes (${[...known].join(", ")})`,
-          places: [["groups", group.name, key]],
+        .filter((node) => !known.has(node))
+        .map((node): Contradiction => ({
+          message: `${name}: ${key} names ${node}, which is not among the nodes (${[...known].join(", ")})`,
+          places: [[...path, key]],
         })),
     );
-    const both = Array.isArray(group.prefer) ? preferred.filter((name) => group.never?.includes(name)) : [];
+    const both = Array.isArray(prefer) ? preferred.filter((node) => never.includes(node)) : [];
     return [
       ...unknown,
-      ...both.map((name): Contradiction => ({
-        message: `${group.name} prefers ${name} and is never to run there: leave it out of one of both`,
+      ...both.map((node): Contradiction => ({
+        message: `${name} prefers ${node} and is never to run there: leave it out of one of both`,
         places: [
-          ["groups", group.name, "prefer"],
-          ["groups", group.name, "never"],
+          [...path, "prefer"],
+          [...path, "never"],
         ],
       })),
     ];
-  });
-}
-
-function preferredNodes({ prefer }: PlacementGroup): readonly string[] {
-  if (prefer === undefined) return [];
-  return Array.isArray(prefer) ? prefer : Object.keys(prefer);
+  };
+  return groups.flatMap((group) => [
+    ...check(group.name, group, ["groups", group.name]),
+    ...check(`the promotion of ${group.name}`, group.promotable ?? {}, ["groups", group.name, "promotable"]),
+  ]);
 }
 
 /** A resource belongs to one group, and no name is used twice. */
@@ -162,6 +166,17 @@ function promotedCounts({ groups }: PlacementRules): readonly Contradiction[] {
   );
 }
 
+/** A constraint on the promotion of a group that is never promoted would have no effect. */
+function missingRoles({ groups, constraints }: PlacementRules): readonly Contradiction[] {
+  const promotable = groupNames(groups.filter((group) => group.promotable !== undefined));
+  return constraints.flatMap((one, index) => {
+    const [, name] = namesIn(one);
+    if (one.forPromotion !== true || promotable.has(name)) return [];
+    const message = `${name} is not promotable, so a constraint cannot be for its promotion`;
+    return [{ message, places: [["constraints", index]] }];
+  });
+}
+
 /** A constraint that groups must be together or apart. Both may apply to the same groups, directly or through other groups. */
 interface Tie {
   readonly index: number;
@@ -177,6 +192,7 @@ function tiesOf(
   const groupOf = groupNames(groups);
   return constraints.flatMap((one, index) => {
     if (one.kind === "start-after" || one.kind !== kind || one.score !== undefined) return [];
+    if (one.forPromotion === true || (kind === "apart" && one.role !== undefined)) return [];
     const [first, second] = one.names.map((name) => groupOf.get(name) ?? name);
     return first === undefined || second === undefined
       ? []
@@ -237,7 +253,9 @@ interface Link {
 
 /** One contradiction for each constraint that closes a circle with earlier ones: the shortest such circle. */
 function circleContradictions(rules: PlacementRules): readonly Contradiction[] {
-  const starts = circlesIn(linksOf(rules, ({ kind }) => kind === "start-after"));
+  const starts = circlesIn(
+    linksOf(rules, ({ kind, forPromotion }) => kind === "start-after" && !forPromotion),
+  );
   const bonds = circlesIn(linksOf(rules, ({ kind, score }) => kind === "together" && score === undefined));
   return [
     ...starts.map((circle) =>
@@ -251,12 +269,30 @@ function circleContradictions(rules: PlacementRules): readonly Contradiction[] {
       ),
     ),
     ...promotionCircles(rules),
+    ...(starts.length === 0 ? promotionsAfterThemselves(rules) : []),
   ];
+}
+
+/** The circles of orders that pass through a constraint for a promotion. */
+function promotionsAfterThemselves(rules: PlacementRules): readonly Contradiction[] {
+  if (!rules.constraints.some(({ forPromotion }) => forPromotion)) return [];
+  const links = linksOf(rules, ({ kind }) => kind === "start-after");
+  const orders = links.map(({ one, from, to }) => ({ ...one, after: from, start: to }));
+  const kept = new Set<unknown>(startOrder(orders));
+  return links
+    .filter((_, at) => !kept.has(orders[at]))
+    .map(({ index, from, to }) => ({
+      message: `${to} comes after ${from}, which waits for ${to} through a promotion: that is a circle; remove one of the constraints`,
+      places: [["constraints", index]],
+    }));
 }
 
 /** An instance can be promoted only after it has started, so it must not start after something that waits for its promotion. */
 function promotionCircles(rules: PlacementRules): readonly Contradiction[] {
-  const musts = linksOf(rules, ({ kind, score }) => kind !== "apart" && score === undefined);
+  const musts = linksOf(
+    rules,
+    ({ kind, score, forPromotion }) => kind !== "apart" && score === undefined && !forPromotion,
+  );
   return musts.flatMap((link): readonly Contradiction[] => {
     const way = isPromoted(link) ? shortestWay(link.to, link.from, musts) : undefined;
     if (way === undefined) return [];
@@ -272,7 +308,7 @@ function promotionCircles(rules: PlacementRules): readonly Contradiction[] {
 }
 
 function isPromoted({ one }: Link): boolean {
-  return one.kind !== "apart" && one.role === "promoted";
+  return one.role === "promoted";
 }
 
 function needText(link: Link): string {

@@ -2,5 +2,4 @@
 export * from "./contradictions.js";
 export * from "./outcome.js";
 export { place, whyNotPlaced } from "./place.js";
-export { groupNames } from "./situation.js";
 export * from "./situation.js";

@@ -1,6 +1,7 @@
-// The score of each node for one group by itself: preferences, requests of operators, failures, and stickiness to the present node.
+// The score of each node for one group by itself: preferences, attributes, requests of operators, failures, and stickiness to the present node.
 import {
   MUST_SCORE,
+  type NodePreferences,
   type PlacementGroup,
   type PlacementResource,
   type PlacementRules,
@@ -8,6 +9,7 @@ import {
 } from "../../../ports/index.js";
 import { because, type Reason } from "../../reason.js";
 import { RECOVERY_DEFAULTS } from "../../runner/member.js";
+import { healthIn, meets, scoreIn } from "./attributes.js";
 import type { FailureRecord, PlacementState, Situation } from "./situation.js";
 
 /** Difference in score between two neighbouring places in a list of preferred nodes. */
@@ -27,9 +29,7 @@ export interface Location {
 export function locationOf(group: PlacementGroup, situation: Situation, lastResort = false): Location {
   const scores = new Map<string, NodeScore>();
   for (const { name } of situation.nodes) {
-    const never = because("placement", [name], `the configuration forbids it on ${name}`);
-    let score = plus(NO_SCORE, preferenceFor(group, name), never);
-    if (group.never?.includes(name) === true) score = plus(score, -MUST_SCORE, never);
+    let score = withPreferences(healthOf(group, name, situation), group, name, situation, "it");
     score = withWishes(score, group, name, situation);
     const exhausted = lastResort ? undefined : exhaustedOn(group, name, situation.failures);
     if (exhausted !== undefined) score = plus(score, -MUST_SCORE, because("failed", [name], exhausted));
@@ -43,22 +43,66 @@ export function locationOf(group: PlacementGroup, situation: Situation, lastReso
   return { scores, againAtMs };
 }
 
-export function preferenceFor({ prefer }: PlacementGroup, node: string): number {
+/** The score of a node for promoting the group, without that of its agent. */
+export function promotionScoreOf(group: PlacementGroup, node: string, situation: Situation): NodeScore {
+  const own = withPreferences(NO_SCORE, group, node, situation, "it");
+  const score = withPreferences(own, group.promotable ?? {}, node, situation, "its promotion");
+  return withWishes(score, group, node, situation, "promoted");
+}
+
+function withPreferences(
+  before: NodeScore,
+  preferences: NodePreferences,
+  node: string,
+  situation: Situation,
+  subject: "it" | "its promotion",
+): NodeScore {
+  const forbids = (why = ""): Reason =>
+    because("placement", [node], `the configuration forbids ${subject} on ${node}${why}`);
+  const fixed = preferences.never?.includes(node) === true ? -MUST_SCORE : preferenceFor(preferences, node);
+  let sum = plus(before, fixed, forbids());
+  const attributes = situation.attributesOf(node);
+  for (const { score, condition, text } of preferences.rules ?? []) {
+    if (condition !== undefined && !meets(condition, node, attributes)) continue;
+    sum =
+      typeof score === "number"
+        ? plus(sum, score, forbids(text && ` while ${text}`))
+        : plus(sum, scoreIn(attributes.get(score), situation.rules.health), forbids(` because of ${score}`));
+  }
+  return sum;
+}
+
+function healthOf({ ignoresHealth }: PlacementGroup, node: string, situation: Situation): NodeScore {
+  const { health } = situation.rules;
+  if (health === undefined || ignoresHealth === true) return NO_SCORE;
+  return healthIn(situation.attributesOf(node)).reduce(
+    (sum, [name, value]) =>
+      plus(sum, scoreIn(value, health), because("placement", [node], `${name} of ${node} is ${value}`)),
+    plus(NO_SCORE, health.base),
+  );
+}
+
+export function preferenceFor({ prefer }: NodePreferences, node: string): number {
   if (prefer === undefined) return 0;
   if (!Array.isArray(prefer)) return new Map(Object.entries(prefer)).get(node) ?? 0;
   const place = prefer.indexOf(node);
   return place < 0 ? 0 : (prefer.length - place) * ORDER_STEP;
 }
 
-function withWishes(score: NodeScore, group: PlacementGroup, node: string, { wishes }: Situation): NodeScore {
+/** A move counts for every role, a ban for its own. */
+function withWishes(
+  score: NodeScore,
+  group: PlacementGroup,
+  node: string,
+  { wishes }: Situation,
+  role?: "promoted",
+): NodeScore {
   const here = wishes.filter((wish) => wish.group === group.name && wish.node === node);
-  return here.reduce(
-    (sum, { kind }) =>
-      kind === "move"
-        ? plus(sum, MOVED)
-        : plus(sum, -MUST_SCORE, because("operator", [node], `an operator has banned it from ${node}`)),
-    score,
-  );
+  const banned = `an operator has banned ${role === undefined ? "it from" : "its promotion on"} ${node}`;
+  return here.reduce((sum, wish) => {
+    if (wish.kind === "move") return plus(sum, MOVED);
+    return wish.role === role ? plus(sum, -MUST_SCORE, because("operator", [node], banned)) : sum;
+  }, score);
 }
 
 /** A move that an operator requested overrides stickiness. */
@@ -122,7 +166,7 @@ function partOf(score: number, factor: number): number {
 
 export const NO_SCORE: NodeScore = { score: 0, rest: 0 };
 /** The node of an operator's move. It also wins among the nodes that a constraint has made mandatory, such as all those with a copy of a clone. */
-export const MOVED: NodeScore = { score: MUST_SCORE, rest: 10 * MUST_SCORE };
+const MOVED: NodeScore = { score: MUST_SCORE, rest: 10 * MUST_SCORE };
 
 /** Returns `one` plus `part` times `added`. `barred`: why `added` excludes the node; the reason of `one` takes precedence. */
 export function plus(one: NodeScore, added: number | NodeScore, barred?: Reason, part = 1): NodeScore {

@@ -4,17 +4,14 @@ import { type Index, indexOf, isAmong } from "../../lookups.js";
 import { because, type Reason } from "../../reason.js";
 import { actionsOf } from "./actions.js";
 import { Allocation, type Allotted, isLeftAlone, NO_PROMOTION, type Slot, slotsFor } from "./allocation.js";
+import { type Blocked, isMet, isMust, neededSlots, withNeedsMet } from "./needs.js";
+import { promotionScoreOf } from "./node-scores.js";
 import { type PlacedInstance, type Placement, whyNotOn, whyNowhere, whyThere } from "./outcome.js";
 import {
   beyondReach,
-  type Blocked,
-  blockedAmong,
   compareNames,
   type InstanceRole,
-  isMust,
-  neededSlots,
   type PlacementState,
-  reachOf,
   type RunningInstance,
   type Situation,
   situationOf,
@@ -48,7 +45,7 @@ export function whyNotPlaced(
   const allotted = all.find((one) => one.group.name === group);
   if (allotted === undefined) return undefined;
   const there = allotted.slots.find((slot) => slot.node === node);
-  if (there !== undefined) return blocked.get(there)?.text ?? whyNotPromoted(allotted, node, state);
+  if (there !== undefined) return blocked.get(there)?.text ?? whyNotPromoted(allotted, node, situation);
   const [elsewhere] = allotted.slots;
   const other = elsewhere && whyThere(allotted, elsewhere, situation);
   return (whyNotOn(node, allotted, situation) ?? other ?? whyNowhere(allotted, situation)).text;
@@ -58,11 +55,14 @@ export function whyNotPlaced(
 function whyNotPromoted(
   { group, slots, promotion }: Allotted,
   node: string,
-  state: PlacementState,
+  situation: Situation,
 ): string | undefined {
   const promoted = slots.filter(({ instance }) => promotion.promoted.has(instance)).map((slot) => slot.node);
   if (group.promotable === undefined || promoted.includes(node)) return undefined;
-  const score = state.promotion.find((one) => one.group === group.name && one.node === node)?.score ?? -1;
+  const { barred } = promotionScoreOf(group, node, situation);
+  if (barred !== undefined) return barred.text;
+  const score =
+    situation.state.promotion.find((one) => one.group === group.name && one.node === node)?.score ?? -1;
   return score < 0
     ? `its agent does not allow a promotion there, for example because the copy is not up to date`
     : `a group that runs with the promoted copy cannot run there, or was moved to another node; \`systole status\` lists moves and bans`;
@@ -143,8 +143,7 @@ function settledDecision(situation: Situation): Decision {
 
 function decide(situation: Situation): Decision {
   const allocation = new Allocation(situation);
-  const all = allocation.result();
-  return { all, blocked: blockedAmong(all, situation), againAtMs: allocation.againAtMs };
+  return { ...withNeedsMet(allocation.result(), situation), againAtMs: allocation.againAtMs };
 }
 
 /** The instances that run after the decision was carried out as far as is possible now. */
@@ -186,7 +185,7 @@ function onto(situation: Situation, decision: Decision): Decision {
     const real = slotsFor(kept, open, running, beyondReach(group.name, situation));
     return { ...allotted, slots: real, promotion: { ...promotion, promoted: promotedIn(real, allotted) } };
   });
-  return { all, blocked: blockedAmong(all, situation), againAtMs: decision.againAtMs };
+  return { ...withNeedsMet(all, situation), againAtMs: decision.againAtMs };
 }
 
 /** As many promoted instances per node as decided, preferring those that are promoted already. */
@@ -305,16 +304,21 @@ function restartDependents(steps: readonly Step[], all: readonly Allotted[], sit
     steps.flatMap((step) => (step.slot === undefined ? [] : [[step.slot, step] as const])),
   );
   const byGroup = indexOf(steps, ({ allotted }) => [allotted.group.name]);
-  const musts = situation.starts.filter(isMust);
+  const musts = situation.starts.filter((one) => isMust(one) && one.forPromotion !== true);
   for (let changed = true; changed;) {
     changed = false;
-    for (const { start, after, role } of musts) {
-      const needed = byName.get(after);
-      const { reaches } = reachOf(byName.get(start)?.group, needed?.group);
+    for (const one of musts) {
+      const { start, after, role } = one;
       for (const step of byGroup(start)) {
-        if (needed === undefined || !isRestartable(step)) continue;
-        const leans = neededSlots(step.slot, { promoted: role === "promoted", reaches }, needed);
-        if (leans.some((slot) => goesOn(bySlot.get(slot), role))) continue;
+        if (!isRestartable(step)) continue;
+        const needed = neededSlots(step.slot, one, byName, situation);
+        if (
+          isMet(
+            one,
+            needed.filter((slot) => goesOn(bySlot.get(slot), role)),
+          )
+        )
+          continue;
         step.restart = `${after}, which it starts after, is ${role === "promoted" ? "promoted" : "started"} anew`;
         changed = true;
       }

@@ -1,17 +1,15 @@
 // The rules and the state of the cluster, sorted so that the order in which they were written has no influence, with frequent lookups prepared.
 import {
-  MUST_SCORE,
   type PlacementConstraint,
   type PlacementGroup,
   type PlacementNode,
   type PlacementRules,
 } from "../../../ports/index.js";
 import { type Index, indexOf } from "../../lookups.js";
-import { because, type Reason } from "../../reason.js";
-import { type Bond, bondsIn, siteValue, worthOf } from "./colocation.js";
+import type { NodeAttributes } from "./attributes.js";
+import { type Bond, bondsIn } from "./colocation.js";
 import { freshFailures } from "./node-scores.js";
-import type { Allotted, Slot } from "./allocation.js";
-import { leadsTo, withLink } from "./circles.js";
+import { disabledAmong, type StartAfter, startOrder } from "./needs.js";
 
 export interface Situation {
   readonly rules: PlacementRules;
@@ -22,17 +20,21 @@ export interface Situation {
   /** Constraints between existing groups, with resources replaced by their groups. Neither `bonds` nor `starts` contain circles. */
   readonly bonds: readonly Bond[];
   readonly starts: readonly StartAfter[];
-  /** The same by the name of a group: its rule, its bonds, what it starts after, and what starts after it. */
+  /** The same by the name of a group: its rule, its bonds, what it starts after, what it is promoted after, and what comes after it. */
   readonly rulesOf: Index<PlacementGroup>;
   readonly bondsOf: Index<Bond>;
   readonly needsOf: Index<StartAfter>;
+  readonly promotionNeedsOf: Index<StartAfter>;
   readonly dependentsOf: Index<StartAfter>;
   readonly failures: readonly FailureRecord[];
   readonly wishes: readonly OperatorWish[];
   readonly inMaintenance: ReadonlySet<string>;
+  /** By the name of a group, or by its `promotionOf`: the disabled group that keeps it from running. */
+  readonly disabledBy: ReadonlyMap<string, string>;
   /** When the next failure or request of an operator expires. */
   readonly againAtMs: number;
   standingOf(node: string): NodeStanding;
+  attributesOf(node: string): NodeAttributes;
   /** The instances of a group that run, or may run. */
   runningOf(group: string): readonly RunningInstance[];
 }
@@ -51,8 +53,9 @@ export function situationOf(rules: PlacementRules, state: PlacementState): Situa
     .map((wish) => ({ ...wish, group: groupOf.get(wish.group) ?? wish.group }))
     .filter(({ untilMs = Number.POSITIVE_INFINITY }) => untilMs > state.nowMs);
   const wishes = sortedByText(wanted);
-  const constraints = betweenGroups(rules.constraints, groupOf);
+  const constraints = betweenGroups(rules, groupOf);
   const [bonds, starts] = [bondsIn(constraints), startOrder(constraints)];
+  const attributes = attributesIn(rules, state);
   const left =
     state.maintenance === "cluster"
       ? [...groupOf.keys(), ...state.running.map(({ group }) => group)]
@@ -66,15 +69,32 @@ export function situationOf(rules: PlacementRules, state: PlacementState): Situa
     starts,
     rulesOf: indexOf(groups, ({ name }) => [name]),
     bondsOf: indexOf(bonds, ({ names }) => names),
-    needsOf: indexOf(starts, ({ start }) => [start]),
+    needsOf: indexOf(starts, ({ start, forPromotion }) => (forPromotion ? [] : [start])),
+    promotionNeedsOf: indexOf(starts, ({ start, forPromotion }) => (forPromotion ? [start] : [])),
     dependentsOf: indexOf(starts, ({ after }) => [after]),
     failures,
     wishes,
     inMaintenance: new Set(left.map((name) => groupOf.get(name) ?? name)),
+    disabledBy: disabledAmong(state.disabled ?? [], [...bonds, ...starts]),
     againAtMs: Math.min(againAtMs, ...wishes.map(({ untilMs = Number.POSITIVE_INFINITY }) => untilMs)),
     standingOf: (node) => standings.get(node) ?? "lost",
+    attributesOf: (node) => attributes.get(node) ?? new Map(),
     runningOf: running,
   };
+}
+
+function attributesIn(rules: PlacementRules, state: PlacementState): ReadonlyMap<string, NodeAttributes> {
+  const told = new Map(state.nodes.map(({ name, attributes }) => [name, attributes]));
+  return new Map(
+    rules.nodes.map(({ name, site, attributes }) => [
+      name,
+      new Map(Object.entries({ ...attributes, ...told.get(name), ...(site !== undefined && { site }) })),
+    ]),
+  );
+}
+
+export function isClone(group: PlacementGroup | undefined): boolean {
+  return group?.clone !== undefined || group?.promotable !== undefined;
 }
 
 /** Without quorum no node may be fenced, because the other side may be about to fence this one. */
@@ -112,14 +132,17 @@ function liveOnly(
 }
 
 function betweenGroups(
-  constraints: readonly PlacementConstraint[],
+  { constraints, groups }: PlacementRules,
   groupOf: ReadonlyMap<string, string>,
 ): readonly PlacementConstraint[] {
+  const promotable = new Set(groups.flatMap((group) => (group.promotable === undefined ? [] : [group.name])));
   const found = constraints.flatMap((one): readonly PlacementConstraint[] => {
     const [first, second] = namesIn(one).map((name) => groupOf.get(name));
     if (first === undefined || second === undefined || first === second) return [];
     if (one.kind === "start-after") return [{ ...one, after: first, start: second }];
-    return [{ ...one, names: [first, second] }];
+    // A role that the first group cannot have must not cancel the separation.
+    const { role: _, ...anyRole } = one;
+    return [{ ...(one.kind === "apart" && !promotable.has(first) ? anyRole : one), names: [first, second] }];
   });
   return sortedByText(found);
 }
@@ -215,127 +238,4 @@ export interface PlacementState {
   readonly disabled?: readonly string[];
   /** The whole cluster, or names of groups and resources. */
   readonly maintenance: "cluster" | readonly string[];
-}
-
-// Instances that have a node but must not run, because a group that they start after, or are bound to, does not run.
-
-/** A constraint by which one group needs another. */
-interface Need {
-  readonly group: string;
-  readonly needed: string;
-  readonly promoted: boolean;
-  /** Whether an instance on `node` can depend on one on `other`. */
-  readonly reaches: (node: string, other: string) => boolean;
-  /** The needed instance must be on the same node. */
-  readonly here: boolean;
-  readonly how: "it starts only after" | "it runs only with";
-}
-
-/** The reason for each instance that must not run. */
-export type Blocked = ReadonlyMap<Slot, Reason>;
-
-export function blockedAmong(all: readonly Allotted[], situation: Situation): Blocked {
-  const byName = new Map(all.map((one) => [one.group.name, one]));
-  const needs = needsOf(byName, situation);
-  const blocked = new Map<Slot, Reason>();
-  for (let changed = true; changed;) {
-    changed = false;
-    for (const need of needs) {
-      const needed = byName.get(need.needed);
-      for (const slot of byName.get(need.group)?.slots ?? []) {
-        if (slot.leftAlone || blocked.has(slot) || needed === undefined) continue;
-        if (neededSlots(slot, need, needed).some((one) => !blocked.has(one))) continue;
-        blocked.set(slot, reasonOf(need, slot));
-        changed = true;
-      }
-    }
-  }
-  return blocked;
-}
-
-/** The instances of the needed group that this instance can depend on. */
-export function neededSlots(
-  slot: Slot,
-  { promoted, reaches }: Pick<Need, "promoted" | "reaches">,
-  { slots, promotion }: Allotted,
-): readonly Slot[] {
-  return slots.filter(
-    (one) => reaches(slot.node, one.node) && (!promoted || promotion.promoted.has(one.instance)),
-  );
-}
-
-/** Which instances of `other` an instance of `one` can depend on when it starts after that group. */
-export function reachOf(
-  one: PlacementGroup | undefined,
-  other: PlacementGroup | undefined,
-): Pick<Need, "reaches" | "here"> {
-  const here = isOnEachNode(one, other);
-  return { here, reaches: (node, another) => !here || node === another };
-}
-
-/** Between two clones each instance depends on the one on its own node. */
-export function isOnEachNode(one: PlacementGroup | undefined, other: PlacementGroup | undefined): boolean {
-  return isClone(one) && isClone(other);
-}
-
-export function isClone(group: PlacementGroup | undefined): boolean {
-  return group?.clone !== undefined || group?.promotable !== undefined;
-}
-
-function needsOf(byName: ReadonlyMap<string, Allotted>, situation: Situation): readonly Need[] {
-  const group = (name: string): PlacementGroup | undefined => byName.get(name)?.group;
-  const starts = situation.starts.filter(isMust).map(({ start, after, role }): Need => ({
-    group: start,
-    needed: after,
-    promoted: role === "promoted",
-    ...reachOf(group(start), group(after)),
-    how: "it starts only after",
-  }));
-  const bonds = situation.bonds
-    .filter((one) => worthOf(one) >= MUST_SCORE)
-    .map((one): Need => ({
-      group: one.names[1],
-      needed: one.names[0],
-      promoted: one.kind === "together" && one.role === "promoted",
-      reaches: (node, other) => {
-        const value = siteValue(node, one.by, situation);
-        return value !== undefined && siteValue(other, one.by, situation) === value;
-      },
-      here: one.by === undefined,
-      how: "it runs only with",
-    }));
-  return [...starts, ...bonds];
-}
-
-function reasonOf({ how, needed, promoted, here }: Need, { node }: Slot): Reason {
-  const what = promoted ? "is not promoted" : "does not run";
-  const cause = how === "it starts only after" ? "start-order" : "together";
-  return because(
-    cause,
-    [needed, here ? node : undefined],
-    `${how} ${needed}, which ${what}${here ? ` on ${node}` : ""}`,
-  );
-}
-
-/**
- * A constraint about the order of two groups. Rules with circles are refused earlier; if there is one nevertheless, its last constraint is ignored,
- * so that no group waits for itself.
- */
-export type StartAfter = Extract<PlacementConstraint, { readonly kind: "start-after" }>;
-
-/** Removes circles. Mandatory constraints take precedence over those that only set an order. */
-function startOrder(constraints: readonly PlacementConstraint[]): readonly StartAfter[] {
-  const all = constraints.filter((one): one is StartAfter => one.kind === "start-after");
-  const kept: StartAfter[] = [];
-  const next = new Map<string, readonly string[]>();
-  for (const one of [...all.filter(isMust), ...all.filter((one) => !isMust(one))]) {
-    if (leadsTo(one.start, one.after, next)) continue;
-    kept.push(one);
-    withLink(next, one.after, one.start);
-  }
-  return kept;
-}
-
-export function isMust({ score }: StartAfter): boolean {
-  return score === undefined;
 }
