@@ -298,8 +298,8 @@ export interface GroupView {
   /** Of a copy: an operator has banned its promotion. Absent: not banned. */
   readonly promotionBanned?: true;
   /**
-   * Of a copy that is promotable or notified: what its agent has achieved last, whatever is claimed or under way. Absent: it is stopped, or its node is
-   * dead.
+   * Of a copy whose agent has returned `promotionAttribute` or `needsNotifications`: what it has achieved last, whatever is claimed or under way.
+   * Absent: it is stopped, or its node is known to run nothing.
    */
   readonly runsAs?: "started" | "promoted";
 }
