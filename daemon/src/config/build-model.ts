@@ -161,7 +161,9 @@ function withCopies(
   return {
     ...resource,
     clone: { copies, perNode, instance },
-    ...(promoted !== undefined && { promotable: { copies, promoted, ...(most !== undefined && { perNode: most }) } }),
+    ...(promoted !== undefined && {
+      promotable: { copies, promoted, ...(most !== undefined && { perNode: most }) },
+    }),
   };
 }
 

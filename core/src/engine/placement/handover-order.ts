@@ -6,8 +6,8 @@ import { because, type Reason } from "../reason.js";
 import { promotedBy } from "./copies.js";
 import { nameOf, type Order } from "./order.js";
 import { type Bond, siteValue } from "./rules/colocation.js";
-import { isMet, isMust, type StartAfter } from "./rules/needs.js";
-import { namesIn, type Situation } from "./rules/situation.js";
+import { isMet, isMust, namesIn, type StartAfter } from "./rules/dependencies.js";
+import type { Situation } from "./rules/situation.js";
 
 export class HandoverOrder implements HandoverTerms {
   readonly claimsComeLater = true;

@@ -1,7 +1,7 @@
 // Shows in the views of groups what an operator has forbidden, so that nothing takes a disabled group, or one that needs it, for an outage.
 import type { ClusterRecord, GroupView, PlacementRules } from "../../ports/index.js";
 import { disabledText } from "./rules/allocation.js";
-import { promotionOf } from "./rules/needs.js";
+import { promotionOf } from "./rules/dependencies.js";
 import { situationOf } from "./rules/situation.js";
 
 const NOTHING = { nowMs: 0, quorum: true, nodes: [], running: [], failures: [], wishes: [], promotion: [], maintenance: [] }; // prettier-ignore

@@ -30,7 +30,7 @@ import {
   type PlacementAction,
   type PlacementState,
 } from "./rules/index.js";
-import { isMust } from "./rules/needs.js";
+import { isMust } from "./rules/dependencies.js";
 import { type Situation, situationOf } from "./rules/situation.js";
 import { placeOf, promotedBy } from "./copies.js";
 import { assignmentBlocker, isReadyNode, type Known, stateOf } from "./cluster-facts.js";

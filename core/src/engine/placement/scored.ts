@@ -229,7 +229,11 @@ export class ScoredStrategy implements PlacementStrategy {
     });
     return {
       ...seen,
-      groups: withOperatorSettings(this.cooperation.withRoles(groupViews(groups, this.copies, this.configured)), this.rules, this.keeper.record()),
+      groups: withOperatorSettings(
+        this.cooperation.withRoles(groupViews(groups, this.copies, this.configured)),
+        this.rules,
+        this.keeper.record(),
+      ),
       attributes: this.cooperation.attributesView(this.rules, this.keeper.record()),
       ...(coordinator !== undefined && { coordinator }),
       record: this.keeper.record(),

@@ -118,7 +118,7 @@ export function parseSystoleYaml(text: string, file: string): Parsed<SystoleFile
 const PASTED = [
   [/^```/, "this line belongs to Markdown, not to the configuration; delete it"],
   [
-    /(?<=^[^#"']*)[^\P{Zs} ]/u,
+    /[^\P{Zs} ]/u,
     "this is a no-break space or another special blank; replace it with an ordinary space",
   ],
 ] as const;
@@ -127,13 +127,12 @@ function pastingProblems(text: string, file: string): readonly Problem[] {
   const problems = new Problems(file);
   for (const [index, line] of text.split(/\r\n?|\n/).entries())
     for (const [pattern, message] of PASTED) {
-      const at = line.slice(0, MAX_SEARCHED_CHARACTERS).search(pattern);
+      // Comments and quoted values may have any character.
+      const at = (line.split(/[#"']/, 1)[0] ?? "").search(pattern);
       if (at >= 0) problems.error({ line: index + 1, column: at + 1 }, "yaml.syntax", message);
     }
   return problems.found;
 }
-
-const MAX_SEARCHED_CHARACTERS = 200;
 
 function parseText(text: string, file: string): Parsed<SystoleFile> {
   const problems = new Problems(file);

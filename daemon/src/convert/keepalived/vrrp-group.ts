@@ -216,8 +216,10 @@ function notification(
   return commands.length > 1 ? `${commands.map((one) => `(${one}) &\n`).join("")}wait` : commands[0];
 }
 
-const CONTROLS_KEEPALIVED =
-  /^[^#\n]*(?:\b(?:stop|restart|p?kill(?:all)?)\b[^#\n]{0,100}keepalived|keepalived\S{0,20} +(?:stop|restart))/m;
+function stopsKeepalived(script = ""): boolean {
+  const commands = script.split("\n").flatMap((line) => splitAt(line, "#")[0].split(/[;&|]/));
+  return commands.some((one) => one.includes("keepalived") && /\b(stop|restart|pkill|kill|killall)\b(?! -0)/.test(one));
+}
 
 /** Reports a script that stops keepalived. Returns false if its file cannot be read here. */
 function reportControl(
@@ -230,7 +232,7 @@ function reportControl(
     .split(/\s+/)
     .filter((word) => /^\/(?!(usr\/)?s?bin\/[^.]*$|dev\/)[\w./-]+$/.test(word));
   const texts = paths.map((path) => scriptText(path, line, around));
-  if ([command, ...texts].some((text) => CONTROLS_KEEPALIVED.test(text ?? "")))
+  if ([command, ...texts].some((text) => stopsKeepalived(text)))
     draft.todo(
       "This script stops keepalived, which moves nothing under Systole. A check must exit with 1 instead; any other script can run `systole standby`.",
       line,

@@ -171,6 +171,8 @@ export class Constraints {
     if (score === undefined)
       element.report("This has no valid score, and was left out. Add one, and convert again.");
     else if (score === 0) element.report("A colocation with score 0 has no effect.", true);
+    else if (["rsc", "with-rsc"].every((key) => this.resources.isList(element.peek(key)?.first ?? "")))
+      element.report("Pacemaker ignores a colocation between two templates or tags.", true);
     else for (const pair of this.pairsOf(element, score < 0)) this.colocate(element, pair, score);
   }
 
@@ -202,6 +204,17 @@ export class Constraints {
           : undefined,
       forPromotion,
     });
+    // The copy on the node is unpromoted until its promotion has succeeded.
+    if (score === -MUST_SCORE && leading === "unpromoted" && first.family.isPromotable)
+      this.relations.push({
+        element,
+        kind: "start-after",
+        first,
+        second,
+        score: 1,
+        role: "promoted",
+        forPromotion,
+      });
   }
 
   private order(element: Statement, pair: Pair): void {
@@ -217,10 +230,15 @@ export class Constraints {
     const [afterPromotion, forPromotion] = (isReversed ? actions.toReversed() : actions).map((action) =>
       action.endsWith("mote"),
     );
-    const isMust = kind === "mandatory" && (isSymmetrical || !isReversed);
+    const isMust = kind === "mandatory" && !isReversed;
     const needs = isMust && oneOf === undefined ? (forPromotion ? "promotion" : "start") : undefined;
     const [first, second] = this.targetsOf(element, isReversed ? [pair[1], pair[0]] : pair, needs) ?? [];
     if (first === undefined || second === undefined) return;
+    if (isReversed && isSymmetrical && kind === "mandatory")
+      draft.todo(
+        "This became an order for groups that stop or start anyway: the stop of one does not stop the other. If one needs the other, delete the `score`.",
+        element,
+      );
     if (kind === "serialize" || (!isSymmetrical && !isReversed))
       draft.todo(
         "In Systole this order also holds in reverse: the later group stops before the first one. If it must keep running, give the constraint a `score`.",
@@ -235,7 +253,7 @@ export class Constraints {
       role: afterPromotion && first.family.isPromotable ? "promoted" : undefined,
       forPromotion: forPromotion && second.family.isPromotable,
       copies: this.copiesOf(element, first, second),
-      oneOf: isMust && !isReversed ? oneOf : undefined,
+      oneOf: isMust ? oneOf : undefined,
     });
   }
 

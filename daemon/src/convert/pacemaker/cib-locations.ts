@@ -244,7 +244,11 @@ function ruleKeys(condition: Truth, score: number | string): readonly Mapping[] 
 
 const POSIX_CLASSES: Readonly<Record<string, string>> = { digit: "0-9", alpha: "A-Za-z", alnum: "A-Za-z0-9", lower: "a-z", upper: "A-Z" }; // prettier-ignore
 
+const MAX_REPETITIONS = 4;
+
+/** Undefined also for a pattern that could take long: one that repeats a group, or has many repetitions. */
 function parsePattern(text: string): RegExp | undefined {
+  if (/\)[*+{]/.test(text) || text.split(/[*+?{]/).length > MAX_REPETITIONS + 1) return undefined;
   try {
     return new RegExp(text.replaceAll(/\[:(\w+):\]/g, (all, name: string) => POSIX_CLASSES[name] ?? all));
   } catch {

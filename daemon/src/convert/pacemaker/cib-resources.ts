@@ -70,6 +70,11 @@ export class CibResources {
     return this.targets.get(id);
   }
 
+  /** Whether it is the id of a template or tag. */
+  isList(id: string): boolean {
+    return this.lists.has(id);
+  }
+
   /** Replaces a template or tag by its resources. Fence devices are left out, because they neither start nor have a node. */
   expanded(id: string): readonly string[] {
     return (this.lists.get(id) ?? [id]).filter((one) => this.targets.has(one) || !this.deviceIds.has(one));

@@ -2,7 +2,8 @@
 import type { PlacementAction, PlacementActionKind } from "./outcome.js";
 import { compareNames, isClone, mayFence, type Situation } from "./situation.js";
 import { isStrictlyApart, siteValue } from "./colocation.js";
-import { isOnEachNode, type StartAfter } from "./needs.js";
+import type { StartAfter } from "./dependencies.js";
+import { isOnEachNode } from "./needs.js";
 import type { Step } from "./place.js";
 
 interface Draft {

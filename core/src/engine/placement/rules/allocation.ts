@@ -21,6 +21,7 @@ import {
   promotionScoreOf,
   type Scores,
 } from "./node-scores.js";
+import { isMust } from "./dependencies.js";
 import { slotsInRole } from "./needs.js";
 import { STANDINGS } from "./outcome.js";
 import { isClone, beyondReach, compareNames, type RunningInstance, type Situation } from "./situation.js";
@@ -58,10 +59,15 @@ export class Allocation {
     this.followers = {
       situation,
       of: (group) => bonds.first.get(group) ?? [],
-      ownScores: ({ names: [, name], forPromotion }) =>
-        forPromotion
-          ? promotionWishes(this.groupNamed(name), situation)
-          : this.locationOf(this.groupNamed(name)).scores,
+      ownScores: ({ names: [, name], forPromotion = false }) => {
+        const group = this.groupNamed(name);
+        const own = forPromotion ? promotionWishes(group, situation) : this.locationOf(group).scores;
+        // A group that must be with several others draws the later ones to those that are placed.
+        const musts = (this.bondsTo.get(name) ?? []).filter(
+          (bond) => bond.kind === "together" && isMust(bond),
+        );
+        return musts.length < 2 ? own : excluding(own, this.bound(own, musts, forPromotion));
+      },
       isDecided: (group) => this.done.has(group) || this.isHeld(group),
     };
     for (const group of situation.groups) this.allot(group);
@@ -108,9 +114,10 @@ export class Allocation {
     const promotion =
       group.promotable === undefined || held !== undefined
         ? NO_PROMOTION
-        : promotedAmong(group, slots, situation, (own) =>
-            withFollowers(this.bound(own, bonds, true), group.name, this.followers, "promoted"),
-          );
+        : promotedAmong(group, slots, situation, (own) => {
+            const bound = this.bound(own, bonds, true);
+            return { bound, wished: withFollowers(bound, group.name, this.followers, "promoted") };
+          });
     return { group, slots, promotion, scores, held, room: room.count };
   }
 
@@ -173,6 +180,13 @@ export class Allocation {
   private addLoad(node: string, resources: number): void {
     this.load.set(node, (this.load.get(node) ?? 0) + resources);
   }
+}
+
+/** The scores, without the nodes that are barred in `other`. */
+function excluding(scores: Scores, other: Scores): Scores {
+  const barredOr = (score: NodeScore, found = score): NodeScore =>
+    found.score <= -MUST_SCORE ? found : score;
+  return new Map([...scores].map(([node, score]) => [node, barredOr(score, other.get(node))]));
 }
 
 /** One node can run the group and all others are barred. Its followers cannot change that, and in a chain it would take long to ask them. */
@@ -359,12 +373,15 @@ interface PromotionChoice {
   readonly why: string | undefined;
 }
 
-/** `withConstraints` adds the scores that follow from other groups. */
+/**
+ * `withConstraints` adds the scores of the groups that the promotion is bound to, and then the wishes of those that follow it. Wishes decide which
+ * instances are promoted, but not how many.
+ */
 function promotedAmong(
   group: PlacementGroup,
   slots: readonly Slot[],
   situation: Situation,
-  withConstraints: (own: Scores) => Scores,
+  withConstraints: (own: Scores) => { readonly bound: Scores; readonly wished: Scores },
 ): PromotionChoice {
   const { promoted: wanted = 0, perNode = 1 } = group.promotable ?? {};
   const kept = slots.filter(({ leftAlone, runs }) => leftAlone && runs?.role === "promoted");
@@ -372,12 +389,12 @@ function promotedAmong(
   const fit = slots.filter(
     ({ node, leftAlone }) => !leftAlone && fitness(group, node, situation) !== undefined,
   );
-  const scores = withConstraints(
+  const { bound, wished } = withConstraints(
     new Map(fit.map(({ node }) => [node, ownScore(group, node, situation)] as const)),
   );
-  const worth = ({ node }: Slot): NodeScore => scores.get(node) ?? NO_SCORE;
+  const worth = ({ node }: Slot): NodeScore => scoreOf(wished, node);
   const line = fit
-    .filter((slot) => worth(slot).score >= 0 && isAllowed(slot, situation))
+    .filter((slot) => scoreOf(bound, slot.node).score >= 0 && isAllowed(slot, situation))
     .toSorted(
       (a, b) =>
         compareScores(worth(a), worth(b)) ||
@@ -389,7 +406,7 @@ function promotedAmong(
     const here = slots.filter((slot) => slot.node === node && promoted.has(slot.instance));
     if (promoted.size < wanted && here.length < perNode) promoted.add(instance);
   }
-  const barred = new Set(fit.flatMap((slot) => worth(slot).barred?.text ?? []));
+  const barred = new Set(fit.flatMap(({ node }) => scoreOf(bound, node).barred?.text ?? []));
   const why = barred.size > 0 ? [...barred].join("; ") : tooFew(group, slots, fit);
   return { promoted, why: promoted.size < wanted ? why : undefined };
 }

@@ -3,7 +3,7 @@
 import { MUST_SCORE, type PlacementConstraint } from "../../../ports/index.js";
 import { because, joined } from "../../reason.js";
 import { compareScores, type NodeScore, plus, type Scores } from "./node-scores.js";
-import { lackText } from "./needs.js";
+import { lackText } from "./dependencies.js";
 import type { Situation } from "./situation.js";
 import { leadsTo, withLink } from "./circles.js";
 

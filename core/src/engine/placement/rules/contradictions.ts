@@ -7,8 +7,8 @@ import {
   type PlacementRules,
 } from "../../../ports/index.js";
 import { LIMITS, PLACEMENT_LIMITS } from "../../limits.js";
-import { startOrder } from "./needs.js";
-import { groupNames, isClone, namesIn } from "./situation.js";
+import { namesIn, startOrder } from "./dependencies.js";
+import { groupNames, isClone } from "./situation.js";
 import { preferenceFor } from "./node-scores.js";
 
 /** Empty when the rules can be fulfilled, as far as that is known without the state of the nodes. If a name is wrong, nothing else is checked. */

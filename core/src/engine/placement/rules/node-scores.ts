@@ -40,6 +40,9 @@ export function locationOf(group: PlacementGroup, situation: Situation, lastReso
     const score = scores.get(node);
     if (score !== undefined) scores.set(node, plus(score, stayingIn(group, situation, lastResort)));
   }
+  // A mandatory `together` makes all nodes with a copy of a clone mandatory. A node that is so by itself must still win among them.
+  for (const [node, own] of scores)
+    if (own.score >= MUST_SCORE) scores.set(node, { ...own, rest: own.rest + MUST_SCORE / 2 });
   return { scores, againAtMs };
 }
 

@@ -4,7 +4,8 @@ import { type Index, indexOf, isAmong } from "../../lookups.js";
 import { because, type Reason } from "../../reason.js";
 import { actionsOf } from "./actions.js";
 import { Allocation, type Allotted, isLeftAlone, NO_PROMOTION, type Slot, slotsFor } from "./allocation.js";
-import { type Blocked, isMet, isMust, neededSlots, withNeedsMet } from "./needs.js";
+import { isMet, isMust } from "./dependencies.js";
+import { type Blocked, neededSlots, withNeedsMet } from "./needs.js";
 import { promotionScoreOf } from "./node-scores.js";
 import { type PlacedInstance, type Placement, whyNotOn, whyNowhere, whyThere } from "./outcome.js";
 import {

@@ -9,7 +9,7 @@ import { type Index, indexOf } from "../../lookups.js";
 import type { NodeAttributes } from "./attributes.js";
 import { type Bond, bondsIn } from "./colocation.js";
 import { freshFailures } from "./node-scores.js";
-import { disabledAmong, type StartAfter, startOrder } from "./needs.js";
+import { disabledAmong, namesIn, type StartAfter, startOrder } from "./dependencies.js";
 
 export interface Situation {
   readonly rules: PlacementRules;
@@ -145,11 +145,6 @@ function betweenGroups(
     return [{ ...(one.kind === "apart" && !promotable.has(first) ? anyRole : one), names: [first, second] }];
   });
   return sortedByText(found);
-}
-
-/** The first name is the group that is started or placed first. */
-export function namesIn(one: PlacementConstraint): readonly [first: string, second: string] {
-  return one.kind === "start-after" ? [one.after, one.start] : one.names;
 }
 
 function sortedByText<Item extends object>(items: readonly Item[]): readonly Item[] {
