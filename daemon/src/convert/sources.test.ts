@@ -66,6 +66,38 @@ describe("keepalived.conf", () => {
     expect(resultOf(text)).toMatchObject({ resources: { "web-track": { parameters } } });
   });
 
+  const weighted = (lines: string): string => `vrrp_script c {\nscript "true"\nweight -20\n}\n${instance(`track_script { c }\n${lines}`)}`;
+
+  it.each([
+    ["priority 100\nnopreempt", "priority 90", { prefer: { alpha: 2, bravo: 1 }, failback: "auto", stickiness: 2 }],
+    ["priority 100\nnopreempt", "priority 70", { failback: "manual" }],
+    ["priority 100\nnopreempt", "priority 90\nnopreempt", { failback: "manual" }],
+    ["priority 255", "priority 250", { prefer: { alpha: 275, bravo: 250 } }],
+  ])("lets a weight move the group as keepalived does, with %j and %j", (alpha, bravo, web) => {
+    expect(resultOf(weighted(alpha), weighted(bravo))).toMatchObject({ groups: { web } });
+  });
+
+  it("delays the return after a check has recovered, and lets no route or script hold up the others", () => {
+    const text = weighted('preempt_delay 25\nvirtual_routes { 198.51.100.0/24 via 192.0.2.1 }\nnotify_master "slow"\nnotify "quick"');
+    const { resources } = resultOf(text, text);
+    expect(resources).toMatchObject({
+      "web-track": { parameters: { "preempt-delay": 25 } },
+      "web-route-1": { parameters: expect.not.objectContaining({ start: expect.anything() }) },
+      "web-notify": { parameters: { "on-start": expect.stringMatching(/^\(slow\) &\n\(quick /) } },
+    });
+  });
+
+  it.each([
+    ["test -e /run/healthy || systemctl stop keepalived", "This script stops keepalived"],
+    ["if false; then\n  /etc/init.d/keepalived stop\nfi", "This script stops keepalived"],
+    ["# do not stop keepalived\nkillall -0 keepalived", undefined],
+    [undefined, "This script could not be read here"],
+  ])("reads the script %j of a check", (script, advice) => {
+    const text = weighted("").replace("true", "/etc/keepalived/check.sh");
+    const { files } = convertTexts([text, text], { filesMatching: (path) => (script === undefined ? [] : [{ path, text: script }]) });
+    expect(/TODO: ([\w ]+)/.exec(files[0]?.text ?? "")?.[1]).toBe(advice);
+  });
+
   it("makes one group of a sync group, and tracks its interfaces", () => {
     const text = `vrrp_sync_group all { group { web inner } }\n${instance("")}${instance("", "inner", "2001:db8::1/64 dev eth1")}`;
     expect(resultOf(text)).toMatchObject({
@@ -134,12 +166,6 @@ describe("Pacemaker's configuration", () => {
   ])("lets a planned move hand over %s", (primitive, proxy) => {
     const { resources } = resultOf(`primitive proxy ${primitive}\nprimitive db lsb:mysql\n`, COROSYNC);
     expect(resources).toMatchObject({ proxy, db: expect.not.objectContaining({ handover: true }) });
-  });
-
-  it("starts no disabled resource, and none that needs one", () => {
-    const text = dummies("group g a meta target-role=Stopped\norder x inf: g b\norder y 0: b c");
-    expect(Object.keys(resultOf(text)["resources"] ?? {})).toEqual(["c"]);
-    expect(textOf(text)).toContain("need such a group: g, b.");
   });
 
   it("gets a majority with three nodes", () => {

@@ -33,6 +33,11 @@ function number(what: string, most: number): (text: string) => number {
   };
 }
 
+function addAttribute(text: string, before: readonly string[] = []): readonly string[] {
+  if (text.indexOf("=") > 0) return [...before, text];
+  throw new InvalidArgumentError("Write NAME=VALUE for all nodes, or NODE:NAME=VALUE for one.");
+}
+
 /** Parses `master`, `master@30` and `master,cluster1@30`. Throws what commander shows. */
 export function parseStep(deed: Deed, text: string): Step {
   const [written = "", seconds, ...more] = text.split("@");
@@ -111,6 +116,7 @@ export function addSimulateCommands(
         .default(SIMULATE_DEFAULTS.agentsTakeSeconds)
         .argParser(number("seconds", SIMULATE_LIMITS.agentsTakeSeconds)),
     )
+    .option("--attribute <setting>", "assume an attribute that agents set: NAME=VALUE, or NODE:NAME=VALUE; repeatable", addAttribute)
     .option("--verbose", "print each random life line by line")
     .option("--json", "print JSON")
     .addHelpText("after", AFTER_HELP)

@@ -107,6 +107,14 @@ describe("systole simulate with requested faults", () => {
     expect(acts[0]?.groups[0]?.unservedMs).toBeLessThan(20_000);
   });
 
+  it("assumes the attributes that are given", async () => {
+    const yaml = PLACED.replace("prefer: [master, bravo, charlie]", "rules: [{ score: up }]");
+    const whole = { "ha.cf": undefined, authkeys: undefined, haresources: undefined, "cluster.key": "key\n" };
+    const given = { steps: ["standby master"], attribute: ["up=-1", "charlie:up=1"] };
+    const { acts } = await json({ ...whole, "systole.yaml": yaml }, given);
+    expect(acts[0]?.groups[0]?.servedBy).toEqual(["charlie"]);
+  });
+
   it("simulates twelve nodes", async () => {
     const names = ["master", ...Array.from({ length: 11 }, (_, index) => `node${index + 2}`)];
     const yaml = `nodes:

@@ -122,12 +122,13 @@ async function liveAtRandom(
 }
 
 /** Options that are needed to repeat a life by its seed. */
-function adviceOf({ haDir, node, insecure, agentsTake }: SimulateOptions): { readonly options: string } {
+function adviceOf({ haDir, node, insecure, agentsTake, attribute = [] }: SimulateOptions): { readonly options: string } {
   const options = [
     ...(haDir === SIMULATE_DEFAULTS.haDir ? [] : [`--ha-dir ${haDir}`]),
     ...(node === undefined ? [] : [`--node ${node}`]),
     ...(insecure === true ? ["--insecure"] : []),
     ...(agentsTake === SIMULATE_DEFAULTS.agentsTakeSeconds ? [] : [`--agents-take ${agentsTake}`]),
+    ...attribute.map((setting) => `--attribute '${setting}'`),
   ];
   return { options: options.map((option) => ` ${option}`).join("") };
 }
@@ -162,6 +163,8 @@ class Progress {
 }
 
 interface ConfigurationOptions {
+  /** Attributes to assume: `NAME=VALUE` or `NODE:NAME=VALUE`. */
+  readonly attribute?: readonly string[];
   readonly haDir: string;
   readonly node?: string;
   readonly insecure?: boolean;
@@ -204,11 +207,27 @@ export async function readConfiguration(
   for (const name of model.nodes) {
     const loaded = name === model.self ? own : load(name, true);
     if (loaded.model === undefined) return { ok: false, problems: loaded.problems, sources };
-    nodes.push({ model: loaded.model, blueprint: await composeBlueprint(signing(loaded.model)) });
+    const assumed = withAttributes(loaded.model, options.attribute ?? []);
+    nodes.push({ model: assumed, blueprint: await composeBlueprint(signing(assumed)) });
   }
   const [first, ...others] = nodes;
   if (first === undefined) return { ok: false, problems, sources };
   return { ok: true, nodes: [first, ...others], signs: model.providers.authenticator !== undefined };
+}
+
+/** Simulated agents set no attributes. Later settings replace earlier ones. */
+function withAttributes(model: ClusterModel, settings: readonly string[]): ClusterModel {
+  const { placement } = model;
+  if (placement === undefined) return model;
+  const nodes = placement.nodes.map((node) => {
+    const pairs = settings.flatMap((setting) => {
+      const owner = model.nodes.find((name) => setting.startsWith(`${name}:`));
+      const [name = "", ...value] = setting.slice(owner === undefined ? 0 : owner.length + 1).split("=");
+      return (owner ?? node.name) === node.name ? [[name, value.join("=")] as const] : [];
+    });
+    return { ...node, attributes: { ...node.attributes, ...Object.fromEntries(pairs) } };
+  });
+  return { ...model, placement: { ...placement, nodes } };
 }
 
 function nothingToDo({ model, resourcesPath }: LoadedConfig): readonly Problem[] {

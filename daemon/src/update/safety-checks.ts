@@ -2,6 +2,7 @@
 import { NodeProcesses } from "@systole/core/node";
 import type { ProcessResult } from "@systole/core/ports";
 import * as v from "valibot";
+import { askReading } from "../control/control-client.js";
 import type { StatusDocument } from "../status/status-schema.js";
 import { PROGRAM } from "../version.js";
 import { refusal } from "./job-client.js";
@@ -10,6 +11,9 @@ import { directoryOptions, type Place } from "./worker-process.js";
 const PROGRAM_MS = 120_000;
 const MAX_OUTPUT_BYTES = 16 * 1024 * 1024;
 const MAX_SHOWN = 5;
+const ANSWER_MS = 5000;
+/** Longer values are data of agents, which no rule compares. */
+const MAX_ATTRIBUTE_CHARACTERS = 255;
 
 /** Findings that keep no node from taking over, or that an update causes itself. */
 const HARMLESS: readonly string[] = [
@@ -78,7 +82,7 @@ export async function absenceObstacles(
   const resting = Object.keys(record?.modes ?? {}).flatMap((name) =>
     name === node ? [] : ["--standby", name],
   );
-  const files = ["--ha-dir", place.haDir, "--node", place.node];
+  const files = ["--ha-dir", place.haDir, "--node", place.node, ...(await attributeOptions(place))];
   const { stdout, stderr } = await runSystole(["simulate", "--json", ...files, ...resting, `--${how}`, node]);
   const parsed = v.safeParse(Simulated, stdout);
   if (!parsed.success)
@@ -91,6 +95,17 @@ export async function absenceObstacles(
   return parsed.output.acts[0].groups
     .filter(({ group, servedBy }) => groups.includes(group) && servedBy.every((one) => one === node))
     .map(({ group }) => ({ name: "group-unserved", text: `no node would serve ${group} without ${node}` }));
+}
+
+/** Tells a simulation the attributes that the nodes have now. */
+async function attributeOptions({ runDir }: Place): Promise<readonly string[]> {
+  const answer = await askReading(runDir, { command: "attributes" }, { timeoutMs: ANSWER_MS });
+  const { forever = {}, reboot = {} } = (answer.ok ? answer.attributes : undefined) ?? {};
+  return [...Object.entries(forever), ...Object.entries(reboot)].flatMap(([node, values]) =>
+    Object.entries(values)
+      .filter(([, value]) => value.length <= MAX_ATTRIBUTE_CHARACTERS)
+      .map(([name, value]) => `--attribute=${node}:${name}=${value}`),
+  );
 }
 
 /** Throws with the obstacles that the operator has not accepted. */

@@ -101,6 +101,36 @@ it("a check changes after `fall` or `rise` results in a row, and notifies once",
   expect(parts.ran.join("")).toBe(".B....F...B.");
 });
 
+it("a node that has recovered is the last resort until `preempt-delay` is over", async () => {
+  let nowMs = 0;
+  const parts = setUp();
+  const agent = new TrackAgent({ ...parts, clock: { ...parts.clock, nowMs: () => nowMs } });
+  const resource = resourceWith({ "a.command": ".", "preempt-delay": "25" });
+  const scoreAt = async (seconds: number): Promise<unknown> => {
+    nowMs = seconds * 1000;
+    return Reflect.get(await agent.start(resource, signal), "promotionScore");
+  };
+  const scores = [await scoreAt(0)];
+  parts.failing.add(".");
+  scores.push(await scoreAt(1));
+  parts.failing.clear();
+  for (const seconds of [2, 26, 27]) scores.push(await scoreAt(seconds));
+  expect(scores).toEqual([20_000, -1, 1, 1, 20_000]);
+});
+
+it("a check that hangs does not delay the others", async () => {
+  const parts = setUp();
+  const wakeAt = (_atMs: number, wake: () => void): (() => void) => {
+    const timer = setTimeout(wake, 1);
+    return () => clearTimeout(timer);
+  };
+  const agent = new TrackAgent({ ...parts, clock: { ...parts.clock, wakeAt } });
+  const resource = resourceWith({ "slow.command": "slow", "fast.command": "fast" });
+  await agent.start(resource, signal);
+  parts.shell.run = (text) => (text === "slow" ? new Promise(() => undefined) : Promise.resolve({ ok: false, kind: "error", reason: "no" }));
+  expect(await agent.status(resource, signal)).toMatchObject({ promotionScore: -1 });
+});
+
 it("a check can be a request", async () => {
   const server = createServer((_request, response) => response.end("ready"));
   await once(server.listen(0, "127.0.0.1"), "listening");

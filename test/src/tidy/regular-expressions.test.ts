@@ -16,6 +16,9 @@ const BUILT = [
   // From the options of root and from escaped secrets, never in the daemon.
   "daemon/src/report/masks.ts",
   "daemon/src/report/report-commands.ts",
+  // From the operator's own CIB, with few repetitions, never in the daemon.
+  "daemon/src/convert/pacemaker/cib-locations.ts",
+  // From words without quantifiers.
   "sdk/src/node/service-request.ts",
   "plugins/agent-nginx/src/listening-processes.ts",
 ];

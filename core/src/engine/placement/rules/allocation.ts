@@ -100,7 +100,7 @@ export class Allocation {
     const wanted = {
       count,
       perNode: room.perNode,
-      taken: countBy(kept),
+      taken: countBy(kept.map(({ node }) => node)),
       current: new Set(running.map(({ node }) => node)),
       load: this.load,
       weight: group.resources.length,
@@ -109,6 +109,12 @@ export class Allocation {
     if (nodes.length === 0 && count > 0 && this.isExhaustedSomewhere(group)) {
       scores = this.scoresOf(group, locationOf(group, situation, true), bonds);
       nodes = chooseNodes({ ...wanted, scores }, situation);
+    }
+    if (isClone(group) && nodes.length < count && !bonds.every(isMust)) {
+      // A constraint with a score decides where copies run, but not how many.
+      const taken = countBy([...kept.map(({ node }) => node), ...nodes]);
+      const rest = { count: count - nodes.length, taken, scores: this.scoresOf(group, location, bonds.filter(isMust)) };
+      nodes = [...nodes, ...chooseNodes({ ...wanted, ...rest }, situation)];
     }
     const slots = slotsFor(kept, nodes, running, beyondReach(group.name, situation));
     const promotion =
@@ -257,9 +263,9 @@ function roomOf(
   return { count: Math.min(clone?.max ?? nodes.length, nodes.length * perNode), perNode };
 }
 
-function countBy(running: readonly RunningInstance[]): ReadonlyMap<string, number> {
+function countBy(nodes: readonly string[]): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
-  for (const { node } of running) counts.set(node, (counts.get(node) ?? 0) + 1);
+  for (const node of nodes) counts.set(node, (counts.get(node) ?? 0) + 1);
   return counts;
 }
 
