@@ -78,7 +78,7 @@ export default defineConfig({
           ...patient,
           // Plugins beside the programs and the kernel that they are for: nginx, etcd, mosquitto, agents of Debian, interfaces.
           name: "real",
-          include: besideTheCode.map((directory) => `${directory}/**/*.real.test.ts`),
+          include: [...besideTheCode, "test/src/agents"].map((directory) => `${directory}/**/*.real.test.ts`),
           isolate: false,
           testTimeout: 60_000,
           hookTimeout: 60_000,

@@ -9,6 +9,8 @@ export interface ResourceSpec {
   readonly args: readonly string[];
   /** Named parameters, for agents that support them. */
   readonly parameters: Readonly<Record<string, string>>;
+  /** Further parameters that are secret: the absolute path of the file with each value. Absent: none. */
+  readonly parameterFiles?: Readonly<Record<string, string>>;
   /** Set for one of several copies. Absent: the resource runs once in the cluster. */
   readonly clone?: {
     /** Maximum number of copies in the cluster, and on one node. */

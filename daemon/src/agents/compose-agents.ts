@@ -1,7 +1,13 @@
 // Composes the agent plugins of this machine without a cluster, for `systole agents`.
 import { join } from "node:path";
 import { composePlugins, type PluginEntry, type PluginUse } from "@systole/core";
-import { AgentCatalogue, ResourceAgent, SystoleError, type ResourceSpec } from "@systole/core/ports";
+import {
+  AgentCatalogue,
+  Attributes,
+  ResourceAgent,
+  SystoleError,
+  type ResourceSpec,
+} from "@systole/core/ports";
 import { thisMachine, type Machine } from "../config/local-machine.js";
 import { lookupOn, resolveResource, type AgentName, type Resolution } from "../config/resolve-resource.js";
 import { EXIT_CODES } from "../exit-codes.js";
@@ -12,6 +18,8 @@ interface LocalAgents {
   /** By class, in the order in which they are shown. */
   readonly catalogues: ReadonlyMap<AgentName, AgentCatalogue>;
   agent(): ResourceAgent;
+  /** What the agent has written; it is kept in memory. */
+  readonly attributes: Attributes;
   close(): Promise<void>;
 }
 
@@ -33,6 +41,7 @@ export async function openLocalAgents(options: LocalAgentsOptions, wanted?: Agen
     required: [
       { port: AgentCatalogue, names: CATALOGUES },
       { port: ResourceAgent, names: wanted === undefined ? [] : [wanted] },
+      { port: Attributes },
     ],
     services: {},
     hostServices: loneServices(),
@@ -41,6 +50,7 @@ export async function openLocalAgents(options: LocalAgentsOptions, wanted?: Agen
   return {
     catalogues: new Map(CATALOGUES.map((name) => [name, composed.get(AgentCatalogue, name)])),
     agent: () => composed.get(ResourceAgent, wanted),
+    attributes: composed.get(Attributes),
     close: () => composed.stop(new AbortController().signal),
   };
 }

@@ -2,7 +2,7 @@
 import { NodeClock } from "@systole/core/node";
 import type { Clock, OperationResult, ResourceAgent, ResourceSpec, ResourceState } from "@systole/core/ports";
 import { timeLimit } from "@systole/sdk";
-import { contractFor, runContract, type CaseResult } from "@systole/sdk/testkit";
+import { contractFor, runContract, type CaseResult, type ResourceAgentSubject } from "@systole/sdk/testkit";
 import { harmless, paint, wrappedText, type Output, type Terminal } from "../commands/terminal.js";
 import { EXIT_CODES } from "../exit-codes.js";
 import { openLocalAgents, resourceOf, type LocalAgentsOptions } from "./compose-agents.js";
@@ -157,7 +157,12 @@ export async function testAgent(
     const verdict = {
       resource: name,
       resolvesTo,
-      ...(await judge(local.agent(), resource, options, out, signal)),
+      ...(await judge(
+        { agent: local.agent(), attributes: local.attributes, resource },
+        options,
+        out,
+        signal,
+      )),
     };
     if (options.json === true) terminal.out.write(`${JSON.stringify(verdict, undefined, 2)}\n`);
     else out.write(conclusion(verdict, out));
@@ -168,12 +173,12 @@ export async function testAgent(
 }
 
 async function judge(
-  agent: ResourceAgent,
-  resource: ResourceSpec,
+  subject: ResourceAgentSubject,
   options: TestAgentOptions,
   out: Output,
   signal: AbortSignal,
 ): Promise<Omit<Verdict, "resource" | "resolvesTo">> {
+  const { agent, resource } = subject;
   const timeoutMs = options.timeout * 1000;
   const problems = await agent.validate(resource, timeLimit(timeoutMs, signal));
   const refused = (reason: string) => ({ keepsItsPromises: false, refused: reason, problems, steps: [] });
@@ -192,7 +197,7 @@ async function judge(
   const kept = !signal.aborted && steps.every((outcome) => outcome.kept);
   if (options.contract !== true || !kept) return { keepsItsPromises: kept, problems, steps };
   const contract = await runContract(contractFor("resource-agent"), {
-    open: () => ({ agent, resource, ...(resource.promotable && { promotable: resource }) }),
+    open: () => ({ ...subject, ...(resource.promotable && { promotable: resource }) }),
     close: async () => void (await agent.stop(resource, timeLimit(timeoutMs))),
     timeoutMs: 4 * timeoutMs,
   });

@@ -1,8 +1,9 @@
 // `systole check`: reads the configuration, shows every problem at once, what each resource resolves to, and what planned moves do to connections.
 import { plannedMoves, type PlannedMove } from "../config/handover.js";
 import type { Machine } from "../config/local-machine.js";
-import { hasErrors } from "../config/problem.js";
+import { hasErrors, Problems, WHOLE_FILE, type Problem } from "../config/problem.js";
 import { readConfig, type LoadedConfig } from "../config/read-config.js";
+import { resourceRisks } from "../config/resource-risks.js";
 import { EXIT_CODES } from "../exit-codes.js";
 import {
   agentsOf,
@@ -29,6 +30,17 @@ function resourceTable({ resources }: LoadedConfig, output: Output): string {
   });
   const head = paint(output, "bold", `${"RESOURCE".padEnd(width)}  RESOLVES TO`);
   return rows.length === 0 ? "" : `${head}\n${rows.join("")}\n`;
+}
+
+function riskWarnings({ model, resourcePlaces, resourcesPath }: LoadedConfig): readonly Problem[] {
+  const problems = new Problems(resourcesPath);
+  for (const { resource, name, text, matters, advice } of model === undefined ? [] : resourceRisks(model))
+    problems.warning(
+      resourcePlaces.get(resource) ?? WHOLE_FILE,
+      `resource.${name}`,
+      `${text}: ${matters}; ${advice}`,
+    );
+  return problems.found;
 }
 
 async function movesOf({ model }: LoadedConfig): Promise<readonly PlannedMove[]> {
@@ -58,6 +70,7 @@ export async function check(options: CheckOptions, terminal: Terminal, machine?:
   const problems = [
     ...loaded.problems,
     ...(await refusals(loaded, options.haDir)),
+    ...riskWarnings(loaded),
     ...(isHere
       ? [
           ...(await missingSecrets(loaded, options.haDir)),

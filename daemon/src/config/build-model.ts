@@ -1,4 +1,5 @@
 // Builds the model of the cluster from a configuration that has been read and checked, whichever files it is from. Pure.
+import { resolve } from "node:path";
 import { OPERATION_TIMEOUT_MS, type ClientAccess, type ClusterModel } from "@systole/core";
 import {
   nameInInstance,
@@ -22,6 +23,7 @@ import type { AuthKeys } from "./signing-keys.js";
 import { requestOf } from "./systole-yaml/monitor-request.js";
 import { isolationOf } from "./systole-yaml/isolation.js";
 import { HARESOURCES, placementRulesOf, policyOf, recoveryRules } from "./systole-yaml/placement.js";
+import type { ResourceYaml } from "./systole-yaml/resource-schema.js";
 import type { SystoleYaml } from "./systole-yaml/schema.js";
 
 export interface ModelParts {
@@ -126,7 +128,7 @@ function withRules(member: GroupMember, { defaults, resources }: SystoleYaml): G
 
 /** Each service once, however many groups name it; then the further instances of those that run several times on a node. */
 function resourceSpecs(
-  { self, groups, resolutions, yaml }: ModelParts,
+  { self, groups, resolutions, yaml, directory }: ModelParts,
   members: readonly GroupSpec[],
   placement: PlacementRules | undefined,
 ): readonly ResourceSpec[] {
@@ -136,12 +138,30 @@ function resourceSpecs(
       const { text: name } = word;
       const resolution = resolutions.get(name);
       if (resolution === undefined || (names.get(word) ?? name) !== name) return [];
-      const parameters = { ...resolution.parameters, ...yaml.resources?.[name]?.parameters };
-      return [withCopies({ name, args: resolution.args, parameters }, placement, self)];
+      const written = { ...resolution.parameters, ...yaml.resources?.[name]?.parameters };
+      return [
+        withCopies({ name, args: resolution.args, ...parametersOf(written, directory) }, placement, self),
+      ];
     }),
   );
   if (placement === undefined) return resources;
   return [...resources, ...members.flatMap((group) => furtherInstances(group, resources, yaml))];
+}
+
+/** The model has only the paths of secret values, so that no status, report or cluster record can contain one. */
+function parametersOf(
+  written: NonNullable<ResourceYaml["parameters"]>,
+  directory: string,
+): Pick<ResourceSpec, "parameters" | "parameterFiles"> {
+  const entries = Object.entries(written);
+  const texts = entries.flatMap(([name, value]) => (typeof value === "string" ? [[name, value]] : []));
+  const files = entries.flatMap(([name, value]) =>
+    typeof value === "string" ? [] : [[name, resolve(directory, value.file)]],
+  );
+  return {
+    parameters: Object.fromEntries(texts),
+    ...(files.length > 0 && { parameterFiles: Object.fromEntries(files) }),
+  };
 }
 
 /** Agents need to know how many copies there are, and how many of them are promoted. Copies are numbered in the order of their nodes' names. */

@@ -5,6 +5,7 @@ import type { Word } from "./config-file.js";
 import type { Machine } from "./local-machine.js";
 import { WHOLE_FILE, type Problems } from "./problem.js";
 import { resolveResource, type Resolution, type ResourceLookup } from "./resolve-resource.js";
+import type { SystoleSettings } from "./systole-yaml/parse-systole-yaml.js";
 
 /** This node's name. */
 export interface SelfName {
@@ -164,6 +165,20 @@ function checkResolved(
 function isRepeated(word: Word, { key, resources }: WrittenGroup): boolean {
   const first = resources.find(({ text }) => text === word.text);
   return first !== word || (key === undefined && word === resources[0]);
+}
+
+/** Other agents would run without such a parameter. */
+export function checkParameterFiles(
+  { settings: { resources = {} }, place }: SystoleSettings,
+  meanings: ReadonlyMap<string, ResourceMeaning>,
+  problems: Problems,
+): void {
+  for (const [name, { parameters = {} }] of Object.entries(resources))
+    for (const [key, value] of Object.entries(parameters)) {
+      if (typeof value === "string" || (meanings.get(name)?.agent ?? "ocf") === "ocf") continue;
+      const message = `only OCF agents take a parameter from a file; write the value of ${key} here`;
+      problems.error(place("resources", name, "parameters", key), "yaml.contradiction", message);
+    }
 }
 
 export interface ResolvedResource {

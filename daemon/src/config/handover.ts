@@ -3,14 +3,11 @@ import type { ClusterModel } from "@systole/core";
 import { writtenName, type GroupMember, type GroupSpec } from "@systole/core/ports";
 import type { ResourceMeaning } from "./check-cluster.js";
 import type { Problems } from "./problem.js";
+import { ADDRESS, DISK, isShared, typeOf } from "./resource-risks.js";
 import type { SystoleSettings } from "./systole-yaml/parse-systole-yaml.js";
 
 /** Web servers and proxies, as scripts, units or OCF agents. They keep no data of their own. */
 const PROXY = /^(?:\w+:){0,2}(?:nginx|haproxy|apache2?|httpd|lighttpd|caddy|varnish)(?:@[\w.-]+|\.service)?$/;
-/** Agents, scripts and units of disks, virtual machines, and addresses that answer as soon as they are started. */
-const NEVER_TWICE =
-  /^(?:Filesystem|LVM|LVM-activate|drbd|drbddisk|drbdupper|Raid1|mdraid|ZFS|iSCSILogicalUnit|VirtualDomain|Xen|IPaddr2?|IPv6addr)$|\.mount$/;
-const SHARED_FILE_SYSTEM = /^(?:nfs4?|cifs|glusterfs|ceph|gfs2|ocfs2|tmpfs)$/;
 
 /** Whether `handover: true` is known to be safe for a resource or agent that is written like this. */
 export function isProxy(text: string): boolean {
@@ -28,10 +25,11 @@ export function checkHandovers(
     const meaning = meanings.get(name);
     if (handover !== true || meaning === undefined || copied.includes(name)) continue;
     const { agent, args } = meaning;
-    const type = args[agent === "ocf" ? 1 : 0] ?? "";
-    const fileSystem = parameters?.["fstype"] ?? meaning.parameters?.["fstype"] ?? args[3] ?? "";
-    if (!NEVER_TWICE.test(type) || SHARED_FILE_SYSTEM.test(fileSystem)) continue;
-    const instead = type.startsWith("IP") ? ", or write the address as ADDRESS/PREFIX/INTERFACE" : "";
+    const type = typeOf(agent, args);
+    const fstype = parameters?.["fstype"] ?? meaning.parameters?.["fstype"];
+    const mount = { args, parameters: typeof fstype === "string" ? { fstype } : {} };
+    if (!(DISK.test(type) || ADDRESS.test(type)) || isShared(mount)) continue;
+    const instead = ADDRESS.test(type) ? ", or write the address as ADDRESS/PREFIX/INTERFACE" : "";
     const message = `${type} must never run on two nodes, which a handover would do; delete \`handover: true\`${instead}`;
     problems.error(place("resources", name, "handover"), "yaml.contradiction", message);
   }
@@ -88,7 +86,7 @@ export function plannedMoves(
 
 function isAddressScript({ resources }: ClusterModel, name: string): boolean {
   const { args = [] } = resources.find((spec) => spec.name === name) ?? {};
-  return args.slice(0, 2).some((type) => /^(?:IPaddr2?|IPv6addr)$/.test(type));
+  return args.slice(0, 2).some((type) => ADDRESS.test(type));
 }
 
 function isClone({ placement }: ClusterModel, { key }: GroupSpec): boolean {

@@ -10,6 +10,7 @@ import { addressSafety, type AddressSafety } from "./address-safety.js";
 import { buildModel } from "./build-model.js";
 import {
   checkAutoJoin,
+  checkParameterFiles,
   checkResources,
   checkSelf,
   checkSettings,
@@ -281,6 +282,7 @@ function checked(reading: Reading, written: Written): LoadedConfig {
     checkSystoleYaml(systoleYaml, groups, cluster.pings.length, found);
     checkInstances(systoleYaml, groups, resolutions, found);
     checkHandovers(systoleYaml, resolutions, found);
+    checkParameterFiles(systoleYaml, resolutions, found);
     const isExecutableFile = (path: string): boolean => machine.isExecutableFile(path);
     checkFencing(systoleYaml, { self: self.name, cluster, isExecutableFile }, found);
     if (options.isElsewhere !== true) checkSealing(sealing, self.name, cluster, systoleYaml.place, found);

@@ -17,6 +17,7 @@ import {
   clockFindings,
   isClockSynchronised,
   resourceFindings,
+  riskFindings,
   spaceFindings,
   spaceOf,
 } from "./machine-findings.js";
@@ -78,6 +79,7 @@ export async function examineNode(
     ...(await ofFencing(runDir)),
     // Agents of other users refuse what root may do.
     ...(parts.isRoot ? await resourceFindings(loaded, status) : []),
+    ...riskFindings(loaded),
     ...(await spaceFindings(stateDir, loaded, parts.spaceOf)),
     ...clockFindings(parts.isClockSynchronised()),
     ...ofVersion(version),

@@ -5,6 +5,7 @@ import { dirname } from "node:path";
 import type { ClusterModel } from "@systole/core";
 import { hasErrors } from "../config/problem.js";
 import type { LoadedConfig } from "../config/read-config.js";
+import { resourceRisks } from "../config/resource-risks.js";
 import { loadKoffi } from "../host/koffi.js";
 import { journalDirectory } from "../journal/read-journal.js";
 import { agentRefusals } from "../plugins/plugin-problems.js";
@@ -38,6 +39,15 @@ export async function resourceFindings(
       matters: "its group fails here when this node has to take it over or start it again",
       advice: "remove the cause on this node; `systole check` shows the line of the resource",
     }));
+}
+
+export function riskFindings({ model }: LoadedConfig): readonly Finding[] {
+  return (model === undefined ? [] : resourceRisks(model)).map(({ resource, name, ...words }) => ({
+    level: "degraded",
+    name: `resource-${name}`,
+    about: [resource],
+    ...words,
+  }));
 }
 
 /** False: what an agent misses may come from an earlier resource, such as a file system, that does not run here now. */

@@ -342,8 +342,9 @@ function differenceOf(
   if (former.agent !== agent) return `the agent of ${name} changed`;
   const [one, other] = [before, after].map((model) => specOf(model, name));
   if (one === undefined || other === undefined || isSameResource(one, other)) return undefined;
-  const names = new Set([...Object.keys(one.parameters), ...Object.keys(other.parameters)]);
-  const changed = [...names].filter((key) => one.parameters[key] !== other.parameters[key]);
+  const changed = (["parameters", "parameterFiles"] as const).flatMap((kind) =>
+    Object.keys({ ...one[kind], ...other[kind] }).filter((key) => one[kind]?.[key] !== other[kind]?.[key]),
+  );
   return changed.length === 0
     ? `the arguments of ${name} changed`
     : `${changed.join(", ")} of ${name} changed`;

@@ -14,6 +14,8 @@ const MAX_SHOWN = 5;
 /** Findings that keep no node from taking over, or that an update causes itself. */
 const HARMLESS: readonly string[] = [
   "clock-unsynchronised",
+  "resource-unfenced",
+  "resource-unguarded",
   "daemon-outdated",
   "fence-device-untried",
   "node-standby",

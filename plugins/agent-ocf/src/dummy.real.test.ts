@@ -10,23 +10,25 @@ import { hasPackage, openOcfDirectory, testServices } from "./testing/ocf-direct
 const contract = contractFor("resource-agent");
 
 describe.runIf(hasPackage)("ocf:heartbeat:Dummy", () => {
-  it.each(contract.cases.filter((contractCase) => caseApplies(contractCase, ["broken", "crash", "probe"])))(
-    "$id: $name",
-    async (contractCase) => {
-      const ocf = await openOcfDirectory();
-      const state = join(ocf.directory, "dummy.state");
-      const result = await runCase(contract, contractCase, {
-        open: () => ({
-          agent: new OcfAgent(ocf.config, testServices()),
-          resource: ocf.packaged("Dummy", { state }),
-          broken: ocf.packaged("Dummy", { state: "/proc/no/such/place" }),
-          crash: () => rm(state),
-          probe: () => Promise.resolve(existsSync(state)),
-        }),
-        close: () => ocf.close(),
-        timeoutMs: 20_000,
-      });
-      expect(result).toMatchObject({ outcome: "passed" });
-    },
-  );
+  it.each(
+    contract.cases.filter((contractCase) =>
+      caseApplies(contractCase, ["broken", "reloaded", "crash", "probe"]),
+    ),
+  )("$id: $name", async (contractCase) => {
+    const ocf = await openOcfDirectory();
+    const state = join(ocf.directory, "dummy.state");
+    const result = await runCase(contract, contractCase, {
+      open: () => ({
+        agent: new OcfAgent(ocf.config, testServices()),
+        resource: ocf.packaged("Dummy", { state }),
+        broken: ocf.packaged("Dummy", { state: "/proc/no/such/place" }),
+        reloaded: ocf.packaged("Dummy", { state, fake: "other" }),
+        crash: () => rm(state),
+        probe: () => Promise.resolve(existsSync(state)),
+      }),
+      close: () => ocf.close(),
+      timeoutMs: 20_000,
+    });
+    expect(result).toMatchObject({ outcome: "passed" });
+  });
 });

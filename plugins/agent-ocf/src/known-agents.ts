@@ -20,7 +20,7 @@ export const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
   ["heartbeat:NodeUtilization", "Systole does not place groups by utilization"],
   ["heartbeat:azure-events", STANDBY],
   ["heartbeat:azure-events-az", STANDBY],
-  ["heartbeat:clvm", LOCK_MANAGER],
+  ["heartbeat:pingd", "it starts a daemon of Pacemaker 1; use ocf:pacemaker:ping"],
   [
     "heartbeat:rabbitmq-server-ha",
     "it calls Pacemaker's programs in fixed places; use ocf:heartbeat:rabbitmq-cluster",
@@ -52,6 +52,14 @@ export const NEED_ATTRIBUTES: ReadonlySet<string> = new Set([
   "pacemaker:attribute",
   "pacemaker:ifspeed",
   "pacemaker:ping",
+]);
+
+/** Agents that call one of Pacemaker's programs by a fixed path. */
+export const FIXED_PATHS: ReadonlyMap<
+  string,
+  Readonly<Record<"shell" | "directory" | "program", string>>
+> = new Map([
+  ["heartbeat:storage-mon", { shell: "/bin/bash", directory: "/usr/sbin", program: "attrd_updater" }],
 ]);
 
 interface Use {

@@ -3,23 +3,21 @@
 import { mkdir, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import {
-  type AgentProgram,
-  type AgentPrograms,
   type ClusterAccess,
   endingOf,
   type FailedOperation,
+  hidingSecrets,
   lastWords,
   type Logger,
   type OperationOptions,
   type OperationResult,
-  type Processes,
   type ProcessResult,
-  type ProgramRun,
   type ResourceSpec,
-  runAgentProgram,
 } from "@systole/sdk";
 import { cloneMeta, transitionMeta } from "./clone-meta.js";
 import { instanceName, type OcfAction, type OcfConfig, ocfEnvironment } from "./ocf-environment.js";
+import { ParameterFiles } from "./parameter-files.js";
+import { runScript, type ScriptServices, tryScript } from "./run-script.js";
 
 export type ActionRun =
   | { readonly ran: true; readonly result: ProcessResult; readonly reason: string }
@@ -38,46 +36,35 @@ const TIMEOUTS = {
   "validate-all": "status",
 } as const;
 
-const DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+/** These run even if a secret cannot be read, because their failure would get the node fenced, or hide that the resource runs. */
+const ALWAYS_RUN: ReadonlySet<OcfAction> = new Set(["monitor", "notify", "demote", "stop"]);
 
-export interface ScriptServices {
-  readonly processes: Processes;
-  readonly programs: AgentPrograms;
-}
+/** The result of a `validate-all` that was left out: the exit code for an action that is not supported. */
+const NOT_VALIDATED: ProcessResult = {
+  exitCode: 3,
+  signal: null,
+  stdout: "",
+  stderr: "",
+  timedOut: false,
+  elapsedMs: 0,
+};
 
 export interface ActionServices extends ScriptServices {
   readonly cluster: ClusterAccess;
   readonly log: Logger;
 }
 
-/** Runs an agent so that it finds the programs of the cluster first. Never throws. */
-export function runScript(
-  { processes, programs }: ScriptServices,
-  script: AgentProgram,
-  signal: AbortSignal,
-): Promise<ProgramRun> {
-  const run = (directory: string): Promise<ProgramRun> => {
-    const path = `${directory}:${script.env?.["PATH"] ?? DEFAULT_PATH}`;
-    // Most agents call the programs by their full path. Debian's take nothing else from this directory.
-    const env = { ...script.env, PATH: path, HA_SBIN_DIR: directory };
-    return runAgentProgram(processes, { ...script, env }, signal);
-  };
-  return programs.offer(run).catch((cause: unknown) => {
-    const reason = `the programs that agents call cannot be offered: ${String(cause)}`;
-    return { ran: false, answer: { ok: false, kind: "error", reason } };
-  });
-}
-
 export class OcfActions {
   readonly #config: OcfConfig;
   readonly #services: ActionServices;
+  readonly #files = new ParameterFiles();
 
   constructor(config: OcfConfig, services: ActionServices) {
     this.#config = config;
     this.#services = services;
   }
 
-  /** `notified`: the copies of the resource get notifications. */
+  /** `notified`: the copies of the resource get notifications. `validate-all` runs only if it cannot change files, which some agents do. */
   async run(
     resource: ResourceSpec,
     action: OcfAction,
@@ -89,16 +76,30 @@ export class OcfActions {
       return { ran: false, answer: { ok: false, kind: "not-here", reason: located.problem } };
     }
     const { file } = located;
-    const { programs, log } = this.#services;
+    const { processes, programs, log } = this.#services;
     const { name, parameters } = resource;
     const agent = `ocf:${file.provider}:${file.type}`;
     const instance = instanceName(name, file.type);
     const settings = cloneMeta(resource, options.notified);
     programs.introduce({ name, instance, agent, parameters, meta: settings });
     const meta = { ...settings, ...this.#operationMeta(resource, instance, action, options) };
-    const env = ocfEnvironment(this.#config, file, resource, action, meta);
-    await this.#createTemporaryDirectory();
-    const run = await runScript(this.#services, { command: file.path, args: [action], env }, signal);
+    const { values, problem } = await this.#files.read(resource);
+    if (problem !== undefined && !ALWAYS_RUN.has(action))
+      return { ran: false, answer: { ok: false, kind: "not-here", reason: problem } };
+    const env = ocfEnvironment(
+      this.#config,
+      file,
+      { name, parameters: { ...parameters, ...values } },
+      action,
+      meta,
+    );
+    const services = { programs, processes: hidingSecrets(processes, Object.values(values)) };
+    const script = { command: file.path, args: [action], env };
+    if (action !== "validate-all") await this.#createTemporaryDirectory();
+    const run = (await (action === "validate-all" ? tryScript : runScript)(services, script, signal)) ?? {
+      ran: true,
+      result: NOT_VALIDATED,
+    };
     if (!run.ran) return run;
     const { result } = run;
     log.debug("ocf.ran", { agent, action, exitCode: result.exitCode, said: exitReason(result) });

@@ -1,10 +1,12 @@
 // Tests the environment that OCF agents get, and how their exit codes and output are translated.
-import { chmod, readFile, stat, writeFile } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { chmod, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { OperationResult } from "@systole/sdk";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { OcfAgent } from "./ocf-agent.js";
 import {
+  canIsolate,
   hasPackage,
   METADATA,
   openOcfDirectory,
@@ -146,6 +148,11 @@ describe("the exit code", () => {
     expect(await resultOf("stop", 5)).toMatchObject(failure("error"));
   });
 
+  it("for 'configured wrongly' is a failed stop if a check has found the resource running", async () => {
+    await resultOf("status", 0);
+    expect(await resultOf("stop", 6)).toMatchObject(failure("error"));
+  });
+
   it("is reported with the agent's own reason, or else with its last lines of output", async () => {
     await ocf.write(
       "Reason",
@@ -175,6 +182,19 @@ describe("an agent that cannot be run on this node", () => {
       reason: expect.stringContaining(reason),
     });
     expect(await agent.validate(resource, live())).toEqual([expect.stringContaining(reason)]);
+    expect(await agent.stop(resource, live())).toEqual({ ok: true, state: "stopped" });
+  });
+
+  it("is run with no action but meta-data once it is refused, and counts as stopped", async () => {
+    const promotes = METADATA.replace("<actions>", '<actions><action name="promote"/>');
+    await ocf.write("Refused", `case $1 in ${promotes} *) echo "$1" >> "$HERE/ran" ;; esac`);
+    const resource = ocf.resource("Refused", { file: "x" });
+    for (const action of ["start", "promote", "demote", "notify", "reload"] as const)
+      expect(await agent[action](resource, live())).toMatchObject({ ok: false, kind: "not-here" });
+    for (const action of ["status", "stop"] as const)
+      expect(await agent[action](resource, live())).toEqual({ ok: true, state: "stopped" });
+    expect(await agent.validate(resource, live())).toEqual([expect.stringContaining("promotable")]);
+    expect(existsSync(join(ocf.directory, "ran"))).toBe(false);
   });
 
   it("is refused when it is not executable, or when its interpreter is missing", async () => {
@@ -196,7 +216,32 @@ describe("an agent that cannot be run on this node", () => {
   });
 });
 
-describe("validate", () => {
+describe.runIf(canIsolate)("validate", () => {
+  it("lets the agent write, and discards all that it has written", async () => {
+    await writeFile(join(ocf.directory, "kept"), "as it was");
+    const writes = 'echo more >> "$HERE/kept" && mkdir "$HERE/$1" && touch "$HA_RSCTMP/$1" || exit 4';
+    await ocf.write("Writer", `${writes}; case $1 in ${METADATA} *) grep more "$HERE/kept"; exit 6 ;; esac`);
+    expect(await agent.validate(ocf.resource("Writer", { file: "x" }), live())).toEqual([
+      "ocf:fixture:Writer validate-all: the resource is configured wrongly (exited with 6): as it wasmore",
+    ]);
+    expect(await readFile(join(ocf.directory, "kept"), "utf8")).toBe("as it was");
+    expect(
+      ["meta-data", "validate-all", "tmp"].filter((name) => existsSync(join(ocf.directory, name))),
+    ).toEqual([]);
+    expect(await agent.remarks(ocf.resource("Writer"), live())).toEqual([]);
+  });
+
+  it("does not ask the agent if its writes cannot be discarded, and says so", async () => {
+    await ocf.write("Writer", `case $1 in meta-data) echo '<resource-agent/>' ;; *) : > "$HERE/ran" ;; esac`);
+    const environment = { ...ocf.config.environment, PATH: "/without/unshare" };
+    const limited = new OcfAgent({ ...ocf.config, environment }, testServices());
+    expect(await limited.validate(ocf.resource("Writer"), live())).toEqual([]);
+    expect(existsSync(join(ocf.directory, "ran"))).toBe(false);
+    expect(await limited.remarks(ocf.resource("Writer"), live())).toEqual([
+      expect.stringContaining("unshare"),
+    ]);
+  });
+
   it("names unknown and missing parameters, and the agent's own reason", async () => {
     await ocf.write(
       "Strict",
@@ -212,5 +257,66 @@ describe("validate", () => {
   it("finds no problem if the agent does not support validate-all", async () => {
     await ocf.write("Silent", `case $1 in ${METADATA} *) exit 3 ;; esac`);
     expect(await agent.validate(ocf.resource("Silent", { file: "x" }), live())).toEqual([]);
+  });
+});
+
+describe("a parameter from a file", () => {
+  let file: string;
+  const secretResource = () => ({ ...ocf.resource("Secret"), parameterFiles: { file } });
+  const given = (): Promise<string> => readFile(join(ocf.directory, "given"), "utf8");
+  beforeEach(async () => {
+    file = join(ocf.directory, "password");
+    await writeFile(file, "sesame\n", { mode: 0o600 });
+    const body = 'printf %s "$OCF_RESKEY_file" | tee "$HERE/given"; [ $1 != promote ]';
+    await ocf.write("Secret", `case $1 in ${METADATA} *) ${body} ;; esac`);
+  });
+
+  it("is read for each action, and hidden in the agent's output", async () => {
+    expect(await agent.validate(secretResource(), live())).toEqual([]);
+    await agent.start(secretResource(), live());
+    expect(await given()).toBe("sesame");
+    await writeFile(file, "changed");
+    expect(reasonOf(await agent.promote(secretResource(), live()))).toMatch(/: \*\*\*$/);
+    expect(await given()).toBe("changed");
+  });
+
+  it("that others can read prevents a start", async () => {
+    await chmod(file, 0o644);
+    expect(reasonOf(await agent.start(secretResource(), live()))).toContain("chmod 0600");
+  });
+
+  it("that has gone prevents neither a check nor a stop", async () => {
+    await agent.start(secretResource(), live());
+    await rm(file);
+    expect(await agent.status(secretResource(), live())).toEqual({ ok: true, state: "running" });
+    expect(await agent.stop(secretResource(), live())).toEqual({ ok: true, state: "stopped" });
+    expect(await given()).toBe("sesame");
+  });
+});
+
+describe("a reload", () => {
+  const parameters =
+    '<parameter name="a" unique="1"/><parameter name="b"/><parameter name="c" reloadable="1"/>';
+
+  it.each([
+    ["1.0", ["reload"], ["b", "c"], "reload"],
+    ["1.1", ["reload", "reload-agent"], ["c"], "reload-agent"],
+    ["1.1", ["reload"], [], undefined],
+    ["1.0", [], [], undefined],
+  ])("of OCF %s with the actions %j applies %j", async (version, actions, reloadable, action) => {
+    const offered = actions.map((name) => `<action name="${name}"/>`).join("");
+    const text = `<version>${version}</version><parameters>${parameters}</parameters><actions>${offered}</actions>`;
+    await ocf.write(
+      "R",
+      `[ $1 = meta-data ] && echo '<resource-agent>${text}</resource-agent>' || printf $1 > "$HERE/ran"`,
+    );
+    const can = (changed: Record<string, string>) =>
+      agent.canReload(ocf.resource("R"), ocf.resource("R", changed), live());
+    for (const name of ["a", "b", "c", "unknown"])
+      expect(await can({ [name]: "1" }), name).toBe((reloadable as string[]).includes(name));
+    expect(await can({ a: "1", c: "1" })).toBe(false);
+    if (action === undefined) return;
+    expect(await agent.reload(ocf.resource("R"), live())).toEqual({ ok: true, state: "running" });
+    expect(await readFile(join(ocf.directory, "ran"), "utf8")).toBe(action);
   });
 });

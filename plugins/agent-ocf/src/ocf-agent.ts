@@ -19,8 +19,9 @@ import {
   OcfActions,
 } from "./ocf-actions.js";
 import { OcfCatalogue } from "./ocf-catalogue.js";
-import type { OcfAction, OcfConfig } from "./ocf-environment.js";
+import { commonEnvironment, type OcfAction, type OcfConfig } from "./ocf-environment.js";
 import { promotionAttribute, takeOverScore } from "./promotion-score.js";
+import { tryScript } from "./run-script.js";
 
 export interface OcfServices extends ActionServices {
   readonly attributes: Attributes;
@@ -33,6 +34,9 @@ interface Suitability {
   /** Why the agent must not be run for this resource. */
   readonly refusal?: string | undefined;
 }
+
+const NOT_ISOLATED =
+  "OCF agents were not asked whether their parameters are valid: they may change files meanwhile, and preventing that needs `unshare`, mount namespaces and overlayfs";
 
 const STOPPED = { ok: true, state: "stopped" } as const;
 
@@ -49,6 +53,7 @@ export class OcfAgent implements ResourceAgent {
   readonly #actions: OcfActions;
   /** Resources that were started or found running on this node, and not stopped since. Their agents are not judged again. */
   readonly #running = new Map<string, Suitability>();
+  #canIsolate: Promise<boolean> | undefined;
 
   constructor(config: OcfConfig, services: OcfServices) {
     this.#config = config;
@@ -118,8 +123,10 @@ export class OcfAgent implements ResourceAgent {
   async canReload(before: ResourceSpec, after: ResourceSpec, signal: AbortSignal): Promise<boolean> {
     if (before.args.join(":") !== after.args.join(":")) return false;
     const { description } = await this.#suitability(after, signal);
-    const changed = Object.keys({ ...before.parameters, ...after.parameters }).filter(
-      (name) => before.parameters[name] !== after.parameters[name],
+    const changed = (["parameters", "parameterFiles"] as const).flatMap((kind) =>
+      Object.keys({ ...before[kind], ...after[kind] }).filter(
+        (name) => before[kind]?.[name] !== after[kind]?.[name],
+      ),
     );
     const reloadable = description?.parameters.flatMap((one) => (one.reloadable ? one.name : [])) ?? [];
     return changed.length > 0 && changed.every((name) => reloadable.includes(name));
@@ -163,14 +170,23 @@ export class OcfAgent implements ResourceAgent {
   }
 
   async validate(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
-    const lookup = await this.#catalogue.describe(resource.args, signal);
+    const lookup = await this.#catalogue.describe(resource.args, signal, true);
     if (!lookup.ok) return [lookup.reason];
-    const problems = parameterProblems(resource, lookup.description);
+    const problems = parameterProblems(
+      { ...resource.parameters, ...resource.parameterFiles },
+      lookup.description,
+    );
     const run = await this.#run(resource, "validate-all", signal);
     if (!run.ran) return [...problems, run.answer.reason];
     // Exit code 3 means that the agent does not support this action.
     const isValid = run.result.exitCode === 0 || run.result.exitCode === 3;
     return isValid ? problems : [...problems, run.reason];
+  }
+
+  async remarks(_resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
+    const nothing = { command: "true", args: [], env: commonEnvironment(this.#config) };
+    this.#canIsolate ??= tryScript(this.#services, nothing, signal).then((run) => run !== undefined);
+    return (await this.#canIsolate) ? [] : [NOT_ISOLATED];
   }
 
   async #run(
@@ -215,7 +231,7 @@ const ALWAYS_KNOWN = /^(OCF_CHECK_LEVEL|CRM_meta_.+|trace_ra|trace_file|ignore_d
 
 /** Returns a sentence for each unknown parameter and each required one that is missing. */
 function parameterProblems(
-  { parameters }: Pick<ResourceSpec, "parameters">,
+  parameters: ResourceSpec["parameters"],
   { parameters: described }: Pick<AgentDescription, "parameters">,
 ): readonly string[] {
   const names = described.map(({ name }) => name);

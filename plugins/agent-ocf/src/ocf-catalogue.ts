@@ -17,7 +17,8 @@ import {
   type OcfConfig,
 } from "./ocf-environment.js";
 import { refusalOf } from "./known-agents.js";
-import { listAgents, locateAgent, type OcfAgentFile, runScript, type ScriptServices } from "./ocf-actions.js";
+import { listAgents, locateAgent, type OcfAgentFile } from "./ocf-actions.js";
+import { runScript, type ScriptServices, tryScript } from "./run-script.js";
 
 export class OcfCatalogue implements AgentCatalogue {
   readonly #config: OcfConfig;
@@ -35,13 +36,14 @@ export class OcfCatalogue implements AgentCatalogue {
     return agents.map(([provider, type]) => `ocf:${provider}:${type}`);
   }
 
-  async describe(args: readonly string[], signal: AbortSignal): Promise<AgentLookup> {
+  /** `isolated`: what the agent writes to files is discarded, if that is possible. */
+  async describe(args: readonly string[], signal: AbortSignal, isolated = false): Promise<AgentLookup> {
     const located = await locateAgent(this.#config.root, args);
     if (!located.found) return { ok: false, reason: located.problem };
     const { path, version } = located.file;
     const known = this.#known.get(path);
     if (known?.version === version) return known.lookup;
-    const { lookup, final } = await this.#readDescription(located.file, signal);
+    const { lookup, final } = await this.#readDescription(located.file, signal, isolated);
     if (final) {
       if (this.#known.size >= MAX_KEPT_DESCRIPTIONS) this.#known.clear();
       this.#known.set(path, { version, lookup });
@@ -53,21 +55,22 @@ export class OcfCatalogue implements AgentCatalogue {
   async #readDescription(
     file: OcfAgentFile,
     signal: AbortSignal,
+    isolated: boolean,
   ): Promise<{ lookup: AgentLookup; final: boolean }> {
-    const run = await runScript(
-      this.#services,
-      {
-        command: file.path,
-        args: ["meta-data"],
-        env: {
-          ...commonEnvironment(this.#config),
-          OCF_RESOURCE_TYPE: file.type,
-          OCF_RESOURCE_PROVIDER: file.provider,
-        },
-        maxOutputBytes: MAX_METADATA_BYTES,
+    const script = {
+      command: file.path,
+      args: ["meta-data"],
+      env: {
+        ...commonEnvironment(this.#config),
+        OCF_RESOURCE_TYPE: file.type,
+        OCF_RESOURCE_PROVIDER: file.provider,
       },
-      timeLimit(METADATA_TIMEOUT_MS, signal),
-    );
+      maxOutputBytes: MAX_METADATA_BYTES,
+    };
+    const limit = timeLimit(METADATA_TIMEOUT_MS, signal);
+    const run =
+      (isolated ? await tryScript(this.#services, script, limit) : undefined) ??
+      (await runScript(this.#services, script, limit));
     if (!run.ran) return { lookup: { ok: false, reason: run.answer.reason }, final: false };
     const { result } = run;
     if (result.exitCode !== 0) {

@@ -50,7 +50,7 @@ const HASH_CHARACTERS = 8;
 export function ocfEnvironment(
   config: OcfConfig,
   file: Pick<OcfAgentFile, "provider" | "type">,
-  resource: ResourceSpec,
+  resource: Pick<ResourceSpec, "name" | "parameters">,
   action: OcfAction,
   meta: Readonly<Record<string, string>>,
 ): Readonly<Record<string, string>> {

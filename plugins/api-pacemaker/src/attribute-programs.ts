@@ -125,7 +125,7 @@ function queryUpdated(target: AttributeChange, all: boolean, state: ClusterState
     return { node, value: (state.delayed.waiting(there) ?? { value: valueOf(there, state) }).value };
   });
   if (values.every(({ value }) => value === undefined))
-    throw new Exit(EXIT.missing, `the attribute ${target.name} is not set`);
+    throw new Exit(EXIT.unknownAttribute, `the attribute ${target.name} is not set`);
   return values
     .filter(({ node, value }) => (all ? value !== undefined : node === target.node))
     .map(({ node, value = "" }) => `name="${target.name}" host="${node}" value="${value}"\n`)

@@ -25,9 +25,10 @@ export const EXIT = {
   error: 1,
   unsupported: 3,
   usage: 64,
-  notConnected: 102,
+  unknownAttribute: 78,
   outdated: 103,
   missing: 105,
+  timeout: 124,
 } as const;
 
 /** Ends a call. `message` is a line for standard error, or empty. */

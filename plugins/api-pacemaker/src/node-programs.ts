@@ -41,6 +41,6 @@ export const crmNode: Program = ({ args }, state) => {
 export const crmadmin: Program = ({ args }, state) => {
   const options = parseOptions(args, { status: "-S --status =", ignored: "-t --timeout =" });
   const node = state.node(options.get("status") ?? unsupported("crmadmin without --status"));
-  if (!node.online) throw new Exit(EXIT.notConnected, `${node.name} does not answer`);
+  if (!node.online) throw new Exit(EXIT.timeout, `${node.name} does not answer`);
   return `Controller on ${node.name} in state ${node === state.coordinator ? "S_IDLE" : "S_NOT_DC"}: ok\n`;
 };

@@ -9,6 +9,7 @@ import {
   type LogFields,
   type Logger,
   type Message,
+  type NodeProblems,
   type OperatorRequest,
   type Processes,
   type ProcessRequest,
@@ -62,6 +63,15 @@ export class MemoryClusterAccess implements ClusterAccess {
   async request(request: OperatorRequest): Promise<{ readonly ok: boolean; readonly reason: string }> {
     this.requested.push(request);
     return this.answer;
+  }
+}
+
+export class MemoryNodeProblems implements NodeProblems {
+  /** The last sentence about each subject. */
+  readonly reported = new Map<string, string>();
+
+  report(subject: string, sentence: string): void {
+    this.reported.set(subject, sentence);
   }
 }
 

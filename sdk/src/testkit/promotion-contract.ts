@@ -15,6 +15,9 @@ import {
 
 type Promotable = ResourceAgentSubject & Required<Pick<ResourceAgent, "promote" | "demote">>;
 
+/** The contract does not know the names of nodes. */
+const NO_COPIES = { promoted: [], unpromoted: [], demote: [], stop: [], start: [], promote: [] };
+
 export const promotionContract: readonly ContractCase<ResourceAgentSubject>[] = [
   {
     id: "promote-declared",
@@ -76,16 +79,58 @@ export const promotionContract: readonly ContractCase<ResourceAgentSubject>[] = 
       await demote(subject, "demote after an aborted demote");
     },
   ),
-  promotionCase("promotion-score", "returns a whole number as promotionScore, or none", async (subject) => {
+  promotionCase("promotion-score", "has a whole number as its promotion score, or none", async (subject) => {
+    const { agent, resource, attributes } = subject;
+    const before = await agent.status(resource, live());
     await start(subject);
     await promote(subject);
-    const result = await subject.agent.status(subject.resource, live());
-    const score = result.ok ? result.promotionScore : undefined;
+    const result = await agent.status(resource, live());
+    demand(
+      before.ok && result.ok,
+      `status must succeed; it returned ${textOf(before)}, then ${textOf(result)}`,
+    );
+    const { promotionScore: score, promotionAttribute: name } = result;
     demand(
       score === undefined || Number.isSafeInteger(score),
       `promotionScore must be a whole number; it is ${score}`,
     );
+    demand(
+      before.promotionAttribute === name,
+      "status must return the same promotionAttribute in every state",
+    );
+    if (name === undefined || attributes === undefined) return;
+    const { reboot, forever } = attributes.view();
+    for (const { [name]: value = "0" } of [reboot, forever].flatMap((byNode) => Object.values(byNode)))
+      demand(
+        /^[+-]?(\d+|INFINITY)$/.test(value),
+        `the attribute ${name} must be a whole number; it is "${value}"`,
+      );
   }),
+  promotionCase(
+    "notify",
+    "asks for notifications in every state or in none, and keeps its role through them",
+    async (subject) => {
+      const { agent, resource } = subject;
+      const asks = async (): Promise<boolean> => {
+        const result = await agent.status(resource, live());
+        return result.ok && result.needsNotifications === true;
+      };
+      const whileStopped = await asks();
+      await start(subject);
+      demand(
+        whileStopped === (await asks()),
+        "status must return the same needsNotifications in every state",
+      );
+      if (!whileStopped) return;
+      demand(agent.notify !== undefined, "status returns needsNotifications, but notify is missing");
+      for (const when of ["pre", "post"] as const) {
+        const notification = { when, action: "start" } as const;
+        const result = await agent.notify(resource, live(), { notification, transition: NO_COPIES });
+        demand(result.ok, `notify must succeed; it returned ${textOf(result)}`);
+      }
+      await expectRole(subject, undefined, "status after notify");
+    },
+  ),
 ];
 
 /** A case that runs on the subject's promotable resource. */

@@ -1,5 +1,11 @@
 // The subject of the resource agents' contract, and the assertions that its cases share.
-import type { OperationResult, ResourceAgent, ResourceSpec, ResourceState } from "@systole/core/ports";
+import type {
+  Attributes,
+  OperationResult,
+  ResourceAgent,
+  ResourceSpec,
+  ResourceState,
+} from "@systole/core/ports";
 
 /** A new agent and a resource that is not running. After each case, `close` of the source must stop the resource. */
 export interface ResourceAgentSubject {
@@ -10,6 +16,10 @@ export interface ResourceAgentSubject {
   readonly broken?: ResourceSpec;
   /** A resource that can be started and promoted on this node. Its field `promotable` is set. */
   readonly promotable?: ResourceSpec;
+  /** The attributes that the agent was given. Needed if it keeps its promotion score in one. */
+  readonly attributes?: Attributes;
+  /** `resource` with other parameters, which the agent can apply while it runs. */
+  readonly reloaded?: ResourceSpec;
   /** Kills the service of `resource` without the agent. */
   readonly crash?: () => Promise<void>;
   /** Finds out without the agent whether the service of `resource` works. */
@@ -23,6 +33,7 @@ export type ResourceAgentNeed =
   | "elsewhere"
   | "broken"
   | "promotable"
+  | "reloaded"
   | "crash"
   | "probe";
 
@@ -31,6 +42,7 @@ export function resourceAgentOffers({
   agent,
   broken,
   promotable,
+  reloaded,
   crash,
   probe,
 }: ResourceAgentSubject): readonly ResourceAgentNeed[] {
@@ -41,6 +53,7 @@ export function resourceAgentOffers({
     ...(agent.supports.elsewhere === true ? ["elsewhere" as const] : []),
     ...(broken === undefined ? [] : ["broken" as const]),
     ...(promotable === undefined ? [] : ["promotable" as const]),
+    ...(reloaded === undefined ? [] : ["reloaded" as const]),
     ...(crash === undefined ? [] : ["crash" as const]),
     ...(probe === undefined ? [] : ["probe" as const]),
   ];

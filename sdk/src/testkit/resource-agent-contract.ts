@@ -328,5 +328,22 @@ export const resourceAgentContract: readonly ContractCase<ResourceAgentSubject>[
       demand((await subject.probe?.()) === false, "stop returned stopped, but the service still works");
     },
   },
+  {
+    id: "reload",
+    name: "says that it can apply other parameters, and keeps running when it does",
+    needs: "reloaded",
+    async run(subject) {
+      const { agent, resource, reloaded } = subject;
+      if (reloaded === undefined) return;
+      demand(
+        agent.canReload !== undefined && agent.reload !== undefined,
+        "the agent must have canReload and reload",
+      );
+      await start(subject);
+      demand(await agent.canReload(resource, reloaded, live()), "canReload must return true for `reloaded`");
+      demandState(await agent.reload(reloaded, live()), "running", "reload");
+      await status({ agent, resource: reloaded }, "running", "status after reload");
+    },
+  },
   ...promotionContract,
 ];

@@ -1,11 +1,13 @@
 // Loads a plugin for tests by the same rules as the daemon, with in-memory versions of the daemon's services, and reports timers, sockets and
 // programs that the plugin leaves open.
 import {
+  Attributes,
   Clock,
   ClusterAccess,
   Confirmations,
   Logger,
   Network,
+  NodeProblems,
   type Plugin,
   Processes,
   Pulse,
@@ -25,10 +27,12 @@ import {
   service,
   validConfig,
 } from "../functions/plugin-hosting.js";
+import { MemoryAttributes } from "../memory-attributes.js";
 import { expectSettled } from "./expectations.js";
 import {
   MemoryClusterAccess,
   MemoryConfirmations,
+  MemoryNodeProblems,
   MemoryProcesses,
   MemoryPulse,
   MemorySelfReset,
@@ -110,6 +114,12 @@ export class TestHost {
   }
   get cluster(): MemoryClusterAccess {
     return this.#fakes.cluster;
+  }
+  get attributes(): MemoryAttributes {
+    return this.#fakes.attributes;
+  }
+  get problems(): MemoryNodeProblems {
+    return this.#fakes.problems;
   }
   get confirmations(): MemoryConfirmations {
     return this.#fakes.confirmations;
@@ -219,6 +229,8 @@ export class TestFakes {
   readonly network = new MemoryNetwork("lo", "eth0");
   readonly processes = new MemoryProcesses(this.clock);
   readonly cluster = new MemoryClusterAccess();
+  readonly attributes = new MemoryAttributes();
+  readonly problems = new MemoryNodeProblems();
   readonly confirmations = new MemoryConfirmations();
   readonly pulse = new MemoryPulse();
   readonly selfReset = new MemorySelfReset();
@@ -231,6 +243,8 @@ export class TestFakes {
       service(Network, this.network),
       service(Processes, this.processes),
       service(ClusterAccess, this.cluster),
+      service(Attributes, this.attributes),
+      service(NodeProblems, this.problems),
       service(Confirmations, this.confirmations),
       service(Pulse, this.pulse),
       service(SelfReset, this.selfReset),

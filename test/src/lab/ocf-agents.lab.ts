@@ -1,19 +1,9 @@
 // The unmodified agents of Debian's package resource-agents with their real programs: each starts, is monitored and stops on a lab host.
 import { existsSync, readdirSync } from "node:fs";
-import agentOcf from "@systole/agent-ocf";
-import { composePlugins, hostService } from "@systole/core";
-import { NodeClock, NodeProcesses } from "@systole/core/node";
-import {
-  AgentCatalogue,
-  Clock,
-  Logger,
-  Processes,
-  ResourceAgent,
-  type ProcessRequest,
-  type ProcessResult,
-} from "@systole/core/ports";
-import { RecordingLogger } from "@systole/sdk/testkit";
+import { NodeProcesses } from "@systole/core/node";
+import type { Processes, ProcessRequest, ProcessResult } from "@systole/core/ports";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { composeAgents } from "../agents/composed-agents.js";
 import { Host } from "./host.js";
 import { describeInLab } from "./in-lab.js";
 import { LAUNCHER } from "./programs.js";
@@ -135,22 +125,8 @@ describeInLab("every agent of the package resource-agents", () => {
   afterAll(async () => expect(await host.close()).toEqual([]));
 
   it("validates a resource without parameters in time", { timeout: 600_000 }, async () => {
-    const composed = await composePlugins({
-      runtime: "node",
-      plugins: [{ plugin: agentOcf }],
-      required: [
-        { port: ResourceAgent, names: ["ocf"] },
-        { port: AgentCatalogue, names: ["ocf"] },
-      ],
-      services: {},
-      hostServices: [
-        hostService(Clock, new NodeClock()),
-        hostService(Logger, new RecordingLogger()),
-        hostService(Processes, new ProcessesIn(host)),
-      ],
-    });
-    const agent = composed.get(ResourceAgent, "ocf");
-    const names = await composed.get(AgentCatalogue, "ocf").list(new AbortController().signal);
+    const { agent, catalogue } = await composeAgents({ processes: new ProcessesIn(host) });
+    const names = await catalogue.list(new AbortController().signal);
     expect(names.length).toBeGreaterThan(100);
     const late: string[] = [];
     let withProblems = 0;

@@ -47,7 +47,10 @@ describe("the published code", () => {
   it("writes no files to directories that all users may write to, and evaluates no text but its own program", () => {
     // Contract files are tests of plugins that were created from a template.
     const written = files(/["'`]\/(var\/)?tmp\b|\btmpdir\(/);
-    expect(written.filter((path) => !path.endsWith("/contract.ts"))).toEqual([]);
+    // This one makes a private directory with a random name.
+    expect(written.filter((path) => !path.endsWith("/contract.ts"))).toEqual([
+      "plugins/api-pacemaker/src/pacemaker-programs.ts",
+    ]);
     expect(files(/\beval\(|new Function\(/)).toEqual([]);
     // Loads the files of the bundle, with compiled code from a directory that only the daemon's user may write to.
     expect(files(/from "node:vm"/)).toEqual(["daemon/src/host/cached-code.ts"]);

@@ -180,10 +180,10 @@ function sentence(message: string): string {
 
 /** The schema reads `0755` as 755; an agent gets the text of the file. */
 function withParametersAsWritten(settings: SystoleYaml, places: YamlPlaces): SystoleYaml {
-  const asWritten = (name: string, parameters: Readonly<Record<string, string>>) =>
+  const asWritten = (name: string, parameters: Readonly<Record<string, unknown>>) =>
     Object.entries(parameters).map(([key, value]) => [
       key,
-      places.textOf(["resources", name, "parameters", key]) ?? value,
+      typeof value === "string" ? (places.textOf(["resources", name, "parameters", key]) ?? value) : value,
     ]);
   const resources = Object.entries(settings.resources ?? {}).map(([name, { parameters, ...rules }]) => [
     name,

@@ -92,6 +92,17 @@ export const rules = {
 
 const PARAMETER = "write text, a number, true or false";
 export const Parameter = z.union([z.string(), z.number(), z.boolean()], PARAMETER).transform(String);
+const ParameterFile = mapping({
+  file: z
+    .string("write the path of a file")
+    .min(1, "write the path of a file")
+    .describe(
+      "File with the value, which other users cannot read, e.g. `db.password`. A relative path starts at this file.",
+    ),
+});
+const ParameterOrFile = z
+  .union([z.string(), z.number(), z.boolean(), ParameterFile], `${PARAMETER}, or \`{ file: PATH }\``)
+  .transform((value) => (typeof value === "object" ? value : String(value)));
 export const MOST_ARGUMENTS = 32;
 
 export const Resource = mapping({
@@ -110,10 +121,10 @@ export const Resource = mapping({
       "Arguments for an agent that has no named parameters, in this order, e.g. `[r0]`. For `ipaddr`, the address: `[192.0.2.10/24/eth0]`.",
     ),
   parameters: z
-    .record(z.string(), Parameter, MAPPING)
+    .record(z.string(), ParameterOrFile, MAPPING)
     .optional()
     .describe(
-      "Named parameters for the agent, e.g. `{ drain: 5s }`. The agent receives each value as it is written here.",
+      "Named parameters for the agent, e.g. `{ drain: 5s }`. The agent receives each value as it is written here. For an OCF agent, `{ file: db.password }` keeps a secret value out of this file.",
     ),
   handover: z
     .boolean("write true or false")

@@ -1,4 +1,5 @@
 // Test fixture: a directory with OCF agents that the tests write, and with those of Debian's packages if they are installed.
+import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -24,6 +25,10 @@ export function testServices() {
     log: new RecordingLogger(),
   } satisfies OcfServices;
 }
+
+/** Whether this process can run agents so that their writes are discarded. */
+export const canIsolate =
+  spawnSync("unshare", ["--mount", "true"]).status === 0 || process.env["CI"] === "true";
 
 export interface OcfDirectory {
   readonly directory: string;

@@ -42,6 +42,9 @@ class RightAgent implements ResourceAgent {
     if (!signal.aborted) this.service.promoted = false;
     return this.status(resource, signal);
   }
+  canReload = async (): Promise<boolean> => true;
+  reload = (resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> =>
+    this.status(resource, signal);
   announce? = async (_resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> =>
     signal.aborted ? timeout : { ok: true, state: "running" };
   async warm(
@@ -245,6 +248,20 @@ class FractionalScore extends RightAgent {
   }
 }
 
+class StopsToReload extends RightAgent {
+  override reload = (resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> =>
+    this.stop(resource, signal);
+}
+
+/** The first start of a copy would not be notified. */
+class AsksWhileRunning extends RightAgent {
+  override async status(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+    const result = await super.status(resource, signal);
+    const named = this.service.running && { needsNotifications: true, promotionAttribute: "score" };
+    return result.ok ? { ...result, ...named } : result;
+  }
+}
+
 class ValidateAlwaysFails extends RightAgent {
   override validate = async (): Promise<readonly string[]> => ["I do not like it"];
 }
@@ -258,6 +275,7 @@ function source(Made: new () => RightAgent): SubjectSource<ResourceAgentSubject>
         resource: spec("good"),
         broken: spec("broken"),
         promotable: { ...spec("good"), promotable: { copies: 2, promoted: 1 } },
+        reloaded: { ...spec("good"), parameters: { level: "2" } },
         crash: async () => void (agent.service = { running: false, promoted: false }),
         probe: async () => agent.service.running,
       };
@@ -315,6 +333,13 @@ export const resourceAgents: ContractTrial<ResourceAgentSubject> = {
     wrong("stops the resource to demote it", StopsToDemote, "demote", "aborted-promote"),
     wrong("throws an error when promote is aborted", ThrowsOnAbortedPromote, "aborted-promote"),
     wrong("returns a promotion score with a fraction", FractionalScore, "promotion-score"),
+    wrong(
+      "names its score and asks for notifications only while it runs",
+      AsksWhileRunning,
+      "promotion-score",
+      "notify",
+    ),
+    wrong("stops the resource to reload it", StopsToReload, "reload"),
     wrong("reports this host as another one", FindsItself, "elsewhere"),
     wrong("serves after warm", ServesWhenWarm, "warm"),
     wrong("stops when it is to drain", DrainStops, "adopt-and-drain"),

@@ -1,0 +1,38 @@
+// Parameters that are kept in files because they are secret. They are read for each action, so a changed password needs no restart.
+import { readFile, stat } from "node:fs/promises";
+import { readSecret, type ResourceSpec, type SecretPlaces } from "@systole/sdk";
+
+const FILES: SecretPlaces = {
+  env: {},
+  read: async (path) => ({ mode: (await stat(path)).mode, text: await readFile(path, "utf8") }),
+};
+
+/** Number of files whose last text is kept. With more, all are forgotten. */
+const MAX_KEPT_FILES = 4096;
+
+export interface SecretParameters {
+  /** For a file that cannot be read, its last text, or no entry. */
+  readonly values: Readonly<Record<string, string>>;
+  /** Why a file cannot be read. Absent: all were read. */
+  readonly problem?: string;
+}
+
+export class ParameterFiles {
+  readonly #lastTexts = new Map<string, string>();
+
+  async read({ parameterFiles = {} }: ResourceSpec): Promise<SecretParameters> {
+    const values: Record<string, string> = {};
+    let problem: string | undefined;
+    for (const [name, file] of Object.entries(parameterFiles)) {
+      const text = await readSecret({ file }, FILES).catch((cause: Error) => {
+        problem ??= `the parameter ${name}: ${cause.message}`;
+        return this.#lastTexts.get(file);
+      });
+      if (text === undefined) continue;
+      if (this.#lastTexts.size >= MAX_KEPT_FILES) this.#lastTexts.clear();
+      this.#lastTexts.set(file, text);
+      values[name] = text;
+    }
+    return { values, ...(problem !== undefined && { problem }) };
+  }
+}
