@@ -40,14 +40,23 @@ describe("requests that last until an operator ends them", () => {
     ],
     ["ban nginx", record({ kind: "wish", wish: { kind: "ban", group: "nginx", node: "master" } })],
     [`ban ${GROUP}`, record({ kind: "wish", wish: { kind: "ban", group: GROUP, node: "master" } })],
-    ["ban nginx master --promotion", record({ kind: "wish", wish: { kind: "ban", group: "nginx", node: "master", role: "promoted" } })],
+    [
+      "ban nginx master --promotion",
+      record({ kind: "wish", wish: { kind: "ban", group: "nginx", node: "master", role: "promoted" } }),
+    ],
     ["unban nginx master", record({ kind: "revoke", wish: { kind: "ban", group: "nginx", node: "master" } })],
-    ["unban nginx master --promotion", record({ kind: "revoke", wish: { kind: "ban", group: "nginx", node: "master", role: "promoted" } })],
+    [
+      "unban nginx master --promotion",
+      record({ kind: "revoke", wish: { kind: "ban", group: "nginx", node: "master", role: "promoted" } }),
+    ],
     ["disable nginx", record({ kind: "disable", group: "nginx", on: true })],
     ["enable nginx", record({ kind: "disable", group: "nginx", on: false })],
     ["attributes set season winter", record({ kind: "cluster-attribute", name: "season", value: "winter" })],
     ["attributes delete season", record({ kind: "cluster-attribute", name: "season" })],
-    ["node attribute master up 1 --until-reboot", record({ kind: "attribute", node: "master", name: "up", value: "1", untilReboot: true })],
+    [
+      "node attribute master up 1 --until-reboot",
+      record({ kind: "attribute", node: "master", name: "up", value: "1", untilReboot: true }),
+    ],
     ["clear nginx", record({ kind: "clear", group: "nginx" })],
     ["clear", record({ kind: "clear" })],
     ["maintenance on", record({ kind: "maintenance", on: true })],
@@ -69,24 +78,49 @@ describe("requests that last until an operator ends them", () => {
   });
 
   it("lists all attributes", async () => {
-    expect(await said("attributes")).toMatchObject({ exitCode: 1, err: expect.stringContaining("policy: placement") });
-    const attributes = { cluster: { season: "winter" }, forever: { master: { disk: "ssd" } }, reboot: { cluster1: { up: "1" } } };
+    expect(await said("attributes")).toMatchObject({
+      exitCode: 1,
+      err: expect.stringContaining("policy: placement"),
+    });
+    const attributes = {
+      cluster: { season: "winter" },
+      forever: { master: { disk: "ssd" } },
+      reboot: { cluster1: { up: "1" } },
+    };
     const status = sampleStatus();
     daemon.cluster.current = { ...status, policy: { ...status.policy, attributes } };
     expect(JSON.parse((await said("attributes --json")).out)).toEqual(attributes);
-    expect((await said("attributes list")).out).toMatch(/\(cluster\) +season +forever +winter\ncluster1 +up +until reboot +1\nmaster +disk/);
+    expect((await said("attributes list")).out).toMatch(
+      /\(cluster\) +season +forever +winter\ncluster1 +up +until reboot +1\nmaster +disk/,
+    );
   });
 
   it("shows a disabled group and a ban on promotion, and neither is a problem", async () => {
     const status = sampleStatus({ owner: undefined });
-    const groups = status.policy.groups.map((group) => ({ ...group, state: "stopped" as const, disabledBy: "data" }));
+    const groups = status.policy.groups.map((group) => ({
+      ...group,
+      state: "stopped" as const,
+      disabledBy: "data",
+    }));
     const wishes = [{ kind: "ban", group: "db", node: "master", role: "promoted" }] as const;
-    const policy = { ...status.policy, groups, coordinator: "master", record: { ...EMPTY_RECORD, disabled: ["data"], wishes } };
+    const policy = {
+      ...status.policy,
+      groups,
+      coordinator: "master",
+      record: { ...EMPTY_RECORD, disabled: ["data"], wishes },
+    };
     daemon.cluster.current = { ...status, policy };
     expect((await said("status --check")).exitCode).toBe(0);
-    expect((await said("status")).out).toMatch(/data is disabled; `systole enable data`[^]*db must not be promoted on master/);
-    const metrics = nodeMetrics({ status: { ...statusDocument(daemon.cluster.current), alerts: [] }, version: "", pid: 1 });
-    const values = (family: string): unknown => metrics.find(({ name }) => name === family)?.samples.map(({ value }) => value);
+    expect((await said("status")).out).toMatch(
+      /data is disabled; `systole enable data`[^]*db must not be promoted on master/,
+    );
+    const metrics = nodeMetrics({
+      status: { ...statusDocument(daemon.cluster.current), alerts: [] },
+      version: "",
+      pid: 1,
+    });
+    const values = (family: string): unknown =>
+      metrics.find(({ name }) => name === family)?.samples.map(({ value }) => value);
     expect([values("systole_group_serving"), values("systole_group_disabled")]).toEqual([[], [1]]);
   });
 

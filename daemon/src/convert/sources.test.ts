@@ -66,10 +66,15 @@ describe("keepalived.conf", () => {
     expect(resultOf(text)).toMatchObject({ resources: { "web-track": { parameters } } });
   });
 
-  const weighted = (lines: string): string => `vrrp_script c {\nscript "true"\nweight -20\n}\n${instance(`track_script { c }\n${lines}`)}`;
+  const weighted = (lines: string): string =>
+    `vrrp_script c {\nscript "true"\nweight -20\n}\n${instance(`track_script { c }\n${lines}`)}`;
 
   it.each([
-    ["priority 100\nnopreempt", "priority 90", { prefer: { alpha: 2, bravo: 1 }, failback: "auto", stickiness: 2 }],
+    [
+      "priority 100\nnopreempt",
+      "priority 90",
+      { prefer: { alpha: 2, bravo: 1 }, failback: "auto", stickiness: 2 },
+    ],
     ["priority 100\nnopreempt", "priority 70", { failback: "manual" }],
     ["priority 100\nnopreempt", "priority 90\nnopreempt", { failback: "manual" }],
     ["priority 255", "priority 250", { prefer: { alpha: 275, bravo: 250 } }],
@@ -78,7 +83,9 @@ describe("keepalived.conf", () => {
   });
 
   it("delays the return after a check has recovered, and lets no route or script hold up the others", () => {
-    const text = weighted('preempt_delay 25\nvirtual_routes { 198.51.100.0/24 via 192.0.2.1 }\nnotify_master "slow"\nnotify "quick"');
+    const text = weighted(
+      'preempt_delay 25\nvirtual_routes { 198.51.100.0/24 via 192.0.2.1 }\nnotify_master "slow"\nnotify "quick"',
+    );
     const { resources } = resultOf(text, text);
     expect(resources).toMatchObject({
       "web-track": { parameters: { "preempt-delay": 25 } },
@@ -94,7 +101,9 @@ describe("keepalived.conf", () => {
     [undefined, "This script could not be read here"],
   ])("reads the script %j of a check", (script, advice) => {
     const text = weighted("").replace("true", "/etc/keepalived/check.sh");
-    const { files } = convertTexts([text, text], { filesMatching: (path) => (script === undefined ? [] : [{ path, text: script }]) });
+    const { files } = convertTexts([text, text], {
+      filesMatching: (path) => (script === undefined ? [] : [{ path, text: script }]),
+    });
     expect(/TODO: ([\w ]+)/.exec(files[0]?.text ?? "")?.[1]).toBe(advice);
   });
 

@@ -116,7 +116,11 @@ export function addSimulateCommands(
         .default(SIMULATE_DEFAULTS.agentsTakeSeconds)
         .argParser(number("seconds", SIMULATE_LIMITS.agentsTakeSeconds)),
     )
-    .option("--attribute <setting>", "assume an attribute that agents set: NAME=VALUE, or NODE:NAME=VALUE; repeatable", addAttribute)
+    .option(
+      "--attribute <setting>",
+      "assume an attribute that agents set: NAME=VALUE, or NODE:NAME=VALUE; repeatable",
+      addAttribute,
+    )
     .option("--verbose", "print each random life line by line")
     .option("--json", "print JSON")
     .addHelpText("after", AFTER_HELP)

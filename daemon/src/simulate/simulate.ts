@@ -122,7 +122,9 @@ async function liveAtRandom(
 }
 
 /** Options that are needed to repeat a life by its seed. */
-function adviceOf({ haDir, node, insecure, agentsTake, attribute = [] }: SimulateOptions): { readonly options: string } {
+function adviceOf({ haDir, node, insecure, agentsTake, attribute = [] }: SimulateOptions): {
+  readonly options: string;
+} {
   const options = [
     ...(haDir === SIMULATE_DEFAULTS.haDir ? [] : [`--ha-dir ${haDir}`]),
     ...(node === undefined ? [] : [`--node ${node}`]),

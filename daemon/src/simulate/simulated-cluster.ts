@@ -152,7 +152,9 @@ function assumptionsOf(model: ClusterModel, signs: boolean, agentsTakeMs: number
   const told = configOf(model, "agent-ipaddr");
   return [
     `every start and every stop of a resource takes ${agentsTakeMs / 1000} s; --agents-take sets another time`,
-    ...(model.placement?.groups.some(({ rules, promotable }) => (rules ?? promotable?.rules) !== undefined) === true
+    ...(model.placement?.groups.some(
+      ({ rules, promotable }) => (rules ?? promotable?.rules) !== undefined,
+    ) === true
       ? ["agents set no attributes, so rules see only those of the configuration and of --attribute"]
       : []),
     ...(signs ? [] : ["frames are signed by the simulator: the secret keys of other nodes are not here"]),

@@ -127,7 +127,10 @@ it("a check that hangs does not delay the others", async () => {
   const agent = new TrackAgent({ ...parts, clock: { ...parts.clock, wakeAt } });
   const resource = resourceWith({ "slow.command": "slow", "fast.command": "fast" });
   await agent.start(resource, signal);
-  parts.shell.run = (text) => (text === "slow" ? new Promise(() => undefined) : Promise.resolve({ ok: false, kind: "error", reason: "no" }));
+  parts.shell.run = (text) =>
+    text === "slow"
+      ? new Promise(() => undefined)
+      : Promise.resolve({ ok: false, kind: "error", reason: "no" });
   expect(await agent.status(resource, signal)).toMatchObject({ promotionScore: -1 });
 });
 

@@ -1,6 +1,12 @@
 // Placement by attributes and by roles, and disabled groups.
 import { contradictionsIn, place, type PlacementState } from "@systole/core/engine";
-import { MUST_SCORE, type AttributeRule, type NodeCondition, type PlacementConstraint, type PlacementRules } from "@systole/core/ports";
+import {
+  MUST_SCORE,
+  type AttributeRule,
+  type NodeCondition,
+  type PlacementConstraint,
+  type PlacementRules,
+} from "@systole/core/ports";
 import { describe, expect, it } from "vitest";
 import { rulesFor, stateFor, type Situation } from "./situation.js";
 
@@ -24,13 +30,20 @@ function placed({ rules = [], health, told, state, ...situation }: Case): Return
 /** The nodes of a group. A star marks a promoted copy. */
 function where(group: string, situation: Case): string {
   return placed(situation)
-    .instances.flatMap((one) => (one.group === group && one.node ? [one.node + (one.role === "promoted" ? "*" : "")] : []))
+    .instances.flatMap((one) =>
+      one.group === group && one.node ? [one.node + (one.role === "promoted" ? "*" : "")] : [],
+    )
     .toSorted()
     .join(" ");
 }
 
 const rated = (group: string): string[] => [`${group} alpha 30`, `${group} bravo 20`, `${group} charlie 10`];
-const after = (start: string, first: string, more: object = {}): PlacementConstraint => ({ kind: "start-after", start, after: first, ...more });
+const after = (start: string, first: string, more: object = {}): PlacementConstraint => ({
+  kind: "start-after",
+  start,
+  after: first,
+  ...more,
+});
 const promotable = { promotable: { promoted: 1 } };
 
 describe("a rule", () => {
@@ -58,14 +71,22 @@ describe("a rule", () => {
   });
 
   it("is named as the reason", () => {
-    const rules = [{ score: -MUST_SCORE, condition: { kind: "defined", attribute: "node" }, text: "it rains" }] as const;
-    expect(placed({ groups: { web: {} }, rules }).instances[0]?.why).toContain("forbids it on alpha while it rains");
+    const rules = [
+      { score: -MUST_SCORE, condition: { kind: "defined", attribute: "node" }, text: "it rains" },
+    ] as const;
+    expect(placed({ groups: { web: {} }, rules }).instances[0]?.why).toContain(
+      "forbids it on alpha while it rains",
+    );
   });
 });
 
 it("the health of a node counts for every group that does not ignore it", () => {
   const health = { red: -MUST_SCORE, yellow: -60, green: 0, base: 100 };
-  const told = { alpha: { "#health-cpu": "red" }, bravo: { "#health-cpu": "yellow", "#health-disk": "-41" }, charlie: { "#health-cpu": "yellow" } };
+  const told = {
+    alpha: { "#health-cpu": "red" },
+    bravo: { "#health-cpu": "yellow", "#health-disk": "-41" },
+    charlie: { "#health-cpu": "yellow" },
+  };
   const groups = { web: { clone: {} }, probe: { clone: {}, ignoresHealth: true } };
   expect(where("web", { groups, told, health })).toBe("charlie");
   expect(where("probe", { groups, told, health })).toBe("alpha bravo charlie");
@@ -77,7 +98,10 @@ describe("a promotion", () => {
   const bound = [{ kind: "together", names: ["db", "ip"], role: "promoted" }] as const;
 
   it("has preferences that do not change where copies run", () => {
-    const db = { prefer: { charlie: -50 }, promotable: { promoted: 1, never: ["alpha"], prefer: { charlie: 100 } } };
+    const db = {
+      prefer: { charlie: -50 },
+      promotable: { promoted: 1, never: ["alpha"], prefer: { charlie: 100 } },
+    };
     expect(where("db", { groups: { db }, promotion })).toBe("alpha bravo*");
   });
 
@@ -86,7 +110,9 @@ describe("a promotion", () => {
     const state = { wishes: [ban, { kind: "move", group: "db", node: "alpha" }] } as const;
     const groups = { db: promotable, ip: { prefer: { alpha: MUST_SCORE } } };
     const nodes = { alpha: "online", bravo: "lost" } as const;
-    expect(where("db", { groups, constraints: bound, promotion, nodes, state, runs: ["db alpha promoted"] })).toBe("alpha");
+    expect(
+      where("db", { groups, constraints: bound, promotion, nodes, state, runs: ["db alpha promoted"] }),
+    ).toBe("alpha");
   });
 
   it.each([
@@ -94,7 +120,9 @@ describe("a promotion", () => {
     [2, "alpha* alpha* bravo bravo"],
   ])("has at most %s copies on a node, by default one", (perNode, nodes) => {
     const db = { clone: { max: 4, perNode: 2 }, promotable: { promoted: 2, ...(perNode && { perNode }) } };
-    expect(where("db", { groups: { db }, promotion, nodes: { alpha: "online", bravo: "online" } })).toBe(nodes);
+    expect(where("db", { groups: { db }, promotion, nodes: { alpha: "online", bravo: "online" } })).toBe(
+      nodes,
+    );
   });
 
   it("is not withheld for the sake of a follower", () => {
@@ -103,8 +131,14 @@ describe("a promotion", () => {
   });
 
   it.each<[PlacementConstraint, string]>([
-    [{ kind: "together", names: ["disk", "db"], role: "promoted", forPromotion: true }, "alpha bravo* charlie"],
-    [{ kind: "apart", names: ["disk", "db"], role: "unpromoted", forPromotion: true }, "alpha bravo* charlie"],
+    [
+      { kind: "together", names: ["disk", "db"], role: "promoted", forPromotion: true },
+      "alpha bravo* charlie",
+    ],
+    [
+      { kind: "apart", names: ["disk", "db"], role: "unpromoted", forPromotion: true },
+      "alpha bravo* charlie",
+    ],
     [after("db", "disk", { role: "promoted", forPromotion: true, copies: 2 }), "alpha bravo charlie"],
   ])("follows %j, while the copies run everywhere", (constraint, nodes) => {
     const situation = { groups: { db: promotable, disk: promotable }, constraints: [constraint] };
@@ -114,7 +148,8 @@ describe("a promotion", () => {
   it("must not wait for a group that waits for it", () => {
     const refusals = (role: object): number => {
       const constraints = [after("db", "ip", { forPromotion: true }), after("ip", "db", role)];
-      return contradictionsIn(rulesFor({ title: "", groups: { db: promotable, ip: {} }, constraints })).length;
+      return contradictionsIn(rulesFor({ title: "", groups: { db: promotable, ip: {} }, constraints }))
+        .length;
     };
     expect([refusals({}), refusals({ role: "promoted" })]).toEqual([0, 1]);
   });
@@ -158,7 +193,12 @@ it.each([
     after("later", "with"),
     ...["a", "b"].map((name) => after("any", name, { oneOf: "x" })),
   ];
-  const situation = { groups: Object.fromEntries(names.map((name) => [name, {}])), constraints, state: { disabled } };
+  const situation = {
+    groups: Object.fromEntries(names.map((name) => [name, {}])),
+    constraints,
+    state: { disabled },
+  };
   expect(names.filter((name) => where(name, situation) !== "").join(" ")).toBe(running);
-  for (const { node, cause } of placed(situation).instances) if (node === undefined) expect(cause).toBe("operator");
+  for (const { node, cause } of placed(situation).instances)
+    if (node === undefined) expect(cause).toBe("operator");
 });

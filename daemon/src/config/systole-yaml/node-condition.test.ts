@@ -37,21 +37,34 @@ constraints: [{ start: db, after: x, for: promotion, copies: 2, one-of: y }]`,
   const never = { score: -1_000_000, condition: { kind: "<", attribute: "up", value: "1" }, text: "up < 1" };
   expect(placementRulesOf(value.settings, groupsOf(value, new Problems("file")))).toMatchObject({
     health: { red: -1_000_000, yellow: -1_000_000, green: 0, base: 0 },
-    groups: [{ ignoresHealth: true, rules: [{ score: "up" }], promotable: { promoted: 1, perNode: 2, never: ["alpha"], rules: [never] } }],
+    groups: [
+      {
+        ignoresHealth: true,
+        rules: [{ score: "up" }],
+        promotable: { promoted: 1, perNode: 2, never: ["alpha"], rules: [never] },
+      },
+    ],
     constraints: [{ forPromotion: true, copies: 2, oneOf: "y" }],
   });
-  expect(policyOf(parseSystoleYaml("groups: { a: { resources: [a], rules: [] } }", "file").value.settings)).toBe("placement");
+  expect(
+    policyOf(parseSystoleYaml("groups: { a: { resources: [a], rules: [] } }", "file").value.settings),
+  ).toBe("placement");
 });
 
 it.each([
   ["groups: { a: { resources: [a], rules: [{ never: up < }] } }", "a value is expected at the end"],
   ["groups: { a: { resources: [a], rules: [{ never: a = 1, score: 1 }] } }", "write either `never"],
   ["constraints: [{ together: [a, b], copies: 1 }]", "`copies` and `one-of` go with `start`"],
-  ['groups: { a: { resources: [a], prefer: { alpha: "100" } } }', '`groups.a.prefer.alpha` is "100"; the quotes make it a text'],
+  [
+    'groups: { a: { resources: [a], prefer: { alpha: "100" } } }',
+    '`groups.a.prefer.alpha` is "100"; the quotes make it a text',
+  ],
   ['groups: { a: { resources: [a], stickiness: "10" } }', "the quotes make it a text"],
   ["nodes:\u00a0{ alpha: {} }\ncluster: a", "no-break space"],
   ["```yaml\nnodes: { alpha: {} }", "belongs to Markdown"],
   ["cluster: a\rnodes: 1\r", "`nodes` is 1"],
 ])("names the cause of the one error in %j", (text, words) => {
-  expect(parseSystoleYaml(text, "file").problems.map(({ message }) => message)).toEqual([expect.stringContaining(words)]);
+  expect(parseSystoleYaml(text, "file").problems.map(({ message }) => message)).toEqual([
+    expect.stringContaining(words),
+  ]);
 });

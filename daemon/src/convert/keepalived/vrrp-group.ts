@@ -218,7 +218,9 @@ function notification(
 
 function stopsKeepalived(script = ""): boolean {
   const commands = script.split("\n").flatMap((line) => splitAt(line, "#")[0].split(/[;&|]/));
-  return commands.some((one) => one.includes("keepalived") && /\b(stop|restart|pkill|kill|killall)\b(?! -0)/.test(one));
+  return commands.some(
+    (one) => one.includes("keepalived") && /\b(stop|restart|pkill|kill|killall)\b(?! -0)/.test(one),
+  );
 }
 
 /** Reports a script that stops keepalived. Returns false if its file cannot be read here. */

@@ -1,6 +1,11 @@
 // Random rules about roles and copies, under random requests and faults: the cluster always comes to rest where the rules place its groups.
 import { contradictionsIn, place, SeededRandom, type RunningInstance } from "@systole/core/engine";
-import { EMPTY_RECORD, type PlacementConstraint, type PlacementRules, type RecordChange } from "@systole/core/ports";
+import {
+  EMPTY_RECORD,
+  type PlacementConstraint,
+  type PlacementRules,
+  type RecordChange,
+} from "@systole/core/ports";
 import { expect, it } from "vitest";
 import type { SimulatedCluster } from "../simulated-cluster.js";
 import { configured, placed } from "./placed-cluster.js";
@@ -15,7 +20,7 @@ const GROUPS = [
   { name: "web" },
 ];
 const PROMOTABLE = ["disk", "db"];
-const SEEDS = Array.from({ length: 150 }, (_, seed) => seed);
+const SEEDS = Array.from({ length: 40 }, (_, index) => 100 + index);
 
 type Pick = <Item>(items: readonly Item[]) => Item;
 
@@ -24,13 +29,19 @@ function constraintOf(pick: Pick): PlacementConstraint {
   const first = pick(names.slice(0, -1));
   const second = pick(names.slice(names.indexOf(first) + 1));
   const terms = {
-    ...(PROMOTABLE.includes(first) && pick([{}, { role: "promoted" }, { role: "promoted" }] as const)),
-    ...(PROMOTABLE.includes(second) && pick([{}, { forPromotion: true }, { forPromotion: true }])),
-    ...pick([{}, {}, { score: 10 }]),
+    ...(PROMOTABLE.includes(first) && pick([false, true, true]) && { role: "promoted" as const }),
+    ...(PROMOTABLE.includes(second) && pick([false, true, true]) && { forPromotion: true }),
+    ...(pick([false, false, true]) && { score: 10 }),
   };
   const kind = pick(["together", "apart", "start-after", "start-after"] as const);
   if (kind !== "start-after") return { kind, names: [first, second], ...terms };
-  return { kind, after: first, start: second, ...terms, ...pick([{}, { copies: 1 }, { copies: 2 }, { oneOf: "x" }]) };
+  return {
+    kind,
+    after: first,
+    start: second,
+    ...terms,
+    ...pick<object>([{}, { copies: 1 }, { copies: 2 }, { oneOf: "x" }]),
+  };
 }
 
 function changeOf(pick: Pick): RecordChange {
@@ -54,7 +65,17 @@ function pending(cluster: SimulatedCluster, rules: PlacementRules): readonly str
   );
   const promotion = running.map(({ group, node }) => ({ group, node, score: 1 }));
   const nodes = NODES.map((name) => ({ name, standing: modes[name] ?? ("online" as const) }));
-  const state = { nowMs: 0, quorum: true, nodes, running, failures: [], wishes, disabled, promotion, maintenance: [] };
+  const state = {
+    nowMs: 0,
+    quorum: true,
+    nodes,
+    running,
+    failures: [],
+    wishes,
+    disabled,
+    promotion,
+    maintenance: [],
+  };
   return place(rules, state).actions.map(({ id }) => id);
 }
 

@@ -113,7 +113,11 @@ export class Allocation {
     if (isClone(group) && nodes.length < count && !bonds.every(isMust)) {
       // A constraint with a score decides where copies run, but not how many.
       const taken = countBy([...kept.map(({ node }) => node), ...nodes]);
-      const rest = { count: count - nodes.length, taken, scores: this.scoresOf(group, location, bonds.filter(isMust)) };
+      const rest = {
+        count: count - nodes.length,
+        taken,
+        scores: this.scoresOf(group, location, bonds.filter(isMust)),
+      };
       nodes = [...nodes, ...chooseNodes({ ...wanted, ...rest }, situation)];
     }
     const slots = slotsFor(kept, nodes, running, beyondReach(group.name, situation));

@@ -85,4 +85,3 @@ export function lackText(one: PlacementConstraint): string {
     return `${one.copies} copies of ${first}, and fewer run`;
   return `${first}, which ${one.role === undefined ? "does not run" : `is not ${one.role}`}`;
 }
-

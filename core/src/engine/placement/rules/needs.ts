@@ -43,13 +43,7 @@ export function withNeedsMet(
         const own = byName.get(name);
         if (own === undefined || slot.leftAlone || blocked.has(slot)) continue;
         if (one.forPromotion && !own.promotion.promoted.has(slot.instance)) continue;
-        if (
-          isMet(
-            one,
-            neededSlots(slot, one, byName, situation).filter((other) => !blocked.has(other)),
-          )
-        )
-          continue;
+        if (hasNeeded(slot, one, byName, situation, (other) => !blocked.has(other))) continue;
         const reason = reasonOf(one, slot, situation);
         if (one.forPromotion) byName.set(name, withoutPromotion(own, slot, reason));
         else blocked.set(slot, reason);
@@ -65,23 +59,27 @@ function withoutPromotion(own: Allotted, { instance }: Slot, { text }: Reason): 
   return { ...own, promotion: { promoted, why: text } };
 }
 
-/** The instances that this one can depend on to meet the constraint. */
-export function neededSlots(
+/** Whether the instance has what the constraint demands. `counts` says which instances of the needed groups can be relied on. */
+export function hasNeeded(
   { node }: Slot,
   constraint: PlacementConstraint,
   byName: ReadonlyMap<string, Allotted>,
   situation: Situation,
-): readonly Slot[] {
+  counts: (other: Slot, role: PlacementConstraint["role"]) => boolean,
+): boolean {
   const all = constraint.kind === "start-after" ? alternativesOf(constraint, situation) : [constraint];
-  return all.flatMap((one) => {
+  const found = all.flatMap((one) => {
     const needed = byName.get(namesIn(one)[0]);
     const reaches = (other: Slot): boolean => {
       if (one.kind === "start-after") return other.node === node || !isOnEachNode(one, situation);
       const value = siteValue(node, one.by, situation);
       return value !== undefined && siteValue(other.node, one.by, situation) === value;
     };
-    return needed === undefined ? [] : slotsInRole(needed, one.role).filter(reaches);
+    return needed === undefined
+      ? []
+      : slotsInRole(needed, one.role).filter((other) => reaches(other) && counts(other, one.role));
   });
+  return isMet(constraint, found);
 }
 
 export function slotsInRole(

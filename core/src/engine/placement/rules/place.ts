@@ -1,11 +1,11 @@
 // Computes where every group should run. A pure function of the rules and the state of the cluster, so every node gets the same result.
-import type { PlacementRules } from "../../../ports/index.js";
+import type { PlacementConstraint, PlacementRules } from "../../../ports/index.js";
 import { type Index, indexOf, isAmong } from "../../lookups.js";
 import { because, type Reason } from "../../reason.js";
 import { actionsOf } from "./actions.js";
 import { Allocation, type Allotted, isLeftAlone, NO_PROMOTION, type Slot, slotsFor } from "./allocation.js";
-import { isMet, isMust } from "./dependencies.js";
-import { type Blocked, neededSlots, withNeedsMet } from "./needs.js";
+import { isMust } from "./dependencies.js";
+import { type Blocked, hasNeeded, withNeedsMet } from "./needs.js";
 import { promotionScoreOf } from "./node-scores.js";
 import { type PlacedInstance, type Placement, whyNotOn, whyNowhere, whyThere } from "./outcome.js";
 import {
@@ -312,13 +312,7 @@ function restartDependents(steps: readonly Step[], all: readonly Allotted[], sit
       const { start, after, role } = one;
       for (const step of byGroup(start)) {
         if (!isRestartable(step)) continue;
-        const needed = neededSlots(step.slot, one, byName, situation);
-        if (
-          isMet(
-            one,
-            needed.filter((slot) => goesOn(bySlot.get(slot), role)),
-          )
-        )
+        if (hasNeeded(step.slot, one, byName, situation, (slot, needed) => goesOn(bySlot.get(slot), needed)))
           continue;
         step.restart = `${after}, which it starts after, is ${role === "promoted" ? "promoted" : "started"} anew`;
         changed = true;
@@ -332,7 +326,7 @@ function isRestartable(step: Step): step is Step & { readonly slot: Slot } {
   return stays && !step.leftAlone && step.restart === undefined && step.slot !== undefined;
 }
 
-function goesOn(step: Step | undefined, role: "promoted" | undefined): boolean {
+function goesOn(step: Step | undefined, role: PlacementConstraint["role"]): boolean {
   if (step === undefined || step.from === undefined || step.to === undefined) return false;
   if (step.restart !== undefined) return false;
   return role !== "promoted" || (step.from === "promoted" && step.to === "promoted");
