@@ -105,6 +105,11 @@ describe("a promotion", () => {
     expect(where("db", { groups: { db }, promotion })).toBe("alpha bravo*");
   });
 
+  it("is not lifted over an objection by a preference for running", () => {
+    const db = { prefer: { alpha: 500 }, promotable: { promoted: 1, prefer: { alpha: -50 } } };
+    expect(where("db", { groups: { db }, promotion })).toBe("alpha bravo* charlie");
+  });
+
   it("is banned even from the last node, and whatever its followers or a move want", () => {
     const ban = { kind: "ban", group: "db", node: "alpha", role: "promoted" } as const;
     const state = { wishes: [ban, { kind: "move", group: "db", node: "alpha" }] } as const;

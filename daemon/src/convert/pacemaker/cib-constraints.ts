@@ -28,10 +28,18 @@ interface Side {
   readonly detail: string | undefined;
 }
 
-/** The resource that is placed or started first, the one that depends on it, and a label if one of several first ones is enough. */
-type Pair = readonly [first: Side, second: Side, oneOf?: string | undefined];
+/** The resource that is placed or started first, and the one that depends on it. */
+type Pair = readonly [first: Side, second: Side, terms?: PairTerms];
+
+interface PairTerms {
+  /** A label, if one of several first resources is enough. */
+  readonly oneOf?: string | undefined;
+  /** The set that has both, whose `score` and `kind` override those of the constraint. */
+  readonly set?: Statement | undefined;
+}
 
 interface ResourceSet {
+  readonly set?: Statement;
   readonly sides: readonly Side[];
   readonly isSequential: boolean;
   readonly needsAll: boolean;
@@ -41,8 +49,19 @@ export const ORDER_LEFT_OUT =
   "This order was left out. A group can start or be promoted after another has started or was promoted, and the reverse order then holds too. Write `start` and `after` if that is enough.";
 const MAX_IN_SETS = 200;
 
+function scoreOf(element: Statement, set: Statement | undefined): number | undefined {
+  const [own, common] = [set?.one("score"), element.one("score")];
+  return (own ?? common)?.as(parseScore);
+}
+
+/** The kind of an order, in lower case. */
+function kindOf(element: Statement, set: Statement | undefined): string {
+  const [own, common] = [set?.value("kind"), element.value("kind")];
+  return (own ?? common)?.toLowerCase() ?? (scoreOf(element, set) === 0 ? "optional" : "mandatory");
+}
+
 export class Constraints {
-  readonly relations: Relation[] = [];
+  relations: Relation[] = [];
   private labels = 0;
 
   constructor(
@@ -53,7 +72,8 @@ export class Constraints {
     for (const element of cib.all("rsc_ticket")) this.ticket(element);
     for (const element of cib.all("rsc_colocation")) this.colocation(element);
     for (const element of cib.all("rsc_order"))
-      for (const pair of this.pairsOf(element, false)) this.order(element, pair);
+      for (const pair of this.pairsOf(element)) this.order(element, pair);
+    this.dropMirrors();
     for (const { element, meta } of resources.families.flatMap(({ members }) => members)) {
       const container = meta.get("container");
       if (container === undefined) continue;
@@ -64,6 +84,19 @@ export class Constraints {
       this.colocate(container, pair, MUST_SCORE);
       this.order(container, pair);
     }
+  }
+
+  /** Of two resources that must each be apart from the other, Pacemaker places that first which comes later in the configuration. */
+  private dropMirrors(): void {
+    const rank = new Map(this.resources.families.map((family, index) => [family, index]));
+    const keyOf = ({ family: one }: Target, { family: other }: Target, by = ""): string => `${rank.get(one)} ${rank.get(other)} ${by}`;
+    const isPlain = ({ kind, score, role, forPromotion }: Relation): boolean => kind === "apart" && (score ?? role) === undefined && !forPromotion;
+    const written = new Set(this.relations.filter(isPlain).map(({ first, second, by }) => keyOf(first, second, by)));
+    this.relations = this.relations.filter((one) => {
+      const { first, second, by } = one;
+      const isEarlier = (rank.get(first.family) ?? 0) < (rank.get(second.family) ?? 0);
+      return !(isPlain(one) && isEarlier && first.family.isCollocated && second.family.isCollocated && written.has(keyOf(second, first, by)));
+    });
   }
 
   private ticket(element: Statement): void {
@@ -95,7 +128,8 @@ export class Constraints {
     const detail = set.value(suffix) ?? (suffix === "action" ? "start" : undefined);
     const sides = set.all("resource_ref").flatMap(({ first }) => this.sidesOf(first, detail));
     return {
-      sides,
+      set,
+      sides: set.value("ordering") === "listed" ? sides.toReversed() : sides,
       isSequential: isSet("sequential"),
       needsAll: isSet("require-all") || suffix !== "action",
     };
@@ -126,27 +160,28 @@ export class Constraints {
     return [];
   }
 
-  /** `withAllEarlier`: a member of a set is bound to all members before it, not only to the last. */
-  private pairsOf(element: Statement, withAllEarlier: boolean): readonly Pair[] {
+  private pairsOf(element: Statement): readonly Pair[] {
     const sets = this.setsOf(element).filter(({ sides }) => sides.length > 0);
     if (sets.flatMap(({ sides }) => sides).length > MAX_IN_SETS)
       throw new Unreadable(element.at, `the constraint names more than ${MAX_IN_SETS} resources; split it`);
-    const pairs = sets.flatMap(({ sides, isSequential }, position) => {
+    const pairs = sets.flatMap(({ set, sides, isSequential }, position) => {
       const { sides: earlier = [], ...previous } = sets[position - 1] ?? {
         isSequential: false,
         needsAll: true,
       };
-      const leaders =
-        previous.isSequential && previous.needsAll && !withAllEarlier ? earlier.slice(-1) : earlier;
+      // Members that must be apart, or must not act at once, are bound to all others and not only to their neighbours.
+      const isSerial = kindOf(element, set) === "serialize";
+      const bindsAll = isSerial || (element.key !== "rsc_order" && (scoreOf(element, set) ?? 0) < 0);
+      const leaders = previous.isSequential && previous.needsAll ? earlier.slice(-1) : earlier;
       const oneOf = previous.needsAll || leaders.length < 2 ? undefined : `set-${(this.labels += 1)}`;
-      return sides.flatMap((one, index): readonly Pair[] => [
-        ...(isSequential && index > 0 && !withAllEarlier
-          ? []
-          : leaders.map((leader): Pair => [leader, one, oneOf])),
-        ...(isSequential ? sides.slice(withAllEarlier ? 0 : Math.max(0, index - 1), index) : []).map(
-          (leader): Pair => [leader, one],
-        ),
-      ]);
+      return sides.flatMap((one, index): readonly Pair[] => {
+        const outside = isSequential && index > 0 ? [] : leaders;
+        const inside = isSequential || isSerial ? sides.slice(bindsAll ? 0 : Math.max(0, index - 1), index) : [];
+        return [
+          ...outside.map((leader): Pair => [leader, one, { oneOf }]),
+          ...inside.map((leader): Pair => [leader, one, { set }]),
+        ];
+      });
     });
     if (pairs.length === 0 && sets.length > 0)
       element.report("This binds no two resources. Fence devices neither start nor have a node.", true);
@@ -167,13 +202,18 @@ export class Constraints {
   }
 
   private colocation(element: Statement): void {
-    const score = (element.one("score") ?? element.peek("resource_set")?.one("score"))?.as(parseScore);
-    if (score === undefined)
-      element.report("This has no valid score, and was left out. Add one, and convert again.");
-    else if (score === 0) element.report("A colocation with score 0 has no effect.", true);
-    else if (["rsc", "with-rsc"].every((key) => this.resources.isList(element.peek(key)?.first ?? "")))
-      element.report("Pacemaker ignores a colocation between two templates or tags.", true);
-    else for (const pair of this.pairsOf(element, score < 0)) this.colocate(element, pair, score);
+    if (["rsc", "with-rsc"].every((key) => this.resources.isList(element.peek(key)?.first ?? "")))
+      return element.report("Pacemaker ignores a colocation between two templates or tags.", true);
+    for (const pair of this.pairsOf(element)) {
+      const score = scoreOf(element, pair[2]?.set);
+      if (score === undefined)
+        this.files.draft.todo(
+          "This has no valid score, and was left out. Add one, and convert again.",
+          element,
+        );
+      else if (score !== 0) this.colocate(element, pair, score);
+    }
+    return undefined;
   }
 
   private colocate(element: Statement, pair: Pair, score: number): void {
@@ -187,17 +227,18 @@ export class Constraints {
     const [first, second] = this.targetsOf(element, pair, needs) ?? [];
     const attribute = element.value("node-attribute");
     if (first === undefined || second === undefined) return;
-    const forPromotion = second.family.isPromotable && following.endsWith("promoted");
-    // The place of an unpromoted copy is decided by promoting the copy elsewhere.
-    const isInverted = forPromotion && following === "unpromoted";
-    const worth = isInverted ? Math.min(-score, MUST_SCORE - 1) : score;
+    const isUnpromoted = second.family.isPromotable && following === "unpromoted";
+    // The place of an unpromoted copy is decided by promoting the copy elsewhere. Only a stopped copy is certain not to be unpromoted.
+    const isInverted = isUnpromoted && score > -MUST_SCORE;
+    const forPromotion = isInverted || (second.family.isPromotable && following === "promoted");
+    const worth = isInverted ? -score : score;
     this.relations.push({
       element,
       kind: worth > 0 ? "together" : "apart",
       first,
       second,
       score: Math.abs(worth) === MUST_SCORE ? undefined : Math.abs(worth),
-      by: attribute === "#uname" ? undefined : attribute,
+      by: attribute === "#uname" || attribute === "#id" ? undefined : attribute,
       role:
         first.family.isPromotable && (leading === "promoted" || leading === "unpromoted")
           ? leading
@@ -205,24 +246,18 @@ export class Constraints {
       forPromotion,
     });
     // The copy on the node is unpromoted until its promotion has succeeded.
-    if (score === -MUST_SCORE && leading === "unpromoted" && first.family.isPromotable)
-      this.relations.push({
-        element,
-        kind: "start-after",
-        first,
-        second,
-        score: 1,
-        role: "promoted",
-        forPromotion,
-      });
+    const order = { element, kind: "start-after", score: 1, role: "promoted" } as const;
+    if (score > -MUST_SCORE) return;
+    if (isUnpromoted) this.relations.push({ ...order, first: second, second: first });
+    else if (leading === "unpromoted" && first.family.isPromotable) this.relations.push({ ...order, first, second, forPromotion });
   }
 
   private order(element: Statement, pair: Pair): void {
     const { draft } = this.files;
-    const score = element.one("score")?.as(parseScore);
-    const kind = element.value("kind")?.toLowerCase() ?? (score === 0 ? "optional" : "mandatory");
+    const { oneOf, set } = pair[2] ?? {};
+    const kind = kindOf(element, set);
     const isSymmetrical = element.one("symmetrical")?.as(parseBoolean) !== false;
-    const [{ detail: firstAction = "start" }, { detail: thenAction = firstAction }, oneOf] = pair;
+    const [{ detail: firstAction = "start" }, { detail: thenAction = firstAction }] = pair;
     const actions = [firstAction, thenAction].map((action) => action.toLowerCase());
     const isReversed = actions.every((action) => /^(stop|demote)$/.test(action));
     if (!isReversed && !actions.every((action) => /^(start|promote)$/.test(action)))

@@ -24,7 +24,11 @@ type Scoring =
   | { readonly scores: ReadonlyMap<string, number> }
   | { readonly condition: Truth; readonly score: number | string };
 
-type Location = Scoring & { readonly target: Target; readonly isPromotion: boolean };
+type Location = Scoring & {
+  readonly target: Target;
+  readonly isPromotion: boolean;
+  readonly isExclusive: boolean;
+};
 
 export interface Preferences extends Mapping {
   readonly never: readonly string[] | undefined;
@@ -94,11 +98,15 @@ export class Locations {
     const all = this.locationsOf(member, false);
     return [...this.builtIn.keys()].filter((node) => {
       if (all.some((one) => "scores" in one && one.scores.get(node) === -MUST_SCORE)) return true;
-      return (
-        this.isOptIn &&
-        !all.some((one) => ("scores" in one ? one.scores.has(node) : one.score !== -MUST_SCORE))
-      );
+      const admitting = this.admitting(member);
+      return admitting?.some((one) => !("scores" in one) || one.scores.has(node)) === false;
     });
+  }
+
+  /** The constraints of which one must name a node before the primitive may run there. Undefined: it needs none. */
+  private admitting(member: Primitive): readonly Location[] | undefined {
+    const all = this.locationsOf(member, false).filter((one) => "scores" in one || one.score !== -MUST_SCORE);
+    return unlessEmpty(all.filter(({ isExclusive }) => isExclusive)) ?? (this.isOptIn ? all : undefined);
   }
 
   private locationsOf(member: Primitive, isPromotion: boolean): readonly Location[] {
@@ -108,11 +116,9 @@ export class Locations {
   /** Excludes the nodes that only a rule can admit, while it does not. */
   private optInRules(members: readonly Primitive[]): readonly Mapping[] {
     const rules = members.flatMap((member) => {
-      const all = this.locationsOf(member, false);
-      const conditions = all.flatMap((one) =>
-        "scores" in one || one.score === -MUST_SCORE ? [] : [one.condition],
-      );
-      if (!this.isOptIn || conditions.length === 0) return [];
+      const all = this.admitting(member) ?? [];
+      const conditions = all.flatMap((one) => ("scores" in one ? [] : [one.condition]));
+      if (conditions.length === 0) return [];
       const named = new Set(all.flatMap((one) => ("scores" in one ? [...one.scores.keys()] : [])));
       return ruleKeys(
         negated(combined("or", [isAmongNodes([...named], this.builtIn.size), ...conditions])),
@@ -124,7 +130,12 @@ export class Locations {
 
   private read(element: Statement): void {
     const named = this.namedIn(element);
-    if (named.length === 0)
+    const isExclusive = element.peek("resource-discovery")?.first === "exclusive";
+    if (named.length === 0 && element.peek("rsc-pattern") !== undefined)
+      element.report(
+        "This names a pattern that matches no resource, or that Systole cannot use. Write `prefer` or `never` in each group that it is meant for.",
+      );
+    else if (named.length === 0)
       element.report(
         "This concerns no resource. Fence devices are not placed: every node can use them.",
         true,
@@ -147,7 +158,7 @@ export class Locations {
         const scorings =
           part === element ? this.nodeScore(element) : this.ruleScores(part, target, isPromotion, matches);
         for (const scoring of scorings) {
-          const location = { ...scoring, target, isPromotion };
+          const location = { ...scoring, target, isPromotion, isExclusive };
           for (const member of target.members)
             this.byMember.set(member, [...(this.byMember.get(member) ?? []), location]);
         }

@@ -132,6 +132,8 @@ it.each([
     [{ together: ["m", "n"], role: "promoted", for: "promotion" }],
   ],
   ["ms m a\norder x inf: b:start m:promote", [{ start: "m", after: "b", for: "promotion" }]],
+  ["colocation x -inf: b a\ncolocation y -inf: a b", [{ apart: ["b", "a"] }]],
+  ["order x Serialize: ( a b )", [{ start: "b", after: "a", score: 1 }]],
   ["primitive f stonith:fence_xvm\norder x inf: a f b", [{ start: "b", after: "a" }]],
   [
     "group g a c\norder x inf: a b c",
@@ -167,6 +169,18 @@ order down inf: m:demote ip:stop symmetrical=false`);
   });
   // A comment about a setting quotes its place.
   expect(result.text).not.toMatch(/TODO.*\n#   file1/);
+});
+
+it("keeps a resource on the nodes of its exclusive constraints, and reads the score and direction of a set", () => {
+  const { groups, constraints } = cib(
+    primitive("a") + primitive("b"),
+    `<rsc_location rsc="a" node="alpha" score="0" resource-discovery="exclusive"/>
+    <rsc_colocation score="INFINITY"><resource_set score="5" ordering="listed"><resource_ref id="a"/><resource_ref id="b"/></resource_set></rsc_colocation>`,
+  );
+  expect([groups?.["a"], constraints]).toMatchObject([
+    { never: ["bravo"] },
+    [{ together: ["b", "a"], score: 5 }],
+  ]);
 });
 
 it("follows references, and applies defaults to the resources that their rule names", () => {

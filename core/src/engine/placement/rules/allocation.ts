@@ -427,7 +427,7 @@ function isAllowed({ runs }: Slot, { state, rules }: Situation): boolean {
 }
 
 function ownScore(group: PlacementGroup, node: string, situation: Situation): NodeScore {
-  return plus(promotionScoreOf(group, node, situation), fitness(group, node, situation) ?? -1);
+  return promotionScoreOf(group, node, situation, fitness(group, node, situation));
 }
 
 /** Where a promotion that follows another group can be. The size of the agent's score does not count, because it changes with the role. */

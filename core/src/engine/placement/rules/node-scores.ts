@@ -46,11 +46,22 @@ export function locationOf(group: PlacementGroup, situation: Situation, lastReso
   return { scores, againAtMs };
 }
 
-/** The score of a node for promoting the group, without that of its agent. */
-export function promotionScoreOf(group: PlacementGroup, node: string, situation: Situation): NodeScore {
-  const own = withPreferences(NO_SCORE, group, node, situation, "it");
-  const score = withPreferences(own, group.promotable ?? {}, node, situation, "its promotion");
-  return withWishes(score, group, node, situation, "promoted");
+/** The score of a node for promoting the group. The preferences of the group itself cannot outweigh an objection to the promotion. */
+export function promotionScoreOf(
+  group: PlacementGroup,
+  node: string,
+  situation: Situation,
+  rating = 0,
+): NodeScore {
+  const configured = withPreferences(
+    plus(NO_SCORE, rating),
+    group.promotable ?? {},
+    node,
+    situation,
+    "its promotion",
+  );
+  const score = withWishes(configured, group, node, situation, "promoted");
+  return score.score < 0 ? score : withPreferences(score, group, node, situation, "it");
 }
 
 function withPreferences(
