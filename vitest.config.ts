@@ -151,6 +151,17 @@ export default defineConfig({
         ...shared,
         test: {
           ...patient,
+          // Virtual machines with Debian's kernel, on emulated processors.
+          name: "machines",
+          include: ["test/src/machines/*.machines.ts"],
+          testTimeout: 900_000,
+          hookTimeout: 600_000,
+        },
+      },
+      {
+        ...shared,
+        test: {
+          ...patient,
           name: "safety",
           include: ["test/src/lab/safety/*.safety.ts"],
           testTimeout: 240_000,

@@ -54,6 +54,9 @@ export const NEED_ATTRIBUTES: ReadonlySet<string> = new Set([
   "pacemaker:ping",
 ]);
 
+/** Agents whose copies would each found a cluster of their own if they started at the same time. Pacemaker needs `ordered=true` for them. */
+export const ONE_AT_A_TIME: ReadonlySet<string> = new Set(["heartbeat:rabbitmq-cluster"]);
+
 /** Agents that call one of Pacemaker's programs by a fixed path. */
 export const FIXED_PATHS: ReadonlyMap<
   string,

@@ -7,7 +7,7 @@ import type {
   ResourceAgent,
   ResourceSpec,
 } from "@systole/sdk";
-import { refusalOf } from "./known-agents.js";
+import { ONE_AT_A_TIME, refusalOf } from "./known-agents.js";
 import {
   type ActionRun,
   type ActionServices,
@@ -22,6 +22,7 @@ import { OcfCatalogue } from "./ocf-catalogue.js";
 import { commonEnvironment, type OcfAction, type OcfConfig } from "./ocf-environment.js";
 import { promotionAttribute, takeOverScore } from "./promotion-score.js";
 import { tryScript } from "./run-script.js";
+import { StartLock } from "./start-lock.js";
 
 export interface OcfServices extends ActionServices {
   readonly attributes: Attributes;
@@ -68,9 +69,11 @@ export class OcfAgent implements ResourceAgent {
     options?: OperationOptions,
   ): Promise<OperationResult> {
     const agent = await this.#suitability(resource, signal);
-    const run = await this.#run(resource, "start", signal, options, agent);
-    if (!run.ran) return run.answer;
-    const answer = answerToStart(run.result, run.reason, resource.promotable !== undefined);
+    const start = async (): Promise<OperationResult> => {
+      const run = await this.#run(resource, "start", signal, options, agent);
+      return run.ran ? answerToStart(run.result, run.reason, resource.promotable !== undefined) : run.answer;
+    };
+    const answer = await (this.#startLock(resource)?.during(signal, start) ?? start());
     if (answer.ok) this.#running.set(resource.name, agent);
     return answer;
   }
@@ -150,6 +153,7 @@ export class OcfAgent implements ResourceAgent {
   ): Promise<OperationResult> {
     const agent = await this.#suitability(resource, signal);
     if (agent.refusal !== undefined) return STOPPED;
+    await this.#startLock(resource)?.release();
     const run = await this.#run(resource, "monitor", signal, options, agent);
     if (!run.ran) return run.answer;
     const promotable = resource.promotable !== undefined;
@@ -187,6 +191,10 @@ export class OcfAgent implements ResourceAgent {
     const nothing = { command: "true", args: [], env: commonEnvironment(this.#config) };
     this.#canIsolate ??= tryScript(this.#services, nothing, signal).then((run) => run !== undefined);
     return (await this.#canIsolate) ? [] : [NOT_ISOLATED];
+  }
+
+  #startLock({ name, args, clone }: ResourceSpec): StartLock | undefined {
+    return clone && ONE_AT_A_TIME.has(args.join(":")) ? new StartLock(name, this.#services) : undefined;
   }
 
   async #run(

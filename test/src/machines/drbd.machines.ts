@@ -1,0 +1,199 @@
+// DRBD of Debian's kernel with its unmodified agent and handlers, and ext4 on it: no row that a writer has flushed is lost in a switchover, after a
+// failure of the service, with the loss of a machine, or when a node with old data is left alone.
+import { mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { Host } from "../lab/host.js";
+import { LAUNCHER } from "../lab/programs.js";
+import { bootMachine, type VirtualMachine } from "./virtual-machine.js";
+
+const SYSTOLE = `${process.execPath} ${LAUNCHER}`;
+const PROGRAMS = "/run/systole/pacemaker";
+const PATIENCE = { timeout: 360_000, interval: 3000 };
+const NUMBERS = { alpha: 11, bravo: 12, charlie: 13 } as const;
+type Name = keyof typeof NUMBERS;
+
+const DRBD_CONF = `global { usage-count no; }
+resource r0 {
+  device /dev/drbd0; disk /dev/vda; meta-disk internal;
+  disk { fencing resource-only; c-min-rate 0; }
+  net { protocol C; timeout 150; ping-int 20; connect-int 20; ping-timeout 100; }
+  handlers {
+    fence-peer "PATH=${PROGRAMS}:$PATH /usr/lib/drbd/crm-fence-peer.9.sh";
+    unfence-peer "PATH=${PROGRAMS}:$PATH /usr/lib/drbd/crm-unfence-peer.9.sh";
+  }
+  on alpha { address 192.0.2.11:7789; }
+  on bravo { address 192.0.2.12:7789; }
+}
+`;
+
+/** DRBD 8.4 joins two nodes. A third one only votes. */
+const configuration = (names: readonly Name[]): string => `cluster: disks
+timings: { keepalive: 2s, deadtime: 30s, initdead: 180s }
+nodes: { ${names.map((name) => `${name}: { address: 192.0.2.${NUMBERS[name]} }`).join(", ")} }
+media: [{ unicast: { interface: eth0 } }]
+authentication: { method: sha1, key: { file: cluster.key } }
+plugins: [{ use: fence-meatware }${names.length > 2 ? ", { use: quorum-majority }" : ""}]
+fence: [meatware]
+${names.length > 2 ? "quorum: [majority]" : ""}
+defaults: { timeouts: { start: 180s, stop: 180s, promote: 180s, demote: 180s, monitor: 120s }, monitor: { every: 15s } }
+groups:
+  disk: { resources: [r0], clone: { max: 2 }, promotable: {}, never: [${names.slice(2).join()}] }
+  files: { resources: [data] }
+constraints:
+  - { together: [disk, files], role: promoted }
+  - { start: files, after: disk, role: promoted }
+resources:
+  r0: { agent: "ocf:linbit:drbd", parameters: { drbd_resource: r0 } }
+  data: { agent: "ocf:heartbeat:Filesystem", parameters: { device: /dev/drbd0, directory: /srv, fstype: ext4 } }
+`;
+
+describe.each<{ readonly names: readonly Name[] }>([
+  { names: ["alpha", "bravo"] },
+  { names: ["alpha", "bravo", "charlie"] },
+])("DRBD with ext4 on $names.length nodes", ({ names }) => {
+  const machines = new Map<Name, VirtualMachine>();
+  const rows: string[] = [];
+  let directory: string;
+  let host: Host;
+  let primary: Name;
+  const secondary = (): Name => (primary === "alpha" ? "bravo" : "alpha");
+
+  function on(name: Name, command: string): Promise<string> {
+    return machines.get(name)?.must(command) ?? Promise.reject(new Error(`${name} is off`));
+  }
+  const onBoth = (command: string) => Promise.all([on("alpha", command), on("bravo", command)]);
+
+  async function boot(name: Name): Promise<void> {
+    const files = { disk: join(directory, `${name}.disk`), consoleLog: join(directory, `${name}.log`) };
+    machines.set(name, await bootMachine(host, { name, number: NUMBERS[name], ...files }));
+    await on(
+      name,
+      `mkdir -p /etc/systole && cd ${directory} && cp -p systole.yaml cluster.key /etc/systole && cp drbd.conf /etc`,
+    );
+  }
+  const startDaemon = (name: Name) =>
+    on(name, `setsid ${SYSTOLE} run --ha-dir /etc/systole --state-dir /run/state >/var/log/systole 2>&1 &`);
+  async function cutPower(name: Name): Promise<void> {
+    await machines.get(name)?.cutPower();
+    machines.delete(name);
+  }
+
+  /** For example `Connected Primary/Secondary UpToDate/UpToDate mounted`. */
+  async function stateOf(name: Name): Promise<string> {
+    const text = await on(name, "cat /proc/drbd /proc/mounts");
+    const [, ...state] = /cs:(\w+) ro:(\S+) ds:(\S+)/.exec(text) ?? [];
+    return [...state, ...(text.includes("/dev/drbd0 /srv") ? ["mounted"] : [])].join(" ");
+  }
+  const until = (name: Name, state: string | RegExp) =>
+    expect.poll(() => stateOf(name), PATIENCE).toMatch(state);
+  const HEALTHY = "Connected Primary/Secondary UpToDate/UpToDate mounted";
+  const bans = async (name: Name): Promise<readonly string[]> =>
+    (await on(name, `${PROGRAMS}/crm_mon -X`)).match(/(?<=<ban .* node=")(alpha|bravo)/g) ?? [];
+
+  /** Compares the file with all rows that were written, and adds one. */
+  async function write(row: string): Promise<void> {
+    rows.push(row);
+    expect(await on(primary, `echo ${row} >> /srv/rows && sync /srv/rows /srv && cat /srv/rows`)).toBe(
+      `${rows.join("\n")}\n`,
+    );
+  }
+  async function healed(): Promise<void> {
+    await until(primary, HEALTHY);
+    await expect.poll(() => bans(primary), PATIENCE).toEqual([]);
+    await expect
+      .poll(() => on(primary, `${PROGRAMS}/crm_master -r r0 -N ${secondary()} -l reboot -q -d 0`), PATIENCE)
+      .toBe("10000\n");
+  }
+
+  beforeAll(async () => {
+    directory = mkdtempSync(join(tmpdir(), "systole-machines-"));
+    const files = {
+      "drbd.conf": DRBD_CONF,
+      "systole.yaml": configuration(names),
+      "cluster.key": "a-key-of-this-test\n",
+    };
+    for (const [name, text] of Object.entries(files))
+      writeFileSync(join(directory, name), text, { mode: 0o600 });
+    for (const name of names) {
+      writeFileSync(join(directory, `${name}.disk`), "");
+      truncateSync(join(directory, `${name}.disk`), 64 * 1024 * 1024);
+    }
+    host = await Host.start({ name: "machines", asUser: false, mounts: "" });
+    await Promise.all(names.map(boot));
+    await onBoth("drbdadm create-md --force r0 && drbdadm up r0");
+    await on("alpha", "until grep -q cs:Connected /proc/drbd; do sleep 1; done");
+    await on(
+      "alpha",
+      "drbdadm -- --clear-bitmap new-current-uuid r0/0 && drbdadm primary r0 && mkfs.ext4 -q /dev/drbd0 && drbdadm secondary r0",
+    );
+    await onBoth("drbdadm down r0");
+  });
+  afterEach(async ({ task }) => {
+    if (task.result?.state !== "fail") return;
+    for (const name of machines.keys())
+      console.log(name, await on(name, "dmesg | tail -40; tail -60 /var/log/systole"));
+  });
+  afterAll(async () => {
+    expect(await host.close()).toEqual([]);
+    rmSync(directory, { recursive: true });
+  });
+
+  it("is promoted and mounted on one node", async () => {
+    await Promise.all(names.map(startDaemon));
+    const states = async () => [await stateOf("alpha"), await stateOf("bravo")];
+    await expect.poll(states, PATIENCE).toContain(HEALTHY);
+    primary = (await stateOf("alpha")) === HEALTHY ? "alpha" : "bravo";
+    await write("first");
+    await healed();
+  });
+
+  it("switches over", async () => {
+    await on(primary, `${SYSTOLE} move files ${secondary()} && ${SYSTOLE} clear files`);
+    primary = secondary();
+    await healed();
+    await write("switched");
+  });
+
+  it("is mounted again after it was unmounted by hand", async () => {
+    await on(primary, "umount /srv");
+    await healed();
+    await write("recovered");
+  });
+
+  it("is promoted on the other node when the machine is lost, which the handler bans until it has caught up", async () => {
+    const lost = primary;
+    primary = secondary();
+    await cutPower(lost);
+    await expect.poll(() => on(primary, "cat /var/log/systole"), PATIENCE).toContain("fence.");
+    await on(primary, `${SYSTOLE} fence confirm ${lost} --yes`);
+    await until(primary, "Primary/Unknown UpToDate/Outdated mounted");
+    expect(await bans(primary)).toEqual([lost]);
+    await write("alone");
+    await boot(lost);
+    await startDaemon(lost);
+    await healed();
+  });
+
+  it("is not promoted on a node that has missed writes", async () => {
+    await on(
+      primary,
+      "ip route add blackhole 192.0.2.0/24 table 7 && ip rule add dport 7789 table 7 && ip rule add sport 7789 table 7",
+    );
+    await until(primary, "Primary/Unknown UpToDate/Outdated mounted");
+    await write("unreplicated");
+    expect(await bans(secondary())).toEqual([secondary()]);
+    await on(primary, `${SYSTOLE} node standby ${primary} || :`);
+    await until(primary, /^$/);
+    expect(await stateOf(secondary())).toContain("Secondary/Unknown");
+    expect(await on(secondary(), "dmesg")).not.toMatch(/NetworkFailure[^]*-> Primary/);
+    await on(primary, `ip route flush table 7; ${SYSTOLE} node online ${primary}`);
+    await expect
+      .poll(async () => [await stateOf("alpha"), await stateOf("bravo")], PATIENCE)
+      .toContain(HEALTHY);
+    primary = (await stateOf("alpha")) === HEALTHY ? "alpha" : "bravo";
+    await healed();
+    await write("last");
+  });
+});
