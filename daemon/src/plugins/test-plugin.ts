@@ -1,12 +1,14 @@
 // `systole plugin test`: runs the contract tests on every provider of a built package.
 import { inspectComposition } from "@systole/core";
 import {
+  Attributes,
   Clock,
   ClusterAccess,
   Confirmations,
   Logger,
   MessageCodec,
   Network,
+  NodeProblems,
   Processes,
   Pulse,
   SelfReset,
@@ -100,12 +102,14 @@ export async function subjectsOf(directory: string): Promise<PluginSubjects> {
 
 /** What every plugin can inject on a node. */
 export const HOST_SERVICES = [
+  Attributes,
   Clock,
   ClusterAccess,
   Confirmations,
   Logger,
   MessageCodec,
   Network,
+  NodeProblems,
   Processes,
   Pulse,
   SelfReset,

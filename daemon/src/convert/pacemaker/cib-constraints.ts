@@ -89,13 +89,23 @@ export class Constraints {
   /** Of two resources that must each be apart from the other, Pacemaker places that first which comes later in the configuration. */
   private dropMirrors(): void {
     const rank = new Map(this.resources.families.map((family, index) => [family, index]));
-    const keyOf = ({ family: one }: Target, { family: other }: Target, by = ""): string => `${rank.get(one)} ${rank.get(other)} ${by}`;
-    const isPlain = ({ kind, score, role, forPromotion }: Relation): boolean => kind === "apart" && (score ?? role) === undefined && !forPromotion;
-    const written = new Set(this.relations.filter(isPlain).map(({ first, second, by }) => keyOf(first, second, by)));
+    const keyOf = ({ family: one }: Target, { family: other }: Target, by = ""): string =>
+      `${rank.get(one)} ${rank.get(other)} ${by}`;
+    const isPlain = ({ kind, score, role, forPromotion }: Relation): boolean =>
+      kind === "apart" && (score ?? role) === undefined && !forPromotion;
+    const written = new Set(
+      this.relations.filter(isPlain).map(({ first, second, by }) => keyOf(first, second, by)),
+    );
     this.relations = this.relations.filter((one) => {
       const { first, second, by } = one;
       const isEarlier = (rank.get(first.family) ?? 0) < (rank.get(second.family) ?? 0);
-      return !(isPlain(one) && isEarlier && first.family.isCollocated && second.family.isCollocated && written.has(keyOf(second, first, by)));
+      return !(
+        isPlain(one) &&
+        isEarlier &&
+        first.family.isCollocated &&
+        second.family.isCollocated &&
+        written.has(keyOf(second, first, by))
+      );
     });
   }
 
@@ -176,7 +186,8 @@ export class Constraints {
       const oneOf = previous.needsAll || leaders.length < 2 ? undefined : `set-${(this.labels += 1)}`;
       return sides.flatMap((one, index): readonly Pair[] => {
         const outside = isSequential && index > 0 ? [] : leaders;
-        const inside = isSequential || isSerial ? sides.slice(bindsAll ? 0 : Math.max(0, index - 1), index) : [];
+        const inside =
+          isSequential || isSerial ? sides.slice(bindsAll ? 0 : Math.max(0, index - 1), index) : [];
         return [
           ...outside.map((leader): Pair => [leader, one, { oneOf }]),
           ...inside.map((leader): Pair => [leader, one, { set }]),
@@ -249,7 +260,8 @@ export class Constraints {
     const order = { element, kind: "start-after", score: 1, role: "promoted" } as const;
     if (score > -MUST_SCORE) return;
     if (isUnpromoted) this.relations.push({ ...order, first: second, second: first });
-    else if (leading === "unpromoted" && first.family.isPromotable) this.relations.push({ ...order, first, second, forPromotion });
+    else if (leading === "unpromoted" && first.family.isPromotable)
+      this.relations.push({ ...order, first, second, forPromotion });
   }
 
   private order(element: Statement, pair: Pair): void {
