@@ -76,9 +76,8 @@ it("names only existing commands, which have the options that the text promises"
     // An argument, e.g. `all`, follows the name of the command.
     expect(`${words.join(" ")} `).toContain(command);
     // Commands that only read have no timeout.
-    const onlyReads = ["status", "events", "monitor", "plan", "explain", "doctor", "check"].includes(
-      words[0] ?? "",
-    );
+    const reading = ["status", "events", "monitor", "plan", "explain", "doctor", "check", "list"];
+    const onlyReads = words.some((word) => reading.includes(word));
     const options = onlyReads ? ["--json"] : ["--timeout", "--json"];
     for (const option of options) expect(terminal.written.out).toContain(option);
   }

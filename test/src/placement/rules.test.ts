@@ -204,6 +204,6 @@ it.each([
     state: { disabled },
   };
   expect(names.filter((name) => where(name, situation) !== "").join(" ")).toBe(running);
-  for (const { node, cause } of placed(situation).instances)
-    if (node === undefined) expect(cause).toBe("operator");
+  const stopped = placed(situation).instances.filter(({ node }) => node === undefined);
+  expect(new Set(stopped.map(({ cause }) => cause))).toEqual(new Set(["operator"]));
 });

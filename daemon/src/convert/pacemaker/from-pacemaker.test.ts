@@ -88,11 +88,11 @@ it.each([
     { a: { rules: [{ score: "up", if: "node = alpha" }, { never: "node = alpha and not defined up" }] } },
   ],
   [
-    "location x /^[ab]$/ 5: bravo",
+    "location x /^[ab]$/ 5: bravo\nlocation y /!^[ab]$/ 7: bravo",
     {
       a: { prefer: { bravo: 5 } },
       b: { prefer: { bravo: 5 } },
-      c: expect.not.objectContaining({ prefer: { bravo: 5 } }),
+      c: { prefer: { bravo: 7 } },
     },
   ],
   ["tag t: a b\nlocation x t -inf: bravo", { a: { never: ["bravo"] }, b: { never: ["bravo"] } }],

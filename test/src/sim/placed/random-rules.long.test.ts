@@ -98,7 +98,12 @@ it.each(SEEDS)("seed %i", (seed) => {
   };
   for (let step = 0; step < 6; step += 1) {
     cluster.run(6000, neverTwice);
-    expect([cluster.stable(), pending(cluster, rulesWith())], JSON.stringify(story)).toEqual([true, []]);
+    const found = {
+      story: JSON.stringify(story),
+      isStable: cluster.stable(),
+      pending: pending(cluster, rulesWith()),
+    };
+    expect(found).toEqual({ ...found, isStable: true, pending: [] });
     const [node, change] = [pick(NODES), pick([undefined, changeOf(pick), changeOf(pick), changeOf(pick)])];
     story.push(change ?? `${node} restarts`);
     if (change !== undefined) cluster.ask(node, { kind: "record", change });
