@@ -128,7 +128,8 @@ export class Agreement {
     const down = this.init.handle
       .status()
       .policy.groups.filter(
-        ({ key, copyOf, state }) => copyOf === undefined && changed.includes(key) && state !== "started",
+        ({ key, copyOf, state, disabledBy }) =>
+          (copyOf ?? disabledBy) === undefined && changed.includes(key) && state !== "started",
       );
     if (down.length > 0) {
       const why = firstOnes(down.map(({ key, why: reason }) => `${key} does not run: ${reason}`)).join("; ");

@@ -153,7 +153,7 @@ function outcomeOf(change: RecordChange, groups: readonly GroupView[]): Answer {
       const named = viewsOf(change.group, groups);
       const owners = named.flatMap(({ owner, state }) => (state === "stopped" ? [] : (owner ?? [])));
       const where = owners.length === 0 ? "nowhere" : `on ${owners.join(", ")}`;
-      const ok = change.on === (owners.length === 0);
+      const ok = named.length === 0 || change.on === (owners.length === 0);
       const why = ok ? "" : `: ${named[0]?.why ?? "it is not known why"}`;
       return {
         ok,
@@ -263,6 +263,8 @@ export function judgeChange(
     case "disable":
     case "maintenance": {
       if (change.group === undefined) return change;
+      // A group that was disabled may have left the configuration since.
+      if (change.kind === "disable" && record.disabled?.includes(change.group) === true) return change;
       const group = groupNamed(change.group, rules);
       return "refused" in group ? group : { ...change, group: group.name };
     }

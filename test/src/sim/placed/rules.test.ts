@@ -3,7 +3,7 @@ import type { PlacementConstraint, RecordChange } from "@systole/core/ports";
 import { MUST_SCORE } from "@systole/core/ports";
 import { expect, it } from "vitest";
 import type { SimulatedCluster } from "../simulated-cluster.js";
-import { placed, whereabouts } from "./placed-cluster.js";
+import { placed, reconfigure, whereabouts } from "./placed-cluster.js";
 
 const NODES = ["alpha", "bravo", "charlie"] as const;
 const db = { name: "db", promotable: { promoted: 1 } };
@@ -66,6 +66,15 @@ it("a disabled group stops after those that need it, stays stopped when all node
     "start data alpha",
     "start web bravo",
   ]);
+});
+
+it("a disabled group can be enabled after it has left the configuration", () => {
+  const cluster = running([{ name: "web" }, { name: "mail" }]);
+  changed(cluster, { kind: "disable", group: "web", on: true });
+  reconfigure(cluster, { groups: [{ name: "mail" }] });
+  expect(changed(cluster, { kind: "disable", group: "web", on: false }).reason).toBe(
+    "web is enabled, and runs nowhere",
+  );
 });
 
 it("a ban on promotion demotes the copy and leaves it running, also when no other copy is left", () => {
