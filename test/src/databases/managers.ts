@@ -47,7 +47,7 @@ function systoleYaml(database: Database, nodes: readonly string[]): string {
     });
   if (database.promotesAll === true) {
     yaml.groups.db.promotable.promoted = nodes.length;
-    yaml.resources.postgres.timeouts = { promote: "40s" };
+    yaml.resources.postgres.timeouts = { promote: "300s" };
   }
   return stringify(yaml).replaceAll(
     /\bpostgres\b/g,

@@ -109,7 +109,7 @@ export const GALERA: Database = {
       machines,
       (
         name,
-      ) => `wsrep_on=ON\nwsrep_provider=/usr/lib/galera/libgalera_smm.so\nwsrep_provider_options=gcache.size=16M
+      ) => `wsrep_on=ON\nwsrep_provider=/usr/lib/galera/libgalera_smm.so\nwsrep_provider_options="gcache.size=16M;pc.recovery=false;pc.wait_prim_timeout=PT10S"
 wsrep_node_address=${name}\nwsrep_cluster_address=gcomm://${machines.map((one) => one.name).join(",")}\nwsrep_sst_method=rsync\ninnodb_autoinc_lock_mode=2\n`,
     ),
   isPrimary: async (machine) => (await statusOf(machine, "wsrep_local_state_comment")) === "Synced",

@@ -191,6 +191,7 @@ export class Notifications {
       this.init.calls.open().some(({ call }) => call.kind === "notify" && resources.includes(call.resource))
     )
       return true;
+    if (resources.some((name) => this.locals.get(name)?.operation?.phase === "post")) return true;
     const others = copies.filter(({ spec }) => !holders.includes(spec.home)).map(({ spec }) => spec.key);
     return this.roles().some(({ copy, role }) => role === "promoted" && others.includes(copy));
   }
