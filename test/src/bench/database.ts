@@ -4,7 +4,7 @@
 import { parseArgs } from "node:util";
 import { type Outcome, playActs } from "../databases/acts.js";
 import { DatabaseLab } from "../databases/database-lab.js";
-import { type Manager, PACEMAKER, SYSTOLE } from "../databases/managers.js";
+import { type Manager, PACEMAKER, SYSTOLE } from "../databases/systole-and-pacemaker.js";
 import { GALERA, MARIADB } from "../databases/mariadb.js";
 import { PAF, PGSQL } from "../databases/postgresql.js";
 import { REDIS } from "../databases/redis.js";

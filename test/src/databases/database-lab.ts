@@ -12,7 +12,7 @@ import { LabNetwork } from "../lab/network.js";
 import { OWN_DIRECTORIES, OWN_FILES } from "../lab/programs.js";
 import { monotonicMs, pause } from "../lab/wait.js";
 import { ADDRESS, type Database, type Machine, sh } from "./database.js";
-import { type Manager, NODES } from "./managers.js";
+import { type Manager, NODES } from "./systole-and-pacemaker.js";
 
 const WRITER = fileURLToPath(new URL("../../dist/databases/writer.js", import.meta.url));
 const OWN = ["corosync", "mysql", "postgresql", "redis"].flatMap((name) => [

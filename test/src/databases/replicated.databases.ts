@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { describeInLab } from "../lab/in-lab.js";
 import { playActs, playBlackout } from "./acts.js";
 import { DatabaseLab } from "./database-lab.js";
-import { SYSTOLE } from "./managers.js";
+import { SYSTOLE } from "./systole-and-pacemaker.js";
 import { GALERA, MARIADB } from "./mariadb.js";
 import { PAF, PGSQL } from "./postgresql.js";
 import { REDIS } from "./redis.js";
@@ -19,7 +19,8 @@ for (const database of [PAF, PGSQL, REDIS, MARIADB, GALERA])
         );
         expect({ act, lostWrongly }).toEqual({ act, lostWrongly: 0 });
       }
-      if (database === PAF && count === 3) expect(await playBlackout(lab)).toBe(0);
+      const isExample = database === PAF && count === 3;
+      expect(isExample ? await playBlackout(lab) : 0).toBe(0);
       expect(lab.twoPrimaries).toEqual([]);
       expect(lab.fenced).toEqual([]);
     });

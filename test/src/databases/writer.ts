@@ -47,9 +47,8 @@ const OPEN: Readonly<Record<Database["protocol"], () => Promise<Connection>>> = 
   },
   async redis() {
     const socket = connect(PORTS.redis, ADDRESS).on("error", () => undefined);
-    const lines = createInterface(socket)
-      .on("error", () => undefined)
-      [Symbol.asyncIterator]();
+    const reader = createInterface(socket).on("error", () => undefined);
+    const lines = reader[Symbol.asyncIterator]();
     const answer = async (form: RegExp): Promise<string> => {
       const line = String((await lines.next()).value);
       return form.exec(line)?.[1] ?? Promise.reject(new Error(line));

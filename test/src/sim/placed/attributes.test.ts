@@ -34,6 +34,7 @@ describe("an attribute that lasts until a reboot", () => {
     const db = new Database().boot();
     db.rate("charlie", 500, "alpha");
     db.untilServedBy("charlie", 500);
+    expect(db.promotions()).toEqual(["charlie promote"]);
   });
 
   it("needs no quorum on its own node, and cannot be written across a partition", () => {

@@ -23,7 +23,7 @@ describe("notifications", () => {
       "post-promote: alpha bravo charlie",
     ]);
     const switchover = { promoted: "alpha", unpromoted: "bravo charlie", demote: "alpha", promote: "bravo" };
-    for (const what of db.asked) expect(db.transitions.get(what), what).toEqual(switchover);
+    expect(db.asked.map((what) => db.transitions.get(what))).toEqual(db.asked.map(() => switchover));
   });
 
   it("delay the next step, and what depends on it, until the slowest copy has handled them", () => {
