@@ -54,7 +54,7 @@ export type RecordChange =
     }
   /** Replaces earlier moves and bans of the same group that contradict this one. */
   | { readonly kind: "wish"; readonly wish: RecordedWish }
-  /** Ends all moves and bans of a group; without `group`, of all groups. */
+  /** Ends all moves and bans of a group; without `group`, of all groups. Bans on promotion stay. */
   | { readonly kind: "clear"; readonly group?: string }
   /** Ends one move or ban. */
   | { readonly kind: "revoke"; readonly wish: RecordedWish }

@@ -2,7 +2,14 @@
 // Nothing is started.
 import { readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { agentsAlone, complaintsOf, specOf, type ClusterModel, type PluginUse } from "@systole/core";
+import {
+  agentsAlone,
+  complaintsOf,
+  isSameResource,
+  specOf,
+  type ClusterModel,
+  type PluginUse,
+} from "@systole/core";
 import {
   FenceDevice,
   timeLimit,
@@ -88,6 +95,31 @@ export async function resourceRemarks({
     }
   }
   return found.found;
+}
+
+/** The resources whose agents can apply the change of their parameters while they run. */
+export async function reloadedResources(
+  before: ClusterModel,
+  after: ClusterModel,
+): Promise<readonly string[]> {
+  const agentsBefore = new Map(questionsOf(before).map(({ member }) => [member.name, member.agent]));
+  const changed = questionsOf(after).flatMap(({ member: { name, agent }, spec }) => {
+    const former = agentsBefore.get(name) === agent ? specOf(before, name) : undefined;
+    return former === undefined || isSameResource(former, spec) ? [] : [{ agent, former, spec }];
+  });
+  if (changed.length === 0) return [];
+  const agents = await agentsOf(after, [...new Set(changed.map(({ agent }) => agent))]);
+  const signal = timeLimit(ALL_WITHIN_MS);
+  const names: string[] = [];
+  for (const { agent, former, spec } of changed)
+    if (
+      await agents
+        .get(agent)
+        ?.canReload?.(former, spec, signal)
+        .catch(() => false)
+    )
+      names.push(spec.name);
+  return names;
 }
 
 /** Secrets and certificates of authorities that plugins could not read later. They need to exist only on the machine that uses them. */

@@ -28,7 +28,7 @@ import {
 import { keysOf, readAuthKeys, type UsableKeys } from "../config/signing-keys.js";
 import type { SystoleFile } from "../config/systole-yaml/parse-systole-yaml.js";
 import { EXIT_CODES } from "../exit-codes.js";
-import { refusals, unfitResources } from "../plugins/plugin-problems.js";
+import { refusals, reloadedResources, unfitResources } from "../plugins/plugin-problems.js";
 import { pluginsWithNewCode } from "./changed-code.js";
 import {
   needsRestart,
@@ -103,7 +103,9 @@ async function examined(
   ].map(isAgreed ? (problem) => problem : endangering(loaded, running));
   const keys = readKeys(options.haDirectory, file, parsed);
   const common = { keys, settingsPath: loaded.settingsPath, resourcesPath: loaded.resourcesPath, problems };
-  return hasErrors(problems) || !isGood(loaded) ? common : { ...common, change: changeTo(loaded, running) };
+  if (hasErrors(problems) || !isGood(loaded)) return common;
+  const reloaded = machine === undefined ? await reloadedResources(running.model, loaded.model) : [];
+  return { ...common, change: changeTo(loaded, running, reloaded) };
 }
 
 /** A resource that cannot run prevents the change only if the change would restart it. */
@@ -151,11 +153,11 @@ function endangering(
   };
 }
 
-function changeTo(loaded: GoodConfig, running: Running): Change {
+function changeTo(loaded: GoodConfig, running: Running, reloaded: readonly string[]): Change {
   const rules = changedRules(running.model, loaded.model);
   return {
     next: runningBy(loaded),
-    groups: changedGroups(running.model, loaded.model),
+    groups: changedGroups(running.model, loaded.model, reloaded),
     ...(rules !== undefined && { rules }),
     needsRestart: needsRestart(running, loaded),
   };
@@ -240,7 +242,16 @@ export interface GroupChange {
 }
 
 /** In the order of the new configuration, what is gone at the end. Groups that are the same are left out. */
-function changedGroups(before: ClusterModel, after: ClusterModel): readonly GroupChange[] {
+function changedGroups(
+  running: ClusterModel,
+  after: ClusterModel,
+  reloaded: readonly string[],
+): readonly GroupChange[] {
+  // A resource that is reloaded counts as having its new definition already.
+  const resources = running.resources.map(
+    (spec) => (reloaded.includes(spec.name) && specOf(after, spec.name)) || spec,
+  );
+  const before = { ...running, resources };
   const origins = predecessors(before.groups, after.groups);
   const continued = new Set(origins.values());
   const gone = before.groups.filter((group) => !continued.has(group));
@@ -250,7 +261,10 @@ function changedGroups(before: ClusterModel, after: ClusterModel): readonly Grou
       const names = group.resources.map(({ name }) => name);
       if (origin === undefined)
         return [{ group: group.key, kind: "added", stops: [], starts: names, why: "it is new" }];
-      return changeOf(group, origin, before, after) ?? [];
+      const reloads = names.filter((name) => reloaded.includes(name));
+      const why = `the agent reloads ${reloads.join(", ")} with its new parameters`;
+      const reload = { group: group.key, kind: "changed", stops: [], starts: [], why } as const;
+      return [...(changeOf(group, origin, before, after) ?? []), ...(reloads.length > 0 ? [reload] : [])];
     }),
     ...gone.map(({ key, resources }): GroupChange => {
       const stops = resources.map(({ name }) => name).toReversed();

@@ -27,6 +27,13 @@ describe("a change of the cluster record", () => {
     expect(changedRecord(once, change)).toBe(once);
   });
 
+  it("ends a ban on promotion only when that is revoked", () => {
+    const ban = { kind: "ban", group: "web", node: "alpha", role: "promoted" } as const;
+    const banned = after({ kind: "wish", wish: ban }, wish("move", "alpha"), { kind: "clear" });
+    expect(banned.wishes).toEqual([ban]);
+    expect(changedRecord(banned, { kind: "revoke", wish: ban })).toEqual(EMPTY_RECORD);
+  });
+
   it("is undone by the opposite change", () => {
     expect(
       after(

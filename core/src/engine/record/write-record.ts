@@ -217,7 +217,10 @@ export function changedRecord(record: ClusterRecord, change: RecordChange): Clus
     case "wish":
       return withPart(record, "wishes", wished(record.wishes, change.wish));
     case "clear": {
-      const left = record.wishes.filter(({ group }) => change.group !== undefined && group !== change.group);
+      // A ban on promotion may be all that keeps outdated data from being served.
+      const left = record.wishes.filter(
+        ({ group, role }) => role !== undefined || group !== (change.group ?? group),
+      );
       return left.length === record.wishes.length ? record : { ...record, wishes: left };
     }
     case "revoke": {

@@ -179,6 +179,22 @@ describe("the choice of the copy that is promoted", () => {
     expect(db.promotions()).toEqual(["bravo promote"]);
   });
 
+  it("keeps a primary that has failed too often until another copy may be promoted", () => {
+    const db = new Database().boot();
+    const { cluster } = db;
+    for (const node of ["bravo", "charlie"]) db.rate(node, -1);
+    cluster.failures.set("alpha db promote", { ok: false, kind: "error", reason: "broken" });
+    cluster.restart("alpha", "db");
+    const failures = () =>
+      cluster.events.filter(({ event }) => event.name === "resource.promote-failed").length;
+    cluster.until(() => failures() === 3, 5000, "three failures");
+    cluster.failures.clear();
+    db.untilServedBy("alpha");
+    db.rate("bravo", 1);
+    db.untilServedBy("bravo");
+    expect(cluster.holders("db")).toEqual(["bravo", "charlie"]);
+  });
+
   it("does not wait for a copy whose start has failed", () => {
     const db = new Database();
     db.cluster.failures.set("charlie db start", { ok: false, kind: "error", reason: "broken" });

@@ -31,7 +31,8 @@ export function locationOf(group: PlacementGroup, situation: Situation, lastReso
   for (const { name } of situation.nodes) {
     let score = withPreferences(healthOf(group, name, situation), group, name, situation, "it");
     score = withWishes(score, group, name, situation);
-    const exhausted = lastResort ? undefined : exhaustedOn(group, name, situation.failures);
+    const isSpared = lastResort || isIrreplaceable(group, name, situation);
+    const exhausted = isSpared ? undefined : exhaustedOn(group, name, situation.failures);
     if (exhausted !== undefined) score = plus(score, -MUST_SCORE, because("failed", [name], exhausted));
     scores.set(name, score);
   }
@@ -44,6 +45,14 @@ export function locationOf(group: PlacementGroup, situation: Situation, lastReso
   for (const [node, own] of scores)
     if (own.score >= MUST_SCORE) scores.set(node, { ...own, rest: own.rest + MUST_SCORE / 2 });
   return { scores, againAtMs };
+}
+
+/** The copy on the node is promoted, and too few others could be. Its failures then do not stop it, although other copies run. */
+function isIrreplaceable({ name, promotable }: PlacementGroup, node: string, situation: Situation): boolean {
+  if (promotable === undefined) return false;
+  if (!situation.runningOf(name).some((one) => one.node === node && one.role === "promoted")) return false;
+  const fit = situation.state.promotion.filter(({ group, score }) => group === name && score >= 0);
+  return fit.some((one) => one.node === node) && fit.length <= promotable.promoted;
 }
 
 /** The score of a node for promoting the group. The preferences of the group itself cannot outweigh an objection to the promotion. */

@@ -124,7 +124,7 @@ export function whyNowhere(allotted: Allotted, situation: Situation): Reason {
   if (!state.quorum && rules.noQuorum === "freeze" && slots.length === 0)
     return because("isolation", [], "there is no quorum: nothing is started that does not run on this side");
   const reasons = situation.nodes.flatMap(({ name }) => whyNotOn(name, allotted, situation) ?? []);
-  const texts = reasons.map(({ text }) => text);
+  const texts = [...new Set(reasons.map(({ text }) => text))];
   const text =
     slots.length > 0
       ? ["no further node can run it", ...texts].join("; ")
