@@ -1,4 +1,5 @@
 // Starts the file of an agent: with the programs of the cluster in its path, and on request so that it cannot change the files of this machine.
+import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
 import {
   type AgentProgram,
@@ -67,6 +68,6 @@ function withoutFixedPath(script: AgentProgram): AgentProgram {
   const { command, args } = script;
   const fixed = FIXED_PATHS.get(command.split("/").slice(-2).join(":"));
   if (fixed === undefined) return script;
-  const text = `eval "$(sed 's|${fixed.directory}/${fixed.program}|${fixed.program}|' "$0")"`;
-  return { ...script, command: fixed.shell, args: ["-c", text, command, ...args] };
+  const text = `eval "$(sed 's|${fixed}|${basename(fixed)}|' "$0")"`;
+  return { ...script, command: "bash", args: ["-c", text, command, ...args] };
 }
