@@ -177,10 +177,13 @@ function withCopies(
   const { max, perNode = 1 } = rule?.clone ?? {};
   const copies = max ?? placement.nodes.length * perNode;
   const instance = placement.nodes.filter(({ name }) => name < self).length * perNode;
+  const { promoted, perNode: most } = rule?.promotable ?? {};
   return {
     ...resource,
     clone: { copies, perNode, instance },
-    ...(rule?.promotable && { promotable: { copies, ...rule.promotable } }),
+    ...(promoted !== undefined && {
+      promotable: { copies, promoted, ...(most !== undefined && { perNode: most }) },
+    }),
   };
 }
 

@@ -1,14 +1,19 @@
 // MariaDB, with semi-synchronous replication and with Galera.
-import { ask, type Database, type Machine, sh } from "./database.js";
+import { ADDRESS, ask, type Database, type Machine, sh } from "./database.js";
 
 const DATA = "/var/lib/mysql";
 const CONFIGURATION = "/etc/mysql/my.cnf";
 const SOCKET = "/run/mysqld/mysqld.sock";
 const PASSWORD = "a-password-of-this-test";
 
-const SCHEMA = `flush privileges; create database lab; create table lab.numbers (n int primary key);
-create user writer; grant insert, select on lab.* to writer;
-create user agent identified by '${PASSWORD}', agent@localhost identified by '${PASSWORD}'; grant all on *.* to agent, agent@localhost;`;
+/** `--bootstrap` takes one statement a line. */
+const SCHEMA = `flush privileges;
+create database lab;
+create table lab.numbers (n int primary key);
+create user writer;
+grant insert, select on lab.* to writer;
+create user agent identified by '${PASSWORD}', agent@localhost identified by '${PASSWORD}';
+grant all on *.* to agent, agent@localhost;`;
 
 function sql(machine: Machine, statement: string): Promise<string> {
   return ask(machine, `timeout 5 mariadb -NBe "${statement}"`);
@@ -25,11 +30,18 @@ skip_name_resolve\ninnodb_buffer_pool_size=16M\ninnodb_log_file_size=8M\nbinlog_
     machine.write([{ path: CONFIGURATION, text }]);
     await sh(
       machine,
-      `chown mysql: ${DATA}; mariadb-install-db --skip-test-db; echo "${SCHEMA}" | mariadbd --bootstrap`,
+      `install -d -o mysql ${DATA} /var/log/mysql; mariadb-install-db --skip-test-db; echo "${SCHEMA}" | mariadbd --bootstrap`,
     );
     machine.write([{ path: CONFIGURATION, text: text + settings(machine.name) }]);
   };
   await Promise.all(machines.map(install));
+}
+
+/** Runs a script while a server runs that no other machine can reach. */
+function withServer(machine: Machine, script: string): Promise<string> {
+  const start = `install -d -o mysql /run/mysqld; mariadbd --skip-networking --skip-slave-start >/dev/null 2>&1 &
+for _ in $(seq 300); do mariadb-admin ping && break; sleep 0.2; done`;
+  return sh(machine, `${start}\n${script}\nmariadb-admin shutdown; wait`);
 }
 
 const COMMON = {
@@ -59,17 +71,19 @@ export const MARIADB: Database = {
     test_table: "mysql.user",
   }),
   async create(machines) {
-    // With `rpl_semi_sync_slave_enabled`, a former primary drops at its start what no replica has confirmed.
-    await create(
-      machines,
-      () =>
-        "log_bin=binary\nrelay_log=relay\nread_only\nrpl_semi_sync_slave_enabled=1\ninit_rpl_role=SLAVE\nslave_net_timeout=4\n",
-    );
+    await create(machines, () => "log_bin=binary\nrelay_log=relay\nread_only\nslave_net_timeout=4\n");
     // The agent chooses the first primary by GTID, and there is none before the first transaction.
-    const first = `install -d -o mysql /run/mysqld; mariadbd --skip-networking >/dev/null 2>&1 &
-for _ in $(seq 300); do mariadb-admin ping && break; sleep 0.2; done
-mariadb -e "set server_id = 99; create database first"; mariadb-admin shutdown; wait`;
-    await Promise.all(machines.map((machine) => sh(machine, first)));
+    const first = `mariadb -e "set server_id = 99; create database first; set global gtid_slave_pos = '0-99-1'"`;
+    await Promise.all(machines.map((machine) => withServer(machine, first)));
+  },
+  /** A crashed primary may have a transaction that no replica has received. */
+  async repair(machine, after) {
+    if (after === "switchover") return;
+    const dump = `mariadb-dump -h ${ADDRESS} -u agent -p${PASSWORD} --single-transaction --gtid --master-data --databases lab`;
+    await withServer(
+      machine,
+      `mariadb -e "reset master"; ${dump} | mariadb --init-command="set sql_log_bin = 0"`,
+    );
   },
   isPrimary: async (machine) => (await sql(machine, "select @@read_only")) === "0",
   followers: async (primary) =>
@@ -95,8 +109,8 @@ export const GALERA: Database = {
       machines,
       (
         name,
-      ) => `wsrep_on=ON\nwsrep_provider=/usr/lib/galera/libgalera_smm.so\nwsrep_provider_options=gcache.size=16M
-wsrep_node_address=${name}\nwsrep_sst_method=rsync\ninnodb_autoinc_lock_mode=2\n`,
+      ) => `wsrep_on=ON\nwsrep_provider=/usr/lib/galera/libgalera_smm.so\nwsrep_provider_options="gcache.size=16M;pc.recovery=false;pc.wait_prim_timeout=PT10S"
+wsrep_node_address=${name}\nwsrep_cluster_address=gcomm://${machines.map((one) => one.name).join(",")}\nwsrep_sst_method=rsync\ninnodb_autoinc_lock_mode=2\n`,
     ),
   isPrimary: async (machine) => (await statusOf(machine, "wsrep_local_state_comment")) === "Synced",
   followers: async (primary) => Number(await statusOf(primary, "wsrep_cluster_size")) - 1,

@@ -56,7 +56,6 @@ export const PAF: Database = {
   followers: async (primary) => (await standbys(primary)).length,
   async repair(machine, after) {
     if (after === "loss") await sh(machine, copyFrom(ADDRESS));
-    return after === "loss";
   },
 };
 
@@ -80,11 +79,10 @@ export const PGSQL: Database = {
   create: (machines) => create(machines, ["synchronous_standby_names", "primary_conninfo"]),
   async followers(primary) {
     const states = await standbys(primary);
-    return states.includes("async") ? 0 : states.length;
+    return states.includes("sync") ? states.length : 0;
   },
   /** The agent leaves a lock file on every former primary. */
   async repair(machine) {
     if (machine.has(LOCK)) await sh(machine, `${copyFrom(ADDRESS)}; rm ${LOCK}`);
-    return true;
   },
 };

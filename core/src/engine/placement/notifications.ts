@@ -12,7 +12,7 @@
 // 1. An agent has one operation at a time, and notifications come before an operation that is due. A node delivers them in every phase but
 //    `running`, so two nodes never wait for each other.
 // 2. Only a running copy is notified. One that is starting delays nobody: it gets the `post` notifications after its start.
-// 3. Every wait has a time limit. An urgent stop, and a node that may not serve, wait for nothing.
+// 3. Every wait has a time limit. An urgent stop, and a node that may not serve, wait for nothing, unless the copy has crashed.
 import {
   type AgentOrder,
   type GroupSpec,
@@ -23,7 +23,7 @@ import {
   type Transition,
 } from "../../ports/index.js";
 import type { GroupClaim } from "../ownership/group-claim.js";
-import { isAlone, peerOf, type World } from "../ownership/world.js";
+import { isAlone, isLive, peerOf, type World } from "../ownership/world.js";
 import type { Role } from "../runner/promotion.js";
 import type { Calls, NotifyCall } from "./calls.js";
 import { isGone } from "./cluster-facts.js";
@@ -51,6 +51,8 @@ interface Operation {
   /** In `pre` and `post`: the call to all nodes, and its time limit. */
   waits?: { readonly call: string; readonly untilMs: number } | undefined;
   result?: OperationResult;
+  /** It stops a copy that has not been demoted, because that has failed or the copy has crashed. */
+  readonly wasPromoted: boolean;
 }
 
 /** A notification for a copy on this node, and the call to answer afterwards. */
@@ -69,6 +71,8 @@ interface Local {
   /** What its agent has asked for: `role` only needs the roles of the copies. */
   needs: "role" | "notifications" | undefined;
   role: Role | undefined;
+  /** See `Copies.crashed`. Until it has stopped. */
+  isCrashed: boolean;
   operation: Operation | undefined;
   inbox: readonly Delivery[];
   /** The id of the agent's `notify` for the first of `inbox`. */
@@ -118,7 +122,8 @@ export class Notifications {
     if (output.kind !== "agent.run" || !IN_TURN.has(output.action)) return this.init.emit(output);
     const local = this.localOf(copy, output.resource);
     const isNotified = local.needs === "notifications" && notifiedAction(output) !== undefined;
-    local.operation = { order: output, phase: isNotified ? "asked" : "due" };
+    const wasPromoted = output.action === "stop" && local.role === "promoted";
+    local.operation = { order: output, phase: isNotified ? "asked" : "due", wasPromoted };
     this.serve(local);
   }
 
@@ -179,6 +184,18 @@ export class Notifications {
     }
   }
 
+  /** The copies of the group have yet to hear the end of a change: a notification is under way, or a copy beside `holders` is still promoted. */
+  isUnsettled(copies: readonly GroupClaim[], holders: readonly string[]): boolean {
+    const resources = copies.flatMap(({ spec }) => spec.resources.map(({ name }) => name));
+    if (
+      this.init.calls.open().some(({ call }) => call.kind === "notify" && resources.includes(call.resource))
+    )
+      return true;
+    if (resources.some((name) => this.locals.get(name)?.operation?.phase === "post")) return true;
+    const others = copies.filter(({ spec }) => !holders.includes(spec.home)).map(({ spec }) => spec.key);
+    return this.roles().some(({ copy, role }) => role === "promoted" && others.includes(copy));
+  }
+
   isBusy(): boolean {
     return [...this.locals.values()].some(
       ({ inbox, operation }) => inbox.length > 0 || operation?.transition,
@@ -214,6 +231,7 @@ export class Notifications {
       group: spec.copyOf ?? "",
       needs: undefined,
       role: undefined,
+      isCrashed: false,
       operation: undefined,
       inbox: [],
       notifying: undefined,
@@ -222,10 +240,14 @@ export class Notifications {
     return local;
   }
 
-  private copiesOf({ group, resource }: Local, claims: readonly GroupClaim[], world: World): Copies {
+  private copiesOf(
+    { group, resource, copy: own, isCrashed }: Local,
+    claims: readonly GroupClaim[],
+    world: World,
+  ): Copies {
     const roleOf = (copy: string): Role | undefined =>
       this.roles().find((one) => one.copy === copy && one.resource === resource)?.role;
-    return { group, claims, roleOf, world };
+    return { group, claims, roleOf, world, crashed: isCrashed ? own : undefined };
   }
 
   /** A resource that has failed keeps its role until it is stopped. */
@@ -235,8 +257,10 @@ export class Notifications {
     if (!result.ok || action === "adopt" || action === "reload") return;
     if (result.needsNotifications === true) local.needs = "notifications";
     else if (result.promotionAttribute !== undefined) local.needs = "role";
+    const isFound = result.state === "failed" && local.role === undefined;
+    local.isCrashed = isFound || (local.isCrashed && action !== "stop" && action !== "start");
     if (action === "stop") local.role = undefined;
-    else if (result.state === "running") local.role = result.role ?? "started";
+    else if (result.state === "running" || isFound) local.role = result.role ?? "started";
   }
 
   /** A resource that was stopped by hand, during maintenance, needs no stop. */
@@ -251,14 +275,19 @@ export class Notifications {
     if (action === undefined || phase === "due" || phase === "running") return;
     const { calls, timeoutOf } = this.init;
     const { world } = copies;
-    const { resource } = local;
+    const { resource, isCrashed } = local;
+    if (isCrashed && phase === "asked" && !knowsPeers(world)) return;
     const transition = (operation.transition ??= transitionOf(action, this.last.get(resource), copies));
-    const mayWait = order.urgent !== true && world.standing.serves;
+    const mayWait = isCrashed || (order.urgent !== true && world.standing.serves);
     if (mayWait && waits === undefined) {
       const when = phase === "post" ? "post" : "pre";
       // Another copy may have to end an operation of its own first.
       const untilMs = world.nowMs + order.timeoutMs + 2 * timeoutOf(local.copy, local.name);
-      const call = calls.make({ kind: "notify", resource, when, action, transition }, world.nowMs);
+      const wasPromoted = when === "post" && operation.wasPromoted;
+      const call = calls.make(
+        { kind: "notify", resource, when, action, transition, wasPromoted },
+        world.nowMs,
+      );
       return void Object.assign(operation, { phase: when, waits: { call, untilMs } });
     }
     if (
@@ -289,6 +318,8 @@ export class Notifications {
   }
 
   private deliver({ notice, call }: Delivery): void {
+    if (notice.wasPromoted === true)
+      this.deliver({ notice: { ...notice, action: "demote", wasPromoted: false } });
     for (const local of this.locals.values()) {
       if (local.resource !== notice.resource || local.needs !== "notifications") continue;
       const isKept = isStarting(local) ? notice.when === "post" : local.role !== undefined;
@@ -300,7 +331,7 @@ export class Notifications {
   /** Gives the agent its next operation, if it is free. */
   private serve(local: Local): void {
     const { operation, name } = local;
-    const isUrgent = operation?.order.urgent === true;
+    const isUrgent = operation?.order.urgent === true && !local.isCrashed;
     if (local.notifying !== undefined && isUrgent && this.running.delete(local.notifying)) {
       this.init.emit({ kind: "agent.cancel", id: local.notifying });
       local.notifying = undefined;
@@ -354,9 +385,10 @@ export class Notifications {
       if (local === undefined) continue;
       const transition = transitionAfterLoss(node, this.copiesOf(local, claims, world));
       this.last.delete(resource);
-      for (const action of ["demote", "stop"] as const)
-        if (transition[action].length > 0)
-          this.deliver({ notice: { kind: "notify", resource, when: "post", action, transition } });
+      const wasPromoted = transition.demote.length > 0;
+      this.deliver({
+        notice: { kind: "notify", resource, when: "post", action: "stop", transition, wasPromoted },
+      });
     }
     this.peerRoles.delete(node);
   }
@@ -368,6 +400,10 @@ function notifiedAction({ action }: Order): NotifiedAction | undefined {
 
 function isStarting({ operation }: Local): boolean {
   return operation?.order.action === "start" && operation.phase !== "post";
+}
+
+function knowsPeers({ active, leaving, peers }: World): boolean {
+  return leaving || (active && peers.every((peer) => !isLive(peer) || peer.report !== undefined));
 }
 
 function isLost(node: string, world: World): boolean {

@@ -112,6 +112,7 @@ function beginsMaintenance(change: RecordChange): boolean {
 /** How an operator can revoke the change. */
 function howToRevoke(change: RecordChange): string {
   if (change.kind === "wish") return `, unless \`systole clear ${change.wish.group}\` ends it`;
+  if (change.kind === "disable" && change.on) return `, unless \`systole enable ${change.group}\` ends it`;
   if (change.kind === "mode" && change.mode !== "online")
     return `, unless \`systole node online ${change.node}\` ends it`;
   return "";
@@ -130,9 +131,10 @@ function outcomeOf(change: RecordChange, groups: readonly GroupView[]): Answer {
       };
     }
     case "wish": {
-      const { kind, group: name, node } = change.wish;
+      const { kind, group: name, node, role: banned } = change.wish;
       const named = viewsOf(name, groups);
-      const promotes = kind === "move" && named.some(({ promotable }) => promotable);
+      const promotes =
+        (kind === "move" || banned !== undefined) && named.some(({ promotable }) => promotable);
       const meant = promotes ? named.filter(({ role }) => role === "promoted") : named;
       const owners = meant.flatMap(({ owner }) => owner ?? []);
       const where = owners.length === 0 ? "nowhere" : `on ${owners.join(", ")}`;
@@ -151,7 +153,7 @@ function outcomeOf(change: RecordChange, groups: readonly GroupView[]): Answer {
       const named = viewsOf(change.group, groups);
       const owners = named.flatMap(({ owner, state }) => (state === "stopped" ? [] : (owner ?? [])));
       const where = owners.length === 0 ? "nowhere" : `on ${owners.join(", ")}`;
-      const ok = change.on === (owners.length === 0);
+      const ok = named.length === 0 || change.on === (owners.length === 0);
       const why = ok ? "" : `: ${named[0]?.why ?? "it is not known why"}`;
       return {
         ok,
@@ -261,6 +263,8 @@ export function judgeChange(
     case "disable":
     case "maintenance": {
       if (change.group === undefined) return change;
+      // A group that was disabled may have left the configuration since.
+      if (change.kind === "disable" && record.disabled?.includes(change.group) === true) return change;
       const group = groupNamed(change.group, rules);
       return "refused" in group ? group : { ...change, group: group.name };
     }
@@ -271,7 +275,11 @@ export function judgeChange(
     case "wish": {
       const group = groupNamed(change.wish.group, rules);
       if ("refused" in group) return group;
-      const { node, kind } = change.wish;
+      const { node, kind, role } = change.wish;
+      if (role !== undefined && group.promotable === undefined)
+        return {
+          refused: `${group.name} is not promotable; \`systole ban ${group.name} ${node}\` keeps it off the node`,
+        };
       const problem =
         nodeProblem(node, rules) ?? (kind === "move" ? moveProblem(group, node, record) : undefined);
       return problem ?? { kind: "wish", wish: { ...change.wish, group: group.name } };
@@ -327,6 +335,7 @@ interface Changed {
 /** Why the change cannot take effect, as a sentence. Undefined: it can. */
 export function obstacleTo(change: RecordChange, changed: Changed): string | undefined {
   if (change.kind === "mode" && change.mode === "standby") return whyItStays(changed, { node: change.node });
+  if (change.kind === "disable" && change.on) return whyItStays(changed, { group: change.group });
   if (change.kind !== "wish") return undefined;
   const { kind, group, node } = change.wish;
   if (kind === "ban") return whyItStays(changed, { group, node });

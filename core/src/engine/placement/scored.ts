@@ -27,6 +27,7 @@ import { isWrite } from "./confirmed-writes.js";
 import { Cooperation } from "./cooperation.js";
 import { groupViews, OwnGroups, withCopies } from "./copies.js";
 import type { Reported } from "./notifications.js";
+import { withOperatorSettings } from "./operator-views.js";
 import {
   encodePlacementStatus,
   PLACEMENT_FIELD,
@@ -228,7 +229,11 @@ export class ScoredStrategy implements PlacementStrategy {
     });
     return {
       ...seen,
-      groups: this.cooperation.withRoles(groupViews(groups, this.copies, this.configured)),
+      groups: withOperatorSettings(
+        this.cooperation.withRoles(groupViews(groups, this.copies, this.configured)),
+        this.rules,
+        this.keeper.record(),
+      ),
       attributes: this.cooperation.attributesView(this.rules, this.keeper.record()),
       ...(coordinator !== undefined && { coordinator }),
       record: this.keeper.record(),

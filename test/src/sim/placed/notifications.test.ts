@@ -23,7 +23,7 @@ describe("notifications", () => {
       "post-promote: alpha bravo charlie",
     ]);
     const switchover = { promoted: "alpha", unpromoted: "bravo charlie", demote: "alpha", promote: "bravo" };
-    for (const what of db.asked) expect(db.transitions.get(what), what).toEqual(switchover);
+    expect(db.asked.map((what) => db.transitions.get(what))).toEqual(db.asked.map(() => switchover));
   });
 
   it("delay the next step, and what depends on it, until the slowest copy has handled them", () => {
@@ -108,6 +108,29 @@ describe("notifications", () => {
     expect(db.asked.filter((one) => one.startsWith("alpha"))).toEqual(["alpha demote", "alpha stop"]);
   });
 
+  it.each([
+    ["is to be promoted again if no other copy is", THREE, { promote: "alpha" }],
+    ["is only restarted beside another primary", ["alpha"], {}],
+  ])("say that a primary found crashed at the start %s", (_, starting, promotion) => {
+    const db = new Database();
+    const { cluster } = db;
+    if (starting.length === 1) {
+      db.boot().cluster.kill("alpha", true);
+      db.untilServedBy("bravo");
+    }
+    cluster.failures.set("alpha db status", {
+      ok: true,
+      state: "failed",
+      role: "promoted",
+      needsNotifications: true,
+    });
+    for (const node of starting) cluster.start(node);
+    cluster.until(() => db.asked.includes("alpha demote"), 3000, "alpha is demoted");
+    const { demote, stop, start, promote } = db.transitions.get("alpha pre-demote") ?? {};
+    expect({ demote, stop, promote }).toEqual({ demote: "alpha", stop: "alpha", ...promotion });
+    expect(start).toContain("alpha");
+  });
+
   it("only cost a warning when they fail", () => {
     const db = new Database().boot();
     const { cluster } = db;
@@ -130,6 +153,46 @@ describe("the choice of the copy that is promoted", () => {
     }
     db.untilServedBy("charlie");
     expect(db.promotions()).toEqual(["charlie promote"]);
+  });
+
+  it("waits for a standby that fails with its primary, and asks no copy before it knows of the loss", () => {
+    const db = new Database().boot();
+    const { cluster } = db;
+    cluster.durationsMs.set("bravo db start", 2000);
+    cluster.durationsMs.set("alpha db stop", 500);
+    cluster.crash("alpha", "db");
+    cluster.until(() => db.asked.includes("alpha stop"), 12_000, "the crash is noticed");
+    cluster.run(50);
+    cluster.crash("bravo", "db");
+    db.rate("alpha", undefined);
+    const from = cluster.operations.length;
+    cluster.until(() => db.asked.includes("bravo stop"), 1000, "bravo is found failed");
+    expect(db.asked.filter((one) => one.startsWith("charlie post")).slice(0, 2)).toEqual([
+      "charlie post-demote",
+      "charlie post-stop",
+    ]);
+    expect(cluster.operations.slice(from).find((one) => one.startsWith("charlie"))).toBe("charlie notify db");
+    db.rate("bravo", undefined);
+    cluster.run(1500);
+    db.rate("bravo", 500);
+    cluster.until(() => db.promotions().length > 0, 3000, "a promotion");
+    expect(db.promotions()).toEqual(["bravo promote"]);
+  });
+
+  it("keeps a primary that has failed too often until another copy may be promoted", () => {
+    const db = new Database().boot();
+    const { cluster } = db;
+    for (const node of ["bravo", "charlie"]) db.rate(node, -1);
+    cluster.failures.set("alpha db promote", { ok: false, kind: "error", reason: "broken" });
+    cluster.restart("alpha", "db");
+    const failures = () =>
+      cluster.events.filter(({ event }) => event.name === "resource.promote-failed").length;
+    cluster.until(() => failures() === 3, 5000, "three failures");
+    cluster.failures.clear();
+    db.untilServedBy("alpha");
+    db.rate("bravo", 1);
+    db.untilServedBy("bravo");
+    expect(cluster.holders("db")).toEqual(["bravo", "charlie"]);
   });
 
   it("does not wait for a copy whose start has failed", () => {
