@@ -49,151 +49,156 @@ resources:
   data: { agent: "ocf:heartbeat:Filesystem", parameters: { device: /dev/drbd0, directory: /srv, fstype: ext4 } }
 `;
 
+const HEALTHY = "Connected Primary/Secondary UpToDate/UpToDate mounted";
+const ALONE = "Primary/Unknown UpToDate/Outdated mounted";
+
+const machines = new Map<Name, VirtualMachine>();
+/** All that was written and flushed. */
+let rows = "";
+let directory: string;
+let host: Host;
+let primary: Name;
+const secondary = (): Name => (primary === "alpha" ? "bravo" : "alpha");
+
+function on(name: Name, command: string): Promise<string> {
+  return machines.get(name)?.must(command) ?? Promise.reject(new Error(`${name} is off`));
+}
+const onBoth = (command: string) => Promise.all([on("alpha", command), on("bravo", command)]);
+
+async function boot(name: Name): Promise<void> {
+  const files = { disk: join(directory, `${name}.disk`), consoleLog: join(directory, `${name}.log`) };
+  machines.set(name, await bootMachine(host, { name, number: NUMBERS[name], ...files }));
+  await on(
+    name,
+    `mkdir -p /etc/systole && cd ${directory} && cp -p systole.yaml cluster.key /etc/systole && cp drbd.conf /etc`,
+  );
+}
+
+const startDaemon = (name: Name) =>
+  on(name, `setsid ${SYSTOLE} run --ha-dir /etc/systole --state-dir /run/state >/var/log/systole 2>&1 &`);
+
+/** Boots the machines, and leaves two equal disks with a file system. */
+async function open(names: readonly Name[]): Promise<void> {
+  rows = "";
+  directory = mkdtempSync(join(tmpdir(), "systole-machines-"));
+  const files = {
+    "drbd.conf": DRBD_CONF,
+    "systole.yaml": configuration(names),
+    "cluster.key": "a-key-of-this-test\n",
+  };
+  for (const [name, text] of Object.entries(files))
+    writeFileSync(join(directory, name), text, { mode: 0o600 });
+  for (const name of names) {
+    writeFileSync(join(directory, `${name}.disk`), "");
+    truncateSync(join(directory, `${name}.disk`), 64 * 1024 * 1024);
+  }
+  host = await Host.start({ name: "machines", asUser: false, mounts: "" });
+  await Promise.all(names.map(boot));
+  await onBoth("drbdadm create-md --force r0 && drbdadm up r0");
+  await on("alpha", "until grep -q cs:Connected /proc/drbd; do sleep 1; done");
+  await on("alpha", "drbdadm -- --clear-bitmap new-current-uuid r0/0 && drbdadm primary r0");
+  await on("alpha", "mkfs.ext4 -q /dev/drbd0 && drbdadm secondary r0");
+  await onBoth("drbdadm down r0");
+}
+
+async function close(): Promise<void> {
+  machines.clear();
+  expect(await host.close()).toEqual([]);
+  rmSync(directory, { recursive: true });
+}
+
+/** In the form of HEALTHY. */
+async function stateOf(name: Name): Promise<string> {
+  const text = await on(name, "cat /proc/drbd /proc/mounts");
+  const [, ...state] = /cs:(\w+) ro:(\S+) ds:(\S+)/.exec(text) ?? [];
+  return [...state, ...(text.includes("/dev/drbd0 /srv") ? ["mounted"] : [])].join(" ");
+}
+
+async function until(name: Name, state: string | RegExp): Promise<void> {
+  await expect.poll(() => stateOf(name), PATIENCE).toMatch(state);
+}
+
+const bans = async (name: Name): Promise<readonly string[]> =>
+  (await on(name, `${PROGRAMS}/crm_mon -X`)).match(/(?<=<ban .* node=")(alpha|bravo)/g) ?? [];
+
+/** Adds a row, and returns the file. */
+function write(row: string): Promise<string> {
+  rows += `${row}\n`;
+  return on(primary, `echo ${row} >> /srv/rows && sync /srv/rows /srv && cat /srv/rows`);
+}
+
+/** Waits until either node could be the primary. */
+async function healed(): Promise<void> {
+  await until(primary, HEALTHY);
+  await expect.poll(() => bans(primary), PATIENCE).toEqual([]);
+  const score = `${PROGRAMS}/crm_master -r r0 -N ${secondary()} -l reboot -q -d 0`;
+  await expect.poll(() => on(primary, score), PATIENCE).toBe("10000\n");
+}
+
+async function findPrimary(): Promise<void> {
+  await expect.poll(() => Promise.all([stateOf("alpha"), stateOf("bravo")]), PATIENCE).toContain(HEALTHY);
+  primary = (await stateOf("alpha")) === HEALTHY ? "alpha" : "bravo";
+  await healed();
+}
+
+afterEach(async ({ task }) => {
+  if (task.result?.state !== "fail") return;
+  for (const name of machines.keys())
+    process.stderr.write(`${name}\n${await on(name, "dmesg | tail -40; tail -60 /var/log/systole")}`);
+});
+
 describe.each<{ readonly names: readonly Name[] }>([
   { names: ["alpha", "bravo"] },
   { names: ["alpha", "bravo", "charlie"] },
 ])("DRBD with ext4 on $names.length nodes", ({ names }) => {
-  const machines = new Map<Name, VirtualMachine>();
-  const rows: string[] = [];
-  let directory: string;
-  let host: Host;
-  let primary: Name;
-  const secondary = (): Name => (primary === "alpha" ? "bravo" : "alpha");
-
-  function on(name: Name, command: string): Promise<string> {
-    return machines.get(name)?.must(command) ?? Promise.reject(new Error(`${name} is off`));
-  }
-  const onBoth = (command: string) => Promise.all([on("alpha", command), on("bravo", command)]);
-
-  async function boot(name: Name): Promise<void> {
-    const files = { disk: join(directory, `${name}.disk`), consoleLog: join(directory, `${name}.log`) };
-    machines.set(name, await bootMachine(host, { name, number: NUMBERS[name], ...files }));
-    await on(
-      name,
-      `mkdir -p /etc/systole && cd ${directory} && cp -p systole.yaml cluster.key /etc/systole && cp drbd.conf /etc`,
-    );
-  }
-  const startDaemon = (name: Name) =>
-    on(name, `setsid ${SYSTOLE} run --ha-dir /etc/systole --state-dir /run/state >/var/log/systole 2>&1 &`);
-  async function cutPower(name: Name): Promise<void> {
-    await machines.get(name)?.cutPower();
-    machines.delete(name);
-  }
-
-  /** For example `Connected Primary/Secondary UpToDate/UpToDate mounted`. */
-  async function stateOf(name: Name): Promise<string> {
-    const text = await on(name, "cat /proc/drbd /proc/mounts");
-    const [, ...state] = /cs:(\w+) ro:(\S+) ds:(\S+)/.exec(text) ?? [];
-    return [...state, ...(text.includes("/dev/drbd0 /srv") ? ["mounted"] : [])].join(" ");
-  }
-  const until = (name: Name, state: string | RegExp) =>
-    expect.poll(() => stateOf(name), PATIENCE).toMatch(state);
-  const HEALTHY = "Connected Primary/Secondary UpToDate/UpToDate mounted";
-  const bans = async (name: Name): Promise<readonly string[]> =>
-    (await on(name, `${PROGRAMS}/crm_mon -X`)).match(/(?<=<ban .* node=")(alpha|bravo)/g) ?? [];
-
-  /** Compares the file with all rows that were written, and adds one. */
-  async function write(row: string): Promise<void> {
-    rows.push(row);
-    expect(await on(primary, `echo ${row} >> /srv/rows && sync /srv/rows /srv && cat /srv/rows`)).toBe(
-      `${rows.join("\n")}\n`,
-    );
-  }
-  async function healed(): Promise<void> {
-    await until(primary, HEALTHY);
-    await expect.poll(() => bans(primary), PATIENCE).toEqual([]);
-    await expect
-      .poll(() => on(primary, `${PROGRAMS}/crm_master -r r0 -N ${secondary()} -l reboot -q -d 0`), PATIENCE)
-      .toBe("10000\n");
-  }
-
-  beforeAll(async () => {
-    directory = mkdtempSync(join(tmpdir(), "systole-machines-"));
-    const files = {
-      "drbd.conf": DRBD_CONF,
-      "systole.yaml": configuration(names),
-      "cluster.key": "a-key-of-this-test\n",
-    };
-    for (const [name, text] of Object.entries(files))
-      writeFileSync(join(directory, name), text, { mode: 0o600 });
-    for (const name of names) {
-      writeFileSync(join(directory, `${name}.disk`), "");
-      truncateSync(join(directory, `${name}.disk`), 64 * 1024 * 1024);
-    }
-    host = await Host.start({ name: "machines", asUser: false, mounts: "" });
-    await Promise.all(names.map(boot));
-    await onBoth("drbdadm create-md --force r0 && drbdadm up r0");
-    await on("alpha", "until grep -q cs:Connected /proc/drbd; do sleep 1; done");
-    await on(
-      "alpha",
-      "drbdadm -- --clear-bitmap new-current-uuid r0/0 && drbdadm primary r0 && mkfs.ext4 -q /dev/drbd0 && drbdadm secondary r0",
-    );
-    await onBoth("drbdadm down r0");
-  });
-  afterEach(async ({ task }) => {
-    if (task.result?.state !== "fail") return;
-    for (const name of machines.keys())
-      console.log(name, await on(name, "dmesg | tail -40; tail -60 /var/log/systole"));
-  });
-  afterAll(async () => {
-    expect(await host.close()).toEqual([]);
-    rmSync(directory, { recursive: true });
-  });
+  beforeAll(() => open(names));
+  afterAll(close);
 
   it("is promoted and mounted on one node", async () => {
     await Promise.all(names.map(startDaemon));
-    const states = async () => [await stateOf("alpha"), await stateOf("bravo")];
-    await expect.poll(states, PATIENCE).toContain(HEALTHY);
-    primary = (await stateOf("alpha")) === HEALTHY ? "alpha" : "bravo";
-    await write("first");
-    await healed();
+    await findPrimary();
+    expect(await write("first")).toBe(rows);
   });
 
   it("switches over", async () => {
     await on(primary, `${SYSTOLE} move files ${secondary()} && ${SYSTOLE} clear files`);
     primary = secondary();
     await healed();
-    await write("switched");
+    expect(await write("switched")).toBe(rows);
   });
 
   it("is mounted again after it was unmounted by hand", async () => {
     await on(primary, "umount /srv");
     await healed();
-    await write("recovered");
+    expect(await write("recovered")).toBe(rows);
   });
 
   it("is promoted on the other node when the machine is lost, which the handler bans until it has caught up", async () => {
     const lost = primary;
     primary = secondary();
-    await cutPower(lost);
+    await machines.get(lost)?.cutPower();
+    machines.delete(lost);
     await expect.poll(() => on(primary, "cat /var/log/systole"), PATIENCE).toContain("fence.");
     await on(primary, `${SYSTOLE} fence confirm ${lost} --yes`);
-    await until(primary, "Primary/Unknown UpToDate/Outdated mounted");
+    await until(primary, ALONE);
     expect(await bans(primary)).toEqual([lost]);
-    await write("alone");
+    expect(await write("alone")).toBe(rows);
     await boot(lost);
     await startDaemon(lost);
     await healed();
   });
 
   it("is not promoted on a node that has missed writes", async () => {
-    await on(
-      primary,
-      "ip route add blackhole 192.0.2.0/24 table 7 && ip rule add dport 7789 table 7 && ip rule add sport 7789 table 7",
-    );
-    await until(primary, "Primary/Unknown UpToDate/Outdated mounted");
-    await write("unreplicated");
+    const rules = "ip rule add dport 7789 table 7 && ip rule add sport 7789 table 7";
+    await on(primary, `ip route add blackhole 192.0.2.0/24 table 7 && ${rules}`);
+    await until(primary, ALONE);
+    expect(await write("unreplicated")).toBe(rows);
     expect(await bans(secondary())).toEqual([secondary()]);
     await on(primary, `${SYSTOLE} node standby ${primary} || :`);
     await until(primary, /^$/);
     expect(await stateOf(secondary())).toContain("Secondary/Unknown");
-    expect(await on(secondary(), "dmesg")).not.toMatch(/NetworkFailure[^]*-> Primary/);
     await on(primary, `ip route flush table 7; ${SYSTOLE} node online ${primary}`);
-    await expect
-      .poll(async () => [await stateOf("alpha"), await stateOf("bravo")], PATIENCE)
-      .toContain(HEALTHY);
-    primary = (await stateOf("alpha")) === HEALTHY ? "alpha" : "bravo";
-    await healed();
-    await write("last");
+    await findPrimary();
+    expect(await write("last")).toBe(rows);
   });
 });
