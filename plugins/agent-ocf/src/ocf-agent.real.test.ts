@@ -312,8 +312,9 @@ describe("a reload", () => {
     );
     const can = (changed: Record<string, string>) =>
       agent.canReload(ocf.resource("R"), ocf.resource("R", changed), live());
-    for (const name of ["a", "b", "c", "unknown"])
-      expect(await can({ [name]: "1" }), name).toBe((reloadable as string[]).includes(name));
+    const names = ["a", "b", "c", "unknown"];
+    const answers = await Promise.all(names.map((name) => can({ [name]: "1" })));
+    expect(names.filter((_name, at) => answers[at])).toEqual(reloadable);
     expect(await can({ a: "1", c: "1" })).toBe(false);
     if (action === undefined) return;
     expect(await agent.reload(ocf.resource("R"), live())).toEqual({ ok: true, state: "running" });

@@ -77,11 +77,11 @@ describe.runIf(existsSync(AGENTS) || process.env["CI"] === "true")("Debian's age
       const args = name.split(":");
       const lookup = await catalogue.describe(args, live);
       const refusal = lookup.ok ? (lookup.description.refusal ?? "") : lookup.reason;
-      expect(refusal.includes("cannot be used"), name).toBe(!accepted.includes(source));
+      expect([name, refusal.includes("cannot be used")]).toEqual([name, !accepted.includes(source)]);
       const usesAttributes = callsOf(source).some((call) => /^(attrd_updater|crm_attribute)/.test(call));
       if (refusal !== "" || !usesAttributes || ATTRIBUTES_OPTIONAL.includes(name)) continue;
-      expect(await agent.validate({ name, args, parameters: {} }, live), name).toContainEqual(
-        expect.stringContaining("policy: placement"),
+      expect(await agent.validate({ name, args, parameters: {} }, live)).toContainEqual(
+        expect.stringContaining(`${name} needs attributes`),
       );
     }
   });
