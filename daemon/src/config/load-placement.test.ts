@@ -103,8 +103,8 @@ constraints:
     );
     const parameters = { depth: "3" };
     expect(model?.resources).toEqual([
-      { name: "worker", args: [], parameters },
-      { name: "worker.2", args: [], parameters },
+      { name: "worker", args: [], parameters, clone: { copies: 6, perNode: 2, instance: 0 } },
+      { name: "worker.2", args: [], parameters, clone: { copies: 6, perNode: 2, instance: 1 } },
     ]);
     expect(model?.groups[0]?.resources.map(({ name }) => name)).toEqual(["worker"]);
   });

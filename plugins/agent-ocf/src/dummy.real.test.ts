@@ -2,6 +2,7 @@
 import { rm } from "node:fs/promises";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { NodeProcesses } from "@systole/core/node";
 import { caseApplies, contractFor, runCase } from "@systole/sdk/testkit";
 import { describe, expect, it } from "vitest";
 import { OcfAgent } from "./ocf-agent.js";
@@ -19,7 +20,7 @@ describe.runIf(hasPackage)("ocf:heartbeat:Dummy", () => {
     const state = join(ocf.directory, "dummy.state");
     const result = await runCase(contract, contractCase, {
       open: () => ({
-        agent: new OcfAgent(ocf.config, testServices()),
+        agent: new OcfAgent(ocf.config, testServices(new NodeProcesses())),
         resource: ocf.packaged("Dummy", { state }),
         broken: ocf.packaged("Dummy", { state: "/proc/no/such/place" }),
         reloaded: ocf.packaged("Dummy", { state, fake: "other" }),

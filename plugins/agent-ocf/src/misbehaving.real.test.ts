@@ -1,6 +1,7 @@
 // Tests OCF agents that hang, ignore signals, leave processes behind, print too much or report wrong states.
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { NodeProcesses } from "@systole/core/node";
 import type { OperationResult } from "@systole/sdk";
 import { RecordingLogger } from "@systole/sdk/testkit";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -17,7 +18,7 @@ let log: RecordingLogger;
 beforeEach(async () => {
   ocf = await openOcfDirectory();
   log = new RecordingLogger();
-  agent = new OcfAgent(ocf.config, { ...testServices(), log });
+  agent = new OcfAgent(ocf.config, { ...testServices(new NodeProcesses()), log });
 });
 afterEach(() => ocf.close());
 

@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { chmod, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { NodeProcesses } from "@systole/core/node";
 import type { OperationResult } from "@systole/sdk";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { OcfAgent } from "./ocf-agent.js";
@@ -22,7 +23,7 @@ let agent: OcfAgent;
 
 beforeEach(async () => {
   ocf = await openOcfDirectory();
-  agent = new OcfAgent(ocf.config, testServices());
+  agent = new OcfAgent(ocf.config, testServices(new NodeProcesses()));
 });
 afterEach(() => ocf.close());
 
@@ -234,7 +235,7 @@ describe.runIf(canIsolate)("validate", () => {
   it("does not ask the agent if its writes cannot be discarded, and says so", async () => {
     await ocf.write("Writer", `case $1 in meta-data) echo '<resource-agent/>' ;; *) : > "$HERE/ran" ;; esac`);
     const environment = { ...ocf.config.environment, PATH: "/without/unshare" };
-    const limited = new OcfAgent({ ...ocf.config, environment }, testServices());
+    const limited = new OcfAgent({ ...ocf.config, environment }, testServices(new NodeProcesses()));
     expect(await limited.validate(ocf.resource("Writer"), live())).toEqual([]);
     expect(existsSync(join(ocf.directory, "ran"))).toBe(false);
     expect(await limited.remarks(ocf.resource("Writer"), live())).toEqual([

@@ -1,4 +1,5 @@
 // Tests how the descriptions of OCF agents are read, and that invalid ones are refused with a reason.
+import { NodeProcesses } from "@systole/core/node";
 import { describe, expect, it } from "vitest";
 import { milliseconds, OcfCatalogue, parseMetadata } from "./ocf-catalogue.js";
 import { instanceName } from "./ocf-environment.js";
@@ -88,7 +89,7 @@ it.runIf(hasPackage)(
       timeoutMs,
       environment,
     };
-    const catalogue = new OcfCatalogue(config, testServices());
+    const catalogue = new OcfCatalogue(config, testServices(new NodeProcesses()));
     const names = await catalogue.list(new AbortController().signal);
     expect(names.length).toBeGreaterThan(100);
     const incomplete: string[] = [];

@@ -1,6 +1,7 @@
 // Tests what the agents of clones are told, and how they are promoted and demoted.
 import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { NodeProcesses } from "@systole/core/node";
 import type { NodeView, ResourceSpec } from "@systole/sdk";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { OcfAgent } from "./ocf-agent.js";
@@ -15,7 +16,7 @@ describe("a promotable resource", () => {
   let services: ReturnType<typeof testServices>;
   beforeEach(async () => {
     ocf = await openOcfDirectory();
-    services = testServices();
+    services = testServices(new NodeProcesses());
     agent = new OcfAgent(ocf.config, services);
   });
   afterEach(() => ocf.close());

@@ -3,9 +3,8 @@ import { existsSync } from "node:fs";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { ProcessResult } from "@systole/sdk";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { constraint, shell, TestCluster } from "./testing/test-cluster.js";
+import { constraint, shell, type ShellResult, TestCluster } from "./testing/test-cluster.js";
 import { parseXml, printXml, select, xml, type Xml } from "./xml.js";
 
 const hasPacemaker = existsSync("/usr/sbin/crm_attribute") || process.env["CI"] === "true";
@@ -38,7 +37,7 @@ function withHistory(element: Xml, cib: Xml): Xml {
 describe.runIf(hasPacemaker)("beside Pacemaker's own programs", () => {
   const ours = new TestCluster();
   let directory: string;
-  const theirs = (line: string): Promise<ProcessResult> =>
+  const theirs = (line: string): Promise<ShellResult> =>
     shell(line, { CIB_file: join(directory, "cib.xml") });
 
   beforeAll(async () => {

@@ -4,8 +4,7 @@ import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { NodeProcesses } from "@systole/core/node";
-import type { ResourceSpec } from "@systole/sdk";
+import type { Processes, ResourceSpec } from "@systole/sdk";
 import { MemoryAttributes, MemoryClusterAccess, RecordingLogger } from "@systole/sdk/testkit";
 import type { OcfServices } from "../ocf-agent.js";
 import type { OcfConfig } from "../ocf-environment.js";
@@ -16,9 +15,9 @@ export const hasPackage =
   existsSync(`${DEBIAN_ROOT}/resource.d/heartbeat/Dummy`) || process.env["CI"] === "true";
 
 /** Agents run as they are, beside a cluster in memory. The directory of its programs is empty. */
-export function testServices() {
+export function testServices(processes: Processes) {
   return {
-    processes: new NodeProcesses(),
+    processes,
     programs: { introduce: () => undefined, offer: (run) => run("/no/programs") },
     cluster: new MemoryClusterAccess(),
     attributes: new MemoryAttributes(),

@@ -1,5 +1,5 @@
 // Test fixture: the programs beside a cluster in memory. `db` is promoted on alpha and runs on bravo, `web` runs on bravo, and charlie is lost.
-import { NodeProcesses } from "@systole/core/node";
+import { execFile } from "node:child_process";
 import type {
   ClusterRecord,
   GroupView,
@@ -85,17 +85,23 @@ export class TestCluster {
   }
 
   /** Runs a command line as the agent of `db` would. */
-  run(line: string, env: ProcessRequest["env"] = {}): Promise<ProcessResult> {
+  run(line: string, env: ProcessRequest["env"] = {}): Promise<ShellResult> {
     return this.programs.offer((directory) => shell(line, { PATH: `${directory}:${SYSTEM_PATH}`, ...env }));
   }
 }
 
+export type ShellResult = Pick<ProcessResult, "exitCode" | "stdout" | "stderr">;
+
 const SYSTEM_PATH = "/usr/sbin:/usr/bin:/sbin:/bin";
 
-export function shell(line: string, env: ProcessRequest["env"]): Promise<ProcessResult> {
-  const request = { command: "/bin/bash", args: ["-c", line], timeoutMs: 20_000 };
-  const variables = { PATH: SYSTEM_PATH, OCF_RESOURCE_INSTANCE: "db", ...env };
-  return new NodeProcesses().run({ ...request, env: variables }, new AbortController().signal);
+export function shell(line: string, env: ProcessRequest["env"]): Promise<ShellResult> {
+  const options = { env: { PATH: SYSTEM_PATH, OCF_RESOURCE_INSTANCE: "db", ...env }, timeout: 20_000 };
+  return new Promise((resolve) => {
+    // With a socket as its input, bash would read the user's start-up file.
+    const child = execFile("/bin/bash", ["--norc", "-c", line], options, (_error, stdout, stderr) =>
+      resolve({ exitCode: child.exitCode, stdout, stderr }),
+    );
+  });
 }
 
 /** A constraint as the handlers of DRBD write it. */

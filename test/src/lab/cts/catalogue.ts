@@ -51,7 +51,7 @@ export const ABSENT_CLASSES: readonly AbsentClass[] = [
   {
     name: "DRBD",
     source: "heartbeat",
-    why: "it tests that a replicated disk has one primary; Systole does not replicate disks. An OCF agent can manage them, and `fencing` keeps them safe",
+    why: "it needs the kernel's DRBD, so `npm run test:machines` tests the replicated disk in virtual machines",
   },
   {
     name: "Reattach",
