@@ -174,7 +174,7 @@ export class OcfAgent implements ResourceAgent {
   }
 
   async validate(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
-    const lookup = await this.#catalogue.describe(resource.args, signal, true);
+    const lookup = await this.#catalogue.describe(resource.args, signal, { isolated: true });
     if (!lookup.ok) return [lookup.reason];
     const problems = parameterProblems(
       { ...resource.parameters, ...resource.parameterFiles },
@@ -217,7 +217,8 @@ export class OcfAgent implements ResourceAgent {
     const known = this.#running.get(name);
     // Only the description says whether a clone needs notifications.
     if (known !== undefined && (known.description !== undefined || clone === undefined)) return known;
-    const lookup = await this.#catalogue.describe(args, signal);
+    // On a slow machine the operation of a clone must time out rather than run without notifications.
+    const lookup = await this.#catalogue.describe(args, signal, clone && { withinMs: Infinity });
     const description = lookup.ok ? lookup.description : undefined;
     const [provider = "", type = ""] = args;
     const hasAttributes = this.#services.cluster.view().attributes !== undefined;

@@ -36,14 +36,22 @@ export class OcfCatalogue implements AgentCatalogue {
     return agents.map(([provider, type]) => `ocf:${provider}:${type}`);
   }
 
-  /** `isolated`: what the agent writes to files is discarded, if that is possible. */
-  async describe(args: readonly string[], signal: AbortSignal, isolated = false): Promise<AgentLookup> {
+  /** `isolated`: what the agent writes to files is discarded, if that is possible. `withinMs` limits the time of `meta-data`. */
+  async describe(
+    args: readonly string[],
+    signal: AbortSignal,
+    { isolated = false, withinMs = METADATA_TIMEOUT_MS } = {},
+  ): Promise<AgentLookup> {
     const located = await locateAgent(this.#config.root, args);
     if (!located.found) return { ok: false, reason: located.problem };
     const { path, version } = located.file;
     const known = this.#known.get(path);
     if (known?.version === version) return known.lookup;
-    const { lookup, final } = await this.#readDescription(located.file, signal, isolated);
+    const { lookup, final } = await this.#readDescription(
+      located.file,
+      timeLimit(withinMs, signal),
+      isolated,
+    );
     if (final) {
       if (this.#known.size >= MAX_KEPT_DESCRIPTIONS) this.#known.clear();
       this.#known.set(path, { version, lookup });
@@ -67,10 +75,9 @@ export class OcfCatalogue implements AgentCatalogue {
       },
       maxOutputBytes: MAX_METADATA_BYTES,
     };
-    const limit = timeLimit(METADATA_TIMEOUT_MS, signal);
     const run =
-      (isolated ? await tryScript(this.#services, script, limit) : undefined) ??
-      (await runScript(this.#services, script, limit));
+      (isolated ? await tryScript(this.#services, script, signal) : undefined) ??
+      (await runScript(this.#services, script, signal));
     if (!run.ran) return { lookup: { ok: false, reason: run.answer.reason }, final: false };
     const { result } = run;
     if (result.exitCode !== 0) {
