@@ -179,7 +179,7 @@ describe("the status", () => {
     ).toEqual([
       "web is moved to alpha for 90 min; `systole clear web` ends that",
       "db is banned from alpha; `systole clear db` ends that",
-      "disk of alpha is ssd; `systole node attribute alpha disk` ends that",
+      "nodes have attributes; `systole attributes list` shows them",
     ]);
   });
 

@@ -357,11 +357,10 @@ export function recordLines({ record }: Pick<StatusDocument, "record">): readonl
         );
       return ended(`${group} ${where}${until}`, `clear ${group}`);
     }),
-    ...Object.entries(attributes).flatMap(([node, values]) =>
-      Object.entries(values).map(([name, value]) =>
-        ended(`${name} of ${node} is ${value}`, `node attribute ${node} ${name}`),
-      ),
-    ),
+    // Most are the agents' own, which an operator should not be invited to delete.
+    ...(Object.keys(attributes).length > 0
+      ? ["nodes have attributes; `systole attributes list` shows them"]
+      : []),
   ];
 }
 

@@ -52,6 +52,8 @@ export class Elections {
       if (holders.length === promotions.length) {
         this.endSurvey(group);
         this.lastHolders.set(group, holders);
+        for (const node of holders.filter((one) => isOutdone(group, one, scores, order, world)))
+          admitted.set(node, { ...admitted.get(node), [group]: -1 });
         continue;
       }
       const waits = this.obstacle(group, holders, order, world);
@@ -159,4 +161,28 @@ function formerHolder(
       ["started", "stopping"].includes(reportOn(one, node, world)?.state ?? ""),
     );
   });
+}
+
+/**
+ * The promotion has failed on its holder, whose agent now rates another copy higher. The holder must give way, although the groups that follow the
+ * promotion are claimed for it and would keep it there.
+ */
+function isOutdone(
+  group: string,
+  node: string,
+  scores: Known["scores"],
+  order: Order,
+  world: World,
+): boolean {
+  const stateOf = (one: GroupClaim): string | undefined => reportOn(one, node, world)?.state;
+  if (order.promotionsOf(group).some((one) => stateOf(one) === "started")) return false;
+  const hasFailed = (copy: GroupClaim): boolean =>
+    stateOf(copy) === "started" && reportOn(copy, node, world)?.reason !== undefined;
+  const own = scores.get(node)?.[group] ?? -1;
+  const isFree = (other: string): boolean =>
+    order.promotionsOf(group).every(({ claim }) => claim.owner !== other);
+  return (
+    order.claimsOf(group).some(hasFailed) &&
+    [...scores].some(([other, said]) => (said[group] ?? -1) > own && isFree(other))
+  );
 }

@@ -74,7 +74,29 @@ export class Order {
     // A copy must be demoted before it stops.
     const name = nameOf(group);
     const raised = this.promotionsOf(name).find((one) => one.runningHere());
-    return raised === undefined ? undefined : this.stopBlocker(raised);
+    return raised === undefined ? this.demotionElsewhere(name) : this.stopBlocker(raised);
+  }
+
+  /** A standby that stopped before its primary is demoted would miss the last writes, and may be promoted later. */
+  private demotionElsewhere(name: string): Reason | undefined {
+    const { order, self } = this.world;
+    const isDemoting = (promotion: GroupClaim, node: string): boolean => {
+      const state = reportOn(promotion, node, this.world)?.state;
+      return state === "stopping" || (state === "started" && promotion.claim.owner !== node);
+    };
+    const isStuck = (node: string): boolean =>
+      this.claimsOf(name).some((copy) => reportOn(copy, node, this.world)?.state === "failed");
+    const node = order.find(
+      (at) =>
+        at !== self &&
+        this.promotionsOf(name).some((one) => isDemoting(one, at) && !this.isMaintained(one, at)) &&
+        !isStuck(at),
+    );
+    // Two primaries that stop together must not wait for each other.
+    const isPrimary = this.promotionsOf(name).some((one) => one.runner.state() !== "stopped");
+    return node === undefined || isPrimary
+      ? undefined
+      : because("stop-order", [name, node], `the copy on ${node} has not been demoted yet`);
   }
 
   /**

@@ -197,7 +197,7 @@ export class Promotion {
       default:
         if (result.ok)
           this.standings.set(member.name, (result.state !== "stopped" && result.role) || "started");
-        else if (step === "look") this.standings.set(member.name, "unsure");
+        else if (step === "look" && result.kind !== "not-here") this.standings.set(member.name, "unsure");
         return result;
     }
   }

@@ -16,7 +16,10 @@ export class Database {
     this.cluster = placed({
       nodes: THREE,
       ...options,
-      groups: [{ name: "db", promotable: { promoted: 1 } }, { name: "address" }],
+      groups: [
+        { name: "db", promotable: { promoted: 1 } },
+        { name: "address", failback: "manual" },
+      ],
       constraints: [
         { kind: "together", names: ["db", "address"], role: "promoted" },
         { kind: "start-after", start: "address", after: "db", role: "promoted" },

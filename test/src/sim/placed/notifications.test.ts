@@ -143,6 +143,27 @@ describe("notifications", () => {
   });
 });
 
+describe("a database that an operator", () => {
+  it("puts into maintenance keeps its address", () => {
+    const db = new Database().boot();
+    db.answerTo(
+      db.cluster.ask("bravo", { kind: "record", change: { kind: "maintenance", on: true, group: "db" } }),
+    );
+    db.cluster.run(300);
+    expect(db.cluster.holders("address")).toEqual(["alpha"]);
+  });
+
+  it("disables stops its standbys only when the primary is demoted", () => {
+    const db = new Database().boot();
+    db.cluster.durationsMs.set("alpha address stop", 300);
+    db.answerTo(
+      db.cluster.ask("bravo", { kind: "record", change: { kind: "disable", on: true, group: "db" } }),
+    );
+    expect(db.asked.find((one) => / (stop|demote)$/.test(one))).toBe("alpha demote");
+    expect(db.cluster.holders("db")).toEqual([]);
+  });
+});
+
 describe("the choice of the copy that is promoted", () => {
   it("waits for a better copy that is still starting", () => {
     const db = new Database();
@@ -192,6 +213,19 @@ describe("the choice of the copy that is promoted", () => {
     db.untilServedBy("alpha");
     db.rate("bravo", 1);
     db.untilServedBy("bravo");
+    expect(cluster.holders("db")).toEqual(["bravo", "charlie"]);
+  });
+
+  it("goes to the copy that the agent rates higher after a failed promotion", () => {
+    const db = new Database().boot();
+    const { cluster } = db;
+    cluster.failures.set("bravo db promote", { ok: false, kind: "error", reason: "charlie is ahead" });
+    cluster.durationsMs.set("bravo db promote", 200);
+    cluster.kill("alpha", true);
+    cluster.until(() => db.promotions().length > 0, 3000, "a promotion");
+    db.rate("bravo", 1);
+    cluster.until(() => cluster.holders("address").length > 0, 1000, "a node serves");
+    expect(db.promotions()).toEqual(["bravo promote", "charlie promote"]);
     expect(cluster.holders("db")).toEqual(["bravo", "charlie"]);
   });
 

@@ -123,7 +123,7 @@ export class Allocation {
     const slots = slotsFor(kept, nodes, running, beyondReach(group.name, situation));
     const promotion =
       group.promotable === undefined || held !== undefined
-        ? NO_PROMOTION
+        ? { ...NO_PROMOTION, promoted: promotedAndLeftAlone(slots) }
         : promotedAmong(group, slots, situation, (own) => {
             const bound = this.bound(own, bonds, true);
             return { bound, wished: withFollowers(bound, group.name, this.followers, "promoted") };
@@ -394,8 +394,7 @@ function promotedAmong(
   withConstraints: (own: Scores) => { readonly bound: Scores; readonly wished: Scores },
 ): PromotionChoice {
   const { promoted: wanted = 0, perNode = 1 } = group.promotable ?? {};
-  const kept = slots.filter(({ leftAlone, runs }) => leftAlone && runs?.role === "promoted");
-  const promoted = new Set(kept.map(({ instance }) => instance));
+  const promoted = promotedAndLeftAlone(slots);
   const fit = slots.filter(
     ({ node, leftAlone }) => !leftAlone && fitness(group, node, situation) !== undefined,
   );
@@ -419,6 +418,11 @@ function promotedAmong(
   const barred = new Set(fit.flatMap(({ node }) => scoreOf(bound, node).barred?.text ?? []));
   const why = barred.size > 0 ? [...barred].join("; ") : tooFew(group, slots, fit);
   return { promoted, why: promoted.size < wanted ? why : undefined };
+}
+
+function promotedAndLeftAlone(slots: readonly Slot[]): Set<number> {
+  const kept = slots.filter(({ leftAlone, runs }) => leftAlone && runs?.role === "promoted");
+  return new Set(kept.map(({ instance }) => instance));
 }
 
 /** Without quorum and with `noQuorum: freeze`, no further instance is promoted. */
