@@ -187,7 +187,11 @@ describe("a change of mode", () => {
 
   const change = async (node: string, mode: SealMode) => {
     const answer = cluster.node(node).change({ kind: "reload", mode });
+    // The node reads its files before it sets its timer, so the virtual time must run until it has answered.
+    let isAnswered = false;
+    void answer.then(() => (isAnswered = true));
     await cluster.settle(4000);
+    for (let round = 0; round < 500; round += 1) if (!isAnswered) await cluster.settle(4000);
     return answer;
   };
 
