@@ -18,3 +18,15 @@ it("tells a lost key and a new demand from a wider bound", () => {
     "new demand: yaml a.e required",
   ]);
 });
+
+it("tells a lost type from a further form of a value", () => {
+  const released = ["yaml a type string|number", "yaml b type string|number"];
+  const today = [
+    "yaml a type string",
+    "yaml a type number",
+    "yaml a type object",
+    "yaml a.file required",
+    "yaml b type string",
+  ];
+  expect(lost(new Set(released), new Set(today))).toEqual(["yaml b type string|number"]);
+});

@@ -173,11 +173,14 @@ const UPPER_BOUNDS = ["maximum", "maxLength", "maxItems"];
 const LOWER_BOUNDS = ["minimum", "minLength", "minItems"];
 
 /**
- * What the released surface has and today's lacks, and what today's asks for and the released one did not. A wider bound of a key is no loss.
+ * What the released surface has and today's lacks, and what today's asks for and the released one did not. A wider bound or type of a key is no loss.
  */
 export function lost(released: ReadonlySet<string>, today: ReadonlySet<string>): readonly string[] {
   const lines = [...today];
   const isWider = (line: string): boolean => {
+    const [, typed] = /^(yaml .*) type \S+$/.exec(line) ?? [];
+    if (typed !== undefined)
+      return typesOf(typed, [line]).every((type) => typesOf(typed, lines).includes(type));
     const [, key = "", facet = "", value = ""] = /^(yaml .*) (\w+) (-?[\d.]+)$/.exec(line) ?? [];
     if (![...UPPER_BOUNDS, ...LOWER_BOUNDS].includes(facet)) return false;
     const now = lines
@@ -190,9 +193,17 @@ export function lost(released: ReadonlySet<string>, today: ReadonlySet<string>):
   const isFreer = (line: string): boolean => /^yaml .* required$/.test(line);
   const isDemand = (line: string): boolean => {
     const parent = /^(yaml .*)\.\S* required$/.exec(line)?.[1];
+    // A mapping that is a new form of a value demands nothing of the old forms.
+    const types = typesOf(parent ?? "", [...released]);
+    if (types.length > 0 && !types.includes("object")) return false;
     const existed = (one: string): boolean => one === parent || one.startsWith(`${parent} `);
     return isFreer(line) && !released.has(line) && (parent === undefined || [...released].some(existed));
   };
   const gone = [...released].filter((line) => !today.has(line) && !isWider(line) && !isFreer(line));
   return [...gone, ...lines.filter(isDemand).map((line) => `new demand: ${line}`)];
+}
+
+function typesOf(key: string, lines: readonly string[]): readonly string[] {
+  const head = `${key} type `;
+  return lines.flatMap((line) => (line.startsWith(head) ? line.slice(head.length).split("|") : []));
 }

@@ -32,7 +32,7 @@ describe("an attribute that lasts until a reboot", () => {
 
   it("takes effect as a score without waiting for a monitor", () => {
     const db = new Database().boot();
-    db.rate("charlie", 500, "alpha");
+    db.rate("charlie", 1_000_000, "alpha");
     db.untilServedBy("charlie", 500);
     expect(db.promotions()).toEqual(["charlie promote"]);
   });
