@@ -41,6 +41,17 @@ describe("a changed resource that its agent can reload", () => {
   });
 });
 
+it("a notified copy that is found crashed is stopped before its start, even if it is already told to run", () => {
+  const group = promotableGroup();
+  group.runner.want("run", 0);
+  group.troubles.set("status disk", { ok: true, state: "failed", needsNotifications: true });
+  expect(group.settle().filter((one) => one.endsWith(" disk"))).toEqual([
+    "status disk",
+    "stop disk",
+    "start disk",
+  ]);
+});
+
 it("each role has its own monitor, and the agent is told which", () => {
   const group = running(promotableGroup({ monitorEveryMs: 10_000, promotedMonitorEveryMs: 1000 }));
   const monitors: unknown[] = [];

@@ -382,6 +382,9 @@ export class Runner {
       case "look":
         if (this.maintenance.looked(member)) this.foundAfterMaintenance(member, result, nowMs);
         else this.foundAtStart(member, result, nowMs);
+        // The claim can arrive first. Agents of databases refuse to start a crashed server before they have stopped it.
+        if (result.ok && result.state === "failed" && result.needsNotifications)
+          this.recovery.restart(member.name);
         if (this.adoption.fails(member)) this.wish = "stop";
         return;
       case "monitor":
