@@ -3,6 +3,7 @@
 import { type Message, type RunState, textField, type GroupCause } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import type { Reason } from "../reason.js";
+import { isCount, isObject, parsedJson } from "../record/read-record.js";
 
 /** `owner` is undefined for a group that was never claimed (epoch 0), and when a claim says that no node may run the group. */
 export interface Claim {
@@ -126,8 +127,8 @@ export function encodeBrief({ unheard = [] }: NodeReport): string {
 /** The names that `encodeBrief` has written. Undefined: the message has none. */
 export function decodeUnheard(message: Message): readonly string[] | undefined {
   const text = textField(message, REPORT_FIELD) ?? "";
-  const value = text.length > LIMITS.briefBytes ? undefined : parseJson(text);
-  const isBrief = isRecord(value) && value["v"] === BRIEF_VERSION && Array.isArray(value["unheard"]);
+  const value = text.length > LIMITS.briefBytes ? undefined : parsedJson(text);
+  const isBrief = isObject(value) && value["v"] === BRIEF_VERSION && Array.isArray(value["unheard"]);
   return isBrief ? namesIn(value["unheard"]) : undefined;
 }
 
@@ -213,8 +214,8 @@ function flagsOf(group: GroupReport): number {
 export function decodeReport(message: Message): NodeReport | undefined {
   const text = textField(message, REPORT_FIELD);
   if (text === undefined || text.length > LIMITS.longestReportBytes) return undefined;
-  const value = parseJson(text);
-  if (!isRecord(value) || value["v"] !== REPORT_VERSION || !Array.isArray(value["groups"])) return undefined;
+  const value = parsedJson(text);
+  if (!isObject(value) || value["v"] !== REPORT_VERSION || !Array.isArray(value["groups"])) return undefined;
   const groups = new Map<string, GroupReport>();
   for (const entry of value["groups"]) {
     const group = decodeGroup(entry);
@@ -302,22 +303,6 @@ function printable(text: string): string {
   return text.replaceAll(/[^\x20-\x7e]/g, " ").slice(0, LONGEST_REASON);
 }
 
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
-
-function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
-}
-
 function isText(value: unknown): value is string {
   return typeof value === "string";
-}
-
-function isCount(value: unknown): value is number {
-  return typeof value === "number" && Number.isSafeInteger(value) && value >= 0;
 }

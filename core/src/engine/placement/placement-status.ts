@@ -10,6 +10,7 @@ import { LIMITS } from "../limits.js";
 import {
   asciiJson,
   attempt,
+  isCount,
   isObject,
   listOf,
   mapOf,
@@ -123,8 +124,4 @@ const call: Read<Call> = (value, place) => {
 function wholeNumbers(value: unknown): Readonly<Record<string, number>> {
   const entries = isObject(value) ? Object.entries(value) : [];
   return Object.fromEntries(entries.filter((one): one is [string, number] => Number.isSafeInteger(one[1])));
-}
-
-function isCount(value: unknown): value is number {
-  return Number.isSafeInteger(value) && Number(value) >= 0;
 }

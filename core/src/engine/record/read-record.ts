@@ -106,6 +106,10 @@ export function isObject(value: unknown): value is Readonly<Record<string, unkno
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
+export function isCount(value: unknown): value is number {
+  return typeof value === "number" && Number.isSafeInteger(value) && value >= 0;
+}
+
 /** A short text without control characters. */
 export const name: Read<string> = (value, place) =>
   typeof value === "string" && value.length <= LONGEST_NAME && /^\P{Cc}+$/u.test(value)
