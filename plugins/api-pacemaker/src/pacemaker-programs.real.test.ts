@@ -1,4 +1,4 @@
-// Tests what cannot be compared with Pacemaker on a file: the programs that ask its daemons, constraints, failures, and the socket.
+// Tests the programs that ask Pacemaker's daemons, and constraints, failures and the socket. Pacemaker cannot run these on a file for comparison.
 import { existsSync } from "node:fs";
 import { mkdtemp, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -23,7 +23,7 @@ const AGENTS = [
     "ethmonitor-probed",
     /^1$/,
   ],
-  // It cannot read from what is no disk.
+  // /dev/null is not a disk, so the agent's read fails.
   ["heartbeat:storage-mon", "drives: /dev/null", "#health-heartbeat-storage-mon", /^red$/],
 ] as const;
 

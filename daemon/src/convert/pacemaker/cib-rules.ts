@@ -1,4 +1,4 @@
-// Converts Pacemaker's rules into conditions on nodes. What is known already, such as the name of a node or the type of a resource, is decided here.
+// Converts Pacemaker's rules into conditions on nodes. Tests of fixed values, such as a node's name or a resource's type, are evaluated here.
 import { meets } from "@systole/core";
 import type { NodeCondition } from "@systole/core/ports";
 import type { Statement } from "../statement.js";

@@ -23,7 +23,7 @@ const cib = (resources: string, constraints: string): Result =>
 const primitive = (id: string, inner = ""): string =>
   `<primitive id="${id}" class="ocf" provider="heartbeat" type="Dummy">${inner}</primitive>`;
 
-describe("what cannot run safely is disabled, with everything that needs it", () => {
+describe("a resource that cannot run safely is disabled, and so are the resources that need it", () => {
   it.each([
     [
       "group g a b\nprimitive d Dummy meta target-role=Stopped\norder x inf: d b\ncolocation y inf: c g",
