@@ -80,7 +80,7 @@ class Policy implements PolicyMachine {
       emit,
     });
     const { self, fencing: configured, fencingRules: rules, requestTimeoutMs: timeoutMs } = init;
-    this.fencing = new FencingCases({ self, configured, rules, settleMs: settleMs(init), nextId, emit });
+    this.fencing = new FencingCases({ self, configured, rules, nextId, emit });
     this.isolation = isolationOf(configuration, nextId, emit);
     const { director } = this.placement;
     this.restarts = new Restarts({
@@ -432,11 +432,6 @@ class Policy implements PolicyMachine {
   private event(name: string, fields: Readonly<Record<string, unknown>>): void {
     this.emit({ kind: "event", event: { name, level: "info", fields } });
   }
-}
-
-/** Nodes that die together are noticed up to two keepalives apart. With a single peer there is nothing to wait for. */
-function settleMs({ nodes, keepaliveMs }: PolicyInit): number {
-  return nodes.length > 2 ? 2 * keepaliveMs : 0;
 }
 
 /** The epochs that this node saved before it restarted. Invalid entries are ignored. */

@@ -36,7 +36,8 @@ export class FencingCases {
         node,
         risk: "both nodes may run its resources",
       });
-    const isNew = this.open(node, race.idle ? "idle" : "silent", whySilent(race), this.delayMs(race), nowMs);
+    const delayMs = headStartMs(race, this.rules);
+    const isNew = this.open(node, race.idle ? "idle" : "silent", whySilent(race), delayMs, nowMs);
     if (isNew) this.reconsider(race);
   }
 
@@ -45,12 +46,8 @@ export class FencingCases {
     for (const open of this.cases.values()) {
       const isFirst = open.requestId === undefined && open.failures === 0 && open.waiting.length === 0;
       if (!isFirst || (open.cause !== "silent" && open.cause !== "idle")) continue;
-      open.notBeforeMs = open.openedAtMs + this.delayMs({ ...race, victim: open.node });
+      open.notBeforeMs = open.openedAtMs + headStartMs({ ...race, victim: open.node }, this.rules);
     }
-  }
-
-  private delayMs(race: Race): number {
-    return (this.init.settleMs ?? 0) + headStartMs(race, this.rules);
   }
 
   /** A living node has lost control of a resource and asks to be fenced. */
@@ -329,8 +326,6 @@ export interface FencingInit {
   /** Whether fence devices are configured. */
   readonly configured: boolean;
   readonly rules?: FencingRules | undefined;
-  /** How far apart the deaths of nodes that died together may be noticed. Absent: there is only one peer. */
-  readonly settleMs?: number;
   readonly nextId: () => number;
   readonly emit: (output: PolicyOutput) => void;
 }

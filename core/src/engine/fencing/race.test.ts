@@ -1,7 +1,8 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import type { NodeView, PolicyInit } from "../../ports/index.js";
 import { DEFAULT_RULES } from "./fencing.js";
-import { headStartMs, isTurnOf, type Race } from "./race.js";
+import { doubtMs, headStartMs, isTurnOf, type Race } from "./race.js";
 
 const ORDER = ["master", "cluster1"] as const;
 const RULES = { ...DEFAULT_RULES, priorityDelayMs: 5000 };
@@ -9,7 +10,7 @@ const RULES = { ...DEFAULT_RULES, priorityDelayMs: 5000 };
 /** The situation as node `by` sees it, after two nodes have lost contact. */
 function race(by: "master" | "cluster1", groupsHere: number, groupsThere: number | undefined): Race {
   const victim = by === "master" ? "cluster1" : "master";
-  return { victim, order: ORDER, living: [by], groupsHere, groupsThere, idle: groupsThere === 0 };
+  return { victim, order: ORDER, living: [by], groupsHere, groupsThere, idle: groupsThere === 0, doubtMs: 0 };
 }
 
 describe("the delay before fencing", () => {
@@ -52,10 +53,32 @@ describe("the delay before fencing", () => {
       groupsHere: 0,
       groupsThere: 4,
       idle: false,
+      doubtMs: 0,
     };
     expect(headStartMs(majority, RULES)).toBe(0);
-    const alone = { victim: "one", order, living: ["three"], groupsHere: 4, groupsThere: 1, idle: false };
+    const alone = {
+      victim: "one",
+      order,
+      living: ["three"],
+      groupsHere: 4,
+      groupsThere: 1,
+      idle: false,
+      doubtMs: 0,
+    };
     expect(headStartMs(alone, RULES)).toBe(5000);
+  });
+
+  it.each([
+    ["a majority that has heard each other since", [9000], 3, 0],
+    ["a majority of which one node fell silent with the victim", [9000, 5400], 4, 1000],
+    ["half of the nodes", [9000], 4, 1000],
+    ["a node alone", [], 3, 1000],
+  ])("allows for further deaths as needed by %s", (_, heard, count, expected) => {
+    const order = ["self", "victim", "p0", "p1"].slice(0, count);
+    const peers = heard.map((heardAtMs, index) => ({ name: `p${index}`, state: "active", heardAtMs }));
+    const nodes = [{ name: "victim", state: "dead", heardAtMs: 5000 }, ...peers] as NodeView[];
+    const init = { self: "self", nodes: order, keepaliveMs: 500 } as unknown as PolicyInit;
+    expect(doubtMs("victim", nodes, init)).toBe(expected);
   });
 });
 

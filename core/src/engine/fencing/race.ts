@@ -1,6 +1,6 @@
 // Decides which side of a divided cluster fences first when each considers the other one dead: the side that runs more groups. Both sides compute the
 // same order without communicating.
-import type { FencingRules, NodeView } from "../../ports/index.js";
+import type { FencingRules, NodeView, PolicyInit } from "../../ports/index.js";
 import { isLive } from "../ownership/world.js";
 
 export interface Race {
@@ -16,6 +16,8 @@ export interface Race {
   readonly groupsThere: number | undefined;
   /** The node has reported that it runs no groups. It is fenced nevertheless, because it could fence this side and take over. */
   readonly idle: boolean;
+  /** See `doubtMs`. */
+  readonly doubtMs: number;
 }
 
 /** This node and the peers that it hears, in the order of the configuration. */
@@ -28,10 +30,28 @@ export function livingOf(
   return order.filter((name) => name === self || heard.includes(name));
 }
 
+/**
+ * How long it may take until it is clear which nodes are on this side. Nodes that fall silent together are found dead up to two keepalives apart,
+ * so a majority has no doubt if all its nodes were heard later than that after the victim. Other sides always wait, which keeps their order.
+ */
+export function doubtMs(
+  victim: string,
+  nodes: readonly NodeView[],
+  { self, nodes: order, keepaliveMs }: PolicyInit,
+): number {
+  if (order.length <= 2) return 0;
+  const apartMs = 2 * keepaliveMs;
+  const dead = nodes.find(({ name, state }) => name === victim && state === "dead");
+  const sinceMs = (dead?.heardAtMs ?? Infinity) + apartMs;
+  const peers = nodes.filter((one) => one.name !== self && isLive(one));
+  const isSure = peers.every(({ heardAtMs = -Infinity }) => heardAtMs > sinceMs);
+  return isSure && (peers.length + 1) * 2 > order.length ? 0 : apartMs;
+}
+
 /** How long this side waits before it fences. */
 export function headStartMs(race: Race, rules: FencingRules): number {
   const ownDelayMs = rules.delayMs[race.victim] ?? 0;
-  return ownDelayMs + turnsToWait(race) * rules.priorityDelayMs;
+  return race.doubtMs + ownDelayMs + turnsToWait(race) * rules.priorityDelayMs;
 }
 
 function turnsToWait({ order, living, groupsHere, groupsThere }: Race): number {

@@ -1,7 +1,7 @@
 // Collects nodes that fell silent until this node may fence them. A node that is isolated or has no quorum must not fence; once it may again, it
 // passes on the deaths of nodes that have not come back.
 import type { NodeView, PolicyInit } from "../../ports/index.js";
-import { livingOf, type Race } from "../fencing/race.js";
+import { doubtMs, livingOf, type Race } from "../fencing/race.js";
 import type { Standing } from "../isolation/isolation.js";
 import type { NodeReport } from "./claim-report.js";
 import { SecondHand, type World } from "./world.js";
@@ -84,8 +84,9 @@ export function raceAgainst(
   groups: readonly GroupClaim[],
   report: NodeReport | undefined,
   nodes: readonly NodeView[],
-  { self, nodes: order, fencing }: PolicyInit,
+  init: PolicyInit,
 ): Race | undefined {
+  const { self, nodes: order, fencing } = init;
   // A ping node runs nothing.
   if (nodes.some(({ name, kind }) => name === victim && kind !== "normal")) return undefined;
   const owned = groups.filter(({ claim }) => claim.owner === victim);
@@ -96,5 +97,13 @@ export function raceAgainst(
   const wasHeard = report !== undefined || owned.length > 0;
   const groupsThere = wasHeard ? groups.length - here.length : undefined;
   const idle = owned.length === 0 && isStopped;
-  return { victim, order, living, groupsHere: here.length, groupsThere, idle };
+  return {
+    victim,
+    order,
+    living,
+    groupsHere: here.length,
+    groupsThere,
+    idle,
+    doubtMs: doubtMs(victim, nodes, init),
+  };
 }

@@ -1,7 +1,7 @@
 // Connects heartbeat's R1 protocol with the runners of the groups. The protocol says which group to start or stop, one at a time, and is told the
 // result.
 import type { FencingCases } from "../fencing/fencing.js";
-import { livingOf, type Race } from "../fencing/race.js";
+import { doubtMs, livingOf, type Race } from "../fencing/race.js";
 import type {
   IsolationView,
   NodeView,
@@ -255,6 +255,15 @@ export class R1Bridge {
     const groupsHere = owners.filter((owner) => owner === self).length;
     const wasHeard = nodes.some(({ name, generation }) => name === victim && generation > 0);
     const groupsThere = wasHeard ? owners.length - groupsHere : undefined;
-    return { victim, order, living: livingOf(nodes, order, self), groupsHere, groupsThere, idle };
+    const living = livingOf(nodes, order, self);
+    return {
+      victim,
+      order,
+      living,
+      groupsHere,
+      groupsThere,
+      idle,
+      doubtMs: doubtMs(victim, nodes, this.init.policy),
+    };
   }
 }

@@ -33,6 +33,7 @@ export class Coordinator {
       groupsHere,
       groupsThere,
       idle: false,
+      doubtMs: 0,
     };
     this.cases.died(race, this.nowMs);
     this.tick();
