@@ -68,7 +68,7 @@ function pluginUses({ haDir, machine }: LocalAgentsOptions): readonly PluginUse[
     { use: "agent-ipaddr" },
     { use: "agent-nginx" },
     { use: "agent-haproxy" },
-    { use: "agent-ocf" },
+    { use: "agent-ocf", with: { programs: "pacemaker" } },
     { use: "api-pacemaker" },
     { use: "agent-lsb", with: { resourceDirectory: join(haDir, "resource.d"), initDirectory } },
     { use: "agent-systemd" },

@@ -102,7 +102,10 @@ function agentPlugins(parts: ModelParts, agents: ReadonlySet<string>): readonly 
     ...(hasScripts ? [{ use: "agent-lsb", with: { resourceDirectory, initDirectory, environment } }] : []),
     ...(agents.has("ocf")
       ? [
-          { use: "agent-ocf", with: { timeoutMs: { start, stop, status }, environment } },
+          {
+            use: "agent-ocf",
+            with: { timeoutMs: { start, stop, status }, environment, programs: "pacemaker" },
+          },
           { use: "api-pacemaker", with: { directory: AGENT_PROGRAMS, fencing } },
         ]
       : []),

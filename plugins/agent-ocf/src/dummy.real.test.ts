@@ -3,8 +3,10 @@ import { rm } from "node:fs/promises";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { NodeProcesses } from "@systole/core/node";
-import { caseApplies, contractFor, runCase } from "@systole/sdk/testkit";
-import { describe, expect, it } from "vitest";
+import { Processes, ResourceAgent } from "@systole/sdk";
+import { caseApplies, contractFor, runCase, service, TestHost } from "@systole/sdk/testkit";
+import { describe, expect, it, onTestFinished } from "vitest";
+import plugin from "./index.js";
 import { OcfAgent } from "./ocf-agent.js";
 import { hasPackage, openOcfDirectory, testServices } from "./testing/ocf-directory.js";
 
@@ -31,5 +33,18 @@ describe.runIf(hasPackage)("ocf:heartbeat:Dummy", () => {
       timeoutMs: 20_000,
     });
     expect(result).toMatchObject({ outcome: "passed" });
+  });
+
+  it("runs with this plugin alone, which refuses an agent that needs Pacemaker's programs", async () => {
+    const ocf = await openOcfDirectory();
+    onTestFinished(() => ocf.close());
+    const services = [service(Processes, new NodeProcesses())];
+    const agent = (await TestHost.boot(plugin, { config: ocf.config, services })).get(ResourceAgent, "ocf");
+    const signal = AbortSignal.timeout(20_000);
+    expect(await agent.start(ocf.packaged("Dummy"), signal)).toMatchObject({ state: "running" });
+    const primary = { ...ocf.packaged("Stateful"), promotable: { promoted: 1, copies: 2 } };
+    expect(await agent.start(primary, signal)).toMatchObject({
+      reason: expect.stringContaining("api-pacemaker"),
+    });
   });
 });

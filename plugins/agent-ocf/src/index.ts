@@ -6,12 +6,14 @@ import {
   ClusterAccess,
   definePlugin,
   Logger,
+  named,
   Processes,
   ResourceAgent,
 } from "@systole/sdk";
 import { OcfCatalogue } from "./ocf-catalogue.js";
 import { OcfConfig } from "./ocf-environment.js";
 import { OcfAgent } from "./ocf-agent.js";
+import { NO_PROGRAMS } from "./run-script.js";
 
 const plugin = definePlugin({
   name: "agent-ocf",
@@ -19,13 +21,16 @@ const plugin = definePlugin({
   runtimes: ["node"],
   config: OcfConfig,
   register(host, config) {
+    const offered = named(AgentPrograms, config.programs ?? "none");
+    if (config.programs === undefined)
+      host.provide(AgentPrograms, "none", { inject: [], create: () => NO_PROGRAMS });
     host.provide(ResourceAgent, "ocf", {
-      inject: [Processes, AgentPrograms, ClusterAccess, Attributes, Logger],
+      inject: [Processes, offered, ClusterAccess, Attributes, Logger],
       create: (processes, programs, cluster, attributes, log) =>
         new OcfAgent(config, { processes, programs, cluster, attributes, log }),
     });
     host.provide(AgentCatalogue, "ocf", {
-      inject: [Processes, AgentPrograms],
+      inject: [Processes, offered],
       create: (processes, programs) => new OcfCatalogue(config, { processes, programs }),
     });
   },

@@ -66,18 +66,21 @@ interface Use {
   /** The group of the resource is promotable. */
   readonly promotable: boolean;
   readonly hasAttributes: boolean;
+  readonly hasPrograms: boolean;
 }
 
 /** Returns why the agent cannot be used, or undefined. Without a description only its name counts. */
 export function refusalOf(
   { provider, type }: Pick<OcfAgentFile, "provider" | "type">,
   description: Pick<AgentDescription, "actions"> | undefined,
-  { promotable, hasAttributes }: Use,
+  { promotable, hasAttributes, hasPrograms }: Use,
 ): string | undefined {
   const name = `${provider}:${type}`;
   if (UNSUPPORTED.has(name)) return `ocf:${name} cannot be used: ${UNSUPPORTED.get(name)}`;
   if (NEED_ATTRIBUTES.has(name) && !hasAttributes)
     return `ocf:${name} needs attributes of nodes, which only a cluster with \`policy: placement\` has`;
+  if ((NEED_ATTRIBUTES.has(name) || promotable) && !hasPrograms)
+    return `ocf:${name} calls Pacemaker's programs: add the plugin api-pacemaker, and give agent-ocf the option \`programs: pacemaker\``;
   const promotes = description?.actions.some((action) => action.name === "promote");
   if (promotable && promotes === false)
     return `ocf:${name} cannot be promoted: move it to another group, which starts after this one`;

@@ -102,7 +102,8 @@ export class OcfActions {
     };
     if (!run.ran) return run;
     const { result } = run;
-    log.debug("ocf.ran", { agent, action, exitCode: result.exitCode, said: exitReason(result) });
+    const tookMs = Math.round(result.elapsedMs);
+    log.debug("ocf.ran", { agent, action, exitCode: result.exitCode, tookMs, said: exitReason(result) });
     return { ran: true, result, reason: failureReason(agent, action, result) };
   }
 

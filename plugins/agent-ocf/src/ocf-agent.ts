@@ -21,7 +21,7 @@ import {
 import { OcfCatalogue } from "./ocf-catalogue.js";
 import { commonEnvironment, type OcfAction, type OcfConfig } from "./ocf-environment.js";
 import { promotionAttribute, takeOverScore } from "./promotion-score.js";
-import { tryScript } from "./run-script.js";
+import { NO_PROGRAMS, tryScript } from "./run-script.js";
 import { StartLock } from "./start-lock.js";
 
 export interface OcfServices extends ActionServices {
@@ -222,7 +222,8 @@ export class OcfAgent implements ResourceAgent {
     const description = lookup.ok ? lookup.description : undefined;
     const [provider = "", type = ""] = args;
     const hasAttributes = this.#services.cluster.view().attributes !== undefined;
-    const use = { promotable: promotable !== undefined, hasAttributes };
+    const hasPrograms = this.#services.programs !== NO_PROGRAMS;
+    const use = { promotable: promotable !== undefined, hasAttributes, hasPrograms };
     return { ...(description && { description }), refusal: refusalOf({ provider, type }, description, use) };
   }
 }

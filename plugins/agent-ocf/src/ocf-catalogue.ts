@@ -100,7 +100,7 @@ export class OcfCatalogue implements AgentCatalogue {
 }
 
 function withRefusal(file: OcfAgentFile, description: AgentDescription): AgentDescription {
-  const refusal = refusalOf(file, description, { promotable: false, hasAttributes: true });
+  const refusal = refusalOf(file, description, { promotable: false, hasAttributes: true, hasPrograms: true });
   return refusal === undefined ? description : { ...description, refusal };
 }
 

@@ -23,6 +23,8 @@ export const OcfConfig = v.optional(
       stop: 60_000,
       status: 20_000,
     }),
+    /** Name of the provider of the programs that agents call, such as `pacemaker`. Absent: agents that need them are refused. */
+    programs: v.optional(v.string()),
     /** Further environment variables for the agents, such as `HA_LOGFACILITY`. They replace defaults of the same name. */
     environment: v.optional(v.record(variableName, v.string()), {}),
   }),

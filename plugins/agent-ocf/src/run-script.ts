@@ -19,6 +19,8 @@ export interface ScriptServices {
   readonly programs: AgentPrograms;
 }
 
+export const NO_PROGRAMS: AgentPrograms = { introduce: () => undefined, offer: (run) => run("/nonexistent") };
+
 /** Never throws. */
 export function runScript(
   services: ScriptServices,

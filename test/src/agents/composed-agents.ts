@@ -48,7 +48,10 @@ export async function composeAgents(settings: Settings = {}): Promise<ComposedAg
   };
   const composed = await composePlugins({
     runtime: "node",
-    plugins: [{ plugin: agentOcf, with: { temporaryDirectory } }, { plugin: apiPacemaker }],
+    plugins: [
+      { plugin: agentOcf, with: { temporaryDirectory, programs: "pacemaker" } },
+      { plugin: apiPacemaker },
+    ],
     required: [{ port: ResourceAgent }, { port: AgentCatalogue }],
     services: {},
     hostServices: [
