@@ -17,6 +17,8 @@ export interface Outcome {
 const PATIENCE_MS = 120_000;
 /** Longer than two monitors, by which the agents rate the copies. */
 const REST_MS = 7000;
+/** A random part of this is added, so that faults come at any point between two monitors of the primary. */
+const MONITOR_MS = 2000;
 
 /** Starts the cluster, and yields the outcome of each act. Throws when the cluster does not recover. */
 export async function* playActs(lab: DatabaseLab): AsyncGenerator<Outcome> {
@@ -109,7 +111,7 @@ async function settled(lab: DatabaseLab): Promise<void> {
     );
   };
   await until(lab, "all copies to follow the primary", isSettled);
-  await pause(REST_MS);
+  await pause(REST_MS + Math.random() * MONITOR_MS);
   await until(lab, "all copies to keep following the primary", isSettled);
 }
 

@@ -1,6 +1,12 @@
 // What the agents of different nodes need of each other: attributes, notifications, and fresh scores before a promotion. This file connects those
 // parts with the calls that carry them, and with the status that each node publishes.
-import type { AttributesView, ClusterRecord, GroupView, PlacementRules } from "../../ports/index.js";
+import type {
+  AttributesView,
+  AttributeValues,
+  ClusterRecord,
+  GroupView,
+  PlacementRules,
+} from "../../ports/index.js";
 import type { GroupClaim } from "../ownership/group-claim.js";
 import type { World } from "../ownership/world.js";
 import { Calls } from "./calls.js";
@@ -98,17 +104,12 @@ export class Cooperation {
     });
   }
 
-  attributesView(
-    { nodes }: PlacementRules,
-    { attributes, clusterAttributes = {} }: ClusterRecord,
-  ): AttributesView {
-    const forever = nodes.map(
-      (node) => [node.name, { ...node.attributes, ...attributes[node.name] }] as const,
-    );
+  attributesView(rules: PlacementRules, record: ClusterRecord): AttributesView {
+    const forever = rules.nodes.map(({ name }) => [name, attributesForever(name, rules, record)] as const);
     return {
       reboot: this.attributes.all(),
       forever: Object.fromEntries(forever),
-      cluster: clusterAttributes,
+      cluster: record.clusterAttributes ?? {},
     };
   }
 
@@ -129,4 +130,13 @@ export class Cooperation {
       }
     }
   }
+}
+
+/** What was written for a node hides what is configured for it. */
+export function attributesForever(
+  node: string,
+  { nodes }: PlacementRules,
+  record: ClusterRecord,
+): AttributeValues {
+  return { ...nodes.find(({ name }) => name === node)?.attributes, ...record.attributes[node] };
 }

@@ -58,6 +58,11 @@ export function promotedBy(key: string): string | undefined {
   return at < 0 ? undefined : key.slice(0, at);
 }
 
+/** Clients are connected to the promoted copy itself, and change its data. Not so if its agents only elect a node, as `track` does. */
+export function holdsData({ resources }: GroupSpec): boolean {
+  return resources.some(({ canPromote, canHandOver }) => canPromote === true && canHandOver !== true);
+}
+
 /**
  * Turns the views of claims into views for people: copies get their group's name, their role and their resources, and promotion claims are left out.
  * `groups`: as for `withCopies`.

@@ -10,7 +10,7 @@ import { LIMITS } from "../limits.js";
 import { because, type Reason } from "../reason.js";
 import type { Calls } from "./calls.js";
 import { type Known, reportOn } from "./cluster-facts.js";
-import { promotedBy } from "./copies.js";
+import { holdsData, promotedBy } from "./copies.js";
 import type { Notifications } from "./notifications.js";
 import type { Order } from "./order.js";
 
@@ -92,10 +92,7 @@ export class Elections {
     world: World,
   ): Reason | undefined {
     const copies = order.claimsOf(group);
-    // An agent that only elects a node, as `track` does, has no data that a loss could change, and its holder is replaced at once.
-    const hasData = copies.some(({ spec }) =>
-      spec.resources.some((one) => one.canPromote && !one.canHandOver),
-    );
+    const hasData = copies.some(({ spec }) => holdsData(spec));
     const former = formerHolder(order.promotionsOf(group), holders, world);
     if (former !== undefined && !hasData) return undefined;
     const starting = copies.find((one) => order.isDue(one) && !this.isDoubtful(group, one, world))?.spec.home;

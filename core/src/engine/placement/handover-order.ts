@@ -3,7 +3,7 @@ import type { GroupClaim } from "../ownership/group-claim.js";
 import type { HandoverTerms } from "../ownership/planned-change.js";
 import type { World } from "../ownership/world.js";
 import { because, type Reason } from "../reason.js";
-import { promotedBy } from "./copies.js";
+import { holdsData, promotedBy } from "./copies.js";
 import { nameOf, type Order } from "./order.js";
 import { type Bond, siteValue } from "./rules/colocation.js";
 import { isMet, isMust, namesIn, type StartAfter } from "./rules/dependencies.js";
@@ -150,10 +150,9 @@ export class HandoverOrder implements HandoverTerms {
     return undefined;
   }
 
-  /** Clients are connected to the primary itself, as with a database. Not so if it only elects a node, as the agent `track` does. */
   private carriesConnections(name: string): boolean {
-    const resources = this.copyHere(name)?.spec.resources ?? [];
-    return resources.some(({ canPromote, canHandOver }) => canPromote === true && canHandOver !== true);
+    const copy = this.copyHere(name);
+    return copy !== undefined && holdsData(copy.spec);
   }
 
   private isBeingDemoted(name: string): boolean {

@@ -157,6 +157,13 @@ export class ScoredDirector implements Director {
     return group && (this.order()?.stopBlocker(group) ?? this.#handoverOrder?.holdsCopy(group));
   }
 
+  awaitsPromotion(key: string): boolean {
+    const promotions = this.order()?.promotionsOf(this.find(key)?.spec.copyOf ?? key) ?? [];
+    return promotions.some(
+      ({ claim, runner }) => claim.owner === this.world?.self && runner.state() !== "started",
+    );
+  }
+
   handoverTerms(): HandoverTerms {
     return this.#handoverOrder ?? UNCONSTRAINED;
   }
@@ -218,6 +225,8 @@ export class ScoredDirector implements Director {
     const gone = ownerGone(group, world);
     if (gone === undefined) return undefined;
     const who = this.coordinator;
+    if (owner === undefined && who !== undefined && this.find(group.key)?.spec.copyOf !== undefined)
+      return { waiting: because("placement", [], `${who} decides, and has placed no copy there`) };
     const next = who === undefined ? world.standing.why : `${who} decides`;
     return { waiting: joined(`${gone.text}; ${next}`, gone) };
   }

@@ -24,7 +24,7 @@ import type { OperationInit } from "../runner/operation.js";
 import type { Runner } from "../runner/runner.js";
 import { isGone } from "./cluster-facts.js";
 import { isWrite } from "./confirmed-writes.js";
-import { Cooperation } from "./cooperation.js";
+import { attributesForever, Cooperation } from "./cooperation.js";
 import { groupViews, OwnGroups, withCopies } from "./copies.js";
 import type { Reported } from "./notifications.js";
 import { withOperatorSettings } from "./operator-views.js";
@@ -77,9 +77,7 @@ export class ScoredStrategy implements PlacementStrategy {
     const record = (): ClusterRecord => this.keeper.record();
     this.agreed = new AgreedConfiguration(record, emit);
     const attribute = (name: string): string | undefined =>
-      this.cooperation.attributes.of(self)[name] ??
-      record().attributes[self]?.[name] ??
-      this.rules.nodes.find((node) => node.name === self)?.attributes[name];
+      this.cooperation.attributes.of(self)[name] ?? attributesForever(self, this.rules, record())[name];
     this.own = new OwnGroups(self, () => this.rules, attribute);
     const timeoutOf = (copy: string, resource: string): number =>
       this.own.all.find(({ spec }) => spec.key === copy)?.runner.timeoutOf(resource, "notify") ??

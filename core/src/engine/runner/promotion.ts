@@ -107,7 +107,7 @@ export class Promotion {
     // An agent that keeps its score during a restart says that its copy is still the best.
     const counts = this.hasRun && this.init.shouldRun() && this.init.recovery.reasonToMove() === undefined;
     const written = [...this.attributes.values()].map((name) =>
-      counts ? scoreIn(this.init.attribute(name)) : -1,
+      counts ? promotionScoreIn(this.init.attribute(name)) : -1,
     );
     const scores = [...this.scores.values(), ...written];
     return scores.length === 0 ? undefined : Math.min(...scores);
@@ -282,7 +282,7 @@ export class Promotion {
 }
 
 /** A missing or invalid score forbids a promotion. */
-function scoreIn(text = ""): number {
+function promotionScoreIn(text = ""): number {
   const [, sign = "", digits] = /^([+-]?)(?:(\d+)|infinity)$/i.exec(text.trim()) ?? [undefined, "-", "1"];
   return (sign === "-" ? -1 : 1) * Math.min(Number(digits ?? MUST_SCORE), MUST_SCORE);
 }

@@ -9,7 +9,8 @@ interface Restart {
   /** Undefined: the whole group. */
   readonly resource: string | undefined;
   readonly runner: Runner;
-  begun: boolean;
+  /** `started`: it runs again, and may still have to be promoted. */
+  phase: "waits" | "begun" | "started";
 }
 
 /** Knows which groups start after which. */
@@ -18,6 +19,8 @@ export interface Followers {
   readonly restarts: Map<string, "waits" | "begun">;
   /** What must stop before the group does, as a sentence. Undefined: nothing. */
   stopBlocker(key: string): Reason | undefined;
+  /** The group is a copy that is to be promoted here, and is not yet. Absent: no group is promoted. */
+  awaitsPromotion?(key: string): boolean;
 }
 
 export interface RestartsInit {
@@ -45,16 +48,26 @@ export class Restarts {
       return this.requests.refuse(id, `there is no group or resource ${name}; ${groupsText(groups)}`);
     const refusal = refusalOf(meant.key, runner) ?? this.requests.whyFull();
     if (refusal !== undefined) return this.requests.refuse(id, refusal);
-    this.requests.add(id, { ...meant, runner, begun: false }, nowMs + timeoutMs);
+    this.requests.add(id, { ...meant, runner, phase: "waits" }, nowMs + timeoutMs);
     this.updateFollowers();
     this.advance(nowMs);
   }
 
   advance(nowMs: number): void {
+    const { followers } = this.init;
     this.requests.advance((restart, isLate) => {
-      const waits = restart.begun ? undefined : this.init.followers.stopBlocker(restart.key);
-      if (!restart.begun && waits === undefined && !restart.runner.isMaintained()) this.begin(restart, nowMs);
-      return judge(restart, waits, isLate);
+      const { key, runner } = restart;
+      const waits = restart.phase === "waits" ? followers.stopBlocker(key) : undefined;
+      if (restart.phase === "waits" && waits === undefined && !runner.isMaintained())
+        this.begin(restart, nowMs);
+      if (
+        restart.phase === "begun" &&
+        runner.recovery.stopsFrom() === undefined &&
+        runner.state() === "started"
+      )
+        restart.phase = "started";
+      const isDone = restart.phase === "started" && followers.awaitsPromotion?.(key) !== true;
+      return judge(restart, waits, { isDone, isLate });
     }, nowMs);
     this.updateFollowers();
   }
@@ -65,7 +78,7 @@ export class Restarts {
 
   private begin(restart: Restart, nowMs: number): void {
     const { key, resource, runner } = restart;
-    restart.begun = true;
+    restart.phase = "begun";
     this.updateFollowers();
     const event = { name: "group.restarted", level: "info", fields: { group: key, resource } } as const;
     this.init.emit({ kind: "event", event });
@@ -77,8 +90,8 @@ export class Restarts {
   private updateFollowers(): void {
     const { restarts } = this.init.followers;
     restarts.clear();
-    for (const { key, begun } of this.requests.items())
-      if (restarts.get(key) !== "waits") restarts.set(key, begun ? "begun" : "waits");
+    for (const { key, phase } of this.requests.items())
+      if (phase !== "started" && restarts.get(key) !== "waits") restarts.set(key, phase);
   }
 }
 
@@ -90,10 +103,11 @@ function refusalOf(key: string, runner: Runner): string | undefined {
 
 /** `waits`: what prevents the restart from beginning. */
 function judge(
-  { key, resource, runner, begun }: Restart,
+  { key, resource, runner, phase }: Restart,
   waits: Reason | undefined,
-  isLate: boolean,
+  { isDone, isLate }: { readonly isDone: boolean; readonly isLate: boolean },
 ): Answer | undefined {
+  const begun = phase !== "waits";
   const name = resource ?? key;
   if (!begun && runner.isMaintained()) return { ok: false, reason: maintenanceText(key) };
   const failure = runner.startFailure;
@@ -104,8 +118,7 @@ function judge(
       ok: false,
       reason: `${name} was stopped, and must not run here any more; see \`systole status\``,
     };
-  if (begun && runner.recovery.stopsFrom() === undefined && runner.state() === "started")
-    return { ok: true, reason: `${name} was restarted` };
+  if (isDone) return { ok: true, reason: `${name} was restarted` };
   if (!isLate) return undefined;
   if (!begun)
     return { ok: false, reason: `${name} was not restarted: ${waits?.text ?? "it could not be begun"}` };

@@ -153,6 +153,13 @@ describe("a database that an operator", () => {
     expect(db.cluster.holders("address")).toEqual(["alpha"]);
   });
 
+  it("restarts is promoted again when the command ends", () => {
+    const db = new Database().boot();
+    db.cluster.durationsMs.set("alpha db promote", 700);
+    expect(db.answerTo(db.cluster.ask("alpha", { kind: "restart", name: "db" }))?.ok).toBe(true);
+    expect(db.asked).toContain("bravo post-promote");
+  });
+
   it("disables stops its standbys only when the primary is demoted", () => {
     const db = new Database().boot();
     db.cluster.durationsMs.set("alpha address stop", 300);
