@@ -1,6 +1,6 @@
 // One configuration for all tests. Tests beside the code run from source; the labs run what is built. CONTRIBUTING.md says what is run when.
 import { defineConfig } from "vitest/config";
-import { LongestFirst } from "./test/src/longest-first.ts";
+import { LongestFirst } from "./test/src/longest-first.js";
 
 // Not `import`: it would reach Node too, which then gives a package that is required the module that is imported.
 const conditions = ["@systole/source", "node"];
@@ -18,7 +18,7 @@ const besideTheCode = ["{core,sdk,witness,sim,daemon}/src", "plugins/*/src"];
 /** Tests of whole clusters on a virtual clock. */
 const simulated = [
   "{sim/src,test/src/sim,test/src/scenarios}/**/*.test.ts",
-  "daemon/src/simulate/simulate.test.ts",
+  "daemon/src/features/simulate/simulate.test.ts",
   "daemon/src/explain/{explain,explanation}.test.ts",
 ];
 

@@ -40,7 +40,7 @@ const PROGRAMS = [
     name: "run",
     // With CommonJS, Node.js 20 can keep the compiled code: see run-bundled.ts.
     form: "cjs",
-    entry: "daemon/dist/commands/run.js",
+    entry: "daemon/dist/node/run.js",
     groups: [{ name: "daemon", tags: ["$initial"] }],
   },
   {
@@ -57,8 +57,7 @@ const PROGRAMS = [
 /** Connects the bundle of the commands to that of the daemon. */
 const linkDaemon = {
   name: "link-daemon",
-  resolveId: (id) =>
-    id.endsWith("/commands/run.js") ? join(root, "daemon/dist/commands/run-bundled.js") : null,
+  resolveId: (id) => (id.endsWith("/commands/run.js") ? join(root, "daemon/dist/node/run-bundled.js") : null),
 };
 
 /** Corrects `import.meta.url`, so that a module still finds the files next to it. The new path is known only when the bundle is written. */

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { makeProgram } from "../daemon/dist/cli.js";
-import { everyKey, findKey } from "../daemon/dist/commands/explain-key.js";
+import { everyKey, findKey } from "../daemon/dist/features/config/explain-key.js";
 import { escaped, inline, sections, term, verbatim } from "./markdown-to-man.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));

@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { runCommandLine } from "./cli.js";
+import { daemonVersion } from "./kit/version.js";
 import { recordingTerminal } from "./testkit/recording-terminal.js";
-import { daemonVersion } from "./version.js";
 
 let directory: string;
 

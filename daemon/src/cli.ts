@@ -1,34 +1,34 @@
 // The command line of `systole`. Declares the small commands itself; larger features declare theirs in `*-commands.ts`.
 import { Argument, Command, CommanderError, Option } from "commander";
-import { addAgentsCommands } from "./agents/agents-commands.js";
-import { addAlertsCommands } from "./alerts/alerts-commands.js";
-import type { CheckOptions } from "./commands/check.js";
-import type { CompletionOptions } from "./commands/completion.js";
-import type { InitOptions } from "./commands/init.js";
-import { addAttributeCommands } from "./commands/attributes.js";
-import { addNodeCommands, addOperatorCommands } from "./commands/operator-commands.js";
-import { runDir, stateDir } from "./commands/operate.js";
-import type { RunOptions } from "./commands/run.js";
-import type { ShowOptions } from "./commands/show-config.js";
-import type { Terminal } from "./commands/terminal.js";
-import type { WitnessKeyOptions, WitnessOptions } from "./commands/witness.js";
-import type { ConvertOptions } from "./convert/convert.js";
-import { addDoctorCommand } from "./doctor/doctor-commands.js";
-import { addDrillCommands } from "./drill/drill-commands.js";
-import { EXIT_CODES, exitCodeOf } from "./exit-codes.js";
-import { addExplainCommands } from "./explain/explain-commands.js";
-import { addFenceCommands } from "./fencing/fence-commands.js";
-import type { ReapOptions } from "./host/leftover-addresses.js";
-import { addKeysCommands } from "./keys/keys-commands.js";
-import { addPluginCommands } from "./plugins/plugin-commands.js";
-import { addChangeCommands } from "./reconfigure/change-commands.js";
-import { addReportCommand } from "./report/report-commands.js";
-import { addSimulateCommands } from "./simulate/simulate-commands.js";
-import { addSyncCommands } from "./sync/sync-commands.js";
-import { addUpdateCommands } from "./update/update-commands.js";
-import { daemonVersion } from "./version.js";
-import { addWebCommand } from "./web/web-commands.js";
-import { addWireCommands } from "./wire/wire-commands.js";
+import { addAgentsCommands } from "./features/agents/commands.js";
+import { addAlertsCommands } from "./features/alerts/commands.js";
+import { addChangeCommands } from "./features/apply/commands.js";
+import type { CheckOptions } from "./features/check/check.js";
+import type { CompletionOptions } from "./features/completion/completion.js";
+import type { ShowOptions } from "./features/config/show-config.js";
+import type { ConvertOptions } from "./features/convert/convert.js";
+import { addDoctorCommand } from "./features/doctor/commands.js";
+import { addExplainCommands } from "./features/explain/commands.js";
+import { addFenceCommands } from "./features/fence/commands.js";
+import type { InitOptions } from "./features/init/init.js";
+import { addUpdateCommands } from "./features/jobs/commands.js";
+import { addDrillCommands } from "./features/jobs/drill-commands.js";
+import { addKeysCommands } from "./features/keys/commands.js";
+import { addAttributeCommands } from "./features/operate/attributes.js";
+import { addNodeCommands, addOperatorCommands } from "./features/operate/commands.js";
+import { addPluginCommands } from "./features/plugin/commands.js";
+import { addReportCommand } from "./features/report/commands.js";
+import { addSimulateCommands } from "./features/simulate/commands.js";
+import { addSyncCommands } from "./features/sync/commands.js";
+import { addWebCommand } from "./features/web/commands.js";
+import { addWireCommands } from "./features/wire/commands.js";
+import type { WitnessKeyOptions, WitnessOptions } from "./features/witness/witness.js";
+import { EXIT_CODES, exitCodeOf } from "./kit/exit-codes.js";
+import { runDir, stateDir } from "./kit/options.js";
+import type { Terminal } from "./kit/terminal.js";
+import { daemonVersion } from "./kit/version.js";
+import type { ReapOptions } from "./node/host/leftover-addresses.js";
+import type { RunOptions } from "./node/run.js";
 
 const AFTER_HELP = `
 Examples:
@@ -96,7 +96,7 @@ function addDaemonCommands(program: Command, terminal: Terminal, done: Done): vo
     .addOption(insecure())
     .option("--no-client-api", "do not serve heartbeat's client programs, so that another daemon here can")
     .action(async (options: RunOptions) => {
-      const { run } = await import("./commands/run.js");
+      const { run } = await import("./node/run.js");
       done(await run(options, terminal));
     });
   program
@@ -107,7 +107,7 @@ function addDaemonCommands(program: Command, terminal: Terminal, done: Done): vo
     .addOption(insecure())
     .option("--json", "print JSON")
     .action(async (options: CheckOptions) => {
-      const { check } = await import("./commands/check.js");
+      const { check } = await import("./features/check/check.js");
       done(await check(options, terminal));
     });
   program
@@ -115,7 +115,7 @@ function addDaemonCommands(program: Command, terminal: Terminal, done: Done): vo
     .description("remove the cluster addresses that a dead daemon has left on this machine")
     .addOption(runDir())
     .action(async (options: ReapOptions) => {
-      const { reap } = await import("./host/leftover-addresses.js");
+      const { reap } = await import("./node/host/leftover-addresses.js");
       done(await reap(options, terminal));
     });
 }
@@ -132,7 +132,7 @@ function addCompatCommand(program: Command, terminal: Terminal, done: Done): voi
     .allowUnknownOption()
     .passThroughOptions()
     .action(async (name: string, args: readonly string[]) => {
-      const { compat } = await import("./heartbeat/old-commands.js");
+      const { compat } = await import("./features/compat/old-commands.js");
       done(await compat(name, args, terminal));
     });
 }
@@ -145,7 +145,7 @@ function addCompletionCommand(program: Command, terminal: Terminal, done: Done):
     .addOption(new Option("--line <text>", "print the completions of this command line").hideHelp())
     .addHelpText("after", COMPLETION_HELP)
     .action(async (shell: Shell, options: CompletionOptions) => {
-      const { completion } = await import("./commands/completion.js");
+      const { completion } = await import("./features/completion/completion.js");
       done(await completion(shell, options, program, terminal));
     });
 }
@@ -186,7 +186,7 @@ function addInitCommand(program: Command, terminal: Terminal, done: Done): void 
     .option("--force", "replace an existing systole.yaml; an existing key is kept")
     .addHelpText("after", INIT_HELP)
     .action(async (options: InitOptions) => {
-      const { init } = await import("./commands/init.js");
+      const { init } = await import("./features/init/init.js");
       done(await init(options, terminal));
     });
 }
@@ -211,7 +211,7 @@ function addConfigCommands(program: Command, terminal: Terminal, done: Done): vo
     .argument("[key]", "path of the key, such as timings.deadtime; every key unless given", "")
     .option("--json", "print JSON")
     .action(async (key: string, options: { readonly json?: boolean }) => {
-      const { explainKey } = await import("./commands/explain-key.js");
+      const { explainKey } = await import("./features/config/explain-key.js");
       done(explainKey(key, options.json === true, terminal));
     });
   config
@@ -221,7 +221,7 @@ function addConfigCommands(program: Command, terminal: Terminal, done: Done): vo
     .option("--node <name>", "name of this node, if `uname -n` prints another")
     .option("--json", "print JSON")
     .action(async (options: ShowOptions) => {
-      const { showConfig } = await import("./commands/show-config.js");
+      const { showConfig } = await import("./features/config/show-config.js");
       done(await showConfig(options, terminal));
     });
 }
@@ -246,7 +246,7 @@ function addConvertCommand(program: Command, terminal: Terminal, done: Done): vo
     .option("--out <dir>", "directory to write to; without it, the main file is printed")
     .option("--force", "replace existing files")
     .action(async (files: string[], options: ConvertOptions) => {
-      const { convert, convertFiles } = await import("./convert/convert.js");
+      const { convert, convertFiles } = await import("./features/convert/convert.js");
       done(files.length === 0 ? convert(options, terminal) : await convertFiles(files, options, terminal));
     });
 }
@@ -287,7 +287,7 @@ function addWitnessCommands(program: Command, terminal: Terminal, done: Done): v
     .option("--tls-key <file>", "key of the certificate, in PEM")
     .addHelpText("after", WITNESS_HELP)
     .action(async (options: WitnessOptions) => {
-      const { runWitness } = await import("./commands/witness.js");
+      const { runWitness } = await import("./features/witness/witness.js");
       done(await runWitness(options, terminal));
     });
   witness
@@ -296,7 +296,7 @@ function addWitnessCommands(program: Command, terminal: Terminal, done: Done): v
     .argument("<cluster>", "the name that quorum-witness has on every node: letters, digits, _ . and -")
     .addOption(secretFile())
     .action(async (cluster: string, _options: WitnessKeyOptions, command: Command) => {
-      const { printKey } = await import("./commands/witness.js");
+      const { printKey } = await import("./features/witness/witness.js");
       done(await printKey(cluster, command.optsWithGlobals(), terminal));
     });
 }

@@ -1,9 +1,9 @@
 #!/usr/bin/env node
 // The entry point: bin/systole imports it in a checkout, and the installed package runs it.
 import { runCommandLine } from "./cli.js";
-import { processTerminal } from "./commands/terminal.js";
-import { hurry } from "./host/priority.js";
-import { prepareV8 } from "./host/v8-settings.js";
+import { processTerminal } from "./kit/terminal.js";
+import { hurry } from "./node/host/priority.js";
+import { prepareV8 } from "./node/host/v8-settings.js";
 
 /** A finished command ends after this time, even if a socket or timer was left open. */
 const LINGER_MS = 2000;

@@ -23,9 +23,9 @@ export const LONG: readonly string[] = [
   "test/src/released/stored-data.gate.ts",
   "test/src/gate/installed.gate.ts",
   "sdk/src/testkit/wrong/contracts.test.ts",
-  "daemon/src/simulate/simulate.test.ts",
+  "daemon/src/features/simulate/simulate.test.ts",
   "plugins/agent-function/src/function-agent.test.ts",
-  "daemon/src/explain/explanation.test.ts",
+  "daemon/src/features/explain/explanation.test.ts",
 ];
 
 export class LongestFirst extends BaseSequencer {

@@ -2,8 +2,8 @@
 import { inspectComposition, type RequiredPort } from "@systole/core";
 import { Clock, ClusterAccess, Logger, Quorum, Store, type Token } from "@systole/core/ports";
 import { parse } from "yaml";
-import { SystoleYaml } from "../config/systole-yaml/schema.js";
-import { loadPlugin } from "../plugins/load-plugins.js";
+import { SystoleYaml } from "../node/config/systole-yaml/schema.js";
+import { loadPlugin } from "../node/plugins/load-plugins.js";
 
 /** Returns the problems of a composition with these plugins. `services`: the services of the host that they may use. */
 export async function compositionProblems(

@@ -15,10 +15,11 @@ import {
   type PlacementRules,
   type PlannedAction,
 } from "@systole/core/ports";
-import type { Answer, ClusterHandle, ClusterStatus } from "../control/cluster-handle.js";
-import { ControlServer } from "../control/control-server.js";
-import { controlSocketPath, prepareRunDirectory } from "../control/run-directory.js";
-import type { RecentEntries } from "../journal/journal.js";
+import type { Answer, ClusterHandle } from "../node/control/cluster-handle.js";
+import { ControlServer } from "../node/control/control-server.js";
+import { controlSocketPath, prepareRunDirectory } from "../node/control/run-directory.js";
+import type { RecentEntries } from "../node/journal/journal.js";
+import type { ClusterStatus } from "../node/status/status-document.js";
 
 function node(name: string, changes: Partial<NodeView> = {}): NodeView {
   return {

@@ -1,10 +1,10 @@
 // Configurations of keepalived and Pacemaker for tests, and the fuzz targets of their conversion. The four Pacemaker files describe the same cluster.
 import assert from "node:assert/strict";
 import { parse } from "yaml";
-import type { Surroundings } from "../convert/draft.js";
-import { convertSources } from "../convert/sources.js";
-import { Unreadable } from "../convert/statement.js";
-import type { Converted } from "../convert/to-yaml.js";
+import type { Surroundings } from "../features/convert/draft.js";
+import { convertSources } from "../features/convert/sources.js";
+import { Unreadable } from "../features/convert/statement.js";
+import type { Converted } from "../features/convert/to-yaml.js";
 
 export const KEEPALIVED = `$NET=192.0.2
 vrrp_script proxy {

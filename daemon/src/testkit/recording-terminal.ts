@@ -1,5 +1,5 @@
 // A terminal for tests that records the output.
-import type { Terminal } from "../commands/terminal.js";
+import type { Terminal } from "../kit/terminal.js";
 
 export interface RecordingTerminal extends Terminal {
   readonly written: { out: string; err: string };

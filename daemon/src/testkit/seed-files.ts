@@ -3,13 +3,13 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Logger } from "@systole/core/ports";
-import { loadConfig } from "../config/load-config.js";
-import { thisMachine, type Machine } from "../config/local-machine.js";
-import { isGood } from "../config/read-config.js";
-import { loggerOf } from "../host/log.js";
-import { runningBy } from "../reconfigure/configuration-change.js";
-import { examine } from "../reconfigure/examine.js";
-import { RunningConfiguration } from "../reconfigure/running-configuration.js";
+import { loggerOf } from "../kit/logger.js";
+import { loadConfig } from "../node/config/load-config.js";
+import { thisMachine, type Machine } from "../node/config/local-machine.js";
+import { isGood } from "../node/config/read-config.js";
+import { runningBy } from "../node/reconfigure/configuration-change.js";
+import { examine } from "../node/reconfigure/examine.js";
+import { RunningConfiguration } from "../node/reconfigure/running-configuration.js";
 
 export const SEED_HA_CF = `debugfile /var/log/ha-debug
 logfile /var/log/ha-log

@@ -15,9 +15,9 @@ import {
   type SimNode,
   type SimulatedQuorum,
 } from "@systole/sim";
-import { loadConfig } from "../config/load-config.js";
-import type { JournalEntry } from "../journal/journal-entry.js";
-import { GroupWatch } from "../journal/journal-watcher.js";
+import { loadConfig } from "../node/config/load-config.js";
+import type { JournalEntry } from "../node/journal/journal-entry.js";
+import { GroupWatch } from "../node/journal/journal-watcher.js";
 import { makeWholeDirectory, seedMachine } from "./seed-files.js";
 
 const AUTHENTICATOR = new ClassicAuthenticator({

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { sniff, type SniffOptions } from "../wire/sniff.js";
+import { sniff, type SniffOptions } from "../features/wire/sniff.js";
 import { recordingTerminal, type RecordingTerminal } from "./recording-terminal.js";
 
 interface Header {

@@ -15,7 +15,7 @@ function files(pattern: RegExp): readonly string[] {
 describe("the published code", () => {
   it("starts a shell only for client commands of ha.cf, those of agent-command and an OCF agent, which are written for a shell", () => {
     expect(files(/\["\/bin\/sh"|command: "(ba)?sh"/)).toEqual([
-      "daemon/src/heartbeat/client-programs.ts",
+      "daemon/src/node/heartbeat/client-programs.ts",
       "plugins/agent-command/src/shell.ts",
       "plugins/agent-ocf/src/run-script.ts",
     ]);
@@ -27,16 +27,16 @@ describe("the published code", () => {
   it("starts programs only in these files, each with a list of arguments", () => {
     expect(files(/from "node:child_process"/)).toEqual([
       "core/src/host/node-processes.ts",
-      "daemon/src/config/local-machine.ts",
-      "daemon/src/drill/faults.ts",
-      "daemon/src/heartbeat/client-programs.ts",
-      "daemon/src/host/log.ts",
-      "daemon/src/host/systemd.ts",
-      "daemon/src/host/watchdog.ts",
-      "daemon/src/plugins/develop-plugin.ts",
-      "daemon/src/update/update-turn.ts",
-      "daemon/src/update/worker-process.ts",
-      "daemon/src/wire/sniff.ts",
+      "daemon/src/node/config/local-machine.ts",
+      "daemon/src/features/jobs/faults.ts",
+      "daemon/src/node/heartbeat/client-programs.ts",
+      "daemon/src/node/host/log.ts",
+      "daemon/src/node/host/systemd.ts",
+      "daemon/src/node/host/watchdog.ts",
+      "daemon/src/features/plugin/develop-plugin.ts",
+      "daemon/src/features/jobs/update-turn.ts",
+      "daemon/src/features/jobs/worker-process.ts",
+      "daemon/src/features/wire/sniff.ts",
       "plugins/fence-agents/src/agents-config.ts",
       "plugins/fence-stonith/src/stonith-config.ts",
       "plugins/net-linux/src/guard/process-guard.ts",
@@ -54,7 +54,7 @@ describe("the published code", () => {
     ]);
     expect(files(/\beval\(|new Function\(/)).toEqual([]);
     // Loads the files of the bundle, with compiled code from a directory that only the daemon's user may write to.
-    expect(files(/from "node:vm"/)).toEqual(["daemon/src/host/cached-code.ts"]);
+    expect(files(/from "node:vm"/)).toEqual(["daemon/src/node/host/cached-code.ts"]);
   });
 
   it("never opens existing files or links for writing", () => {

@@ -6,18 +6,18 @@ import { matches, sources, type RepositoryFile } from "./repository.js";
 
 /** Files with regular expressions whose time grows faster than their input, and why this does no harm there. */
 const BOUNDED: ReadonlyMap<string, string> = new Map([
-  ["daemon/src/config/config-file.ts", "lines of at most 1000 characters, of the operator's own files"],
-  ["daemon/src/control/run-directory.ts", "a path that the operator has typed"],
-  ["daemon/src/plugins/plugin-guard.ts", "a line of a stack that the engine has written"],
+  ["daemon/src/node/config/config-file.ts", "lines of at most 1000 characters, of the operator's own files"],
+  ["daemon/src/node/control/run-directory.ts", "a path that the operator has typed"],
+  ["daemon/src/node/plugins/plugin-guard.ts", "a line of a stack that the engine has written"],
   ["plugins/agent-lsb/src/status-rule.ts", "lines of at most 500 characters"],
 ]);
 /** Files that build regular expressions at run time, from words without quantifiers or from the name of an option. */
 const BUILT = [
   // From the options of root and from escaped secrets, never in the daemon.
-  "daemon/src/report/masks.ts",
-  "daemon/src/report/report-commands.ts",
+  "daemon/src/features/report/masks.ts",
+  "daemon/src/features/report/commands.ts",
   // From the operator's own CIB, with few repetitions, never in the daemon.
-  "daemon/src/convert/pacemaker/cib-locations.ts",
+  "daemon/src/features/convert/pacemaker/cib-locations.ts",
   // From words without quantifiers.
   "sdk/src/node/service-request.ts",
   "plugins/agent-nginx/src/listening-processes.ts",

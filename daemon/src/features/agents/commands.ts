@@ -1,0 +1,80 @@
+// Declares `systole agents` and its subcommands.
+import { Argument, InvalidArgumentError, Option, type Command } from "commander";
+import type { Terminal } from "../../kit/terminal.js";
+import { untilInterrupted } from "../../kit/until-interrupted.js";
+import { AGENT_CLASSES } from "./agent-classes.js";
+import type { DescribeOptions, ListOptions } from "./show-agents.js";
+import type { TestAgentOptions } from "./test-agent.js";
+
+const DEFAULT_STEP_SECONDS = 60;
+const MAX_STEP_SECONDS = 3600;
+
+const AFTER_HELP = `
+Examples:
+  systole agents list ocf
+  systole agents describe ocf:heartbeat:Filesystem
+  systole agents test ocf:heartbeat:Dummy state=/tmp/dummy.state
+  systole agents test 192.0.2.10/24/eth0
+  systole agents test systemd:nginx.service
+
+Write an agent as in haresources. Its parameters follow "::", or are arguments of their own.
+`;
+
+function seconds(text: string): number {
+  const value = Number(text);
+  if (/^\d+(\.\d+)?$/.test(text) && value > 0 && value <= MAX_STEP_SECONDS) return value;
+  throw new InvalidArgumentError(`Write seconds, more than 0 and at most ${MAX_STEP_SECONDS}.`);
+}
+
+const haDir = () => new Option("--ha-dir <dir>", "directory of heartbeat's resource.d").default("/etc/ha.d");
+
+/** Adds `agents list`, `agents describe` and `agents test`; `done` receives the exit code. */
+export function addAgentsCommands(
+  program: Command,
+  terminal: Terminal,
+  done: (exitCode: number) => void,
+): void {
+  const agents = program
+    .command("agents")
+    .description("list, describe and test the resource agents of this machine")
+    .helpCommand(false)
+    .addHelpText("after", AFTER_HELP);
+  agents
+    .command("list")
+    .description("list the agents that are installed on this machine")
+    .addArgument(new Argument("[class]", "list only this class").choices([...AGENT_CLASSES.keys()]))
+    .addOption(haDir())
+    .option("--json", "print JSON")
+    .action(async (wanted: string | undefined, options: ListOptions) => {
+      const { listAgents } = await import("./show-agents.js");
+      done(await listAgents(wanted, options, terminal));
+    });
+  agents
+    .command("describe")
+    .description("show the parameters of an agent with their defaults, and its actions")
+    .argument("<agent>", "e.g. ocf:heartbeat:Filesystem, nginx, lsb:ssh")
+    .addOption(haDir())
+    .option("--json", "print JSON")
+    .action(async (name: string, options: DescribeOptions) => {
+      const { describeAgent } = await import("./show-agents.js");
+      done(await describeAgent(name, options, terminal));
+    });
+  agents
+    .command("test")
+    .description("start and stop a resource on this machine, and check that its agent answers correctly")
+    .argument("<agent>", "as in haresources; the resource must not be running")
+    .argument("[parameter...]", "e.g. device=/dev/sdb1 directory=/data")
+    .addOption(haDir())
+    .addOption(
+      new Option("--timeout <seconds>", "time limit of each step")
+        .default(DEFAULT_STEP_SECONDS)
+        .argParser(seconds),
+    )
+    .option("--promote", "start it as one of several copies, and also promote and demote it")
+    .option("--contract", "also run every contract test of the SDK for agents")
+    .option("--json", "print JSON")
+    .action(async (name: string, parameters: readonly string[], options: TestAgentOptions) => {
+      const { testAgent } = await import("./test-agent.js");
+      done(await untilInterrupted((signal) => testAgent([name, ...parameters], options, terminal, signal)));
+    });
+}

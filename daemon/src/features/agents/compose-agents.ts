@@ -1,0 +1,96 @@
+// Composes the agent plugins of this machine without a cluster, for `systole agents`.
+import { join } from "node:path";
+import { composePlugins, type PluginEntry, type PluginUse } from "@systole/core";
+import {
+  AgentCatalogue,
+  Attributes,
+  ResourceAgent,
+  SystoleError,
+  type ResourceSpec,
+} from "@systole/core/ports";
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { thisMachine, type Machine } from "../../node/config/local-machine.js";
+import {
+  lookupOn,
+  resolveResource,
+  type AgentName,
+  type Resolution,
+} from "../../node/config/resolve-resource.js";
+import { loadPlugin } from "../../node/plugins/load-plugins.js";
+import { loneServices } from "../../node/plugins/lone-services.js";
+
+interface LocalAgents {
+  /** By class, in the order in which they are shown. */
+  readonly catalogues: ReadonlyMap<AgentName, AgentCatalogue>;
+  agent(): ResourceAgent;
+  /** What the agent has written; it is kept in memory. */
+  readonly attributes: Attributes;
+  close(): Promise<void>;
+}
+
+export interface LocalAgentsOptions {
+  readonly haDir: string;
+  readonly machine?: Machine;
+}
+
+const CATALOGUES: readonly AgentName[] = ["ipaddr", "nginx", "haproxy", "ocf", "heartbeat", "lsb", "systemd"];
+
+/**
+ * Creates the catalogues of agents, and the one agent `wanted`. Throws a `SystoleError` when a plugin is missing or does not
+ * start; nothing is left open then.
+ */
+export async function openLocalAgents(options: LocalAgentsOptions, wanted?: AgentName): Promise<LocalAgents> {
+  const composed = await composePlugins({
+    runtime: "node",
+    plugins: await Promise.all(pluginUses(options).map(entryOf)),
+    required: [
+      { port: AgentCatalogue, names: CATALOGUES },
+      { port: ResourceAgent, names: wanted === undefined ? [] : [wanted] },
+      { port: Attributes },
+    ],
+    services: {},
+    hostServices: loneServices(),
+  });
+  await composed.start(new AbortController().signal);
+  return {
+    catalogues: new Map(CATALOGUES.map((name) => [name, composed.get(AgentCatalogue, name)])),
+    agent: () => composed.get(ResourceAgent, wanted),
+    attributes: composed.get(Attributes),
+    close: () => composed.stop(new AbortController().signal),
+  };
+}
+
+async function entryOf(use: PluginUse): Promise<PluginEntry> {
+  const loaded = await loadPlugin(use);
+  if ("problem" in loaded) throw new SystoleError("PLUGIN_MISSING", loaded.problem);
+  return { plugin: loaded.plugin, with: use.with };
+}
+
+function pluginUses({ haDir, machine }: LocalAgentsOptions): readonly PluginUse[] {
+  const { initDirectory } = machine ?? thisMachine();
+  return [
+    { use: "net-linux" },
+    { use: "agent-ipaddr" },
+    { use: "agent-nginx" },
+    { use: "agent-haproxy" },
+    { use: "agent-ocf", with: { programs: "pacemaker" } },
+    { use: "api-pacemaker" },
+    { use: "agent-lsb", with: { resourceDirectory: join(haDir, "resource.d"), initDirectory } },
+    { use: "agent-systemd" },
+  ];
+}
+
+/** Resolves a resource that is written as in haresources, with `::` or blanks between its parts. */
+export function resourceOf(
+  words: readonly string[],
+  { haDir, machine = thisMachine() }: LocalAgentsOptions,
+): { readonly resolution: Extract<Resolution, { ok: true }>; readonly resource: ResourceSpec } {
+  const name = words.join("::");
+  const resolution = resolveResource(name, lookupOn(machine, haDir));
+  if (!resolution.ok) {
+    const { message, code } = resolution;
+    throw new SystoleError("CONFIG_INVALID", message, { details: { code, exitCode: EXIT_CODES.error } });
+  }
+  const { args, parameters = {} } = resolution;
+  return { resolution, resource: { name, args, parameters } };
+}

@@ -1,0 +1,147 @@
+// `systole agents list` and `systole agents describe`: the agents of this machine, and the parameters and actions of one.
+import type { AgentDescription, AgentParameter } from "@systole/core/ports";
+import { timeLimit } from "@systole/sdk";
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { harmless, paint, WIDTH, wrappedText, type Output, type Terminal } from "../../kit/terminal.js";
+import { nativeAgent, type AgentName } from "../../node/config/resolve-resource.js";
+import { AGENT_CLASSES } from "./agent-classes.js";
+import { openLocalAgents, resourceOf, type LocalAgentsOptions } from "./compose-agents.js";
+
+export interface ListOptions extends LocalAgentsOptions {
+  readonly json?: boolean;
+}
+
+const LIST_TIMEOUT_MS = 30_000;
+
+/** Resolves to the exit code. `wanted` is a key of `AGENT_CLASSES`. */
+export async function listAgents(
+  wanted: string | undefined,
+  options: ListOptions,
+  terminal: Terminal,
+): Promise<number> {
+  const local = await openLocalAgents(options);
+  try {
+    const signal = timeLimit(LIST_TIMEOUT_MS);
+    const lists = await Promise.all(
+      [...local.catalogues.values()].map((catalogue) => catalogue.list(signal)),
+    );
+    const names = lists.flat().filter((name) => wanted === undefined || classOf(name) === wanted);
+    terminal.out.write(options.json === true ? json(names) : table(names, wanted, terminal));
+    return EXIT_CODES.ok;
+  } finally {
+    await local.close();
+  }
+}
+
+function classOf(name: string): string {
+  return name.slice(0, name.indexOf(":"));
+}
+
+function json(names: readonly string[]): string {
+  const agents = names.map((name) => ({ class: classOf(name), name }));
+  return `${JSON.stringify({ agents }, undefined, 2)}\n`;
+}
+
+function table(names: readonly string[], wanted: string | undefined, { out }: Terminal): string {
+  const classes = [...AGENT_CLASSES].filter(([kind]) => wanted === undefined || kind === wanted);
+  const sections = classes.flatMap(([kind, meaning]) => {
+    const members = names.filter((name) => classOf(name) === kind);
+    const prefixes = members.length === 0 ? [kind] : [...new Set(members.map(prefixOf))];
+    return prefixes.map((prefix) => {
+      const below = members.filter((name) => prefixOf(name) === prefix);
+      const head = `${paint(out, "bold", prefix)}  ${paint(out, "dim", `${below.length} · ${meaning}`)}\n`;
+      const shown = below.map((name) => name.slice(prefix.length + 1));
+      return head + (below.length === 0 ? "  none\n" : inColumns(shown, "  "));
+    });
+  });
+  return sections.join("\n");
+}
+
+/** The heading that the agent is listed under: its class, with the provider for OCF. */
+function prefixOf(name: string): string {
+  const kind = classOf(name);
+  return kind === "ocf" ? name.split(":").slice(0, 2).join(":") : kind;
+}
+
+/** Names below each other in as many columns as fit, read downwards as `ls` does it. */
+function inColumns(names: readonly string[], indent: string): string {
+  const width = Math.max(...names.map((name) => name.length), 1) + 2;
+  const columns = Math.max(1, Math.floor((WIDTH - indent.length + 2) / width));
+  const rows = Math.ceil(names.length / columns);
+  const lines = Array.from({ length: rows }, (_, row) =>
+    names
+      .filter((_name, index) => index % rows === row)
+      .map((name) => harmless(name).padEnd(width))
+      .join("")
+      .trimEnd(),
+  );
+  return lines.map((line) => `${indent}${line}\n`).join("");
+}
+
+export interface DescribeOptions extends LocalAgentsOptions {
+  readonly json?: boolean;
+}
+
+const DESCRIBE_TIMEOUT_MS = 30_000;
+
+/** Resolves to the exit code; 1 when there is no such agent or it does not describe itself. */
+export async function describeAgent(
+  name: string,
+  options: DescribeOptions,
+  terminal: Terminal,
+): Promise<number> {
+  const { agent, args } = named(name, options);
+  const local = await openLocalAgents(options);
+  try {
+    const lookup = await local.catalogues.get(agent)?.describe(args, timeLimit(DESCRIBE_TIMEOUT_MS));
+    if (lookup?.ok !== true) {
+      terminal.err.write(`systole: ${harmless(lookup?.reason ?? `${agent} does not describe itself`)}\n`);
+      return EXIT_CODES.error;
+    }
+    const { description } = lookup;
+    const document = { name, ...description };
+    const { out } = terminal;
+    out.write(
+      options.json === true ? `${JSON.stringify(document, undefined, 2)}\n` : page(name, description, out),
+    );
+    return EXIT_CODES.ok;
+  } finally {
+    await local.close();
+  }
+}
+
+/** Resolves the name. Native agents are named without a resource. */
+function named(name: string, options: DescribeOptions): { agent: AgentName; args: readonly string[] } {
+  const native = nativeAgent(name);
+  if (native !== undefined) return { agent: native, args: [] };
+  const { resolution, resource } = resourceOf([name], options);
+  return { agent: resolution.agent, args: resource.args };
+}
+
+function page(name: string, description: AgentDescription, out: Output): string {
+  const { title, version, text, parameters, actions, refusal } = description;
+  const edition = version === undefined ? "" : `  ${paint(out, "dim", `version ${harmless(version)}`)}`;
+  const head = `${paint(out, "bold", harmless(name))}${edition}\n${wrappedText(title, "  ")}`;
+  const warning = refusal === undefined ? "" : `\n${paint(out, "red", wrappedText(refusal, "  "))}`;
+  const more = text === "" ? "" : `\n${wrappedText(text, "  ")}`;
+  const table = parameters.length === 0 ? "  none\n" : parameters.map((one) => entry(one, out)).join("");
+  const listed = actions.map(({ name: action, timeoutMs }) =>
+    timeoutMs === undefined ? action : `${action} (${timeoutMs / 1000} s)`,
+  );
+  return `${head}${warning}${more}\n${paint(out, "bold", "Parameters")}\n${table}\n${paint(out, "bold", "Actions")}, with the time it advises\n${wrappedText(listed.join(", "), "  ")}`;
+}
+
+function entry(
+  { name, type, required, default: fallback, title, text }: AgentParameter,
+  out: Output,
+): string {
+  const facts = [
+    type,
+    ...(required ? ["required"] : []),
+    ...(fallback === undefined ? [] : [`default ${fallback}`]),
+  ];
+  const head = `  ${paint(out, "cyan", harmless(name))}  ${paint(out, "dim", harmless(facts.join(", ")))}\n`;
+  // Often both texts are the same.
+  const words = text.length > title.length ? text : title;
+  return head + (words === "" ? "" : wrappedText(words, "      "));
+}

@@ -1,0 +1,96 @@
+// The environment in which Pacemaker runs its alert agents, made from an event of Systole, so that the same agents work here.
+import type { ClusterModel } from "@systole/core";
+import { entrySentence } from "../../node/journal/entry-words.js";
+import { wallMsOf, type JournalEntry } from "../../node/journal/journal-entry.js";
+import { kindOf, TEST_EVENT } from "./alert-events.js";
+
+/** The Pacemaker whose variables these are. Agents look whether the variable is there, and some compare it. */
+const PACEMAKER_VERSION = "3.0.0";
+/** What Pacemaker's fencer calls the message with the result of a fence. */
+const FENCING_TASK = "st_notify_fence";
+/** Results of an operation, in numbers of Pacemaker. */
+const STATUS = { done: 0, timeout: 2, error: 4 } as const;
+/** Of a resource without `monitor`. */
+const DEFAULT_MONITOR_MS = 10_000;
+
+type Variables = Readonly<Record<string, string | number>>;
+
+/** What the variables need besides the event. */
+export type AlertSurroundings = Pick<ClusterModel, "nodes" | "groups">;
+
+/** The variables of an event. Values of a kind that does not apply are absent, as in Pacemaker. */
+export function pacemakerVariables(
+  entry: JournalEntry,
+  recipient: string | undefined,
+  surroundings: AlertSurroundings,
+): Readonly<Record<string, string>> {
+  const atMs = wallMsOf(entry);
+  const microseconds = String((atMs % 1000) * 1000).padStart(6, "0");
+  const variables: Variables = {
+    node: entry.node,
+    node_sequence: entry.seq,
+    recipient: recipient ?? "",
+    timestamp: `${timeOfDay(atMs)}.${microseconds}`,
+    timestamp_epoch: Math.floor(atMs / 1000),
+    timestamp_usec: microseconds,
+    version: PACEMAKER_VERSION,
+    ...ofKind(entry, surroundings),
+  };
+  return Object.fromEntries(
+    Object.entries(variables).map(([name, value]) => [`CRM_alert_${name}`, String(value)]),
+  );
+}
+
+function ofKind(entry: JournalEntry, surroundings: AlertSurroundings): Variables {
+  const { name, fields, node } = entry;
+  // Every agent knows this kind, and what it says is true.
+  if (name === TEST_EVENT) return nodeVariables(node, true, surroundings);
+  const kind = kindOf(entry);
+  const sentence = entrySentence(entry);
+  switch (kind) {
+    case "node":
+      return nodeVariables(String(fields["node"]), fields["to"] === "active", surroundings);
+    case "fencing": {
+      const rc = name === "fence.done" ? 0 : 1;
+      return { kind, node: String(fields["node"]), task: FENCING_TASK, desc: sentence, rc };
+    }
+    case "resource":
+      return { kind, ...operationOf(entry, surroundings) };
+    default:
+      // An agent shows the name and the value of an attribute, so every other event goes as one.
+      return { kind: "attribute", attribute_name: name, attribute_value: sentence };
+  }
+}
+
+function nodeVariables(node: string, isMember: boolean, { nodes }: AlertSurroundings): Variables {
+  return { kind: "node", node, nodeid: nodes.indexOf(node) + 1, desc: isMember ? "member" : "lost" };
+}
+
+/** The operation of Pacemaker that an event of a resource stands for. */
+function operationOf({ name, fields }: JournalEntry, { groups }: AlertSurroundings): Variables {
+  const { resource, tookMs, reason, kind } = fields;
+  const hasFailed = /failed|role-changed/.test(name);
+  const task = /\.(start|stop|promote|demote)/.exec(name)?.[1] ?? "monitor";
+  const members = groups.flatMap(({ resources }) => resources);
+  const { rules } = members.find((member) => member.name === resource) ?? {};
+  const failure = kind === "timeout" ? "timeout" : "error";
+  const words = failure === "timeout" ? "Timed Out" : String(reason ?? "error");
+  return {
+    rsc: String(resource),
+    task,
+    interval: task === "monitor" ? (rules?.monitorEveryMs ?? DEFAULT_MONITOR_MS) : 0,
+    target_rc: 0,
+    rc: hasFailed ? 1 : 0,
+    status: STATUS[hasFailed ? failure : "done"],
+    desc: hasFailed ? words : "ok",
+    exec_time: typeof tookMs === "number" ? tookMs : 0,
+  };
+}
+
+/** Local time, as `date +%H:%M:%S` prints it. */
+function timeOfDay(atMs: number): string {
+  const at = new Date(atMs);
+  return [at.getHours(), at.getMinutes(), at.getSeconds()]
+    .map((part) => String(part).padStart(2, "0"))
+    .join(":");
+}

@@ -1,0 +1,206 @@
+// Tests what programs, mails and webhooks get, and that their answers are judged rightly and contain no secret.
+import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { AlertReceiver } from "@systole/core";
+import { listen } from "@systole/sdk/functions/node";
+import { MemoryProcesses, VirtualClock } from "@systole/sdk/testkit";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import type { JournalEntry } from "../../node/journal/journal-entry.js";
+import { receiverName, sendAlert } from "./send-alert.js";
+import { SENDMAIL } from "./settings.js";
+
+const PROGRAM = "/usr/local/lib/alert.sh";
+const SURROUNDINGS = {
+  nodes: ["alpha", "bravo"],
+  groups: [
+    {
+      key: "web",
+      home: "alpha",
+      resources: [{ name: "nginx", agent: "nginx", rules: { monitorEveryMs: 5000 } }],
+    },
+  ],
+};
+const never = new AbortController().signal;
+const event = (name: string, fields: JournalEntry["fields"]): JournalEntry => {
+  return { seq: 7, time: "2026-03-02T14:03:21.125Z", node: "alpha", level: "warn", name, fields };
+};
+const LOST = event("node.changed", { node: "bravo", from: "active", to: "dead", reason: "silent" });
+
+let directory: string;
+let processes: MemoryProcesses;
+
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), "systole-alert-"));
+  processes = new MemoryProcesses(new VirtualClock());
+});
+afterEach(() => rmSync(directory, { recursive: true }));
+
+function send(to: AlertReceiver["to"], entry = LOST) {
+  return sendAlert({ to, on: [], timeoutMs: 5000 }, entry, { processes, ...SURROUNDINGS }, never);
+}
+
+function secretFile(text: string): { readonly file: string } {
+  const file = join(directory, "secret");
+  writeFileSync(file, `${text}\n`);
+  chmodSync(file, 0o600);
+  return { file };
+}
+
+describe("a program", () => {
+  /** The variables of Pacemaker, without those that all alerts have. */
+  async function variables(entry: JournalEntry): Promise<Readonly<Record<string, string>>> {
+    processes.install(PROGRAM, () => ({}));
+    await send({ kind: "program", program: PROGRAM, variables: {} }, entry);
+    const common = /^CRM_alert_(node_sequence|recipient|timestamp.*|version)$/;
+    const found = Object.entries(processes.requests.at(-1)?.env ?? {});
+    return Object.fromEntries(
+      found.flatMap(([name, value]) =>
+        name.startsWith("CRM_alert_") && !common.test(name) ? [[name.slice("CRM_alert_".length), value]] : [],
+      ),
+    );
+  }
+
+  it("gets what every agent of Pacemaker gets", async () => {
+    processes.install(PROGRAM, () => ({ stdout: "written\n" }));
+    const to = {
+      kind: "program",
+      program: PROGRAM,
+      recipient: "/var/log/x",
+      variables: { debug: "true" },
+    } as const;
+    expect(await send(to)).toEqual({ ok: true, answer: "written" });
+    const { env = {}, args, timeoutMs } = processes.requests[0] ?? {};
+    expect({ args, timeoutMs }).toEqual({ args: [], timeoutMs: 5000 });
+    expect(env).toMatchObject({
+      CRM_alert_node_sequence: "7",
+      CRM_alert_recipient: "/var/log/x",
+      CRM_alert_timestamp_epoch: "1772460201",
+      CRM_alert_timestamp_usec: "125000",
+      CRM_alert_version: "3.0.0",
+      debug: "true",
+    });
+    expect(env["CRM_alert_timestamp"]).toMatch(/^\d\d:\d\d:21\.125000$/);
+    expect(JSON.parse(env["SYSTOLE_EVENT"] ?? "")).toEqual(LOST);
+  });
+
+  it.each([
+    [LOST, { kind: "node", node: "bravo", nodeid: "2", desc: "lost" }],
+    [
+      event("fence.done", { node: "bravo", by: "alpha", how: "rack: done" }),
+      {
+        kind: "fencing",
+        node: "bravo",
+        rc: "0",
+        task: "st_notify_fence",
+        desc: "alpha counts bravo as fenced: rack: done",
+      },
+    ],
+    [
+      event("resource.started", { resource: "nginx", tookMs: 31 }),
+      {
+        kind: "resource",
+        node: "alpha",
+        rsc: "nginx",
+        task: "start",
+        interval: "0",
+        target_rc: "0",
+        rc: "0",
+        status: "0",
+        desc: "ok",
+        exec_time: "31",
+      },
+    ],
+    [
+      event("resource.failed", { resource: "nginx", reason: "it does not answer" }),
+      {
+        kind: "resource",
+        task: "monitor",
+        interval: "5000",
+        rc: "1",
+        status: "4",
+        desc: "it does not answer",
+      },
+    ],
+    [
+      event("resource.start-failed", { resource: "nginx", kind: "timeout", reason: "late" }),
+      { kind: "resource", task: "start", rc: "1", status: "2", desc: "Timed Out" },
+    ],
+    [
+      event("group.claimed", { group: "web", owner: "alpha" }),
+      { kind: "attribute", node: "alpha", attribute_name: "group.claimed" },
+    ],
+  ])("gets the variables of $name", async (entry, expected) => {
+    expect(await variables(entry)).toMatchObject(expected);
+  });
+
+  it("that fails, hangs or is missing has not accepted the alert", async () => {
+    const to = { kind: "program", program: PROGRAM, variables: {} } as const;
+    expect(await send(to)).toEqual({ ok: false, answer: `cannot start ${PROGRAM}: no such program` });
+    processes.install(PROGRAM, () => ({ exitCode: 3, stderr: "no route\nto host\n" }));
+    expect(await send(to)).toEqual({ ok: false, answer: "exited with 3: no route to host" });
+  });
+
+  it("gets secrets from files, and its answer does not show them", async () => {
+    processes.install(PROGRAM, ({ env }) => ({ exitCode: 1, stderr: `refused ${env?.["TOKEN"]}` }));
+    const to = { kind: "program", program: PROGRAM, variables: { TOKEN: secretFile("hush-hush") } } as const;
+    expect(await send(to)).toEqual({ ok: false, answer: "exited with 1: refused ***" });
+    chmodSync(join(directory, "secret"), 0o644);
+    expect((await send(to)).answer).toContain("every user of this machine can read");
+  });
+});
+
+it("a mail is given to sendmail, with the event as a sentence", async () => {
+  processes.install(SENDMAIL, () => ({}));
+  const entry = event("resource.failed", { resource: "nginx", reason: "it is\nköthe", failures: 1 });
+  expect(await send({ kind: "mail", address: "ops@example.com" }, entry)).toEqual({
+    ok: true,
+    answer: "exited with 0",
+  });
+  const [{ args, input = "" } = {}] = processes.requests;
+  expect(args).toEqual(["-i", "ops@example.com"]);
+  const [head = "", body = ""] = input.split("\n\n");
+  expect(head.split("\n").slice(0, 2)).toEqual([
+    "To: ops@example.com",
+    "Subject: alpha finds that nginx has failed: it is?k?the",
+  ]);
+  expect(body).toMatch(/^alpha finds that nginx has failed/);
+});
+
+describe("a webhook", () => {
+  it("gets the event as JSON, and may answer with no text", async () => {
+    const received: unknown[] = [];
+    const server = await listen(
+      {
+        fetch: async (request) => {
+          received.push(request.headers.get("content-type"), await request.json());
+          return new Response(null, { status: 204 });
+        },
+      },
+      { port: 0 },
+    );
+    const answer = await send({ kind: "webhook", url: secretFile(`${server.url}/hook/hush`) });
+    await server.close();
+    expect(answer).toEqual({ ok: true, answer: "answered 204" });
+    expect(received).toEqual(["application/json", LOST]);
+  });
+
+  it("has not accepted the alert with any status but 2xx, or without an answer", async () => {
+    const redirect = { status: 302, headers: { location: "/elsewhere" } };
+    const server = await listen({ fetch: async () => new Response("no /hush here", redirect) }, { port: 0 });
+    const to = { kind: "webhook", url: `${server.url}/hush` } as const;
+    expect(await send(to)).toEqual({ ok: false, answer: "answered 302: no *** here" });
+    await server.close();
+    const { ok, answer } = await send(to);
+    expect(ok).toBe(false);
+    expect(answer).toContain("ECONNREFUSED");
+  });
+});
+
+it("names of receivers have no path of a URL, which may be a secret", () => {
+  const url = "https://chat.example/hook/hush";
+  expect(receiverName({ to: { kind: "webhook", url } })).toBe("webhook https://chat.example");
+  expect(receiverName({ to: { kind: "program", program: PROGRAM, recipient: url, variables: {} } })).toBe(
+    `${PROGRAM} for https://chat.example`,
+  );
+});

@@ -1,0 +1,106 @@
+// Tests `alerts` in systole.yaml: the example of the page, and problems with their places.
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { loadConfig } from "../../node/config/load-config.js";
+import type { Machine } from "../../node/config/local-machine.js";
+import {
+  makeWholeDirectory,
+  SEED_SYSTOLE_YAML,
+  seedMachine,
+  type HaDirectory,
+} from "../../testkit/seed-files.js";
+import { EVENT_NAMES } from "./alert-events.js";
+import { SENDMAIL } from "./settings.js";
+
+const page = (name: string): string =>
+  readFileSync(new URL(`../../../../docs/${name}.md`, import.meta.url), "utf8");
+const EXAMPLE = /<!-- alerts -->\n```yaml\n([^]*?)```/.exec(page("alerts"))?.[1] ?? "";
+
+const made: HaDirectory[] = [];
+let directory: string;
+
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), "systole-alerts-"));
+});
+afterEach(() => {
+  rmSync(directory, { recursive: true });
+  for (const one of made.splice(0)) one.remove();
+});
+
+function filesWith(alerts: string): string {
+  const files = makeWholeDirectory(`${alerts}${SEED_SYSTOLE_YAML}`);
+  made.push(files);
+  return files.path;
+}
+
+function load(alerts: string, changes: Partial<Machine> = { isExecutableFile: () => true }) {
+  return loadConfig({ haDirectory: filesWith(alerts), machine: seedMachine(changes) });
+}
+
+describe("alerts in systole.yaml", () => {
+  it("are those of the page, with one receiver for each recipient", () => {
+    const { model, problems } = load(EXAMPLE);
+    expect(problems).toEqual([]);
+    expect(model?.alerts?.map(({ to }) => to)).toEqual([
+      { kind: "mail", address: "ops@example.com" },
+      ...["192.0.2.5", "192.0.2.6"].map((recipient) => ({
+        kind: "program",
+        program: "/usr/local/lib/alert_snmp.sh",
+        recipient,
+        variables: { trap_node_states: "all" },
+      })),
+      { kind: "webhook", url: { file: "/etc/ha.d/webhook.url" } },
+    ]);
+    expect(model?.alerts?.[1]).toMatchObject({ on: ["node", "fencing", "resource"], timeoutMs: 30_000 });
+  });
+
+  it.each([
+    ["- program: alert.sh", '2:12 `alerts[0].program` is "alert.sh"; write the full path'],
+    ["- mail: ops at example.com", '2:9 `alerts[0].mail` is "ops at example.com"; write one mail address'],
+    ["- webhook: ftp://example.com/hush", "2:12 `alerts[0].webhook` is not valid; write a URL"],
+    ["- webhook: https://me:hush@example.com/", "2:12 `alerts[0].webhook` is not valid; write a URL"],
+    [
+      "- { program: /a, recipients: [] }",
+      "2:30 `alerts[0].recipients` is a list; name at least one recipient",
+    ],
+    [
+      "- { mail: ops, on: [node.chaged] }",
+      '2:21 `alerts[0].on[0]` is "node.chaged"; did you mean "node.changed"?',
+    ],
+    ["- { mail: ops, webhook: https://a }", "2:3 `alerts[0]` is a mapping; write exactly one of"],
+    ["- { mail: ops, with: { A: hush } }", "2:3 `alerts[0]` is a mapping; only a program"],
+  ])("with a mistake are an error with its place: %s", (entry, expected) => {
+    const { model, problems } = load(`alerts:\n${entry}\n`);
+    expect(model).toBeUndefined();
+    const texts = problems.map(({ line, column, message }) => `${line}:${column} ${message}`);
+    expect(texts).toEqual([expect.stringContaining(expected)]);
+    expect(texts.join()).not.toContain("hush");
+  });
+
+  it("that this machine cannot send are only a warning, because the cluster serves without them", () => {
+    const present = join(directory, "alert.sh");
+    writeFileSync(present, "");
+    const entries = `alerts:\n- program: ${present}\n- program: /nowhere/alert.sh\n- mail: ops\n`;
+    const { model, problems } = load(entries, { isExecutableFile: () => false });
+    expect(model).toBeDefined();
+    expect(problems.filter(({ message }) => /alert|mail/.test(message))).toMatchObject([
+      {
+        severity: "warning",
+        line: 2,
+        message: `${present} is not executable, so its alerts fail; run: chmod +x ${present}`,
+      },
+      { severity: "warning", line: 3, message: expect.stringContaining("no program /nowhere/alert.sh") },
+      { severity: "warning", line: 4, message: expect.stringContaining(`no ${SENDMAIL}`) },
+    ]);
+  });
+
+  it("can name each event of docs/events.md", () => {
+    const rows = page("events").matchAll(/^\| (`[^|]+) \| (?:info|warning|critical)/gm);
+    const names = [...rows].flatMap(([, cell = ""]) =>
+      [...cell.matchAll(/`([^`]+)`/g)].map(([, name]) => name),
+    );
+    expect(EVENT_NAMES.toSorted()).toEqual(names.toSorted());
+  });
+});

@@ -1,0 +1,50 @@
+// `systole alerts test`: sends a harmless alert to each receiver, and shows what it answers.
+import { NodeProcesses } from "@systole/core/node";
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { harmless, paint, type Terminal } from "../../kit/terminal.js";
+import type { Machine } from "../../node/config/local-machine.js";
+import { readConfig } from "../../node/config/read-config.js";
+import type { JournalEntry } from "../../node/journal/journal-entry.js";
+import { TEST_EVENT } from "./alert-events.js";
+import { receiverName, sendAlert } from "./send-alert.js";
+
+export interface TestAlertsOptions {
+  readonly haDir: string;
+  readonly node?: string;
+}
+
+/** Resolves to the exit code: 1 if a receiver has not accepted the alert. */
+export async function testAlerts(
+  { haDir, node }: TestAlertsOptions,
+  { out, err }: Terminal,
+  signal: AbortSignal,
+  machine?: Machine,
+): Promise<number> {
+  const { model } = await readConfig({
+    haDirectory: haDir,
+    ...(node !== undefined && { node }),
+    ...(machine !== undefined && { machine }),
+  });
+  if (model === undefined) {
+    err.write("systole alerts test: the configuration has errors; `systole check` shows them\n");
+    return EXIT_CODES.notConfigured;
+  }
+  const { self, nodes, groups, alerts = [] } = model;
+  if (alerts.length === 0) {
+    err.write(
+      "systole alerts test: systole.yaml has no `alerts`; `systole config explain alerts` shows an example\n",
+    );
+    return EXIT_CODES.error;
+  }
+  const time = new Date().toISOString();
+  const entry: JournalEntry = { seq: 0, time, node: self, level: "info", name: TEST_EVENT, fields: {} };
+  const processes = new NodeProcesses();
+  let isAccepted = true;
+  for (const receiver of alerts) {
+    const { ok, answer } = await sendAlert(receiver, entry, { processes, nodes, groups }, signal);
+    const verdict = ok ? paint(out, "green", "sent  ") : paint(out, "red", "failed");
+    out.write(`${verdict}  ${harmless(receiverName(receiver))}: ${answer}\n`);
+    isAccepted &&= ok;
+  }
+  return isAccepted ? EXIT_CODES.ok : EXIT_CODES.error;
+}

@@ -1,0 +1,55 @@
+// Declares `systole plan`, `apply` and `reload`.
+import type { Command } from "commander";
+import { jsonAnswer, runDir, timeout } from "../../kit/options.js";
+import type { Terminal } from "../../kit/terminal.js";
+import { operate, type OperateOptions } from "../../node/control/operate.js";
+import { EXAMINE_COMMAND } from "../../node/reconfigure/configuration-change.js";
+import type { PlanOptions } from "./plan-and-apply.js";
+
+const PLAN_HELP = `
+Exit codes: 0 nothing to do · 2 something to do · 6 the file has errors · 1 refused, the reason is on stderr ·
+  102 no daemon answers
+`;
+
+/** `done` receives the exit code. */
+export function addChangeCommands(
+  program: Command,
+  terminal: Terminal,
+  done: (exitCode: number) => void,
+): void {
+  program
+    .command("plan")
+    .description("show what a changed configuration would start, stop and move; changes nothing")
+    .argument("[file]", "path of a systole.yaml; unless given, the one that the daemon reads")
+    .option("--json", "print JSON")
+    .addOption(runDir())
+    .addHelpText("after", PLAN_HELP)
+    .action(async (file: string | undefined, options: PlanOptions) => {
+      const { plan } = await import("./plan-and-apply.js");
+      done(await plan(file, options, terminal));
+    });
+  program
+    .command("apply")
+    .description("apply a changed configuration on every node; if one node refuses it, none applies it")
+    .argument("[file]", "path of a systole.yaml; unless given, the one that the daemon reads")
+    .addOption(runDir())
+    .addOption(timeout())
+    .addOption(jsonAnswer())
+    .action(async (file: string | undefined, options: OperateOptions) => {
+      const { apply } = await import("./plan-and-apply.js");
+      done(await apply(file, options, terminal));
+    });
+  program.command(EXAMINE_COMMAND, { hidden: true }).action(async () => {
+    const { answerExamination } = await import("../../node/reconfigure/examine.js");
+    done(await answerExamination(terminal));
+  });
+  program
+    .command("reload")
+    .description("read this node's configuration files again and apply them, as SIGHUP does")
+    .addOption(runDir())
+    .addOption(timeout())
+    .addOption(jsonAnswer())
+    .action(async (options: OperateOptions) => {
+      done(await operate({ command: "reload" }, options, terminal));
+    });
+}

@@ -1,0 +1,179 @@
+// `systole plan` and `systole apply`: show what another configuration would start, stop and move; `apply` then has all nodes take it over.
+import { resolve } from "node:path";
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { harmless, paint, type Output, type Terminal } from "../../kit/terminal.js";
+import { readConfigFile, shownLine, splitLines, type GivenFile } from "../../node/config/config-file.js";
+import { PROBLEM_CODES, type Problem } from "../../node/config/problem.js";
+import { formatProblem, summary } from "../../node/config/problem-text.js";
+import type { PlanDocument, PlanStep } from "../../node/control/answer-schema.js";
+import { askDaemon } from "../../node/control/control-client.js";
+import { operate, type OperateOptions } from "../../node/control/operate.js";
+import { controlSocketPath } from "../../node/control/run-directory.js";
+
+export interface PlanOptions {
+  readonly runDir: string;
+  readonly json?: boolean;
+}
+
+/** Every plugin may be loaded for it. */
+const TIMEOUT_MS = 60_000;
+
+/** Resolves to the exit code: 0 when there is nothing to do. */
+export async function plan(
+  file: string | undefined,
+  { runDir, json }: PlanOptions,
+  terminal: Terminal,
+): Promise<number> {
+  const planned = await askPlan(file, runDir);
+  if ("refused" in planned) {
+    terminal.err.write(`systole plan: ${harmless(planned.refused)}\n`);
+    return planned.exitCode;
+  }
+  const text = json === true ? `${JSON.stringify(planned, undefined, 2)}\n` : planText(planned, terminal.out);
+  terminal.out.write(text);
+  return exitCodeOfPlan(planned);
+}
+
+interface Refusal {
+  readonly refused: string;
+  readonly exitCode: number;
+}
+
+async function askPlan(file: string | undefined, runDir: string): Promise<PlanDocument | Refusal> {
+  const given = file === undefined ? undefined : givenFile(file);
+  if (typeof given === "string") return { refused: given, exitCode: EXIT_CODES.notConfigured };
+  const question = { command: "plan", ...(given !== undefined && { systoleYaml: given }) } as const;
+  const answer = await askDaemon(controlSocketPath(runDir), question, { timeoutMs: TIMEOUT_MS });
+  if (answer.ok && answer.plan !== undefined) return answer.plan;
+  return { refused: answer.reason ?? "the daemon gave no reason", exitCode: EXIT_CODES.error };
+}
+
+/** Applies the file on every node, or on none. Resolves to the exit code when the cluster is stable again. */
+export async function apply(
+  file: string | undefined,
+  options: OperateOptions,
+  terminal: Terminal,
+): Promise<number> {
+  const planned = await askPlan(file, options.runDir);
+  if ("refused" in planned) {
+    terminal.err.write(`systole apply: ${harmless(planned.refused)}\n`);
+    return planned.exitCode;
+  }
+  const isPossible = planned.needsRestart.length === 0 && !hasErrors(planned);
+  if (options.json !== true) terminal.out.write(planText(planned, terminal.out, isPossible));
+  if (!isPossible && options.json !== true)
+    return hasErrors(planned) ? EXIT_CODES.notConfigured : EXIT_CODES.error;
+  const given = file === undefined ? undefined : givenFile(file);
+  const systoleYaml = typeof given === "object" ? { systoleYaml: given } : {};
+  return operate({ command: "apply", ...systoleYaml }, options, terminal);
+}
+
+/** Its text; or why it cannot be read, as a sentence. */
+function givenFile(file: string): GivenFile | string {
+  const path = resolve(file);
+  const read = readConfigFile(path);
+  return read.ok ? { path, text: read.text } : `${path} cannot be read: ${read.reason}`;
+}
+
+function exitCodeOfPlan({ problems, needsRestart, steps, quiet }: PlanDocument): number {
+  if (hasErrors({ problems })) return EXIT_CODES.notConfigured;
+  return needsRestart.length + steps.length + quiet.length === 0 ? EXIT_CODES.ok : EXIT_CODES.changes;
+}
+
+function hasErrors({ problems }: Pick<PlanDocument, "problems">): boolean {
+  return problems.some(({ severity }) => severity === "error");
+}
+
+const COLOURS = {
+  start: "green",
+  promote: "green",
+  restart: "yellow",
+  demote: "yellow",
+  stop: "red",
+  fence: "red",
+  change: "cyan",
+} as const;
+
+/** `isBegun`: the plan is being applied, so the text does not explain how to do it. */
+export function planText(plan: PlanDocument, output: Output, isBegun = false): string {
+  const { file, needsRestart } = plan;
+  const problems = plan.problems.map(asProblem);
+  const told = problemsText(problems, output);
+  if (problems.some(({ severity }) => severity === "error"))
+    return `${told}\n${harmless(file)} has ${summary(problems)}, so there is no plan.\n`;
+  const parts = [
+    told,
+    rowsText(plan, output),
+    needsRestart.length === 0 ? "" : `\n${problemsText(needsRestart.map(asProblem), output)}`,
+    isBegun ? "" : lastWord(plan),
+  ];
+  return parts.filter((part) => part !== "").join("");
+}
+
+function lastWord({ file, policy, steps, quiet, needsRestart }: PlanDocument): string {
+  if (needsRestart.length > 0)
+    return "\nThese changes need a restart of the daemons. Until then, nothing of the file is applied.\n";
+  if (steps.length + quiet.length === 0)
+    return `Nothing to do: the cluster already uses ${harmless(file)}.\n`;
+  return policy === "placement"
+    ? "\n`systole apply` applies this on every node.\n"
+    : "\nTo apply this, copy the files to every node, and run `systole reload` on each.\n";
+}
+
+interface Row {
+  readonly kind: keyof typeof COLOURS;
+  readonly what: string;
+  readonly where: string;
+  readonly why: string;
+}
+
+function rowsText({ steps, quiet }: PlanDocument, output: Output): string {
+  const rows: readonly Row[] = [
+    ...steps.map((step) => ({ ...step, kind: verbOf(step), what: whatOf(step), where: `on ${step.node}` })),
+    ...quiet.map(({ group = "rules", why }) => ({ kind: "change", what: group, where: "", why }) as const),
+  ];
+  const width = (cell: (row: Row) => string): number =>
+    Math.max(0, ...rows.map((row) => harmless(cell(row)).length));
+  const [kinds, whats, wheres] = [
+    width(({ kind }) => kind),
+    width(({ what }) => what),
+    width(({ where }) => where),
+  ];
+  return rows
+    .map(({ kind, what, where, why }) => {
+      const verb = paint(output, COLOURS[kind], kind.padEnd(kinds));
+      return `  ${verb}  ${harmless(what).padEnd(whats)}  ${harmless(where).padEnd(wheres)}  ${harmless(why)}\n`;
+    })
+    .join("");
+}
+
+/** A changed group may only gain or lose resources. */
+function verbOf({ kind, stops = [], starts = [] }: PlanStep): Row["kind"] {
+  if (kind !== "restart" || stops.length + starts.length === 0) return kind;
+  if (stops.length === 0) return "start";
+  if (starts.length === 0) return "stop";
+  return starts.some((name) => stops.includes(name)) ? kind : "change";
+}
+
+/** `nginx, cache of web`: only the resources that restart. */
+function whatOf({ group = "", stops = [], starts = [] }: PlanStep): string {
+  const names = [...new Set([...starts, ...stops])];
+  return names.length === 0 ? group : `${names.join(", ")} of ${group}`;
+}
+
+function problemsText(problems: readonly Problem[], output: Output): string {
+  const files = [...new Set(problems.map(({ file }) => file))].filter((file) => !file.endsWith("authkeys"));
+  const sources = new Map(
+    files.flatMap((file) => {
+      const read = readConfigFile(file);
+      return read.ok ? [[file, splitLines(read.text).map(shownLine)] as const] : [];
+    }),
+  );
+  return problems.map((problem) => formatProblem(problem, sources, output)).join("");
+}
+
+/** A daemon of another version may have other codes. */
+function asProblem(problem: PlanDocument["problems"][number]): Problem {
+  const code = PROBLEM_CODES.find((known) => known === problem.code) ?? "plugin.refused";
+  return { ...problem, code };
+}

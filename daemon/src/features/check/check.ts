@@ -1,0 +1,99 @@
+// `systole check`: reads the configuration, shows every problem at once, what each resource resolves to, and what planned moves do to connections.
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { harmless, paint, type Output, type Terminal } from "../../kit/terminal.js";
+import { plannedMoves, type PlannedMove } from "../../node/config/handover.js";
+import type { Machine } from "../../node/config/local-machine.js";
+import { hasErrors, Problems, WHOLE_FILE, type Problem } from "../../node/config/problem.js";
+import { formatProblem, summary } from "../../node/config/problem-text.js";
+import { readConfig, type LoadedConfig } from "../../node/config/read-config.js";
+import { resourceRisks } from "../../node/config/resource-risks.js";
+import {
+  agentsOf,
+  missingSecrets,
+  refusals,
+  resourceRemarks,
+  unfitResources,
+} from "../../node/plugins/plugin-problems.js";
+
+export interface CheckOptions {
+  readonly haDir: string;
+  readonly node?: string;
+  readonly json?: boolean;
+  /** Accepts the authentication method crc. */
+  readonly insecure?: boolean;
+}
+
+function resourceTable({ resources }: LoadedConfig, output: Output): string {
+  const width = Math.max(8, ...resources.map(({ text }) => text.length));
+  const rows = resources.map(({ text, resolvesTo }) => {
+    const meaning = resolvesTo === null ? paint(output, "red", "nothing") : harmless(resolvesTo);
+    return `${harmless(text).padEnd(width)}  ${meaning}\n`;
+  });
+  const head = paint(output, "bold", `${"RESOURCE".padEnd(width)}  RESOLVES TO`);
+  return rows.length === 0 ? "" : `${head}\n${rows.join("")}\n`;
+}
+
+function riskWarnings({ model, resourcePlaces, resourcesPath }: LoadedConfig): readonly Problem[] {
+  const problems = new Problems(resourcesPath);
+  for (const { resource, name, text, matters, advice } of model === undefined ? [] : resourceRisks(model))
+    problems.warning(
+      resourcePlaces.get(resource) ?? WHOLE_FILE,
+      `resource.${name}`,
+      `${text}: ${matters}; ${advice}`,
+    );
+  return problems.found;
+}
+
+async function movesOf({ model }: LoadedConfig): Promise<readonly PlannedMove[]> {
+  if (model === undefined) return [];
+  const names = new Set(model.groups.flatMap(({ resources }) => resources.map(({ agent }) => agent)));
+  const agents = await agentsOf(model, [...names]);
+  return plannedMoves(model, (agent) => agents.get(agent)?.supports.handover === true);
+}
+
+function moveTable(moves: readonly PlannedMove[], output: Output): string {
+  const width = Math.max(5, ...moves.map(({ group }) => group.length));
+  const rows = moves.map(({ group, note }) => `${harmless(group).padEnd(width)}  ${harmless(note)}\n`);
+  const head = paint(output, "bold", `${"GROUP".padEnd(width)}  A PLANNED MOVE`);
+  return rows.length === 0 ? "" : `${head}\n${rows.join("")}\n`;
+}
+
+/** Resolves to the exit code: 0 without errors, even with warnings; 6 with errors. */
+export async function check(options: CheckOptions, terminal: Terminal, machine?: Machine): Promise<number> {
+  const loaded = await readConfig({
+    haDirectory: options.haDir,
+    ...(options.node !== undefined && { node: options.node }),
+    ...(options.insecure === true && { insecure: true }),
+    ...(machine && { machine }),
+  });
+  const { resources, sources } = loaded;
+  const isHere = machine === undefined && options.node === undefined;
+  const problems = [
+    ...loaded.problems,
+    ...(await refusals(loaded, options.haDir)),
+    ...riskWarnings(loaded),
+    ...(isHere
+      ? [
+          ...(await missingSecrets(loaded, options.haDir)),
+          ...(await unfitResources(loaded)),
+          ...(await resourceRemarks(loaded)),
+        ]
+      : []),
+  ];
+  const ok = !hasErrors(problems);
+  const moves = ok ? await movesOf(loaded) : [];
+  const { out } = terminal;
+  if (options.json === true) {
+    const listed = problems.map(({ severity, code, file, line, column, message }) => {
+      return { severity, code, file, line, column, message };
+    });
+    out.write(`${JSON.stringify({ ok, problems: listed, resources, moves }, undefined, 2)}\n`);
+  } else {
+    for (const problem of problems) out.write(formatProblem(problem, sources, out));
+    if (problems.length > 0) out.write("\n");
+    out.write(resourceTable(loaded, out) + moveTable(moves, out));
+    const verdict = ok ? paint(out, "green", "good") : paint(out, "red", "not good");
+    out.write(`The configuration in ${options.haDir} is ${verdict}: ${summary(problems)}.\n`);
+  }
+  return ok ? EXIT_CODES.ok : EXIT_CODES.notConfigured;
+}

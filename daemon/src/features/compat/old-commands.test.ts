@@ -1,0 +1,109 @@
+// Tests the output and exit codes of heartbeat's commands.
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, expect, it } from "vitest";
+import { failureOf, FakeDaemon } from "../../testkit/fake-cluster.js";
+import { recordingTerminal } from "../../testkit/recording-terminal.js";
+import { clStatus } from "./cl-status.js";
+import { compat, editNodes, moveGroups } from "./old-commands.js";
+
+const NO_DAEMON = { socket: join(tmpdir(), "systole-no-such-socket") };
+let daemon: FakeDaemon | undefined;
+
+afterEach(async () => {
+  await daemon?.close();
+  daemon = undefined;
+});
+
+it("cl_status reports in heartbeat's words that no daemon runs", async () => {
+  const terminal = recordingTerminal();
+  expect(await clStatus(["hbstatus"], terminal, NO_DAEMON)).toBe(1);
+  expect(terminal.written.out).toBe("Heartbeat is stopped on this machine.\n");
+  expect(await clStatus(["listnodes"], terminal, NO_DAEMON)).toBe(1);
+  expect(terminal.written.err).toMatch(
+    /cl_status: \[\d+\]: ERROR: Cannot signon with heartbeat\n.*ERROR: REASON: hb_api_signon: /,
+  );
+});
+
+it("cl_status checks its sub-command without a daemon", async () => {
+  const terminal = recordingTerminal();
+  expect(await clStatus([], terminal, NO_DAEMON)).toBe(0);
+  expect(terminal.written.out).toContain("Usage: cl_status <sub-command>");
+  expect(await clStatus(["constructor"], terminal, NO_DAEMON)).toBe(11);
+  expect(terminal.written.err).toContain("ERROR: constructor: invalid sub-command.\n");
+});
+
+it("hb_standby and hb_takeover send their requests to the daemon", async () => {
+  daemon = new FakeDaemon();
+  await daemon.open();
+  const options = { runDir: daemon.runDirectory };
+  const terminal = recordingTerminal();
+  expect(await moveGroups("hb_standby", ["failback"], terminal, options)).toBe(0);
+  expect(daemon.cluster.requests).toEqual([{ kind: "standby", set: "foreign" }]);
+  expect(await moveGroups("hb_takeover", [], terminal, options)).toBe(0);
+  expect(daemon.cluster.requests.at(-1)).toEqual({ kind: "takeover", set: "all" });
+});
+
+it("hb_standby and hb_takeover refuse wrong arguments in heartbeat's words", async () => {
+  const terminal = recordingTerminal();
+  expect(await compat("hb_standby", ["everything"], terminal)).toBe(1);
+  expect(await compat("hb_takeover", ["all", "local"], terminal)).toBe(1);
+  expect(terminal.written.out).toBe(
+    "hb_standby: wrong resources(everything).\nusage:\nhb_takeover: too many arguments\nusage:\n",
+  );
+});
+
+it("hb_standby fails if no daemon runs", async () => {
+  const error = await failureOf(
+    moveGroups("hb_standby", [], recordingTerminal(), { runDir: join(tmpdir(), "systole-no-such-run") }),
+  );
+  expect(error.code).toBe("CONTROL_UNREACHABLE");
+});
+
+it("hb_addnode, hb_delnode, hb_setweight and hb_setsite send their requests to the daemon", async () => {
+  daemon = new FakeDaemon();
+  await daemon.open();
+  const options = { runDir: daemon.runDirectory };
+  const terminal = recordingTerminal();
+  const codes = [
+    await editNodes("hb_addnode", ["third", "Fourth fifth"], terminal, options),
+    await editNodes("hb_delnode", ["third"], terminal, options),
+    await editNodes("hb_setweight", ["third", "50"], terminal, options),
+    await editNodes("hb_setsite", ["third", "berlin"], terminal, options),
+  ];
+  expect(codes).toEqual([0, 0, 0, 0]);
+  expect(terminal.written).toEqual({ out: "", err: "" });
+  expect(daemon.cluster.edits).toEqual([
+    { kind: "add", nodes: ["third", "Fourth", "fifth"] },
+    { kind: "delete", nodes: ["third"] },
+    { kind: "weight", node: "third", weight: 50 },
+    { kind: "site", node: "third", site: "berlin" },
+  ]);
+});
+
+it("hb_delnode exits with 1 and prints the reason if it is refused", async () => {
+  daemon = new FakeDaemon();
+  await daemon.open();
+  daemon.cluster.answerEdit = () => ({ ok: false, reason: "third is not dead; stop it first" });
+  const terminal = recordingTerminal();
+  expect(await editNodes("hb_delnode", ["third"], terminal, { runDir: daemon.runDirectory })).toBe(1);
+  expect(terminal.written.err).toBe("hb_delnode: third is not dead; stop it first\n");
+});
+
+it("the commands for nodes refuse wrong arguments in heartbeat's words, without a daemon", async () => {
+  const terminal = recordingTerminal();
+  expect(await compat("hb_addnode", [], terminal)).toBe(1);
+  expect(await compat("hb_delnode", ["--help"], terminal)).toBe(1);
+  expect(await compat("hb_setweight", ["third"], terminal)).toBe(1);
+  expect(terminal.written.out).toBe(
+    "usage: hb_addnode <node> <node> ...\nusage: hb_delnode <node> <node> ...\nusage: hb_setweight <node> <weight>\n",
+  );
+  expect(await compat("hb_setweight", ["third", "heavy"], terminal)).toBe(1);
+  expect(terminal.written.err).toBe(
+    'hb_setweight: "heavy" is not a weight; write a whole number, e.g. 100\n',
+  );
+});
+
+it("other commands are refused", async () => {
+  expect(await compat("rm", ["-rf"], recordingTerminal())).toBe(64);
+});

@@ -1,0 +1,215 @@
+// `systole config explain KEY`: shows what a key of systole.yaml means, from the schema that checks the file.
+import { nearestWord } from "@systole/sdk";
+import { z } from "zod";
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { paint, WIDTH, wrappedText, type Output, type Terminal } from "../../kit/terminal.js";
+import { SystoleYaml } from "../../node/config/systole-yaml/schema.js";
+import { DEFAULT_PRESET, durationText, PRESETS, timesInOrder } from "../../node/config/timings.js";
+
+const NAME_WIDTH = 22;
+
+/** Returns the exit code: 1 when there is no such key. */
+export function explainKey(dotted: string, json: boolean, { out, err }: Terminal): number {
+  const found = findKey(dotted);
+  if (!found.ok) {
+    const where = found.known === "" ? "systole.yaml" : found.known;
+    const nearest = [...(found.known === "" ? [] : [found.known]), found.nearest].join(".");
+    const advice = found.nearest === undefined ? "" : `; did you mean "${nearest}"?`;
+    err.write(`systole: there is no key "${dotted.split(".").at(-1) ?? ""}" in ${where}${advice}\n`);
+    if (found.nearest === undefined)
+      err.write(`systole: \`systole config explain ${found.known}\` lists the possible keys\n`);
+    return EXIT_CODES.error;
+  }
+  out.write(json ? `${JSON.stringify(found.key, undefined, 2)}\n` : page(found.key, out));
+  return EXIT_CODES.ok;
+}
+
+function page(key: SchemaKey, out: Output): string {
+  const head = key.path === "" ? "systole.yaml" : key.path;
+  const row = (name: string, value: string): string =>
+    wrappedText(value, "           ").replace(/^ {11}/, `  ${paint(out, "dim", name.padEnd(8))} `);
+  const exampleRow = (example: string): string => `  ${paint(out, "dim", "example ")} ${example}\n`;
+  const rows = [
+    row("type", key.type),
+    key.default === undefined ? "" : row("default", key.default),
+    key.example === undefined ? "" : exampleRow(key.example),
+  ];
+  const below = key.below.map((name) => belowLine(key.path, name)).join("");
+  return [
+    `${paint(out, "bold", head)}\n`,
+    wrappedText(key.description, "  "),
+    ...rows,
+    below === "" ? "" : `\n  Keys below it:\n${below}`,
+    key.path === "preset" ? presetTable() : "",
+  ].join("");
+}
+
+function belowLine(path: string, name: string): string {
+  const found = findKey([...(path === "" ? [] : [path]), name].join("."));
+  const text = found.ok && found.key.path !== path ? found.key.description : "";
+  const [first = ""] = text.split(/[:;.](?= |$)|, e\.g\./);
+  const room = WIDTH - NAME_WIDTH - 6;
+  const short = first.length <= room ? first : `${first.slice(0, first.lastIndexOf(" ", room - 2))} …`;
+  return `    ${name.padEnd(NAME_WIDTH)} ${/^[A-Z]+$/.test(name) ? "a name that you choose" : short}\n`;
+}
+
+function presetTable(): string {
+  const rows = Object.entries(PRESETS).map(([name, preset]) => {
+    const cells = timesInOrder(preset).map((ms) => durationText(ms).padStart(11));
+    const mark = name === DEFAULT_PRESET ? "*" : " ";
+    return `  ${name.padEnd(9)}${mark}${cells.join("")}\n${wrappedText(preset.reason, "      ")}`;
+  });
+  const head = ["keepalive", "warntime", "deadtime", "initdead", "retransmit"].map((word) =>
+    word.padStart(11),
+  );
+  return `\n  ${"PRESET".padEnd(10)}${head.join("")}\n${rows.join("")}  * the default; keys under \`timings\` override single values\n`;
+}
+
+// Reading the schema: the type of a key in words, its description, and the keys below it.
+
+type Schema = z.core.$ZodType;
+
+interface SchemaKey {
+  /** Dotted, as `groups.NAME.prefer`; capitals stand for a name that the user chooses. */
+  readonly path: string;
+  readonly type: string;
+  readonly description: string;
+  /** The default and an example, from the description. */
+  readonly default: string | undefined;
+  readonly example: string | undefined;
+  /** The names of the keys below it. */
+  readonly below: readonly string[];
+}
+
+/** The placeholder for a name that the user chooses, by the key above it. */
+const OWN_NAMES: Readonly<Record<string, string>> = {
+  nodes: "NODE",
+  groups: "GROUP",
+  resources: "RESOURCE",
+  parameters: "PARAMETER",
+  attributes: "ATTRIBUTE",
+  environment: "VARIABLE",
+  apiauth: "CLIENT",
+  prefer: "NODE",
+};
+
+type FoundKey =
+  | { readonly ok: true; readonly key: SchemaKey }
+  | { readonly ok: false; readonly known: string; readonly nearest: string | undefined };
+
+/** `dotted` is the path of a key without list indexes: `media.unicast.port`, `nodes.alpha.address`. */
+export function findKey(dotted: string): FoundKey {
+  let at: Schema = SystoleYaml;
+  let description = "The configuration of a cluster.";
+  const path: string[] = [];
+  for (const step of dotted === "" ? [] : dotted.split(".")) {
+    const children = childrenOf(at);
+    const known = children.get(step) ?? children.get("*");
+    if (known === undefined)
+      return { ok: false, known: path.join("."), nearest: nearestWord(step, namesOf(children)) };
+    path.push(children.has(step) ? step : (OWN_NAMES[path.at(-1) ?? ""] ?? "NAME"));
+    description = described(known) ?? description;
+    at = known;
+  }
+  return { ok: true, key: keyAt(path, at, description) };
+}
+
+/** Every key, in the order of the schema. */
+export function everyKey(): readonly string[] {
+  const below = (schema: Schema, path: readonly string[]): readonly string[] =>
+    [...childrenOf(schema)].flatMap(([name, child]) => {
+      const step = name === "*" ? (OWN_NAMES[path.at(-1) ?? ""] ?? "NAME") : name;
+      const here = [...path, step];
+      return [...(name === "*" ? [] : [here.join(".")]), ...below(child, here)];
+    });
+  return below(SystoleYaml, []);
+}
+
+function keyAt(path: readonly string[], schema: Schema, description: string): SchemaKey {
+  const children = childrenOf(schema);
+  const own = OWN_NAMES[path.at(-1) ?? ""] ?? "NAME";
+  const below = [...children.keys()].map((name) => (name === "*" ? own : name));
+  return {
+    path: path.join("."),
+    type: typeOf(schema),
+    description,
+    default: defaultIn(description),
+    example: exampleIn(description, path.at(-1) ?? ""),
+    below,
+  };
+}
+
+function defaultIn(description: string): string | undefined {
+  return (
+    /default:? `([^`]+)`/i.exec(description)?.[1] ??
+    /`([^`]+)` \((?:the )?default\)/.exec(description)?.[1] ??
+    /`([^`]+)`, which is the default/.exec(description)?.[1]
+  );
+}
+
+/** The example in a description: the first code span after `e.g.`, else after a colon or comma, else the first of all. */
+function exampleIn(description: string, name: string): string | undefined {
+  const [, value] =
+    /e\.g\. `([^`]+)`/.exec(description) ??
+    /[:,] `([^`]+)`/.exec(description) ??
+    /`([^`]+)`/.exec(description) ??
+    [];
+  if (value === undefined || name === "") return undefined;
+  if (/^[A-Z]+$/.test(name)) return value;
+  return /^[\w-]+: /.test(value) ? `${name}: { ${value} }` : `${name}: ${value}`;
+}
+
+function described(schema: Schema): string | undefined {
+  const own = z.globalRegistry.get(schema)?.description;
+  return own ?? (schema instanceof z.ZodOptional ? described(schema.unwrap()) : undefined);
+}
+
+function namesOf(children: ReadonlyMap<string, Schema>): readonly string[] {
+  return [...children.keys()].filter((name) => name !== "*");
+}
+
+/** The keys below a schema. `*` stands for any name; entries of a list count as keys of the list. */
+function childrenOf(schema: Schema): ReadonlyMap<string, Schema> {
+  if (schema instanceof z.ZodOptional || schema instanceof z.ZodNullable) return childrenOf(schema.unwrap());
+  if (schema instanceof z.ZodPipe) return childrenOf(schema.in);
+  if (schema instanceof z.ZodArray) return childrenOf(schema.element);
+  if (schema instanceof z.ZodObject)
+    return new Map<string, Schema>(Object.entries(schema.shape as Readonly<Record<string, Schema>>));
+  if (schema instanceof z.ZodRecord)
+    return isPlain(schema.valueType) ? new Map() : new Map([["*", schema.valueType]]);
+  if (!(schema instanceof z.ZodUnion)) return new Map();
+  return new Map(schema.options.flatMap((option) => [...childrenOf(option)]));
+}
+
+/** Strings and numbers have no keys. */
+function isPlain(schema: Schema): boolean {
+  return childrenOf(schema).size === 0;
+}
+
+function typeOf(schema: Schema): string {
+  if (schema instanceof z.ZodOptional || schema instanceof z.ZodNullable) return typeOf(schema.unwrap());
+  if (schema instanceof z.ZodPipe) return isDuration(schema) ? "time" : typeOf(schema.in);
+  if (schema instanceof z.ZodEnum) return Object.values(schema.enum).join(" | ");
+  if (schema instanceof z.ZodLiteral) return [...schema.values].join(" | ");
+  if (schema instanceof z.ZodArray) return listOf(typeOf(schema.element));
+  if (schema instanceof z.ZodTuple) return "list of two names";
+  if (schema instanceof z.ZodRecord || schema instanceof z.ZodObject) return "keys";
+  if (schema instanceof z.ZodNumber) return "whole number";
+  if (schema instanceof z.ZodBoolean) return "true | false";
+  if (schema instanceof z.ZodUnknown) return "anything";
+  if (schema instanceof z.ZodUnion)
+    return [...new Set(schema.options.map((option) => typeOf(option)))]
+      .filter((type) => type !== "nothing")
+      .join(" | ");
+  return schema instanceof z.ZodNull ? "nothing" : "text";
+}
+
+function listOf(type: string): string {
+  return type === "keys" ? "list, each with keys" : `list of ${type.includes(" | ") ? `(${type})` : type}`;
+}
+
+/** Times are strings that the schema converts to milliseconds. */
+function isDuration(schema: z.ZodPipe): boolean {
+  const parsed = z.safeParse(schema, "10s");
+  return parsed.success && parsed.data === 10_000;
+}

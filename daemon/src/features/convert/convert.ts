@@ -1,0 +1,181 @@
+// `systole convert`: the files of heartbeat, keepalived or Pacemaker become systole.yaml, or systole.yaml becomes heartbeat's three files.
+import { randomBytes } from "node:crypto";
+import { closeSync, existsSync, fchmodSync, mkdirSync, openSync, writeSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { harmless, paint, type Terminal } from "../../kit/terminal.js";
+import { ConfigFile, shownLine, splitLines } from "../../node/config/config-file.js";
+import { parseHaCf } from "../../node/config/heartbeat-files/parse-ha-cf.js";
+import { parseHaResources } from "../../node/config/heartbeat-files/parse-haresources.js";
+import { thisMachine, type Machine } from "../../node/config/local-machine.js";
+import { hasErrors, type Problem } from "../../node/config/problem.js";
+import { formatProblem, summary } from "../../node/config/problem-text.js";
+import { selfName } from "../../node/config/read-config.js";
+import { parseAuthKeys } from "../../node/config/signing-keys.js";
+import { parseSystoleYaml } from "../../node/config/systole-yaml/parse-systole-yaml.js";
+import { KEY_FILE } from "./draft.js";
+import { Unreadable } from "./statement.js";
+import { toHeartbeat } from "./to-heartbeat.js";
+import { toYaml, type Converted, type WrittenFile } from "./to-yaml.js";
+
+export interface ConvertOptions {
+  readonly haDir: string;
+  readonly node?: string;
+  /** `NAME` or `NAME=ADDRESS`, with commas. */
+  readonly nodes?: string;
+  /** Names with commas. */
+  readonly interface?: string;
+  readonly toHeartbeat?: boolean;
+  /** A directory for the files; without it the main one goes to stdout. */
+  readonly out?: string;
+  readonly force?: boolean;
+}
+
+type Outcome =
+  | { readonly ok: true; readonly converted: Converted }
+  | { readonly ok: false; readonly problems: readonly Problem[]; readonly files: readonly ConfigFile[] };
+
+/** Resolves to the exit code: 6 when the files have errors, 1 when a file cannot be written. */
+export function convert(
+  options: ConvertOptions,
+  terminal: Terminal,
+  machine: Machine = thisMachine(),
+): number {
+  if (options.nodes !== undefined || options.interface !== undefined)
+    return wrongUsage("--nodes and --interface need files of keepalived or Pacemaker; name them", terminal);
+  const haDirectory = resolve(options.haDir);
+  const { name } = selfName(haDirectory, options.node, machine);
+  const outcome = options.toHeartbeat === true ? backwards(haDirectory, name) : forwards(haDirectory, name);
+  if (!outcome.ok) {
+    const sources = new Map(outcome.files.map(({ path, text }) => [path, splitLines(text).map(shownLine)]));
+    for (const problem of outcome.problems) terminal.err.write(formatProblem(problem, sources, terminal.err));
+    terminal.err.write(`systole: not converted, the configuration has ${summary(outcome.problems)}.\n`);
+    return EXIT_CODES.notConfigured;
+  }
+  return deliver(outcome.converted, options, terminal);
+}
+
+/** Converts files of keepalived or Pacemaker. Resolves to the same exit codes as `convert`. */
+export async function convertFiles(
+  paths: readonly string[],
+  options: ConvertOptions,
+  terminal: Terminal,
+  machine: Machine = thisMachine(),
+): Promise<number> {
+  if (options.toHeartbeat === true)
+    return wrongUsage(
+      "--to-heartbeat takes no files; give the directory of systole.yaml with --ha-dir",
+      terminal,
+    );
+  const { convertSources, readSource, surroundingsOf } = await import("./sources.js");
+  const surroundings = surroundingsOf(options, machine);
+  if (typeof surroundings === "string") return wrongUsage(surroundings, terminal);
+  try {
+    const { files, notes } = convertSources(paths.map(readSource), surroundings);
+    // Other nodes may use an existing key already.
+    const hasKey = options.out !== undefined && existsSync(join(options.out, KEY_FILE));
+    const key = { name: KEY_FILE, text: `${randomBytes(32).toString("hex")}\n`, mode: 0o600 };
+    return deliver({ files: hasKey ? files : [...files, key], notes }, options, terminal);
+  } catch (error) {
+    if (!(error instanceof Unreadable)) throw error;
+    terminal.err.write(`systole: not converted: ${harmless(error.message)}\n`);
+    return EXIT_CODES.notConfigured;
+  }
+}
+
+function wrongUsage(message: string, { err }: Terminal): number {
+  err.write(`systole: ${harmless(message)}\n`);
+  return EXIT_CODES.usage;
+}
+
+function deliver({ files, notes }: Converted, options: ConvertOptions, terminal: Terminal): number {
+  const code = options.out === undefined ? show(files, terminal) : write(files, options, terminal);
+  for (const note of notes)
+    terminal.err.write(`${paint(terminal.err, "yellow", "note:")} ${harmless(note)}\n`);
+  return code;
+}
+
+/** From heartbeat's files to systole.yaml, without checks against this machine. */
+export function forwards(haDirectory: string, self: string): Outcome {
+  const haCfFile = new ConfigFile(haDirectory, "ha.cf");
+  const systoleYamlFile = new ConfigFile(haDirectory, "systole.yaml", true);
+  const systoleYaml = parseSystoleYaml(systoleYamlFile.text, systoleYamlFile.path);
+  const { transports = [], security } = systoleYaml.value.settings;
+  const keysFile = new ConfigFile(haDirectory, "authkeys", security?.mode === "enforce");
+  const resourcesFile = new ConfigFile(haDirectory, "haresources");
+  const haCf = parseHaCf(haCfFile.text, haCfFile.path, transports.length > 0);
+  const authKeys = parseAuthKeys(keysFile.text, keysFile.path);
+  const groups = parseHaResources(resourcesFile.text, resourcesFile.path);
+  const read: readonly (readonly [ConfigFile, readonly Problem[]])[] = [
+    [haCfFile, haCf.problems],
+    [keysFile, authKeys.problems],
+    [resourcesFile, groups.problems],
+    [systoleYamlFile, systoleYaml.problems],
+  ];
+  for (const [file, problems] of read) if (file.file.ok) file.add(problems);
+  const problems = read.flatMap(([file]) => file.problems());
+  if (hasErrors(problems)) {
+    const files = read.map(([file]) => file).filter((file) => file !== keysFile);
+    return { ok: false, problems: problems.filter(({ severity }) => severity === "error"), files };
+  }
+  return {
+    ok: true,
+    converted: toYaml({
+      haCf: haCf.value,
+      authKeys: keysFile.file.ok ? authKeys.value : { sign: undefined, keys: [] },
+      groups: groups.value,
+      texts: { haCf: haCfFile.text, haResources: resourcesFile.text },
+      systoleYaml: systoleYamlFile.text,
+      self,
+    }),
+  };
+}
+
+function backwards(haDirectory: string, self: string): Outcome {
+  const file = new ConfigFile(haDirectory, "systole.yaml");
+  const { value, problems } = parseSystoleYaml(file.text, file.path);
+  if (file.file.ok) file.add(problems);
+  const converted = file.check((found) =>
+    toHeartbeat({ systoleYaml: value, text: file.text, haDirectory, self }, found),
+  );
+  if (converted === undefined || hasErrors(file.problems()))
+    return { ok: false, problems: file.problems(), files: [file] };
+  return { ok: true, converted };
+}
+
+function show(files: readonly WrittenFile[], { out, err }: Terminal): number {
+  const [main, ...others] = files;
+  out.write(main?.text ?? "");
+  const names = others.map(({ name }) => name).join(", ");
+  if (others.length > 0) err.write(`systole: ${names} not shown; --out DIRECTORY writes all files\n`);
+  return EXIT_CODES.ok;
+}
+
+/** Existing files are replaced only with `--force`. A file with a key is never readable for others, not even while it is written. */
+function write(
+  files: readonly WrittenFile[],
+  { out = ".", force }: ConvertOptions,
+  { err, out: stdout }: Terminal,
+): number {
+  mkdirSync(out, { recursive: true });
+  const mode = force === true ? "w" : "wx";
+  for (const file of files) {
+    const path = join(out, file.name);
+    try {
+      const descriptor = openSync(path, mode, file.mode);
+      // A file that is replaced would keep its mode.
+      if (file.mode === 0o600) fchmodSync(descriptor, file.mode);
+      writeSync(descriptor, file.text);
+      closeSync(descriptor);
+    } catch (error) {
+      const reason =
+        error instanceof Error && "code" in error && error.code === "EEXIST"
+          ? "the file exists; replace it with --force"
+          : String(error);
+      err.write(`systole: ${path} was not written: ${reason}\n`);
+      return EXIT_CODES.error;
+    }
+    stdout.write(`wrote ${path}\n`);
+  }
+  return EXIT_CODES.ok;
+}

@@ -1,0 +1,122 @@
+// Recognises files of keepalived, Pacemaker and Corosync by their content, and hands them to their conversion.
+import { BlockList, isIP, isIPv6 } from "node:net";
+import { networkInterfaces } from "node:os";
+import { resolve } from "node:path";
+import { stripVTControlCharacters } from "node:util";
+import { globSync } from "tinyglobby";
+import { INTERFACE_NAME, NODE_NAME } from "../../node/config/cluster-settings.js";
+import { readConfigFile, splitLines } from "../../node/config/config-file.js";
+import type { Machine } from "../../node/config/local-machine.js";
+import type { Surroundings } from "./draft.js";
+import { fromKeepalived } from "./keepalived/from-keepalived.js";
+import { parseCorosync } from "./pacemaker/corosync.js";
+import { fromPacemaker } from "./pacemaker/from-pacemaker.js";
+import { parseCib } from "./pacemaker/parse-cib.js";
+import { parseCrm } from "./pacemaker/parse-crm.js";
+import { parsePcs } from "./pacemaker/parse-pcs.js";
+import { splitAt, Unreadable, type Source } from "./statement.js";
+import type { Converted } from "./to-yaml.js";
+
+/** The first line that matches one of these decides. */
+const FORMATS = [
+  ["cib", /^<(\?xml|!--|cib\b|configuration\b)/],
+  ["keepalived", /^(global_defs|vrrp_[a-z_]+|virtual_server|include[a-z]?)\b/],
+  ["corosync", /^(totem|nodelist|quorum)\s*(\{|$)/],
+  ["pcs", /^(Cluster Name|Corosync Nodes|Pacemaker Nodes|Resources):/],
+  ["crm", /^(primitive|property|rsc_defaults)\s/],
+] as const;
+const PACEMAKER_PARSERS = { cib: parseCib, pcs: parsePcs, crm: parseCrm };
+
+function formatOf(source: Source): (typeof FORMATS)[number][0] {
+  for (const line of splitLines(source.text)) {
+    const found = FORMATS.find(([, pattern]) => pattern.test(line.trim()));
+    if (found !== undefined) return found[0];
+  }
+  throw refusal(
+    source,
+    "this is not keepalived.conf, cib.xml, corosync.conf, or the output of `pcs config` or `crm configure show`; for heartbeat's files use --ha-dir DIRECTORY",
+  );
+}
+
+function refusal({ path }: Pick<Source, "path">, message: string): Unreadable {
+  return new Unreadable({ path, line: 0 }, message);
+}
+
+/** Throws `Unreadable`. */
+export function convertSources(sources: readonly Source[], around: Surroundings): Converted {
+  const known = sources.map((source) => ({ ...source, format: formatOf(source) }));
+  const other = known.find(({ format }) => format !== "keepalived");
+  if (other === undefined) return fromKeepalived(sources, around).finish(sources);
+  const corosync = known.find(({ format }) => format === "corosync");
+  const [main, surplus] = known.filter((source) => source !== corosync);
+  if (main === undefined)
+    throw refusal(other, "it has no resources; also give the output of `cibadmin --query` as a file");
+  if (surplus !== undefined || main.format === "keepalived" || main.format === "corosync")
+    throw refusal(
+      surplus ?? main,
+      "the files do not belong together; give the keepalived.conf of each node, or one file of Pacemaker and one corosync.conf",
+    );
+  return fromPacemaker(
+    PACEMAKER_PARSERS[main.format](main),
+    parseCorosync(corosync ?? { path: "corosync.conf", text: "" }),
+    around,
+  ).finish(sources);
+}
+
+/** Removes what terminals and web pages add to a text: colours, padding and special blanks. Throws `Unreadable`. */
+export function readSource(path: string): Source {
+  const file = readConfigFile(path);
+  if (!file.ok) throw refusal({ path }, file.reason);
+  const text = stripVTControlCharacters(file.text)
+    .replaceAll("\0", "")
+    .replaceAll(/[\u200b\ufeff]/g, "")
+    .replaceAll(/\p{Zs}/gu, " ");
+  return { path, text };
+}
+
+interface SourceOptions {
+  readonly haDir: string;
+  readonly node?: string;
+  readonly nodes?: string;
+  readonly interface?: string;
+}
+
+/** Returns a message if an option is wrong. */
+export function surroundingsOf(options: SourceOptions, machine: Machine): Surroundings | string {
+  const nodes = (options.nodes?.split(",") ?? []).map((text) => {
+    const [name, address] = splitAt(text.trim().toLowerCase(), "=");
+    return { name, address };
+  });
+  const isValid = nodes.every(
+    ({ name, address }) => NODE_NAME.test(name) && (address === undefined || isIP(address) !== 0),
+  );
+  if (!isValid || new Set(nodes.map(({ name }) => name)).size < nodes.length)
+    return "--nodes must name each node once; write e.g. alpha,bravo or alpha=192.0.2.11,bravo=192.0.2.12";
+  const interfaces = options.interface?.split(",") ?? [];
+  if (!interfaces.every((name) => INTERFACE_NAME.test(name)))
+    return "--interface must name interfaces; write e.g. eth0 or eth0,eth1";
+  return {
+    self: (options.node ?? machine.hostname()).toLowerCase(),
+    haDirectory: resolve(options.haDir),
+    nodes,
+    interfaces,
+    interfaceFor,
+    addressOf: (host) => machine.addressOf(host),
+    userExists: (name) => machine.accountExists("user", name),
+    filesMatching: (pattern) =>
+      globSync(pattern, { absolute: true, globstar: false, expandDirectories: false })
+        .toSorted()
+        .map(readSource),
+  };
+}
+
+function interfaceFor(address: string): string | undefined {
+  const familyOf = (one: string): "ipv4" | "ipv6" => (isIPv6(one) ? "ipv6" : "ipv4");
+  const found = Object.entries(networkInterfaces()).find(([, held = []]) => {
+    const networks = new BlockList();
+    for (const { address: own, cidr } of held)
+      if (cidr !== null) networks.addSubnet(own, Number(splitAt(cidr, "/")[1]), familyOf(own));
+    return networks.check(address, familyOf(address));
+  });
+  return found?.[0].split(":")[0];
+}

@@ -1,0 +1,40 @@
+// Tests `systole convert --to-heartbeat` with placement rules, which haresources cannot express.
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, expect, it } from "vitest";
+import { recordingTerminal } from "../../testkit/recording-terminal.js";
+import { makeWholeDirectory, SEED_SYSTOLE_YAML } from "../../testkit/seed-files.js";
+import { convert } from "./convert.js";
+
+let out = "";
+beforeEach(() => (out = mkdtempSync(join(tmpdir(), "systole-placement-"))));
+afterEach(() => rmSync(out, { recursive: true }));
+
+function convertBack(systoleYaml: string): { readonly code: number; readonly err: string } {
+  const configuration = makeWholeDirectory(systoleYaml);
+  const terminal = recordingTerminal();
+  const code = convert({ haDir: configuration.path, node: "master", toHeartbeat: true, out }, terminal);
+  configuration.remove();
+  return { code, err: terminal.written.err };
+}
+
+it("refuses rules that haresources cannot express, each with its line", () => {
+  const { code, err } = convertBack(`${SEED_SYSTOLE_YAML}    never: [cluster1]
+constraints: [{ start: web, after: queue }]
+resources: { queue: { agent: "heartbeat:queue" } }
+`);
+  expect(code).toBe(6);
+  expect(err.match(/systole\.yaml:\d+/g)).toEqual(["systole.yaml:14", "systole.yaml:15", "systole.yaml:16"]);
+  expect(err).toContain("`groups.web.never` cannot be converted");
+});
+
+it("leaves out the policy and the sites of nodes, with a note", () => {
+  const { code, err } = convertBack(
+    `${SEED_SYSTOLE_YAML.replace("address: 10.10.180.221", "address: 10.10.180.221, site: north")}policy: placement\n`,
+  );
+  expect(code).toBe(0);
+  expect(err).toContain("note: policy: placement is left out");
+  expect(err).toContain("note: `nodes.master.site` is left out");
+  expect(readFileSync(join(out, "haresources"), "utf8")).toBe("master 10.10.180.220/24/eth0:0 nginx\n");
+});

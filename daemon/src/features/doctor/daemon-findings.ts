@@ -1,0 +1,114 @@
+// What the daemon knows that will hurt at the next failover: the alerts of its status, and fence devices that may not work.
+import type { FenceDocumentOf } from "../../node/control/fence-document.js";
+import type { Alert } from "../../node/status/status-schema.js";
+
+/** An alert with what it means for a failover. */
+export interface Finding extends Alert {
+  /** Why it matters when a node fails, as a sentence. */
+  readonly matters: string;
+  readonly advice: string;
+}
+
+interface Meaning {
+  readonly matters: string;
+  /** For an alert that has no advice of its own. */
+  readonly advice?: string;
+}
+
+const FEWER_NODES = "a node that is not there cannot take over any group";
+const LAST_LINK = "if the remaining links fail too, the nodes take each other for dead";
+const FAILS_AGAIN = "a group that fails for the same reason on the next node is served by none";
+
+/** By the name of an alert. docs/troubleshooting.md lists them. */
+export const MEANINGS: Readonly<Record<string, Meaning>> = {
+  "group-unserved": { matters: "a failover does not bring it back while the cause is there" },
+  "group-unpromoted": { matters: "a failover promotes no copy while the cause is there" },
+  "group-moving": {
+    matters: "if a node fails during a move, the group is away for longer",
+    advice: "wait until the move is over, and run this command again",
+  },
+  "group-left-alone": {
+    matters: "no node starts it while it is in maintenance",
+    advice: "`systole maintenance off` ends the maintenance",
+  },
+  "group-failed-elsewhere": { matters: "if the node that runs it fails, it will probably fail there again" },
+  "resource-failed": { matters: FAILS_AGAIN },
+  "copy-failed": { matters: "there is one copy less that can take over" },
+  "node-silent": { matters: FEWER_NODES },
+  "node-stopped": { matters: FEWER_NODES },
+  "fence-needed": { matters: "its groups start on no other node before it is fenced" },
+  "cut-off": { matters: "this node cannot take over anything from nodes that it does not hear" },
+  "carrier-lost": { matters: LAST_LINK },
+  "link-dead": { matters: LAST_LINK },
+  "ping-node-silent": {
+    matters: "without it, a node that hears no peer cannot tell whether the fault is its own",
+    advice: "check that host and the network to it",
+  },
+  "quorum-silent": { matters: "without it, a node that hears no peer may have to stop its groups" },
+  "may-not-serve": {
+    matters: "this node takes over no group",
+    advice: "remove the reason that is shown; docs/partitions.md explains it",
+  },
+  "no-coordinator": {
+    matters: "no group moves to another node when its node fails",
+    advice: "start enough nodes for the quorum",
+  },
+  "disk-full": { matters: "a daemon that is started again does not know what happened since then" },
+  "address-guard-down": { matters: "two machines may have the same address after the daemon has died" },
+  "node-standby": { matters: FEWER_NODES },
+  "node-maintenance": { matters: "its groups are neither moved nor restarted" },
+  maintenance: { matters: "groups and nodes in maintenance are neither moved nor restarted after a failure" },
+  "node-problem": {
+    matters: "nodes that are configured wrongly may both run a group, or neither",
+    advice: "correct it on the node that is named",
+  },
+};
+
+/** For alerts of a daemon of another version. */
+const UNKNOWN: Meaning = { matters: "the next fault may cause an outage" };
+
+export function findingOf(alert: Alert): Finding {
+  const { matters, advice = "`systole status` shows more" } = MEANINGS[alert.name] ?? UNKNOWN;
+  return { ...alert, matters, advice: alert.advice ?? advice };
+}
+
+/** Devices that do not answer now, have failed at their last use, or were never used by this node. */
+export function fenceFindings(
+  { devices, nodes }: FenceDocumentOf<"list">,
+  { records }: FenceDocumentOf<"history">,
+): readonly Finding[] {
+  const steps = records.flatMap((record) =>
+    record.steps.map((step) => ({ ...step, atWallMs: record.atWallMs })),
+  );
+  return devices.flatMap(({ name, problem }) => {
+    const finding = { level: "degraded" as const, about: [name] };
+    const node = nodes.find(({ levels }) => levels.flat().includes(name))?.node ?? "NODE";
+    const test = `\`systole fence test ${node}\``;
+    if (problem !== undefined)
+      return {
+        ...finding,
+        name: "fence-device-silent",
+        text: `the fence device ${name} does not answer: ${problem}`,
+        matters: "a silent node that cannot be fenced keeps its groups from starting elsewhere",
+        advice: `check the device, its address and its password, and then run ${test}`,
+      };
+    const last = steps.findLast(({ device }) => device === name);
+    if (last === undefined)
+      return {
+        ...finding,
+        name: "fence-device-untried",
+        text: `this node has never used the fence device ${name}`,
+        matters: "if it does not work, the groups of a silent node do not start elsewhere",
+        advice: `run ${test}, which switches nothing; then fence the node once, at a time when it may fail`,
+      };
+    if (last.ok) return [];
+    const day = new Date(last.atWallMs).toISOString().slice(0, 10);
+    return {
+      ...finding,
+      name: "fence-device-failed",
+      text: `the fence device ${name} failed at its last use on ${day}: ${last.reason ?? "it gave no reason"}`,
+      matters: "if it fails again, the groups of a silent node do not start elsewhere",
+      advice: `remove the cause, and run ${test}`,
+    };
+  });
+}

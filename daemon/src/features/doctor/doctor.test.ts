@@ -1,0 +1,204 @@
+// Tests `systole doctor`: each kind of finding, its texts, and the exit codes.
+import { chmodSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { readConfig } from "../../node/config/read-config.js";
+import { statusDocument } from "../../node/status/status-document.js";
+import { FakeDaemon, sampleFencing, sampleStatus } from "../../testkit/fake-cluster.js";
+import { recordingTerminal } from "../../testkit/recording-terminal.js";
+import { makeHaDirectory, seedMachine, type HaDirectory } from "../../testkit/seed-files.js";
+import { compareNodes } from "./compare-nodes.js";
+import { findingOf, MEANINGS, type Finding } from "./daemon-findings.js";
+import { doctor } from "./doctor.js";
+import type { DoctorParts } from "./examine-node.js";
+import { isClockSynchronised, resourceFindings, spaceOf } from "./machine-findings.js";
+
+let daemon: FakeDaemon;
+let files: HaDirectory;
+
+beforeEach(async () => {
+  daemon = new FakeDaemon();
+  await daemon.open();
+  const devices = () => Promise.resolve([{ name: "rack", nodes: ["cluster1"] }]);
+  daemon.cluster.fencing = { ...sampleFencing(), devices };
+  files = makeHaDirectory();
+});
+
+afterEach(async () => {
+  files.remove();
+  await daemon.close();
+});
+
+const PLENTY = { device: 1, freeBytes: 2 ** 40, totalBytes: 2 ** 41 };
+
+async function examined(parts: Partial<DoctorParts> = {}, json = true) {
+  const terminal = recordingTerminal();
+  const options = { haDir: files.path, stateDir: "/state", runDir: daemon.runDirectory, json };
+  const exitCode = await doctor(options, terminal, {
+    machine: seedMachine(),
+    isRoot: false,
+    isClockSynchronised: () => true,
+    spaceOf: () => Promise.resolve(PLENTY),
+    ...parts,
+  });
+  const { out, err } = terminal.written;
+  const findings = json ? (JSON.parse(out) as { findings: readonly Finding[] }).findings : [];
+  // The fake daemon has a version of its own.
+  return { exitCode, out, err, findings: findings.filter(({ name }) => name !== "daemon-outdated") };
+}
+
+describe("systole doctor", () => {
+  it("finds nothing on a healthy node but the other version of its daemon", async () => {
+    const { exitCode, findings, out } = await examined();
+    expect(findings).toEqual([]);
+    expect(exitCode).toBe(190);
+    expect(JSON.parse(out)).toMatchObject({
+      schemaVersion: 1,
+      node: "master",
+      findings: [{ name: "daemon-outdated", advice: expect.stringContaining("restart-daemon") as string }],
+    });
+  });
+
+  it("shows each problem with its consequence and its remedy", async () => {
+    const { out } = await examined({ isClockSynchronised: () => false }, false);
+    expect(out).toContain("2 problems for the next failover; examined: master\n\nOn master\n");
+    expect(out).toContain(`  ! no time server sets the clock of this machine
+    the journals of the nodes do not fit together afterwards, and certificates
+    may count as expired
+    → start a time service, such as chrony or systemd-timesyncd
+`);
+  });
+
+  it("includes the alerts of the status, and their exit code", async () => {
+    const sample = sampleStatus();
+    const groups = sample.policy.groups.map((group) => ({
+      ...group,
+      owner: undefined,
+      state: "failed" as const,
+    }));
+    daemon.cluster.current = { ...sample, policy: { ...sample.policy, groups } };
+    const { exitCode, findings } = await examined();
+    expect(exitCode).toBe(7);
+    expect(findings).toEqual([expect.objectContaining({ level: "outage", name: "group-unserved" })]);
+  });
+
+  it("says that resources are checked only for root", async () => {
+    expect((await examined()).err).toContain("only root can check the resources");
+  });
+
+  it("finds a disk that is nearly full once for everything on it", async () => {
+    const freeBytes = 10 * 1024 ** 2;
+    const { findings } = await examined({ spaceOf: () => Promise.resolve({ ...PLENTY, freeBytes }) });
+    expect(findings.map(({ name, text }) => [name, text])).toEqual([
+      [
+        "disk-nearly-full",
+        "the disk for the state and the journal and the log of this node has only 10 MiB left (/state)",
+      ],
+    ]);
+  });
+});
+
+describe("a fence device", () => {
+  const namesFor = async () => (await examined()).findings.map(({ name, about }) => [name, ...about]);
+
+  it("is found if it does not answer, or was never used", async () => {
+    const devices = [
+      { name: "left", nodes: [], problem: "no route" },
+      { name: "right", nodes: ["cluster1"] },
+    ];
+    daemon.cluster.fencing = { ...sampleFencing(), devices: () => Promise.resolve(devices) };
+    expect(await namesFor()).toEqual([
+      ["fence-device-silent", "left"],
+      ["fence-device-untried", "right"],
+    ]);
+  });
+
+  it("is found if it failed at its last use", async () => {
+    const [record] = sampleFencing().history();
+    if (record === undefined) throw new Error("the sample has no history");
+    const steps = record.steps.map((step) => ({ ...step, ok: false, reason: "wrong password" }));
+    const history = () => [record, { ...record, ok: false, steps }];
+    daemon.cluster.fencing = { ...daemon.cluster.fencing, history };
+    const { findings } = await examined();
+    expect(findings.map(({ text }) => text)).toEqual([
+      "the fence device rack failed at its last use on 2026-01-02: wrong password",
+    ]);
+  });
+});
+
+describe("the configuration", () => {
+  const found = async () => {
+    const loaded = await readConfig({ haDirectory: files.path, machine: seedMachine() });
+    return resourceFindings(loaded, statusDocument(sampleStatus({ owner: "cluster1" })));
+  };
+
+  it("is found if it has errors", async () => {
+    files.write("ha.cf", "nonsense\n");
+    expect(await found()).toEqual([expect.objectContaining({ name: "configuration-errors" })]);
+  });
+
+  it(
+    "is found if a resource cannot run on this node, unless an earlier one may provide what it needs",
+    { timeout: 60_000 },
+    async () => {
+      files.write(
+        "haresources",
+        "master 10.0.0.1 nginx::/no/such.conf\ncluster1 disk nginx::/on/the/disk.conf\n",
+      );
+      files.write("resource.d/disk", "#!/bin/sh\n");
+      chmodSync(join(files.path, "resource.d/disk"), 0o755);
+      const unfit = (await found()).filter(({ about: [name] }) => name?.startsWith("nginx"));
+      expect(unfit).toEqual([
+        expect.objectContaining({
+          name: "resource-unfit",
+          text: expect.stringMatching(/^nginx::\/no\/such\.conf cannot run on this node: /) as string,
+        }),
+      ]);
+    },
+  );
+});
+
+it("every alert in docs/troubleshooting.md has a meaning for a failover", () => {
+  const page = readFileSync(
+    fileURLToPath(new URL("../../../../docs/troubleshooting.md", import.meta.url)),
+    "utf8",
+  );
+  const [, table = ""] = page.split("| alert | what is wrong | what to do |");
+  const cells = [...(table.split("\n\n")[0] ?? "").matchAll(/^\| (`[^|]+) \|/gm)].map(
+    ([, cell = ""]) => cell,
+  );
+  const names = cells.flatMap((cell) => [...cell.matchAll(/`([^`]+)`/g)].map(([, name]) => name));
+  expect(names.length).toBeGreaterThan(20);
+  expect(Object.keys(MEANINGS).toSorted()).toEqual(names.toSorted());
+});
+
+it("this machine tells its free space, and whether its clock is synchronised", async () => {
+  expect((await spaceOf("/"))?.totalBytes).toBeGreaterThan(0);
+  expect(await spaceOf("/nowhere")).toBeUndefined();
+  expect(isClockSynchronised()).toBeTypeOf("boolean");
+});
+
+it("compares nodes: versions, clocks beyond the time of a call, and each alert in its place", () => {
+  const findings = ["maintenance", "link-dead"].map((name) =>
+    findingOf({ level: "degraded", name, about: [], text: name }),
+  );
+  const nodes = [
+    { node: "alpha", findings, versions: { systole: "1.0.0", nginx: "1.22" } },
+    { node: "bravo", findings, versions: { systole: "1.0.0", nginx: "1.24" } },
+  ];
+  const slowCall = [
+    { node: "alpha", leastMs: -3000, mostMs: 0 },
+    { node: "bravo", leastMs: 0, mostMs: 3000 },
+  ];
+  const unanswered = [{ node: "charlie", code: "unsupported", reason: "the node runs heartbeat" }];
+  expect(
+    compareNodes(nodes, slowCall, unanswered).map(({ node = "all", text }) => `${node}: ${text}`),
+  ).toEqual([
+    "all: maintenance",
+    "all: charlie was not examined: the node runs heartbeat",
+    "all: nginx has different versions: 1.22 on alpha; 1.24 on bravo",
+    "alpha: link-dead",
+    "bravo: link-dead",
+  ]);
+});

@@ -1,0 +1,125 @@
+// `systole doctor`: shows what will go wrong at the next failover, why that matters, and what to do about it, before a node fails.
+import { SystoleError } from "@systole/core/errors";
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import type { OneNode } from "../../kit/options.js";
+import { harmless, paint, sentenceLines, widthOf, type Output, type Terminal } from "../../kit/terminal.js";
+import {
+  checked,
+  failure,
+  unansweredAmong,
+  unansweredSentences,
+  type NodeAnswer,
+  type Unanswered,
+} from "../../node/control/call-answers.js";
+import { askNodes, unlessDaemonIsDown } from "../../node/peers/ask-nodes.js";
+import { BESIDE_MS, type NodeDirectories } from "../../node/peers/node-subprocess.js";
+import { checkCode } from "../../node/status/alerts.js";
+import { differingFiles } from "../sync/differing-files.js";
+import { clockOffsets, compareNodes, fileFindings } from "./compare-nodes.js";
+import type { Finding } from "./daemon-findings.js";
+import { Examination, examineNode, ownStatus, PARTS, type DoctorParts } from "./examine-node.js";
+
+export interface DoctorOptions extends NodeDirectories, OneNode {
+  /** Further files and directories to compare. */
+  readonly compare?: readonly string[];
+  readonly json?: boolean;
+}
+
+/** What `systole doctor --json` prints. */
+export interface DoctorDocument {
+  readonly schemaVersion: 1;
+  /** The node of this machine. */
+  readonly node: string;
+  readonly examined: readonly string[];
+  readonly unanswered: readonly Unanswered[];
+  /** One without `node` is about the cluster. */
+  readonly findings: readonly Finding[];
+}
+
+const NOT_ASKED = failure("unsupported", "the daemon of this machine did not pass the question on");
+
+/** Returns the exit code. Throws as `clusterFindings` does. */
+export async function doctor(
+  options: DoctorOptions,
+  terminal: Terminal,
+  parts: DoctorParts = PARTS,
+): Promise<number> {
+  const document = await clusterFindings(options, parts);
+  if (!parts.isRoot)
+    terminal.err.write("systole doctor: only root can check the resources and the other nodes\n");
+  terminal.out.write(
+    options.json === true
+      ? `${JSON.stringify(document, undefined, 2)}\n`
+      : findingsText(document, terminal.out),
+  );
+  return checkCode({ alerts: [...document.findings] });
+}
+
+/**
+ * Examines all nodes, or `options.node`. For commands, not for the daemon. Throws `CONTROL_UNREACHABLE` when no daemon answers on this machine, and
+ * `CONTROL_REFUSED` when no node could be examined.
+ */
+export async function clusterFindings(
+  options: DoctorOptions,
+  parts: DoctorParts = PARTS,
+): Promise<DoctorDocument> {
+  const { runDir, node: only } = options;
+  const { status } = await ownStatus(runDir);
+  const all = status.nodes.filter(({ kind }) => kind === "normal").map(({ name }) => name);
+  const nodes = only === undefined && parts.isRoot ? all : [only ?? status.node];
+  const clocks = only === undefined ? await unlessDaemonIsDown(clockOffsets(runDir)) : [];
+  const asked = await unlessDaemonIsDown(
+    askNodes(runDir, "doctor", { part: "examination" }, { nodes, timeoutMs: BESIDE_MS }),
+  );
+  const answers = await Promise.all(
+    nodes.map(async (node, at): Promise<NodeAnswer<Examination>> => {
+      const answer = checked(asked?.[at] ?? { node, ...NOT_ASKED }, Examination);
+      // The daemon of this machine refuses readers, and may be older than this command.
+      return answer.ok || node !== status.node
+        ? answer
+        : { node, ok: true, value: await examineNode(options, parts) };
+    }),
+  );
+  const examinations = answers.flatMap((answer) => (answer.ok ? answer.value : []));
+  const unanswered = unansweredAmong(answers);
+  if (examinations.length === 0)
+    throw new SystoleError("CONTROL_REFUSED", unansweredSentences(unanswered).join(), {
+      details: { exitCode: EXIT_CODES.error },
+    });
+  const examined = examinations.map(({ node }) => node);
+  const files = examined.length > 1 ? await differingFiles(runDir, options.compare) : [];
+  const findings = [
+    ...compareNodes(examinations, clocks ?? [], unanswered),
+    ...files.flatMap((one) => fileFindings(one, examined)),
+  ];
+  return {
+    schemaVersion: 1,
+    node: status.node,
+    examined,
+    unanswered,
+    findings,
+  };
+}
+
+export function findingsText(
+  { examined, findings }: Pick<DoctorDocument, "examined" | "findings">,
+  output: Output,
+): string {
+  const room = { output, textColumns: widthOf(output) };
+  const count = ["no problem", "one problem"][findings.length] ?? `${findings.length} problems`;
+  const linesOf = ({ level, text, matters, advice }: Finding): readonly string[] => [
+    ...sentenceLines({ text, indent: "  ", mark: "! ", style: level === "outage" ? "red" : "yellow" }, room),
+    ...sentenceLines({ text: matters, indent: "    " }, room),
+    ...sentenceLines({ text: advice, indent: "    ", mark: "→ " }, room),
+  ];
+  const sections = [undefined, ...examined].flatMap((node) => {
+    const lines = findings.filter((finding) => finding.node === node).flatMap(linesOf);
+    const heading = node === undefined ? "In the cluster" : `On ${harmless(node)}`;
+    return lines.length === 0 ? [] : ["", paint(output, "bold", heading), ...lines];
+  });
+  const head = sentenceLines(
+    { text: `${count} for the next failover; examined: ${examined.join(", ")}`, indent: "" },
+    room,
+  );
+  return `${[...head, ...sections].join("\n")}\n`;
+}

@@ -1,0 +1,153 @@
+// What this machine shows without its daemon, and what will hurt at the next failover: resources that cannot run here, little space, and a clock that
+// no server sets.
+import { stat, statfs } from "node:fs/promises";
+import { dirname } from "node:path";
+import type { ClusterModel } from "@systole/core";
+import { loadKoffi } from "../../kit/koffi.js";
+import { hasErrors } from "../../node/config/problem.js";
+import type { LoadedConfig } from "../../node/config/read-config.js";
+import { resourceRisks } from "../../node/config/resource-risks.js";
+import { journalDirectory } from "../../node/journal/read-journal.js";
+import { agentRefusals } from "../../node/plugins/plugin-problems.js";
+import type { StatusDocument } from "../../node/status/status-schema.js";
+import type { Finding } from "./daemon-findings.js";
+
+/** Errors in the files, or resources that their agents could not start here. */
+export async function resourceFindings(
+  { model, problems }: LoadedConfig,
+  status: StatusDocument,
+): Promise<readonly Finding[]> {
+  if (model === undefined || hasErrors(problems))
+    return [
+      {
+        level: "degraded",
+        name: "configuration-errors",
+        about: [],
+        text: "the configuration files of this node have errors",
+        matters: "a daemon that is started again does not start, so this node takes over nothing",
+        advice: "`systole check` shows each error with its line",
+      },
+    ];
+  const refusals = await agentRefusals(model);
+  return refusals
+    .filter(({ resource }) => isReady(resource, model, status))
+    .map(({ resource, reason }) => ({
+      level: "degraded",
+      name: "resource-unfit",
+      about: [resource],
+      text: `${resource} cannot run on this node: ${reason}`,
+      matters: "its group fails here when this node has to take it over or start it again",
+      advice: "remove the cause on this node; `systole check` shows the line of the resource",
+    }));
+}
+
+export function riskFindings({ model }: LoadedConfig): readonly Finding[] {
+  return (model === undefined ? [] : resourceRisks(model)).map(({ resource, name, ...words }) => ({
+    level: "degraded",
+    name: `resource-${name}`,
+    about: [resource],
+    ...words,
+  }));
+}
+
+/** False: what an agent misses may come from an earlier resource, such as a file system, that does not run here now. */
+function isReady(
+  resource: string,
+  { groups }: ClusterModel,
+  { node, groups: states }: StatusDocument,
+): boolean {
+  const group = groups.find(({ resources }) => resources.some(({ name }) => name === resource));
+  if (group === undefined) return true;
+  const position = group.resources.findIndex(({ name }) => name === resource);
+  const runsHere = states.some(
+    ({ key, copyOf = key, owner }) => owner === node && (key === group.key || copyOf === group.key),
+  );
+  return runsHere || group.resources.slice(0, position).every(({ agent }) => agent === "ipaddr");
+}
+
+/** A disk with less space is reported: what a large disk needs, or the share of a small one. */
+const ENOUGH = { bytes: 256 * 1024 * 1024, share: 0.05 } as const;
+
+interface Space {
+  /** Different for each file system. */
+  readonly device: number;
+  readonly freeBytes: number;
+  readonly totalBytes: number;
+}
+
+/** Undefined: there is no such directory. */
+export async function spaceOf(directory: string): Promise<Space | undefined> {
+  try {
+    const [{ dev: device }, { bavail, blocks, bsize }] = await Promise.all([
+      stat(directory),
+      statfs(directory),
+    ]);
+    return { device, freeBytes: bavail * bsize, totalBytes: blocks * bsize };
+  } catch {
+    return undefined;
+  }
+}
+
+/** Disks for the state, the journal and the log of this node that are nearly full. The status reports those that are full. */
+export async function spaceFindings(
+  stateDirectory: string,
+  { logging }: Pick<LoadedConfig, "logging">,
+  measure = spaceOf,
+): Promise<readonly Finding[]> {
+  const logs = [logging.logFile, logging.debugFile].filter((path) => path !== undefined);
+  const places = [
+    { holds: "state", path: stateDirectory },
+    { holds: "journal", path: journalDirectory(stateDirectory) },
+    ...logs.map((path) => ({ holds: "log", path: dirname(path) })),
+  ];
+  const disks = new Map<number, Space & { readonly holds: Set<string>; readonly path: string }>();
+  for (const { holds, path } of places) {
+    const space = await measure(path);
+    if (space === undefined) continue;
+    const disk = disks.get(space.device) ?? { ...space, path, holds: new Set<string>() };
+    disk.holds.add(holds);
+    disks.set(space.device, disk);
+  }
+  const isShort = ({ freeBytes, totalBytes }: Space): boolean =>
+    freeBytes > 0 && freeBytes < Math.min(ENOUGH.bytes, totalBytes * ENOUGH.share);
+  return [...disks.values()].filter(isShort).map(({ path, holds, freeBytes }) => ({
+    level: "degraded",
+    name: "disk-nearly-full",
+    about: [path],
+    text: `the disk for the ${[...holds].join(" and the ")} of this node has only ${Math.round(freeBytes / 1024 ** 2)} MiB left (${path})`,
+    matters: "a failover writes more than usual, and what a full disk does not take is lost",
+    advice: "make room, or move the files to a larger disk",
+  }));
+}
+
+const TIME_ERROR = 5;
+/** More than `struct timex` has on any machine. All zero: the call only reads. */
+const TIMEX_BYTES = 512;
+
+/** Whether the kernel's clock follows a time server. Undefined: unknown, because koffi does not load or the kernel does not tell. */
+export function isClockSynchronised(load = loadKoffi): boolean | undefined {
+  try {
+    const adjtimex = load().load("libc.so.6").func("int adjtimex(uint8_t *timex)") as (
+      timex: Buffer,
+    ) => number;
+    const state = adjtimex(Buffer.alloc(TIMEX_BYTES));
+    return state < 0 ? undefined : state !== TIME_ERROR;
+  } catch {
+    return undefined;
+  }
+}
+
+export function clockFindings(isSynchronised: boolean | undefined): readonly Finding[] {
+  if (isSynchronised !== false) return [];
+  return [
+    {
+      level: "degraded",
+      name: "clock-unsynchronised",
+      about: [],
+      text: "no time server sets the clock of this machine",
+      matters:
+        "the journals of the nodes do not fit together afterwards, and certificates may count as expired",
+      advice: "start a time service, such as chrony or systemd-timesyncd",
+    },
+  ];
+}

@@ -1,0 +1,89 @@
+// Tests that the examples, commands and exit codes in docs/troubleshooting.md and docs/operating.md match the program.
+import { readFileSync } from "node:fs";
+import { expect, it } from "vitest";
+import { runCommandLine, SHELLS } from "../../cli.js";
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { entryOf } from "../../node/journal/journal-entry.js";
+import { recordingTerminal } from "../../testkit/recording-terminal.js";
+import { SCRIPTS } from "../completion/completion.js";
+
+const textOf = (path: string): string =>
+  readFileSync(new URL(`../../../../${path}`, import.meta.url), "utf8");
+const troubleshooting = textOf("docs/troubleshooting.md");
+const operating = textOf("docs/operating.md");
+
+it("quotes golden files exactly", () => {
+  const quoted = [
+    ...`${troubleshooting}${operating}`.matchAll(/<!-- golden: (\S+) -->\n```text\n([^]*?)```/g),
+  ];
+  expect(quoted.map(([, path]) => path)).toEqual([
+    "status/outage.txt",
+    "explain/fenced.txt",
+    "monitor/busy-80.txt",
+  ]);
+  for (const [, path = "", text] of quoted) expect(text).toBe(textOf(`daemon/golden/${path}`));
+});
+
+it("shows a valid journal entry", () => {
+  const [, line = ""] = /```json\n(.*)\n```/.exec(troubleshooting) ?? [];
+  expect(entryOf(line)?.fields["silentMs"]).toBe(1000);
+});
+
+it("lists every exit code", () => {
+  const rows = [...operating.matchAll(/^\| (\d+) \| (\w+) \|/gm)].map(([, code, name]) => [
+    name,
+    Number(code),
+  ]);
+  expect(Object.fromEntries(rows)).toEqual(EXIT_CODES);
+});
+
+/** Options that keep a command away from the journal and the daemon of this machine. */
+const isolatedBy = ([command]: readonly string[]): readonly string[] => {
+  if (command === "completion") return [];
+  return [command === "explain" || command === "events" ? "--state-dir" : "--run-dir", "/nowhere"];
+};
+
+it("shows only valid command lines", async () => {
+  const lines = [troubleshooting, operating]
+    .flatMap((page) =>
+      [...page.matchAll(/```sh\n([^]*?)```/g)].flatMap(([, text = ""]) => text.trim().split("\n")),
+    )
+    .map((line) => line.replace(/\s+#.*$/, ""));
+  expect(lines.length).toBeGreaterThan(10);
+  for (const line of lines) {
+    const command = line.replace(/^source <\((.*)\)$/, "$1").replace(/ \| source$/, "");
+    const words = [...command.matchAll(/"([^"]*)"|(\S+)/g)].map(([, quoted, bare]) => quoted ?? bare ?? "");
+    // `--follow` would never end, and `report` would write a file. With `--help` a command does nothing, but still refuses an invalid option.
+    const terminal = recordingTerminal();
+    const isNotRun = words.includes("--follow") || words.includes("report");
+    const args = words.slice(1);
+    const exitCode = await runCommandLine(
+      isNotRun ? [...args, "--help"] : [...args, ...isolatedBy(args)],
+      terminal,
+    );
+    expect([line, exitCode === EXIT_CODES.usage]).toEqual([line, false]);
+  }
+});
+
+it("names only existing commands, which have the options that the text promises", async () => {
+  const named = [...operating.matchAll(/`systole ([a-z ]+)/g)].map(([, words = ""]) =>
+    words.trim().split(" "),
+  );
+  expect(named.length).toBeGreaterThan(7);
+  for (const words of named) {
+    const terminal = recordingTerminal();
+    expect(await runCommandLine([...words, "--help"], terminal)).toBe(0);
+    const [, command = "nothing"] = /^Usage: systole ([a-z ]+)/.exec(terminal.written.out) ?? [];
+    // An argument, e.g. `all`, follows the name of the command.
+    expect(`${words.join(" ")} `).toContain(command);
+    // Commands that only read have no timeout.
+    const reading = ["status", "events", "monitor", "plan", "explain", "doctor", "check", "list"];
+    const onlyReads = words.some((word) => reading.includes(word));
+    const options = onlyReads ? ["--json"] : ["--timeout", "--json"];
+    for (const option of options) expect(terminal.written.out).toContain(option);
+  }
+});
+
+it("explains in each completion script how to install it", () => {
+  for (const shell of SHELLS) expect(SCRIPTS[shell]).toContain(`systole completion ${shell}`);
+});

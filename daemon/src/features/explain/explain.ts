@@ -1,0 +1,258 @@
+// `systole explain`: shows from the journals why a group is where it is, or what happened to a node.
+import { secondsText } from "@systole/core/words";
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import {
+  clockText,
+  dayText,
+  harmless,
+  paint,
+  widthOf,
+  wrapped,
+  type Output,
+  type Terminal,
+} from "../../kit/terminal.js";
+import { unansweredSentences } from "../../node/control/call-answers.js";
+import { probeSocket } from "../../node/control/control-client.js";
+import { controlSocketPath } from "../../node/control/run-directory.js";
+import { entrySentence, entryWords } from "../../node/journal/entry-words.js";
+import { NAMING } from "../../node/journal/group-names.js";
+import { wallMsOf } from "../../node/journal/journal-entry.js";
+import {
+  isEmptyJournal,
+  journalDirectory,
+  lastEntries,
+  lastSignOf,
+  readJournal,
+} from "../../node/journal/read-journal.js";
+import {
+  clusterJournals,
+  journalsFor,
+  type ClusterJournals,
+  type JournalOptions,
+} from "../../node/peers/cluster-journals.js";
+import { WITHIN_MS } from "./causes.js";
+import { explain as explanationOf, knownNames, type Explanation, type Question } from "./explanation.js";
+import type { Step, Story } from "./stories.js";
+
+export interface ExplainOptions extends JournalOptions {
+  /** Copies of other nodes' journal directories. */
+  readonly journal?: readonly string[];
+  /** Milliseconds since 1970. */
+  readonly at?: number;
+  readonly since?: number;
+  readonly json?: boolean;
+}
+
+/** Returns the exit code. Throws `STORE_FAILED` when a journal may not be read. */
+export async function explain(name: string, options: ExplainOptions, terminal: Terminal): Promise<number> {
+  const question = { name, atMs: options.at, sinceMs: options.since };
+  const cluster = await enoughFor(question, (part) => journalsFor(options, part));
+  const own = journalDirectory(options.stateDir);
+  const directories = [...(cluster === undefined ? [own] : []), ...(options.journal ?? [])];
+  const copied = new Set(directories.map((directory) => lastEntries(directory).at(-1)?.node));
+  const journals = [
+    ...(cluster?.journals.filter(([first]) => !copied.has(first?.node)) ?? []),
+    ...directories.map((directory) => ({
+      [Symbol.iterator]: () => readJournal(directory),
+      naming: () => readJournal(directory, NAMING),
+    })),
+  ];
+  const empty = directories.filter(isEmptyJournal);
+  if (empty.length > 0) {
+    const advice =
+      "a daemon creates it when it starts; if its state is in another directory, give that with --state-dir";
+    terminal.err.write(`systole explain: there is no journal in ${empty.join(", ")}: ${advice}\n`);
+    return EXIT_CODES.error;
+  }
+  const explanation = explanationOf(journals, question);
+  if (explanation === undefined) {
+    const known = knownNames(journals).join(", ");
+    terminal.err.write(
+      `systole explain: there is no group, resource or node ${harmless(name)}; known names: ${harmless(known)}\n`,
+    );
+    return EXIT_CODES.error;
+  }
+  const mayHaveEnded = cluster === undefined && options.at === undefined;
+  const ended = mayHaveEnded ? await endedDaemon(own, explanation.runDirectories) : undefined;
+  terminal.out.write(
+    options.json === true
+      ? `${JSON.stringify(documentOf(explanation, ended, cluster), undefined, 2)}\n`
+      : `${endText(ended, terminal.out)}${explanationText(explanation, terminal.out, widthOf(terminal.out), cluster)}`,
+  );
+  return EXIT_CODES.ok;
+}
+
+export type ExplainDocument = ReturnType<typeof documentOf>;
+
+/** The document of `systole explain --json`, also for users of the readers' socket. Undefined: no journal has the name. Throws as `askNodes` does. */
+export async function clusterExplanation(
+  runDirectory: string,
+  question: Question,
+  nodes?: readonly string[],
+): Promise<ExplainDocument | undefined> {
+  const cluster = await enoughFor(question, (part) => clusterJournals(runDirectory, { ...part, nodes }));
+  const explanation = explanationOf(cluster.journals, question);
+  return explanation && documentOf(explanation, undefined, cluster);
+}
+
+const END_CHARACTERS = 256 * 1024;
+
+/** Most questions are about the last move, so whole journals are fetched only if their ends do not show it with all its causes. */
+async function enoughFor<Found extends ClusterJournals | undefined>(
+  question: Question,
+  fetch: (part: { readonly characters?: number }) => Promise<Found>,
+): Promise<Found> {
+  const ends = await fetch({ characters: END_CHARACTERS });
+  if (ends === undefined || ends.wholeSinceMs === 0) return ends;
+  const { stories = [], stands } = explanationOf(ends.journals, question) ?? {};
+  const hasMove = stories.some(({ steps }) =>
+    steps.some(({ entry }) => entry.name.startsWith("resource.") && entry.fields["copyOf"] === undefined),
+  );
+  const neededMs =
+    Math.min(question.sinceMs ?? Date.now(), ...stories.map(({ beganMs }) => beganMs)) - WITHIN_MS;
+  return stands !== undefined && hasMove && neededMs > ends.wholeSinceMs ? ends : fetch({});
+}
+
+/** What is missing from the journals that were fetched. */
+type Gaps = Pick<ClusterJournals, "unanswered" | "warnings">;
+
+function endText(ended: EndedDaemon | undefined, output: Output): string {
+  if (ended === undefined) return "";
+  const lines = wrapped(harmless(ended.says), "", "  ", widthOf(output));
+  return `${lines.map((line) => `${paint(output, "red", line)}\n`).join("")}\n`;
+}
+
+/** The document for `--json`. `cause` is the index of a step of the same story. */
+function documentOf(
+  { stories, storiesLeftOut, runDirectories: _internal, ...rest }: Explanation,
+  ended: EndedDaemon | undefined,
+  gaps: Gaps | undefined,
+) {
+  return {
+    ...(ended !== undefined && { endedDaemon: ended }),
+    ...rest,
+    unanswered: gaps?.unanswered ?? [],
+    warnings: gaps?.warnings ?? [],
+    ...(storiesLeftOut > 0 && { storiesLeftOut }),
+    stories: stories.map(({ steps, leftOut, beganMs, endedMs, unserved }) => ({
+      began: new Date(beganMs).toISOString(),
+      ended: new Date(endedMs).toISOString(),
+      unserved,
+      ...(leftOut > 0 && { leftOut }),
+      steps: steps.map(({ entry, cause }) => ({ ...entry, says: entryWords(entry), cause: cause ?? null })),
+    })),
+  };
+}
+
+interface EndedDaemon {
+  readonly node: string;
+  /** The journal has no regular end: the daemon was killed or crashed, or its machine lost power. */
+  readonly died: boolean;
+  /** The time of its last entry. */
+  readonly lastSignAt: string;
+  /** A sentence for people. */
+  readonly says: string;
+}
+
+/**
+ * Returns how the daemon that wrote the journal ended. `runDirectories`: by node. Undefined: it runs, or its journal does not name its run
+ * directory.
+ */
+async function endedDaemon(
+  journalDirectory: string,
+  runDirectories: ReadonlyMap<string, string>,
+): Promise<EndedDaemon | undefined> {
+  const entries = lastEntries(journalDirectory);
+  const last = lastSignOf(entries) ?? entries.at(-1);
+  const runDirectory = runDirectories.get(last?.node ?? "");
+  if (last === undefined || runDirectory === undefined) return undefined;
+  if ((await probeSocket(controlSocketPath(runDirectory))).kind === "alive") return undefined;
+  const { node, time } = last;
+  const died = lastSignOf(entries) !== undefined;
+  const atMs = wallMsOf(last);
+  const when = `${dayText(atMs)} ${clockText(atMs)}`;
+  const how = died
+    ? `it was killed or crashed, or its machine lost power, after ${when}`
+    : `at ${when} it ${entryWords(last)}`;
+  return { node, died, lastSignAt: time, says: `the daemon of ${node} is not running: ${how}` };
+}
+
+/** Steps that are shown of one story. A longer one shows its beginning and its end. */
+const MAX_STEPS = 60;
+const CLOCK_WIDTH = "10:02:11.412  ".length;
+
+/** The text for people, with local times, wrapped at `width` columns. */
+export function explanationText(
+  explanation: Explanation,
+  output: Output,
+  width: number,
+  gaps?: Gaps,
+): string {
+  const { subject, stands, stories, storiesLeftOut } = explanation;
+  const name = subject.kind === "group" ? subject.key : subject.name;
+  const lines = wrapped(stands ?? `the journal does not show the state of ${name}`, "", "  ", width);
+  const head = lines.map((line) => paint(output, "bold", line));
+  if (stories.length === 0) head.push("  the journal has no events about it in that time");
+  if (storiesLeftOut > 0)
+    head.push(
+      `  ${storiesLeftOut} earlier chains of events are left out; --at shows the last one before a given time`,
+    );
+  return [
+    ...head,
+    ...stories.flatMap((story) => storyLines(story, output, width)),
+    ...remarks(explanation, gaps).flatMap((text) => ["", ...wrapped(harmless(text), "", "", width)]),
+  ]
+    .map((line) => `${line}\n`)
+    .join("");
+}
+
+function storyLines(story: Story, output: Output, width: number): readonly string[] {
+  const { steps, leftOut, beganMs, unserved, seenBy } = story;
+  const lines = ["", paint(output, "bold", dayText(beganMs))];
+  const left = steps.length - MAX_STEPS;
+  const shown = steps.flatMap((step, at) => {
+    if (left <= 0 || at < MAX_STEPS / 2 || at >= MAX_STEPS / 2 + left) return linesOf(step, beganMs, width);
+    const gap = { ms: wallMsOf(step.entry), lines: [`${" ".repeat(CLOCK_WIDTH)}… ${left + leftOut} more …`] };
+    return at === MAX_STEPS / 2 ? [gap] : [];
+  });
+  // Events that are noticed only later, such as the last status message of a node, are sorted by their own time.
+  lines.push(...shown.toSorted((one, other) => one.ms - other.ms).flatMap((line) => line.lines));
+  for (const { group, ms } of unserved) {
+    const outage = `${harmless(group)} was not served for ${secondsText(ms)}, as seen by ${seenBy}`;
+    lines.push(...wrapped(outage, `${" ".repeat(CLOCK_WIDTH)}= `, " ".repeat(CLOCK_WIDTH + 2), width));
+  }
+  return lines;
+}
+
+interface TimedLines {
+  readonly ms: number;
+  readonly lines: readonly string[];
+}
+
+function linesOf({ entry, cause }: Step, beganMs: number, width: number): readonly TimedLines[] {
+  const ms = wallMsOf(entry);
+  const silentMs = entry.name === "node.changed" ? entry.fields["silentMs"] : undefined;
+  const lastMs = typeof silentMs === "number" ? ms - silentMs : undefined;
+  const isFirst = cause === undefined && lastMs === undefined;
+  const last = `${String(entry.fields["node"])} is heard for the last time`;
+  return [
+    ...(lastMs === undefined ? [] : [linesAt(lastMs, lastMs <= beganMs, last, width)]),
+    linesAt(ms, isFirst, entrySentence(entry), width),
+  ];
+}
+
+function linesAt(ms: number, isFirst: boolean, text: string, width: number): TimedLines {
+  const mark = isFirst ? "" : "→ ";
+  const indent = " ".repeat(CLOCK_WIDTH + mark.length);
+  return { ms, lines: wrapped(harmless(text), `${clockText(ms)}  ${mark}`, indent, width) };
+}
+
+function remarks({ seenBy, notAsked }: Explanation, gaps: Gaps | undefined): readonly string[] {
+  const { unanswered = [], warnings = [] } = gaps ?? {};
+  if (notAsked.length === 0) return warnings;
+  const seen = `This shows only what ${seenBy.join(", ")} saw`;
+  const reasons = unansweredSentences(unanswered.filter(({ node }) => notAsked.includes(node)));
+  if (gaps !== undefined) return [`${[seen, ...reasons].join("; ")}.`, ...warnings];
+  const journals = notAsked.length === 1 ? "a copy of the journal" : "copies of the journals";
+  return [`${seen}. To see more, add ${journals} of ${notAsked.join(", ")} with --journal.`];
+}

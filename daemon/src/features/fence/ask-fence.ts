@@ -1,0 +1,152 @@
+// `systole fence …`: asks the daemon, and prints its answer as text or JSON.
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { harmless, paint, wrappedText, type Output, type Terminal } from "../../kit/terminal.js";
+import type { FenceDocument } from "../../node/control/answer-schema.js";
+import { askDaemon } from "../../node/control/control-client.js";
+import type { FenceDocumentOf } from "../../node/control/fence-document.js";
+import { operate, type OperateOptions } from "../../node/control/operate.js";
+import type { FenceQuestion } from "../../node/control/protocol.js";
+import { controlSocketPath } from "../../node/control/run-directory.js";
+
+export interface AskFenceOptions {
+  readonly runDir: string;
+  readonly json?: boolean;
+}
+
+export interface SureOptions {
+  readonly yes?: boolean;
+}
+
+/** Every device has ten seconds for its list and ten for its status. */
+const TIMEOUT_MS = 30_000;
+
+/** Resolves to the exit code: of a test, 1 when no level could fence the node. */
+export async function askFence(
+  question: FenceQuestion,
+  { runDir, json }: AskFenceOptions,
+  terminal: Terminal,
+): Promise<number> {
+  const answer = await askDaemon(controlSocketPath(runDir), question, { timeoutMs: TIMEOUT_MS });
+  if (!answer.ok || answer.fence === undefined) {
+    const command = question.command.replace("-", " ");
+    terminal.err.write(
+      `systole ${command}: ${harmless(answer.reason ?? "the daemon sent an empty answer")}\n`,
+    );
+    return EXIT_CODES.error;
+  }
+  const { fence } = answer;
+  terminal.out.write(
+    json === true ? `${JSON.stringify(fence, undefined, 2)}\n` : fenceTable(fence, terminal.out),
+  );
+  return fence.kind === "test" && !fence.ok ? EXIT_CODES.error : EXIT_CODES.ok;
+}
+
+/** Requests that a node is fenced at once. */
+export function fenceNode(
+  node: string | undefined,
+  options: OperateOptions & SureOptions,
+  terminal: Terminal,
+): Promise<number> | number {
+  if (node === undefined) {
+    terminal.err.write("systole fence: name a node, or ask for list, status, test, history or confirm\n");
+    return EXIT_CODES.usage;
+  }
+  const risk = `this ends ${harmless(node)} at once, with everything that runs there`;
+  return unsure(options, risk, terminal) ?? operate({ command: "fence", node }, options, terminal);
+}
+
+/** Confirms by hand that a node is off. */
+export function confirmFence(
+  node: string,
+  options: OperateOptions & SureOptions,
+  terminal: Terminal,
+): Promise<number> | number {
+  const risk = `if ${harmless(node)} still runs, its groups will run twice; look at the machine first`;
+  return unsure(options, risk, terminal) ?? operate({ command: "fence-confirm", node }, options, terminal);
+}
+
+/** Refuses a command without `--yes` and returns the exit code. Undefined: the command may run. */
+function unsure({ yes }: SureOptions, risk: string, terminal: Terminal): number | undefined {
+  if (yes === true) return undefined;
+  terminal.err.write(`systole fence: ${risk}. Add --yes to do it.\n`);
+  return EXIT_CODES.usage;
+}
+
+function fenceTable(document: FenceDocument, output: Output): string {
+  switch (document.kind) {
+    case "list":
+      return listTable(document, output);
+    case "status":
+      return statusTable(document, output);
+    case "test":
+      return testTable(document, output);
+    case "history":
+      return historyTable(document, output);
+  }
+}
+
+function listTable({ devices, nodes, action }: FenceDocumentOf<"list">, output: Output): string {
+  if (devices.length === 0) return "There is no fence device: a silent node is taken over unfenced.\n";
+  const rows = devices.map(({ name, nodes: known, problem }) => {
+    const said =
+      problem === undefined ? known.join(", ") || "no node" : paint(output, "red", harmless(problem));
+    return `  ${column(name)} ${problem === undefined ? harmless(said) : said}\n`;
+  });
+  const plans = nodes.map(({ node, levels, delayMs }) => {
+    const order = levels.map((level) => level.join(" and ")).join(", then ");
+    const delay = delayMs === 0 ? "" : `; after ${seconds(delayMs)}`;
+    return wrappedText(`${column(node)} ${action} by ${order || "nothing"}${delay}`, "  ");
+  });
+  return [
+    paint(output, "bold", `  ${column("DEVICE")} CAN FENCE\n`),
+    ...rows,
+    paint(output, "bold", `\n  ${column("NODE")} HOW\n`),
+    ...plans,
+  ].join("");
+}
+
+function statusTable({ cases, questions }: FenceDocumentOf<"status">, output: Output): string {
+  if (cases.length === 0 && questions.length === 0) return "No node is to be fenced.\n";
+  const open = cases.map(({ node, why, waitsFor }) =>
+    [
+      `${paint(output, "bold", harmless(node))}\n`,
+      wrappedText(why, "  "),
+      wrappedText(`waits: ${waitsFor}`, "  "),
+    ].join(""),
+  );
+  const asked = questions.map((node) =>
+    wrappedText(`A person is asked: is ${node} off? \`systole fence confirm ${node} --yes\` answers.`, ""),
+  );
+  return [...open, ...asked].join("");
+}
+
+function testTable({ node, ok, devices }: FenceDocumentOf<"test">, output: Output): string {
+  const rows = devices.map(({ device, level, lists, status, problem }) => {
+    const said = problem ?? (lists ? `knows it, status ${status}` : "does not know it");
+    const row = wrappedText(`level ${level}: ${device} ${said}`, "  ");
+    return problem === undefined ? row : paint(output, "red", row);
+  });
+  const verdict = ok
+    ? paint(output, "green", `${harmless(node)} can be fenced.`)
+    : paint(output, "red", `${harmless(node)} could not be fenced.`);
+  return `${rows.join("")}${verdict}\n`;
+}
+
+function historyTable({ records }: FenceDocumentOf<"history">, output: Output): string {
+  if (records.length === 0) return "No node was fenced.\n";
+  return records
+    .map(({ atWallMs, node, by, ok, how, why, tookMs }) => {
+      const result = ok ? paint(output, "green", "fenced") : paint(output, "red", "failed");
+      const head = `${new Date(atWallMs).toISOString()} ${harmless(node)} ${result} by ${harmless(by)} in ${seconds(tookMs)}\n`;
+      return [head, wrappedText(how, "  "), wrappedText(`why: ${why}`, "  ")].join("");
+    })
+    .join("");
+}
+
+function column(text: string): string {
+  return harmless(text).padEnd(18);
+}
+
+function seconds(ms: number): string {
+  return `${(ms / 1000).toFixed(1)} s`;
+}

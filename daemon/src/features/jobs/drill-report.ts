@@ -1,0 +1,119 @@
+// Reports of drills: one JSON file each in the state directory of every node, and their text for people.
+import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import * as v from "valibot";
+import { clockText, dayText, tableText, WIDTH, wrappedText, type Output } from "../../kit/terminal.js";
+import type { DaemonContext } from "../../node/peers/service.js";
+import { Fault, Measured, type DrillOrder, type Gap, type Job } from "./job.js";
+
+const MAX_REPORTS = 50;
+
+const DrillReport = v.object({
+  schemaVersion: v.literal(1),
+  id: v.string(),
+  beganAt: v.string(),
+  result: v.picklist(["passed", "failed", "refused"]),
+  fault: Fault,
+  group: v.optional(v.string()),
+  owner: v.optional(v.string()),
+  observer: v.optional(v.string()),
+  problem: v.optional(v.string()),
+  measured: v.optional(Measured),
+  steps: v.array(v.object({ at: v.string(), text: v.string() })),
+});
+export type DrillReport = v.InferOutput<typeof DrillReport>;
+const ReportFile = v.pipe(v.string(), v.parseJson(), DrillReport);
+
+export function reportOf(job: Job, { fault, group, owner, observer }: DrillOrder): DrillReport {
+  const { id, state, problem, measured } = job;
+  const result = state === "done" ? "passed" : state === "refused" ? "refused" : "failed";
+  const steps = job.lines.map(({ atMs, text }) => ({ at: new Date(atMs).toISOString(), text }));
+  const beganAt = new Date(job.beganAtMs).toISOString();
+  return { schemaVersion: 1, id, beganAt, result, fault, group, owner, observer, problem, measured, steps };
+}
+
+/** Logs the result, writes the report, and removes the oldest. Never rejects. */
+export async function keepReport(
+  report: DrillReport,
+  { log, directories }: Pick<DaemonContext, "log" | "directories">,
+): Promise<void> {
+  const { result, fault, group, problem, measured } = report;
+  if (result === "passed") log.info("drill.passed", { group, fault, gapMs: measured?.fault.gapMs });
+  else log.warn("drill.failed", { group, fault, result, reason: problem?.split("\n")[0] });
+  const directory = join(directories.state, "drills");
+  try {
+    await mkdir(directory, { recursive: true });
+    await writeFile(
+      join(directory, `${report.beganAt.replaceAll(":", "")}.json`),
+      `${JSON.stringify(report, undefined, 2)}\n`,
+    );
+    for (const path of (await reportPaths(directories.state)).slice(0, -MAX_REPORTS)) await rm(path);
+  } catch (error) {
+    log.error("daemon.service.failed", { service: "drill", reason: String(error) });
+  }
+}
+
+async function reportPaths(stateDirectory: string): Promise<readonly string[]> {
+  const directory = join(stateDirectory, "drills");
+  const names = await readdir(directory).catch(() => []);
+  return names
+    .filter((name) => name.endsWith("Z.json"))
+    .toSorted()
+    .map((name) => join(directory, name));
+}
+
+/** The oldest first. Damaged files are left out. */
+export async function readReports(stateDirectory: string): Promise<readonly DrillReport[]> {
+  const paths = (await reportPaths(stateDirectory)).slice(-MAX_REPORTS);
+  const texts = await Promise.all(paths.map((path) => readFile(path, "utf8").catch(() => "")));
+  return texts
+    .map((text) => v.safeParse(ReportFile, text))
+    .flatMap((parsed) => (parsed.success ? [parsed.output] : []));
+}
+
+export function momentText(ms: number): string {
+  return `${dayText(ms)} ${clockText(ms).slice(0, 8)}`;
+}
+
+export function gapText(ms: number): string {
+  return ms < 1000 ? `${ms} ms` : `${(ms / 1000).toFixed(2)} s`;
+}
+
+function phaseText({ gapMs, failed, requests, slowestMs }: Gap): string {
+  const gap = failed === 0 ? "no gap" : `a gap of ${gapText(gapMs)}`;
+  return `${gap}; ${failed} of ${requests} requests failed, slowest answer ${gapText(slowestMs)}`;
+}
+
+export function reportText({ result, problem, measured, observer }: DrillReport): string {
+  const lines = problem === undefined ? [] : [problem];
+  if (measured !== undefined) {
+    const { fault, back, takenOverBy } = measured;
+    lines.push(`fault:  ${phaseText(fault)}`);
+    if (back !== undefined) lines.push(`return: ${phaseText(back)}`);
+    if (takenOverBy === observer)
+      lines.push(
+        `The client ran on ${observer}, which took over, so the gap leaves out the time that switches and routers need to follow the address.`,
+      );
+  }
+  const head =
+    result === "refused" ? "the drill was refused, and nothing was changed:" : `the drill has ${result}`;
+  return `${head}\n${wrappedText(lines.join("\n"), "  ")}`;
+}
+
+export function reportsTable(reports: readonly DrillReport[], output: Output): string {
+  const rows = reports.map(({ beganAt, group = "", fault, result, measured }) => ({
+    cells: [
+      momentText(Date.parse(beganAt)),
+      fault,
+      result,
+      measured === undefined ? "-" : gapText(measured.fault.gapMs),
+      group,
+    ],
+  }));
+  const room = { output, columns: output.columns?.() ?? Number.POSITIVE_INFINITY, textColumns: WIDTH };
+  return tableText(
+    [{ cells: ["BEGAN", "FAULT", "RESULT", "GAP", "GROUP"] }, ...rows],
+    [20, 13, 8, 8, 5],
+    room,
+  );
+}

@@ -1,0 +1,130 @@
+// `systole drill`: starts or plans a drill, and shows reports. The nodes do the work, so this command may end at any time.
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { harmless, wrappedText, type Terminal } from "../../kit/terminal.js";
+import { askNodes } from "../../node/peers/ask-nodes.js";
+import type { DrillRequest } from "./drill-plan.js";
+import { momentText, reportOf, reportsTable, reportText } from "./drill-report.js";
+import type { DrillAnswer, DrillInput } from "./drill-service.js";
+import type { Job } from "./job.js";
+import { JobClient, refusal } from "./job-client.js";
+import { LocalDaemon } from "./local-daemon.js";
+
+const EARLIER_SHOWN = 5;
+const START_MS = 60_000;
+
+/** Times are milliseconds. */
+export interface DrillOptions {
+  readonly runDir: string;
+  readonly killDaemon?: boolean;
+  readonly cutLink?: boolean;
+  readonly stopService?: boolean;
+  readonly url?: string;
+  readonly from?: string;
+  readonly for?: number;
+  readonly maxGap?: number;
+  readonly at?: number;
+  readonly ignore?: readonly string[];
+  readonly list?: boolean;
+  readonly follow?: boolean;
+  readonly cancel?: boolean;
+  readonly json?: boolean;
+}
+
+/** Returns the exit code. */
+export async function drill(
+  name: string | undefined,
+  options: DrillOptions,
+  terminal: Terminal,
+): Promise<number> {
+  if (options.list === true || options.cancel === true) return listOrCancel(options, terminal);
+  const { runDir, at: atMs } = options;
+  const { node } = await new LocalDaemon(runDir).status();
+  if (options.follow === true)
+    return follow((await JobClient.at(runDir).read()).newest, node, options, terminal);
+  const request = requestOf(name, options);
+  const input: DrillInput =
+    atMs === undefined ? { action: "start", request } : { action: "plan", planned: { request, atMs } };
+  const [answer] = await askNodes(runDir, "drill", input, { nodes: [node], timeoutMs: START_MS });
+  if (answer?.ok !== true) {
+    const problem = answer?.reason ?? "the daemon sent an empty answer";
+    if (options.json === true) terminal.out.write(jsonText({ result: "refused", problem }));
+    terminal.err.write(`the drill was refused, and nothing was changed:\n${wrappedText(problem, "  ")}`);
+    return EXIT_CODES.error;
+  }
+  if (atMs === undefined) return follow((answer.value as DrillAnswer).job, node, options, terminal);
+  const text = `${node} starts the drill at ${momentText(atMs)}, if it is safe then.\n\`systole drill --list\` shows the result; \`systole drill --cancel\` removes the plan.\n`;
+  terminal.out.write(
+    options.json === true ? jsonText({ result: "planned", node, at: new Date(atMs) }) : text,
+  );
+  return EXIT_CODES.ok;
+}
+
+function requestOf(name: string | undefined, options: DrillOptions): DrillRequest {
+  const { killDaemon = false, cutLink = false, stopService = false, url, from, ignore = [] } = options;
+  const fault = killDaemon ? "kill-daemon" : cutLink ? "cut-link" : stopService ? "stop-service" : "move";
+  return { fault, name, url, from, ignore, faultMs: options.for, maxGapMs: options.maxGap };
+}
+
+function jsonText(document: object): string {
+  return `${JSON.stringify({ schemaVersion: 1, ...document }, undefined, 2)}\n`;
+}
+
+async function follow(
+  job: Job | undefined,
+  node: string,
+  { runDir, json }: DrillOptions,
+  terminal: Terminal,
+): Promise<number> {
+  if (job?.order.kind !== "drill")
+    throw refusal("no drill is under way; `systole drill --list` shows earlier ones");
+  const { order } = job;
+  const out = json === true ? undefined : terminal.out;
+  out?.write(`${harmless(`drill of ${order.group} on ${order.owner}: ${order.fault}`)}\n`);
+  if (job.state === "running") out?.write("It goes on, and undoes its fault, without this terminal.\n");
+  const report = reportOf(await JobClient.at(runDir).follow(job, node, out), order);
+  const hasPassed = report.result === "passed";
+  if (out === undefined) terminal.out.write(jsonText(report));
+  else {
+    (hasPassed ? out : terminal.err).write(reportText(report));
+    const [own] = await askNodes(runDir, "drill", { action: "list" }, { nodes: [node] });
+    const { reports = [] } = own?.ok === true ? (own.value as DrillAnswer) : {};
+    const earlier = reports.filter(
+      ({ id, group, measured }) => id !== report.id && group === order.group && measured !== undefined,
+    );
+    if (report.measured !== undefined && earlier.length > 0)
+      out.write(`\nearlier drills:\n${reportsTable(earlier.slice(-EARLIER_SHOWN), out)}`);
+  }
+  return hasPassed ? EXIT_CODES.ok : EXIT_CODES.error;
+}
+
+/** Asks every node, because each keeps the drill that was planned on it. */
+async function listOrCancel(
+  { runDir, json, cancel = false }: DrillOptions,
+  { out, err }: Terminal,
+): Promise<number> {
+  const all = await askNodes(runDir, "drill", { action: cancel ? "cancel" : "list" });
+  for (const one of all)
+    if (!one.ok) err.write(`${harmless(`a drill may be planned on ${one.node}: ${one.reason}`)}\n`);
+  const answers = all.flatMap((one) => (one.ok ? [{ ...(one.value as DrillAnswer), node: one.node }] : []));
+  const reports = answers.flatMap((one) => one.reports ?? []);
+  const plans = answers.flatMap(({ node, planned }) =>
+    planned === undefined
+      ? []
+      : [{ node, at: new Date(planned.atMs), fault: planned.request.fault, group: planned.request.name }],
+  );
+  if (json === true) out.write(jsonText(cancel ? { cancelled: plans } : { reports, planned: plans }));
+  else {
+    const last = reports.at(-1);
+    if (last !== undefined)
+      out.write(
+        `${reportsTable(reports, out)}\n${momentText(Date.parse(last.beganAt))}: ${reportText(last)}\n`,
+      );
+    else if (!cancel) out.write("this node has no report of a drill\n");
+    for (const { node, at, fault } of plans)
+      out.write(
+        `${harmless(`${cancel ? "cancelled" : "planned"} on ${node}: ${fault} at ${momentText(at.getTime())}`)}\n`,
+      );
+    if (plans.length === 0) out.write("no drill is planned\n");
+  }
+  return cancel && answers.length < all.length ? EXIT_CODES.error : EXIT_CODES.ok;
+}

@@ -1,0 +1,128 @@
+// How commands and workers reach the copies of the job: read the newest, take the lock, write a change, and follow the progress.
+import { randomUUID } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import { SystoleError } from "@systole/core/errors";
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { clockText, harmless, type Output } from "../../kit/terminal.js";
+import { checked, type NodeAnswer } from "../../node/control/call-answers.js";
+import { askNodes } from "../../node/peers/ask-nodes.js";
+import { busyText, halted, hasEnded, isNewer, JobAnswer, type Job, type JobRequest } from "./job.js";
+
+/** Time limit of a step that neither runs the operator's command nor reboots. Longer than all its own limits together. */
+export const STEP_MS = 20 * 60_000;
+const FOLLOW_EVERY_MS = 400;
+
+/** Without `nodes`: all of them. */
+type Ask = (request: JobRequest, nodes?: readonly string[]) => Promise<readonly NodeAnswer<JobAnswer>[]>;
+
+interface Copies {
+  readonly newest: Job | undefined;
+  readonly nodes: readonly string[];
+  /** One sentence for each node that gave no answer. */
+  readonly failures: readonly string[];
+}
+
+/** An error that a command shows as it is. */
+export function refusal(message: string, exitCode: number = EXIT_CODES.error): SystoleError {
+  return new SystoleError("CONTROL_REFUSED", message, { details: { exitCode } });
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
+export class JobClient {
+  constructor(private readonly ask: Ask) {}
+
+  static at(runDir: string): JobClient {
+    return new JobClient(async (request, nodes) => {
+      const answers = await askNodes(runDir, "update", request, { nodes });
+      return answers.map((answer) => checked(answer, JobAnswer));
+    });
+  }
+
+  /** Also gives the newest copy to nodes that have missed it. */
+  async read(): Promise<Copies> {
+    const answers = await this.ask({ action: "read" });
+    const copies = copiesIn(answers);
+    const { newest } = copies;
+    if (newest !== undefined && answers.some((one) => one.ok && isNewer(newest, one.value.job)))
+      await this.write(newest);
+    return copies;
+  }
+
+  /** The copy of one node. Undefined: it has none, or does not answer. */
+  async copyOn(node: string, id?: string): Promise<Job | undefined> {
+    return copiesIn(await this.ask({ action: "read", id }, [node]).catch(() => [])).newest;
+  }
+
+  async write(job: Job): Promise<Copies> {
+    return copiesIn(await this.ask({ action: "write", job }));
+  }
+
+  /** Takes the lock on every node and starts the job, or returns why it must wait. Throws when a node refuses the job. */
+  async begin(start: Pick<Job, "order" | "by" | "node" | "ignore">): Promise<Job | string> {
+    const { newest, nodes, failures } = await this.read();
+    if (newest !== undefined && !hasEnded(newest)) return busyText(newest);
+    if (failures.length > 0) return `every node must answer; ${failures.join("; ")}`;
+    const identity = { id: randomUUID(), number: (newest?.number ?? 0) + 1, beganAtMs: Date.now() };
+    const job: Job = {
+      ...start,
+      ...identity,
+      round: 0,
+      revision: 0,
+      state: "running",
+      step: "check",
+      withinMs: STEP_MS,
+      lines: [],
+    };
+    try {
+      // In the same order for every operator, so that one of two gets all nodes.
+      for (const node of nodes.toSorted()) {
+        const [answer] = await this.ask({ action: "reserve", job }, [node]);
+        if (answer?.ok !== true) throw refusal(`nothing was changed: ${node}: ${answer?.reason}`);
+        if (answer.value.busy !== undefined) return answer.value.busy;
+      }
+      const problem = (await this.write(job)).failures.join("; ");
+      if (problem === "") return job;
+      await this.write(halted(job, problem));
+      throw refusal(`nothing was changed: ${problem}`);
+    } finally {
+      await this.ask({ action: "release", job });
+    }
+  }
+
+  /** Prints the lines of the job until it no longer runs, and returns it. The daemon of this node, `self`, may be away for a step. */
+  async follow(first: Job, self: string, output: Output | undefined, afterRevision = -1): Promise<Job> {
+    let [job, shown, heardAtMs] = [first, afterRevision, performance.now()];
+    for (;;) {
+      output?.write(linesText(job, shown));
+      shown = job.revision;
+      if (job.state !== "running") return job;
+      await sleep(FOLLOW_EVERY_MS);
+      const copy = await this.copyOn(self, job.id);
+      if (copy?.id === job.id) [job, heardAtMs] = [copy, performance.now()];
+      else if (performance.now() - heardAtMs > job.withinMs)
+        throw refusal(
+          `the daemon of this node does not answer; run \`systole ${job.order.kind} --follow\` on another node`,
+          EXIT_CODES.disconnected,
+        );
+    }
+  }
+}
+
+export function linesText({ lines }: Job, afterRevision = -1): string {
+  return lines
+    .filter(({ revision }) => revision > afterRevision)
+    .map(({ atMs, text }) => `${clockText(atMs).slice(0, 8)}  ${harmless(text)}\n`)
+    .join("");
+}
+
+function copiesIn(answers: readonly NodeAnswer<JobAnswer>[]): Copies {
+  let newest: Job | undefined;
+  for (const answer of answers)
+    if (answer.ok && answer.value.job !== undefined && isNewer(answer.value.job, newest))
+      newest = answer.value.job;
+  const failures = answers.flatMap((answer) => (answer.ok ? [] : `${answer.node}: ${answer.reason}`));
+  return { newest, nodes: answers.map(({ node }) => node), failures };
+}

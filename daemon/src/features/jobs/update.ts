@@ -1,0 +1,175 @@
+// `systole update`: starts, shows, continues and abandons an update. The nodes do the work, so this command may end at any time.
+import { setTimeout as sleep } from "node:timers/promises";
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { harmless, wrappedText, type Terminal } from "../../kit/terminal.js";
+import type { StatusDocument } from "../../node/status/status-schema.js";
+import { changed, hasEnded, JOB_LIMITS, type Job, type UpdateOrder } from "./job.js";
+import { JobClient, linesText, refusal } from "./job-client.js";
+import { LocalDaemon, nodesIn } from "./local-daemon.js";
+
+const WAIT_EVERY_MS = 3000;
+
+/** Times are milliseconds. */
+export interface UpdateOptions {
+  readonly runDir: string;
+  readonly reboot: UpdateOrder["reboot"];
+  readonly commandTimeout: number;
+  readonly rebootTimeout: number;
+  readonly wait?: number;
+  readonly nodes?: readonly string[];
+  readonly local?: boolean;
+  readonly ignore?: readonly string[];
+  readonly status?: boolean;
+  readonly follow?: boolean;
+  readonly continue?: boolean;
+  readonly abandon?: boolean;
+  readonly json?: boolean;
+}
+
+/** Returns the exit code. */
+export async function update(
+  command: readonly string[],
+  options: UpdateOptions,
+  terminal: Terminal,
+): Promise<number> {
+  const isNew = ![options.status, options.follow, options.continue, options.abandon].includes(true);
+  if (isNew !== command.length > 0)
+    throw refusal(
+      "give either a command, as in `systole update -- apt-get -y upgrade`, or one of --status, --follow, --continue and --abandon",
+      EXIT_CODES.usage,
+    );
+  const daemon = new LocalDaemon(options.runDir);
+  const jobs = JobClient.at(options.runDir);
+  const status = await daemon.status();
+  const out = options.json === true ? undefined : terminal.out;
+  let job = isNew
+    ? await begin(orderOf(command, options, status), status.node, options, terminal)
+    : await existing(jobs, options);
+  if (job?.order.kind !== "update") {
+    terminal.out.write(
+      out === undefined ? '{"schemaVersion":1,"state":"none"}\n' : "no update is under way\n",
+    );
+    return EXIT_CODES.ok;
+  }
+  const { order } = job;
+  out?.write(
+    `${harmless(`update of ${order.nodes.join(", ")}, started on ${job.by}: ${order.command.join(" ")}`)}\n`,
+  );
+  if (isNew)
+    out?.write("It goes on without this terminal; `systole update --follow` shows it on any node.\n");
+  if (options.status === true) out?.write(linesText(job));
+  else if (options.abandon !== true)
+    job = await jobs.follow(job, status.node, out, options.continue === true ? job.revision - 1 : -1);
+  const isGood = job.state === "done" || job.state === "running" || options.abandon === true;
+  if (out === undefined) terminal.out.write(`${JSON.stringify(documentOf(job, order), undefined, 2)}\n`);
+  else (isGood ? out : terminal.err).write(standingText(job, order, await daemon.status()));
+  return isGood ? EXIT_CODES.ok : EXIT_CODES.error;
+}
+
+/** Nodes with the fewest groups come first, so that a bad update shows where it costs least. */
+function orderOf(command: readonly string[], options: UpdateOptions, status: StatusDocument): UpdateOrder {
+  if (JSON.stringify(command).length > JOB_LIMITS.commandLength)
+    throw refusal(
+      `the command is longer than ${JOB_LIMITS.commandLength} characters; put it into a script on each node`,
+      EXIT_CODES.usage,
+    );
+  if (/^[^/\s]+\s/.test(command[0] ?? ""))
+    throw refusal(
+      "the command runs without a shell; leave out the quotes, or write `systole update -- sh -c '…'`",
+      EXIT_CODES.usage,
+    );
+  const all = nodesIn(status);
+  const load = (node: string): number => status.groups.filter(({ owner }) => owner === node).length;
+  // Among equal nodes this one is last, so that its terminal stays for as long as possible.
+  const byLoad = [...all.slice(1), status.node].toSorted((one, other) => load(one) - load(other));
+  const nodes = options.local === true ? [status.node] : [...new Set(options.nodes ?? byLoad)];
+  const unknown = nodes.find((node) => !all.includes(node));
+  if (unknown !== undefined) throw refusal(`there is no node ${unknown}; the nodes are ${all.join(", ")}`);
+  return {
+    kind: "update",
+    command,
+    nodes,
+    reboot: options.reboot,
+    commandMs: options.commandTimeout,
+    rebootMs: options.rebootTimeout,
+  };
+}
+
+async function begin(
+  order: UpdateOrder,
+  by: string,
+  { runDir, wait = 0, ignore = [] }: UpdateOptions,
+  { err }: Terminal,
+): Promise<Job> {
+  const untilMs = performance.now() + wait;
+  for (let shown = ""; ; await sleep(WAIT_EVERY_MS)) {
+    const begun = await JobClient.at(runDir).begin({ order, by, node: order.nodes[0] ?? by, ignore });
+    if (typeof begun !== "string") return begun;
+    if (performance.now() >= untilMs) throw refusal(`nothing was changed: ${harmless(begun)}`);
+    if (begun !== shown) err.write(`waiting: ${harmless(begun)}\n`);
+    shown = begun;
+  }
+}
+
+/** The latest job, after `--continue` or `--abandon` has changed it. */
+async function existing(jobs: JobClient, options: UpdateOptions): Promise<Job | undefined> {
+  const { newest: job, nodes, failures } = await jobs.read();
+  if (options.continue !== true && options.abandon !== true) return job;
+  if (job?.order.kind !== "update" || hasEnded(job)) throw refusal("no update is under way");
+  if (options.abandon === true)
+    return (
+      await jobs.write(changed(job, { state: "abandoned" }, `an operator on ${nodes[0]} abandons the update`))
+    ).newest;
+  if (job.state === "running") return job;
+  if (failures.length > 0) throw refusal(`every node must answer; ${harmless(failures.join("; "))}`);
+  const ignore = [...new Set([...job.ignore, ...(options.ignore ?? [])])];
+  const change = { state: "running", round: job.round + 1, problem: undefined, ignore } as const;
+  return (await jobs.write(changed(job, change, `an operator on ${nodes[0]} continues the update`))).newest;
+}
+
+function progressOf(
+  { state, node }: Job,
+  { nodes }: UpdateOrder,
+): Record<"updated" | "waiting", readonly string[]> {
+  const position = state === "done" ? nodes.length : nodes.indexOf(node);
+  return { updated: nodes.slice(0, position), waiting: nodes.slice(position + 1) };
+}
+
+function documentOf(job: Job, order: UpdateOrder): object {
+  const { state, by, node, step, problem, beganAtMs } = job;
+  const beganAt = new Date(beganAtMs).toISOString();
+  return {
+    schemaVersion: 1,
+    state,
+    command: order.command,
+    by,
+    beganAt,
+    node,
+    step,
+    ...progressOf(job, order),
+    problem,
+  };
+}
+
+/** Where things stand, and what the operator can do. */
+function standingText(job: Job, order: UpdateOrder, { record }: StatusDocument): string {
+  const { state, node, step } = job;
+  const problem = job.problem === undefined || state === "abandoned" ? "" : wrappedText(job.problem, "  ");
+  if (state === "done") return `the update is done: ${harmless(order.nodes.join(", "))}\n`;
+  if (state === "refused") return `the update did not begin, and nothing was changed:\n${problem}`;
+  const { updated, waiting } = progressOf(job, order);
+  const how = state === "running" ? "is" : state === "stopped" ? "has stopped" : "was abandoned";
+  const lines = [
+    `updated: ${updated.join(", ") || "no node"}; not begun: ${waiting.join(", ") || "no node"}`,
+  ];
+  if (record?.modes[node] === "standby")
+    lines.push(
+      `${node} is in standby${state === "abandoned" ? `; when it is fit, run \`systole node online ${node}\`` : ""}`,
+    );
+  if (state === "stopped")
+    lines.push(
+      "`systole update --continue` repeats this step and goes on.",
+      "`systole update --abandon` ends the update and frees the lock.",
+    );
+  return `${harmless(`the update ${how} at ${node}, in the step "${step}"`)}\n${problem}${wrappedText(lines.join("\n"), "")}`;
+}

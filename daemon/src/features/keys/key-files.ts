@@ -1,0 +1,111 @@
+// `systole keys new` and `systole keys revoke`: change the key files of this node, and tell the running daemon.
+import { join } from "node:path";
+import { isNodeName, KeyDirectory, SecretKey } from "@systole/auth-sealed/keys";
+import { SystoleError } from "@systole/core/ports";
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { harmless, type Terminal } from "../../kit/terminal.js";
+import { readConfigFile } from "../../node/config/config-file.js";
+import { thisMachine, type Machine } from "../../node/config/local-machine.js";
+import { selfName } from "../../node/config/read-config.js";
+import { keyDirectory } from "../../node/config/security.js";
+import { parseSystoleYaml } from "../../node/config/systole-yaml/parse-systole-yaml.js";
+import type { ControlResponse } from "../../node/control/answer-schema.js";
+import { askDaemon } from "../../node/control/control-client.js";
+import type { ControlRequest } from "../../node/control/protocol.js";
+import { controlSocketPath } from "../../node/control/run-directory.js";
+
+export interface NewKeyOptions {
+  readonly haDir: string;
+  readonly node?: string;
+  readonly replace?: boolean;
+}
+
+export interface RevokeOptions {
+  readonly haDir: string;
+  readonly runDir: string;
+  readonly force?: boolean;
+}
+
+const TIMEOUT_MS = 10_000;
+
+/** The directory of the keys: `security.keys` of systole.yaml, or `keys` beside that file. */
+function directoryOf(haDir: string): string {
+  const path = join(haDir, "systole.yaml");
+  const file = readConfigFile(path);
+  const configured = file.ok ? parseSystoleYaml(file.text, path).value.settings.security?.keys : undefined;
+  return configured ?? keyDirectory(haDir);
+}
+
+/** Makes this node's key. Throws `KEYS_INVALID` if it cannot be written. */
+export async function newKey(
+  { haDir, node, replace }: NewKeyOptions,
+  terminal: Terminal,
+  machine: Machine = thisMachine(),
+): Promise<number> {
+  const directory = new KeyDirectory(directoryOf(haDir));
+  const { name } = selfName(haDir, node, machine);
+  if (!isNodeName(name)) {
+    terminal.err.write(
+      `systole keys new: "${harmless(name)}" is not a valid node name; set one with --node\n`,
+    );
+    return EXIT_CODES.error;
+  }
+  if (directory.hasSecret() && replace !== true) {
+    terminal.err.write(
+      `systole keys new: ${directory.secretPath} exists; use \`systole keys rotate\` to replace the key of a running cluster, or --replace to discard it\n`,
+    );
+    return EXIT_CODES.error;
+  }
+  const key = SecretKey.generate();
+  await directory.writeSecret(name, [key]);
+  await directory.writePublic(name, [key.public]);
+  terminal.out.write(`The key of ${name} is ${key.public.id}.
+  ${directory.secretPath}  secret; keep it on this node
+  ${join(directory.path, `${name}.pub`)}  for the other nodes: scp ${join(directory.path, `${name}.pub`)} OTHER:${directory.path}/
+`);
+  return EXIT_CODES.ok;
+}
+
+/** Revokes the keys of `node` on this node. Throws `KEYS_INVALID` if `keys/revoked` cannot be written. */
+export async function revokeKey(node: string, options: RevokeOptions, terminal: Terminal): Promise<number> {
+  const name = node.toLowerCase();
+  const refuse = (reason: string) => {
+    terminal.err.write(`systole keys revoke: ${harmless(reason)}\n`);
+    return EXIT_CODES.error;
+  };
+  const before = await ifRunning(options.runDir, { command: "keys" });
+  const report = before?.ok === true ? before.keys : undefined;
+  if (report?.own.node === name) return refuse(`${name} is this node; revoke its key on the other nodes`);
+  const peer = report?.peers.find((one) => one.node === name);
+  if (peer !== undefined && peer.sends !== "nothing" && options.force !== true) {
+    return refuse(
+      `messages of ${name} still arrive with this key, and ${name} would take over the groups of this node; stop its daemon first, or add --force if another machine sends them`,
+    );
+  }
+  const directory = new KeyDirectory(directoryOf(options.haDir));
+  if ((directory.readPublic().nodes.get(name) ?? []).length === 0)
+    return refuse(`there is no key of ${name} in ${directory.path}`);
+  const revoked = await directory.revoke(name);
+  terminal.out.write(`Revoked: ${revoked.map(({ id }) => id).join(", ")} of ${name}.\n`);
+  const answer = await ifRunning(options.runDir, { command: "keys-reload", timeoutMs: TIMEOUT_MS });
+  if (answer?.ok === false) return refuse(`the daemon did not reload the keys: ${answer.reason}`);
+  if (answer === undefined)
+    terminal.out.write("No daemon runs on this node; the change applies when it starts.\n");
+  terminal.out.write(`Run this on every other node too: systole keys revoke ${name}\n`);
+  if (report !== undefined && report.mode !== "enforce")
+    terminal.out.write(
+      `This node still accepts signed frames (mode ${report.mode}): change authkeys as well.\n`,
+    );
+  return EXIT_CODES.ok;
+}
+
+/** The answer of the daemon; undefined if no daemon runs. */
+async function ifRunning(runDir: string, request: ControlRequest): Promise<ControlResponse | undefined> {
+  try {
+    return await askDaemon(controlSocketPath(runDir), request, { timeoutMs: TIMEOUT_MS });
+  } catch (error) {
+    if (error instanceof SystoleError && error.code === "CONTROL_UNREACHABLE" && error.retryable)
+      return undefined;
+    throw error;
+  }
+}

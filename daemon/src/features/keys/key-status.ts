@@ -1,0 +1,105 @@
+// `systole keys status` and `systole keys rotate`: show which keys seal frames, and replace this node's key step by step.
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { harmless, paint, type Output, type Terminal } from "../../kit/terminal.js";
+import type { KeyDocument } from "../../node/control/answer-schema.js";
+import { askDaemon, askReading } from "../../node/control/control-client.js";
+import type { OperateOptions } from "../../node/control/operate.js";
+import { controlSocketPath } from "../../node/control/run-directory.js";
+
+export interface KeyStatusOptions {
+  readonly runDir: string;
+  readonly json?: boolean;
+}
+
+const TIMEOUT_MS = 5000;
+
+/** Returns the exit code. Throws `CONTROL_UNREACHABLE` when no daemon answers. */
+export async function keyStatus(options: KeyStatusOptions, terminal: Terminal): Promise<number> {
+  const answer = await askReading(options.runDir, { command: "keys" }, { timeoutMs: TIMEOUT_MS });
+  if (!answer.ok || answer.keys === undefined) {
+    terminal.err.write(
+      `systole keys status: ${harmless(answer.reason ?? "the daemon sent an empty answer")}\n`,
+    );
+    return EXIT_CODES.error;
+  }
+  const text =
+    options.json === true
+      ? `${JSON.stringify(answer.keys, undefined, 2)}\n`
+      : formatKeys(answer.keys, terminal.out);
+  terminal.out.write(text);
+  return EXIT_CODES.ok;
+}
+
+const SENDS = { sealed: "green", signed: "yellow", nothing: "dim" } as const;
+
+/** The whole table, with the end of its last line. */
+function formatKeys({ mode, own, peers, revoked }: KeyDocument, output: Output): string {
+  const width = Math.max(8, ...peers.map(({ node }) => node.length)) + 2;
+  const rows = peers.map((peer) => {
+    const keys = peer.keys.join(", ") || "none: its NODE.pub is missing on this node";
+    const sends = paint(output, SENDS[peer.sends], peer.sends.padEnd(8));
+    return `  ${harmless(peer.node).padEnd(width)}${sends} ${(peer.mode ?? "-").padEnd(13)} ${keys}\n`;
+  });
+  const trusting = peers.flatMap(({ node, trusts }) =>
+    trusts.map(
+      (other) => `  ! ${node} still trusts ${other}: run \`systole keys revoke ${other}\` on ${node}\n`,
+    ),
+  );
+  return [
+    `${paint(output, "bold", harmless(own.node))} is in mode ${mode}, with the key ${own.keys[0] ?? "-"}\n`,
+    ...(own.step === "steady" ? [] : [`  ${describeStep(own)}\n`]),
+    "\n",
+    `${paint(output, "bold", `  ${"NODE".padEnd(width)}${"SENDS".padEnd(8)} ${"MODE".padEnd(13)} KEYS`)}\n`,
+    ...rows,
+    ...trusting.map((line) => paint(output, "red", harmless(line.trimEnd())) + "\n"),
+    ...revoked.map(({ node, key }) => `  revoked: ${key} of ${harmless(node)}\n`),
+  ].join("");
+}
+
+/** A step of the key rotation, as a sentence. */
+function describeStep({ step, keys, waitsFor }: KeyDocument["own"]): string {
+  const [sealing = "-", other = "-"] = keys;
+  switch (step) {
+    case "steady":
+      return `done: ${sealing} is the only key`;
+    case "add":
+      return waitsFor.length === 0
+        ? `add: every node has ${other}`
+        : `add: the other nodes receive ${other}; waiting for ${harmless(waitsFor.join(", "))}`;
+    case "activate":
+      return `activate: ${sealing} is in use; ${other} still opens older messages`;
+  }
+}
+
+const ASK_TIMEOUT_MS = 5000;
+const LOOK_EVERY_MS = 200;
+
+/** Starts a rotation, prints each step when it is reached, and returns when the old key is removed. */
+export async function rotateKey(options: OperateOptions, terminal: Terminal): Promise<number> {
+  const path = controlSocketPath(options.runDir);
+  const untilMs = performance.now() + options.timeout * 1000;
+  const begun = await askDaemon(path, { command: "keys-rotate" }, { timeoutMs: ASK_TIMEOUT_MS });
+  if (!begun.ok) {
+    terminal.err.write(`systole keys rotate: ${harmless(begun.reason)}\n`);
+    return EXIT_CODES.error;
+  }
+  let shown = "";
+  for (;;) {
+    const own = await ownKeys(path);
+    const step = own === undefined ? shown : describeStep(own);
+    if (step !== shown) terminal.out.write(`${step}\n`);
+    shown = step;
+    if (own?.step === "steady") return EXIT_CODES.ok;
+    if (performance.now() >= untilMs) break;
+    await new Promise((resolve) => setTimeout(resolve, LOOK_EVERY_MS));
+  }
+  terminal.err.write(
+    "systole keys rotate: not finished in time; the daemon continues, and `systole keys status` shows the progress\n",
+  );
+  return EXIT_CODES.timeout;
+}
+
+async function ownKeys(path: string): Promise<KeyDocument["own"] | undefined> {
+  const answer = await askDaemon(path, { command: "keys" }, { timeoutMs: ASK_TIMEOUT_MS });
+  return answer.ok ? answer.keys?.own : undefined;
+}

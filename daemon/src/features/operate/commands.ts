@@ -1,0 +1,256 @@
+// Declares the commands for a running cluster: `systole status`, `standby`, `move`, `ban` and the like, and `systole node`.
+import type { GroupSet, NodeRequest } from "@systole/core/ports";
+import { Argument, InvalidArgumentError, type Command } from "commander";
+import { addOperation, lasting, oneNode, runDir, type Lasting, type OneNode } from "../../kit/options.js";
+import type { Terminal } from "../../kit/terminal.js";
+import { operate, type OperateOptions } from "../../node/control/operate.js";
+import type { StatusOptions } from "../status/status.js";
+
+const groupSet = () =>
+  new Argument("[groups]", "all, those whose home is this node (local), or another node (foreign)")
+    .choices(["all", "local", "foreign"])
+    .default("all");
+
+const STATUS_HELP = `
+Exit codes of --check: 0 no problems · 190 degraded: every group is served, but an operator should act ·
+  7 no node serves a group · 102 no daemon answers · 1, 4, 124 the state could not be read
+`;
+
+/** `done` receives the exit code. */
+export function addOperatorCommands(
+  program: Command,
+  terminal: Terminal,
+  done: (exitCode: number) => void,
+): void {
+  program
+    .command("status")
+    .description("show problems first, then nodes, links and groups, and why each group is where it is")
+    .option("--json", "print JSON, as described in daemon/status.schema.json")
+    .option("--check", "show only the problems, and exit with a code for scripts")
+    .addOption(oneNode("show only what this node of the cluster sees"))
+    .addOption(runDir())
+    .addHelpText("after", STATUS_HELP)
+    .action(async (options: StatusOptions) => {
+      const { status } = await import("../status/status.js");
+      done(await status(options, terminal));
+    });
+  const operation = (name: string, description: string) => addOperation(program, name, description);
+  operation("standby", "move groups from this node to other nodes")
+    .addArgument(groupSet())
+    .action(async (set: GroupSet, options: OperateOptions) => {
+      done(await operate({ command: "standby", set }, options, terminal));
+    });
+  operation("takeover", "move groups from other nodes to this node")
+    .addArgument(groupSet())
+    .action(async (set: GroupSet, options: OperateOptions) => {
+      done(await operate({ command: "takeover", set }, options, terminal));
+    });
+  operation("move", "move one group to a node; without a node, to the next that can run it")
+    .argument("<group-or-resource>", "as `systole status` shows it, or one of its resources")
+    .argument("[node]", "the node to run it on")
+    .addOption(lasting())
+    .action(async (group: string, node: string | undefined, options: OperateOptions & Lasting) => {
+      done(await operate({ command: "move", group, to: node, forMs: options.for }, options, terminal));
+    });
+  addRecordCommands(program, terminal, done);
+  operation("restart", "restart a resource where it runs, and the resources that start after it")
+    .argument("<resource-or-group>", "as `systole status` shows it; a group restarts all its resources")
+    .addOption(oneNode("restart it on this node; for a group with copies"))
+    .action(async (name: string, options: OperateOptions & OneNode) => {
+      done(await operate({ command: "restart", name, node: options.node }, options, terminal));
+    });
+  operation(
+    "restart-daemon",
+    "replace the daemon, e.g. after an upgrade, while its groups keep running",
+  ).action(async (options: OperateOptions) => {
+    done(await operate({ command: "restart-daemon" }, options, terminal));
+  });
+  operation("cleanup", "clear failures on every node, and start what stayed stopped because of them")
+    .argument("[group-or-resource]", "as `systole status` shows it; without it, every group")
+    .addOption(oneNode("clear only the failures on this node"))
+    .action(async (name: string | undefined, options: OperateOptions & OneNode) => {
+      done(await operate({ command: "cleanup", name, node: options.node }, options, terminal));
+    });
+  operation("stop", "stop the daemon after it has handed over or stopped its groups").action(
+    async (options: OperateOptions) => {
+      done(await operate({ command: "stop" }, options, terminal));
+    },
+  );
+}
+
+type BanOptions = OperateOptions & { readonly promotion?: boolean };
+
+const SWITCHES = {
+  disable: "stop a group and the groups that need it, and keep them stopped",
+  enable: "let a disabled group run again, and the groups that need it",
+} as const;
+
+/** `done` receives the exit code. */
+function addRecordCommands(program: Command, terminal: Terminal, done: (exitCode: number) => void): void {
+  addOperation(program, "ban", "keep a group off a node; without a node, off the one where it runs")
+    .argument("<group-or-resource>", "as `systole status` shows it, or one of its resources")
+    .argument("[node]", "the node that must not run it")
+    .option("--promotion", "let the copy on the node run, but never promote it")
+    .addOption(lasting())
+    .action(async (group: string, node: string | undefined, options: BanOptions & Lasting) => {
+      const command = options.promotion === true ? "ban-promotion" : "ban";
+      done(await operate({ command, group, node, forMs: options.for }, options, terminal));
+    });
+  addOperation(program, "unban", "end one ban, and keep the other moves and bans of the group")
+    .argument("<group-or-resource>", "as `systole status` shows it, or one of its resources")
+    .argument("<node>", "the node that it is banned from")
+    .option("--promotion", "end the ban on the promotion")
+    .action(async (group: string, node: string, options: BanOptions) => {
+      const command = options.promotion === true ? "unban-promotion" : "unban";
+      done(await operate({ command, group, node }, options, terminal));
+    });
+  for (const command of ["disable", "enable"] as const)
+    addOperation(program, command, SWITCHES[command])
+      .argument("<group-or-resource>", "as `systole status` shows it, or one of its resources")
+      .action(async (group: string, options: OperateOptions) => {
+        done(await operate({ command, group }, options, terminal));
+      });
+  addOperation(program, "clear", "remove the placement that `move` and `ban` set for a group, or for all")
+    .argument("[group-or-resource]", "as `systole status` shows it; without it, everything")
+    .action(async (group: string | undefined, options: OperateOptions) => {
+      done(await operate({ command: "clear", group }, options, terminal));
+    });
+  addOperation(
+    program,
+    "maintenance",
+    "switch maintenance on or off: Systole starts and stops nothing, and ignores failures",
+  )
+    .addArgument(new Argument("<switch>", "whether maintenance is on").choices(["on", "off"]))
+    .argument("[group-or-resource]", "as `systole status` shows it; without it, the whole cluster")
+    .action(async (word: "on" | "off", group: string | undefined, options: OperateOptions) => {
+      done(await operate({ command: "maintenance", on: word === "on", group }, options, terminal));
+    });
+}
+
+const NODE_HELP = `
+A change takes effect on every running node. With \`policy: placement\` each node also writes it into its systole.yaml. Otherwise the
+daemons remember it, and you change the configuration files yourself: a node that ha.cf still names returns after a restart.
+
+standby, maintenance and online apply to the node that you name, or to this one. With \`policy: placement\` they last until you end
+them, even across restarts. With other policies they work only on this node: in standby it gives its groups away, and takes them back
+when you ask for it or when their owner fails.
+
+Examples:
+  systole node add third=192.0.2.13  let third join; then copy systole.yaml and the key to it, and start its daemon
+  systole node delete third        stop third for good and remove it; all other nodes must be running
+  systole node standby             move all groups off this node, e.g. before you work on the machine
+  systole node online              let it run groups again
+  systole node maintenance third   neither start nor stop anything on third, and ignore failures
+  systole node attribute third disk ssd   set an attribute that placement rules use; without a value, restore the configured one
+  systole node weight third 50     set the weight that heartbeat clients read; quorum votes are set in systole.yaml
+  systole node site third berlin   record where the machine stands
+`;
+
+function parseWeight(text: string): number {
+  if (/^\d{1,9}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError("Write a whole number, e.g. 100.");
+}
+
+type Addresses = Readonly<Record<string, string[]>>;
+
+/** `delta=192.0.2.14`; with several networks `delta=192.0.2.14,198.51.100.14`. */
+function namesAndAddresses(nodes: readonly string[]): {
+  readonly names: string[];
+  readonly addresses: Addresses;
+} {
+  const parts = nodes.map((node) => /^([^=]*)(?:=(.*))?$/s.exec(node) ?? []);
+  return {
+    names: parts.map(([, name = ""]) => name),
+    addresses: Object.fromEntries(
+      parts.flatMap(([, name = "", list]) =>
+        list === undefined ? [] : [[name.toLowerCase(), list.split(",").filter((one) => one !== "")]],
+      ),
+    ),
+  };
+}
+
+/** Adds `node add`, `delete`, `standby`, `online`, `maintenance`, `attribute`, `weight` and `site`; `done` receives the exit code. */
+export function addNodeCommands(
+  program: Command,
+  terminal: Terminal,
+  done: (exitCode: number) => void,
+): void {
+  const edit = async (
+    request: NodeRequest,
+    options: OperateOptions,
+    more: { readonly addresses?: Addresses; readonly stop?: boolean } = {},
+  ): Promise<void> => {
+    done(await operate({ command: "node", edit: request, ...more }, options, terminal));
+  };
+  const node = program
+    .command("node")
+    .description(
+      "add, delete and describe nodes of the running cluster; put a node in standby or maintenance",
+    )
+    .helpCommand(false)
+    .addHelpText("after", NODE_HELP);
+  const command = (name: string, description: string) => addOperation(node, name, description);
+  command("add", "add nodes to the cluster, on every running node and in its systole.yaml")
+    .argument("<name...>", "what `uname -n` prints on the new node; with unicast media NAME=ADDRESS")
+    .action((nodes: readonly string[], options: OperateOptions) => {
+      const { names, addresses } = namesAndAddresses(nodes);
+      return edit({ kind: "add", nodes: names }, options, { addresses });
+    });
+  command("delete", "stop nodes for good and remove them; all other nodes must be running")
+    .argument("<node...>", "names as `systole status` shows them")
+    .action((nodes: readonly string[], options: OperateOptions) =>
+      edit({ kind: "delete", nodes }, options, { stop: true }),
+    );
+  addModeCommands(node, terminal, done);
+  command("weight", "set the weight that heartbeat clients read; quorum votes are set in systole.yaml")
+    .argument("<node>", "as `systole status` shows it")
+    .argument("<weight>", "a whole number; 100 is what every node has at first", parseWeight)
+    .action((name: string, weight: number, options: OperateOptions) =>
+      edit({ kind: "weight", node: name, weight }, options),
+    );
+  command("site", "set the site of a node, i.e. where the machine stands")
+    .argument("<node>", "as `systole status` shows it")
+    .argument("<site>", "a word of at most 64 characters")
+    .action((name: string, site: string, options: OperateOptions) =>
+      edit({ kind: "site", node: name, site }, options),
+    );
+}
+
+const MODES = {
+  standby: "put a node in standby: move all its groups to other nodes",
+  online: "end standby or maintenance: the node runs groups again, and takes back those whose home it is",
+  maintenance: "put a node in maintenance: start and stop nothing on it, and ignore failures",
+} as const;
+
+/** Adds the subcommands of `node` for modes and attributes. */
+function addModeCommands(node: Command, terminal: Terminal, done: (exitCode: number) => void): void {
+  for (const mode of ["standby", "online", "maintenance"] as const)
+    addOperation(node, mode, MODES[mode])
+      .argument("[node]", "as `systole status` shows it; without it, this node")
+      .action(async (name: string | undefined, options: OperateOptions) => {
+        done(await operate({ command: "node-mode", mode, node: name }, options, terminal));
+      });
+  addOperation(
+    node,
+    "attribute",
+    "set an attribute of a node that placement rules use, in place of the configured value",
+  )
+    .argument("<node>", "as `systole status` shows it")
+    .argument("<name>", "name of the attribute")
+    .argument("[value]", "without it, the configured value counts again")
+    .option(
+      "--until-reboot",
+      "the node keeps the value only until its daemon stops; it overrides a lasting one",
+    )
+    .action(
+      async (
+        name: string,
+        attribute: string,
+        value: string | undefined,
+        options: OperateOptions & { untilReboot?: boolean },
+      ) => {
+        const command = options.untilReboot === true ? "node-attribute-until-reboot" : "node-attribute";
+        done(await operate({ command, node: name, name: attribute, value }, options, terminal));
+      },
+    );
+}

@@ -1,0 +1,76 @@
+// Declares `systole plugin` and its subcommands.
+import { Argument, Option, type Command } from "commander";
+import type { Terminal } from "../../kit/terminal.js";
+import { untilInterrupted } from "../../kit/until-interrupted.js";
+import type { ListPluginsOptions } from "./list-plugins.js";
+import type { NewPluginOptions } from "./new-plugin.js";
+import { PLUGIN_KINDS } from "./plugin-kinds.js";
+import type { TestPluginOptions } from "./test-plugin.js";
+
+/** Adds `plugin new`, `plugin test` and `plugin list`; `done` receives the exit code. */
+export function addPluginCommands(
+  program: Command,
+  terminal: Terminal,
+  done: (exitCode: number) => void,
+): void {
+  const plugin = program
+    .command("plugin")
+    .description("create a plugin, test it, and list the plugins in use")
+    .helpCommand(false);
+  plugin
+    .command("new")
+    .description("write the package of a new plugin, which builds and passes its contract tests")
+    .addArgument(
+      new Argument("<kind>", "the port that the plugin provides").choices(
+        PLUGIN_KINDS.map(({ port }) => port),
+      ),
+    )
+    .argument("<name>", "lower-case words joined by -, e.g. queue-depth")
+    .option("--directory <dir>", "directory to write to; unless given, one with the package's name")
+    .action(async (kind: string, name: string, options: NewPluginOptions) => {
+      const { newPlugin } = await import("./new-plugin.js");
+      done(newPlugin(kind, name, options, terminal));
+    });
+  plugin
+    .command("link")
+    .description("link the SDK of this program into a plugin's package, for its compiler and its tests")
+    .argument("[path]", "directory of the package", ".")
+    .action(async (path: string) => {
+      const { linkPlugin } = await import("../../node/plugins/own-sdk.js");
+      done(linkPlugin(path, terminal));
+    });
+  plugin
+    .command("dev")
+    .description(
+      "run a plugin in a daemon of its own; build it and start again whenever a source file changes",
+    )
+    .argument("[path]", "directory of the package", ".")
+    .action(async (path: string) => {
+      const { developPlugin } = await import("./develop-plugin.js");
+      done(await untilInterrupted((signal) => developPlugin(path, terminal, signal)));
+    });
+  addCommandsForPackages(plugin, terminal, done);
+}
+
+/** Those that work on the package of a plugin, or on the configuration. */
+function addCommandsForPackages(plugin: Command, terminal: Terminal, done: (exitCode: number) => void): void {
+  plugin
+    .command("test")
+    .description("run the contract tests of every port that a built package provides")
+    .argument("<path>", "directory of the package")
+    .option("--json", "print JSON")
+    .action(async (path: string, options: TestPluginOptions) => {
+      const { testPlugin } = await import("./test-plugin.js");
+      done(await testPlugin(path, options, terminal));
+    });
+  plugin
+    .command("list")
+    .description("show the plugins that the configuration loads, their directories, and what they provide")
+    .addOption(new Option("--ha-dir <dir>", "directory of the configuration files").default("/etc/ha.d"))
+    .addOption(new Option("--node <name>", "name of this node, if `uname -n` prints another"))
+    .option("--json", "print JSON")
+    .action(async (options: ListPluginsOptions) => {
+      const { listPlugins } = await import("./list-plugins.js");
+      done(await listPlugins(options, terminal));
+    });
+}

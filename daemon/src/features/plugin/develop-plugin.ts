@@ -1,0 +1,219 @@
+// `systole plugin dev`: builds a plugin and runs it in a daemon with directories and a cluster of its own, and again after each change.
+import { spawn, type ChildProcess } from "node:child_process";
+import { existsSync, mkdirSync, rmSync, watch, writeFileSync, type FSWatcher } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { paint, type Terminal } from "../../kit/terminal.js";
+import { loadPlugin } from "../../node/plugins/load-plugins.js";
+import { linkSdk, packageAt } from "../../node/plugins/own-sdk.js";
+import { inline, keyText } from "../convert/to-yaml.js";
+import { PLUGIN_KINDS } from "./plugin-kinds.js";
+import { providersOf, subjectsOf, type Provided } from "./test-plugin.js";
+
+/** The directory for the configuration of the cluster, relative to the package. */
+const CONFIGURATION = "dev";
+/** Editors write a file in several steps. */
+const QUIET_MS = 150;
+const STOP_MS = 15_000;
+
+/** Resolves to the exit code when `signal` aborts. Throws `PLUGIN_MISSING` if there is no package in the directory. */
+export async function developPlugin(path: string, terminal: Terminal, signal: AbortSignal): Promise<number> {
+  const directory = packageAt(path);
+  linkSdk(directory);
+  const sandbox = new Sandbox(directory, terminal);
+  // npm passes Ctrl-C on, so that it arrives twice. The second one must not cut the end short.
+  const endOnce = (): void => undefined;
+  process.on("SIGINT", endOnce);
+  const changes = new Changes(directory);
+  for (const name of ["src", "package.json"]) changes.watch(name);
+  try {
+    while (!signal.aborted) {
+      await sandbox.renew();
+      // Not before, because the first start writes the configuration.
+      changes.watch(CONFIGURATION);
+      await changes.next(signal);
+    }
+  } finally {
+    changes.close();
+    await sandbox.close();
+    process.off("SIGINT", endOnce);
+  }
+  return EXIT_CODES.ok;
+}
+
+/** Waits for changes of the package's files. */
+class Changes {
+  private seen = false;
+  private wake: () => void = () => undefined;
+  private readonly watchers = new Map<string, FSWatcher>();
+
+  constructor(private readonly directory: string) {}
+
+  /** Watches a file or directory of the package from now on, if it exists. */
+  watch(name: string): void {
+    const path = join(this.directory, name);
+    if (this.watchers.has(name) || !existsSync(path)) return;
+    this.watchers.set(
+      name,
+      watch(path, { recursive: true }, () => this.note()),
+    );
+  }
+
+  /** Resolves when files have changed since the last call, and none has for a moment; or when the signal aborts. */
+  async next(signal: AbortSignal): Promise<void> {
+    while (!this.seen && !signal.aborted) await this.woken(signal);
+    while (this.seen && !signal.aborted) {
+      this.seen = false;
+      await this.woken(signal, QUIET_MS);
+    }
+  }
+
+  close(): void {
+    for (const watcher of this.watchers.values()) watcher.close();
+  }
+
+  private note(): void {
+    this.seen = true;
+    this.wake();
+  }
+
+  private woken(signal: AbortSignal, timeoutMs?: number): Promise<void> {
+    return new Promise((done) => {
+      const timer = timeoutMs === undefined ? undefined : setTimeout(() => this.wake(), timeoutMs);
+      this.wake = () => {
+        clearTimeout(timer);
+        signal.removeEventListener("abort", this.wake);
+        done();
+      };
+      signal.addEventListener("abort", this.wake);
+    });
+  }
+}
+
+/** The daemon that runs the plugin, with a directory of its own for its state and its sockets. */
+class Sandbox {
+  private readonly storage: string;
+  private readonly configuration: string;
+  private daemon: Running | undefined;
+
+  constructor(
+    private readonly directory: string,
+    private readonly terminal: Terminal,
+  ) {
+    this.storage = join(directory, "node_modules/.systole-dev");
+    this.configuration = join(directory, CONFIGURATION, "systole.yaml");
+  }
+
+  /** Builds the plugin and starts the daemon again. The old one goes on when the build fails. */
+  async renew(): Promise<void> {
+    if (!(await this.build())) return;
+    await this.daemon?.stop();
+    if (!existsSync(this.configuration) && !(await this.configure())) return;
+    const places = ["--state-dir", join(this.storage, "state"), "--run-dir", join(this.storage, "run")];
+    const args = [
+      "run",
+      "--ha-dir",
+      dirname(this.configuration),
+      "--node",
+      "dev",
+      "--no-client-api",
+      ...places,
+    ];
+    const daemon = new Running(process.execPath, [process.argv[1] ?? "", ...args], this.directory);
+    this.daemon = daemon;
+    this.say(
+      "cyan",
+      `started; for its status: systole status --run-dir ${relative(process.cwd(), join(this.storage, "run"))}`,
+    );
+    void this.reportEnd(daemon);
+  }
+
+  /** Returns whether the build succeeded. */
+  private async build(): Promise<boolean> {
+    const isBuilt = (await new Running("npm", ["run", "--silent", "build"], this.directory).ended) === 0;
+    if (!isBuilt) this.say("red", "the build failed; waiting for a change");
+    return isBuilt;
+  }
+
+  /** Writes a cluster for the plugin, which authors change as they like. Returns whether that was possible. */
+  private async configure(): Promise<boolean> {
+    const { directory, configuration } = this;
+    try {
+      const loaded = await loadPlugin({ use: ".", from: { specifier: directory, directory } });
+      if ("problem" in loaded) throw new Error(loaded.problem);
+      const { config } = await subjectsOf(directory);
+      const { provided, problems } = await providersOf(loaded.plugin, config);
+      if (problems.length > 0) throw new Error(problems.join("\n"));
+      mkdirSync(dirname(configuration), { recursive: true });
+      writeFileSync(configuration, clusterFor(provided, config));
+      this.say("cyan", `wrote ${configuration}, the cluster in which the plugin runs`);
+      return true;
+    } catch (error) {
+      this.say("red", error instanceof Error ? error.message : String(error));
+      return false;
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.daemon?.stop();
+    rmSync(this.storage, { recursive: true, force: true });
+  }
+
+  private async reportEnd(daemon: Running): Promise<void> {
+    const code = await daemon.ended;
+    if (!daemon.isStopping) this.say("red", `the daemon ended with ${code}; waiting for a change`);
+  }
+
+  private say(style: "red" | "cyan", text: string): void {
+    this.terminal.err.write(`${paint(this.terminal.err, style, `systole plugin dev: ${text}`)}\n`);
+  }
+}
+
+/** A program that writes to this terminal. */
+class Running {
+  isStopping = false;
+  /** The exit code; 1 after a signal, or if the program could not be started. */
+  readonly ended: Promise<number>;
+  private readonly child: ChildProcess;
+
+  constructor(command: string, args: readonly string[], cwd: string) {
+    // In a process group of its own, because Ctrl-C reaches the whole group of the terminal, and the daemon would hear of its end twice.
+    this.child = spawn(command, args, { cwd, detached: true, stdio: ["ignore", "inherit", "inherit"] });
+    this.ended = new Promise((done) => {
+      this.child.on("error", () => done(EXIT_CODES.error));
+      this.child.on("close", (code) => done(code ?? EXIT_CODES.error));
+    });
+  }
+
+  async stop(): Promise<void> {
+    this.isStopping = true;
+    this.child.kill("SIGTERM");
+    const timer = setTimeout(() => this.child.kill("SIGKILL"), STOP_MS);
+    await this.ended;
+    clearTimeout(timer);
+  }
+}
+
+/** The text of a systole.yaml for one node that uses everything the plugin provides. */
+export function clusterFor(provided: readonly Provided[], config: unknown): string {
+  const selections = PLUGIN_KINDS.map(({ port, use }) => {
+    const names = provided.filter((one) => one.port === port).map(({ name }) => name);
+    return names.length === 0 ? "" : use(use("").endsWith("[]\n") ? names.join(", ") : (names[0] ?? ""));
+  });
+  const agents = provided.filter(({ port }) => port === "resource-agent").map(({ name }) => name);
+  const settings = config === undefined ? "" : `\n    with: ${inline(config)}`;
+  const resources = agents.map(
+    (name) => `  ${keyText(name)}: { agent: ${inline(name)}, monitor: { every: 2s } }\n`,
+  );
+  const groups = agents.length === 0 ? "" : `groups:\n  dev: { resources: ${inline(agents)} }\n`;
+  return `# The cluster of one node in which \`systole plugin dev\` runs this plugin. Change it as you like; docs/systole-yaml.md explains the keys.
+cluster: dev
+nodes: { dev: { address: 127.0.0.1 } }
+media:
+  - unicast: { interface: lo, port: 16694 }
+authentication: { method: crc }
+security: { insecure: true } # its messages never leave this machine
+plugins:
+  - use: ..${settings}
+${selections.join("")}${resources.length === 0 ? "" : `resources:\n${resources.join("")}`}${groups}`;
+}

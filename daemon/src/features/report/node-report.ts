@@ -1,0 +1,212 @@
+// Collects the part of a report that is about this machine, with or without a running daemon. A source that fails is named, and the rest is collected.
+import { open, readFile, stat } from "node:fs/promises";
+import * as os from "node:os";
+import { gunzipSync, gzipSync } from "node:zlib";
+import { NodeProcesses } from "@systole/core/node";
+import * as v from "valibot";
+import { daemonVersion } from "../../kit/version.js";
+import { sentenceOf } from "../../node/config/problem.js";
+import { readConfig, type LoadedConfig } from "../../node/config/read-config.js";
+import { askReading } from "../../node/control/control-client.js";
+import { wallMsOf } from "../../node/journal/journal-entry.js";
+import { journalDirectory, lastEntries, readJournal } from "../../node/journal/read-journal.js";
+import { unlessDaemonIsDown } from "../../node/peers/ask-nodes.js";
+import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
+import { examineNode, ownStatus, packageVersions } from "../doctor/examine-node.js";
+import { isClockSynchronised } from "../doctor/machine-findings.js";
+import { formatStatus } from "../status/status.js";
+import { Masks } from "./masks.js";
+import type { ReportQuestion } from "./report-service.js";
+
+const MIB = 1024 * 1024;
+/** Of one log or one program's output. */
+const MAX_TEXT_BYTES = 4 * MIB;
+/** Of the part of one node on its way through the daemons: compressed, and not. */
+const MAX_PACKED_BYTES = 2 * MIB;
+const MAX_PART_BYTES = 64 * MIB;
+const PROGRAM_MS = 10_000;
+
+export const JOURNAL_FILE = "journal/journal.jsonl";
+export const PLAIN = { write: () => undefined, hasColours: false } as const;
+
+const NodeReport = v.object({
+  node: v.string(),
+  /** By path. A peer cannot name a path outside its directory. */
+  files: v.record(v.pipe(v.string(), v.regex(/^(?:[a-z]{1,20}\/)?\w[\w.-]{0,60}$/)), v.string()),
+  /** What is missing or cut, as sentences. */
+  notes: v.array(v.string()),
+});
+export type NodeReport = v.InferOutput<typeof NodeReport>;
+
+type Request = NodeDirectories & ReportQuestion;
+/** By path. Each returns text or a JSON value, or a promise of one. */
+type Sources = Record<string, () => unknown>;
+
+/** Throws `STORE_FAILED` when this user may not read the journal. */
+export async function nodeReport(request: Request): Promise<NodeReport> {
+  const { haDir, stateDir, runDir } = request;
+  const last = lastEntries(journalDirectory(stateDir)).at(-1);
+  const { status } = (await unlessDaemonIsDown(ownStatus(runDir))) ?? {};
+  const node = status?.node ?? last?.node;
+  const loaded = await readConfig({
+    haDirectory: haDir,
+    insecure: true,
+    ...(node !== undefined && { node }),
+  });
+  const { nodes = [], groups = [], self = os.hostname().toLowerCase() } = loaded.draft ?? {};
+  const masks = new Masks(haDir, request, [...nodes, ...groups.map(({ key }) => key)]);
+  const files = Object.fromEntries(
+    Object.entries(masks.configuration()).map(([name, text]) => [`config/${name}`, text]),
+  );
+  const notes = status === undefined ? ["no daemon answers, so its status and findings are missing"] : [];
+  if (Object.keys(files).length === 0) notes.push(`there is no configuration in ${haDir}; see --ha-dir`);
+  if (last === undefined) notes.push(`there is no journal in ${stateDir}; see --state-dir`);
+  else files[JOURNAL_FILE] = journalText(request, masks);
+  const sources: Sources = {
+    ...machineSources(loaded),
+    ...logSources(loaded, request, notes),
+    ...(status !== undefined && {
+      "status.json": () => status,
+      // Masked first, because a secret may be broken across lines.
+      "status.txt": () => formatStatus(masks.value(status), PLAIN),
+      "doctor.json": () => examineNode(request),
+      "fence-history.json": async () => {
+        const answer = await askReading(runDir, { command: "fence-history" }, { timeoutMs: PROGRAM_MS });
+        return answer.ok ? answer.fence : answer;
+      },
+    }),
+  };
+  const collect = async ([path, source]: [string, () => unknown]): Promise<void> => {
+    try {
+      const content = masks.value(await source());
+      if (content !== "") files[path] = typeof content === "string" ? content : jsonText(content);
+    } catch (error) {
+      notes.push(`${path} is missing: ${error instanceof Error ? error.message : String(error)}`);
+    }
+  };
+  await Promise.all(Object.entries(sources).map(collect));
+  return { node: node ?? self, files, notes: masks.value(notes) };
+}
+
+export function jsonText(value: unknown): string {
+  return `${JSON.stringify(value, undefined, 2)}\n`;
+}
+
+/** The entries of the period, after the last configuration before it, which `systole explain` needs. */
+function journalText({ stateDir, from, to = Number.POSITIVE_INFINITY }: Request, masks: Masks): string {
+  const entries = [...readJournal(journalDirectory(stateDir))].filter((entry) => wallMsOf(entry) <= to);
+  const naming = ["daemon.configured", "daemon.groups"].map((name) =>
+    entries.findLast((entry) => entry.name === name && wallMsOf(entry) < from),
+  );
+  return entries
+    .filter((entry) => wallMsOf(entry) >= from || naming.includes(entry))
+    .map((entry) => `${JSON.stringify({ ...entry, fields: masks.value(entry.fields) })}\n`)
+    .join("");
+}
+
+function machineSources(loaded: LoadedConfig): Sources {
+  return {
+    "config/effective.json": () => loaded.effective ?? "",
+    "config/problems.txt": () => loaded.problems.map((problem) => `${sentenceOf(problem)}\n`).join(""),
+    "machine.json": async () => ({
+      versions: { ...(await packageVersions(loaded)), systole: daemonVersion(), node: process.versions.node },
+      kernel: `${os.release()} ${os.machine()}`,
+      time: new Date().toString(),
+      isClockSynchronised: isClockSynchronised(),
+      uptimeSeconds: os.uptime(),
+      load: os.loadavg(),
+      processors: os.availableParallelism(),
+      memoryBytes: { total: os.totalmem(), free: os.freemem() },
+    }),
+    "os-release.txt": () =>
+      readFile("/etc/os-release", "utf8").catch(() => readFile("/usr/lib/os-release", "utf8")),
+    "disks.txt": () => outputOf("df", "-hl"),
+    "network/interfaces.txt": () => outputOf("ip", "-s", "-d", "address"),
+    "network/neighbours.txt": () => outputOf("ip", "neighbour"),
+    "network/routes.txt": () => outputOf("ip", "route", "show", "table", "all"),
+    "network/listening.txt": () => outputOf("ss", "-lntup"),
+    "network/nftables.txt": () => outputOf("nft", "list", "ruleset"),
+  };
+}
+
+function logSources({ logging }: LoadedConfig, period: ReportQuestion, notes: string[]): Sources {
+  const since = `--since=@${Math.max(0, Math.floor(period.from / 1000))}`;
+  const until = period.to === undefined ? [] : [`--until=@${Math.ceil(period.to / 1000)}`];
+  const journald = (match: string) => () =>
+    outputOf("journalctl", "--quiet", "--output=short-iso-precise", since, ...until, match);
+  const file = (path: string | undefined) => async () => {
+    if (path === undefined) return "";
+    const rotated = await logText(`${path}.1`, period, notes).catch(() => "");
+    return rotated + (await logText(path, period, notes));
+  };
+  return {
+    "logs/systemd.log": journald("--unit=systole.service"),
+    "logs/kernel.log": journald("_TRANSPORT=kernel"),
+    "logs/logfile.log": file(logging.logFile),
+    "logs/debugfile.log": file(logging.debugFile),
+  };
+}
+
+/** The lines of the period. A line without a time belongs to the one before it. */
+export async function logText(
+  path: string,
+  { from, to = Number.POSITIVE_INFINITY }: ReportQuestion,
+  notes: string[],
+): Promise<string> {
+  if (!(await stat(path)).isFile()) return "";
+  let text = "";
+  let isWanted = true;
+  for await (const line of (await open(path)).readLines()) {
+    const ms = Date.parse(/\d{4}-\d\d-\d\dT[\d:.]{8,15}Z/.exec(line.slice(0, 100))?.[0] ?? "");
+    if (!Number.isNaN(ms)) isWanted = ms >= from && ms <= to;
+    if (isWanted) text += `${line}\n`;
+    if (text.length > MAX_TEXT_BYTES) text = laterHalf(path, text, notes);
+  }
+  return text;
+}
+
+function laterHalf(path: string, text: string, notes: string[]): string {
+  const note = `the beginning of ${path} is left out; choose a shorter period with --from and --to`;
+  if (!notes.includes(note)) notes.push(note);
+  const end = text.indexOf("\n", text.length / 2);
+  return end < 0 ? "" : text.slice(end + 1);
+}
+
+async function outputOf(command: string, ...args: readonly string[]): Promise<string> {
+  const request = { command, args, timeoutMs: PROGRAM_MS, maxOutputBytes: MAX_TEXT_BYTES };
+  const { stdout, stderr, exitCode, timedOut } = await new NodeProcesses().run(
+    request,
+    new AbortController().signal,
+  );
+  if (timedOut) throw new Error(`${command} did not end within ${PROGRAM_MS / 1000} s`);
+  if (exitCode !== 0 && stdout === "")
+    throw new Error(stderr.trim().slice(0, 200) || `${command} has failed`);
+  return stdout;
+}
+
+/** One string, which the daemons pass on without parsing the files. The longest files are shortened until it fits. */
+export function packReport(report: NodeReport, maxBytes = MAX_PACKED_BYTES): string {
+  const { node, files, notes } = structuredClone(report);
+  for (;;) {
+    const packed = gzipSync(JSON.stringify({ node, files, notes }));
+    const [path = "", text = ""] =
+      Object.entries(files).toSorted(([, one], [, other]) => other.length - one.length)[0] ?? [];
+    if (packed.length <= maxBytes || text === "") return packed.toString("base64");
+    files[path] = laterHalf(path, text, notes);
+  }
+}
+
+/** Reads what `packReport` has written. */
+export const PackedReport = v.pipe(
+  v.string(),
+  v.transform((packed): unknown => {
+    try {
+      return JSON.parse(
+        gunzipSync(Buffer.from(packed, "base64"), { maxOutputLength: MAX_PART_BYTES }).toString(),
+      );
+    } catch {
+      return undefined;
+    }
+  }),
+  NodeReport,
+);

@@ -1,0 +1,255 @@
+// `systole simulate`: runs this machine's configuration on a virtual clock, with the faults that were asked for or with random ones.
+import { performance } from "node:perf_hooks";
+import type { Blueprint, ClusterModel, PluginUse } from "@systole/core";
+import { USERS } from "@systole/sim";
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import type { Output, Terminal } from "../../kit/terminal.js";
+import { composeBlueprint } from "../../node/compose.js";
+import { loadConfig } from "../../node/config/load-config.js";
+import type { Machine } from "../../node/config/local-machine.js";
+import { hasErrors, Problems, WHOLE_FILE, type Problem } from "../../node/config/problem.js";
+import { formatProblem, summary } from "../../node/config/problem-text.js";
+import type { LoadedConfig } from "../../node/config/read-config.js";
+import { refusals } from "../../node/plugins/plugin-problems.js";
+import { RandomLives, type Findings } from "./random-lives.js";
+import { formatFindings, formatLine, formatSetting, formatWhatIf, spanText, widthOf } from "./report.js";
+import { settingOf, type Setting } from "./simulated-cluster.js";
+import { inOrder, objectionTo, SIMULATE_DEFAULTS, SIMULATE_LIMITS, type Step } from "./steps.js";
+import { whatIf } from "./what-if.js";
+
+export interface SimulateOptions extends ConfigurationOptions {
+  /** What is to be done, in the order of the command line; empty: random lives. */
+  readonly steps: readonly Step[];
+  readonly seed?: number;
+  readonly lives?: number;
+  readonly hours?: number;
+  readonly agentsTake: number;
+  readonly verbose?: boolean;
+  readonly json?: boolean;
+}
+
+const HOUR_MS = 3_600_000;
+const SEEDS = SIMULATE_LIMITS.seed + 1;
+/** Requested faults always happen to the same cluster. */
+const WHAT_IF_SEED = 1;
+
+/** Resolves to the exit code: 0, or 1 when something did not hold that the configuration promises. `signal` ends random lives. */
+export async function simulate(
+  options: SimulateOptions,
+  terminal: Terminal,
+  signal: AbortSignal,
+  machine?: Machine,
+): Promise<number> {
+  const configuration = await readConfiguration(options, machine);
+  if (!configuration.ok) {
+    const { problems, sources } = configuration;
+    for (const problem of problems) terminal.err.write(formatProblem(problem, sources, terminal.err));
+    terminal.err.write(`systole: nothing is simulated, the configuration has ${summary(problems)}.\n`);
+    return EXIT_CODES.notConfigured;
+  }
+  const setting = settingOf(configuration.nodes, configuration.signs, options.agentsTake * 1000);
+  return options.steps.length > 0
+    ? tellWhatIf(setting, options, terminal)
+    : liveAtRandom(setting, options, terminal, signal);
+}
+
+function tellWhatIf(setting: Setting, options: SimulateOptions, { out, err }: Terminal): number {
+  const steps = inOrder(options.steps);
+  const { nodes, ends = [] } = setting.scene;
+  const excess = (["lives", "hours"] as const).find((name) => options[name] !== undefined);
+  const objection =
+    excess === undefined
+      ? objectionTo(steps, nodes, [...ends, USERS])
+      : `--${excess} is for random faults; remove it, or remove --${options.steps[0]?.deed ?? ""}`;
+  if (objection !== undefined) {
+    err.write(`systole: ${objection}\n`);
+    return EXIT_CODES.usage;
+  }
+  const seed = options.seed ?? WHAT_IF_SEED;
+  const result = whatIf(setting, steps, seed);
+  if (options.json === true) {
+    const document = { kind: "what-if", seed, assumptions: setting.assumptions, ...result };
+    out.write(`${JSON.stringify(document, undefined, 2)}\n`);
+  } else out.write(formatSetting(setting, out) + formatWhatIf(result, setting, out));
+  return result.complaint === undefined ? EXIT_CODES.ok : EXIT_CODES.error;
+}
+
+async function liveAtRandom(
+  setting: Setting,
+  options: SimulateOptions,
+  terminal: Terminal,
+  signal: AbortSignal,
+): Promise<number> {
+  const { out, err } = terminal;
+  const first = options.seed ?? Math.floor(Math.random() * SEEDS);
+  const wanted =
+    options.hours === undefined ? (options.lives ?? SIMULATE_DEFAULTS.lives) : Number.POSITIVE_INFINITY;
+  const wantedMs = options.hours === undefined ? Number.POSITIVE_INFINITY : options.hours * HOUR_MS;
+  const lives = new RandomLives(setting);
+  const progress = new Progress(err, wanted, wantedMs);
+  if (options.json !== true) out.write(`${formatSetting(setting, out)}Seeds from ${first}.\n`);
+  const width = widthOf(setting);
+  const isTold = options.verbose === true && options.json !== true;
+  for (
+    let count = 0;
+    count < wanted && lives.findings().simulatedMs < wantedMs && !signal.aborted;
+    count += 1
+  ) {
+    const seed = (first + count) % SEEDS;
+    if (isTold) out.write(`Life ${seed}\n`);
+    lives.live(seed, isTold ? (line) => out.write(formatLine(line, width, out)) : undefined);
+    progress.show(lives.findings());
+    // So that Ctrl-C is heard.
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+  progress.clear();
+  const findings = lives.findings();
+  const isInterrupted = signal.aborted;
+  if (options.json === true) {
+    const { assumptions } = setting;
+    const document = {
+      kind: "random-lives",
+      firstSeed: first,
+      interrupted: isInterrupted,
+      assumptions,
+      ...findings,
+    };
+    out.write(`${JSON.stringify(document, undefined, 2)}\n`);
+  } else {
+    if (isInterrupted) out.write("Interrupted; so far:\n");
+    out.write(formatFindings(findings, setting, adviceOf(options), out));
+  }
+  return findings.complaints.length === 0 ? EXIT_CODES.ok : EXIT_CODES.error;
+}
+
+/** Options that are needed to repeat a life by its seed. */
+function adviceOf({ haDir, node, insecure, agentsTake, attribute = [] }: SimulateOptions): {
+  readonly options: string;
+} {
+  const options = [
+    ...(haDir === SIMULATE_DEFAULTS.haDir ? [] : [`--ha-dir ${haDir}`]),
+    ...(node === undefined ? [] : [`--node ${node}`]),
+    ...(insecure === true ? ["--insecure"] : []),
+    ...(agentsTake === SIMULATE_DEFAULTS.agentsTakeSeconds ? [] : [`--agents-take ${agentsTake}`]),
+    ...attribute.map((setting) => `--attribute '${setting}'`),
+  ];
+  return { options: options.map((option) => ` ${option}`).join("") };
+}
+
+const EVERY_MS = 200;
+
+/** The progress of random lives, on one line that is overwritten; only on a terminal. */
+class Progress {
+  private dueMs = 0;
+  private shown = 0;
+
+  constructor(
+    private readonly output: Output,
+    private readonly lives: number,
+    private readonly simulatedMs: number,
+  ) {}
+
+  show({ lives, simulatedMs, livesWithTwo, worstOutage }: Findings): void {
+    if (this.output.isLive !== true || performance.now() < this.dueMs) return;
+    this.dueMs = performance.now() + EVERY_MS;
+    const share = Math.min(1, Math.max(lives / this.lives, simulatedMs / this.simulatedMs));
+    const worst = worstOutage === undefined ? "none" : spanText(worstOutage.lastsMs);
+    const line = `${Math.floor(share * 100)} %: ${lives} lives, ${spanText(simulatedMs)}; two owners in ${livesWithTwo}; worst outage ${worst} (Ctrl-C ends it)`;
+    this.output.write(`\r${line.padEnd(this.shown)}`);
+    this.shown = line.length;
+  }
+
+  clear(): void {
+    if (this.shown > 0) this.output.write(`\r${" ".repeat(this.shown)}\r`);
+    this.shown = 0;
+  }
+}
+
+interface ConfigurationOptions {
+  /** Attributes to assume: `NAME=VALUE` or `NODE:NAME=VALUE`. */
+  readonly attribute?: readonly string[];
+  readonly haDir: string;
+  readonly node?: string;
+  readonly insecure?: boolean;
+}
+
+export interface ConfiguredNode {
+  readonly model: ClusterModel;
+  readonly blueprint: Blueprint;
+}
+
+type Configuration =
+  | {
+      readonly ok: true;
+      readonly nodes: readonly [ConfiguredNode, ...ConfiguredNode[]];
+      readonly signs: boolean;
+    }
+  | { readonly ok: false; readonly problems: readonly Problem[]; readonly sources: LoadedConfig["sources"] };
+
+/**
+ * Reads the configuration as every node of the cluster would read it. Throws a `SystoleError` when another node's plugins cannot be made although
+ * this one's can.
+ */
+export async function readConfiguration(
+  options: ConfigurationOptions,
+  machine: Machine | undefined,
+): Promise<Configuration> {
+  const load = (node: string | undefined, isElsewhere: boolean): LoadedConfig =>
+    loadConfig({
+      haDirectory: options.haDir,
+      isElsewhere,
+      ...(node !== undefined && { node }),
+      ...(options.insecure === true && { insecure: true }),
+      ...(machine !== undefined && { machine }),
+    });
+  const own = load(options.node, false);
+  const { model, sources } = own;
+  const problems = [...own.problems, ...(await refusals(own, options.haDir)), ...nothingToDo(own)];
+  if (model === undefined || hasErrors(problems)) return { ok: false, problems, sources };
+  const nodes: ConfiguredNode[] = [];
+  for (const name of model.nodes) {
+    const loaded = name === model.self ? own : load(name, true);
+    if (loaded.model === undefined) return { ok: false, problems: loaded.problems, sources };
+    const assumed = withAttributes(loaded.model, options.attribute ?? []);
+    nodes.push({ model: assumed, blueprint: await composeBlueprint(signing(assumed)) });
+  }
+  const [first, ...others] = nodes;
+  if (first === undefined) return { ok: false, problems, sources };
+  return { ok: true, nodes: [first, ...others], signs: model.providers.authenticator !== undefined };
+}
+
+/** Simulated agents set no attributes. Later settings replace earlier ones. */
+function withAttributes(model: ClusterModel, settings: readonly string[]): ClusterModel {
+  const { placement } = model;
+  if (placement === undefined) return model;
+  const nodes = placement.nodes.map((node) => {
+    const pairs = settings.flatMap((setting) => {
+      const owner = model.nodes.find((name) => setting.startsWith(`${name}:`));
+      const [name = "", ...value] = setting.slice(owner === undefined ? 0 : owner.length + 1).split("=");
+      return (owner ?? node.name) === node.name ? [[name, value.join("=")] as const] : [];
+    });
+    return { ...node, attributes: { ...node.attributes, ...Object.fromEntries(pairs) } };
+  });
+  return { ...model, placement: { ...placement, nodes } };
+}
+
+function nothingToDo({ model, resourcesPath }: LoadedConfig): readonly Problem[] {
+  if (model === undefined || model.groups.length > 0) return [];
+  const problems = new Problems(resourcesPath);
+  const message =
+    "there is no group, and so nothing to simulate; write a line such as `NODE 192.0.2.10/24/eth0 nginx`";
+  problems.error(WHOLE_FILE, "haresources.no-resource", message);
+  return problems.found;
+}
+
+/** With sealed frames the simulator signs instead, because it has no secret keys of other nodes. */
+function signing(model: ClusterModel): ClusterModel {
+  if (model.providers.authenticator !== undefined) return model;
+  const keys = [{ index: 1, method: "sha1", key: "a key of the simulator alone" }];
+  const use: PluginUse = { use: "auth-classic", with: { sign: 1, keys } };
+  return {
+    ...model,
+    plugins: [...model.plugins, use],
+    providers: { ...model.providers, authenticator: "classic" },
+  };
+}

@@ -1,0 +1,266 @@
+// `systole monitor`: shows the status continuously. On a terminal the view is updated in place; into a pipe it is printed after each change.
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import {
+  harmless,
+  paint,
+  sentenceLines,
+  widthOf,
+  wrapped,
+  type Output,
+  type Style,
+  type Terminal,
+} from "../../kit/terminal.js";
+import { pause } from "../../kit/until-interrupted.js";
+import { askReading } from "../../node/control/control-client.js";
+import type { StatusDocument } from "../../node/status/status-schema.js";
+import { alertLines, headlineLines, withCopiesTogether, type CopiedGroup } from "./status.js";
+
+export interface MonitorOptions {
+  readonly runDir: string;
+}
+
+const EVERY_MS = 500;
+const TIMEOUT_MS = 2000;
+
+/** Resolves to the exit code when `signal` aborts or `q` is typed. */
+export async function monitor(
+  options: MonitorOptions,
+  terminal: Terminal,
+  signal: AbortSignal,
+): Promise<number> {
+  const { out } = terminal;
+  if (out.isLive !== true) {
+    await printChanges(options, terminal, signal);
+    return EXIT_CODES.ok;
+  }
+  const screen = new Screen(out);
+  const either = AbortSignal.any([signal, screen.closed]);
+  try {
+    while (!either.aborted) {
+      screen.show(await currentLines(options, terminal, false));
+      await pause(EVERY_MS, either);
+    }
+  } finally {
+    screen.close();
+  }
+  return EXIT_CODES.ok;
+}
+
+async function printChanges(options: MonitorOptions, terminal: Terminal, signal: AbortSignal): Promise<void> {
+  let shown = "";
+  while (!signal.aborted) {
+    const text = `${(await currentLines(options, terminal, true)).join("\n")}\n`;
+    if (text !== shown) terminal.out.write(shown === "" ? text : `\n${text}`);
+    shown = text;
+    await pause(EVERY_MS, signal);
+  }
+}
+
+async function currentLines(
+  { runDir }: MonitorOptions,
+  { out }: Terminal,
+  isStill: boolean,
+): Promise<readonly string[]> {
+  const width = widthOf(out);
+  const message = (text: string): readonly string[] => wrapped(harmless(text), "", "", width);
+  try {
+    const answer = await askReading(runDir, { command: "status" }, { timeoutMs: TIMEOUT_MS });
+    if (answer.ok && answer.status !== undefined)
+      return monitorLines(answer.status, { output: out, width, isStill });
+    return message(answer.reason ?? "the daemon's answer has no status");
+  } catch (error) {
+    // The view continues, because the daemon may start later.
+    return message(error instanceof Error ? error.message : String(error));
+  }
+}
+
+// The text of the view.
+
+interface MonitorView {
+  readonly output: Output;
+  /** Columns. */
+  readonly width: number;
+  /** Leaves out durations and counters, so that the view changes only when the cluster does. */
+  readonly isStill?: boolean;
+}
+
+type Node = StatusDocument["nodes"][number];
+type Group = StatusDocument["groups"][number];
+type UnderWay = NonNullable<StatusDocument["operations"]>[number];
+
+const MONITOR_STYLES: Readonly<Record<string, Style>> = {
+  active: "green",
+  ping: "green",
+  started: "green",
+  dead: "red",
+  failed: "red",
+};
+const STATE_COLUMNS = 9;
+const BAR_COLUMNS = 10;
+
+export function monitorLines(status: StatusDocument, view: MonitorView): readonly string[] {
+  const { output, width } = view;
+  const heading = (text: string) => paint(output, "bold", cell(text, width).trimEnd());
+  const { operations = [], alerts = [] } = status;
+  const room = { output, textColumns: width };
+  return [
+    ...headlineLines(status, output, width),
+    ...wrapped(harmless(status.why), "  ", "  ", width),
+    ...alertLines(alerts, view.isStill).flatMap((line) => sentenceLines(line, room)),
+    "",
+    heading(row(["  NODE", "STATE", "LINKS"], width)),
+    ...status.nodes.flatMap((node) => nodeLines(node, status.node, view)),
+    "",
+    heading(row(["  GROUP", "STATE", "WHERE"], width)),
+    ...withCopiesTogether(status.groups).flatMap((group) =>
+      "copies" in group
+        ? copiedLines(group, view)
+        : groupLines(group, status.coordinator === undefined, view),
+    ),
+    ...(status.groups.length === 0 ? ["  none"] : []),
+    ...(operations.length === 0 ? [] : ["", heading("  OPERATIONS ON THIS NODE")]),
+    ...operations.map((operation) => operationLine(operation, view)),
+  ];
+}
+
+/** Pads or shortens the text to exactly this many columns. */
+function cell(text: string, columns: number): string {
+  const safe = harmless(text);
+  return safe.length > columns ? `${safe.slice(0, columns - 1)}…` : safe.padEnd(columns);
+}
+
+function nameColumns(width: number): number {
+  return Math.min(34, Math.max(12, Math.floor(width * 0.4)));
+}
+
+function row([name = "", state = "", rest = ""]: readonly string[], width: number, output?: Output): string {
+  const names = nameColumns(width);
+  const style = MONITOR_STYLES[state] ?? "yellow";
+  const shown = cell(state, STATE_COLUMNS);
+  const painted = output === undefined || state === "" ? shown : paint(output, style, shown);
+  const left = Math.max(1, width - names - STATE_COLUMNS - 2);
+  return `${cell(name, names)} ${painted} ${cell(rest, left).trimEnd()}`.trimEnd();
+}
+
+function nodeLines({ name, state, links, late }: Node, self: string, view: MonitorView): readonly string[] {
+  const { width, output } = view;
+  const states = links.map((link) => `${link.name} ${link.state}`).join(", ");
+  const line = row([`${name === self ? "*" : " "} ${name}`, state, states || "-"], width, output);
+  if (late === undefined) return [line];
+  const times = late.times === 1 ? "once" : `${late.times} times`;
+  const text = `heard late ${times}, by up to ${seconds(late.longestMs)}`;
+  return [line, paint(output, "yellow", cell(`    ${text}`, width).trimEnd())];
+}
+
+/** `hasHome`: the policy has one home node for each group. */
+function groupLines(group: Group, hasHome: boolean, view: MonitorView): readonly string[] {
+  const { width, output } = view;
+  const owner = group.owner ?? "no node";
+  const place = group.owner === group.home || !hasHome ? owner : `${owner} (home ${group.home})`;
+  const isQuiet = group.state === "started";
+  return [
+    row([`  ${group.key}`, group.state, place], width, output),
+    ...resourceLines(group, isQuiet, view),
+    ...(isQuiet ? [] : wrapped(harmless(group.why), "    ", "    ", width)),
+  ];
+}
+
+/** Copies are shown one by one only when one has a problem. */
+function copiedLines(group: CopiedGroup, view: MonitorView): readonly string[] {
+  const { key, state, where, promoted, copies } = group;
+  const { width, output } = view;
+  const troubled = copies.filter((copy) => copy.state !== "started" && copy.state !== "stopped");
+  return [
+    row([`  ${key}`, state, where], width, output),
+    ...(promoted === undefined ? [] : wrapped(harmless(promoted), "    ", "    ", width)),
+    ...troubled.flatMap((copy) => [
+      row([`    on ${copy.home}`, copy.state], width, output),
+      ...wrapped(harmless(copy.why), "      ", "      ", width),
+    ]),
+  ];
+}
+
+function resourceLines(
+  { resources }: Group,
+  isQuiet: boolean,
+  { width, output }: MonitorView,
+): readonly string[] {
+  return resources
+    .filter(({ state, failures = 0 }) => !isQuiet || state !== "started" || failures > 0)
+    .map(({ name, state, failures = 0, agent }) =>
+      row([`    ${name}`, state, failures === 0 ? agent : `${agent}, failed ${failures}x`], width, output),
+    );
+}
+
+function operationLine(
+  { resource, action, forMs, timeoutMs }: UnderWay,
+  { width, isStill }: MonitorView,
+): string {
+  const name = cell(`  ${action} ${resource}`, nameColumns(width));
+  if (isStill === true) return name.trimEnd();
+  const done = Math.min(BAR_COLUMNS, Math.floor((forMs / Math.max(1, timeoutMs)) * BAR_COLUMNS));
+  const bar = `[${"#".repeat(done)}${".".repeat(BAR_COLUMNS - done)}]`;
+  const time = `${seconds(forMs)} of ${seconds(timeoutMs)}`;
+  return cell(`${name} ${bar} ${time}`, width).trimEnd();
+}
+
+function seconds(ms: number): string {
+  return ms >= 10_000 ? `${Math.round(ms / 1000)}s` : `${(ms / 1000).toFixed(1)}s`;
+}
+
+// The terminal: draws the lines in place, ends the view at a key, and then restores the terminal.
+
+const ESCAPE = "\u001B[";
+const ENTER = `${ESCAPE}?1049h${ESCAPE}?25l`;
+const LEAVE = `${ESCAPE}?25h${ESCAPE}?1049l`;
+const HOME = `${ESCAPE}H`;
+const TO_END_OF_LINE = `${ESCAPE}K`;
+const TO_END_OF_SCREEN = `${ESCAPE}J`;
+/** In raw mode, Ctrl-C arrives as the character \u0003. */
+const ENDS: ReadonlySet<string> = new Set(["q", "Q", "\u0003"]);
+const FOOT = "press q to quit";
+
+export class Screen {
+  /** Aborts at `q` or Ctrl-C. */
+  readonly closed: AbortSignal;
+  private readonly closing = new AbortController();
+  private isOpen = true;
+
+  constructor(
+    private readonly output: Output,
+    private readonly keys: NodeJS.ReadStream = process.stdin,
+  ) {
+    this.closed = this.closing.signal;
+    output.write(ENTER);
+    if (keys.isTTY) keys.setRawMode(true).resume();
+    keys.on("data", this.typed);
+    // The terminal must be restored however the process ends.
+    process.on("exit", this.leave);
+  }
+
+  show(lines: readonly string[]): void {
+    if (!this.isOpen) return;
+    const rows = Math.max(3, (this.output.rows?.() ?? 24) - 1);
+    const shown =
+      lines.length > rows ? [...lines.slice(0, rows - 1), `… ${lines.length - rows + 1} more lines`] : lines;
+    const text = [...shown, FOOT].map((line) => `${line}${TO_END_OF_LINE}`).join("\r\n");
+    this.output.write(`${HOME}${text}${TO_END_OF_SCREEN}`);
+  }
+
+  close(): void {
+    this.leave();
+    this.keys.off("data", this.typed);
+    if (this.keys.isTTY) this.keys.setRawMode(false);
+    this.keys.pause();
+    process.off("exit", this.leave);
+  }
+
+  private readonly leave = (): void => {
+    if (this.isOpen) this.output.write(LEAVE);
+    this.isOpen = false;
+  };
+
+  private readonly typed = (bytes: Buffer | string): void => {
+    if ([...bytes.toString()].some((key) => ENDS.has(key))) this.closing.abort();
+  };
+}

@@ -1,0 +1,445 @@
+// `systole status`: requests the status from the daemon and prints it.
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import type { OneNode } from "../../kit/options.js";
+import {
+  fitted,
+  harmless,
+  paint,
+  sentenceLines,
+  tableText,
+  widthOf,
+  wrapped,
+  type Output,
+  type Room,
+  type Row,
+  type Sentence,
+  type Style,
+  type Terminal,
+} from "../../kit/terminal.js";
+import { unansweredSentences } from "../../node/control/call-answers.js";
+import { askReading } from "../../node/control/control-client.js";
+import { askNode } from "../../node/peers/ask-nodes.js";
+import { alertsIn, checkCode } from "../../node/status/alerts.js";
+import type { Alert, StatusDocument } from "../../node/status/status-schema.js";
+
+export interface StatusOptions extends OneNode {
+  readonly runDir: string;
+  readonly json?: boolean;
+  /** Prints only the alerts, and derives the exit code from them. */
+  readonly check?: boolean;
+}
+
+const TIMEOUT_MS = 5000;
+
+/** Returns the exit code. Throws `CONTROL_UNREACHABLE` when no daemon answers. */
+export async function status(options: StatusOptions, terminal: Terminal): Promise<number> {
+  const answer = await (options.node === undefined
+    ? clusterStatus(options.runDir)
+    : nodeStatus(options.runDir, options.node));
+  if (typeof answer === "string") {
+    terminal.err.write(`systole status: ${harmless(answer)}\n`);
+    return EXIT_CODES.error;
+  }
+  const found: StatusDocument = { ...answer, alerts: alertsIn(answer) };
+  const format = options.check === true ? formatCheck : formatStatus;
+  terminal.out.write(
+    options.json === true ? `${JSON.stringify(found, undefined, 2)}\n` : format(found, terminal.out),
+  );
+  return options.check === true ? checkCode(found) : EXIT_CODES.ok;
+}
+
+/** A string is the reason why there is no status. */
+async function clusterStatus(runDirectory: string): Promise<StatusDocument | string> {
+  const answer = await askReading(
+    runDirectory,
+    { command: "status", look: true, peers: true },
+    { timeoutMs: TIMEOUT_MS },
+  );
+  return answer.ok ? (answer.status ?? "the daemon's answer has no status") : answer.reason;
+}
+
+async function nodeStatus(runDirectory: string, node: string): Promise<StatusDocument | string> {
+  const answer = await askNode(runDirectory, node, "status", { part: "document" }, TIMEOUT_MS);
+  if (!answer.ok) return unansweredSentences([answer]).join();
+  const schema = await import("../../node/status/status-schema.js");
+  return (
+    schema.StatusDocument.safeParse(answer.value).data ??
+    `${node} runs a version whose status has another form`
+  );
+}
+
+// The text of `systole status`.
+
+/** Smaller shares of CPU time are not reported. */
+const NOTABLE_SHARE = 0.1;
+/** Characters of a node's name that are shown even on a narrow terminal. */
+const MIN_NAME = 8;
+/** Minimum widths: names, states, reasons, dialects, links. */
+const NODE_COLUMNS = [24, 6, 13, 9, 0];
+/** Minimum widths: names, states, places. */
+const GROUP_COLUMNS = [36, 8, 0];
+
+type Node = StatusDocument["nodes"][number];
+type Group = StatusDocument["groups"][number];
+
+const STATE_STYLES: Readonly<Record<string, Style>> = {
+  active: "green",
+  dead: "red",
+  failed: "red",
+  init: "yellow",
+  ping: "green",
+  started: "green",
+  starting: "yellow",
+  stopping: "yellow",
+  unknown: "yellow",
+  up: "yellow",
+};
+
+/** A row with a coloured state in its second cell. */
+function stateRow(...cells: readonly [string, string, ...string[]]): Row {
+  const style = STATE_STYLES[cells[1]];
+  return { cells, ...(style !== undefined && { style: { style, cell: 1 } }) };
+}
+
+function heading(...cells: readonly string[]): Row {
+  return { cells, style: { style: "bold" } };
+}
+
+/** The state of the node in the first line: `alpha is stable`. */
+function conditionOf({ stable, health, alerts = [], groups }: StatusDocument): {
+  readonly text: string;
+  readonly style: Style;
+} {
+  if (health?.cutOff === true) return { text: "is cut off from its peers", style: "red" };
+  const unserved = alerts.filter(({ level }) => level === "outage").flatMap(({ about }) => about);
+  if (unserved.length > 0) {
+    const all = new Set(groups.map(({ key, copyOf = key }) => copyOf)).size;
+    const count = all === 1 ? "its group" : `${unserved.length} of ${all} groups`;
+    return { text: `sees an outage: no node serves ${count}`, style: "red" };
+  }
+  if (!stable) return { text: "is in transition", style: "yellow" };
+  return alerts.length > 0 ? { text: "is degraded", style: "yellow" } : { text: "is stable", style: "green" };
+}
+
+/** The first lines, without newlines, wrapped at `columns`. */
+export function headlineLines(status: StatusDocument, output: Output, columns: number): readonly string[] {
+  const { text, style } = conditionOf(status);
+  const name = fitted(status.node, Math.min(harmless(status.node).length, Math.max(MIN_NAME, columns - 20)));
+  const [first = "", ...others] = wrapped(`${name} ${text}`, "", "  ", columns);
+  const behind = first.slice(name.length);
+  return [
+    `${paint(output, "bold", name)}${behind === "" ? "" : paint(output, style, behind)}`,
+    ...others.map((line) => paint(output, style, line)),
+  ];
+}
+
+/** Each alert with its advice. `isStill` leaves out durations, which change all the time. */
+export function alertLines(alerts: readonly Alert[], isStill = false): readonly Sentence[] {
+  return alerts.flatMap(({ level, text, advice, forMs = 0 }): readonly Sentence[] => [
+    {
+      text: isStill || forMs < 1000 ? text : `${text} (for ${durationInWords(forMs)} so far)`,
+      indent: "  ",
+      mark: "! ",
+      style: level === "outage" ? "red" : "yellow",
+    },
+    ...(advice === undefined ? [] : [{ text: advice, indent: "    ", mark: "→ " }]),
+  ]);
+}
+
+/** Whole units, of the largest unit that fits. */
+function durationInWords(ms: number): string {
+  const [size, unit] = DURATION_UNITS.find(([one]) => ms >= one) ?? [1000, "s"];
+  return `${Math.floor(ms / size)} ${unit}`;
+}
+
+const DURATION_UNITS = [
+  [86_400_000, "days"],
+  [3_600_000, "h"],
+  [60_000, "min"],
+] as const;
+
+function nodeRows(node: Node, self: string): readonly (Row | Sentence)[] {
+  const mark = node.name === self ? "*" : " ";
+  const links = node.links.map((link) => `${link.name} ${link.state}`).join(", ");
+  const protocol = node.kind === "ping" || node.dialect === "unknown" ? "-" : node.dialect;
+  return [
+    stateRow(`${mark} ${node.name}`, node.state, node.reason, protocol, links || "-"),
+    ...nodeRemark(node),
+  ];
+}
+
+/** How the node protects its frames, and the weight and site that an operator gave it. */
+function nodeRemark({ weight, site, frames }: Node): readonly Sentence[] {
+  const said = [
+    ...(frames === undefined || frames === "nothing" ? [] : [`sends ${frames} frames`]),
+    ...(weight === undefined ? [] : [`weight ${weight}`]),
+    ...(site === undefined ? [] : [`site ${site}`]),
+  ];
+  return said.length === 0 ? [] : [{ text: said.join(", "), indent: "    " }];
+}
+
+/** `hasHome`: the policy has one home node for each group. */
+function groupRows(group: Group, hasHome: boolean): readonly (Row | Sentence)[] {
+  const owner = group.owner ?? "no node";
+  const place = group.owner === group.home || !hasHome ? `on ${owner}` : `on ${owner} (home ${group.home})`;
+  return [
+    stateRow(`  ${group.key}`, group.state, place),
+    ...resourceRows(group),
+    { text: group.why, indent: "    " },
+    ...rememberedRows(group),
+  ];
+}
+
+/** One row for all copies of a group, and one for each resource that has a problem. */
+function copiedRows(group: CopiedGroup): readonly (Row | Sentence)[] {
+  const { key, state, copies, where, promoted, whys } = group;
+  const troubled = copies.map(({ resources, ...copy }) => ({
+    ...copy,
+    resources: resources
+      .filter((one) => one.state !== "started" || (one.failures ?? 0) > 0)
+      .map((one) => ({ ...one, name: `${one.name} on ${copy.home}` })),
+  }));
+  return [
+    stateRow(`  ${key}`, state, where),
+    ...(promoted === undefined ? [] : [{ text: promoted, indent: "    " }]),
+    ...troubled.filter(({ owner }) => owner !== null).flatMap(resourceRows),
+    ...whys.map((text) => ({ text, indent: "    " })),
+    ...copies.flatMap(rememberedRows),
+  ];
+}
+
+function resourceRows({ resources }: Pick<Group, "resources">): readonly (Row | Sentence)[] {
+  return resources.flatMap(({ name, agent, state, reason, failures = 0 }) => [
+    stateRow(`    ${name}`, state, failures === 0 ? agent : `${agent}, failed ${times(failures)}`),
+    ...(reason === undefined ? [] : [{ text: reason, indent: "      " }]),
+  ]);
+}
+
+function rememberedRows({ failures = [], owner }: Group): readonly Sentence[] {
+  const elsewhere = failures.filter(({ node }) => node !== owner);
+  return elsewhere.map((one) => ({
+    text: rememberedOn(one),
+    indent: "    ",
+    mark: "! ",
+    style: "yellow",
+  }));
+}
+
+function times(count: number): string {
+  return count === 1 ? "once" : `${count} times`;
+}
+
+function rememberedOn({ node, count, exhausted, reason }: NonNullable<Group["failures"]>[number]): string {
+  const last = exhausted ? "; it runs there only if no other node can run it" : "";
+  return `failed ${times(count)} on ${node}${reason === undefined ? "" : ` (${reason})`}${last} (\`systole cleanup\` clears this)`;
+}
+
+/** Whether this node may serve, what slows it down, and which operators' requests are in force. */
+function ownCondition({
+  isolation,
+  quorums = [],
+  health,
+  coordinator,
+  record,
+}: StatusDocument): readonly Sentence[] {
+  const ails = health === undefined ? [] : ailments(health);
+  const said = (isolation?.quorum ?? []).map(({ name, answer, reason }) => {
+    // An earlier grant may still be valid although the quorum does not answer now.
+    const isSilent = quorums.some((one) => one.name === name && !one.answers);
+    if (isSilent) return `${name} unreachable`;
+    return `${name} ${answer}${reason === undefined ? "" : ` (${reason})`}`;
+  });
+  const asked = said.length === 0 ? "" : `; quorum: ${said.join(", ")}`;
+  return [
+    ...(isolation === undefined
+      ? []
+      : [
+          {
+            text: `${isolation.why} (isolation ${isolation.policy}, rule ${isolation.rule})${asked}`,
+            indent: "  ",
+          },
+        ]),
+    ...(ails.length === 0 ? [] : [{ text: `this node ${ails.join(", ")}`, indent: "  " }]),
+    ...(typeof coordinator === "string"
+      ? [{ text: `${coordinator} decides where groups run`, indent: "  " }]
+      : []),
+    ...recordLines({ record }).map((text) => ({ text, indent: "  ", mark: "- " })),
+  ];
+}
+
+function ailments(health: NonNullable<StatusDocument["health"]>): readonly string[] {
+  const { lateMs, suspendedMs = 0, stealShare = 0, cpuPressure = 0 } = health;
+  const percent = (share: number): string => `${Math.round(share * 100)} %`;
+  return [
+    ...(lateMs > 0 ? [`was late by up to ${lateMs} ms in the last five minutes`] : []),
+    ...(suspendedMs > 0 ? [`was suspended for ${suspendedMs} ms since it started`] : []),
+    ...(stealShare >= NOTABLE_SHARE
+      ? [`loses ${percent(stealShare)} of its CPU time to other virtual machines`]
+      : []),
+    ...(cpuPressure >= NOTABLE_SHARE ? [`waits for a CPU ${percent(cpuPressure)} of the time`] : []),
+  ];
+}
+
+function roomOf(output: Output): Room {
+  const textColumns = widthOf(output);
+  const isTerminal = output.columns?.() !== undefined;
+  return { output, textColumns, columns: isTerminal ? textColumns : Number.POSITIVE_INFINITY };
+}
+
+/** The first lines of the status: the state of the cluster, and the alerts. */
+function formatCheck(status: StatusDocument, output: Output): string {
+  const room = roomOf(output);
+  const { alerts = [] } = status;
+  const said = alerts.some(({ level }) => level === "outage") ? [] : [{ text: status.why, indent: "  " }];
+  return [
+    ...headlineLines(status, output, room.textColumns),
+    ...[...said, ...alertLines(alerts)].flatMap((line) => sentenceLines(line, room)),
+  ]
+    .map((line) => `${line}\n`)
+    .join("");
+}
+
+/** The whole text of the status, ending with a newline. */
+export function formatStatus(status: StatusDocument, output: Output): string {
+  const room = roomOf(output);
+  const refused = Object.values(status.counters.framesRefused).reduce((sum, count) => sum + count, 0);
+  const nodes = [
+    heading("  NODE", "STATE", "WHY", "PROTOCOL", "LINKS"),
+    ...status.nodes.flatMap((node) => nodeRows(node, status.node)),
+    // The table already shows which nodes are dead.
+    ...unansweredSentences(status.unanswered?.filter(({ code }) => code !== "dead") ?? []).map((text) => ({
+      text,
+      indent: "  ",
+    })),
+    ...ownCondition(status),
+  ];
+  const groups = [
+    heading("  GROUP", "STATE", "WHERE"),
+    ...withCopiesTogether(status.groups).flatMap((group) =>
+      "copies" in group ? copiedRows(group) : groupRows(group, status.coordinator === undefined),
+    ),
+  ];
+  return [
+    formatCheck(status, output),
+    "\n",
+    tableText(nodes, NODE_COLUMNS, room),
+    "\n",
+    tableText(groups, GROUP_COLUMNS, room),
+    status.groups.length === 0 ? "  none: the configuration has no group\n" : "",
+    refused > 0 ? `\n${sentenceLines(refusedFrames(refused), room).join("\n")}\n` : "",
+  ].join("");
+}
+
+function refusedFrames(count: number): Sentence {
+  return { text: `${count} frames were refused; see --json for the reasons`, indent: "  ", style: "yellow" };
+}
+
+// Disabled groups, moves, bans and attributes that operators have set, each with the command that ends it.
+
+/** One sentence for each; empty when there are none. */
+export function recordLines({ record }: Pick<StatusDocument, "record">): readonly string[] {
+  if (record === undefined) return [];
+  const { disabled = [], wishes, attributes } = record;
+  return [
+    ...disabled.map((group) => ended(`${group} is disabled`, `enable ${group}`)),
+    ...wishes.map(({ kind, group, node, role, forMs }) => {
+      const where = kind === "move" ? `is moved to ${node}` : `is banned from ${node}`;
+      const until = forMs === undefined ? "" : ` for ${spanText(forMs)}`;
+      if (role !== undefined)
+        return ended(
+          `${group} must not be promoted on ${node}${until}`,
+          `unban ${group} ${node} --promotion`,
+        );
+      return ended(`${group} ${where}${until}`, `clear ${group}`);
+    }),
+    // Most are the agents' own, which an operator should not be invited to delete.
+    ...(Object.keys(attributes).length > 0
+      ? ["nodes have attributes; `systole attributes list` shows them"]
+      : []),
+  ];
+}
+
+function ended(what: string, command: string): string {
+  return `${what}; \`systole ${command}\` ends that`;
+}
+
+/** In the largest unit that gives a whole number, as operators usually write it. */
+function spanText(ms: number): string {
+  const [size, unit] = UNITS.find(([one]) => ms % one === 0) ?? [1, "ms"];
+  return `${ms / size} ${unit}`;
+}
+
+const UNITS = [
+  [3_600_000, "h"],
+  [60_000, "min"],
+  [1000, "s"],
+] as const;
+
+// Copies of one group, shown as one row.
+
+type GroupOfStatus = StatusDocument["groups"][number];
+
+export interface CopiedGroup {
+  readonly key: string;
+  /** The worst state of any copy, in the order of `WORST_FIRST`. */
+  readonly state: GroupOfStatus["state"];
+  readonly copies: readonly GroupOfStatus[];
+  /** `on 4 of 5 nodes`. */
+  readonly where: string;
+  /** `promoted on alpha`; undefined: no copy is promoted. */
+  readonly promoted: string | undefined;
+  /** Each reason once, after the names of the nodes that it applies to. */
+  readonly whys: readonly string[];
+}
+
+const WORST_FIRST = ["failed", "unknown", "stopping", "starting", "started"] as const;
+
+/** Replaces the copies of a group by one entry, at the place of the first copy. */
+export function withCopiesTogether(
+  groups: readonly GroupOfStatus[],
+): readonly (GroupOfStatus | CopiedGroup)[] {
+  const merged = new Set<string>();
+  return groups.flatMap((group): readonly (GroupOfStatus | CopiedGroup)[] => {
+    const key = group.copyOf;
+    if (key === undefined) return [group];
+    if (merged.has(key)) return [];
+    merged.add(key);
+    return [
+      together(
+        key,
+        groups.filter(({ copyOf }) => copyOf === key),
+      ),
+    ];
+  });
+}
+
+function together(key: string, copies: readonly GroupOfStatus[]): CopiedGroup {
+  const state = WORST_FIRST.find((one) => copies.some((copy) => copy.state === one)) ?? "stopped";
+  const running = nodesOf(copies.filter(({ owner }) => owner !== null));
+  const promoted = nodesOf(copies.filter(({ role }) => role === "promoted"));
+  return {
+    key,
+    state,
+    copies,
+    where: `on ${running.length} of ${nodesOf(copies).length} nodes`,
+    promoted: promoted.length === 0 ? undefined : `promoted on ${promoted.join(", ")}`,
+    whys: whysOf(copies),
+  };
+}
+
+/** The nodes of the copies. The home of a copy is the only node where it can run. */
+function nodesOf(copies: readonly GroupOfStatus[]): readonly string[] {
+  return [...new Set(copies.map(({ home }) => home))];
+}
+
+function whysOf(copies: readonly GroupOfStatus[]): readonly string[] {
+  const byWhy = new Map<string, GroupOfStatus[]>();
+  for (const copy of copies) {
+    const said = `${copy.owner === null ? "not on " : ""}\n${copy.why}`;
+    byWhy.set(said, [...(byWhy.get(said) ?? []), copy]);
+  }
+  return [...byWhy].map(([said, those]) => {
+    const [not = "", why = ""] = said.split("\n");
+    return `${not}${nodesOf(those).join(", ")}: ${why}`;
+  });
+}

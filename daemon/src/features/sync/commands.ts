@@ -1,0 +1,69 @@
+// Declares `systole diff` and `systole sync`.
+import { InvalidArgumentError, Option, type Command } from "commander";
+import { runDir, timeout } from "../../kit/options.js";
+import type { Terminal } from "../../kit/terminal.js";
+import type { DiffOptions, SyncOptions } from "./diff-and-sync.js";
+
+const DIFF_HELP = `
+Compares the paths of \`sync\` in systole.yaml, and the configuration and certificates of nginx and HAProxy. Private keys are never shown.
+
+Exit codes: 0 equal · 2 files differ · 1 a node could not be compared · 102 no daemon answers
+`;
+
+const SYNC_HELP = `
+\`sync\` in systole.yaml names the files. docs/sync.md is the guide.
+
+Examples:
+  systole sync web                 copy from the node that serves web
+  systole sync web --from bravo    make the files of bravo count on all nodes
+  systole sync web --versions      list the versions that this node keeps
+  systole sync web --restore 3     go back to one of them on all nodes
+`;
+
+function parseVersion(text: string): number {
+  if (/^\d{1,9}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError("Write a number that --versions lists.");
+}
+
+/** `done` receives the exit code. */
+export function addSyncCommands(
+  program: Command,
+  terminal: Terminal,
+  done: (exitCode: number) => void,
+): void {
+  program
+    .command("diff")
+    .description("show how the files of a group differ between the nodes")
+    .argument("[group]", "name of the group; unless given, all groups")
+    .option("--json", "print JSON, without contents of files")
+    .addOption(runDir())
+    .addHelpText("after", DIFF_HELP)
+    .action(async (group: string | undefined, options: DiffOptions) => {
+      const { diff } = await import("./diff-and-sync.js");
+      done(await diff(group, options, terminal));
+    });
+  program
+    .command("sync")
+    .description("test the files of a group, and copy them from the serving node to the others")
+    .argument("<group>", "name of the group")
+    .option("--from <node>", "use the files or versions of this node, even if others have newer changes")
+    .option("--versions", "list the kept versions; changes nothing")
+    .addOption(
+      new Option("--restore <version>", "put a kept version in place on all nodes")
+        .argParser(parseVersion)
+        .conflicts("versions"),
+    )
+    .option("--json", "print JSON")
+    .addOption(runDir())
+    .addOption(timeout())
+    .addHelpText("after", SYNC_HELP)
+    .action(async (group: string, options: SyncOptions) => {
+      const { sync } = await import("./diff-and-sync.js");
+      done(await sync(group, options, terminal));
+    });
+  // The daemon runs this command in a mount namespace.
+  program.command("test-new-files", { hidden: true }).action(async () => {
+    const { runTrial } = await import("./service-test.js");
+    terminal.out.write(JSON.stringify(await runTrial()));
+  });
+}

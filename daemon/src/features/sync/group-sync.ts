@@ -1,0 +1,244 @@
+// Decides in which direction the files of one group are copied, and when. The serving node first fetches a newer version if a peer has one, then
+// makes a version of its own changes, and then asks each peer to fetch that.
+import * as v from "valibot";
+import { checked, type NodeAnswer } from "../../node/control/call-answers.js";
+import type { DaemonContext } from "../../node/peers/service.js";
+import { fingerprintOf, reasonOf, refusal, type FileList } from "./file-list.js";
+import { changedNames, choiceAdvice, type GroupFiles } from "./group-files.js";
+import type { Service } from "./service-test.js";
+import { SEAL_ADVICE } from "./settings.js";
+import {
+  COPY_MS,
+  namedReason,
+  State,
+  valueOf,
+  type Cause,
+  type Piece,
+  type Question,
+  type Results,
+} from "./sync-calls.js";
+import { includes, scopeDigest, type Version } from "./version-store.js";
+
+/** Counted in calls of `watch`: the longest pause between two comparisons with the peers, and how long files may keep changing without a warning. */
+const MAX_IDLE_LOOKS = 30;
+const MAX_RESTLESS_LOOKS = 30;
+
+export interface GroupSyncInit extends Pick<DaemonContext, "call" | "isSealed" | "log"> {
+  readonly self: string;
+  readonly files: GroupFiles;
+  /** Aborts when the daemon stops. */
+  readonly signal: AbortSignal;
+  /** As the configuration has it now. */
+  readonly service: () => Service;
+  readonly serves: () => boolean;
+  readonly peers: () => readonly { readonly name: string; readonly state: string }[];
+}
+
+export class GroupSync {
+  /** Why the last copy from this node has failed. */
+  problem: string | undefined;
+  readonly files: GroupFiles;
+  /** The files have equalled this node's version since it began to serve, so any change is a new one, and no leftover or old backup. */
+  private wasInStep = false;
+  /** The files at the last look. */
+  seen: FileList = [];
+  private restlessLooks = 0;
+  /** The situation of the last automatic copy, and when it is repeated. */
+  private last = { situation: "", pauseLooks: 0, looksLeft: 0 };
+
+  constructor(private readonly init: GroupSyncInit) {
+    this.files = init.files;
+  }
+
+  /** Called about every second. With `copy: auto` it copies files that have not changed since the last call. Never rejects. */
+  async watch(): Promise<void> {
+    const service = this.init.service();
+    const serves = this.init.serves();
+    try {
+      if (service.copy === "manual") return;
+      if (serves) return await this.watchServing(service);
+      this.problem = undefined;
+      this.last.situation = "";
+      if (!this.wasInStep) return;
+      // A change in the last second before the group moved is still copied.
+      await this.round("auto", await this.files.list(service));
+    } catch (error) {
+      this.report(reasonOf(error));
+      // The next look must clear a problem that has gone.
+      if (this.last.pauseLooks === 0) this.last.situation = "";
+    } finally {
+      this.wasInStep &&= serves;
+    }
+  }
+
+  async answer(
+    question: Exclude<Question, { ask: "groups" | "list" | "show" }>,
+    from: string,
+  ): Promise<unknown> {
+    const { store, needsReload } = this.files;
+    if (question.ask === "state")
+      return { version: store.record.version, kept: store.record.kept, needsReload };
+    if (question.ask === "take") return this.take(from, question.version, question.cause);
+    if (question.ask === "send") return this.send(question.cause, question.restore);
+    this.expectSealed();
+    const pieces: string[] = [];
+    for (const { digest, offset, bytes } of question.pieces)
+      pieces.push((await store.read(digest, offset, bytes)).toString("base64"));
+    return pieces;
+  }
+
+  /** Copies this node's files to all peers for an operator. */
+  async send(cause: Cause, restore?: number): Promise<Results> {
+    const service = this.init.service();
+    this.expectSealed();
+    if (restore !== undefined) await this.files.restore(service, restore);
+    return this.round(cause, await this.files.list(service));
+  }
+
+  /** Fetches a version from a peer and puts it in place. Returns what has changed. */
+  private take(from: string, version: Version, cause: Cause): Promise<string> {
+    const service = this.init.service();
+    const fetch = async (pieces: Piece[]): Promise<readonly Buffer[]> => {
+      this.expectSealed();
+      const answer = await this.ask(
+        from,
+        { ask: "fetch", group: service.group, pieces },
+        v.array(v.string()),
+      );
+      return valueOf(answer).map((piece) => Buffer.from(piece, "base64"));
+    };
+    const replacesEdits = cause === "choice" || (cause === "auto" && !this.init.serves());
+    return this.files.take(service, { from, version, replacesEdits, fetch });
+  }
+
+  private expectSealed(): void {
+    if (!this.init.isSealed())
+      throw refusal(
+        `files are only copied over sealed frames, and ${this.init.self} is not in the mode enforce; ${SEAL_ADVICE}`,
+      );
+  }
+
+  private async watchServing(service: Service): Promise<void> {
+    const files = await this.files.list(service);
+    this.wasInStep ||= !this.files.isEdited(service, files);
+    const [before, fingerprint] = [this.seen, fingerprintOf(files)];
+    this.seen = files;
+    this.restlessLooks = fingerprint === fingerprintOf(before) ? 0 : this.restlessLooks + 1;
+    if (this.restlessLooks === MAX_RESTLESS_LOOKS)
+      throw refusal(
+        `nothing is copied while files keep changing (${changedNames(before, files)}); add them to \`exclude\``,
+      );
+    if (this.restlessLooks > 0) return;
+    const peers = this.init.peers().map(({ name, state }) => name + state);
+    const situation = JSON.stringify([fingerprint, service, peers, this.init.isSealed()]);
+    const isNew = situation !== this.last.situation;
+    if (!isNew && --this.last.looksLeft > 0) return;
+    const pauseLooks = Math.min(MAX_IDLE_LOOKS, isNew ? 2 : 2 * this.last.pauseLooks + 2);
+    this.last = { situation, pauseLooks, looksLeft: pauseLooks };
+    await this.round("auto", files);
+    if (this.problem === undefined) this.last = { situation, pauseLooks: 0, looksLeft: MAX_IDLE_LOOKS };
+  }
+
+  private async round(cause: Cause, files: FileList): Promise<Results> {
+    this.expectSealed();
+    const { self, peers, service } = this.init;
+    const { group } = service();
+    const states = await Promise.all(
+      peers().map(({ name }) => this.ask(name, { ask: "state", group }, State)),
+    );
+    const versions = new Map(
+      states.flatMap((one) => (one.ok && one.value.version ? [[one.node, one.value.version]] : [])),
+    );
+    const own = await this.makeNewest(cause, files, versions).then(
+      (reason) => ({ node: self, ok: true, reason }),
+      (error: unknown) => ({ node: self, ok: false, reason: reasonOf(error) }),
+    );
+    // While this node's files are broken, a peer that returns still gets the last good version.
+    const offered = own.ok || cause === "auto" ? states : [];
+    const results = [own, ...(await Promise.all(offered.map((state) => this.offer(state, cause))))];
+    const dead = states.filter((state) => !state.ok && state.code === "dead").map(({ node }) => node);
+    const failed = results.find(({ ok, node }) => !ok && !dead.includes(node));
+    this.report(failed && namedReason(failed));
+    return results;
+  }
+
+  /** Gives this node a version that includes those of all peers. Returns what it did. */
+  private async makeNewest(
+    cause: Cause,
+    files: FileList,
+    versions: ReadonlyMap<string, Version>,
+  ): Promise<string> {
+    const service = this.init.service();
+    const all = [...versions.values()];
+    const fingerprint = fingerprintOf(files);
+    const unknown = [...versions].filter(
+      ([, version]) => !includes(this.files.store.record.version, version),
+    );
+    if (cause !== "choice" && unknown.some(([, version]) => version.fingerprint !== fingerprint)) {
+      const newest = unknown.find(([, one]) =>
+        [...all, this.files.store.record.version].every((other) => includes(one, other)),
+      );
+      if (newest === undefined)
+        throw refusal(
+          `${[this.init.self, ...unknown.map(([node]) => node)].join(" and ")} have different changes, made while they were apart; ${choiceAdvice(service.group)}`,
+        );
+      return `received newer files from ${newest[0]}: ${await this.take(...newest, "request")}`;
+    }
+    if (cause === "auto" && unknown.length === 0) await this.expectIntended(service, files);
+    await this.files.publish(service, files, all);
+    this.wasInStep = this.init.serves();
+    if (this.files.needsReload) await this.files.reload(service);
+    return "its files are the source";
+  }
+
+  /** Throws for changes that only an operator may have copied. */
+  private async expectIntended(service: Service, files: FileList): Promise<void> {
+    if (!this.files.isEdited(service, files)) return;
+    const { self } = this.init;
+    const advice = choiceAdvice(service.group);
+    const before = await this.files.versionFiles();
+    if (!this.wasInStep)
+      throw refusal(
+        `${changedNames(before, files)} changed on ${self} while it did not serve, and may be out of date; ${advice}`,
+      );
+    const has = (list: FileList, root: string): boolean =>
+      list.some(({ path }) => path.startsWith(`${root}/`));
+    const emptied = service.paths.find((root) => has(before, root) && !has(files, root));
+    if (emptied !== undefined) throw refusal(`all files in ${emptied} are gone on ${self}; ${advice}`);
+  }
+
+  private async offer(
+    state: NodeAnswer<v.InferOutput<typeof State>>,
+    cause: Cause,
+  ): Promise<Results[number]> {
+    const { node } = state;
+    if (!state.ok) return { node, ok: false, reason: state.reason };
+    const service = this.init.service();
+    const { version } = this.files.store.record;
+    const isDone = includes(state.value.version, version) && !state.value.needsReload;
+    const same = { node, ok: true, reason: "has the same files" };
+    if (version?.scope !== scopeDigest(service) || (cause === "auto" && isDone)) return same;
+    const answer = await this.ask(node, { ask: "take", group: service.group, version, cause }, v.string());
+    if (!answer.ok) return { node, ok: false, reason: answer.reason };
+    return answer.value === "" ? same : { node, ok: true, reason: `updated ${answer.value}` };
+  }
+
+  private async ask<Value>(
+    node: string,
+    question: Question,
+    schema: v.GenericSchema<unknown, Value>,
+  ): Promise<NodeAnswer<Value>> {
+    const timeoutMs = question.ask === "state" ? undefined : COPY_MS;
+    return checked(await this.init.call(node, "sync", question, { timeoutMs }), schema);
+  }
+
+  /** Logs each problem once, although the output of a test may have another time and pid on each run. */
+  private report(problem: string | undefined): void {
+    const [before, now] = [this.problem, problem].map((text) => text?.replaceAll(/\d+/g, ""));
+    this.problem = problem;
+    if (before === now || this.init.signal.aborted) return;
+    const { group } = this.init.service();
+    if (problem === undefined) this.init.log.info("sync.recovered", { group });
+    else this.init.log.warn("sync.failed", { group, reason: problem });
+  }
+}

@@ -1,0 +1,149 @@
+// Lets a service test and load its files. New files are tested under their real paths before they are in place: a process with a mount namespace of
+// its own covers the directories with overlays, puts the files there, and runs the test.
+import { mkdir, readFile, realpath } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { text } from "node:stream/consumers";
+import { fileURLToPath } from "node:url";
+import { HaproxyFiles } from "@systole/agent-haproxy/files";
+import { NginxFiles } from "@systole/agent-nginx/files";
+import { specOf, type ClusterModel, type SyncRule } from "@systole/core";
+import { NodeClock, NodeProcesses } from "@systole/core/node";
+import type { Logger, Processes, ResourceSpec } from "@systole/core/ports";
+import { timeLimit } from "@systole/sdk";
+import { byPath, reasonOf } from "./file-list.js";
+import { placeFiles, type Replacement } from "./place-files.js";
+import { isWithin } from "./settings.js";
+
+const PROGRAM = fileURLToPath(new URL("../../main.js", import.meta.url));
+const COMMAND_MS = 30_000;
+const TRIAL_MS = 90_000;
+const MAX_REASON_CHARACTERS = 1000;
+const UNLOGGED: Logger = { debug() {}, info() {}, warn() {}, error() {}, child: () => UNLOGGED };
+
+/** A rule, and the resources of its group whose agents know their files. */
+export interface Service extends SyncRule {
+  readonly servers: readonly { readonly agent: "nginx" | "haproxy"; readonly spec: ResourceSpec }[];
+}
+
+/** `impossible`: this machine does not permit the mounts. */
+export type Trial =
+  | { readonly kind: "passed" }
+  | { readonly kind: "failed" | "impossible"; readonly reason: string };
+
+/** A group without `sync` has no paths. */
+export function serviceOf(model: ClusterModel, group: string): Service {
+  const members = model.groups.find(({ key }) => key === group)?.resources ?? [];
+  const servers = members.flatMap(({ agent, name }): Service["servers"] => {
+    const spec = specOf(model, name);
+    return spec !== undefined && (agent === "nginx" || agent === "haproxy") ? [{ agent, spec }] : [];
+  });
+  const rule = model.sync?.find((one) => one.group === group);
+  return { group, paths: [], exclude: [], copy: "manual", ...rule, servers };
+}
+
+export class ServicePrograms {
+  readonly nginx: NginxFiles;
+  readonly haproxy: HaproxyFiles;
+
+  constructor(
+    private readonly processes: Processes,
+    private readonly signal: AbortSignal,
+  ) {
+    this.nginx = new NginxFiles(processes, UNLOGGED, new NodeClock());
+    this.haproxy = new HaproxyFiles(processes, new NodeClock());
+  }
+
+  /** Tests or loads the files on disk. Returns the reason of a failure, or undefined. */
+  async run(step: "test" | "reload", service: Service): Promise<string | undefined> {
+    for (const { agent, spec } of service.servers) {
+      const failure = await this[agent][step](spec, this.signal);
+      if (failure !== undefined) return failure.slice(0, MAX_REASON_CHARACTERS);
+    }
+    const command = service[step];
+    return command && failureOf(this.processes, command, this.signal);
+  }
+
+  /** Tests files that are not in place yet. */
+  async trial(service: Service, replacement: Replacement): Promise<Trial> {
+    if (service.servers.length === 0 && service.test === undefined) return { kind: "passed" };
+    const reason = await failureOf(this.processes, ["unshare", "--mount", "true"], this.signal);
+    if (reason !== undefined) return { kind: "impossible", reason };
+    const { exitCode, stdout, stderr } = await this.processes.run(
+      {
+        command: "unshare",
+        args: ["--mount", "--propagation", "private", process.execPath, PROGRAM, "test-new-files"],
+        input: JSON.stringify([service, replacement]),
+        timeoutMs: TRIAL_MS,
+      },
+      this.signal,
+    );
+    if (exitCode === 0) return JSON.parse(stdout) as Trial;
+    return {
+      kind: "failed",
+      reason: stderr.trim().slice(-MAX_REASON_CHARACTERS) || "it did not end in time",
+    };
+  }
+}
+
+async function failureOf(
+  processes: Processes,
+  [command = "", ...args]: readonly string[],
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  try {
+    const result = await processes.run({ command, args, timeoutMs: COMMAND_MS }, signal);
+    if (result.timedOut) return `${command} did not end within ${COMMAND_MS / 1000} s`;
+    if (result.exitCode === 0) return undefined;
+    const output = `${result.stdout}\n${result.stderr}`.trim().slice(-MAX_REASON_CHARACTERS);
+    return `${command} ended with ${result.signal ?? `code ${result.exitCode}`}${output && `: ${output}`}`;
+  } catch (error) {
+    return reasonOf(error);
+  }
+}
+
+/** Runs in the process that `trial` starts, and reads its request from stdin. */
+export async function runTrial(): Promise<Trial> {
+  const [service, replacement] = JSON.parse(await text(process.stdin)) as [Service, Replacement];
+  const [processes, signal] = [new NodeProcesses(), timeLimit(TRIAL_MS)];
+  const obstacle = await cover(replacement, (...args) =>
+    failureOf(processes, ["mount", "-n", ...args], signal),
+  );
+  if (obstacle !== undefined) return { kind: "impossible", reason: obstacle };
+  const programs = new ServicePrograms(processes, signal);
+  const reason = await placeFiles(replacement).then(() => programs.run("test", service), reasonOf);
+  return reason === undefined ? { kind: "passed" } : { kind: "failed", reason };
+}
+
+/** Covers each directory that the replacement may change with an overlay in memory. Returns why that is not possible, or undefined. */
+async function cover(
+  { scope, before, after, contents }: Replacement,
+  mount: (...args: readonly string[]) => Promise<string | undefined>,
+): Promise<string | undefined> {
+  const lists = [byPath(before), byPath(after)];
+  const directories = new Set<string>();
+  for (const path of scope.paths) {
+    const staysDirectory = lists.every((list) => list.get(path)?.kind === "directory");
+    await mkdir(dirname(path), { recursive: true });
+    directories.add(await realpath(staysDirectory ? path : dirname(path)));
+  }
+  const outermost = [...directories].filter(
+    (one, _, all) => !all.some((other) => other !== one && isWithin(one, other)),
+  );
+  const scratch = join(dirname(contents), "trial");
+  await mkdir(scratch, { recursive: true });
+  let failure = await mount("-t", "tmpfs", "tmpfs", scratch);
+  const mounts = (await readFile("/proc/self/mounts", "utf8"))
+    .split("\n")
+    .map((line) => line.split(" ")[1] ?? "");
+  for (const [index, directory] of outermost.entries()) {
+    const hidden = mounts.find((point) => point !== directory && isWithin(point, directory));
+    if (hidden !== undefined)
+      failure ??= `an overlay on ${directory} would hide the file system at ${hidden}`;
+    if (failure !== undefined) break;
+    const [upper, work] = [join(scratch, `upper${index}`), join(scratch, `work${index}`)];
+    await Promise.all([mkdir(upper), mkdir(work)]);
+    const options = `lowerdir=${directory},upperdir=${upper},workdir=${work}`;
+    failure = await mount("-t", "overlay", "-o", options, "overlay", directory);
+  }
+  return failure;
+}

@@ -1,0 +1,197 @@
+// The service `sync` of the daemon, and the task that watches the files of groups with `copy: auto`.
+import { realpath } from "node:fs/promises";
+import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
+import type { ClusterModel } from "@systole/core";
+import { NodeProcesses } from "@systole/core/node";
+import { posixSpawn } from "../../kit/posix-spawn.js";
+import type { DaemonContext, DaemonTask, Service as DaemonService } from "../../node/peers/service.js";
+import { MAX_SHOWN_BYTES, shownOf } from "./certificates.js";
+import {
+  byPath,
+  digestOf,
+  fingerprintOf,
+  isInScope,
+  piecesOf,
+  reasonOf,
+  refusal,
+  Scanner,
+  type FileList,
+} from "./file-list.js";
+import { GroupFiles } from "./group-files.js";
+import { GroupSync } from "./group-sync.js";
+import { serviceOf, ServicePrograms } from "./service-test.js";
+import { isWithin, overlaps } from "./settings.js";
+import { Question, type Groups, type Shown } from "./sync-calls.js";
+import { VersionStore } from "./version-store.js";
+
+/** The pause between two looks at a group's files grows with their number, so that looking takes a small share of a processor. */
+const LOOK_PAUSE_MS = 1000;
+const PAUSE_PER_FILE_MS = 2;
+/** After the kept versions could not be opened. */
+const RETRY_MS = 60_000;
+
+const tasks = new WeakMap<DaemonContext["handle"], SyncTask>();
+
+/** The one task of a daemon. */
+export function syncTaskOf(context: DaemonContext): SyncTask {
+  const task = tasks.get(context.handle) ?? new SyncTask(context);
+  tasks.set(context.handle, task);
+  return task;
+}
+
+export const syncService: DaemonService<Question> = {
+  input: Question,
+  // Even a digest would let a reader test guesses of a secret.
+  forReaders: () => false,
+  answer: (question, context) => syncTaskOf(context).answer(question, context.from, context.signal),
+};
+
+class SyncTask implements DaemonTask {
+  private readonly stopping = new AbortController();
+  private readonly programs = new ServicePrograms(new NodeProcesses(posixSpawn()), this.stopping.signal);
+  private readonly groups = new Map<string, Promise<GroupSync>>();
+  private readonly timers = new Map<string, NodeJS.Timeout>();
+  private readonly scanner = new Scanner();
+
+  constructor(private readonly context: DaemonContext) {
+    this.reconfigured();
+  }
+
+  reconfigured(): void {
+    for (const { group } of this.context.model().sync ?? [])
+      if (!this.timers.has(group)) this.lookAfter(group, 0);
+  }
+
+  async stop(): Promise<void> {
+    this.stopping.abort();
+    for (const timer of this.timers.values()) clearTimeout(timer);
+    await Promise.allSettled([...this.groups.values()].map(async (sync) => (await sync).files.idle()));
+  }
+
+  async answer(question: Question, from: string, signal: AbortSignal): Promise<unknown> {
+    if (question.ask === "groups") return this.described();
+    if (question.ask === "show") return this.show(question.group, question.paths, signal);
+    if (question.ask === "list") {
+      const { group, paths, unless } = question;
+      const files = await (group === undefined
+        ? this.scanner.follow(paths, signal)
+        : this.list(group, signal));
+      const problem = (await this.groups.get(group ?? ""))?.problem;
+      return { problem, ...(fingerprintOf(files) !== unless && { files }) };
+    }
+    return (await this.syncOf(question.group)).answer(question, from);
+  }
+
+  private lookAfter(group: string, pauseMs: number): void {
+    if (this.stopping.signal.aborted) return;
+    const look = async (): Promise<void> => {
+      const rule = this.context.model().sync?.find((one) => one.group === group);
+      if (rule === undefined) return void this.timers.delete(group);
+      const sync = await this.syncOf(group);
+      await sync.watch();
+      this.lookAfter(group, LOOK_PAUSE_MS + PAUSE_PER_FILE_MS * sync.seen.length);
+    };
+    const failed = (error: unknown): void => {
+      this.context.log.warn("sync.failed", { group, reason: reasonOf(error) });
+      this.lookAfter(group, RETRY_MS);
+    };
+    this.timers.set(group, setTimeout(() => void look().catch(failed), pauseMs).unref());
+  }
+
+  private async syncOf(group: string): Promise<GroupSync> {
+    const { model, directories } = this.context;
+    const { paths } = serviceOf(model(), group);
+    if (paths.length === 0)
+      throw refusal(
+        `${model().self} has no \`sync\` for ${group}; write \`sync: { ${group}: { paths: [/etc/nginx] } }\` with the service's files in systole.yaml`,
+      );
+    const own = paths.find((path) => overlaps(path, directories.state) || overlaps(path, directories.run));
+    if (own !== undefined) throw refusal(`${own} has files of the daemon itself; remove it from \`sync\``);
+    const sync = this.groups.get(group) ?? this.open(group);
+    this.groups.set(group, sync);
+    sync.catch(() => this.groups.delete(group));
+    return sync;
+  }
+
+  private async open(group: string): Promise<GroupSync> {
+    const { model, directories, handle, log, call, isSealed } = this.context;
+    const { self } = model();
+    const name = `${group.replaceAll(/[^\w-]/g, "_").slice(0, 64)}-${digestOf(group).slice(0, 8)}`;
+    const store = await VersionStore.open(join(directories.state, "sync", name));
+    const { signal } = this.stopping;
+    const files = new GroupFiles({ self, store, programs: this.programs, log, signal });
+    const service = () => serviceOf(model(), group);
+    await files.recover(service());
+    const serves = () => this.sourceOf(group) === self;
+    const peers = () =>
+      handle
+        .status()
+        .nodes.filter(
+          (node) => node.kind === "normal" && node.name !== self && mayRun(model(), group, node.name),
+        );
+    return new GroupSync({ self, files, service, serves, peers, log, call, isSealed, signal });
+  }
+
+  /** The node that serves the group. Of a group with copies: the promoted one, or else the first that runs. */
+  private sourceOf(group: string): string | undefined {
+    const { groups } = this.context.handle.status().policy;
+    const running = groups.filter(
+      ({ key, copyOf, state }) => key === group || (copyOf === group && state === "started"),
+    );
+    return (running.find(({ role }) => role === "promoted") ?? running[0])?.owner;
+  }
+
+  private described(): Groups {
+    const model = this.context.model();
+    return model.groups.map(({ key: group }) => {
+      const { paths, servers } = serviceOf(model, group);
+      const hasFiles = paths.length + servers.length > 0;
+      const nodes = hasFiles ? model.nodes.filter((node) => mayRun(model, group, node)) : [];
+      return {
+        group,
+        source: hasFiles ? this.sourceOf(group) : undefined,
+        isSynced: paths.length > 0,
+        nodes,
+      };
+    });
+  }
+
+  /** The files below the paths of `sync`, and the others that the group's nginx or HAProxy reads. */
+  private async list(group: string, signal: AbortSignal): Promise<FileList> {
+    const service = serviceOf(this.context.model(), group);
+    const others = new Set<string>();
+    for (const { agent, spec } of service.servers)
+      for (const path of await this.programs[agent].list(spec, signal)) {
+        const read = isInScope(path, service) ? await realpath(path).catch(() => path) : path;
+        if (!service.paths.some((root) => isWithin(read, root))) others.add(read);
+      }
+    return [
+      ...(await this.scanner.scan(service, signal)),
+      ...(await this.scanner.follow([...others], signal)),
+    ];
+  }
+
+  /** Only files of the group are shown, and only with the content that was listed with their mode. */
+  private async show(group: string, paths: readonly string[], signal: AbortSignal): Promise<Shown> {
+    if (!this.context.isSealed())
+      return paths.map(() => ({ withheld: "frames are not sealed (docs/security.md)" }));
+    const files = byPath(await this.list(group, signal));
+    const shown = paths.map(async (path) => {
+      const entry = files.get(path);
+      if (entry?.kind !== "file") return { withheld: "it is not a file of the group" };
+      if (entry.bytes > MAX_SHOWN_BYTES)
+        return { withheld: `it is larger than ${MAX_SHOWN_BYTES / 1024} KiB` };
+      const content = await buffer(piecesOf(await realpath(path)));
+      return digestOf(content) === entry.content
+        ? shownOf(entry, content)
+        : { withheld: "it has just changed" };
+    });
+    return Promise.all(shown);
+  }
+}
+
+/** A node that must never run the group needs neither its files nor its keys. */
+function mayRun({ placement }: ClusterModel, group: string, node: string): boolean {
+  return placement?.groups.find(({ name }) => name === group)?.never?.includes(node) !== true;
+}

@@ -1,0 +1,144 @@
+// What `systole web` knows of the cluster: the status, which it asks the daemon for, and the events, which it follows.
+import { pause } from "../../kit/until-interrupted.js";
+import type { FenceDocument } from "../../node/control/answer-schema.js";
+import { askReading } from "../../node/control/control-client.js";
+import { followEvents } from "../../node/control/event-client.js";
+import { wallMsOf, type JournalEntry } from "../../node/journal/journal-entry.js";
+import { askNode } from "../../node/peers/ask-nodes.js";
+import { alertsIn } from "../../node/status/alerts.js";
+import type { StatusDocument } from "../../node/status/status-schema.js";
+import { MoveCounters } from "./move-counters.js";
+import type { PageQuestion, Settings } from "./page-questions.js";
+
+/** A daemon that does not answer for so long counts as not working. */
+const ANSWER_MS = 2000;
+/** So long an answer serves further questions, so that many load balancers cost the daemon no more than one. */
+const FRESH_MS = 200;
+/** The pause before the next attempt while no daemon answers. */
+const AGAIN_MS = 1000;
+/** Each question for the fence devices calls all of them. */
+const DEVICES_EVERY_MS = 60_000;
+const DEVICES_ANSWER_MS = 30_000;
+/** Entries that a browser can have again after it was disconnected. */
+const MAX_RECENT = 1000;
+
+export interface Seen {
+  readonly status: StatusDocument & { readonly alerts: ReturnType<typeof alertsIn> };
+  readonly version: string;
+  /** The process id of the daemon. */
+  readonly pid: number;
+}
+
+type Devices = Extract<FenceDocument, { kind: "list" }>["devices"];
+type Listener = (entry: JournalEntry) => void;
+
+export class ClusterWatch {
+  readonly #startedMs = Date.now();
+  readonly #listeners = new Set<Listener>();
+  #recent: readonly JournalEntry[] = [];
+  /** By whether peers were asked too. */
+  readonly #asked = new Map<boolean, { readonly answer: Promise<Seen>; readonly atMs: number }>();
+  #devices: Devices | undefined;
+  #devicesListed: Promise<void> | undefined;
+  #devicesAskedMs = Number.NEGATIVE_INFINITY;
+  readonly counters = new MoveCounters();
+
+  constructor(private readonly runDirectory: string) {}
+
+  /** Rejects with `CONTROL_UNREACHABLE` or `CONTROL_REFUSED` if no daemon answers in time. `peers`: with the problems that they report. */
+  seen(peers = false): Promise<Seen> {
+    const nowMs = performance.now();
+    const last = this.#asked.get(peers);
+    if (last !== undefined && nowMs - last.atMs <= FRESH_MS) return last.answer;
+    const answer = this.#askForStatus(peers);
+    this.#asked.set(peers, { answer, atMs: nowMs });
+    return answer;
+  }
+
+  async #askForStatus(peers: boolean): Promise<Seen> {
+    const answer = await askReading(
+      this.runDirectory,
+      { command: "status", peers },
+      { timeoutMs: ANSWER_MS },
+    );
+    if (!answer.ok || answer.status === undefined)
+      throw new Error(answer.reason ?? "the daemon's answer has no status");
+    const { status, version, pid } = answer;
+    return { status: { ...status, alerts: alertsIn(status) }, version, pid };
+  }
+
+  /** Asks the service `page` of this node's daemon. Rejects with the reason if there is no answer. */
+  async ask(question: PageQuestion, timeoutMs: number): Promise<unknown> {
+    const { node } = (await this.seen()).status;
+    const answer = await askNode(this.runDirectory, node, "page", question, timeoutMs);
+    if (!answer.ok) throw new Error(answer.reason);
+    return answer.value;
+  }
+
+  async settings(): Promise<Settings> {
+    return (await this.ask({ kind: "settings" }, ANSWER_MS)) as Settings;
+  }
+
+  /** As `devices`, but waits for the first list. */
+  async listedDevices(): Promise<Devices | undefined> {
+    if (this.devices() === undefined) await this.#devicesListed;
+    return this.#devices;
+  }
+
+  /** The fence devices as the daemon has listed them last. Undefined: not known yet. */
+  devices(): Devices | undefined {
+    const nowMs = performance.now();
+    if (nowMs - this.#devicesAskedMs >= DEVICES_EVERY_MS) {
+      this.#devicesAskedMs = nowMs;
+      this.#devicesListed = this.#askForDevices();
+    }
+    return this.#devices;
+  }
+
+  async #askForDevices(): Promise<void> {
+    const options = { timeoutMs: DEVICES_ANSWER_MS };
+    const answer = await askReading(this.runDirectory, { command: "fence-list" }, options).catch(
+      () => undefined,
+    );
+    this.#devices = answer?.ok === true && answer.fence?.kind === "list" ? answer.fence.devices : undefined;
+  }
+
+  /** The number of the latest event; 0 if there was none. */
+  get lastSeq(): number {
+    return this.#recent.at(-1)?.seq ?? 0;
+  }
+
+  /** Calls `listener` for each event, at first for those after `afterSeq` that are still known. Returns a function that ends that. */
+  listen(listener: Listener, afterSeq = Number.POSITIVE_INFINITY): () => void {
+    for (const entry of this.#recent) if (entry.seq > afterSeq) listener(entry);
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  /** Follows the daemon's events until `signal` aborts, also over restarts of the daemon. `complain` is called when a daemon refuses. */
+  async follow(signal: AbortSignal, complain: (reason: string) => void): Promise<void> {
+    let complaint = "";
+    while (!signal.aborted) {
+      // The entries before the first one tell where the groups are.
+      const afterSeq = this.lastSeq;
+      try {
+        await followEvents(this.runDirectory, {
+          signal,
+          afterSeq,
+          received: (line) => "entry" in line && this.#take(line.entry),
+        });
+      } catch (error) {
+        const reason = error instanceof Error ? error.message : String(error);
+        if (reason !== complaint) complain(reason);
+        complaint = reason;
+      }
+      await pause(AGAIN_MS, signal);
+    }
+  }
+
+  #take(entry: JournalEntry): void {
+    this.#recent = [...this.#recent.slice(1 - MAX_RECENT), entry];
+    this.counters.take(entry, wallMsOf(entry) >= this.#startedMs);
+    for (const listener of this.#listeners) listener(entry);
+  }
+}

@@ -1,0 +1,36 @@
+// Declares `systole web`.
+import type { Command } from "commander";
+import { runDir } from "../../kit/options.js";
+import type { Terminal } from "../../kit/terminal.js";
+import { untilInterrupted } from "../../kit/until-interrupted.js";
+import type { WebOptions } from "./web.js";
+
+const HELP = `
+Examples:
+  systole web                                            answer programs of this machine at http://127.0.0.1:9664
+  systole web --listen :9664 --web-config web.yml        answer other hosts too, which need a password or a certificate
+  systole web --web-config web.yml --operator alice      let the user alice act on the page
+  curl http://127.0.0.1:9664/group/web                   200 if this node serves the group web, otherwise 503
+
+docs/monitoring.md lists the addresses and the metrics.
+`;
+
+/** `done` receives the exit code. */
+export function addWebCommand(program: Command, terminal: Terminal, done: (exitCode: number) => void): void {
+  program
+    .command("web")
+    .description("serve a page for browsers, health checks and metrics over HTTP")
+    .option("--listen <address:port>", "where to listen", "127.0.0.1:9664")
+    .option("--web-config <file>", "Prometheus' web configuration file, with certificates and passwords")
+    .option("--allow-host <name...>", "a name by which clients call this server, besides that of the machine")
+    .option(
+      "--operator <user...>",
+      "a user who may move and restart groups on the page; without it, the page only reads",
+    )
+    .addOption(runDir())
+    .addHelpText("after", HELP)
+    .action(async (options: WebOptions) => {
+      const { web } = await import("./web.js");
+      done(await untilInterrupted((signal) => web(options, terminal, signal)));
+    });
+}

@@ -1,0 +1,51 @@
+// The files of the page for browsers. The browser loads them as they are, so nothing has to be built where Systole is installed.
+import { createHash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { fileURLToPath } from "node:url";
+
+const SCRIPT = "text/javascript; charset=utf-8";
+const own = (name: string): string => fileURLToPath(new URL(`../../../page/${name}`, import.meta.url));
+const installed = (name: string): string => createRequire(import.meta.url).resolve(name);
+
+const MODULES = [
+  "actions",
+  "cluster",
+  "elements",
+  "group",
+  "links",
+  "main",
+  "now",
+  "states",
+  "story",
+  "what-if",
+];
+
+/** By path. index.html tells the browser by which names the modules import each other. */
+const FILES: Readonly<Record<string, readonly [type: string, place: () => string]>> = {
+  "/page/page.css": ["text/css; charset=utf-8", () => own("page.css")],
+  ...Object.fromEntries(MODULES.map((name) => [`/page/${name}.js`, [SCRIPT, () => own(`dist/${name}.js`)]])),
+  "/page/preact.js": [SCRIPT, () => installed("preact")],
+  "/page/preact-hooks.js": [SCRIPT, () => installed("preact/hooks")],
+  "/page/preact-jsx.js": [SCRIPT, () => installed("preact/jsx-runtime")],
+};
+
+export interface PageFile {
+  readonly type: string;
+  readonly body: string;
+}
+
+export function pageFile(path: string): PageFile | undefined {
+  const [type, place] = FILES[path] ?? [];
+  if (type === undefined || place === undefined) return undefined;
+  return { type, body: readFileSync(place(), "utf8").replace(/\n\/\/# sourceMappingURL=.*\n?$/, "\n") };
+}
+
+/** The page itself, and the policy with which the browser runs nothing else than its own scripts. */
+export function startPage(): PageFile & { readonly policy: string } {
+  const body = readFileSync(own("index.html"), "utf8");
+  const [, importMap = ""] = /<script type="importmap">([^]*?)<\/script>/.exec(body) ?? [];
+  const hash = createHash("sha256").update(importMap).digest("base64");
+  const policy = `default-src 'none'; script-src 'self' 'sha256-${hash}'; style-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'`;
+  return { type: "text/html; charset=utf-8", body, policy };
+}

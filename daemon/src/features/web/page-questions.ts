@@ -1,0 +1,61 @@
+// The questions that `systole web` puts to the service `page` of its daemon, their answers, and the actions that the page offers.
+import * as v from "valibot";
+import type { PlanStep } from "../../node/control/answer-schema.js";
+import { ControlRequest, type RoutineOperation } from "../../node/control/protocol.js";
+import { DEEDS, SIMULATE_LIMITS } from "../simulate/steps.js";
+import type { WhatIf } from "../simulate/what-if.js";
+
+/** A simulation is ended after this time. */
+export const SIMULATION_MS = 120_000;
+
+/** `node-mode` stands for `standby` and `takeover`. */
+const OFFERED = ["move", "ban", "clear", "restart", "cleanup", "maintenance", "node-mode"] as const;
+
+export type Action = Extract<RoutineOperation, { command: (typeof OFFERED)[number] }>;
+
+export const Action = v.pipe(
+  ControlRequest,
+  v.check(
+    (request) => OFFERED.some((command) => command === request.command),
+    "the page does not offer this command",
+  ),
+  v.transform((request) => request as Action),
+);
+
+/** `of`: the argument of the option of `systole simulate`, such as `alpha,bravo@30`. */
+const Fault = v.object({ deed: v.picklist(DEEDS), of: v.pipe(v.string(), v.regex(/^[^\s\p{C}]{1,600}$/u)) });
+export const Faults = v.object({
+  steps: v.pipe(v.array(Fault), v.minLength(1), v.maxLength(SIMULATE_LIMITS.steps)),
+});
+
+export const PageQuestion = v.variant("kind", [
+  v.object({ kind: v.literal("settings") }),
+  v.object({ kind: v.literal("plan"), action: Action }),
+  v.object({ kind: v.literal("what-if"), ...Faults.entries }),
+]);
+export type PageQuestion = v.InferOutput<typeof PageQuestion>;
+
+/** Parts of the running configuration. None of them is secret. */
+export interface Settings {
+  /** Of nodes, groups, rules and times, which must be the same on every node. */
+  readonly digest: string;
+  readonly keepaliveMs: number;
+  readonly warnMs: number;
+  readonly deadMs: number;
+  readonly quorums: readonly string[];
+  /** By resource; 0: no limit. */
+  readonly migrationThresholds: Readonly<Record<string, number>>;
+}
+
+/** The plan of an action. Empty: the daemon cannot tell. */
+export interface Preview {
+  readonly steps?: readonly PlanStep[];
+  /** Groups that run now, and on no node afterwards. */
+  readonly unserved?: readonly string[];
+  readonly refused?: string;
+}
+
+/** The document of `systole simulate --json`. */
+export interface Simulation extends WhatIf {
+  readonly assumptions: readonly string[];
+}

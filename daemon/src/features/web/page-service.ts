@@ -1,0 +1,134 @@
+// The service `page` of the daemon. It answers the questions of `systole web` that need the engine, or files that only root may read.
+import { createHash } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import { RECOVERY_DEFAULTS, type ClusterModel } from "@systole/core";
+import { NodeProcesses } from "@systole/core/node";
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { posixSpawn } from "../../kit/posix-spawn.js";
+import { PROGRAM } from "../../kit/version.js";
+import type { ClusterHandle } from "../../node/control/cluster-handle.js";
+import { policyRequest } from "../../node/control/policy-request.js";
+import { MAX_BODY_BYTES, type Service, type ServiceContext } from "../../node/peers/service.js";
+import { inOrder } from "../../node/reconfigure/plan-document.js";
+import { PageQuestion, SIMULATION_MS, type Action, type Preview, type Settings } from "./page-questions.js";
+
+const SIMULATION_HEAP_MB = 512;
+/** After a plan, the next one waits this many times as long as it took, so that readers cannot keep the daemon busy. */
+const PLAN_REST_FACTOR = 10;
+
+let nextPlanAtMs = 0;
+let isSimulating = false;
+
+export const pageService: Service<PageQuestion> = {
+  input: PageQuestion,
+  forReaders: () => true,
+  answer(question, context) {
+    switch (question.kind) {
+      case "settings":
+        return settingsOf(context.model());
+      case "plan":
+        return previewInTurn(question.action, context);
+      case "what-if":
+        return simulate(
+          question.steps.map(({ deed, of }) => `--${deed}=${of}`),
+          context,
+        );
+    }
+  },
+};
+
+function settingsOf({ nodes, groups, placement, failback, timings, providers }: ClusterModel): Settings {
+  const { keepaliveMs, warnMs, deadMs } = timings;
+  const quorums = providers.quorums ?? [];
+  const shared = JSON.stringify([
+    nodes.toSorted(),
+    groups,
+    placement,
+    failback,
+    keepaliveMs,
+    deadMs,
+    quorums,
+  ]);
+  const thresholds = groups
+    .flatMap(({ resources }) => resources)
+    .map(
+      ({ name, rules }) => [name, rules?.migrationThreshold ?? RECOVERY_DEFAULTS.migrationThreshold] as const,
+    );
+  const digest = createHash("sha256").update(shared).digest("hex").slice(0, 12);
+  return {
+    digest,
+    keepaliveMs,
+    warnMs,
+    deadMs,
+    quorums,
+    migrationThresholds: Object.fromEntries(thresholds),
+  };
+}
+
+async function previewInTurn(action: Action, { handle, signal }: ServiceContext): Promise<Preview> {
+  for (let waitMs = nextPlanAtMs - performance.now(); waitMs > 0; waitMs = nextPlanAtMs - performance.now())
+    await sleep(waitMs, undefined, { signal });
+  const beganMs = performance.now();
+  const preview = previewOf(action, handle);
+  nextPlanAtMs = performance.now() + PLAN_REST_FACTOR * (performance.now() - beganMs);
+  return preview;
+}
+
+function previewOf(action: Action, handle: ClusterHandle): Preview {
+  const status = handle.status();
+  const request = policyRequest(action, status);
+  const plan = "refused" in request ? request : handle.planRequest(request);
+  if (plan === undefined || "refused" in plan) return plan ?? {};
+  const steps = inOrder(plan.actions).map(({ kind, group, node, why }) => ({ kind, group, node, why }));
+  const stopped = new Set(steps.flatMap(({ kind, group }) => (kind === "stop" ? (group ?? []) : [])));
+  const unserved = [...stopped].filter((name) => {
+    const count = (kind: string): number =>
+      steps.filter((step) => step.group === name && step.kind === kind).length;
+    const running = status.policy.groups.filter(
+      ({ key, copyOf = key, state }) => copyOf === name && state === "started",
+    );
+    return count("start") === 0 && count("stop") >= running.length;
+  });
+  return { steps, unserved };
+}
+
+/** Runs `systole simulate` in a process of its own, with the lowest priority. */
+async function simulate(
+  faults: readonly string[],
+  { directories, model, signal }: ServiceContext,
+): Promise<unknown> {
+  if (isSimulating) throw new Error("another simulation runs on this node; try again when it has ended");
+  isSimulating = true;
+  // The daemon itself may have been started with --insecure, and a simulation sends no frames.
+  const options = ["--json", "--insecure", `--ha-dir=${directories.ha}`, `--node=${model().self}`, ...faults];
+  const args = [
+    "-n",
+    "39",
+    process.execPath,
+    `--max-old-space-size=${SIMULATION_HEAP_MB}`,
+    PROGRAM,
+    "simulate",
+    ...options,
+  ];
+  // The configuration may take keys from the environment.
+  const env = process.env as Record<string, string>;
+  const { exitCode, stdout, stderr, timedOut } = await new NodeProcesses(posixSpawn())
+    .run({ command: "nice", args, env, timeoutMs: SIMULATION_MS, maxOutputBytes: MAX_BODY_BYTES }, signal)
+    .finally(() => (isSimulating = false));
+  if (timedOut)
+    throw new Error(
+      `the simulation needs more than ${SIMULATION_MS / 1000} s; run the command in a terminal`,
+    );
+  if (exitCode === EXIT_CODES.usage) throw new Error(stderr.replace(/^systole: /, "").trim());
+  try {
+    // Plugins may print something while they are loaded.
+    return JSON.parse(stdout.slice(stdout.search(/^\{$/m)));
+  } catch {
+    // Other errors are not passed on, because they quote lines of the configuration, which may be secret.
+    throw new Error(
+      exitCode === EXIT_CODES.notConfigured
+        ? "the configuration files have errors; `systole check` shows them"
+        : "the simulation has failed; run the command in a terminal to see why",
+    );
+  }
+}

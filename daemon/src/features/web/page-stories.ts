@@ -1,0 +1,131 @@
+// Events and explanations of all nodes, as the sentences that the page shows.
+import { resolve } from "node:path";
+import { NodeProcesses } from "@systole/core/node";
+import * as v from "valibot";
+import { parseMoment } from "../../kit/options.js";
+import { harmless } from "../../kit/terminal.js";
+import { PROGRAM } from "../../kit/version.js";
+import { unansweredSentences } from "../../node/control/call-answers.js";
+import { entrySentence } from "../../node/journal/entry-words.js";
+import type { JournalEntry } from "../../node/journal/journal-entry.js";
+import { inTime } from "../../node/journal/read-journal.js";
+import { clusterJournals } from "../../node/peers/cluster-journals.js";
+import type { ExplainDocument } from "../explain/explain.js";
+
+const EXPLAIN_MS = 60_000;
+const MAX_EXPLANATION_BYTES = 64 * 1024 * 1024;
+const MAX_EVENTS = 500;
+const MAX_STORIES = 50;
+
+const Since = v.pipe(v.string(), v.regex(/^\d{1,3}[hd]$/, "write hours or days, such as 1h or 7d"));
+export const Period = v.object({ since: Since });
+export const StoryQuestion = v.object({
+  name: v.pipe(v.string(), v.minLength(1), v.maxLength(1024)),
+  since: v.optional(Since),
+});
+
+/** An event for people. */
+interface Told extends Pick<JournalEntry, "seq" | "time" | "level"> {
+  readonly text: string;
+}
+
+interface Sources {
+  /** Nodes whose journals were read. */
+  readonly seenBy: readonly string[];
+  /** What is left out and why, as sentences. */
+  readonly missing: readonly string[];
+}
+
+export interface EventList extends Sources {
+  readonly events: readonly Told[];
+}
+
+export interface StoryList extends Sources {
+  readonly stories: readonly {
+    readonly beganMs: number;
+    readonly unservedMs: number;
+    readonly steps: readonly Told[];
+    readonly leftOut: number;
+  }[];
+}
+
+export function toldOf(entry: JournalEntry): Told {
+  const { seq, time, level } = entry;
+  return { seq, time, level, text: harmless(entrySentence(entry)) };
+}
+
+/** Reads the journals of all nodes for one question at a time, because they can be large. */
+export class Journals {
+  #last: Promise<unknown> = Promise.resolve();
+
+  /** `signal` aborts when the server ends. */
+  constructor(
+    private readonly runDirectory: string,
+    private readonly signal: AbortSignal,
+  ) {}
+
+  async events({ since }: v.InferOutput<typeof Period>): Promise<EventList> {
+    const sinceMs = parseMoment(since, Date.now());
+    const found = await this.#inTurn(() => clusterJournals(this.runDirectory, { sinceMs }));
+    const latest = [...inTime(found.journals.map((journal) => journal.slice(-MAX_EVENTS)))].slice(
+      -MAX_EVENTS,
+    );
+    const leftOut = found.journals.reduce((sum, { length }) => sum + length, 0) - latest.length;
+    return {
+      seenBy: Object.keys(found.afterSeq),
+      missing: gapsOf(found, leftOut),
+      events: latest.map(toldOf),
+    };
+  }
+
+  /** Runs `systole explain` as a process, because its search for causes would delay the health checks. */
+  async stories({ name, since }: v.InferOutput<typeof StoryQuestion>): Promise<StoryList> {
+    const period = since === undefined ? [] : [`--since=${since}`];
+    const args = [
+      PROGRAM,
+      "explain",
+      "--json",
+      `--run-dir=${resolve(this.runDirectory)}`,
+      ...period,
+      "--",
+      name,
+    ];
+    const request = {
+      command: process.execPath,
+      args,
+      timeoutMs: EXPLAIN_MS,
+      maxOutputBytes: MAX_EXPLANATION_BYTES,
+    };
+    const { exitCode, stdout, stderr } = await this.#inTurn(() =>
+      new NodeProcesses().run(request, this.signal),
+    );
+    if (exitCode !== 0)
+      throw new Error(
+        stderr.trim() || "the journals were not read in time; run `systole explain` in a terminal",
+      );
+    const found = JSON.parse(stdout) as ExplainDocument;
+    const stories = found.stories.slice(-MAX_STORIES).map(({ began, unserved, steps, leftOut = 0 }) => ({
+      beganMs: Date.parse(began),
+      unservedMs: Math.max(0, ...unserved.map(({ ms }) => ms)),
+      steps: steps.map(toldOf),
+      leftOut,
+    }));
+    const leftOut = (found.storiesLeftOut ?? 0) + found.stories.length - stories.length;
+    return { seenBy: found.seenBy, missing: gapsOf(found, leftOut), stories };
+  }
+
+  #inTurn<Value>(read: () => Promise<Value>): Promise<Value> {
+    const result = this.#last.then(read);
+    this.#last = result.then(() => undefined).catch(() => undefined);
+    return result;
+  }
+}
+
+function gapsOf(
+  { unanswered, warnings }: Pick<ExplainDocument, "unanswered" | "warnings">,
+  leftOut: number,
+): readonly string[] {
+  const earlier =
+    leftOut > 0 ? [`${leftOut} earlier entries are left out; the command below shows more`] : [];
+  return [...unansweredSentences(unanswered), ...warnings, ...earlier];
+}

@@ -1,0 +1,56 @@
+// Declares `systole wire decode` and `systole wire sniff`.
+import { InvalidArgumentError, Option, type Command } from "commander";
+import type { Terminal } from "../../kit/terminal.js";
+import type { DecodeOptions } from "./decode.js";
+import type { SniffOptions } from "./sniff.js";
+
+const MAX_PORT = 65_535;
+const DEFAULT_PORT = 694;
+
+function wholeNumber(text: string, most: number): number {
+  const value = Number(text);
+  if (/^\d{1,9}$/.test(text) && value >= 1 && value <= most) return value;
+  throw new InvalidArgumentError(`Write a whole number from 1 to ${most}.`);
+}
+
+const authkeys = () =>
+  new Option("--authkeys <file>", "file with the keys that verify signatures; without it, none is verified");
+
+/** Adds `wire decode` and `wire sniff`; `done` receives the exit code. */
+export function addWireCommands(
+  program: Command,
+  terminal: Terminal,
+  done: (exitCode: number) => void,
+): void {
+  const wire = program.command("wire").description("show the messages of a cluster").helpCommand(false);
+  wire
+    .command("decode")
+    .description("print captured messages as lines of JSON")
+    .argument("<payload...>", "files with one captured UDP payload each; - reads stdin")
+    .addOption(authkeys())
+    .option("--reencode", "also encode and sign each message again, and print whether the bytes are the same")
+    .action(async (payloads: readonly string[], options: DecodeOptions) => {
+      const { decode } = await import("./decode.js");
+      done(decode(payloads, options, terminal));
+    });
+  wire
+    .command("sniff")
+    .description("print the messages on an interface until Ctrl-C; needs root and tcpdump")
+    .argument("<interface>", "e.g. eth0, or any")
+    .addOption(authkeys())
+    .addOption(
+      new Option("--port <port>", "UDP port of the cluster")
+        .default(DEFAULT_PORT)
+        .argParser((text) => wholeNumber(text, MAX_PORT)),
+    )
+    .addOption(
+      new Option("--count <count>", "end after this number of messages").argParser((text) =>
+        wholeNumber(text, 999_999_999),
+      ),
+    )
+    .option("--json", "print lines of JSON, as `decode` does")
+    .action(async (name: string, options: SniffOptions) => {
+      const { sniff } = await import("./sniff.js");
+      done(await sniff(name, options, terminal));
+    });
+}

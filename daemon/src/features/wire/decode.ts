@@ -1,0 +1,254 @@
+// `systole wire decode`: decodes captured frames, verifies them with the keys of an authkeys file, and prints them as lines of JSON.
+import { closeSync, openSync, readSync } from "node:fs";
+import { ClassicAuthenticator } from "@systole/auth-classic";
+import {
+  decodeFrame,
+  expandFields,
+  isFragment,
+  MAX_FRAME_BYTES,
+  sealFrame,
+  sealStringFrame,
+  unwrapPayload,
+  withoutArmour,
+  type FrameForm,
+} from "@systole/core/message";
+import {
+  claimsSealed,
+  type Authenticator,
+  type Field,
+  type Message,
+  type Verdict,
+} from "@systole/core/ports";
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { harmless, type Terminal } from "../../kit/terminal.js";
+import { readAuthKeys, type UsableKeys } from "../../node/config/signing-keys.js";
+
+export interface DecodeOptions {
+  readonly authkeys?: string;
+  readonly reencode?: boolean;
+}
+
+/** `-` for the payload on stdin. */
+const STDIN = "-";
+const STDIN_DESCRIPTOR = 0;
+
+/**
+ * One line a payload, in the order given. Returns 0 when all are frames, verified when there are keys, and the same when
+ * encoded again if that was asked; else 1. Throws a `SystoleError` when the keys cannot be used.
+ */
+export function decode(payloads: readonly string[], options: DecodeOptions, terminal: Terminal): number {
+  const keys =
+    options.authkeys === undefined ? undefined : new WireKeys(readAuthKeys(options.authkeys, "tool"));
+  if (options.reencode === true && keys === undefined) {
+    terminal.err.write("systole wire decode: --reencode signs again, so it needs --authkeys.\n");
+    return EXIT_CODES.usage;
+  }
+  let good = true;
+  for (const file of payloads) {
+    const bytes = readPayload(file);
+    if (typeof bytes === "string") {
+      terminal.err.write(`systole wire decode: ${harmless(file)} cannot be read: ${bytes}\n`);
+      good = false;
+      continue;
+    }
+    const reading = readFrame(bytes, { keys, reencode: options.reencode });
+    terminal.out.write(jsonLine({ file, ...reading }));
+    good &&= reading.form !== null && reading.verified !== false && reading.same !== false;
+  }
+  return good ? EXIT_CODES.ok : EXIT_CODES.error;
+}
+
+/** At most one byte more than a frame can have: that is enough to see that it is too large. A text says why not. */
+function readPayload(file: string): Uint8Array | string {
+  let descriptor: number | undefined;
+  try {
+    descriptor = file === STDIN ? STDIN_DESCRIPTOR : openSync(file, "r");
+    const room = Buffer.alloc(MAX_FRAME_BYTES + 1);
+    let length = 0;
+    for (let count = 1; count > 0 && length < room.length; length += count) {
+      count = readSync(descriptor, room, length, room.length - length, null);
+    }
+    return new Uint8Array(room.subarray(0, length));
+  } catch (error) {
+    return error instanceof Error ? error.message : String(error);
+  } finally {
+    if (descriptor !== undefined && descriptor !== STDIN_DESCRIPTOR) closeSync(descriptor);
+  }
+}
+
+interface FrameReading {
+  /** Null when the bytes are no frame. Sealed frames can be read only by their nodes, so they are neither verified nor shown. */
+  readonly form: FrameForm | "sealed" | null;
+  /** Null without keys. */
+  readonly verified: boolean | null;
+  /** Why it is not verified, or cannot be read; a word of the codec or of the authenticator. */
+  readonly reason?: string;
+  /** Index of the key in the signature. */
+  readonly key?: number;
+  /** Decoded, encoded and signed again, it has the same bytes. */
+  readonly same?: boolean;
+  readonly fields: readonly FieldJson[];
+  /** The same fields with everything compressed opened; only when something is. */
+  readonly expanded?: readonly FieldJson[];
+  /** Why what is compressed does not open. */
+  readonly expandedReason?: string;
+}
+
+interface ReadOptions {
+  readonly keys?: WireKeys | undefined;
+  readonly reencode?: boolean | undefined;
+}
+
+/** Never throws, whatever the bytes are. */
+export function readFrame(bytes: Uint8Array, { keys, reencode = false }: ReadOptions): FrameReading {
+  const decoded = decodeFrame(bytes);
+  if (isSealed(bytes)) {
+    const verified = keys === undefined ? null : false;
+    return { form: "sealed", verified, reason: "sealed", ...(reencode && { same: false }), fields: [] };
+  }
+  if (!decoded.ok) {
+    return {
+      form: null,
+      verified: keys === undefined ? null : false,
+      reason: isFragment(bytes) ? "fragment" : decoded.reason,
+      ...(reencode && { same: false }),
+      fields: [],
+    };
+  }
+  const { form, message, signed, signature } = decoded;
+  const verdict = keys?.verify(signed, signature);
+  const key = Number.parseInt(signature, 10);
+  return {
+    form,
+    verified: verdict === undefined ? null : verdict.ok,
+    ...(verdict?.ok === false && { reason: verdict.reason }),
+    ...(Number.isSafeInteger(key) && { key }),
+    ...(reencode && { same: isSame(bytes, message, form, key, keys) }),
+    fields: fieldsJson(message),
+    ...expansion(message),
+  };
+}
+
+function isSealed(bytes: Uint8Array): boolean {
+  return claimsSealed(withoutArmour(bytes) ?? bytes);
+}
+
+/** The message that a receiver would work with: out of its wrapper, every field opened; undefined when that fails. */
+export function innermost(bytes: Uint8Array): Message | undefined {
+  const decoded = decodeFrame(bytes);
+  const unwrapped = decoded.ok ? unwrapPayload(decoded.message) : decoded;
+  const expanded = unwrapped.ok ? expandFields(unwrapped.message) : unwrapped;
+  if (expanded.ok) return expanded.message;
+  return decoded.ok ? decoded.message : undefined;
+}
+
+function isSame(
+  bytes: Uint8Array,
+  message: Message,
+  form: FrameForm,
+  key: number,
+  keys: WireKeys | undefined,
+): boolean {
+  const signer = keys?.signer(key);
+  if (signer === undefined) return false;
+  const innerSignature = message.fields.some(({ name }) => name === "auth");
+  try {
+    const again =
+      form === "string" ? sealStringFrame(message, signer) : sealFrame(message, signer, { innerSignature });
+    return Buffer.compare(again, bytes) === 0;
+  } catch {
+    // A frame that can be received but not encoded is not the same.
+    return false;
+  }
+}
+
+function expansion(message: Message): Pick<FrameReading, "expanded" | "expandedReason"> {
+  const unwrapped = unwrapPayload(message);
+  const expanded = unwrapped.ok ? expandFields(unwrapped.message) : unwrapped;
+  if (!expanded.ok) return { expandedReason: expanded.reason };
+  const untouched = unwrapped.ok && unwrapped.message === message && !holdsCompressed(message);
+  return untouched ? {} : { expanded: fieldsJson(expanded.message) };
+}
+
+function holdsCompressed(message: Message): boolean {
+  return message.fields.some(
+    (field) =>
+      field.type === "compressed" ||
+      ((field.type === "struct" || field.type === "uncompressed") && holdsCompressed(field.value)),
+  );
+}
+
+/**
+ * A field as JSON in ASCII, so that no packet can move a terminal's cursor: `[type, name, value]`. Types: 0 text, 1 binary, 2 struct, 3 list, 4
+ * compressed, 5 uncompressed. Text has one character per byte, binary and compressed values are hex, a nested message is an array of fields.
+ */
+type FieldJson = readonly [number, string, string | readonly string[] | readonly FieldJson[]];
+
+function fieldsJson(message: Message): readonly FieldJson[] {
+  return message.fields.map(fieldJson);
+}
+
+function fieldJson(field: Field): FieldJson {
+  switch (field.type) {
+    case "string":
+      return [0, field.name, field.value];
+    case "binary":
+      return [1, field.name, hex(field.value)];
+    case "struct":
+      return [2, field.name, fieldsJson(field.value)];
+    case "list":
+      return [3, field.name, field.value];
+    case "compressed":
+      return [4, field.name, hex(field.value)];
+    case "uncompressed":
+      return [5, field.name, fieldsJson(field.value)];
+  }
+}
+
+function hex(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("hex");
+}
+
+/** One line of JSON in ASCII, with its newline. */
+export function jsonLine(value: unknown): string {
+  const ascii = JSON.stringify(value).replaceAll(
+    /[^ -~]/g,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
+  return `${ascii}\n`;
+}
+
+/** Verifies and signs frames with the keys of an authkeys file. */
+export class WireKeys {
+  readonly #keys: UsableKeys;
+  readonly #signers = new Map<number, Authenticator>();
+
+  constructor(keys: UsableKeys) {
+    this.#keys = keys;
+  }
+
+  /** Verifies as a daemon with this file would: by the key in the signature, and crc only when crc signs. Never throws. */
+  verify(bytes: Uint8Array, signature: string): Verdict {
+    const daemon = this.signer(this.#keys.sign);
+    return daemon?.verify(bytes, signature) ?? { ok: false, reason: "unknown-key" };
+  }
+
+  /** Signs with that entry; undefined when there is none. */
+  signer(index: number): Authenticator | undefined {
+    const { keys } = this.#keys;
+    if (!keys.some((key) => key.index === index)) return undefined;
+    const known = this.#signers.get(index);
+    if (known !== undefined) return known;
+    const made = new ClassicAuthenticator({ sign: index, keys: classicKeys(this.#keys) });
+    this.#signers.set(index, made);
+    return made;
+  }
+}
+
+type ClassicKeys = ConstructorParameters<typeof ClassicAuthenticator>[0]["keys"];
+
+function classicKeys({ keys }: UsableKeys): ClassicKeys {
+  return keys.map(({ index, method, key }) =>
+    method === "crc" ? { index, method } : { index, method, key: key ?? "" },
+  );
+}

@@ -1,0 +1,155 @@
+// `systole witness`: runs the witness of two-node clusters as a server, and prints the keys of clusters.
+import { readFile, stat } from "node:fs/promises";
+import { SystoleError } from "@systole/core/ports";
+import { readSecret, type SecretPlaces } from "@systole/sdk";
+import { listen } from "@systole/sdk/functions/node";
+import { clusterKey, keysFrom, witness, type WitnessEvent } from "@systole/witness";
+import { LeaseFiles } from "@systole/witness/node";
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { harmless, type Terminal } from "../../kit/terminal.js";
+
+export interface WitnessKeyOptions {
+  readonly secretFile?: string;
+}
+
+export interface WitnessOptions extends WitnessKeyOptions {
+  readonly listen?: string;
+  readonly store?: string;
+  readonly longestLease: string;
+  readonly tlsCert?: string;
+  readonly tlsKey?: string;
+}
+
+/** The parts of the process that the witness uses. Tests replace them. */
+interface WitnessSurroundings {
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** Resolves at SIGTERM or Ctrl-C. */
+  ended(): Promise<void>;
+}
+
+const SECRET = "SYSTOLE_WITNESS_SECRET";
+const LISTEN = /^(?:\[([0-9a-fA-F:]+)\]|([^:\s]+)):(\d{1,5})$/;
+const LONGEST_LEASE_S = 600;
+
+const surroundings: WitnessSurroundings = {
+  env: process.env,
+  ended: () =>
+    new Promise((resolve) => {
+      process.once("SIGTERM", () => resolve());
+      process.once("SIGINT", () => resolve());
+    }),
+};
+
+/** Serves until SIGTERM or Ctrl-C. */
+export async function runWitness(
+  options: WitnessOptions,
+  terminal: Terminal,
+  around: WitnessSurroundings = surroundings,
+): Promise<number> {
+  const place = LISTEN.exec(options.listen ?? "");
+  if (place === null)
+    return usageError(terminal, "--listen HOST:PORT is missing, e.g. --listen 127.0.0.1:8470");
+  if (options.store === undefined)
+    return usageError(terminal, "--store DIR is missing: without it, a restart would lose all leases");
+  const longestTtlMs = Number(options.longestLease) * 1000;
+  if (!(longestTtlMs >= 1000 && longestTtlMs <= LONGEST_LEASE_S * 1000))
+    return usageError(terminal, `--longest-lease must be between 1 and ${LONGEST_LEASE_S} seconds`);
+  if ((options.tlsCert === undefined) !== (options.tlsKey === undefined))
+    return usageError(terminal, "--tls-cert and --tls-key must be given together");
+  const secret = await secretOf(options, around);
+  const tls = await tlsOf(options);
+  const store = await LeaseFiles.open(options.store);
+  try {
+    const onEvent = witnessLines(terminal);
+    const handler = witness({ store, keyOf: keysFrom(secret), longestTtlMs, onEvent });
+    const [, address6, address4, port] = place;
+    const address = address6 ?? address4 ?? "";
+    const server = await listen({ fetch: handler }, { port: Number(port), address, ...(tls && { tls }) });
+    terminal.out.write(`witness listens on ${server.url}\n`);
+    await around.ended();
+    await server.close();
+  } finally {
+    await store.close();
+  }
+  return EXIT_CODES.ok;
+}
+
+export async function printKey(
+  cluster: string,
+  options: WitnessKeyOptions,
+  terminal: Terminal,
+  around: Pick<WitnessSurroundings, "env"> = surroundings,
+): Promise<number> {
+  const secret = await secretOf(options, around);
+  try {
+    terminal.out.write(`${await clusterKey(secret, cluster)}\n`);
+  } catch (error) {
+    return usageError(terminal, error instanceof Error ? error.message : String(error));
+  }
+  return EXIT_CODES.ok;
+}
+
+function usageError(terminal: Terminal, sentence: string): number {
+  terminal.err.write(`systole: ${sentence}\n`);
+  return EXIT_CODES.usage;
+}
+
+async function secretOf(
+  { secretFile }: WitnessKeyOptions,
+  { env }: Pick<WitnessSurroundings, "env">,
+): Promise<string> {
+  const places: SecretPlaces = {
+    env,
+    read: async (path) => ({ text: await readFile(path, "utf8"), mode: (await stat(path)).mode }),
+  };
+  const secret = await readSecret(secretFile === undefined ? { env: SECRET } : { file: secretFile }, places);
+  if (secret.length < 32)
+    throw new SystoleError(
+      "SECRET_UNREADABLE",
+      "the witness secret is shorter than 32 characters; make one with `openssl rand -hex 32`",
+    );
+  return secret;
+}
+
+async function tlsOf({ tlsCert, tlsKey }: WitnessOptions) {
+  if (tlsCert === undefined || tlsKey === undefined) return undefined;
+  return { cert: await readFile(tlsCert, "utf8"), key: await readFile(tlsKey, "utf8") };
+}
+
+// The log of the witness.
+
+/** The same message about a cluster is logged again only after this time. */
+const AGAIN_AFTER_MS = 60_000;
+const MAX_REMEMBERED = 10_000;
+
+export function witnessLines(
+  terminal: Terminal,
+  nowMs: () => number = () => performance.now(),
+): (event: WitnessEvent) => void {
+  const logged = new Map<string, { readonly line: string; readonly atMs: number }>();
+  return (event) => {
+    const line = lineOf(event);
+    if (line === undefined) return;
+    const before = logged.get(event.cluster);
+    if (before?.line === line && nowMs() - before.atMs < AGAIN_AFTER_MS) return;
+    if (logged.size >= MAX_REMEMBERED) logged.clear();
+    logged.set(event.cluster, { line, atMs: nowMs() });
+    const output = event.kind === "answered" ? terminal.out : terminal.err;
+    output.write(`${event.cluster}: ${harmless(line)}\n`);
+  };
+}
+
+function lineOf(event: WitnessEvent): string | undefined {
+  switch (event.kind) {
+    case "unreadable":
+      return "the lease in the store is damaged, and is treated as lost";
+    case "store-failed":
+      return `the lease store failed: ${event.reason}`;
+    case "answered": {
+      const { question, answer } = event;
+      if (answer.result === "granted") return `${question.holder} has the lease, epoch ${answer.epoch}`;
+      if (answer.result === "not-yet") return "no lease is granted yet: an earlier one may still be valid";
+      return answer.result === "released" ? `${question.holder} has returned the lease` : undefined;
+    }
+  }
+}

@@ -1,0 +1,112 @@
+// Options that several commands have, and the times and durations that they take.
+import { InvalidArgumentError, Option, type Command } from "commander";
+
+export const DEFAULT_RUN_DIRECTORY = "/run/systole";
+
+export const DEFAULT_STATE_DIRECTORY = "/var/lib/systole";
+
+const MAX_TIMEOUT_SECONDS = 3600;
+
+/** Longer than the daemon's own limit, so that its reason arrives. */
+const DEFAULT_TIMEOUT_SECONDS = 150;
+
+function parseSeconds(text: string): number {
+  const seconds = Number(text);
+  if (/^\d+(\.\d+)?$/.test(text) && seconds > 0 && seconds <= MAX_TIMEOUT_SECONDS) return seconds;
+  throw new InvalidArgumentError(`Write seconds, more than 0 and at most ${MAX_TIMEOUT_SECONDS}.`);
+}
+
+/** The directory of the daemon's control socket. */
+export const runDir = () =>
+  new Option("--run-dir <dir>", "directory of the control socket").default(DEFAULT_RUN_DIRECTORY);
+
+/** The directory of the journal. */
+export const stateDir = () =>
+  new Option("--state-dir <dir>", "directory where the daemon keeps its state and journal").default(
+    DEFAULT_STATE_DIRECTORY,
+  );
+
+export interface OneNode {
+  /** In lower case. Absent: the whole cluster. */
+  readonly node?: string | undefined;
+}
+
+/** Narrows a command for the whole cluster to one node. */
+export const oneNode = (description: string) =>
+  new Option("--node <name>", description).argParser((name) => name.toLowerCase());
+
+/** A point in time, as milliseconds since 1970. */
+export const moment = (flags: string, description: string) =>
+  new Option(flags, description).argParser((text) => parseMoment(text, Date.now()));
+
+/** In seconds. */
+export const timeout = () =>
+  new Option("--timeout <seconds>", "how long to wait for the result")
+    .default(DEFAULT_TIMEOUT_SECONDS)
+    .argParser(parseSeconds);
+
+/** For a command that requests an operation. */
+export const jsonAnswer = () => new Option("--json", "print ok, reason and tookMs as JSON");
+
+export interface Lasting {
+  /** Milliseconds. */
+  readonly for?: number;
+}
+
+/** How long a move or ban lasts. */
+export const lasting = () =>
+  new Option("--for <time>", "how long it lasts, e.g. 10m; without it, until `systole clear`").argParser(
+    parseSpan,
+  );
+
+/** Adds a command that requests an operation from the daemon. */
+export function addOperation(parent: Command, name: string, description: string): Command {
+  return parent
+    .command(name)
+    .description(description)
+    .addOption(runDir())
+    .addOption(timeout())
+    .addOption(jsonAnswer());
+}
+
+const SPAN = /^(\d+(?:\.\d+)?)(ms|s|m|min|h|d)$/;
+
+const UNIT_MS: Readonly<Record<string, number>> = {
+  ms: 1,
+  s: 1000,
+  m: 60_000,
+  min: 60_000,
+  h: 3_600_000,
+  d: 86_400_000,
+};
+
+const CLOCK = /^([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d)(\.\d{1,3})?)?$/;
+
+const ADVICE =
+  "Write a time such as `10:02` or `2026-11-25 10:02:11`, or how long ago: `30s`, `15m`, `1h`, `2d`.";
+
+/** Parses a duration into whole milliseconds. */
+export function parseSpan(text: string): number {
+  const [, amount, unit = ""] = SPAN.exec(text) ?? [];
+  const ms = Math.round(Number(amount) * (UNIT_MS[unit] ?? Number.NaN));
+  if (ms > 0 && Number.isSafeInteger(ms)) return ms;
+  throw new InvalidArgumentError("Write a duration with its unit, such as `30s`, `10m`, `2h` or `1d`.");
+}
+
+/** Parses a time into milliseconds since 1970. A time of day means its latest occurrence before `nowMs`, in local time; a duration counts back from `nowMs`. */
+export function parseMoment(text: string, nowMs: number): number {
+  const [, amount, unit = ""] = SPAN.exec(text) ?? [];
+  const unitMs = UNIT_MS[unit];
+  if (unitMs !== undefined) return nowMs - Number(amount) * unitMs;
+  const clock = CLOCK.exec(text);
+  if (clock !== null) {
+    const [, hours, minutes, seconds = 0, rest = 0] = clock;
+    const moment = new Date(nowMs);
+    moment.setHours(Number(hours), Number(minutes), Number(seconds), Number(rest) * 1000);
+    if (moment.getTime() > nowMs) moment.setDate(moment.getDate() - 1);
+    return moment.getTime();
+  }
+  const ms = /^\d{4}-\d{2}-\d{2}/.test(text) ? Date.parse(text.replace(/ (?=\d)/, "T")) : Number.NaN;
+  if (Number.isNaN(ms)) throw new InvalidArgumentError(ADVICE);
+  return ms;
+}

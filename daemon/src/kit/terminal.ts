@@ -1,0 +1,186 @@
+// Text for terminals: colours, wrapped sentences, tables and times. Tests replace the terminal and read its output.
+
+export type Style = "bold" | "dim" | "red" | "green" | "yellow" | "cyan";
+
+export interface Output {
+  write(text: string): void;
+  readonly hasColours: boolean;
+  /** True for a terminal, where a line may be overwritten. Absent: unknown. */
+  readonly isLive?: boolean;
+  /** The width in columns; undefined when the output is not a terminal. */
+  columns?(): number | undefined;
+  rows?(): number | undefined;
+}
+
+export interface Terminal {
+  readonly out: Output;
+  readonly err: Output;
+}
+
+const CODES: Readonly<Record<Style, readonly [number, number]>> = {
+  bold: [1, 22],
+  dim: [2, 22],
+  red: [31, 39],
+  green: [32, 39],
+  yellow: [33, 39],
+  cyan: [36, 39],
+};
+
+/** Adds a style to the text. Returns it unchanged where colours are off. */
+export function paint(output: Output, style: Style, text: string): string {
+  if (!output.hasColours) return text;
+  const [on, off] = CODES[style];
+  return `\u001B[${on}m${text}\u001B[${off}m`;
+}
+
+// eslint-disable-next-line no-control-regex -- control characters are what it looks for
+const CONTROL = /[\u0000-\u001f\u007f-\u009f\u2028\u2029\u202a-\u202e\u2066-\u2069]/g;
+
+/** Replaces control characters in untrusted text (from peers, scripts, files), so that it cannot move the cursor. */
+export function harmless(text: string): string {
+  return text.replaceAll(CONTROL, "�");
+}
+
+function outputOf(stream: NodeJS.WriteStream): Output {
+  // A reader that has closed the pipe (`systole status | head`) is not an error.
+  stream.on("error", () => undefined);
+  return {
+    write: (text) => void stream.write(text),
+    hasColours: stream.isTTY && !process.env["NO_COLOR"] && process.env["TERM"] !== "dumb",
+    isLive: stream.isTTY === true && process.env["TERM"] !== "dumb",
+    columns: () => (stream.isTTY ? stream.columns : undefined),
+    rows: () => (stream.isTTY ? stream.rows : undefined),
+  };
+}
+
+const MIN_COLUMNS = 40;
+const USUAL_COLUMNS = 80;
+
+/** The width for text, in columns: that of the terminal, but at least 40. */
+export function widthOf(output: Output): number {
+  return Math.max(MIN_COLUMNS, output.columns?.() ?? USUAL_COLUMNS);
+}
+
+/** stdout and stderr of this process. */
+export function processTerminal(): Terminal {
+  return { out: outputOf(process.stdout), err: outputOf(process.stderr) };
+}
+
+// Wrapped text.
+
+/** Columns at which `wrappedText` wraps. */
+export const WIDTH = 80;
+
+/** Wraps at blanks. The first line begins with `first`, the others with `indent`. A word wider than the line gets a line of its own. */
+export function wrapped(text: string, first: string, indent: string, width: number): readonly string[] {
+  const lines: string[] = [];
+  let begin = first;
+  let line = first;
+  for (const word of text.split(" ")) {
+    if (line !== begin && line.length + 1 + word.length > width) {
+      lines.push(line);
+      begin = indent;
+      line = indent;
+    }
+    line += line === begin ? word : ` ${word}`;
+  }
+  return [...lines, line];
+}
+
+/** Wraps each line of `text` and replaces its control characters. Every resulting line begins with `indent` and ends with a newline. */
+export function wrappedText(text: string, indent: string): string {
+  const lines = text.split("\n").flatMap((paragraph) => wrapped(harmless(paragraph), indent, indent, WIDTH));
+  return lines.map((line) => `${line.trimEnd()}\n`).join("");
+}
+
+// Tables.
+
+export interface Row {
+  readonly cells: readonly string[];
+  /** Applies to the cell with that index; without an index, to the whole row. */
+  readonly style?: { readonly style: Style; readonly cell?: number };
+}
+
+export interface Sentence {
+  readonly text: string;
+  readonly indent: string;
+  /** Text before the first line, e.g. `! `. The following lines are indented by its width. */
+  readonly mark?: string;
+  readonly style?: Style;
+}
+
+export interface Room {
+  readonly output: Output;
+  /** Columns of the terminal. Infinity in a file or pipe, so that no name is cut. */
+  readonly columns: number;
+  /** Where sentences are wrapped. */
+  readonly textColumns: number;
+}
+
+/** Formats rows and sentences as complete lines. `least` is the minimum width of each column, unless the terminal is too narrow. */
+export function tableText(lines: readonly (Row | Sentence)[], least: readonly number[], room: Room): string {
+  const rows = lines.flatMap((line) => ("cells" in line ? [line.cells.map(harmless)] : []));
+  const widths = widthsOf(rows, least, room.columns);
+  return lines
+    .flatMap((line) => ("cells" in line ? rowText(line, widths, room.output) : sentenceLines(line, room)))
+    .map((line) => `${line}\n`)
+    .join("");
+}
+
+/** Wraps a sentence into lines without newlines. */
+export function sentenceLines(
+  { text, indent, mark = "", style }: Sentence,
+  { output, textColumns }: Pick<Room, "output" | "textColumns">,
+): readonly string[] {
+  const further = indent + " ".repeat(mark.length);
+  const lines = wrapped(harmless(text), indent + mark, further, textColumns);
+  return style === undefined ? lines : lines.map((line) => paint(output, style, line));
+}
+
+function widthsOf(
+  rows: readonly (readonly string[])[],
+  least: readonly number[],
+  columns: number,
+): readonly number[] {
+  const widths = least.map((width, at) => Math.max(width, ...rows.map((cells) => cells[at]?.length ?? 0)));
+  const room = columns - (widths.length - 1);
+  // The widest column is shortened.
+  for (let over = widths.reduce((sum, width) => sum + width, 0) - room; over > 0; over -= 1) {
+    const widest = widths.indexOf(Math.max(...widths));
+    widths[widest] = (widths[widest] ?? 1) - 1;
+  }
+  return widths;
+}
+
+function rowText({ cells, style }: Row, widths: readonly number[], output: Output): string {
+  const shown = cells.map((text, at) => {
+    const cell = fitted(text, widths[at] ?? 0);
+    const padded = at === cells.length - 1 ? cell.trimEnd() : cell;
+    return style?.cell === at ? paint(output, style.style, padded) : padded;
+  });
+  const line = shown.join(" ");
+  return style !== undefined && style.cell === undefined ? paint(output, style.style, line) : line;
+}
+
+/** Pads or shortens the text to exactly `width` columns. */
+export function fitted(text: string, width: number): string {
+  const safe = harmless(text);
+  return safe.length > width ? `${safe.slice(0, Math.max(0, width - 1))}…` : safe.padEnd(width);
+}
+
+// Times of day, in local time.
+
+const two = (number: number): string => String(number).padStart(2, "0");
+
+/** `10:02:11.412` */
+export function clockText(ms: number): string {
+  const date = new Date(ms);
+  const clock = [date.getHours(), date.getMinutes(), date.getSeconds()].map(two).join(":");
+  return `${clock}.${String(date.getMilliseconds()).padStart(3, "0")}`;
+}
+
+/** `2026-11-25` */
+export function dayText(ms: number): string {
+  const date = new Date(ms);
+  return [date.getFullYear(), two(date.getMonth() + 1), two(date.getDate())].join("-");
+}

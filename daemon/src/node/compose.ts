@@ -1,0 +1,357 @@
+// Composes the cluster from the model: loads its plugins, creates and starts it, with the watchdog and the programs that accompany it.
+import { randomBytes } from "node:crypto";
+import {
+  blueprintOf,
+  checkCluster,
+  createCluster,
+  predecessorOf,
+  type Blueprint,
+  type Cluster,
+  type ClusterEnd,
+  type ClusterModel,
+  type ClusterObserver,
+  type PluginProblem,
+  type PluginUse,
+} from "@systole/core";
+import { FileStore, NodeClock, NodeProcesses, NodeSelf } from "@systole/core/node";
+import { SystoleError, type Clock, type Logger, type Plugin, type SelfReset } from "@systole/core/ports";
+import { requestProblem } from "@systole/sdk/node";
+import { EXIT_CODES } from "../kit/exit-codes.js";
+import { posixSpawn } from "../kit/posix-spawn.js";
+import type { ClusterHandle } from "./control/cluster-handle.js";
+import { ClientSupervisor } from "./heartbeat/client-programs.js";
+import { HeartbeatState } from "./heartbeat/saved-state.js";
+import { clearLeftovers } from "./host/leftover-addresses.js";
+import { SuccessionFile } from "./host/succession-file.js";
+import type { Systemd } from "./host/systemd.js";
+import { Watchdog } from "./host/watchdog.js";
+import type { Journal } from "./journal/journal.js";
+import { JournalWatcher } from "./journal/journal-watcher.js";
+import { journalDirectory } from "./journal/read-journal.js";
+import {
+  loadPlugins,
+  type KnownPlugins,
+  type LoadedPlugin,
+  type LoadedPlugins,
+} from "./plugins/load-plugins.js";
+import { AskedChecks, type KeptPlace } from "./status/asked-checks.js";
+
+export interface ComposeOptions {
+  /** Where generation, uuid and claims survive a restart, e.g. `/var/lib/systole`. May be missing yet. */
+  readonly stateDirectory: string;
+  /** Where this daemon leaves its groups to the next one, e.g. `/run/systole`. Absent: it does not. */
+  readonly runDirectory?: string;
+  /** Where a heartbeat on this machine kept its generation, uuid and list of nodes, e.g. `/var/lib/heartbeat`. May be missing. */
+  readonly heartbeatDirectory: string;
+  readonly log: Logger;
+  /** Aborts when the daemon is told to stop before it has started: give up and release what was opened. */
+  readonly signal: AbortSignal;
+  /** Files of the log. */
+  readonly logFiles: readonly string[];
+  /** Absent: systemd has not started this process. */
+  readonly systemd?: Systemd | undefined;
+  /** Absent: events are not kept. */
+  readonly journal?: Journal;
+  /** Called with the loaded plugins before any of them starts. */
+  readonly loaded?: (plugins: readonly LoadedPlugin[]) => void;
+}
+
+/** Resolves when every part has started. Throws a `SystoleError` otherwise, with nothing left open. */
+export async function composeCluster(model: ClusterModel, options: ComposeOptions): Promise<ClusterHandle> {
+  const known: KnownPlugins = new Map();
+  const { loaded, model: named } = await pluginsOf(model, known);
+  options.loaded?.(loaded);
+  const plugins = loaded.map(({ plugin }) => plugin);
+  const clock = new NodeClock();
+  const succession =
+    options.runDirectory === undefined ? undefined : new SuccessionFile(options.runDirectory, model);
+  const isFirst = predecessorOf(succession, clock) === undefined;
+  if (isFirst) await clearLeftovers(options.log);
+  else options.log.info("daemon.continues", { why: "the last daemon has left its groups running" });
+  const companions = new Companions(model, clock, options.log, options.systemd);
+  const watcher = new JournalWatcher(options.journal, clock);
+  try {
+    const cluster = await startCluster(
+      named,
+      plugins,
+      clock,
+      companions,
+      { ...options, succession },
+      watcher,
+    );
+    companions.attach(cluster);
+    const checks = new AskedChecks({
+      clock,
+      places: placesOf(options),
+      checkQuorums: () => cluster.checkQuorums(),
+    });
+    return handleOf(cluster, companions, watcher, checks, succession, known);
+  } catch (error) {
+    companions.abandon();
+    throw error;
+  }
+}
+
+/** The node for a simulation: composed as by `composeCluster`, but never started. Throws a `SystoleError`. */
+export async function composeBlueprint(model: ClusterModel): Promise<Blueprint> {
+  const { loaded, model: named } = await pluginsOf(model);
+  return blueprintOf(
+    named,
+    loaded.map(({ plugin }) => plugin),
+  );
+}
+
+/** Throws `PLUGIN_MISSING` when one of them cannot be loaded. */
+async function pluginsOf(model: ClusterModel, known?: KnownPlugins): Promise<LoadedPlugins> {
+  const plugins = await loadPlugins(model, known);
+  const { problems } = plugins;
+  if (problems.length > 0)
+    throw new SystoleError("PLUGIN_MISSING", problems.join("\n"), { details: { problems } });
+  return plugins;
+}
+
+async function startCluster(
+  model: ClusterModel,
+  plugins: readonly Plugin[],
+  clock: NodeClock,
+  companions: Companions,
+  options: ComposeOptions & { readonly succession: SuccessionFile | undefined },
+  watcher: JournalWatcher,
+): Promise<Cluster> {
+  const cluster = await createCluster(model, plugins, {
+    runtime: "node",
+    clock,
+    logger: options.log,
+    store: new HeartbeatState(
+      new FileStore(options.stateDirectory, (path) => {
+        const advice = `the value before it is used; check the disk. The damaged file is kept as ${path}.damaged`;
+        options.log.warn("state.damaged", { path, advice });
+      }),
+      options.heartbeatDirectory,
+      // heartbeat keeps its list of nodes only with `autojoin`.
+      model.autoJoin === "other" || model.autoJoin === "any",
+      (path, reason) => options.log.warn("heartbeat.state-unusable", { path, reason }),
+    ),
+    processes: new NodeProcesses(posixSpawn()),
+    randomBytes: (count) => randomBytes(count),
+    observer: watcher.beside(companions.observer),
+    self: new NodeSelf(),
+    requestProblem,
+    selfReset: companions.selfReset,
+    ...(options.succession !== undefined && { succession: options.succession }),
+  });
+  watcher.watch(cluster);
+  await cluster.start(options.signal);
+  return cluster;
+}
+
+/** A reason why the plugins of a model cannot be composed. */
+type CompositionProblem = Pick<PluginProblem, "message" | "wanted"> &
+  Partial<Pick<PluginProblem, "plugin" | "path">>;
+
+/** Every problem of the plugins that the model names; nothing is started. `plugin` is the name in the configuration, which may be a path. */
+export async function checkComposition(model: ClusterModel): Promise<readonly CompositionProblem[]> {
+  const { loaded, problems, model: named } = await loadPlugins(model);
+  const plugins = loaded.map(({ plugin }) => plugin);
+  const repeated = named.plugins.filter((use) => isBuiltInAgain(use, named.plugins));
+  const checked = named.plugins.filter(isAmong(plugins)).filter((use) => !repeated.includes(use));
+  const found = await checkCluster({ ...named, plugins: checked }, plugins, "node");
+  const configuredName = (name: string): string =>
+    model.plugins[named.plugins.findIndex(({ use }) => use === name)]?.use ?? name;
+  return [
+    ...problems.map((message) => ({ message })),
+    ...repeated.map(({ use, from }) => ({
+      plugin: from?.specifier ?? use,
+      path: [],
+      message: `The plugin ${use} is loaded already, because this configuration needs it. Delete this entry.`,
+    })),
+    ...found.map((problem) => ({ ...problem, plugin: configuredName(problem.plugin) })),
+  ];
+}
+
+/** Whether systole.yaml names a built-in plugin that the rest of the configuration loads anyway. */
+function isBuiltInAgain({ use, from }: PluginUse, plugins: readonly PluginUse[]): boolean {
+  return from !== undefined && plugins.some((other) => other.use === use && other.from === undefined);
+}
+
+function isAmong(plugins: readonly Plugin[]): (use: ClusterModel["plugins"][number]) => boolean {
+  return ({ use }) => plugins.some((plugin) => plugin.name === use);
+}
+
+function placesOf({ stateDirectory, logFiles }: ComposeOptions): readonly KeptPlace[] {
+  return [
+    { holds: "state", path: stateDirectory },
+    { holds: "journal", path: journalDirectory(stateDirectory) },
+    ...logFiles.map((path) => ({ holds: "log", path }) as const),
+  ];
+}
+
+function handleOf(
+  cluster: Cluster,
+  companions: Companions,
+  watcher: JournalWatcher,
+  checks: AskedChecks,
+  succession: SuccessionFile | undefined,
+  known: KnownPlugins,
+): ClusterHandle {
+  let leaving: Promise<unknown> | undefined;
+  const done = endOf(cluster, companions);
+  return {
+    status: () => {
+      const { node, nodes, problems, counters, operations, self: health, ...policy } = cluster.view();
+      const keys = cluster.keys();
+      const addressGuard = cluster.addressGuard();
+      return {
+        self: node,
+        nodes,
+        policy,
+        problems,
+        counters,
+        operations,
+        lateBeats: watcher.lateBeats,
+        unserved: watcher.unserved(),
+        disks: checks.disks,
+        quorums: checks.quorums,
+        ...(health !== undefined && { health }),
+        ...(keys !== undefined && { keys }),
+        ...(addressGuard !== undefined && { addressGuard }),
+      };
+    },
+    look: () => checks.look(),
+    request: (request) => {
+      if (request.kind === "stop") companions.leaving();
+      return cluster.request(request);
+    },
+    fencing: cluster.fencing,
+    editNodes: (request) => cluster.editNodes(request),
+    preview: (placement) => cluster.preview(placement),
+    planRequest: (request) => cluster.plan(request),
+    reconfigure: async (model, agreed) => {
+      const { loaded, model: named } = await pluginsOf(model, known);
+      const plugins = loaded.map(({ plugin }) => plugin);
+      await cluster.reconfigure(named, plugins, agreed);
+      succession?.configured(model);
+    },
+    onAgreed: (listener) => watcher.on("configuration.agreed", listener),
+    access: cluster.access,
+    renewKeys: (use) => cluster.renewAuthenticator(use),
+    changeKeys: (request) => cluster.changeKeys(request),
+    depart: () => cluster.depart(),
+    stop: async () => {
+      companions.leaving();
+      leaving ??= cluster.request({ kind: "stop" });
+      await leaving;
+      await done;
+    },
+    done,
+  };
+}
+
+async function endOf({ ended }: Cluster, companions: Companions): ClusterHandle["done"] {
+  const { kind, reason, failed } = await companions.end(await ended);
+  return { exitCode: failed ? EXIT_CODES.error : exitCodeOfEnd(kind), reason };
+}
+
+function exitCodeOfEnd(kind: ClusterEnd["kind"]): number {
+  switch (kind) {
+    case "left":
+      return EXIT_CODES.ok;
+    case "stuck":
+      return EXIT_CODES.error;
+    case "halted":
+      return EXIT_CODES.software;
+  }
+}
+
+/** The watchdog, the programs of ha.cf and the messages to systemd, bound to the life of the node. */
+export class Companions {
+  readonly observer: ClusterObserver;
+  private readonly supervisor: ClientSupervisor;
+  private readonly watchdog: Watchdog | undefined;
+  private cluster: Cluster | undefined;
+  private fatalReason: string | undefined;
+  private isLeaving = false;
+
+  /** Opens the watchdog. The programs start when the node becomes active. */
+  constructor(
+    model: ClusterModel,
+    clock: Clock,
+    log: Logger,
+    private readonly systemd?: Systemd,
+  ) {
+    this.watchdog = model.watchdog === undefined ? undefined : Watchdog.open(model.watchdog, log);
+    this.supervisor = new ClientSupervisor({
+      clients: model.clients ?? [],
+      environment: model.clientEnvironment ?? {},
+      clock,
+      log,
+      fatal: (reason) => this.fail(reason),
+    });
+    const { keepaliveMs } = model.timings;
+    warnOfHaste(this.systemd?.watchdogMs, keepaliveMs, log);
+    this.observer = {
+      pulsed: () => {
+        this.watchdog?.feed();
+        this.systemd?.pulsed(clock.nowMs(), keepaliveMs, () => this.sentence());
+        if (this.isLeaving && this.cluster?.view().operations.length !== 0)
+          this.systemd?.stopProgressed(clock.nowMs(), keepaliveMs);
+      },
+      active: () => this.supervisor.start(),
+    };
+  }
+
+  /** The cluster, which a failing `failfast` program stops. */
+  attach(cluster: Cluster): void {
+    this.cluster = cluster;
+    this.systemd?.ready();
+    if (this.fatalReason !== undefined) void cluster.request({ kind: "stop" });
+  }
+
+  /** The node is about to leave. */
+  leaving(): void {
+    this.isLeaving = true;
+    this.systemd?.stopping();
+    this.supervisor.leaving();
+  }
+
+  /** Ends the programs and closes the watchdog. Returns the end of the cluster, or of the program that failed. */
+  async end(end: ClusterEnd): Promise<ClusterEnd & { readonly failed: boolean }> {
+    await this.supervisor.stop();
+    const failed = this.fatalReason !== undefined;
+    this.watchdog?.close(end.kind === "left" && !failed);
+    return { ...end, reason: this.fatalReason ?? end.reason, failed };
+  }
+
+  /** The watchdog for plugins that reset this machine. */
+  get selfReset(): SelfReset {
+    return { stopFeeding: (reason) => this.watchdog?.stopFeeding(reason) };
+  }
+
+  /** The cluster did not start and held nothing: the watchdog is disarmed. */
+  abandon(): void {
+    this.watchdog?.close(true);
+  }
+
+  /** What this node does, for `systemctl status`. */
+  private sentence(): string {
+    const view = this.cluster?.view();
+    if (view === undefined) return "starting";
+    const own = view.groups
+      .filter(({ owner, state }) => owner === view.node && state === "started")
+      .map(({ key }) => key);
+    return `serves ${own.join(", ") || "nothing"}; ${view.why}`;
+  }
+
+  private fail(reason: string): void {
+    this.fatalReason = reason;
+    this.leaving();
+    void this.cluster?.request({ kind: "stop" });
+  }
+}
+
+/** WatchdogSec must have room for at least two heartbeats. */
+function warnOfHaste(watchdogMs: number | undefined, keepaliveMs: number, log: Logger): void {
+  if (watchdogMs === undefined || watchdogMs >= 2 * keepaliveMs) return;
+  const advice = `set WatchdogSec to ${Math.ceil((4 * keepaliveMs) / 1000)} or more, or make keepalive shorter`;
+  log.warn("systemd.watchdog-hasty", { watchdogMs, keepaliveMs, advice });
+}

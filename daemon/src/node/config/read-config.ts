@@ -1,0 +1,414 @@
+// Reads the configuration in a directory, and returns the model of the cluster and every problem. There are two formats: heartbeat's three files, to
+// which systole.yaml may add settings, and systole.yaml alone. Both are converted to the same settings, which are then checked.
+import { basename, join, resolve } from "node:path";
+import type { ClusterModel } from "@systole/core";
+import type { MembershipTimings } from "@systole/core/ports";
+import { checkAlerts } from "../../features/alerts/settings.js";
+import { checkSync } from "../../features/sync/settings.js";
+import { addressSafety, type AddressSafety } from "./address-safety.js";
+import { buildModel } from "./build-model.js";
+import {
+  checkAutoJoin,
+  checkParameterFiles,
+  checkResources,
+  checkSelf,
+  checkSettings,
+  type ResolvedResource,
+  type SelfName,
+} from "./check-cluster.js";
+import { memberNames, type ClusterSettings, type WrittenGroup } from "./cluster-settings.js";
+import { ConfigFile, readConfigFile, shownLine, splitLines, type GivenFile } from "./config-file.js";
+import { effectiveValues, type EffectiveValue } from "./effective-values.js";
+import { checkFencing, checkStonith, fenceDevicePath } from "./fencing-config.js";
+import { checkHandovers } from "./handover.js";
+import { parseHaCf } from "./heartbeat-files/parse-ha-cf.js";
+import { parseHaResources } from "./heartbeat-files/parse-haresources.js";
+import { thisMachine, withNamesOfHere, type Machine } from "./local-machine.js";
+import { hasErrors, Problems, WHOLE_FILE, type Parsed, type Position, type Problem } from "./problem.js";
+import { lookupOn } from "./resolve-resource.js";
+import {
+  checkCrc,
+  checkReaders,
+  checkSealing,
+  sealingChoice,
+  securityChoice,
+  type SecurityChoice,
+} from "./security.js";
+import { keysInAuthkeys, keysOf, NO_KEYS, type AuthKeys } from "./signing-keys.js";
+import { checkBesideHaCf, checkSystoleYaml } from "./systole-yaml/check-systole-yaml.js";
+import { checkInstances, failbackOf, givenMeanings, groupsOf } from "./systole-yaml/groups-from-yaml.js";
+import { checkNoQuorum } from "./systole-yaml/isolation.js";
+import type { SystoleFile, SystoleSettings } from "./systole-yaml/parse-systole-yaml.js";
+import { checkContradictions, checkPlacementBeside, checkPolicy } from "./systole-yaml/placement.js";
+import { settingsOf } from "./systole-yaml/settings-from-yaml.js";
+import {
+  checkFastTimes,
+  DEFAULT_PRESET,
+  HEARTBEAT_TIMES,
+  membershipTimings,
+  presetTimes,
+  type TimeDefaults,
+} from "./timings.js";
+
+export interface LoadOptions {
+  /** For example `/etc/ha.d`. */
+  readonly haDirectory: string;
+  /** This node's name. Default: the one in `nodeinfo`, or that of `uname -n`. */
+  readonly node?: string;
+  /** Allows keys with the method crc to sign, as `--insecure` does. */
+  readonly insecure?: boolean;
+  /** The configuration is read for another node, whose secret key is not on this machine. */
+  readonly isElsewhere?: boolean;
+  readonly machine?: Machine;
+  /** Replaces the systole.yaml of the directory. */
+  readonly systoleYaml?: GivenFile;
+  /** Environment variables, which may contain secrets. Default: those of this process. */
+  readonly environment?: Readonly<Record<string, string | undefined>>;
+}
+
+/** Where the daemon logs besides stderr. */
+export interface LoggingChoice {
+  readonly logFile: string | undefined;
+  readonly debugFile: string | undefined;
+  readonly logFacility: string | undefined;
+  readonly debugLevel: number;
+}
+
+export interface LoadedConfig {
+  /** Undefined if there is an error among the problems. */
+  readonly model: ClusterModel | undefined;
+  /** The model as far as the files allow, also if they have errors, so that the problems of plugins can be shown together with these. */
+  readonly draft: ClusterModel | undefined;
+  /** The position of each resource, by its name in the model. */
+  readonly resourcePlaces: ReadonlyMap<string, Position>;
+  readonly logging: LoggingChoice;
+  /** Path of the file with the settings of the cluster: ha.cf or systole.yaml. */
+  readonly settingsPath: string;
+  /** Path of the file with the groups: haresources or systole.yaml. */
+  readonly resourcesPath: string;
+  /** Undefined if `model` is. */
+  readonly effective: readonly EffectiveValue[] | undefined;
+  /** Sorted by file (ha.cf, authkeys, haresources, systole.yaml), then by position. */
+  readonly problems: readonly Problem[];
+  readonly resources: readonly ResolvedResource[];
+  /** Returns the position of a key in systole.yaml. If the key is not there, that of the closest key above it. */
+  readonly keyPlace: (...path: readonly string[]) => Position;
+  /** Returns the first position in systole.yaml that names a fence device. Undefined: none does. */
+  readonly fenceDevicePlace: (name: string) => Position | undefined;
+  /** Returns the position of a key in the configuration of a plugin. Undefined: systole.yaml does not name the plugin. */
+  readonly pluginPlace: (plugin: string, path: readonly PropertyKey[]) => Position | undefined;
+  /** Whether keys with the method crc may sign, and which users may read the status. */
+  readonly security: SecurityChoice;
+  /** Undefined: there is no systole.yaml. */
+  readonly systoleYamlText: string | undefined;
+  /** Lines by file, for messages that show the position of a problem. Without authkeys, whose lines are secret. */
+  readonly sources: ReadonlyMap<string, readonly string[]>;
+}
+
+export const NO_SETTINGS: SystoleFile = {
+  settings: {},
+  namesNodes: false,
+  place: () => ({ line: 0, column: 0 }),
+};
+
+/** Reads all files and reports all problems together. Does not reject if files are missing or have errors. */
+export async function readConfig(options: LoadOptions): Promise<LoadedConfig> {
+  const file = systoleYamlOf(options);
+  return readBeside(options, file, await readSystoleYaml(file));
+}
+
+export function systoleYamlOf({ haDirectory, systoleYaml }: LoadOptions): ConfigFile {
+  return new ConfigFile(resolve(haDirectory), "systole.yaml", true, systoleYaml);
+}
+
+/** Loads the parser only if the file exists, because YAML and the schema take longer to load than all other code that reads files. */
+export async function readSystoleYaml({ file, path }: ConfigFile): Promise<Parsed<SystoleFile>> {
+  if (!file.ok) return { value: NO_SETTINGS, problems: [] };
+  const { parseSystoleYaml } = await import("./systole-yaml/parse-systole-yaml.js");
+  return parseSystoleYaml(file.text, path);
+}
+
+/** Whether systole.yaml is the whole configuration: there is no ha.cf, and it has the key `nodes`, even one with errors. */
+export function isWhole({ namesNodes }: SystoleFile, hasHaCf: boolean): boolean {
+  return !hasHaCf && namesNodes;
+}
+
+/** Returns this node's name and its source. */
+export function selfName(haDirectory: string, option: string | undefined, machine: Machine): SelfName {
+  if (option !== undefined) return { name: option.toLowerCase(), source: "option" };
+  const nodeInfo = readConfigFile(join(haDirectory, "nodeinfo"));
+  const firstLine = nodeInfo.ok ? splitLines(nodeInfo.text)[0]?.trim() : undefined;
+  if (firstLine) return { name: firstLine.toLowerCase(), source: "nodeinfo" };
+  return { name: machine.hostname().toLowerCase(), source: "hostname" };
+}
+
+interface Reading {
+  readonly options: LoadOptions;
+  readonly haDirectory: string;
+  readonly machine: Machine;
+  readonly self: SelfName;
+  readonly systoleYaml: SystoleFile;
+  readonly systoleYamlFile: ConfigFile;
+}
+
+/** Does what `readConfig` does after it has read systole.yaml. */
+export function readBeside(
+  options: LoadOptions,
+  systoleYamlFile: ConfigFile,
+  { value: systoleYaml, problems }: Parsed<SystoleFile>,
+): LoadedConfig {
+  systoleYamlFile.add(problems);
+  const haDirectory = resolve(options.haDirectory);
+  const machine = options.machine ?? thisMachine();
+  const self = selfName(haDirectory, options.node, machine);
+  const reading: Reading = { options, haDirectory, machine, self, systoleYaml, systoleYamlFile };
+  const isThere = (name: "ha.cf" | "authkeys" | "haresources"): boolean =>
+    new ConfigFile(haDirectory, name, true).isThere;
+  const isAlone = isWhole(systoleYaml, isThere("ha.cf"));
+  const hasNoOther =
+    systoleYamlFile.file.ok && !isThere("ha.cf") && !isThere("authkeys") && !isThere("haresources");
+  if ((isAlone || hasNoOther) && systoleYaml.settings.nodes === undefined) return withoutNodes(reading);
+  return checked(reading, isAlone ? fromSystoleYaml(reading) : fromHeartbeatFiles(reading));
+}
+
+/** The content of the files, in a form that is the same for both formats. */
+interface Written {
+  readonly cluster: ClusterSettings;
+  readonly groups: readonly WrittenGroup[];
+  /** Default times. */
+  readonly times: TimeDefaults;
+  /** The file to which problems of each part are reported. If systole.yaml is the whole configuration, all three are the same. */
+  readonly settingsFile: ConfigFile;
+  readonly resourcesFile: ConfigFile;
+  readonly keysFile: ConfigFile;
+  readonly readKeys: () => AuthKeys;
+}
+
+function fromHeartbeatFiles({ haDirectory, machine, systoleYaml, systoleYamlFile }: Reading): Written {
+  const settingsFile = new ConfigFile(haDirectory, "ha.cf");
+  const hasOtherMedia = (systoleYaml.settings.transports ?? []).length > 0;
+  const { value, problems } = parseHaCf(settingsFile.text, settingsFile.path, hasOtherMedia);
+  if (settingsFile.file.ok) settingsFile.add(problems);
+  const cluster = settingsFile.check((found) => withNamesOfHere(value, machine, found)) ?? value;
+  const isSealedOnly = systoleYaml.settings.security?.mode === "enforce";
+  const keysFile = new ConfigFile(haDirectory, "authkeys", isSealedOnly);
+  const resourcesFile = new ConfigFile(haDirectory, "haresources");
+  const groups = parseHaResources(resourcesFile.text, resourcesFile.path);
+  if (resourcesFile.file.ok) resourcesFile.add(groups.problems);
+  if (settingsFile.file.ok)
+    systoleYamlFile.check((found) => {
+      checkBesideHaCf(systoleYaml, cluster, groups.value, found);
+      checkPlacementBeside(systoleYaml, found);
+    });
+  const readKeys = (): AuthKeys => keysInAuthkeys(keysFile);
+  return {
+    cluster,
+    groups: groups.value,
+    times: HEARTBEAT_TIMES,
+    settingsFile,
+    resourcesFile,
+    keysFile,
+    readKeys,
+  };
+}
+
+function fromSystoleYaml({
+  options,
+  haDirectory,
+  machine,
+  self,
+  systoleYaml,
+  systoleYamlFile,
+}: Reading): Written {
+  const { settings } = systoleYaml;
+  const file = systoleYamlFile;
+  const written = file.check((found) => {
+    const cluster = settingsOf(systoleYaml, self.name, failbackOf(settings), found);
+    return { cluster: withNamesOfHere(cluster, machine, found), groups: groupsOf(systoleYaml, found) };
+  });
+  if (written === undefined) throw new Error("a file that names nodes has been read");
+  file.check((found) => {
+    checkPolicy(systoleYaml, found);
+    checkNoQuorum(systoleYaml, found);
+    // The problems in `found` are added to the file only after this callback, so they do not count here.
+    if (!hasErrors(file.problems())) checkContradictions(systoleYaml, written.groups, found);
+  });
+  for (const name of ["authkeys", "haresources"] as const) {
+    if (!new ConfigFile(haDirectory, name, true).isThere) continue;
+    const message = `${name} is ignored, because without ha.cf systole.yaml is the whole configuration; delete ${name}`;
+    file.check((found) => found.warning(WHOLE_FILE, "yaml.file-unread", message));
+  }
+  const { environment = process.env } = options;
+  const places = { directory: haDirectory, environment, credentialsDirectory: machine.credentialsDirectory };
+  return {
+    ...written,
+    times: presetTimes(settings.preset ?? DEFAULT_PRESET),
+    settingsFile: file,
+    resourcesFile: file,
+    keysFile: file,
+    readKeys: () => file.check((found) => keysOf(systoleYaml, places, found)) ?? NO_KEYS,
+  };
+}
+
+/** Makes the checks that need several parts of the configuration, then builds the model. */
+function checked(reading: Reading, written: Written): LoadedConfig {
+  const { options, haDirectory, machine, self, systoleYaml, systoleYamlFile } = reading;
+  const { cluster, groups, settingsFile, resourcesFile, keysFile } = written;
+  const { settings } = systoleYaml;
+  const timings = settingsFile.check((found) => {
+    checkSettings(cluster, machine, found);
+    checkSelf(self, cluster, found);
+    checkStonith(self.name, cluster, settings.quorum, found);
+    const times = membershipTimings(cluster, found, written.times);
+    const resources = written.groups.reduce((sum, group) => sum + group.resources.length, 0);
+    checkFastTimes(cluster, times, machine, resources, found);
+    return times;
+  });
+  const security = securityChoice({
+    saidInsecure: options.insecure === true,
+    settings: systoleYaml,
+    hasSystoleYaml: systoleYamlFile.file.ok,
+    hasNetwork: cluster.media.length + cluster.brokers.length + (settings.transports ?? []).length > 0,
+    machine,
+  });
+  const sealing = sealingChoice(systoleYaml, haDirectory, machine);
+  const authKeys = written.readKeys();
+  keysFile.check((found) => checkCrc(authKeys, security.allowsCrc || sealing.mode === "enforce", found));
+  const lookup = lookupOn(machine, haDirectory);
+  const { resolutions, table } = resourcesFile.check((found) =>
+    checkResources(groups, cluster, { machine, lookup, given: givenMeanings(settings) }, found),
+  ) ?? { resolutions: new Map(), table: [] };
+  systoleYamlFile.check((found) => {
+    checkSystoleYaml(systoleYaml, groups, cluster.pings.length, found);
+    checkInstances(systoleYaml, groups, resolutions, found);
+    checkHandovers(systoleYaml, resolutions, found);
+    checkParameterFiles(systoleYaml, resolutions, found);
+    const isExecutableFile = (path: string): boolean => machine.isExecutableFile(path);
+    checkFencing(systoleYaml, { self: self.name, cluster, isExecutableFile }, found);
+    if (options.isElsewhere !== true) checkSealing(sealing, self.name, cluster, systoleYaml.place, found);
+    checkReaders(systoleYaml, machine, found);
+    checkAlerts(systoleYaml, machine, found);
+    checkSync(systoleYaml, { groups, haDirectory, sealing, machine }, found);
+  });
+  settingsFile.check((found) => checkAutoJoin(cluster, groups.length, found));
+  const hasAddresses = [...resolutions.values()].some(({ agent }) => agent === "ipaddr");
+  const addresses = safetyOf(reading, written, timings, hasAddresses);
+  const parts = { self: self.name, cluster, authKeys, sealing, groups, resolutions, lookup, addresses };
+  const model = (): ClusterModel | undefined =>
+    timings && buildModel({ ...parts, timings, yaml: settings, directory: haDirectory });
+  return { ...loadedFrom(reading, written, model), resources: table, security };
+}
+
+/** Returns how addresses are removed when the daemon fails. The problems may be in either file. */
+function safetyOf(
+  { systoleYaml, systoleYamlFile }: Reading,
+  { cluster, settingsFile }: Written,
+  timings: MembershipTimings | undefined,
+  hasAddresses: boolean,
+): AddressSafety {
+  const none = { leaseMs: undefined, guardMs: undefined, probe: true, drainMs: undefined };
+  if (timings === undefined) return none;
+  const inSystoleYaml = new Problems(systoleYamlFile.path);
+  const safety = settingsFile.check((inSettings) =>
+    addressSafety({ cluster, systoleYaml, hasAddresses }, timings, inSettings, inSystoleYaml),
+  );
+  systoleYamlFile.add(inSystoleYaml.found);
+  return safety ?? none;
+}
+
+/** Called after all checks. */
+function loadedFrom(
+  { systoleYaml, systoleYamlFile }: Reading,
+  { cluster, groups, settingsFile, resourcesFile, keysFile }: Written,
+  make: () => ClusterModel | undefined,
+): Omit<LoadedConfig, "resources" | "security"> {
+  const files = [...new Set([settingsFile, keysFile, resourcesFile, systoleYamlFile])];
+  const problems = files.flatMap((file) => file.problems());
+  const isGood = !hasErrors(problems);
+  const draft = isGood ? make() : orNothing(make);
+  const model = isGood ? draft : undefined;
+  const { logFile, debugFile, logFacility, debugLevel } = cluster;
+  const shown = {
+    cluster,
+    groups,
+    systoleYaml,
+    settingsName: basename(settingsFile.path),
+    resourcesName: basename(resourcesFile.path),
+  };
+  return {
+    model,
+    draft,
+    resourcePlaces: new Map([...memberNames(groups)].map(([word, name]) => [name, word])),
+    logging: { logFile, debugFile, logFacility, debugLevel },
+    settingsPath: settingsFile.path,
+    resourcesPath: resourcesFile.path,
+    effective: model && effectiveValues({ model, ...shown }),
+    problems,
+    ...placesIn(systoleYaml),
+    systoleYamlText: textOf(systoleYamlFile),
+    sources: sourcesOf(files.filter((file) => file !== keysFile || file === systoleYamlFile)),
+  };
+}
+
+/** Returns undefined if the model cannot be built, because its parts have errors. */
+function orNothing<Value>(make: () => Value): Value | undefined {
+  try {
+    return make();
+  } catch {
+    return undefined;
+  }
+}
+
+/** The result for a systole.yaml that is the whole configuration and has no valid `nodes`. Reports no problems that follow from that. */
+function withoutNodes({ systoleYaml, systoleYamlFile: file }: Reading): LoadedConfig {
+  const message =
+    "the configuration has no nodes; write `nodes: { alpha: { address: 192.0.2.11 }, bravo: { address: 192.0.2.12 } }`";
+  if (!hasErrors(file.problems()))
+    file.check((found) => found.error(WHOLE_FILE, "yaml.missing-key", message));
+  return {
+    model: undefined,
+    draft: undefined,
+    resourcePlaces: new Map(),
+    logging: { logFile: undefined, debugFile: undefined, logFacility: undefined, debugLevel: 0 },
+    settingsPath: file.path,
+    resourcesPath: file.path,
+    effective: undefined,
+    problems: file.problems(),
+    resources: [],
+    ...placesIn(systoleYaml),
+    security: { allowsCrc: false, readers: undefined },
+    systoleYamlText: textOf(file),
+    sources: sourcesOf([file]),
+  };
+}
+
+function placesIn({
+  settings,
+  place,
+}: SystoleSettings): Pick<LoadedConfig, "keyPlace" | "fenceDevicePlace" | "pluginPlace"> {
+  return {
+    keyPlace: place,
+    fenceDevicePlace: (name) => {
+      const path = fenceDevicePath(name, settings);
+      return path === undefined ? undefined : place(...path);
+    },
+    pluginPlace: (plugin, path) => {
+      const index = (settings.plugins ?? []).findIndex(({ use }) => use === plugin);
+      return index === -1 ? undefined : place("plugins", index, "with", ...path);
+    },
+  };
+}
+
+function sourcesOf(files: readonly ConfigFile[]): LoadedConfig["sources"] {
+  return new Map(files.map(({ path, text }) => [path, splitLines(text).map(shownLine)]));
+}
+
+function textOf({ file }: ConfigFile): string | undefined {
+  return file.ok ? file.text : undefined;
+}
+
+export type GoodConfig = LoadedConfig & { readonly model: ClusterModel };
+
+export function isGood(loaded: LoadedConfig): loaded is GoodConfig {
+  return loaded.model !== undefined;
+}

@@ -1,0 +1,89 @@
+// The interface between the running cluster and the rest of the daemon: status, operators' requests, reconfiguration, stop.
+import type { ClusterModel, FenceDesk, PluginUse } from "@systole/core";
+import type {
+  ClusterAccess,
+  KeyRequest,
+  NodeRequest,
+  OperatorRequest,
+  PlacementRules,
+  PlannedAction,
+  RequestPlan,
+} from "@systole/core/ports";
+import type { ClusterStatus } from "../status/status-document.js";
+import type { PlanDocument } from "./answer-schema.js";
+import type { PlanQuestion } from "./protocol.js";
+
+export interface Answer {
+  readonly ok: boolean;
+  /** A sentence for people. */
+  readonly reason: string;
+  /** The request may still take effect later. Absent: it will not. */
+  readonly mayStillHappen?: boolean;
+}
+
+/** A cluster that runs in this process. */
+export interface ClusterHandle {
+  /** Returns the present state without waiting. */
+  status(): ClusterStatus;
+  /** Updates `disks` and `quorums` of the status. Never rejects. */
+  look(): Promise<void>;
+  /**
+   * Resolves when the request is done or refused. When `signal` aborts, the caller has stopped waiting: resolve at once; the
+   * operation may continue. After a `stop` was accepted, `done` resolves.
+   */
+  request(request: OperatorRequest, signal: AbortSignal): Promise<Answer>;
+  /** The fence devices and the history of fencing. */
+  readonly fencing: FenceDesk;
+  /** Adds or deletes nodes, or changes weight or site of one, on all nodes. Resolves when it is done or refused. */
+  editNodes(request: NodeRequest): Promise<Answer>;
+  /** Returns the actions that these rules would cause, and changes nothing. Undefined: the policy places no groups by rules. */
+  preview(placement: PlacementRules): readonly PlannedAction[] | undefined;
+  /** Returns what a request would cause now, and changes nothing. Undefined: the policy cannot tell. */
+  planRequest(request: OperatorRequest): RequestPlan | undefined;
+  /**
+   * Replaces the groups, resources and placement rules. Throws a `SystoleError`, and changes nothing, when it cannot.
+   * `agreed`: the configuration text in the cluster record that this change applies.
+   */
+  reconfigure(model: ClusterModel, agreed?: string): Promise<void>;
+  /** Calls `listener` when the cluster record has a new configuration. */
+  onAgreed(listener: () => void): void;
+  /** Messages from and to the daemons of the other nodes. */
+  readonly access: Pick<ClusterAccess, "watch" | "send">;
+  /**
+   * Signs and verifies with other keys from now on. `use` is the authenticator's plugin and its configuration. Throws a
+   * `SystoleError`, and keeps the old keys, when it cannot.
+   */
+  renewKeys(use: PluginUse): Promise<void>;
+  /** Changes the sealing keys or the sealing mode. Resolves when the change is done, has begun, or is refused. */
+  changeKeys(request: KeyRequest): Promise<Answer>;
+  /** Ends the work of this daemon without stopping its groups. After an answer that is ok the process must end at once. */
+  depart(): Promise<Answer>;
+  /** Stops the groups of this node and leaves the cluster. Idempotent; `done` resolves. */
+  stop(): Promise<void>;
+  /** Resolves when this node has left the cluster, for whatever reason. Never rejects. */
+  readonly done: Promise<{ readonly exitCode: number; readonly reason: string }>;
+}
+
+/** Operations on the daemon's configuration and keys. */
+export interface DaemonRequests {
+  /** Returns what another configuration would change. Changes nothing. */
+  plan(systoleYaml: PlanQuestion["systoleYaml"]): Promise<PlanDocument>;
+  /** Applies another configuration on every node, or on none. */
+  apply(systoleYaml: PlanQuestion["systoleYaml"], signal: AbortSignal): Promise<Answer>;
+  /** Adds or deletes nodes, or changes weight or site of one, on all nodes. */
+  editNodes(edit: NodeEdit, signal: AbortSignal): Promise<Answer>;
+  /** Reads the configuration and the keys again. */
+  reload(): Promise<Answer>;
+  /** Reads the keys and the sealing mode again, but not the rest of the configuration. */
+  reloadKeys(): Promise<Answer>;
+  /** Replaces this daemon by a new one that adopts the groups. Resolves shortly before that, or when it is refused. */
+  restart(): Promise<Answer>;
+}
+
+export interface NodeEdit {
+  readonly edit: NodeRequest;
+  /** Of nodes that are added, by name. */
+  readonly addresses?: undefined | Readonly<Record<string, readonly string[]>>;
+  /** Nodes that are deleted, and still run, are stopped first. */
+  readonly stop?: undefined | boolean;
+}

@@ -1,0 +1,171 @@
+// The client of the control socket: sends one request to the daemon and waits for its answer.
+import { existsSync } from "node:fs";
+import { connect, type Socket } from "node:net";
+import { SystoleError } from "@systole/core/errors";
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { daemonVersion } from "../../kit/version.js";
+import type { ControlResponse } from "./answer-schema.js";
+import { LineReader } from "./line-reader.js";
+import type { ControlRequest } from "./protocol.js";
+import { controlSocketPath, operatorSocketPath, readerSocketPath } from "./run-directory.js";
+
+/** Longest line of an answer: the status of many groups needs this much. */
+export const MAX_RESPONSE_BYTES = 8 * 1024 * 1024;
+const PROBE_MS = 2000;
+
+/** How every answer begins that is not a refusal. */
+const DONE = '{"ok":true,';
+
+type Refusal = Extract<ControlResponse, { ok: false }>;
+
+interface AskOptions {
+  /** How long the answer may take. */
+  readonly timeoutMs: number;
+  /** After `stop`: wait until the daemon has ended and closes the connection. */
+  readonly untilClosed?: boolean;
+}
+
+function unreachable(path: string, error: Error): SystoleError {
+  const code = "code" in error ? String(error.code) : "";
+  if (code === "EACCES" || code === "EPERM") {
+    const message = `permission denied for the control socket ${path}; run the command as the daemon's user, usually root`;
+    const details = { exitCode: EXIT_CODES.insufficientPrivileges };
+    return new SystoleError("CONTROL_UNREACHABLE", message, { cause: error, details });
+  }
+  const isAbsent = code === "ENOENT" || code === "ECONNREFUSED" || code === "ENOTDIR";
+  const message = isAbsent
+    ? `no daemon answers at ${path}; start one with \`systole run\`, or give the directory of its socket with --run-dir`
+    : `the daemon at ${path} cannot be reached: ${error.message}`;
+  return new SystoleError("CONTROL_UNREACHABLE", message, { cause: error, retryable: isAbsent });
+}
+
+/**
+ * Parses an answer. Refusals and answers of a daemon of this version are trusted; others are checked against the schema, which takes a while to load.
+ * Throws `CONTROL_REFUSED` when the answer does not fit.
+ */
+async function readAnswer(line: string, path: string): Promise<ControlResponse> {
+  try {
+    const answer = JSON.parse(line) as ControlResponse;
+    if (isRefusal(answer) || (answer.ok && answer.version === daemonVersion())) return answer;
+    const schema = await import("./answer-schema.js");
+    return schema.ControlResponse.parse(answer);
+  } catch (error) {
+    const message = `the program that answers at ${path} is not a systole daemon of this version`;
+    throw new SystoleError("CONTROL_REFUSED", message, { cause: error });
+  }
+}
+
+export function isRefusal(answer: Partial<Record<keyof Refusal, unknown>>): answer is Refusal {
+  return answer.ok === false && typeof answer.code === "string" && typeof answer.reason === "string";
+}
+
+/** Sends a request over a connection of its own. Throws `CONTROL_UNREACHABLE` or `CONTROL_REFUSED`. A refusal by the daemon is returned as an answer. */
+export async function askDaemon(
+  path: string,
+  request: ControlRequest,
+  options: AskOptions,
+): Promise<ControlResponse> {
+  const socket = connect(path);
+  try {
+    return await readAnswer(await exchange(socket, path, request, options), path);
+  } finally {
+    socket.destroy();
+  }
+}
+
+/**
+ * Sends a request that changes nothing: over root's socket, or, where this user lacks the permission, over the readers' socket. Throws as
+ * `askDaemon` does.
+ */
+export async function askReading(
+  runDirectory: string,
+  request: ControlRequest,
+  options: AskOptions,
+): Promise<ControlResponse> {
+  try {
+    return await askDaemon(controlSocketPath(runDirectory), request, options);
+  } catch (error) {
+    if (!isDenied(error)) throw error;
+    return await askDaemon(readerSocketPath(runDirectory), request, options).catch(() =>
+      Promise.reject(error),
+    );
+  }
+}
+
+/** Requests an operation over root's socket, or, where this user lacks the permission, over the operators' socket. Throws as `askDaemon` does. */
+export async function askOperating(
+  runDirectory: string,
+  request: ControlRequest,
+  options: AskOptions,
+): Promise<ControlResponse> {
+  try {
+    return await askDaemon(controlSocketPath(runDirectory), request, options);
+  } catch (error) {
+    const path = operatorSocketPath(runDirectory);
+    if (!isDenied(error) || !existsSync(path)) throw error;
+    return await askDaemon(path, request, options);
+  }
+}
+
+function isDenied(error: unknown): boolean {
+  return error instanceof SystoleError && error.details["exitCode"] === EXIT_CODES.insufficientPrivileges;
+}
+
+/** Sends the request and resolves with the line of the answer. */
+function exchange(
+  socket: Socket,
+  path: string,
+  request: ControlRequest,
+  options: AskOptions,
+): Promise<string> {
+  return new Promise((resolve, reject) => {
+    let response: string | undefined;
+    const timer = setTimeout(() => {
+      const what = response === undefined ? "did not answer" : "did not stop";
+      const message = `the daemon at ${path} ${what} within ${options.timeoutMs / 1000} s; the request may still take effect, see \`systole status\``;
+      reject(
+        new SystoleError("CONTROL_UNREACHABLE", message, {
+          retryable: true,
+          details: { exitCode: EXIT_CODES.timeout },
+        }),
+      );
+    }, options.timeoutMs);
+    const settle = (act: () => void) => {
+      clearTimeout(timer);
+      act();
+    };
+    const lines = new LineReader(MAX_RESPONSE_BYTES, {
+      line: (line) => {
+        response = line;
+        if (options.untilClosed !== true || !line.startsWith(DONE)) settle(() => resolve(line));
+      },
+      tooLong: () => settle(() => reject(unreachable(path, new Error("its answer is too long")))),
+    });
+    socket.on("data", (bytes) => lines.push(bytes));
+    socket.on("error", (error) => settle(() => reject(unreachable(path, error))));
+    socket.on("close", () => {
+      const answer = response;
+      if (answer !== undefined) settle(() => resolve(answer));
+      else settle(() => reject(unreachable(path, new Error("it closed the connection without an answer"))));
+    });
+    socket.write(`${JSON.stringify(request)}\n`);
+  });
+}
+
+type Probe =
+  | { readonly kind: "absent" }
+  | { readonly kind: "dead" }
+  | { readonly kind: "alive"; readonly pid?: number };
+
+/** Finds out whether a daemon listens at `path`. One that accepts the connection but does not answer counts as alive. */
+export async function probeSocket(path: string): Promise<Probe> {
+  try {
+    const answer = await askDaemon(path, { command: "ping" }, { timeoutMs: PROBE_MS });
+    return answer.ok ? { kind: "alive", pid: answer.pid } : { kind: "alive" };
+  } catch (error) {
+    const cause = error instanceof SystoleError ? error.cause : undefined;
+    const code = cause instanceof Error && "code" in cause ? cause.code : undefined;
+    if (code === "ENOENT") return { kind: "absent" };
+    return { kind: code === "ECONNREFUSED" ? "dead" : "alive" };
+  }
+}

@@ -1,0 +1,371 @@
+// The server of the control socket: answers questions and performs operations. Sockets for groups of users accept fewer requests.
+import { createServer, type Server, type Socket } from "node:net";
+import type { KeyReport, Logger } from "@systole/core/ports";
+import { timeLimit } from "@systole/sdk";
+import type { RecentEntries } from "../journal/journal.js";
+import type { DaemonServices } from "../peers/daemon-services.js";
+import { statusDocument } from "../status/status-document.js";
+import type { StatusDocument } from "../status/status-schema.js";
+import type { ControlResponse, FailureCode, KeyDocument } from "./answer-schema.js";
+import type { Answer, ClusterHandle, DaemonRequests } from "./cluster-handle.js";
+import { Connection, followEvents } from "./connection.js";
+import { fenceDocument } from "./fence-document.js";
+import { policyRequest } from "./policy-request.js";
+import {
+  endsDaemon,
+  isFenceQuestion,
+  isRecordOperation,
+  isRoutine,
+  MAX_CONNECTIONS,
+  MAX_FOLLOWERS,
+  MAX_OWNER_REQUEST_BYTES,
+  MAX_REQUEST_BYTES,
+  onlyReads,
+  type ControlRequest,
+  type Operation,
+} from "./protocol.js";
+import {
+  controlSocketPath,
+  operatorSocketPath,
+  prepareRunDirectory,
+  readerSocketPath,
+} from "./run-directory.js";
+import { claimSocket, type Release } from "./socket-claim.js";
+
+const DEFAULT_TIMEOUT_MS = 180_000;
+const NO_ATTRIBUTES = "only a cluster with `policy: placement` has attributes";
+const NOT_SEALED =
+  "this node does not seal its messages, it only signs them; to seal them, begin with `security: { mode: receive-only }` in systole.yaml";
+/** How long `close` waits for pending answers. */
+const CLOSE_GRACE_MS = 1000;
+
+interface ControlServerOptions {
+  /** Full path of the socket, in a directory that `prepareRunDirectory` accepted. */
+  readonly path: string;
+  readonly version: string;
+  readonly log: Logger;
+  /** The id of a group whose members may connect, and may only ask questions. Absent: only root may connect, and every request is accepted. */
+  readonly readers?: number;
+  /** That group may also request routine operations. */
+  readonly mayOperate?: boolean;
+  /** Absent: clients cannot follow events. */
+  readonly events?: RecentEntries;
+}
+
+function failure(code: FailureCode, reason: string): ControlResponse {
+  return { ok: false, code, reason };
+}
+
+function unknownPeer(handle: ClusterHandle): string {
+  const others = handle.fencing.nodes().map(({ node }) => node);
+  return `this node has no peer of that name; its peers are: ${others.join(", ") || "none"}`;
+}
+
+/** Resolves as soon as `signal` aborts, even if `value` ignores the signal. */
+function orAborted<Value>(value: Promise<Value>, signal: AbortSignal): Promise<Value | "aborted"> {
+  return new Promise((resolve, reject) => {
+    const abort = () => resolve("aborted");
+    if (signal.aborted) abort();
+    signal.addEventListener("abort", abort, { once: true });
+    value.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
+  });
+}
+
+export class ControlServer {
+  private readonly server: Server;
+  private readonly connections = new Set<Connection>();
+  private readonly underWay = new Set<Promise<ControlResponse>>();
+  private readonly closing = new AbortController();
+  private readonly options: ControlServerOptions;
+  private release: Release | undefined;
+  private attached: Attached | undefined;
+  private followers = 0;
+
+  private constructor(options: ControlServerOptions) {
+    this.options = options;
+    // Half-open, so that `echo '{"command":"status"}' | nc -U` is answered.
+    this.server = createServer({ allowHalfOpen: true }, (socket) => this.accept(socket));
+    this.server.maxConnections = MAX_CONNECTIONS;
+  }
+
+  /** Throws `CONTROL_REFUSED` when a daemon already listens at the path. Until `attach`, most requests are refused with `starting`. */
+  static async open(options: ControlServerOptions): Promise<ControlServer> {
+    const control = new ControlServer(options);
+    control.release = await claimSocket(control.server, options.path, options.readers);
+    control.server.on("error", (error) => options.log.error("control.failed", { error }));
+    return control;
+  }
+
+  attach(handle: ClusterHandle, requests: DaemonRequests, services?: DaemonServices): void {
+    this.attached = { handle, requests, services };
+  }
+
+  /** Sends pending answers, then closes every connection. `systole stop` waits for this, and receives `result`. Idempotent. */
+  async close(result?: Answer): Promise<void> {
+    if (this.release === undefined) return;
+    this.release();
+    this.release = undefined;
+    const closed = new Promise<void>((resolve) => this.server.close(() => resolve()));
+    const grace = timeLimit(CLOSE_GRACE_MS);
+    await orAborted(Promise.allSettled(this.underWay), grace);
+    this.closing.abort();
+    await Promise.allSettled(this.underWay);
+    // Answers are written one turn of the event loop later.
+    await new Promise((resolve) => setImmediate(resolve));
+    const last =
+      result?.ok === true
+        ? { ...this.accepted(), reason: result.reason }
+        : result && failure("refused", result.reason);
+    for (const connection of this.connections) connection.close(last);
+    await closed;
+  }
+
+  private accept(socket: Socket): void {
+    const connection = new Connection(
+      socket,
+      (request) => this.track(this.respond(request)),
+      (follower, afterSeq) => this.follow(follower, afterSeq),
+      this.options.readers === undefined ? MAX_OWNER_REQUEST_BYTES : MAX_REQUEST_BYTES,
+    );
+    this.connections.add(connection);
+    socket.on("close", () => this.connections.delete(connection));
+  }
+
+  private mayFollow(): ControlResponse | undefined {
+    if (this.options.events === undefined)
+      return failure("refused", "this daemon keeps no journal, so events cannot be followed");
+    if (this.followers < MAX_FOLLOWERS) return undefined;
+    return failure(
+      "busy",
+      `${MAX_FOLLOWERS} clients already follow the events, which is the limit; end one of them`,
+    );
+  }
+
+  private follow(socket: Socket, afterSeq: number | undefined): () => void {
+    const { events } = this.options;
+    if (events === undefined) return () => undefined;
+    this.followers += 1;
+    const end = followEvents(socket, events, afterSeq);
+    return () => {
+      this.followers -= 1;
+      end();
+    };
+  }
+
+  private track(response: Promise<ControlResponse>): Promise<ControlResponse> {
+    this.underWay.add(response);
+    void response.finally(() => this.underWay.delete(response));
+    return response;
+  }
+
+  /** Never rejects. */
+  private async respond(request: ControlRequest): Promise<ControlResponse> {
+    try {
+      const good = this.accepted();
+      const { readers, mayOperate = false } = this.options;
+      if (readers !== undefined && !onlyReads(request) && !(mayOperate && isRoutine(request)))
+        return failure(
+          "not-permitted",
+          `this user may only ${mayOperate ? "move and restart groups" : "read the state"}; run the command as the daemon's user, usually root`,
+        );
+      if (request.command === "ping") return good;
+      if (request.command === "events") return this.mayFollow() ?? good;
+      const { attached } = this;
+      if (attached === undefined)
+        return failure("starting", "the daemon is still starting; try again in a moment");
+      const { handle } = attached;
+      if (request.command === "status") return { ...good, status: await statusFor(request, attached) };
+      if (request.command === "keys") {
+        const { keys } = handle.status();
+        return keys === undefined ? failure("refused", NOT_SEALED) : { ...good, keys: keyDocument(keys) };
+      }
+      if (request.command === "attributes") {
+        const { attributes } = handle.status().policy;
+        return attributes === undefined ? failure("refused", NO_ATTRIBUTES) : { ...good, attributes };
+      }
+      if (request.command === "call") {
+        const answers = await attached.services?.request(request, this.options.readers !== undefined);
+        return answers === undefined
+          ? failure("refused", "this daemon has no services")
+          : { ...good, answers };
+      }
+      if (request.command === "plan")
+        return { ...good, plan: await attached.requests.plan(request.systoleYaml) };
+      if (isFenceQuestion(request)) {
+        const fence = await fenceDocument(handle, request);
+        return fence === undefined ? failure("refused", unknownPeer(handle)) : { ...good, fence };
+      }
+      const answer = await this.operate(attached, request);
+      if ("code" in answer) return answer;
+      const { reason } = answer;
+      return { ...good, reason, ...(endsDaemon(request) && { resultFollows: true }) };
+    } catch (error) {
+      this.options.log.error("control.answer.failed", { command: request.command, error });
+      return failure("internal", "the daemon failed to answer; see its log for the reason");
+    }
+  }
+
+  private accepted() {
+    return { ok: true, pid: process.pid, version: this.options.version } as const;
+  }
+
+  private async operate(
+    attached: Attached,
+    operation: Operation,
+  ): Promise<Answer | (ControlResponse & { ok: false })> {
+    const { log } = this.options;
+    const fields = fieldsOf(operation);
+    const timeoutMs = operation.timeoutMs ?? DEFAULT_TIMEOUT_MS;
+    const timeout = timeLimit(timeoutMs);
+    const signal = AbortSignal.any([timeout, this.closing.signal]);
+    log.info("operator.requested", fields);
+    const answer = await orAborted(perform(attached, operation, signal), signal);
+    if (answer !== "aborted" && answer.ok) {
+      log.info("operator.done", { ...fields, reason: answer.reason });
+      return answer;
+    }
+    const refusal = { ok: false, ...this.refusal(answer, timeoutMs) } as const;
+    log.warn("operator.refused", { ...fields, code: refusal.code, reason: refusal.reason });
+    return refusal;
+  }
+
+  private refusal(answer: Answer | "aborted", timeoutMs: number): { code: FailureCode; reason: string } {
+    if (answer !== "aborted")
+      return { code: answer.mayStillHappen === true ? "timeout" : "refused", reason: answer.reason };
+    if (this.closing.signal.aborted) return { code: "stopping", reason: "the daemon is stopping" };
+    const reason = `not done within ${timeoutMs / 1000} s; it may still take effect, see \`systole status\``;
+    return { code: "timeout", reason };
+  }
+}
+
+async function statusFor(
+  { look, peers }: Extract<ControlRequest, { command: "status" }>,
+  { handle, services }: Attached,
+): Promise<StatusDocument> {
+  const looked = handle.look();
+  const own = async (): Promise<StatusDocument> => {
+    // Without `look`, this answer has the results of the previous check.
+    if (look === true) await looked;
+    return statusDocument(handle.status());
+  };
+  return peers === true && services !== undefined ? services.withPeers(own) : own();
+}
+
+/** The document that `systole keys status --json` prints. */
+function keyDocument({ mode, own, peers, revoked }: KeyReport): KeyDocument {
+  return {
+    schemaVersion: 1,
+    mode,
+    own: { node: own.node, keys: [...own.keys], step: own.step, waitsFor: [...own.waitsFor] },
+    peers: peers.map((peer) => ({
+      node: peer.node,
+      keys: [...peer.keys],
+      sends: peer.sends,
+      ...(peer.mode !== undefined && { mode: peer.mode }),
+      trusts: [...peer.trusts],
+    })),
+    revoked: revoked.map((one) => ({ ...one })),
+  };
+}
+
+// Operations.
+
+/** The targets of operations. */
+interface Attached {
+  readonly handle: ClusterHandle;
+  readonly requests: DaemonRequests;
+  readonly services: DaemonServices | undefined;
+}
+
+/** The fields of an operation in the log. */
+function fieldsOf(operation: Operation): Record<string, unknown> {
+  const { command, timeoutMs: _timeoutMs, ...rest } = operation;
+  if ("systoleYaml" in rest) return { kind: command, file: rest.systoleYaml?.path };
+  return {
+    kind: command,
+    ...("edit" in rest ? { ...rest.edit, kind: `${command} ${rest.edit.kind}` } : rest),
+  };
+}
+
+function perform(
+  { handle, requests, services }: Attached,
+  operation: Operation,
+  signal: AbortSignal,
+): Promise<Answer> {
+  const isRouted = operation.command === "restart" || operation.command === "cleanup";
+  if (isRouted && services !== undefined) return services.route(operation, signal);
+  if (isRecordOperation(operation) || isRoutine(operation)) {
+    const request = policyRequest(operation, handle.status());
+    return "refused" in request
+      ? Promise.resolve({ ok: false, reason: request.refused })
+      : handle.request(request, signal);
+  }
+  switch (operation.command) {
+    case "keys-rotate":
+      return handle.changeKeys({ kind: "rotate" });
+    case "keys-reload":
+      return requests.reloadKeys();
+    case "reload":
+      return requests.reload();
+    case "restart-daemon":
+      return requests.restart();
+    case "apply":
+      return requests.apply(operation.systoleYaml, signal);
+    case "node":
+      return requests.editNodes(operation, signal);
+    case "stop":
+      return handle.request({ kind: "stop" }, signal);
+    case "fence":
+    case "fence-confirm":
+      return handle.request({ kind: operation.command, node: operation.node }, signal);
+  }
+}
+
+// The sockets.
+
+interface ControlSocketsOptions {
+  readonly runDirectory: string;
+  readonly version: string;
+  readonly log: Logger;
+  /** The id of the group whose members may ask questions; undefined: only root may. */
+  readonly readers: number | undefined;
+  /** The id of the group whose members may request routine operations. They reach the directory as readers. */
+  readonly operators?: number | undefined;
+  /** Absent: clients cannot follow events. */
+  readonly events?: RecentEntries;
+}
+
+/** The socket for root, which accepts every request, and those for readers and operators. */
+export class ControlSockets {
+  private constructor(private readonly servers: readonly ControlServer[]) {}
+
+  /** Throws `CONTROL_REFUSED`, and leaves nothing open, when the directory is not safe or a daemon already listens there. */
+  static async open(options: ControlSocketsOptions): Promise<ControlSockets> {
+    const { runDirectory, version, log, readers, operators, events } = options;
+    const common = { version, log, ...(events !== undefined && { events }) };
+    prepareRunDirectory(runDirectory, readers);
+    const root = await ControlServer.open({ path: controlSocketPath(runDirectory), ...common });
+    if (readers === undefined) return new ControlSockets([root]);
+    const servers = [root];
+    try {
+      servers.push(await ControlServer.open({ path: readerSocketPath(runDirectory), ...common, readers }));
+      const path = operatorSocketPath(runDirectory);
+      if (operators !== undefined)
+        servers.push(await ControlServer.open({ path, ...common, readers: operators, mayOperate: true }));
+      return new ControlSockets(servers);
+    } catch (error) {
+      await new ControlSockets(servers).close();
+      throw error;
+    }
+  }
+
+  attach(handle: ClusterHandle, requests: DaemonRequests, services?: DaemonServices): void {
+    for (const server of this.servers) server.attach(handle, requests, services);
+  }
+
+  /** `result`: the answer to `systole stop`. */
+  async close(result?: Answer): Promise<void> {
+    // The socket for root closes last: `systole stop` waits for that.
+    for (const server of this.servers.toReversed()) await server.close(result);
+  }
+}

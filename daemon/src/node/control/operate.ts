@@ -1,0 +1,99 @@
+// Commands that request an operation from the running daemon, such as `systole standby`. Each returns when the operation is done.
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { runDir } from "../../kit/options.js";
+import { harmless, widthOf, type Output, type Terminal } from "../../kit/terminal.js";
+import type { StatusDocument } from "../status/status-schema.js";
+import type { ControlResponse } from "./answer-schema.js";
+import { askOperating, askReading } from "./control-client.js";
+import { endsDaemon, type Operation } from "./protocol.js";
+import { restartDaemon } from "./restart-daemon.js";
+
+export interface OperateOptions {
+  readonly runDir: string;
+  /** Seconds. */
+  readonly timeout: number;
+  readonly json?: boolean;
+}
+
+/** How much longer the client waits than the daemon, so that the daemon's answer with its reason arrives. */
+const CLIENT_GRACE_MS = 2000;
+
+/** The answer to `stop` when the daemon has ended without a result, e.g. because it was killed. */
+const ENDED =
+  "the daemon has ended, but did not report whether its groups have stopped; see `systole status` on another node";
+
+/** Requests an operation and prints the result. */
+export async function operate(
+  request: Operation,
+  options: OperateOptions,
+  terminal: Terminal,
+): Promise<number> {
+  const timeoutMs = Math.round(options.timeout * 1000);
+  const beganMs = performance.now();
+  const ask = (): Promise<ControlResponse> => {
+    const endProgress = showProgress(options.runDir, terminal.err);
+    return askOperating(
+      options.runDir,
+      { ...request, timeoutMs },
+      { timeoutMs: timeoutMs + CLIENT_GRACE_MS, untilClosed: endsDaemon(request) },
+    ).finally(endProgress);
+  };
+  const received = await (request.command === "restart-daemon"
+    ? restartDaemon(ask, options.runDir, timeoutMs)
+    : ask());
+  const answer =
+    received.ok && received.resultFollows === true
+      ? ({ ok: false, code: "refused", reason: ENDED } as const)
+      : received;
+  const reason = answer.reason ?? "done";
+  if (options.json === true) {
+    const tookMs = Math.round(performance.now() - beganMs);
+    terminal.out.write(`${JSON.stringify({ ok: answer.ok, reason, tookMs })}\n`);
+  } else if (answer.ok) terminal.out.write(`${harmless(reason)}\n`);
+  if (answer.ok) return EXIT_CODES.ok;
+  terminal.err.write(`systole ${typed(request)}: ${harmless(reason)}\n`);
+  return answer.code === "timeout" ? EXIT_CODES.timeout : EXIT_CODES.error;
+}
+
+/** The command as the user typed it. */
+function typed(request: Operation): string {
+  if (request.command === "node") return `node ${request.edit.kind}`;
+  if (request.command === "node-mode") return `node ${request.mode}`;
+  if (request.command === "cluster-attribute") return "attributes";
+  return request.command.replace(/^(fence|keys)-/, "$1 ").replace(/-(promotion|until-reboot)$/, " --$1");
+}
+
+// Progress, on one line that is overwritten; only on a terminal.
+
+const EVERY_MS = 500;
+const TIMEOUT_MS = 1000;
+const CLEAR_LINE = "\r\u001B[K";
+
+/** Returns a function that ends the progress display and clears its line. */
+function showProgress(runDir: string, output: Output): () => void {
+  if (output.isLive !== true) return () => undefined;
+  let hasEnded = false;
+  let isShown = false;
+  const update = async (): Promise<void> => {
+    const answer = await askReading(runDir, { command: "status" }, { timeoutMs: TIMEOUT_MS });
+    if (hasEnded || !answer.ok || answer.status === undefined) return;
+    const text = harmless(progressText(answer.status)).slice(0, widthOf(output) - 1);
+    output.write(`${CLEAR_LINE}${text}`);
+    isShown = true;
+  };
+  // Without an answer there is no progress line.
+  const timer = setInterval(() => void update().catch(() => undefined), EVERY_MS);
+  return () => {
+    hasEnded = true;
+    clearInterval(timer);
+    if (isShown) output.write(CLEAR_LINE);
+  };
+}
+
+/** The start or stop that is under way; without one, why the cluster is not stable. */
+function progressText({ operations = [], why }: StatusDocument): string {
+  const [first] = operations.filter(({ action }) => action === "start" || action === "stop");
+  if (first === undefined) return why;
+  const seconds = (ms: number): string => `${Math.round(ms / 1000)} s`;
+  return `${first.action} ${first.resource}: ${seconds(first.forMs)} of at most ${seconds(first.timeoutMs)}`;
+}

@@ -1,0 +1,114 @@
+// Converts operations of the control socket into requests to the policy.
+import type { GroupView, OperatorRequest, RecordChange } from "@systole/core/ports";
+import type { ClusterStatus } from "../status/status-document.js";
+import { type RecordOperation, type RoutineOperation, RoutedOperation } from "./protocol.js";
+
+interface Refusal {
+  readonly refused: string;
+}
+
+/** The request to the policy for an operation, or a message that says why it is refused. */
+export function policyRequest(
+  operation: RecordOperation | RoutineOperation,
+  { self, policy }: Pick<ClusterStatus, "self" | "policy">,
+): OperatorRequest | Refusal {
+  switch (operation.command) {
+    case "move": {
+      const { group, to, forMs } = operation;
+      return { kind: "move", group, ...(to !== undefined && { to }), ...(forMs !== undefined && { forMs }) };
+    }
+    case "restart":
+    case "cleanup":
+      return localRequest(operation);
+    case "standby":
+    case "takeover":
+      return { kind: operation.command, set: operation.set };
+    case "node-mode": {
+      const { mode, node = self } = operation;
+      // For this node, these two work with every policy, even with those that keep no record.
+      if (node === self && mode === "standby") return { kind: "standby", set: "all" };
+      if (node === self && mode === "online") return { kind: "takeover", set: "local" };
+      return { kind: "record", change: { kind: "mode", node, mode } };
+    }
+    default: {
+      const change = recordChange(operation, policy.groups);
+      return "refused" in change ? change : { kind: "record", change };
+    }
+  }
+}
+
+function recordChange(
+  operation: Exclude<RecordOperation, { command: "node-mode" }>,
+  groups: readonly GroupView[],
+): RecordChange | Refusal {
+  const role = operation.command.endsWith("-promotion") && ({ role: "promoted" } as const);
+  switch (operation.command) {
+    case "ban":
+    case "ban-promotion": {
+      const meant = role ? groups.filter((group) => group.role === "promoted") : groups;
+      const { group, node = ownerOf(group, meant, role ? "is promoted" : "runs"), forMs } = operation;
+      if (typeof node !== "string") return node;
+      return {
+        kind: "wish",
+        wish: { kind: "ban", group, node, ...role, ...(forMs !== undefined && { forMs }) },
+      };
+    }
+    case "unban":
+    case "unban-promotion":
+      return { kind: "revoke", wish: { kind: "ban", group: operation.group, node: operation.node, ...role } };
+    case "disable":
+    case "enable":
+      return { kind: "disable", group: operation.group, on: operation.command === "disable" };
+    case "clear":
+      return { kind: "clear", ...groupIn(operation) };
+    case "maintenance":
+      return { kind: "maintenance", on: operation.on, ...groupIn(operation) };
+    case "node-attribute":
+      return { kind: "attribute", node: operation.node, ...attributeIn(operation) };
+    case "node-attribute-until-reboot":
+      return { kind: "attribute", node: operation.node, ...attributeIn(operation), untilReboot: true };
+    case "cluster-attribute":
+      return { kind: "cluster-attribute", ...attributeIn(operation) };
+  }
+}
+
+function attributeIn({ name, value }: { readonly name: string; readonly value?: string | undefined }): {
+  readonly name: string;
+  readonly value?: string;
+} {
+  return value === undefined ? { name } : { name, value };
+}
+
+function groupIn({ group }: { readonly group?: string | undefined }): { readonly group?: string } {
+  return group === undefined ? {} : { group };
+}
+
+/** The node for a ban that names none: the one that runs the group, or the group of that resource. */
+function ownerOf(name: string, groups: readonly GroupView[], verb: string): string | Refusal {
+  const owners = ownersOf(name, groups);
+  const [owner] = owners;
+  if (owner !== undefined && owners.length === 1) return owner;
+  const where = owners.join(", ") || "no node";
+  return {
+    refused: `${name} ${verb} on ${where}, so name the node to keep it off: \`systole ban ${name} NODE\``,
+  };
+}
+
+/** The nodes that run a group, its copies, or the group of a resource. */
+export function ownersOf(name: string, groups: readonly GroupView[]): readonly string[] {
+  const meant = groups.filter(
+    ({ key, copyOf, resources }) =>
+      key === name || copyOf === name || resources.some((one) => one.name === name),
+  );
+  return [...new Set(meant.flatMap(({ owner }) => owner ?? []))];
+}
+
+/** The request to the engine of the node that acts. */
+export function localRequest({ command, name, node }: RoutedOperation): OperatorRequest {
+  if (command === "restart") return { kind: command, name };
+  return {
+    kind: command,
+    ...(name !== undefined && { name }),
+    ...(node !== undefined && { onlyHere: true }),
+  };
+}

@@ -1,0 +1,142 @@
+// Tells systemd the state of the daemon: ready, reloading, stopping, and a sign of progress at each pulse of the engine. When the engine stands still
+// the signs end, and systemd's watchdog ends the daemon.
+import { execFile } from "node:child_process";
+import { readFileSync } from "node:fs";
+import type { Logger } from "@systole/core/ports";
+import { loadKoffi } from "../../kit/koffi.js";
+import { openDatagramSocket } from "./datagram-socket.js";
+
+type Environment = Record<string, string | undefined>;
+
+/** Pause between two messages about the state. */
+const STATUS_PAUSE_MS = 1000;
+/** A stop that makes progress gets this much time beyond the next pulse, again and again. */
+const EXTENSION_MS = 10_000;
+
+export class Systemd {
+  private fedAtMs = Number.NEGATIVE_INFINITY;
+  private toldAtMs = Number.NEGATIVE_INFINITY;
+  private extendedAtMs = Number.NEGATIVE_INFINITY;
+  private told = "";
+  private failed = false;
+  private stoppingSaid = false;
+
+  constructor(
+    private readonly socket: NotifySocket,
+    /** WatchdogSec; undefined: systemd does not watch. */
+    readonly watchdogMs: number | undefined,
+    private readonly log: Logger,
+  ) {}
+
+  /**
+   * Undefined where systemd has not started this process. Removes its variables from `environment`, so that programs which the daemon starts do not
+   * inherit them.
+   */
+  static find(environment: Environment, log: Logger): Systemd | undefined {
+    const { NOTIFY_SOCKET: path, WATCHDOG_USEC: usec, WATCHDOG_PID: pid } = environment;
+    for (const name of ["NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID"]) delete environment[name];
+    if (path === undefined || path === "") return undefined;
+    const isMine = pid === undefined || Number(pid) === process.pid;
+    const watchdogMs = isMine && Number(usec) > 0 ? Number(usec) / 1000 : undefined;
+    log.info("systemd.found", { socket: path, ...(watchdogMs !== undefined && { watchdogMs }) });
+    return new Systemd(openNotifySocket(path), watchdogMs, log);
+  }
+
+  /** The node has started, and its control socket is open. */
+  ready(): void {
+    this.send("READY=1");
+  }
+
+  /** The configuration is being read again; `ready` ends that. */
+  reloading(): void {
+    this.send(`RELOADING=1\nMONOTONIC_USEC=${process.hrtime.bigint() / 1000n}`);
+  }
+
+  stopping(): void {
+    if (this.stoppingSaid) return;
+    this.stoppingSaid = true;
+    this.send("STOPPING=1");
+  }
+
+  /** Agents still work while this daemon stops: extends TimeoutStopSec, so that systemd does not kill them. */
+  stopProgressed(nowMs: number, keepaliveMs: number): void {
+    if (nowMs < this.extendedAtMs + STATUS_PAUSE_MS) return;
+    this.extendedAtMs = nowMs;
+    this.send(`EXTEND_TIMEOUT_USEC=${Math.ceil((keepaliveMs + EXTENSION_MS) * 1000)}`);
+  }
+
+  /** The engine has made progress; the next call comes within `keepaliveMs`. */
+  pulsed(nowMs: number, keepaliveMs: number, status: () => string): void {
+    const { watchdogMs } = this;
+    if (watchdogMs !== undefined && nowMs + keepaliveMs >= this.fedAtMs + watchdogMs / 2) {
+      this.fedAtMs = nowMs;
+      this.send("WATCHDOG=1");
+    }
+    if (nowMs < this.toldAtMs + STATUS_PAUSE_MS) return;
+    this.toldAtMs = nowMs;
+    // One line is one variable.
+    const text = status().replaceAll("\n", " ");
+    if (text === this.told) return;
+    this.told = text;
+    this.send(`STATUS=${text}`);
+  }
+
+  close(): void {
+    this.socket.close();
+  }
+
+  private send(text: string): void {
+    const problem = this.socket.send(text);
+    if (problem !== undefined && !this.failed) this.log.warn("systemd.unreachable", { problem });
+    this.failed = problem !== undefined;
+  }
+}
+
+const SYSTEMCTL_MS = 2000;
+
+/** Whether systemd stops this service only to start it again. */
+export function isRestartJob(): Promise<boolean> {
+  const unit = /\/([^/\n]+\.service)$/m.exec(readFileSync("/proc/self/cgroup", "utf8"))?.[1];
+  return new Promise((resolve) => {
+    if (unit === undefined) return resolve(false);
+    execFile("systemctl", ["list-jobs", "--no-legend"], { timeout: SYSTEMCTL_MS }, (error, jobs) => {
+      const words = jobs.split("\n").map((line) => line.trim().split(/\s+/));
+      resolve(error === null && words.some(([, name, kind]) => name === unit && kind === "restart"));
+    });
+  });
+}
+
+export interface NotifySocket {
+  /** Lines of `NAME=value`. Returns what went wrong, as a sentence, or undefined. Never waits. */
+  send(text: string): string | undefined;
+  close(): void;
+}
+
+const PROGRAM_TIMEOUT_MS = 5000;
+
+/**
+ * Opens systemd's notification socket, at the path that `NOTIFY_SOCKET` has. Where koffi does not load, it uses the program `systemd-notify`, which
+ * takes some milliseconds longer.
+ */
+export function openNotifySocket(path: string, load = loadKoffi): NotifySocket {
+  try {
+    return openDatagramSocket(path, load());
+  } catch {
+    return byProgram(path);
+  }
+}
+
+function byProgram(path: string): NotifySocket {
+  let problem: string | undefined;
+  return {
+    // An error is returned by the next call.
+    send: (text) => {
+      const options = { env: { ...process.env, NOTIFY_SOCKET: path }, timeout: PROGRAM_TIMEOUT_MS };
+      execFile("systemd-notify", ["--no-block", ...text.split("\n")], options, (error) => {
+        problem = error === null ? undefined : `systemd-notify failed: ${error.message}`;
+      });
+      return problem;
+    },
+    close: () => undefined,
+  };
+}

@@ -1,0 +1,273 @@
+// The journal of a node: appends what the engine reports and operators request to files that survive restarts. It never blocks the engine: what the
+// disk does not take in time is dropped and counted.
+import { appendFileSync } from "node:fs";
+import { mkdir, open, rename, type FileHandle } from "node:fs/promises";
+import { uptime } from "node:os";
+import { dirname } from "node:path";
+import { EventLog } from "@systole/core";
+import type { Clock, EngineEvent, LogFields, Logger } from "@systole/core/ports";
+import { loggerOf } from "../../kit/logger.js";
+import { JOURNAL_LIMITS, lineOf, type JournalEntry } from "./journal-entry.js";
+import { howItEnded, journalFiles, lastEntries } from "./read-journal.js";
+
+interface JournalInit {
+  readonly directory: string;
+  /** This node. */
+  readonly node: string;
+  readonly clock: Clock;
+  /** Gets errors of the disk, at a bounded rate. */
+  readonly log: Logger;
+}
+
+export class Journal {
+  /** Writes log lines of the daemon into the journal, except debugging. */
+  readonly logger: Logger;
+  readonly recent = new RecentEntries();
+  private readonly file: AppendedFile;
+  private readonly bounded: EventLog;
+  /** The number of the last entry; undefined before the first one. It is read only then, because another daemon may still write to the directory. */
+  private seq: number | undefined;
+  private waiting: string[] = [];
+  private waitingBytes = 0;
+  private writing: Promise<void> | undefined;
+  private dropped = 0;
+  private complainedAtMs = Number.NEGATIVE_INFINITY;
+  private isClosed = false;
+
+  /** Does not touch the disk before the first entry, which continues the numbers of the existing journal. */
+  constructor(private readonly init: JournalInit) {
+    this.file = new AppendedFile(journalFiles(init.directory), JOURNAL_LIMITS.fileBytes);
+    this.logger = loggerOf((level, name, fields) => {
+      if (!this.isClosed) this.add({ level, name, fields });
+    });
+    this.bounded = new EventLog(this.logger, init.clock, JOURNAL_LIMITS.perName);
+  }
+
+  /** Returns at once, and never throws. Too many events of one name are dropped and counted. */
+  tell(event: EngineEvent): void {
+    this.bounded.write(event);
+  }
+
+  /**
+   * Records that the previous daemon was killed or has crashed, if it did not stop in order. Call it once, first, and only when no other daemon uses
+   * the directory.
+   */
+  begin(): void {
+    const event = unendedLife(this.init);
+    if (event !== undefined) this.add(event);
+  }
+
+  /** Writes a last entry synchronously, for a process that is about to exit. Never throws. */
+  lastWord(name: string, fields: LogFields): void {
+    if (this.isClosed || this.seq === undefined) return;
+    this.isClosed = true;
+    const line = lineOf(this.next({ level: "error", name, fields }), JOURNAL_LIMITS.entryBytes);
+    const lines = [...this.waiting.splice(0), line];
+    const [path = ""] = journalFiles(this.init.directory);
+    try {
+      // A write that is under way may have left half a line.
+      appendFileSync(path, `\n${lines.join("")}`);
+    } catch {
+      // The log has it.
+    }
+  }
+
+  /** Resolves when everything is written, or after a time limit. Later entries are ignored. */
+  async close(): Promise<void> {
+    this.isClosed = true;
+    this.recent.close();
+    const { clock } = this.init;
+    let cancel = (): void => undefined;
+    const patienceEnds = new Promise<void>((resolve) => {
+      cancel = clock.wakeAt(clock.nowMs() + JOURNAL_LIMITS.farewellMs, resolve);
+    });
+    const written = (this.writing ?? Promise.resolve()).then(() => this.file.close());
+    await Promise.race([written, patienceEnds]);
+    cancel();
+  }
+
+  private add({ level, name, fields }: EngineEvent): void {
+    if (level === "debug") return;
+    const entry = this.next({ level, name, fields });
+    this.recent.add(entry);
+    this.queue(entry);
+  }
+
+  private next({ level, name, fields }: EngineEvent & Pick<JournalEntry, "level">): JournalEntry {
+    const time = new Date(this.init.clock.wallMs()).toISOString();
+    this.seq = (this.seq ?? lastSeq(this.init)) + 1;
+    return { seq: this.seq, time, node: this.init.node, level, name, fields };
+  }
+
+  private queue(entry: JournalEntry): void {
+    const line = lineOf(entry, JOURNAL_LIMITS.entryBytes);
+    if (this.waitingBytes + line.length > JOURNAL_LIMITS.waitingBytes) {
+      this.dropped += 1;
+      return;
+    }
+    this.waiting.push(line);
+    this.waitingBytes += line.length;
+    this.writing ??= this.write().finally(() => (this.writing = undefined));
+  }
+
+  private async write(): Promise<void> {
+    while (this.waiting.length > 0) {
+      const lines = this.waiting;
+      this.waiting = [];
+      this.waitingBytes = 0;
+      try {
+        await this.file.append(lines.join(""));
+        this.tellDropped();
+      } catch (error) {
+        this.dropped += lines.length;
+        this.complain(error);
+      }
+    }
+  }
+
+  private tellDropped(): void {
+    const { dropped } = this;
+    if (dropped === 0) return;
+    this.dropped = 0;
+    this.add({ level: "warn", name: "journal.dropped", fields: { entries: dropped } });
+  }
+
+  private complain(error: unknown): void {
+    const nowMs = this.init.clock.nowMs();
+    if (nowMs - this.complainedAtMs < JOURNAL_LIMITS.complaintMs) return;
+    this.complainedAtMs = nowMs;
+    this.init.log.error("journal.write-failed", { reason: String(error), dropped: this.dropped });
+  }
+}
+
+function unendedLife({ directory, clock, log }: JournalInit): EngineEvent | undefined {
+  try {
+    return howItEnded(lastEntries(directory), clock.wallMs() - uptime() * 1000);
+  } catch (error) {
+    log.error("journal.unreadable", { reason: String(error) });
+    return undefined;
+  }
+}
+
+/** A journal that cannot be read is begun anew. */
+function lastSeq({ directory, log }: JournalInit): number {
+  try {
+    return lastEntries(directory).at(-1)?.seq ?? 0;
+  } catch (error) {
+    log.error("journal.unreadable", { reason: String(error) });
+    return 0;
+  }
+}
+
+/** A log whose lines the journal keeps as well. */
+export function keptBy(journal: Journal, log: Logger): Logger {
+  const at = (level: EngineEvent["level"]) => (name: string, fields?: LogFields) => {
+    log[level](name, fields);
+    journal.logger[level](name, fields);
+  };
+  return {
+    debug: at("debug"),
+    info: at("info"),
+    warn: at("warn"),
+    error: at("error"),
+    child: (fields) => keptBy(journal, log.child(fields)),
+  };
+}
+
+/** A file that is put aside when it is long enough. One write at a time; the caller waits for it. */
+class AppendedFile {
+  private handle: FileHandle | undefined;
+  private bytes = 0;
+  /** The file ends with half a line, because a write has failed. The next one begins on a new line. */
+  private torn = false;
+
+  /** `paths`: the file, and where it and its predecessors are put aside, one after the other. */
+  constructor(
+    private readonly paths: readonly string[],
+    private readonly maxBytes: number,
+  ) {}
+
+  /** Throws what the disk says; then nothing, or a torn line, was written. */
+  async append(text: string): Promise<void> {
+    const length = Buffer.byteLength(text);
+    let handle = (this.handle ??= await this.openAtEnd());
+    if (this.bytes > 0 && this.bytes + length > this.maxBytes) {
+      await this.putAside();
+      handle = this.handle = await this.openAtEnd();
+    }
+    try {
+      await handle.appendFile(this.torn ? `\n${text}` : text);
+      this.torn = false;
+      this.bytes += length;
+    } catch (error) {
+      this.torn = true;
+      throw error;
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.handle?.close().catch(() => undefined);
+    this.handle = undefined;
+  }
+
+  private async openAtEnd(): Promise<FileHandle> {
+    const [path = ""] = this.paths;
+    await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+    const handle = await open(path, "a+", 0o600);
+    this.bytes = (await handle.stat()).size;
+    if (this.bytes > 0) {
+      const { buffer } = await handle.read(Buffer.alloc(1), 0, 1, this.bytes - 1);
+      this.torn ||= buffer.toString() !== "\n";
+    }
+    return handle;
+  }
+
+  private async putAside(): Promise<void> {
+    await this.close();
+    for (let age = this.paths.length - 1; age > 0; age -= 1) {
+      const [from = "", to = ""] = [this.paths[age - 1], this.paths[age]];
+      await rename(from, to).catch((error: unknown) => {
+        if (!(error instanceof Error && "code" in error && error.code === "ENOENT")) throw error;
+      });
+    }
+    this.bytes = 0;
+    this.torn = false;
+  }
+}
+
+/** Must not throw, and takes no time. */
+type Listener = (entry: JournalEntry) => void;
+
+/** The newest entries in memory, for clients that follow events. */
+export class RecentEntries {
+  private entries: JournalEntry[] = [];
+  private readonly listeners = new Set<Listener>();
+
+  add(entry: JournalEntry): void {
+    this.entries.push(entry);
+    if (this.entries.length >= 2 * JOURNAL_LIMITS.recent)
+      this.entries = this.entries.slice(-JOURNAL_LIMITS.recent);
+    for (const listener of this.listeners) listener(entry);
+  }
+
+  /** The entries after `seq` that are still in memory, and how many were missed. */
+  after(seq: number): { readonly entries: readonly JournalEntry[]; readonly missed: number } {
+    const entries = this.entries.filter((entry) => entry.seq > seq);
+    const [first] = entries;
+    return { entries, missed: first === undefined ? 0 : first.seq - seq - 1 };
+  }
+
+  /** Returns a function that ends it. */
+  listen(listener: Listener): () => void {
+    this.listeners.add(listener);
+    return () => void this.listeners.delete(listener);
+  }
+
+  get followers(): number {
+    return this.listeners.size;
+  }
+
+  close(): void {
+    this.listeners.clear();
+  }
+}

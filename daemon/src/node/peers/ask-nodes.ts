@@ -1,0 +1,76 @@
+// How a command calls a service on the nodes of the cluster, through the daemon of this machine.
+import { SystoleError } from "@systole/core/errors";
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { failure, type NodeAnswer } from "../control/call-answers.js";
+import { askReading } from "../control/control-client.js";
+import { DEFAULT_CALL_MS } from "./service.js";
+
+/** How much longer the command waits than the daemon, so that the daemon's answer arrives. */
+const GRACE_MS = 2000;
+
+export interface AskNodesOptions {
+  /** Default: all nodes, this one first. */
+  readonly nodes?: readonly string[] | undefined;
+  readonly timeoutMs?: number | undefined;
+}
+
+/**
+ * Returns one answer for each node; the nodes are called at once. Uses the readers' socket if this user may not use root's. Throws
+ * `CONTROL_UNREACHABLE` or `CONTROL_REFUSED` when the daemon of this machine does not make the calls.
+ */
+export async function askNodes(
+  runDirectory: string,
+  service: string,
+  input: unknown,
+  { nodes, timeoutMs = DEFAULT_CALL_MS }: AskNodesOptions = {},
+): Promise<readonly NodeAnswer[]> {
+  const request = { command: "call", service, input, nodes, timeoutMs } as const;
+  const response = await askReading(runDirectory, request, { timeoutMs: timeoutMs + GRACE_MS });
+  if (!response.ok) {
+    const older = "the daemon of this machine is older than this command; restart it";
+    const message = response.code === "unknown-command" ? older : response.reason;
+    throw new SystoleError("CONTROL_REFUSED", message, { details: { exitCode: EXIT_CODES.error } });
+  }
+  const { answers = [] } = response;
+  const [first] = answers;
+  if (first?.ok !== false || first.code !== "not-permitted") return answers;
+  throw new SystoleError("CONTROL_REFUSED", first.reason, {
+    details: { exitCode: EXIT_CODES.insufficientPrivileges },
+  });
+}
+
+/** `askNodes` for one node. */
+export async function askNode(
+  runDirectory: string,
+  node: string,
+  service: string,
+  input: unknown,
+  timeoutMs?: number,
+): Promise<NodeAnswer> {
+  const [answer] = await askNodes(runDirectory, service, input, { nodes: [node], timeoutMs });
+  return answer ?? { node, ...failure("failed", "the daemon of this machine sent an empty answer") };
+}
+
+/** Undefined: the daemon of this machine cannot be reached, is starting, or is too old. */
+export async function unlessDaemonIsDown<Value>(asked: Promise<Value>): Promise<Value | undefined> {
+  try {
+    return await asked;
+  } catch (error) {
+    if (error instanceof SystoleError && error.code.startsWith("CONTROL_")) return undefined;
+    throw error;
+  }
+}
+
+/** Maps with four requests under way at most, because the control socket takes few connections. */
+export async function fewAtOnce<Item, Value>(
+  items: readonly Item[],
+  ask: (item: Item) => Promise<Value>,
+): Promise<Value[]> {
+  const values: Value[] = [];
+  const waiting = items.entries();
+  const work = async (): Promise<void> => {
+    for (const [at, item] of waiting) values[at] = await ask(item);
+  };
+  await Promise.all(Array.from({ length: 4 }, work));
+  return values;
+}

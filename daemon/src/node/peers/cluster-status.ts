@@ -1,0 +1,156 @@
+// The service `status`, and the status of the whole cluster: that of this node, with the problems that only its peers can see.
+import { setTimeout as after } from "node:timers/promises";
+import * as v from "valibot";
+import { checked, failure, unansweredAmong, type NodeAnswer } from "../control/call-answers.js";
+import { statusDocument } from "../status/status-document.js";
+import type { Alert, StatusDocument } from "../status/status-schema.js";
+import type { DaemonContext, Service } from "./service.js";
+
+/** How long the status waits for a peer, and for one that left the last question unanswered. */
+const PEER_MS = 150;
+const SILENT_PEER_MS = 15;
+/** After this time a peer answers with the previous results of its checks of disks and quorums. */
+const LOOK_MS = 30;
+const MAX_REASONS = 20;
+
+/** Alerts that describe the node that has them. Of those in `SHARED`, one is enough if several nodes have it. */
+const SHARED = new Set(["node-silent", "quorum-silent", "ping-node-silent", "link-dead"]);
+const OF_ONE_NODE = new Set([
+  ...SHARED,
+  "carrier-lost",
+  "may-not-serve",
+  "address-guard-down",
+  "disk-full",
+  "node-problem",
+]);
+
+export function isOfOneNode({ name }: Alert): boolean {
+  return OF_ONE_NODE.has(name);
+}
+
+export const PeerAlert = v.object({
+  level: v.picklist(["outage", "degraded"]),
+  name: v.string(),
+  about: v.array(v.string()),
+  text: v.string(),
+  advice: v.optional(v.string()),
+});
+
+const Problems = v.object({
+  alerts: v.array(PeerAlert),
+  /** The last failure of groups whose failures the node remembers. */
+  failures: v.array(v.object({ group: v.string(), reason: v.string() })),
+  /** Groups whose open connections the node still serves after a planned move. */
+  drains: v.optional(v.array(v.string()), []),
+});
+type Problems = v.InferOutput<typeof Problems>;
+
+const Input = v.object({ part: v.picklist(["document", "problems"]) });
+
+export const statusService: Service<v.InferOutput<typeof Input>> = {
+  input: Input,
+  forReaders: () => true,
+  async answer({ part }, context): Promise<StatusDocument | Problems> {
+    const looked = context.handle.look();
+    await (part === "document" ? looked : Promise.race([looked, after(LOOK_MS, undefined, { ref: false })]));
+    const status = statusDocument(context.handle.status());
+    const own = { alerts: [], failures: lastFailures(status, context), drains: drainsIn(status) };
+    if (part === "document")
+      return { ...status, groups: withDrains(status.groups, new Map([[status.node, own]])) };
+    return { ...own, alerts: status.alerts?.filter(isOfOneNode) ?? [] };
+  },
+};
+
+function lastFailures({ node, groups }: StatusDocument, { events }: DaemonContext): Problems["failures"] {
+  const failed = events
+    .after(0)
+    .entries.filter(({ name }) => name.startsWith("resource.") && name.endsWith("failed"));
+  const remembered = groups.filter(({ failures }) => failures?.some((one) => one.node === node));
+  return remembered.slice(0, MAX_REASONS).flatMap(({ key, resources }) => {
+    const last = failed.findLast(({ fields }) => resources.some(({ name }) => name === fields["resource"]));
+    const { resource, reason } = last?.fields ?? {};
+    return typeof reason === "string" ? { group: key, reason: `${String(resource)}: ${reason}` } : [];
+  });
+}
+
+/** The groups that have left this node, whose older connections it still serves. */
+function drainsIn({ node, groups, operations = [] }: StatusDocument): string[] {
+  const draining = new Set(
+    operations.filter(({ action }) => action === "drain").map(({ resource }) => resource),
+  );
+  return groups
+    .filter(({ owner, state, copyOf }) => owner !== node && state === "started" && copyOf === undefined)
+    .filter(({ resources }) => resources.some(({ name }) => draining.has(name)))
+    .map(({ key }) => key);
+}
+
+function withDrains(
+  groups: StatusDocument["groups"],
+  problems: ReadonlyMap<string, Problems>,
+): StatusDocument["groups"] {
+  return groups.map((group) => {
+    const notes = [...problems]
+      .filter(([, { drains }]) => drains.includes(group.key))
+      .map(([node]) => `${node} drains: it serves older connections until they end or \`drain\` is over`);
+    return { ...group, why: [group.why, ...notes].join("; ") };
+  });
+}
+
+export class ClusterWideStatus {
+  private readonly underWay = new Map<string, Promise<NodeAnswer<Problems>>>();
+  /** By node: why it left the last question unanswered. */
+  private readonly silent = new Map<string, NodeAnswer<Problems>>();
+
+  constructor(private readonly context: DaemonContext) {}
+
+  async completed(own: () => Promise<StatusDocument>): Promise<StatusDocument> {
+    const { self, nodes } = this.context.handle.status();
+    const peers = nodes.filter(({ name, kind }) => kind === "normal" && name !== self);
+    const [status, ...answers] = await Promise.all([own(), ...peers.map(({ name }) => this.inTime(name))]);
+    const value = { alerts: [], failures: lastFailures(status, this.context), drains: drainsIn(status) };
+    return merged(status, [{ node: self, ok: true, value }, ...answers]);
+  }
+
+  private async inTime(node: string): Promise<NodeAnswer<Problems>> {
+    const asked = this.underWay.get(node) ?? this.ask(node);
+    this.underWay.set(node, asked);
+    const before = this.silent.get(node);
+    const answer = await Promise.race([
+      asked,
+      after(before === undefined ? PEER_MS : SILENT_PEER_MS, undefined, { ref: false }),
+    ]);
+    if (answer !== undefined) return answer;
+    const late = before ?? { node, ...failure("timeout", `its daemon needs more than ${PEER_MS} ms`) };
+    this.silent.set(node, late);
+    return late;
+  }
+
+  private async ask(node: string): Promise<NodeAnswer<Problems>> {
+    const answer = checked(await this.context.call(node, "status", { part: "problems" }), Problems);
+    this.underWay.delete(node);
+    if (!answer.ok && answer.code === "silent") this.silent.set(node, answer);
+    else this.silent.delete(node);
+    return answer;
+  }
+}
+
+function merged(status: StatusDocument, answers: readonly NodeAnswer<Problems>[]): StatusDocument {
+  const problems = new Map(answers.flatMap((one) => (one.ok ? [[one.node, one.value] as const] : [])));
+  const identity = ({ name, about, text }: Alert): string =>
+    JSON.stringify([name, about, SHARED.has(name) || text]);
+  const alerts = [...(status.alerts ?? [])];
+  const shown = new Set(alerts.map(identity));
+  for (const [node, found] of problems)
+    for (const alert of found.alerts) {
+      if (!shown.has(identity(alert))) alerts.push({ ...alert, node, text: `on ${node}: ${alert.text}` });
+      shown.add(identity(alert));
+    }
+  const groups = status.groups.map((group) => {
+    const failures = group.failures?.map((one) => {
+      const last = problems.get(one.node)?.failures.find((failed) => failed.group === group.key);
+      return last === undefined ? one : { ...one, reason: last.reason };
+    });
+    return failures === undefined ? group : { ...group, failures };
+  });
+  return { ...status, alerts, groups: withDrains(groups, problems), unanswered: unansweredAmong(answers) };
+}

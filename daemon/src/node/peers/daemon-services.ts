@@ -1,0 +1,96 @@
+// Connects services and their tasks to the running daemon. The code for calls is loaded at the first call.
+import { textField } from "@systole/core/ports";
+import { updateHook } from "../../features/jobs/update-hook.js";
+import { syncHook } from "../../features/sync/sync-hook.js";
+import type { NodeAnswer } from "../control/call-answers.js";
+import type { Answer } from "../control/cluster-handle.js";
+import type { CallQuestion, RoutedOperation } from "../control/protocol.js";
+import type { StatusDocument } from "../status/status-schema.js";
+import type { Calls } from "./calls.js";
+import type { ClusterWideStatus } from "./cluster-status.js";
+import { route } from "./routed-operations.js";
+import { CALL_MESSAGE, type DaemonContext, type DaemonHook, type DaemonTask } from "./service.js";
+
+const HOOKS: Readonly<Record<string, DaemonHook>> = { sync: syncHook, update: updateHook };
+
+export class DaemonServices {
+  private readonly context: DaemonContext;
+  private readonly tasks = new Map<string, DaemonTask>();
+  private readonly endWatching: () => void;
+  private calls: Promise<Calls> | undefined;
+  private status: ClusterWideStatus | undefined;
+  /** Tasks start, change and stop one after the other. */
+  private lastChange: Promise<void> = Promise.resolve();
+
+  constructor(
+    daemon: Omit<DaemonContext, "call" | "isSealed">,
+    private readonly crcWatch: () => Promise<() => boolean>,
+  ) {
+    this.context = {
+      ...daemon,
+      isSealed: () => daemon.handle.status().keys?.mode === "enforce",
+      call: async (...call) => (await this.loaded()).call(...call),
+    };
+    this.endWatching = daemon.handle.access.watch((happening) => {
+      if (happening.kind === "node.changed" && happening.to === "dead")
+        this.calls?.then((calls) => calls.nodeDied(happening.node)).catch(this.logFailure("calls"));
+      if (happening.kind === "message.heard" && textField(happening.message, "t") === CALL_MESSAGE)
+        this.loaded()
+          .then((calls) => calls.heard(happening.from, happening.message))
+          .catch(this.logFailure("calls"));
+    });
+    this.configured();
+  }
+
+  async request(question: CallQuestion, isReader: boolean): Promise<readonly NodeAnswer[]> {
+    return (await this.loaded()).request(question, isReader);
+  }
+
+  /** Adds what the peers report to the status of this node. */
+  async withPeers(own: () => Promise<StatusDocument>): Promise<StatusDocument> {
+    try {
+      const [module] = await Promise.all([import("./cluster-status.js"), this.loaded()]);
+      this.status ??= new module.ClusterWideStatus(this.context);
+    } catch (error) {
+      // The code is gone if another version was installed since the daemon started.
+      this.logFailure("status")(error);
+    }
+    return this.status?.completed(own) ?? own();
+  }
+
+  /** Performs the operation on the node that it concerns. */
+  route(operation: RoutedOperation, signal: AbortSignal): Promise<Answer> {
+    return route(operation, this.context, signal);
+  }
+
+  /** Starts the tasks that the configuration needs now, and informs those that run. */
+  configured(): void {
+    this.forEachHook(async (name, hook) => {
+      if (this.tasks.has(name)) return this.tasks.get(name)?.reconfigured?.();
+      const task = await hook(this.context);
+      if (task !== undefined) this.tasks.set(name, task);
+    });
+  }
+
+  async close(): Promise<void> {
+    this.endWatching();
+    await this.calls?.then((calls) => calls.close()).catch(this.logFailure("calls"));
+    this.forEachHook(async (name) => this.tasks.get(name)?.stop());
+    await this.lastChange;
+  }
+
+  private forEachHook(change: (name: string, hook: DaemonHook) => Promise<void>): void {
+    for (const [name, hook] of Object.entries(HOOKS))
+      this.lastChange = this.lastChange.then(() => change(name, hook)).catch(this.logFailure(name));
+  }
+
+  private loaded(): Promise<Calls> {
+    return (this.calls ??= import("./calls.js").then(
+      async (module) => new module.Calls(this.context, await this.crcWatch()),
+    ));
+  }
+
+  private logFailure(service: string): (error: unknown) => void {
+    return (error) => this.context.log.error("daemon.service.failed", { service, reason: String(error) });
+  }
+}

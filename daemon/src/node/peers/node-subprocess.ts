@@ -1,0 +1,59 @@
+// Runs the slow part of a service in a process of its own, because reading the configuration or the logs would block the daemon.
+import { json } from "node:stream/consumers";
+import { NodeProcesses } from "@systole/core/node";
+import { posixSpawn } from "../../kit/posix-spawn.js";
+import type { Terminal } from "../../kit/terminal.js";
+import { PROGRAM } from "../../kit/version.js";
+import { MAX_BODY_BYTES, type ServiceContext } from "./service.js";
+
+export const BESIDE_MS = 120_000;
+const MAX_PROCESSES = 4;
+
+/** The directories of a node, as the options of a command have them. */
+export interface NodeDirectories {
+  readonly haDir: string;
+  readonly stateDir: string;
+  readonly runDir: string;
+}
+
+let processes = 0;
+
+/** Runs a hidden command, which reads `input` and the daemon's directories as JSON, and prints JSON. Throws when it fails. */
+export async function runBeside(
+  command: string,
+  input: object,
+  { directories, signal }: ServiceContext,
+): Promise<unknown> {
+  if (processes >= MAX_PROCESSES)
+    throw new Error("too many commands examine it at once; try again in a moment");
+  const places: NodeDirectories = {
+    haDir: directories.ha,
+    stateDir: directories.state,
+    runDir: directories.run,
+  };
+  const request = {
+    command: process.execPath,
+    args: [PROGRAM, command],
+    // The configuration may take keys from the environment.
+    env: process.env as Record<string, string>,
+    input: JSON.stringify({ ...input, ...places }),
+    timeoutMs: BESIDE_MS,
+    maxOutputBytes: MAX_BODY_BYTES,
+  };
+  const run = new NodeProcesses(posixSpawn()).run(request, signal);
+  processes += 1;
+  const { exitCode, stdout, stderr, timedOut } = await run.finally(() => (processes -= 1));
+  if (timedOut) throw new Error(`it was not examined within ${BESIDE_MS / 1000} s`);
+  if (exitCode !== 0)
+    throw new Error(stderr.trim().slice(-1000) || "the process that examines it was killed");
+  // Plugins may print something while they are loaded.
+  return JSON.parse(stdout.trimEnd().split("\n").at(-1) ?? "");
+}
+
+/** The hidden command's side of `runBeside`. */
+export async function answerDaemon(
+  work: (input: never) => Promise<unknown>,
+  { out }: Terminal,
+): Promise<void> {
+  out.write(`\n${JSON.stringify(await work((await json(process.stdin)) as never))}\n`);
+}

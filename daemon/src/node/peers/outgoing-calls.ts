@@ -1,0 +1,160 @@
+// The calling side of calls between daemons: sends the input and fetches the answer, piece by piece and at a bounded rate.
+import { randomUUID } from "node:crypto";
+import * as v from "valibot";
+import { CALL_FAILURES, failure, type CallFailure, type Outcome } from "../control/call-answers.js";
+import {
+  CALL_SILENCE_MS,
+  pack,
+  PIECE_BYTES,
+  pieceOf,
+  SMALL_PIECE_BYTES,
+  unpack,
+  type CallReply,
+  type CallRequest,
+} from "./call-messages.js";
+import { TOO_LARGE } from "./service.js";
+
+/** Between two large pieces of all calls of this node: at most 1 MB a second. */
+const PIECE_PAUSE_MS = 8;
+/** A request is repeated after this time, which doubles up to the longest. */
+const FIRST_REPEAT_MS = 100;
+const LONGEST_REPEAT_MS = 2000;
+/** An older Systole ignores calls, and nothing else tells it from this one. */
+const OPEN_MS = 2000;
+
+const SILENT = failure("silent", "the node runs an older Systole, or has just failed");
+export const REFUSALS = {
+  busy: failure("busy", "too many calls are under way; try again in a moment"),
+  insecure: failure(
+    "insecure",
+    "nodes do not call each other while they accept crc, which can be forged; use sha1 and a key on all nodes",
+  ),
+  lost: failure("lost", "contact with its daemon was lost before the answer arrived"),
+} as const;
+
+const Answer = v.variant("ok", [
+  v.object({ ok: v.literal(true), value: v.unknown() }),
+  v.object({
+    ok: v.literal(false),
+    code: v.fallback(v.picklist(CALL_FAILURES), "failed"),
+    reason: v.string(),
+  }),
+]);
+
+type Send = (request: CallRequest, to: string) => void;
+
+export class OutgoingCalls {
+  private readonly calls = new Map<string, Outgoing>();
+  private nextPieceAtMs = 0;
+
+  constructor(private readonly send: Send) {}
+
+  /** Ends as `lost` when `signal` aborts. */
+  async call(node: string, service: string, input: unknown, signal: AbortSignal): Promise<Outcome> {
+    const body = await pack({ service, input });
+    if (body === undefined) return TOO_LARGE;
+    if (signal.aborted) return REFUSALS.lost;
+    const call = new Outgoing(node, body, this.send, () => this.pauseMs());
+    const abort = () => call.end(REFUSALS.lost);
+    this.calls.set(call.id, call);
+    signal.addEventListener("abort", abort);
+    const pieces = await call.run();
+    signal.removeEventListener("abort", abort);
+    this.calls.delete(call.id);
+    if ("ok" in pieces) return pieces;
+    return (await unpack(pieces, Answer)) ?? failure("failed", "its answer arrived damaged");
+  }
+
+  heard(from: string, reply: CallReply): void {
+    const call = this.calls.get(reply.call);
+    if (call?.node === from) call.heard(reply);
+  }
+
+  nodeDied(node: string): void {
+    for (const call of this.calls.values()) if (call.node === node) call.end(REFUSALS.lost);
+  }
+
+  /** Reserves the next moment for a large piece, and returns the time until then. */
+  private pauseMs(): number {
+    const nowMs = performance.now();
+    const atMs = Math.max(nowMs, this.nextPieceAtMs);
+    this.nextPieceAtMs = atMs + PIECE_PAUSE_MS;
+    return atMs - nowMs;
+  }
+}
+
+class Outgoing {
+  readonly id = randomUUID();
+  private readonly pieces: Buffer[] = [];
+  private ticket: string | undefined;
+  private turn = 0;
+  private sentBytes = 0;
+  private receivedBytes = 0;
+  private next: NodeJS.Timeout | undefined;
+  private silence: NodeJS.Timeout | undefined;
+  private resolve: ((result: readonly Buffer[] | CallFailure) => void) | undefined;
+
+  constructor(
+    readonly node: string,
+    private readonly body: Buffer,
+    private readonly send: Send,
+    private readonly pauseMs: () => number,
+  ) {}
+
+  /** Resolves to the pieces of the answer. */
+  run(): Promise<readonly Buffer[] | CallFailure> {
+    return new Promise((resolve) => {
+      this.resolve = resolve;
+      this.silence = setTimeout(() => this.end(SILENT), OPEN_MS);
+      this.request(FIRST_REPEAT_MS);
+    });
+  }
+
+  heard(reply: CallReply): void {
+    if (this.resolve === undefined) return;
+    if (reply.kind === "refused") return this.end(REFUSALS[reply.code]);
+    clearTimeout(this.silence);
+    this.silence = setTimeout(() => this.end(REFUSALS.lost), CALL_SILENCE_MS);
+    if (reply.kind === "ready" && this.ticket === undefined) this.ticket = reply.ticket;
+    else if (reply.kind === "taken" && reply.at === this.sentBytes) this.sentBytes += PIECE_BYTES;
+    else if (reply.kind === "piece" && reply.at === this.receivedBytes) {
+      const piece = Buffer.from(reply.data, "base64");
+      this.sentBytes = this.body.length;
+      this.pieces.push(piece);
+      this.receivedBytes += piece.length;
+      if (this.receivedBytes >= reply.total) return this.end(this.pieces);
+    } else return;
+    this.request(FIRST_REPEAT_MS);
+  }
+
+  end(result: readonly Buffer[] | CallFailure): void {
+    const { id: call, ticket, resolve } = this;
+    if (resolve === undefined) return;
+    this.resolve = undefined;
+    clearTimeout(this.next);
+    clearTimeout(this.silence);
+    if (ticket !== undefined) this.send({ kind: "close", call, ticket, turn: ++this.turn }, this.node);
+    resolve(result);
+  }
+
+  /** Sends the request that is due, and repeats it until its reply arrives. */
+  private request(repeatMs: number): void {
+    const send = (): void => {
+      this.next = setTimeout(() => this.request(Math.min(2 * repeatMs, LONGEST_REPEAT_MS)), repeatMs);
+      this.send(this.dueRequest(), this.node);
+    };
+    clearTimeout(this.next);
+    const isLarge = this.receivedBytes > 0 || this.body.length - this.sentBytes > SMALL_PIECE_BYTES;
+    if (isLarge && this.ticket !== undefined) this.next = setTimeout(send, this.pauseMs());
+    else send();
+  }
+
+  private dueRequest(): CallRequest {
+    const { id: call, ticket, body, sentBytes } = this;
+    if (ticket === undefined) return { kind: "open", call };
+    const common = { call, ticket, turn: ++this.turn };
+    return sentBytes < body.length
+      ? { kind: "put", ...common, ...pieceOf(body, sentBytes, PIECE_BYTES) }
+      : { kind: "get", ...common, at: this.receivedBytes };
+  }
+}

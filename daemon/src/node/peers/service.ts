@@ -1,0 +1,73 @@
+// What a service is: a named function of the daemon that the daemons of other nodes, and commands, can call with JSON.
+import type { ClusterModel } from "@systole/core";
+import type { Logger } from "@systole/core/ports";
+import * as v from "valibot";
+import { type NodeAnswer, failure } from "../control/call-answers.js";
+import type { ClusterHandle, DaemonRequests } from "../control/cluster-handle.js";
+import type { RecentEntries } from "../journal/journal.js";
+
+/** Longest input or answer of a service, as JSON. The input of a command must also fit into a request of the control socket. */
+export const MAX_BODY_BYTES = 4 * 1024 * 1024;
+export const DEFAULT_CALL_MS = 10_000;
+
+export interface CallOptions {
+  /** Default: `DEFAULT_CALL_MS`. */
+  readonly timeoutMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The running daemon, as services and hooks see it. */
+export interface DaemonContext {
+  readonly handle: ClusterHandle;
+  readonly requests: DaemonRequests;
+  /** The configuration in effect. */
+  readonly model: () => ClusterModel;
+  /** Absolute paths. */
+  readonly directories: { readonly ha: string; readonly state: string; readonly run: string };
+  /** Writes to the log and the journal. */
+  readonly log: Logger;
+  readonly events: RecentEntries;
+  /** This node sends and accepts only sealed frames. Otherwise the network can read calls, though it cannot forge or replay them. */
+  readonly isSealed: () => boolean;
+  /** Calls a service of a node, which may be this one. Never rejects. */
+  readonly call: (
+    node: string,
+    service: string,
+    input: unknown,
+    options?: CallOptions,
+  ) => Promise<NodeAnswer>;
+}
+
+export interface ServiceContext extends DaemonContext {
+  /** The calling node; this node for its own commands. */
+  readonly from: string;
+  /** Aborts when the caller has stopped waiting, or the daemon stops. */
+  readonly signal: AbortSignal;
+}
+
+export interface Service<Input = unknown> {
+  readonly input: v.GenericSchema<unknown, Input>;
+  /** Whether users of the readers' socket may make this call. */
+  forReaders(input: Input): boolean;
+  /** Returns a JSON value, or a promise of one. It runs in the daemon, so it must not block. The caller receives the message of an error. */
+  answer(input: Input, context: ServiceContext): unknown;
+}
+
+/** Work that goes on in the daemon between calls. */
+export interface DaemonTask {
+  /** `model()` has changed. */
+  reconfigured?(): void;
+  /** Must be quick. It is not called when the process is killed, or replaced by a new daemon. */
+  stop(): void | Promise<void>;
+}
+
+/** Called at the daemon's start, before peers are heard, and after each reconfiguration, until it returns a task. Every daemon loads it, so it imports the task lazily. */
+export type DaemonHook = (context: DaemonContext) => Promise<DaemonTask> | undefined;
+
+export const TOO_LARGE = failure(
+  "too-large",
+  `a call carries at most ${MAX_BODY_BYTES / 1024 / 1024} MiB each way`,
+);
+
+/** The type of all messages of calls. With `NS_` they have no sequence number, so membership neither keeps nor repeats them. */
+export const CALL_MESSAGE = "NS_systole_call";

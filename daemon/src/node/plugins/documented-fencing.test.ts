@@ -1,0 +1,47 @@
+// Checks that the plugins accept every example of a fence device in the documentation. The programs that the examples name must be installed.
+import { existsSync, readFileSync } from "node:fs";
+import {
+  Clock,
+  ClusterAccess,
+  Confirmations,
+  FenceDevice,
+  Logger,
+  Network,
+  Processes,
+  SelfReset,
+} from "@systole/core/ports";
+import { describe, expect, it } from "vitest";
+import { parse } from "yaml";
+import { compositionProblems } from "../../testkit/documented-plugins.js";
+import { SystoleYaml } from "../config/systole-yaml/schema.js";
+
+const PAGES = [
+  "docs/fencing.md",
+  ...["agents", "function", "meatware", "stonith", "suicide"].map(
+    (name) => `plugins/fence-${name}/README.md`,
+  ),
+];
+const hasPackages =
+  process.env["CI"] === "true" || ["stonith", "fence_dummy"].every((name) => existsSync(`/usr/sbin/${name}`));
+
+/** The YAML blocks of a page. */
+function examples(page: string): readonly string[] {
+  const text = readFileSync(new URL(`../../../../${page}`, import.meta.url), "utf8");
+  return [...text.matchAll(/```yaml\n([\s\S]*?)```/g)].map(([, example = ""]) => example);
+}
+
+describe.runIf(hasPackages)("the documentation of fence devices", () => {
+  const all = PAGES.flatMap((page) => examples(page).map((text, index) => ({ page, index, text })));
+
+  it.each(all)("has a valid example $index in $page", async ({ text }) => {
+    const { plugins = [], fence = [] } = SystoleYaml.parse(parse(text));
+    const services = [Clock, ClusterAccess, Confirmations, Logger, Network, Processes, SelfReset];
+    const problems = await compositionProblems(plugins, [{ port: FenceDevice, names: fence }], services);
+    expect(fence.length).toBeGreaterThan(0);
+    expect(problems).toEqual([]);
+  });
+
+  it("has an example on every page", () => {
+    expect(PAGES.filter((page) => examples(page).length === 0)).toEqual([]);
+  });
+});

@@ -1,0 +1,103 @@
+// Checks the examples of functions in the documentation: that plugins accept them, that they provide the named agents and notifiers, and that the
+// files for deployment fit the code.
+import { readFileSync } from "node:fs";
+import { Clock, FenceDevice, Logger, Notifier, ResourceAgent } from "@systole/core/ports";
+import { describe, expect, it } from "vitest";
+import { parse } from "yaml";
+import { compositionProblems } from "../../testkit/documented-plugins.js";
+import { makeHaDirectory, seedMachine } from "../../testkit/seed-files.js";
+import { loadConfig } from "../config/load-config.js";
+import { SystoleYaml } from "../config/systole-yaml/schema.js";
+
+const PAGES = [
+  "docs/functions.md",
+  "plugins/agent-function/README.md",
+  "plugins/fence-function/README.md",
+  "plugins/notifier-function/README.md",
+];
+
+function textOf(path: string): string {
+  return readFileSync(new URL(`../../../../${path}`, import.meta.url), "utf8");
+}
+
+/** The YAML blocks of a page. */
+function examples(page: string): readonly string[] {
+  return [...textOf(page).matchAll(/```yaml\n([\s\S]*?)```/g)].map(([, example = ""]) => example);
+}
+
+describe("the documentation of functions", () => {
+  const all = PAGES.flatMap((page) => examples(page).map((text, index) => ({ page, index, text })));
+
+  it.each(all)("has a valid example $index in $page", async ({ text }) => {
+    const { plugins = [], fence = [], notifiers = [], resources = {} } = SystoleYaml.parse(parse(text));
+    const agents = Object.values(resources).flatMap(({ agent }) => agent ?? []);
+    const required = [
+      { port: FenceDevice, names: fence },
+      { port: Notifier, names: notifiers },
+      { port: ResourceAgent, names: agents },
+    ];
+    const problems = await compositionProblems(plugins, required, [Clock, Logger]);
+    expect([...fence, ...notifiers, ...agents]).not.toEqual([]);
+    expect(problems).toEqual([]);
+  });
+
+  it("has an example on every page", () => {
+    expect(PAGES.filter((page) => examples(page).length === 0)).toEqual([]);
+  });
+});
+
+describe("docs/functions.md", () => {
+  it("shows a systole.yaml that defines the resource in haresources", () => {
+    const [yaml] = examples("docs/functions.md");
+    const directory = makeHaDirectory({ "systole.yaml": yaml, haresources: "master elastic-ip\n" });
+    const { model, problems } = loadConfig({ haDirectory: directory.path, machine: seedMachine() });
+    directory.remove();
+    expect(problems).toEqual([]);
+    expect(model?.groups[0]?.resources).toMatchObject([
+      { name: "elastic-ip", agent: "function:elastic-ip", rules: { monitorEveryMs: 30_000 } },
+    ]);
+    expect(model?.resources).toMatchObject([{ parameters: { allocation: "eipalloc-0e" } }]);
+    expect(model?.providers).toMatchObject({ fenceDevices: ["power"], notifiers: ["pager"] });
+  });
+
+  const files = [...textOf("docs/functions.md").matchAll(/<!-- file (\S+) -->\n\n```ts\n([\s\S]*?)```/g)];
+
+  it.each(files.map(([, path = "", shown = ""]) => ({ path, shown })))(
+    "shows the present text of $path",
+    ({ path, shown }) => {
+      expect(shown).toBe(textOf(path));
+    },
+  );
+
+  it("shows two files, and the example exports its function", () => {
+    expect(files).toHaveLength(2);
+    expect(textOf("examples/cloud-functions/src/aws/index.ts")).toContain("export default serve(plugin);");
+  });
+});
+
+describe("the files for deployment", () => {
+  interface Policy {
+    readonly Statement: readonly { readonly Action: readonly string[] }[];
+  }
+  const DEPLOY = "examples/cloud-functions/deploy";
+  const policy = JSON.parse(textOf(`${DEPLOY}/aws-policy.json`)) as Policy;
+
+  it("permit exactly the AWS actions that the function uses", () => {
+    const code = textOf("examples/cloud-functions/src/aws/index.ts");
+    const used = [...code.matchAll(/new (\w+)Command\(/g)].map(([, name = ""]) => `ec2:${name}`);
+    const allowed = policy.Statement.flatMap(({ Action }) => Action);
+    expect(allowed.toSorted()).toEqual([...new Set(used)].toSorted());
+  });
+
+  it("have the same permissions in the SAM template, and valid configurations", () => {
+    const template = parse(textOf(`${DEPLOY}/aws-sam.yaml`)) as {
+      readonly Resources: { readonly Addresses: { readonly Properties: Readonly<Record<string, unknown>> } };
+    };
+    const { Properties } = template.Resources.Addresses;
+    expect(Properties).toMatchObject({ Policies: [policy], Handler: "index.default.handler" });
+    const { Variables } = Properties["Environment"] as { Variables: Record<string, string> };
+    expect(JSON.parse(Variables["SYSTOLE_CONFIG"] ?? "")).toHaveProperty("nodes");
+    const wrangler = JSON.parse(textOf(`${DEPLOY}/wrangler.json`)) as { vars: Record<string, string> };
+    expect(JSON.parse(wrangler.vars["SYSTOLE_CONFIG"] ?? "")).toHaveProperty("nodes");
+  });
+});

@@ -1,0 +1,95 @@
+// Gives plugins the SDK of this program: authors as a link in their package, for the compiler; plugins on a node when they are imported.
+import { existsSync, lstatSync, mkdirSync, readlinkSync, symlinkSync, unlinkSync } from "node:fs";
+import module from "node:module";
+import { dirname, join, resolve } from "node:path";
+import { SystoleError } from "@systole/core/ports";
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import type { Terminal } from "../../kit/terminal.js";
+import { locatePlugin, programDirectory, readManifest, SDK_PACKAGE, withParents } from "./locate-plugin.js";
+
+/** `systole plugin link`: links the SDK into the package of a plugin. Says nothing when that is done already. Returns the exit code. */
+export function linkPlugin(path: string, { out }: Terminal): number {
+  const directory = packageAt(path);
+  if (linkSdk(directory)) out.write(`linked ${SDK_PACKAGE} to the one of this Systole\n`);
+  return EXIT_CODES.ok;
+}
+
+/** Returns the absolute path of a package's directory. Throws `PLUGIN_MISSING` if there is no package. */
+export function packageAt(path: string): string {
+  const directory = resolve(path);
+  if (existsSync(join(directory, "package.json"))) return directory;
+  throw new SystoleError(
+    "PLUGIN_MISSING",
+    `${directory} has no package.json; give the directory of a plugin.`,
+  );
+}
+
+/** Returns whether a link was made. A copy of the SDK that is installed in the package is kept. npm removes the link when it installs others. */
+export function linkSdk(directory: string): boolean {
+  const sdk = locatePlugin({ specifier: SDK_PACKAGE, directory: programDirectory() });
+  if (!sdk.ok) throw new SystoleError("PLUGIN_MISSING", `This Systole has no ${SDK_PACKAGE}: ${sdk.reason}.`);
+  const link = join(directory, "node_modules", SDK_PACKAGE);
+  const there = lstatSync(link, { throwIfNoEntry: false });
+  if (there !== undefined && (!there.isSymbolicLink() || readlinkSync(link) === sdk.directory)) return false;
+  if (there !== undefined) unlinkSync(link);
+  mkdirSync(dirname(link), { recursive: true });
+  symlinkSync(sdk.directory, link);
+  return true;
+}
+
+/** What this file uses of `module.registerHooks`, which exists from Node.js 22.15 on. */
+interface SynchronousHooks {
+  registerHooks?(hooks: {
+    resolve(
+      specifier: string,
+      context: Context,
+      next: (specifier: string, context: Context) => unknown,
+    ): unknown;
+  }): void;
+}
+
+interface Context {
+  readonly parentURL?: string | undefined;
+}
+
+/** The same hook for older versions of Node.js, which run it in a thread of its own. */
+const HOOK_IN_THREAD = `let program;
+export const initialize = (url) => { program = url; };
+export async function resolve(specifier, context, next) {
+  if (!specifier.startsWith("@systole/")) return next(specifier, context);
+  try {
+    return await next(specifier, context);
+  } catch (error) {
+    if (error?.code !== "ERR_MODULE_NOT_FOUND") throw error;
+    return next(specifier, { ...context, parentURL: program });
+  }
+}`;
+
+let isOffered = false;
+
+/** Lets a plugin whose directory has no SDK import that of this program. Does nothing for other plugins. */
+export function offerSdk(directory: string): void {
+  const hasSdk = withParents(directory).some(
+    (parent) => readManifest(join(parent, "node_modules", SDK_PACKAGE)).ok,
+  );
+  if (hasSdk || isOffered) return;
+  isOffered = true;
+  const program = import.meta.url;
+  const { registerHooks } = module as SynchronousHooks;
+  if (registerHooks === undefined) {
+    const hook = `data:text/javascript,${encodeURIComponent(HOOK_IN_THREAD)}`;
+    module.register(hook, { data: program });
+    return;
+  }
+  registerHooks({
+    resolve(specifier, context, next) {
+      if (!specifier.startsWith("@systole/")) return next(specifier, context);
+      try {
+        return next(specifier, context);
+      } catch (error) {
+        if ((error as NodeJS.ErrnoException).code !== "ERR_MODULE_NOT_FOUND") throw error;
+        return next(specifier, { ...context, parentURL: program });
+      }
+    },
+  });
+}

@@ -1,0 +1,291 @@
+// The problems that plugins and agents find in a configuration: wrong settings, unreadable secrets, and resources that cannot run on this machine.
+// Nothing is started.
+import { readFile, stat } from "node:fs/promises";
+import { join } from "node:path";
+import {
+  agentsAlone,
+  complaintsOf,
+  isSameResource,
+  specOf,
+  type ClusterModel,
+  type PluginUse,
+} from "@systole/core";
+import {
+  FenceDevice,
+  timeLimit,
+  type GroupMember,
+  type ResourceAgent,
+  type ResourceSpec,
+} from "@systole/core/ports";
+import { readSecret, type SecretPlaces, type SecretSource } from "@systole/sdk";
+import { readAuthority } from "@systole/sdk/functions/node";
+import { checkComposition } from "../compose.js";
+import { Problems, WHOLE_FILE, type Problem } from "../config/problem.js";
+import type { LoadedConfig } from "../config/read-config.js";
+import { loadPlugins } from "./load-plugins.js";
+import { loneServices } from "./lone-services.js";
+
+/** What the plugins refuse in their part of the configuration. */
+export async function refusals(
+  { model, draft, settingsPath, fenceDevicePlace, pluginPlace }: LoadedConfig,
+  haDir: string,
+): Promise<readonly Problem[]> {
+  if (draft === undefined) return [];
+  const ofSettings = new Problems(settingsPath);
+  const ofSystoleYaml = new Problems(join(haDir, "systole.yaml"));
+  for (const { message, wanted, plugin, path } of await checkComposition(draft)) {
+    // With errors in the files, something may be missing only because of them.
+    if (model === undefined && plugin !== undefined && path === undefined) continue;
+    const place =
+      wanted?.port === FenceDevice.port
+        ? fenceDevicePlace(wanted.name)
+        : plugin === undefined
+          ? undefined
+          : pluginPlace(plugin, path ?? []);
+    if (place === undefined) ofSettings.error(WHOLE_FILE, "plugin.refused", message);
+    else ofSystoleYaml.error(place, "plugin.refused", message);
+  }
+  return [...ofSettings.found, ...ofSystoleYaml.found];
+}
+
+/** Resources whose agents cannot run on this machine now. One that has another problem already is left out. */
+export async function unfitResources(
+  { draft, resourcePlaces, resourcesPath, problems }: LoadedConfig,
+  withinMs?: number,
+): Promise<readonly Problem[]> {
+  const found = new Problems(resourcesPath);
+  const refusals = draft === undefined ? [] : await agentRefusals(draft, withinMs);
+  for (const { resource, reason, mayPass } of refusals) {
+    const place = resourcePlaces.get(resource) ?? WHOLE_FILE;
+    const isKnown = ({ file, line, column }: Problem): boolean =>
+      file === resourcesPath && line === place.line && column === place.column;
+    if (problems.some(isKnown)) continue;
+    const message = `${resource} cannot run on this node now: ${reason}`;
+    if (mayPass) found.warning(place, "resource.unfit", message);
+    else found.error(place, "resource.unfit", message);
+  }
+  return found.found;
+}
+
+/**
+ * The remarks of the agents about this machine, such as a missing program. Each remark once, with the first resource that has it. Empty unless root
+ * asks: the kernel refuses other users, whatever the machine can do.
+ */
+export async function resourceRemarks({
+  draft,
+  resourcePlaces,
+  resourcesPath,
+}: LoadedConfig): Promise<readonly Problem[]> {
+  if (draft === undefined || process.getuid?.() !== 0) return [];
+  const questions = questionsOf(draft);
+  const agents = await agentsOf(draft, [...new Set(questions.map(({ member }) => member.agent))]);
+  const found = new Problems(resourcesPath);
+  const known = new Set<string>();
+  const signal = timeLimit(ALL_WITHIN_MS);
+  for (const { member, spec } of questions) {
+    const remarks = await agents
+      .get(member.agent)
+      ?.remarks?.(spec, signal)
+      .catch(() => []);
+    for (const remark of remarks ?? []) {
+      if (known.has(remark)) continue;
+      known.add(remark);
+      const place = resourcePlaces.get(member.name) ?? WHOLE_FILE;
+      found.warning(place, "resource.remark", `${member.name}: ${remark}`);
+    }
+  }
+  return found.found;
+}
+
+/** The resources whose agents can apply the change of their parameters while they run. */
+export async function reloadedResources(
+  before: ClusterModel,
+  after: ClusterModel,
+): Promise<readonly string[]> {
+  const agentsBefore = new Map(questionsOf(before).map(({ member }) => [member.name, member.agent]));
+  const changed = questionsOf(after).flatMap(({ member: { name, agent }, spec }) => {
+    const former = agentsBefore.get(name) === agent ? specOf(before, name) : undefined;
+    return former === undefined || isSameResource(former, spec) ? [] : [{ agent, former, spec }];
+  });
+  if (changed.length === 0) return [];
+  const agents = await agentsOf(after, [...new Set(changed.map(({ agent }) => agent))]);
+  const signal = timeLimit(ALL_WITHIN_MS);
+  const names: string[] = [];
+  for (const { agent, former, spec } of changed)
+    if (
+      await agents
+        .get(agent)
+        ?.canReload?.(former, spec, signal)
+        .catch(() => false)
+    )
+      names.push(spec.name);
+  return names;
+}
+
+/** Secrets and certificates of authorities that plugins could not read later. They need to exist only on the machine that uses them. */
+export async function missingSecrets(
+  { model, pluginPlace }: LoadedConfig,
+  haDir: string,
+): Promise<readonly Problem[]> {
+  const problems = new Problems(join(haDir, "systole.yaml"));
+  for (const { plugin, path, reason } of await unreadableSecrets(model?.plugins ?? []))
+    problems.warning(
+      pluginPlace(plugin, path) ?? WHOLE_FILE,
+      "plugin.secret-unreadable",
+      `${plugin} cannot read what it needs: ${reason}`,
+    );
+  for (const { plugin, path, reason } of await unusableAuthorities(model?.plugins ?? []))
+    problems.error(pluginPlace(plugin, path) ?? WHOLE_FILE, "plugin.ca-unusable", `${plugin}: ${reason}`);
+  return problems.found;
+}
+
+interface AgentRefusal {
+  /** The name that it has in the model. */
+  readonly resource: string;
+  readonly reason: string;
+  /** It may work later: an earlier resource of the group may provide what is missing, or the daemon may have more permissions than this user. */
+  readonly mayPass: boolean;
+}
+
+const AT_ONCE = 4;
+const ALL_WITHIN_MS = 60_000;
+
+interface Question {
+  readonly member: GroupMember;
+  readonly spec: ResourceSpec;
+  readonly mayPass: boolean;
+}
+
+/** Asks each agent whether it could run its resource. Agents that cannot be created are reported elsewhere; those not asked in time are left out. */
+export async function agentRefusals(
+  model: ClusterModel,
+  withinMs = ALL_WITHIN_MS,
+): Promise<readonly AgentRefusal[]> {
+  const questions = questionsOf(model);
+  const agents = await agentsOf(model, [...new Set(questions.map(({ member }) => member.agent))]);
+  const everything = timeLimit(withinMs);
+  const waiting = questions.entries();
+  const answers: (readonly AgentRefusal[])[] = [];
+  const askAll = async (): Promise<void> => {
+    for (const [position, question] of waiting) {
+      const agent = agents.get(question.member.agent);
+      answers[position] = agent === undefined ? [] : await refusalsOf(agent, question, everything);
+    }
+  };
+  await Promise.all(Array.from({ length: AT_ONCE }, askAll));
+  return answers.flat();
+}
+
+async function refusalsOf(
+  agent: ResourceAgent,
+  { member, spec, mayPass }: Question,
+  everything: AbortSignal,
+): Promise<readonly AgentRefusal[]> {
+  if (everything.aborted) return [];
+  const complaints = await complaintsOf({ agent, spec }, everything);
+  if (complaints === undefined)
+    return [
+      { resource: member.name, reason: "its agent does not answer whether it can run here", mayPass: true },
+    ];
+  return complaints.map((reason) => ({ resource: member.name, reason, mayPass }));
+}
+
+/** The resources of all groups that may run here; a service of several groups once. */
+function questionsOf(model: ClusterModel): Question[] {
+  const rules = new Map(model.placement?.groups.map((group) => [group.name, group]));
+  const questions = new Map<ResourceSpec, Question>();
+  const isRoot = process.getuid?.() === 0;
+  for (const { key, resources } of model.groups) {
+    if (rules.get(key)?.never?.includes(model.self) === true) continue;
+    for (const [position, member] of resources.entries()) {
+      const spec = specOf(model, member.name);
+      if (spec === undefined || questions.has(spec)) continue;
+      const before = resources.slice(0, position);
+      const mayPass = !isRoot || member.agent === "ipaddr" || before.some(({ agent }) => agent !== "ipaddr");
+      questions.set(spec, { member, spec, mayPass });
+    }
+  }
+  return [...questions.values()];
+}
+
+export async function agentsOf(
+  model: ClusterModel,
+  names: readonly string[],
+): Promise<ReadonlyMap<string, ResourceAgent>> {
+  const { loaded, model: named } = await loadPlugins(model);
+  const plugins = named.plugins.flatMap(({ use, with: config }) => {
+    const found = loaded.find(({ plugin }) => plugin.name === use);
+    return found === undefined ? [] : [{ plugin: found.plugin, with: config }];
+  });
+  return agentsAlone(names, plugins, "node", loneServices(model));
+}
+
+interface UnreadableSecret {
+  readonly plugin: string;
+  /** Where its configuration names the place of the secret. */
+  readonly path: readonly PropertyKey[];
+  /** A sentence without the secret. */
+  readonly reason: string;
+}
+
+const HERE: SecretPlaces = {
+  env: process.env,
+  async read(path) {
+    const { mode } = await stat(path);
+    return { mode, text: await readFile(path, "utf8") };
+  },
+};
+
+export async function unreadableSecrets(
+  plugins: readonly PluginUse[],
+  places: SecretPlaces = HERE,
+): Promise<readonly UnreadableSecret[]> {
+  const found: UnreadableSecret[] = [];
+  for (const { use: plugin, with: config } of plugins)
+    for (const [path, source] of sourcesIn(config))
+      await readSecret(source, places).catch((error: unknown) => {
+        found.push({ plugin, path, reason: error instanceof Error ? error.message : String(error) });
+      });
+  return found;
+}
+
+/** Files that plugins know as `ca`, and that hold no certificate. */
+export async function unusableAuthorities(
+  plugins: readonly PluginUse[],
+): Promise<readonly UnreadableSecret[]> {
+  const found: UnreadableSecret[] = [];
+  for (const { use: plugin, with: config } of plugins)
+    for (const [path, file] of authoritiesIn(config))
+      await readAuthority(file).catch((error: unknown) => {
+        found.push({ plugin, path, reason: error instanceof Error ? error.message : String(error) });
+      });
+  return found;
+}
+
+function authoritiesIn(
+  value: unknown,
+  path: readonly PropertyKey[] = [],
+): readonly (readonly [readonly PropertyKey[], string])[] {
+  if (typeof value !== "object" || value === null) return [];
+  return Object.entries(value).flatMap(([name, part]) => {
+    const at = [...path, Array.isArray(value) ? Number(name) : name];
+    return name === "ca" && typeof part === "string" ? [[at, part] as const] : authoritiesIn(part, at);
+  });
+}
+
+/** Every `{ file: … }` and `{ env: … }` in it, as all plugins write a secret's place. */
+function sourcesIn(
+  value: unknown,
+  path: readonly PropertyKey[] = [],
+): readonly (readonly [readonly PropertyKey[], SecretSource])[] {
+  if (typeof value !== "object" || value === null) return [];
+  const entries = Object.entries(value);
+  const [first, ...others] = entries;
+  if (first !== undefined && others.length === 0 && typeof first[1] === "string") {
+    if (first[0] === "file") return [[path, { file: first[1] }]];
+    if (first[0] === "env") return [[path, { env: first[1] }]];
+  }
+  return entries.flatMap(([name, part]) =>
+    sourcesIn(part, [...path, Array.isArray(value) ? Number(name) : name]),
+  );
+}

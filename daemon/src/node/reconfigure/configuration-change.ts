@@ -1,0 +1,335 @@
+// The difference between the running configuration and another one: what `examine` finds out, and which changes need a restart of the daemon.
+import { dirname, join } from "node:path";
+import {
+  isSameData,
+  obstaclesBetween,
+  type ClusterModel,
+  type Obstacle,
+  type PluginUse,
+} from "@systole/core";
+import type { SealMode } from "@systole/core/ports";
+import type { GivenFile } from "../config/config-file.js";
+import type { EffectiveValue } from "../config/effective-values.js";
+import { Problems, WHOLE_FILE, type Position, type Problem } from "../config/problem.js";
+import type { GoodConfig, LoadedConfig, LoadOptions } from "../config/read-config.js";
+import type { UsableKeys } from "../config/signing-keys.js";
+import type { ClusterHandle } from "../control/cluster-handle.js";
+import type { ListedNodes } from "./edit-systole-yaml.js";
+import type { GroupChange } from "./examine.js";
+
+/** The configuration that a daemon runs with. */
+export interface Running {
+  readonly model: ClusterModel;
+  readonly effective: readonly EffectiveValue[];
+  /** Absent: there is none. */
+  readonly systoleYamlText?: string;
+  /** It is the whole configuration; there is no ha.cf. */
+  readonly isWhole: boolean;
+}
+
+export interface ExamineRequest {
+  readonly options: Pick<LoadOptions, "haDirectory" | "node" | "insecure">;
+  readonly running: Running;
+  /** Replaces the systole.yaml of the directory. */
+  readonly systoleYaml?: GivenFile;
+  /** It is the agreed configuration of all nodes. Keys and settings that need a restart stay as they are on this node. */
+  readonly isForAll?: boolean;
+  /** Instead of a whole file: nodes to add to the running configuration, or to delete. */
+  readonly nodes?: ListedNodes;
+  /** This node took part in the check: `running` was the agreed configuration until now. */
+  readonly wasAsked?: boolean;
+  /** When the daemon started, by the wall clock. Absent: it looks for new code of its plugins itself. */
+  readonly startedAtMs?: number;
+}
+
+/** Keys, which the daemon takes over even when other parts of the configuration have errors. */
+export interface KeysRead {
+  /** Those that sign. */
+  readonly signing: UsableKeys | Refused;
+  readonly sealing: { readonly mode: SealMode } | Refused;
+}
+
+interface Refused {
+  /** Why they cannot be used, without a word of a key. */
+  readonly refused: string;
+}
+
+export interface Examined {
+  readonly keys: KeysRead;
+  readonly settingsPath: string;
+  readonly resourcesPath: string;
+  readonly problems: readonly Problem[];
+  /** Absent with errors. */
+  readonly change?: Change;
+  /** The new text of this node's systole.yaml when it follows the agreement. Absent: the file stays. */
+  readonly file?: string;
+  /** The file that is there has changes that were never agreed on. */
+  readonly hasUnagreed?: boolean;
+}
+
+export interface Change {
+  readonly next: Running;
+  readonly groups: readonly GroupChange[];
+  /** Changes of nodes, placement rules, alerts and `sync`, as a sentence. */
+  readonly rules?: string;
+  /** Changes that need a restart. With any of them no other change is taken over either. */
+  readonly needsRestart: readonly Problem[];
+}
+
+export function runningBy(loaded: LoadedConfig & GoodConfig): Running {
+  const { model, effective = [], systoleYamlText, settingsPath } = loaded;
+  const isWhole = settingsPath.endsWith(".yaml");
+  return { model, effective, isWhole, ...(systoleYamlText !== undefined && { systoleYamlText }) };
+}
+
+export function changesSomething(change: Change | undefined): boolean {
+  return change !== undefined && (change.groups.length > 0 || change.rules !== undefined);
+}
+
+type Before = Pick<GoodConfig, "model" | "effective">;
+
+/** The keys of systole.yaml by part of the model, where the names differ. */
+const KEYS: Readonly<Record<string, string>> = {
+  pingNodes: "media.ping",
+  failback: "defaults.failback",
+  hopFudge: "heartbeat",
+  innerSignature: "heartbeat",
+  compression: "heartbeat",
+  ipfail: "heartbeat",
+  clients: "heartbeat",
+  clientAccess: "heartbeat",
+  uuidFrom: "heartbeat",
+  autoJoin: "heartbeat",
+  logsRefusedFrames: "heartbeat",
+  "providers.transports": "media",
+  "providers.fenceDevices": "fence",
+  "providers.quorums": "quorum",
+  "plugins.agent-ipaddr": "addresses",
+  "plugins.api-heartbeat": "heartbeat",
+  "plugins.transport-udp": "media",
+  "plugins.transport-ping": "media.ping",
+  "plugins.transport-serial": "media.serial",
+  "plugins.transport-mqtt": "media.mqtt",
+};
+
+/** What only a restarted daemon takes over, each with its line; empty: the running one can take over everything. */
+export function needsRestart(running: Before, next: GoodConfig): readonly Problem[] {
+  const all = obstaclesBetween(running.model, continued(next.model, running.model));
+  // Settings that plugins get besides their own part follow from the others.
+  const causes = all.filter((one) => one.kind !== "fixed" || !isToldPlugin(one.part, next));
+  const problems = (causes.length > 0 ? causes : all).map((one) => problemOf(one, running, next));
+  return [...new Map(problems.map((problem) => [problem.message, problem])).values()];
+}
+
+/** What prevents the change in the present state of the cluster. */
+export function obstaclesInCluster(
+  { settingsPath, resourcesPath, change }: Pick<Examined, "settingsPath" | "resourcesPath" | "change">,
+  running: Pick<ClusterModel, "nodes">,
+  handle: Pick<ClusterHandle, "status">,
+): readonly Problem[] {
+  if (change === undefined || !changesSomething(change)) return [];
+  const { nodes, policy } = handle.status();
+  const { model } = change.next;
+  const inResources = new Problems(resourcesPath);
+  if (policy.isolation?.rule === "beside-heartbeat")
+    inResources.error(WHOLE_FILE, "change.needs-restart", BESIDE_HEARTBEAT);
+  const living = nodes.filter(({ kind, state }) => kind === "normal" && state !== "dead");
+  const added = model.nodes.filter((name) => !running.nodes.includes(name));
+  const deleted = running.nodes.filter((name) => !model.nodes.includes(name));
+  const inSettings = new Problems(settingsPath);
+  for (const name of deleted.filter((one) => living.some((node) => node.name === one)))
+    inSettings.error(
+      WHOLE_FILE,
+      "change.needs-restart",
+      `${name} is not in the new configuration, but its daemon runs; run \`systole node delete ${name}\`, which stops and deletes it`,
+    );
+  // A single new node gets its vote when it joins; several new nodes count at once.
+  const wouldLose = added.length > 1 && 2 * living.length <= model.nodes.length;
+  if (wouldLose && (model.providers.quorums ?? []).length > 0)
+    inSettings.error(
+      WHOLE_FILE,
+      "change.needs-restart",
+      `only ${living.length} of ${model.nodes.length} nodes would run, which is no majority; add one node, start it, and then add the next`,
+    );
+  return [...inResources.found, ...inSettings.found];
+}
+
+const BESIDE_HEARTBEAT =
+  "a node runs heartbeat, whose protocol does not support changes of running groups and nodes; restart one daemon after the other";
+
+function isToldPlugin(part: string, next: GoodConfig): boolean {
+  const plugin = pluginOf(part);
+  return plugin !== undefined && next.pluginPlace(plugin, []) === undefined;
+}
+
+function pluginOf(part: string): string | undefined {
+  return part.startsWith("plugins.") ? part.slice("plugins.".length) : undefined;
+}
+
+function problemOf(obstacle: Obstacle, running: Before, next: GoodConfig): Problem {
+  switch (obstacle.kind) {
+    case "fixed":
+      return fixedProblem(obstacle.part, running, next);
+    case "moved": {
+      const { resource, from, to } = obstacle;
+      const message = `${resource} moves from group ${from} to group ${to}, and two nodes could run it for a moment; remove it from ${from}, apply that, and then add it to ${to}`;
+      return problem(next, placeOf(next, `groups.${to}`), message);
+    }
+    case "remade": {
+      const { group } = obstacle;
+      const message = `\`clone\` and \`promotable\` of ${group} cannot be added or removed while it runs; remove the group, apply that, and then add it again`;
+      return problem(next, placeOf(next, `groups.${group}`), message);
+    }
+  }
+}
+
+function fixedProblem(part: string, running: Before, next: GoodConfig): Problem {
+  const plugin = pluginOf(part);
+  const key = KEYS[part] ?? part.replace(/^providers\./, "");
+  const at = plugin === undefined ? undefined : next.pluginPlace(plugin, []);
+  const values = changedValues(key, running, next);
+  const changed = values.find(({ from }) => from?.includes(":")) ?? values[0];
+  const what = changed === undefined ? `${key} has changed` : whatChanged(changed);
+  const message = `${what}, which needs a restart; write it on each node, and restart one daemon after the other`;
+  if (changed?.from?.includes(":") === true) return problem(next, changed.from, message);
+  return { ...problem(next, undefined, message), ...(at ?? writtenAt(next, key)) };
+}
+
+/** Of ha.cf only what stands in a value's origin is known. */
+function writtenAt(next: GoodConfig, key: string): Position {
+  return next.settingsPath.endsWith("ha.cf") ? WHOLE_FILE : next.keyPlace(...key.split("."));
+}
+
+function whatChanged({ key, before, after }: ChangedValue): string {
+  if (before === undefined) return `${key} was added`;
+  return after === undefined ? `${key} was removed` : `${key} changed from ${before} to ${after}`;
+}
+
+interface ChangedValue {
+  readonly key: string;
+  readonly before: string | undefined;
+  readonly after: string | undefined;
+  readonly from: string | undefined;
+}
+
+function changedValues(key: string, running: Before, next: GoodConfig): readonly ChangedValue[] {
+  const below = (values: readonly EffectiveValue[] = []): readonly EffectiveValue[] =>
+    values.filter((value) => value.key === key || value.key.startsWith(`${key}.`));
+  const [before, after] = [below(running.effective), below(next.effective)];
+  const keys = [...new Set([...after, ...before].map((value) => value.key))];
+  return keys.flatMap((one) => {
+    const texts = [before, after].map((values) =>
+      values.filter((value) => value.key === one).map(({ value }) => value),
+    );
+    if (isSameData(texts[0], texts[1])) return [];
+    const [was, is] = texts.map((values) => (values.length === 0 ? undefined : values.join(", ")));
+    return [{ key: one, before: was, after: is, from: after.find((value) => value.key === one)?.from }];
+  });
+}
+
+function placeOf(next: GoodConfig, key: string): string | undefined {
+  return next.effective?.find((value) => value.key.startsWith(`${key}.`))?.from;
+}
+
+/** `from`: as effective values have it, `systole.yaml:7`. */
+function problem({ settingsPath }: GoodConfig, from: string | undefined, message: string): Problem {
+  const [, name, line] = /^([^:]+):(\d+)$/.exec(from?.split(" ").at(-1) ?? "") ?? [];
+  const problems = new Problems(name === undefined ? settingsPath : join(dirname(settingsPath), name));
+  problems.error(
+    line === undefined ? WHOLE_FILE : { line: Number(line), column: 1 },
+    "change.needs-restart",
+    message,
+  );
+  const [found] = problems.found;
+  if (found === undefined) throw new Error("a problem was not kept");
+  return found;
+}
+
+/** Keys and the mode of sealing are read again by themselves, and scripts find the variables that the daemon has started with. */
+const TOLD_OTHERWISE: ReadonlySet<string> = new Set([
+  "auth-classic",
+  "auth-sealed",
+  "agent-lsb",
+  "agent-ocf",
+  "api-pacemaker",
+]);
+
+const API = "api-heartbeat";
+const UDP = "transport-udp";
+
+interface ApiPart {
+  readonly nodes: readonly string[];
+  readonly parameters: Readonly<Record<string, string>>;
+  readonly heardOver: readonly string[];
+}
+
+interface Medium {
+  readonly name: string;
+  readonly kind: string;
+  readonly interface: string;
+  readonly port: number;
+  readonly node?: string;
+}
+
+/**
+ * The model with which a running daemon continues: parts that it gets in another way, or that matter only at its next start, stay as they are.
+ */
+export function continued(next: ClusterModel, running: ClusterModel): ClusterModel {
+  const keeps = keepsMedia(next, running);
+  const plugins = next.plugins.map((use) => {
+    const before = running.plugins.find((one) => one.use === use.use);
+    const stays =
+      TOLD_OTHERWISE.has(use.use) ||
+      (use.use === API && tellsAlike(use, before, keeps)) ||
+      (use.use === UDP && keeps);
+    return before !== undefined && stays ? before : use;
+  });
+  const { transports } = running.providers;
+  return { ...next, plugins, ...(keeps && { providers: { ...next.providers, transports } }) };
+}
+
+/** heartbeat's programs keep the order of nodes, `auto_failback` and media with which the daemon has started. */
+function tellsAlike(use: PluginUse, before: PluginUse | undefined, keepsMedia: boolean): boolean {
+  if (before === undefined) return false;
+  const [one, other] = [use, before].map((part) => {
+    const { nodes: _nodes, parameters, heardOver, ...rest } = part.with as ApiPart;
+    const media = keepsMedia ? {} : { heardOver };
+    return { ...rest, ...media, parameters: { ...parameters, auto_failback: "" } };
+  });
+  return isSameData(one, other);
+}
+
+/**
+ * Frames reach a node that has no `unicast` of its own yet at the address from which it speaks, as long as there is one on the same interface
+ * and port. What was sent to a node that is gone is sent into the void until the next start.
+ */
+function keepsMedia(next: ClusterModel, running: ClusterModel): boolean {
+  const [after, before] = [mediaOf(next), mediaOf(running)];
+  const added = after.filter((medium) => !before.some((one) => isSameData(one, medium)));
+  const gone = before.filter((medium) => !after.some((one) => isSameData(one, medium)));
+  if (added.length + gone.length === 0) return false;
+  const names = new Set([...added, ...gone].map(({ name }) => name));
+  const others = ({ providers }: ClusterModel): readonly string[] =>
+    providers.transports.filter((name) => !names.has(name));
+  if (!isSameData(others(next), others(running))) return false;
+  // A single node has a broadcast in place of `unicast`.
+  const isAlone = next.nodes.length === 1 || running.nodes.length === 1;
+  const follows = ({ kind }: Medium): boolean => kind === "ucast" || (isAlone && kind === "bcast");
+  const goes = ({ node }: Medium): boolean => node === undefined || !next.nodes.includes(node);
+  const comes = (medium: Medium): boolean => {
+    const there = before.filter((one) => one.interface === medium.interface && one.port === medium.port);
+    const isKnown = medium.node !== undefined && there.some(({ node }) => node === medium.node);
+    return there.some(follows) && !isKnown;
+  };
+  return [...added, ...gone].every(follows) && gone.every(goes) && added.every(comes);
+}
+
+function mediaOf({ plugins }: ClusterModel): readonly Medium[] {
+  const part = plugins.find(({ use }) => use === UDP)?.with as
+    | { readonly media: readonly Medium[] }
+    | undefined;
+  return part?.media ?? [];
+}
+
+/** The hidden command with which `examineBeside` starts this program. */
+export const EXAMINE_COMMAND = "examine-configuration";

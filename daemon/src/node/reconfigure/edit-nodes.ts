@@ -1,0 +1,111 @@
+// `systole node add` and `systole node delete` on a running cluster: changes the cluster and the systole.yaml that all nodes agree on.
+import { textField, textMessage, type Logger } from "@systole/core/ports";
+import { errorsAmong, sentenceOf } from "../config/problem.js";
+import type { Answer, ClusterHandle, NodeEdit } from "../control/cluster-handle.js";
+import type { Agreement } from "./agree-on-configuration.js";
+import type { ListedNodes } from "./edit-systole-yaml.js";
+import type { RunningConfiguration } from "./running-configuration.js";
+
+interface NodeEditsInit {
+  readonly handle: ClusterHandle;
+  readonly configuration: RunningConfiguration;
+  readonly agreement: Agreement;
+  readonly log: Logger;
+}
+
+/** The message that asks a daemon to stop its groups and end. */
+const STOP_WORD = "systole_stop";
+const LOOK_EVERY_MS = 200;
+
+export class NodeEdits {
+  constructor(private readonly init: NodeEditsInit) {
+    const { handle, log } = init;
+    handle.access.watch((happening) => {
+      if (happening.kind !== "message.heard" || textField(happening.message, "t") !== STOP_WORD) return;
+      const advice =
+        "this node was deleted from the cluster; to add it again, run `systole node add` on another node, and start this daemon";
+      log.warn("daemon.deleted", { by: happening.from, advice });
+      void handle.stop();
+    });
+  }
+
+  async edit({ edit, addresses = {}, stop = false }: NodeEdit, signal: AbortSignal): Promise<Answer> {
+    if (edit.kind === "weight" || edit.kind === "site") return this.init.handle.editNodes(edit);
+    const names = [...new Set(edit.nodes.map((name) => name.toLowerCase()))];
+    if (edit.kind === "add") return this.add(names, addresses, signal);
+    const refusal = stop ? await this.stopped(names, signal) : undefined;
+    return refusal === undefined ? this.delete(names, signal) : { ok: false, reason: refusal };
+  }
+
+  private async add(
+    names: readonly string[],
+    addresses: NonNullable<NodeEdit["addresses"]>,
+    signal: AbortSignal,
+  ): Promise<Answer> {
+    const { handle, agreement, configuration } = this.init;
+    if (!agreement.isWhole) {
+      const answer = await handle.editNodes({ kind: "add", nodes: names });
+      if (!answer.ok) return answer;
+      const next = "also add it to the configuration files of every node";
+      return { ok: true, reason: `every node has added ${names.join(", ")}; ${next}` };
+    }
+    const add = Object.fromEntries(names.map((name) => [name, addresses[name] ?? []]));
+    const answer = await this.agreeOn({ add }, signal);
+    if (!answer.ok) return answer;
+    const next = `copy ${configuration.path} and the key to the new node, and start its daemon`;
+    return { ok: true, reason: `every node has added ${names.join(", ")}; ${next}` };
+  }
+
+  private async delete(names: readonly string[], signal: AbortSignal): Promise<Answer> {
+    const { handle, agreement } = this.init;
+    const answer = await handle.editNodes({ kind: "delete", nodes: names });
+    if (!answer.ok) return answer;
+    if (!agreement.isWhole) {
+      const next = "also delete it from the configuration files of every node";
+      return { ok: true, reason: `${names.join(", ")}: deleted on every node; ${next}` };
+    }
+    const agreed = await this.agreeOn({ delete: names }, signal);
+    if (agreed.ok)
+      return { ok: true, reason: `${names.join(", ")}: deleted on every node and from its systole.yaml` };
+    return {
+      ok: false,
+      reason: `${names.join(", ")}: deleted, but still in systole.yaml: ${agreed.reason}`,
+    };
+  }
+
+  private async agreeOn(nodes: ListedNodes, signal: AbortSignal): Promise<Answer> {
+    const { configuration, agreement } = this.init;
+    const examined = await configuration.consider(undefined, { nodes });
+    const lacking = errorsAmong(examined.problems).find(({ code }) => code === "medium.incomplete");
+    if (lacking === undefined) return agreement.agreeOn(examined, signal);
+    const [name = "NODE"] = Object.keys(nodes.add ?? {});
+    return {
+      ok: false,
+      reason: `unicast needs the address of ${name}; run \`systole node add ${name}=ADDRESS\` (${sentenceOf(lacking)})`,
+    };
+  }
+
+  /** Returns why the nodes cannot be deleted; undefined: each of them has stopped. */
+  private async stopped(names: readonly string[], signal: AbortSignal): Promise<string | undefined> {
+    const { handle } = this.init;
+    const { self, nodes } = handle.status();
+    if (names.includes(self)) return `${self} is this node; run the command on another node`;
+    const peers = nodes.filter(({ kind, name }) => kind === "normal" && name !== self);
+    const absent = peers.find(
+      ({ name, state }) => !names.includes(name) && state !== "up" && state !== "active",
+    );
+    if (absent !== undefined)
+      return `${absent.name} does not run, so it would not learn of the change; start it, or delete it too`;
+    const running = (): readonly string[] => {
+      const living = handle.status().nodes.filter(({ state }) => state === "up" || state === "active");
+      return names.filter((name) => living.some((node) => node.name === name));
+    };
+    for (const name of running()) handle.access.send(textMessage({ t: STOP_WORD }), name);
+    while (running().length > 0) {
+      if (signal.aborted)
+        return `${running().join(", ")} has not stopped in time; stop its daemon, and run the command again`;
+      await new Promise((resolve) => setTimeout(resolve, LOOK_EVERY_MS));
+    }
+    return undefined;
+  }
+}

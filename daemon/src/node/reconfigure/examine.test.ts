@@ -1,0 +1,52 @@
+// Tests that a configuration is refused if a running resource would be stopped and could not start again.
+import { afterEach, beforeEach, expect, it } from "vitest";
+import { makeWholeDirectory, type HaDirectory } from "../../testkit/seed-files.js";
+import { loadConfig } from "../config/load-config.js";
+import { examine } from "./examine.js";
+
+const FILE = `nodes: { master: {}, cluster1: {} }
+media: [{ broadcast: { interface: lo } }]
+authentication: { method: sha1, key: { file: cluster.key } }
+resources:
+  nginx: { parameters: { configfile: /no/such.conf } }
+groups:
+  web: { resources: [nginx], prefer: [master] }
+  site: { resources: [127.0.9.1/8/lo], prefer: [master] }
+`;
+let made: HaDirectory;
+
+beforeEach(() => (made = makeWholeDirectory(FILE)));
+afterEach(() => made.remove());
+
+async function severityOf(text: string, wanted = "resource.unfit"): Promise<readonly string[]> {
+  const options = { haDirectory: made.path, node: "master" };
+  const { model, effective = [] } = loadConfig(options);
+  if (model === undefined) throw new Error("no model");
+  const running = { model, effective, systoleYamlText: FILE, isWhole: true };
+  const { problems } = await examine({ options, running, systoleYaml: { path: "new.yaml", text } });
+  return problems.filter(({ code }) => code === wanted).map(({ severity }) => severity);
+}
+
+it(
+  "warns about a resource that cannot start if it is unchanged, and refuses it if it was changed",
+  { timeout: 60_000 },
+  async () => {
+    const isRoot = process.getuid?.() === 0;
+    expect(await severityOf(FILE)).toEqual(["warning"]);
+    expect(await severityOf(FILE.replace("/no/such", "/nor/this"))).toEqual([isRoot ? "error" : "warning"]);
+  },
+);
+
+it.each([
+  ["refuses", "to a group that runs", FILE.replace("127.0.9.1/8/lo", "127.0.9.1/8/lo, ADDRESS"), "error"],
+  ["warns of", "in a new group", `${FILE}  new: { resources: [ADDRESS] }\n`, "warning"],
+  ["warns of", "behind a service", FILE.replace("[nginx]", "[nginx, ADDRESS]"), "warning"],
+])(
+  "%s an address without an interface that is added %s",
+  { timeout: 60_000 },
+  async (_, __, text, severity) => {
+    expect(await severityOf(text.replace("ADDRESS", "192.0.2.1/24/none0"), "interface.missing")).toEqual([
+      severity,
+    ]);
+  },
+);

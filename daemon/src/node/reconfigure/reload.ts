@@ -1,0 +1,105 @@
+// Handles SIGHUP, and the requests that concern the configuration of a running daemon, such as `systole plan`, `apply` and `reload`.
+import type { Logger } from "@systole/core/ports";
+import type { GoodConfig } from "../config/read-config.js";
+import type { Answer, ClusterHandle, DaemonRequests } from "../control/cluster-handle.js";
+import { Agreement } from "./agree-on-configuration.js";
+import { changesSomething, type Examined, type KeysRead } from "./configuration-change.js";
+import { NodeEdits } from "./edit-nodes.js";
+import type { KeyReload } from "./reload-keys.js";
+import { nothingChanged, type RunningConfiguration } from "./running-configuration.js";
+
+export class Reloads {
+  private keys: KeyReload | undefined;
+  private agreement: Agreement | undefined;
+
+  /** `started`: the configuration that the daemon started with. */
+  constructor(
+    private readonly log: Logger,
+    private readonly started: GoodConfig,
+    readonly configuration: RunningConfiguration,
+  ) {}
+
+  /** Reads the configuration and the keys again. Never rejects. A part with errors stays as it was, and the answer gives the reason. */
+  async all(handle: ClusterHandle): Promise<Answer> {
+    try {
+      let keys: Answer | undefined;
+      const reloadKeys = async (examined: Examined): Promise<void> => {
+        keys = await this.reloadKeys(handle, examined.keys);
+      };
+      const groups = await this.reloadGroups(handle, reloadKeys);
+      return keys?.ok === false ? { ok: false, reason: `${keys.reason}; ${groups.reason}` } : groups;
+    } catch (error) {
+      // The code for this is loaded only now, and fails if another version was installed since the daemon started.
+      const reason = error instanceof Error ? error.message : String(error);
+      this.log.error("daemon.configuration.kept", {
+        reason,
+        advice: "the daemon continues with its old configuration; restart it",
+      });
+      return { ok: false, reason };
+    }
+  }
+
+  private async reloadGroups(
+    handle: ClusterHandle,
+    reloadKeys: (examined: Examined) => Promise<void>,
+  ): Promise<Answer> {
+    if (this.agreement?.agreed === undefined) return this.configuration.take(handle, reloadKeys);
+    const examined = await this.configuration.consider();
+    await reloadKeys(examined);
+    return this.answerForShared(examined);
+  }
+
+  /** Returns a function that tells whether frames with crc are accepted at the moment. */
+  async crcWatch(): Promise<() => boolean> {
+    const keys = await this.keyReload();
+    return () => keys.acceptsCrc;
+  }
+
+  /** Why a new daemon with the present files could not go on with the groups that run. Undefined: it could. */
+  async obstacleToRestart(): Promise<string | undefined> {
+    const { change } = await this.configuration.consider();
+    if (change === undefined)
+      return "the configuration has errors, so a new daemon would not start; `systole check` shows them";
+    return changesSomething(change) ? UNAPPLIED : undefined;
+  }
+
+  /** The operations of the control socket that concern the configuration. */
+  requests(handle: ClusterHandle): Omit<DaemonRequests, "restart"> {
+    const { configuration, log } = this;
+    const agreement = new Agreement({ handle, configuration, log });
+    const nodes = new NodeEdits({ handle, configuration, agreement, log });
+    this.agreement = agreement;
+    return {
+      plan: async (systoleYaml) => {
+        const { planOf } = await import("./plan-document.js");
+        return planOf(await configuration.consider(systoleYaml), configuration.model, handle);
+      },
+      apply: (systoleYaml, signal) => agreement.apply(systoleYaml, signal),
+      editNodes: (edit, signal) => nodes.edit(edit, signal),
+      reload: () => this.all(handle),
+      reloadKeys: async () => this.reloadKeys(handle, (await configuration.consider()).keys),
+    };
+  }
+
+  private async reloadKeys(handle: ClusterHandle, read: KeysRead): Promise<Answer> {
+    return (await this.keyReload()).reload(handle, read);
+  }
+
+  private async keyReload(): Promise<KeyReload> {
+    const { KeyReload: Keys } = await import("./reload-keys.js");
+    return (this.keys ??= new Keys(this.log, this.started));
+  }
+
+  /** Nodes that share their configuration change it only by `systole apply`. */
+  private answerForShared({ change, problems }: Examined): Answer {
+    if (change !== undefined && !changesSomething(change))
+      return { ok: true, reason: nothingChanged({ problems }) };
+    this.log.warn("daemon.configuration.kept", { reason: NOT_AGREED });
+    return { ok: false, reason: NOT_AGREED };
+  }
+}
+
+const UNAPPLIED =
+  "the files have changes of groups that this daemon does not use yet; apply them first with `systole reload` or `systole apply`, or undo them";
+const NOT_AGREED =
+  "the configuration of this node differs from the one that all nodes share; `systole plan` shows the differences, and `systole apply` applies them on every node";

@@ -1,0 +1,126 @@
+// Tests which changes of the configuration a running daemon applies, and what they restart.
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { loggerOf } from "../../kit/logger.js";
+import { FakeCluster } from "../../testkit/fake-cluster.js";
+import { makeWholeDirectory, runningIn, type HaDirectory } from "../../testkit/seed-files.js";
+import type { RunningConfiguration } from "./running-configuration.js";
+
+const FILE = `nodes: { master: {}, cluster1: {} }
+media: [{ broadcast: { interface: eth0 } }]
+authentication: { method: sha1, key: { file: cluster.key } }
+timings: { deadtime: 6s }
+resources:
+  nginx: { parameters: { drain: 5s }, monitor: { every: 5s } }
+groups:
+  web: { resources: [10.10.180.220/24/eth0, nginx], prefer: [master] }
+  other: { resources: [10.10.180.221/24/eth0], prefer: [cluster1] }
+`;
+
+let made: HaDirectory;
+let cluster: FakeCluster;
+let running: RunningConfiguration;
+let logged: string[];
+
+beforeEach(() => {
+  made = makeWholeDirectory(FILE);
+  cluster = new FakeCluster();
+  logged = [];
+  running = runningIn(
+    made.path,
+    loggerOf((level, name) => void logged.push(`${level} ${name}`)),
+  );
+});
+afterEach(() => made.remove());
+
+async function changes(from: string | RegExp, to: string) {
+  const { change, problems } = await running.consider({ path: "new.yaml", text: FILE.replace(from, to) });
+  const errors = [...problems, ...(change?.needsRestart ?? [])].filter(
+    ({ severity }) => severity === "error",
+  );
+  return {
+    groups: change?.groups.map(({ group, kind, stops, starts }) => [
+      group,
+      kind,
+      stops.join(),
+      starts.join(),
+    ]),
+    why: change?.groups.map(({ why }) => why),
+    errors: errors.map(({ file, line, message }) => `${file}:${line}: ${message}`),
+  };
+}
+
+describe("a changed configuration", () => {
+  it("does not touch groups that are the same", async () => {
+    expect(await changes("timings:", "# as they were\ntimings:")).toMatchObject({ groups: [], errors: [] });
+  });
+
+  it("restarts what depends on the change, and nothing because of an address", async () => {
+    expect(await changes("drain: 5s", "drain: 9s")).toMatchObject({
+      groups: [["web", "changed", "nginx", "nginx"]],
+      why: ["drain of nginx changed"],
+    });
+    expect(await changes("10.10.180.220/24", "10.10.180.222/24")).toMatchObject({
+      groups: [["web", "changed", "10.10.180.220/24/eth0", "10.10.180.222/24/eth0"]],
+    });
+    expect(await changes("eth0, nginx]", "eth0, nginx, 10.10.180.223/24/eth0]")).toMatchObject({
+      groups: [["web", "changed", "", "10.10.180.223/24/eth0"]],
+    });
+  });
+
+  it("restarts nothing if only rules have changed", async () => {
+    expect(await changes("every: 5s", "every: 1s")).toMatchObject({ groups: [["web", "changed", "", ""]] });
+  });
+
+  it("adds and removes groups", async () => {
+    const { groups } = await changes(/ {2}other.*/, "  third: { resources: [10.10.180.224/24/eth0] }");
+    expect(groups).toEqual([
+      ["third", "added", "", "10.10.180.224/24/eth0"],
+      ["other", "removed", "10.10.180.221/24/eth0", ""],
+    ]);
+  });
+
+  it("is refused with its line if the change needs a restart", async () => {
+    const { errors } = await changes("deadtime: 6s", "deadtime: 9s");
+    expect(errors).toEqual([
+      expect.stringMatching(/^new.yaml:4: timings.deadtime changed from 6s to 9s, which needs a restart/),
+    ]);
+    expect((await changes("interface: eth0 }", "interface: eth0, port: 700 }")).errors[0]).toMatch(
+      /^new.yaml:2: media/,
+    );
+  });
+
+  it("can add nodes and change failback without a restart", async () => {
+    const text = FILE.replace("cluster1: {}", "cluster1: {}, third: {}").replaceAll(
+      "}\n  other",
+      ", failback: manual }\n  other",
+    );
+    const { change } = await running.consider({ path: "new.yaml", text });
+    expect(change).toMatchObject({ needsRestart: [], rules: expect.stringContaining("new nodes: third") });
+  });
+
+  it("is refused if a resource moves to another group, because two nodes could run it for a moment", async () => {
+    const text = FILE.replace(", nginx]", "]").replace("180.221/24/eth0]", "180.221/24/eth0, nginx]");
+    const { change } = await running.consider({ path: "new.yaml", text });
+    expect(change?.needsRestart.at(-1)?.message).toMatch(
+      /^nginx moves from group web to group other.*remove it from web/,
+    );
+  });
+});
+
+describe("the running configuration", () => {
+  it("is replaced by an applied one, and kept if the new one has errors", async () => {
+    made.write("systole.yaml", FILE.replace("drain: 5s", "drain: 9s"));
+    expect(await running.take(cluster)).toEqual({ ok: true, reason: "web changed" });
+    expect(await running.take(cluster)).toMatchObject({
+      ok: true,
+      reason: "no group has changed",
+    });
+    made.write("systole.yaml", FILE.replace("drain: 5s", "drain: 9s").replace("[master]", "[nobody]"));
+    expect(await running.take(cluster)).toMatchObject({
+      ok: false,
+      reason: expect.stringMatching(/systole.yaml:8: `nodes` has no node/),
+    });
+    expect(cluster.reconfigured).toHaveLength(2);
+    expect(logged).toEqual(["info daemon.reconfigured", "error daemon.configuration.kept"]);
+  });
+});

@@ -1,0 +1,18 @@
+// `systole run` in the bundle, which has the daemon in a file of its own, `run.cjs`.
+import { fileURLToPath } from "node:url";
+import { CachedCode } from "./host/cached-code.js";
+import { resetV8 } from "./host/v8-settings.js";
+import type { run as runDaemon } from "./run.js";
+
+export const run: typeof runDaemon = async (...parts) => {
+  const code = new CachedCode();
+  const daemon = code.load(fileURLToPath(new URL("../bundle/run.cjs", import.meta.url))) as {
+    readonly run: typeof runDaemon;
+  };
+  try {
+    return await daemon.run(...parts);
+  } finally {
+    resetV8();
+    code.keep();
+  }
+};

@@ -1,0 +1,475 @@
+// `systole run`: runs the daemon in the foreground, from reading the configuration to the last line of the log.
+import { dirname, join, resolve } from "node:path";
+import { type ClusterModel, firstOnes } from "@systole/core";
+import { FileStore, NodeClock, NodeProcesses } from "@systole/core/node";
+import type { Logger } from "@systole/core/ports";
+import { Alerts } from "../features/alerts/alerts.js";
+import { EXIT_CODES } from "../kit/exit-codes.js";
+import { posixSpawn } from "../kit/posix-spawn.js";
+import type { Terminal } from "../kit/terminal.js";
+import { daemonVersion } from "../kit/version.js";
+import { composeCluster, type ComposeOptions } from "./compose.js";
+import type { Machine } from "./config/local-machine.js";
+import { CLIENT_API } from "./config/model-plugins.js";
+import { formatProblem, summary } from "./config/problem-text.js";
+import { isGood, readConfig, type GoodConfig, type LoadedConfig } from "./config/read-config.js";
+import type { Answer, ClusterHandle, DaemonRequests } from "./control/cluster-handle.js";
+import { ControlSockets } from "./control/control-server.js";
+import { openLog, type LogOptions, type OpenLog } from "./host/log.js";
+import { keepHurrying } from "./host/priority.js";
+import { isSucceeded, replaceDaemon } from "./host/replace-daemon.js";
+import { Systemd } from "./host/systemd.js";
+import { adaptV8ToLoad } from "./host/v8-settings.js";
+import { GroupNames } from "./journal/group-names.js";
+import { Journal, keptBy } from "./journal/journal.js";
+import type { JournalEntry } from "./journal/journal-entry.js";
+import { journalDirectory } from "./journal/read-journal.js";
+import { DaemonServices } from "./peers/daemon-services.js";
+import type { LoadedPlugin } from "./plugins/load-plugins.js";
+import { PluginGuard } from "./plugins/plugin-guard.js";
+import { runningBy, type ExamineRequest } from "./reconfigure/configuration-change.js";
+import { examineBeside } from "./reconfigure/examine-subprocess.js";
+import { Reloads } from "./reconfigure/reload.js";
+import { RunningConfiguration } from "./reconfigure/running-configuration.js";
+import type { ClusterStatus } from "./status/status-document.js";
+
+export interface RunOptions {
+  readonly haDir: string;
+  readonly stateDir: string;
+  readonly runDir: string;
+  readonly node?: string;
+  /** Accepts the authentication method crc. */
+  readonly insecure?: boolean;
+  /** False: programs for heartbeat cannot connect. There is one socket for them on a machine. */
+  readonly clientApi?: boolean;
+}
+
+type SignalName = "SIGINT" | "SIGTERM" | "SIGHUP";
+
+/** The parts of the process that tests replace. */
+export interface RunParts {
+  readonly compose: (model: ClusterModel, options: ComposeOptions) => Promise<ClusterHandle>;
+  readonly machine?: Machine;
+  readonly logOptions?: LogOptions;
+  /** The environment with systemd's variables. Default: that of the process. */
+  readonly environment?: Record<string, string | undefined>;
+  /** Returns a function that removes the listener. */
+  readonly onSignal: (name: SignalName, listener: () => void) => () => void;
+}
+
+const PROCESS_PARTS: RunParts = {
+  compose: (model, options) => {
+    keepHurrying(model.timings.deadMs, options.log);
+    adaptV8ToLoad(model.resources.length);
+    return composeCluster(model, options);
+  },
+  onSignal: (name, listener) => {
+    process.on(name, listener);
+    return () => process.off(name, listener);
+  },
+};
+
+function logWarnings({ problems }: LoadedConfig, log: Logger): void {
+  for (const { code, file, line, message } of problems)
+    log.warn("config.warning", { code, file, line, message });
+}
+
+interface SignalActions {
+  readonly log: () => Logger;
+  readonly stop: () => void;
+  readonly reload: () => void;
+}
+
+/** SIGTERM and SIGINT stop the daemon. SIGHUP reopens the log files and reads the configuration again. */
+function listenToSignals(parts: RunParts, opened: OpenLog, { log, stop, reload }: SignalActions): () => void {
+  const stopAt = (signal: SignalName) => () => {
+    log().info("daemon.signal", { signal });
+    stop();
+  };
+  const ends = [
+    parts.onSignal("SIGTERM", stopAt("SIGTERM")),
+    parts.onSignal("SIGINT", stopAt("SIGINT")),
+    parts.onSignal("SIGHUP", () => {
+      opened.reopen();
+      log().info("daemon.signal", { signal: "SIGHUP" });
+      reload();
+    }),
+  ];
+  return () => ends.forEach((end) => end());
+}
+
+/** Where events are written: the log and the journal. */
+interface EventOutputs {
+  readonly opened: OpenLog;
+  /** Only the daemon that holds the control socket writes to it. */
+  readonly journal: Journal;
+  /** Sends on what the journal records. */
+  readonly alerts: Alerts;
+  /** Writes to log and journal. */
+  readonly log: Logger;
+}
+
+function openOutputs(
+  { model, logging }: GoodConfig,
+  { stateDir }: RunOptions,
+  parts: RunParts,
+): EventOutputs {
+  const names = new GroupNames();
+  const journald = {
+    node: model.self,
+    stream: (parts.environment ?? process.env)["JOURNAL_STREAM"],
+    named: (entry: JournalEntry) => names.named(entry, new Set()),
+  };
+  const opened = openLog(logging, { journald, ...parts.logOptions });
+  const directory = journalDirectory(stateDir);
+  const journal = new Journal({ directory, node: model.self, clock: new NodeClock(), log: opened.log });
+  // The first entry, and one after each change of the configuration, has the resources of every group.
+  journal.recent.listen((entry) => void names.learn(entry));
+  const log = keptBy(journal, opened.log);
+  const alerts = new Alerts({
+    node: model.self,
+    recent: journal.recent,
+    journalDirectory: directory,
+    store: new FileStore(stateDir),
+    clock: new NodeClock(),
+    log,
+    processes: () => new NodeProcesses(posixSpawn()),
+  });
+  return { opened, journal, alerts, log };
+}
+
+function modelToRun({ model }: GoodConfig, { clientApi }: RunOptions): ClusterModel {
+  if (clientApi !== false) return model;
+  const companions = model.providers.companions?.filter((name) => name !== CLIENT_API) ?? [];
+  return {
+    ...model,
+    plugins: model.plugins.filter(({ use }) => use !== CLIENT_API),
+    providers: { ...model.providers, companions },
+  };
+}
+
+async function serve(
+  loaded: GoodConfig,
+  options: RunOptions,
+  parts: RunParts,
+  outputs: EventOutputs,
+  pluginsLoaded: (plugins: readonly LoadedPlugin[]) => void,
+): Promise<number> {
+  const { opened, journal, log } = outputs;
+  const stopping = new AbortController();
+  const stopSignals = new StopSignals();
+  let handle: ClusterHandle | undefined;
+  const leave = () => handle && stopCluster(handle, systemd && successionOf(handle, reloads, journal), log);
+  const stop = () => {
+    stopSignals.received();
+    stopping.abort();
+    void leave();
+  };
+  const environment = { ...process.env };
+  const systemd = Systemd.find(parts.environment ?? process.env, log);
+  let services: DaemonServices | undefined;
+  const reloads = reloadsOf(loaded, options, parts, outputs, () => services?.configured());
+  let reloadWanted = false;
+  const reload = () => {
+    if (handle === undefined) return void (reloadWanted = true);
+    systemd?.reloading();
+    void reloads.all(handle).then(() => systemd?.ready());
+  };
+  let sockets: ControlSockets | undefined;
+  const signalLog = () => (sockets === undefined ? opened.log : log);
+  const endListening = listenToSignals(parts, opened, { log: signalLog, stop, reload });
+  let result: Answer | undefined;
+  try {
+    sockets = await openSockets(loaded, options, outputs);
+    const running = (handle = await parts.compose(modelToRun(loaded, options), {
+      ...storageOptions(options, loaded, opened.log, journal),
+      systemd,
+      signal: stopping.signal,
+      loaded: pluginsLoaded,
+    }));
+    const restart = () => replaceDaemon({ ...successionOf(running, reloads, journal), environment });
+    services = attach(sockets, running, restart, reloads, options, outputs);
+    if (stopping.signal.aborted) void leave();
+    else if (reloadWanted) reload();
+    const end = await stopSignals.endOf(running);
+    log.info("daemon.stopped", { ...end });
+    result = answerToStop(running.status(), end);
+    return end.exitCode;
+  } catch (error) {
+    if (stopping.signal.aborted && handle === undefined && sockets !== undefined) return stoppedEarly(log);
+    if (sockets !== undefined) journal.logger.error("daemon.failed", { reason: String(error) });
+    throw error;
+  } finally {
+    await services?.close();
+    await closeOutputs(outputs);
+    await sockets?.close(result);
+    systemd?.close();
+    endListening();
+  }
+}
+
+function stoppedEarly(log: Logger): number {
+  log.info("daemon.stopped", { reason: "stopped while starting" });
+  return EXIT_CODES.ok;
+}
+
+/** Called while this daemon still holds the socket, because the next one goes on with the alerts that are left. */
+async function closeOutputs({ alerts, journal }: EventOutputs): Promise<void> {
+  await alerts.close();
+  await journal.close();
+}
+
+/** From now on commands and peers are answered. */
+function attach(
+  sockets: ControlSockets,
+  handle: ClusterHandle,
+  restart: DaemonRequests["restart"],
+  reloads: Reloads,
+  { haDir, stateDir, runDir }: RunOptions,
+  { journal, log }: EventOutputs,
+): DaemonServices {
+  const directories = { ha: resolve(haDir), state: resolve(stateDir), run: resolve(runDir) };
+  const model = () => reloads.configuration.model;
+  const requests = { ...reloads.requests(handle), restart };
+  const daemon = { handle, requests, model, directories, log, events: journal.recent };
+  const services = new DaemonServices(daemon, () => reloads.crcWatch());
+  sockets.attach(handle, requests, services);
+  return services;
+}
+
+function reloadsOf(
+  loaded: GoodConfig,
+  options: RunOptions,
+  { machine }: RunParts,
+  { journal, alerts, log }: EventOutputs,
+  reconfigured: () => void,
+): Reloads {
+  const configuration = new RunningConfiguration({
+    options: loadOptions(options),
+    running: runningBy(loaded),
+    examine:
+      machine === undefined
+        ? examineBeside
+        : async (request) => (await import("./reconfigure/examine.js")).examine(request, machine),
+    log,
+    holds: (model) => {
+      logConfigured(journal, model, "daemon.groups");
+      alerts.use(model);
+      reconfigured();
+    },
+  });
+  return new Reloads(log, loaded, configuration);
+}
+
+/** `succession`: systemd may start another daemon, which adopts the groups. This process then ends at once. */
+async function stopCluster(
+  handle: ClusterHandle,
+  succession: ReturnType<typeof successionOf> | undefined,
+  log: Logger,
+): Promise<void> {
+  if (succession !== undefined && (await isSucceeded(succession, log))) process.exit(EXIT_CODES.ok);
+  await handle.stop().catch((error: unknown) => log.error("daemon.stop.failed", { error }));
+}
+
+/** What the end of this daemon in favour of another one needs. */
+function successionOf(handle: ClusterHandle, reloads: Reloads, journal: Journal) {
+  return {
+    obstacle: () => reloads.obstacleToRestart(),
+    depart: () => handle.depart(),
+    lastWord: () => journal.lastWord("daemon.replaced", {}),
+  };
+}
+
+/** Opens the control sockets first and then the journal: until this daemon holds the socket, another one may be writing to the journal. */
+async function openSockets(
+  { model, security }: GoodConfig,
+  { runDir: runDirectory, haDir }: RunOptions,
+  { journal, alerts, log }: EventOutputs,
+): Promise<ControlSockets> {
+  const version = daemonVersion();
+  const shared = {
+    version,
+    log,
+    readers: security.readers,
+    operators: security.operators,
+    events: journal.recent,
+  };
+  const sockets = await ControlSockets.open({ runDirectory, ...shared });
+  journal.begin();
+  // `systole explain` reads only the journal, so the nodes and groups are written into it.
+  logConfigured(journal, model);
+  const fields = { node: model.self, version, pid: process.pid, haDir, runDir: resolve(runDirectory) };
+  log.info("daemon.starting", fields);
+  alerts.begin(model);
+  return sockets;
+}
+
+function storageOptions(
+  { stateDir, runDir: runDirectory }: RunOptions,
+  { logging }: GoodConfig,
+  log: Logger,
+  journal: Journal,
+): Omit<ComposeOptions, "signal"> {
+  // Heartbeat's directory is a sibling of the state directory: /var/lib/heartbeat beside /var/lib/systole.
+  const heartbeatDirectory = join(dirname(resolve(stateDir)), "heartbeat");
+  const logFiles = [logging.logFile, logging.debugFile].filter((path) => path !== undefined);
+  return { stateDirectory: stateDir, runDirectory, heartbeatDirectory, log, logFiles, journal };
+}
+
+function logConfigured(journal: Journal, model: ClusterModel, name = "daemon.configured"): void {
+  const groups = model.groups.map(({ key, home, resources }) => {
+    return { key, home, resources: resources.map(({ name }) => name) };
+  });
+  journal.logger.info(name, { nodes: model.nodes, groups });
+}
+
+function loadOptions({ haDir, node, insecure }: RunOptions): ExamineRequest["options"] {
+  return {
+    haDirectory: haDir,
+    ...(node !== undefined && { node }),
+    ...(insecure === true && { insecure: true }),
+  };
+}
+
+/** Resolves to the exit code when the daemon has ended. Throws a `SystoleError` when it cannot start. */
+export async function run(
+  options: RunOptions,
+  terminal: Terminal,
+  parts: RunParts = PROCESS_PARTS,
+): Promise<number> {
+  const loaded = await readConfig({
+    ...loadOptions(options),
+    ...(parts.machine && { machine: parts.machine }),
+  });
+  if (!isGood(loaded)) {
+    for (const problem of loaded.problems) {
+      terminal.err.write(formatProblem(problem, loaded.sources, terminal.err));
+    }
+    terminal.err.write(
+      `systole: the daemon was not started, because the configuration has ${summary(loaded.problems)}.\n`,
+    );
+    return EXIT_CODES.notConfigured;
+  }
+  const outputs = openOutputs(loaded, options, parts);
+  const { opened, journal } = outputs;
+  const before = openResources();
+  const guard = new PluginGuard(opened.log);
+  let thirdParty: readonly string[] = [];
+  const crashed = (error: Error) => {
+    if (guard.survives(error)) return;
+    opened.log.error("daemon.crashed", { error, stack: error.stack });
+    journal.lastWord("daemon.crashed", { reason: String(error) });
+    process.stderr.write(`${error.stack ?? String(error)}\n`);
+    process.exit(EXIT_CODES.software);
+  };
+  process.on("uncaughtException", crashed);
+  try {
+    logWarnings(loaded, opened.log);
+    const exitCode = await serve(loaded, options, parts, outputs, (plugins) => {
+      guard.watch(plugins);
+      thirdParty = plugins.filter(({ sdkRange }) => sdkRange !== undefined).map(({ plugin }) => plugin.name);
+    });
+    await warnOfOpenResources(before, thirdParty, opened.log);
+    return exitCode;
+  } catch (error) {
+    opened.log.error("daemon.failed", { error });
+    throw error;
+  } finally {
+    process.off("uncaughtException", crashed);
+    await opened.close();
+  }
+}
+
+/** Logs timers and sockets that were not closed. The process ends in any case. */
+async function warnOfOpenResources(
+  before: OpenResources,
+  outsidePlugins: readonly string[],
+  log: Logger,
+): Promise<void> {
+  // A socket that was just closed, such as that of `systole stop`, disappears at the end of this turn of the event loop, after its immediates.
+  await new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
+  const resources = leftOpen(before, openResources());
+  if (Object.keys(resources).length > 0) log.warn("daemon.left-open", { resources, outsidePlugins });
+}
+
+type OpenResources = ReadonlyMap<string, number>;
+
+/** Counts the open resources by the names that Node.js gives them: `Timeout`, `TCPSocketWrap`. */
+export function openResources(): OpenResources {
+  const counts = new Map<string, number>();
+  for (const kind of process.getActiveResourcesInfo()) counts.set(kind, (counts.get(kind) ?? 0) + 1);
+  return counts;
+}
+
+/** Counts, by name, the resources that were opened since `before` and are still open. */
+export function leftOpen(before: OpenResources, now: OpenResources): Readonly<Record<string, number>> {
+  const more = [...now].map(([kind, count]) => [kind, count - (before.get(kind) ?? 0)] as const);
+  return Object.fromEntries(more.filter(([, count]) => count > 0));
+}
+
+/** One Ctrl-C may arrive twice, from the terminal and from a parent process. Signals within this time count as one. */
+const SAME_SIGNAL_MS = 500;
+
+/** Ends the daemon at a second signal, even if an agent hangs. The log then names the resources that did not stop. */
+class StopSignals {
+  readonly #given: Promise<void>;
+  #give: () => void = () => undefined;
+  #firstAtMs: number | undefined;
+
+  constructor(private readonly nowMs: () => number = () => performance.now()) {
+    this.#given = new Promise((resolve) => (this.#give = resolve));
+  }
+
+  /** Resolves when the daemon has stopped cleanly, or at the second signal. */
+  endOf(cluster: Pick<ClusterHandle, "done" | "status">): ClusterHandle["done"] {
+    return Promise.race([cluster.done, this.#given.then(() => endByForce(cluster.status()))]);
+  }
+
+  received(): void {
+    this.#firstAtMs ??= this.nowMs();
+    if (this.nowMs() - this.#firstAtMs >= SAME_SIGNAL_MS) this.#give();
+  }
+}
+
+/** The answer to `systole stop`, such as `web runs on bravo; alpha has stopped`. */
+function answerToStop(
+  { self, policy: { groups } }: ClusterStatus,
+  { exitCode, reason }: Awaited<ClusterHandle["done"]>,
+): Answer {
+  if (exitCode !== EXIT_CODES.ok)
+    return { ok: false, reason: `the daemon has stopped, but not cleanly: ${reason}` };
+  const names = [...new Set(groups.map(({ key, copyOf = key }) => copyOf))];
+  const states = names.map((name) => {
+    const instances = groups.filter(({ key, copyOf = key }) => copyOf === name);
+    const running = instances.filter(({ owner }) => owner !== undefined && owner !== self);
+    const nodes = running.map(({ owner, state }) => (state === "started" ? owner : `${owner} (${state})`));
+    return nodes.length > 0
+      ? `${name} runs on ${nodes.join(", ")}`
+      : `${name} runs on no node now: ${instances[0]?.why}`;
+  });
+  return { ok: true, reason: [...firstOnes(states), `${self} has stopped`].join("; ") };
+}
+
+/** The exit code and reason after a second signal. */
+function endByForce({ policy, operations = [] }: ClusterStatus): {
+  readonly exitCode: number;
+  readonly reason: string;
+} {
+  const left = policy.groups
+    .flatMap(({ resources }) => resources)
+    .filter(({ state }) => state !== "stopped")
+    .map(({ name }) => {
+      const current = operations.find(({ resource }) => resource === name);
+      return current === undefined
+        ? name
+        : `${name} (${current.action} running for ${Math.round(current.forMs / 1000)} s)`;
+    });
+  const rest =
+    left.length === 0
+      ? "all its resources had stopped"
+      : `these resources did not stop: ${left.join(", ")}. Stop them by hand, because another node may start them`;
+  return {
+    exitCode: left.length === 0 ? EXIT_CODES.ok : EXIT_CODES.error,
+    reason: `a second signal ended it at once; ${rest}`,
+  };
+}

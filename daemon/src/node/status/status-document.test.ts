@@ -1,0 +1,36 @@
+// Tests the JSON document of `systole status --json` and its published schema.
+import { readFileSync } from "node:fs";
+import { describe, expect, it } from "vitest";
+import { placedStatus, sampleStatus } from "../../testkit/fake-cluster.js";
+import { statusDocument } from "./status-document.js";
+import { StatusDocument, statusJsonSchema } from "./status-schema.js";
+
+describe("the status document", () => {
+  it("matches its schema, also after it was written and read as JSON", () => {
+    const document = statusDocument(sampleStatus());
+    expect(StatusDocument.parse(JSON.parse(JSON.stringify(document)))).toEqual(document);
+    const placed = statusDocument(placedStatus());
+    expect(StatusDocument.parse(JSON.parse(JSON.stringify(placed)))).toEqual(placed);
+    expect(placed).toMatchObject({
+      coordinator: "alpha",
+      groups: [{ key: "web" }, { copyOf: "db", role: "promoted" }, {}, {}, { owner: null }],
+    });
+  });
+
+  it("has a null owner for a group that no node owns, and omits empty reasons", () => {
+    const document = statusDocument(sampleStatus({ owner: undefined }));
+    expect(document.groups[0]?.owner).toBeNull();
+    expect(document.groups[0]?.resources[0]).toEqual({
+      name: "10.10.180.220/24/eth0:0",
+      agent: "ipaddr",
+      state: "started",
+    });
+  });
+
+  it("matches the published JSON Schema, daemon/status.schema.json", () => {
+    const published: unknown = JSON.parse(
+      readFileSync(new URL("../../../status.schema.json", import.meta.url), "utf8"),
+    );
+    expect(published).toEqual(JSON.parse(JSON.stringify(statusJsonSchema())));
+  });
+});

@@ -1,0 +1,179 @@
+// Builds the document that `systole status --json` prints.
+import type { OperationView } from "@systole/core";
+import type {
+  ClusterRecord,
+  GroupView,
+  IsolationView,
+  NodeView,
+  PolicyView,
+  SelfView,
+  AddressGuardView,
+  KeyReport,
+  QuorumCheck,
+} from "@systole/core/ports";
+import type { LateBeats } from "../journal/journal-watcher.js";
+import { alertsOf, type Situation } from "./alerts.js";
+import type { FullDisk } from "./asked-checks.js";
+import type { StatusDocument } from "./status-schema.js";
+
+function nodeDocument(node: NodeView, { keys, lateBeats }: ClusterStatus): StatusDocument["nodes"][number] {
+  const frames = keys?.peers.find((peer) => peer.node === node.name)?.sends;
+  const late = lateBeats?.get(node.name);
+  const { name, kind, state, reason, dialect, generation, weight, site, links } = node;
+  return {
+    name,
+    kind,
+    state,
+    reason,
+    dialect,
+    generation,
+    ...(weight !== undefined && { weight }),
+    ...(frames !== undefined && { frames }),
+    ...(site !== undefined && { site }),
+    links: links.map((link) => ({ name: link.name, state: link.state })),
+    ...(late !== undefined && { late: { ...late } }),
+  };
+}
+
+function isolationDocument({
+  policy,
+  rule,
+  serves,
+  why,
+  quorum,
+}: IsolationView): NonNullable<StatusDocument["isolation"]> {
+  const answers = quorum.map(({ name, answer }) => {
+    const reason =
+      answer.kind === "unreachable"
+        ? answer.reason
+        : answer.kind === "denied" && answer.holder !== undefined
+          ? `${answer.holder} holds it`
+          : undefined;
+    return { name, answer: answer.kind, ...(reason !== undefined && { reason }) };
+  });
+  return { policy, rule, serves, why, quorum: answers };
+}
+
+function healthDocument({ carriers, ...health }: SelfView): NonNullable<StatusDocument["health"]> {
+  return { ...health, carriers: carriers.map((carrier) => ({ ...carrier })) };
+}
+
+type GroupDocument = StatusDocument["groups"][number];
+
+function groupDocument(
+  { owner, copyOf, role, promotable, failures, resources, ...group }: GroupView,
+  unserved: ClusterStatus["unserved"],
+): GroupDocument {
+  const { key, home, state, epoch, why, cause, about, disabledBy } = group;
+  const unservedMs = unserved?.get(copyOf ?? key);
+  return {
+    key,
+    ...(copyOf !== undefined && { copyOf }),
+    home,
+    owner: owner ?? null,
+    state,
+    ...(role !== undefined && { role }),
+    epoch,
+    why,
+    ...(cause !== undefined && { cause }),
+    ...(about !== undefined && { about: [...about] }),
+    ...(failures !== undefined && { failures: failures.map((one) => ({ ...one })) }),
+    ...(unservedMs !== undefined && { unservedMs }),
+    ...(promotable !== undefined && { promotable }),
+    ...(disabledBy !== undefined && { disabledBy }),
+    resources: resources.map((resource) => ({
+      name: resource.name,
+      agent: resource.agent,
+      state: resource.state,
+      ...(resource.reason !== undefined && { reason: resource.reason }),
+      ...(resource.failures !== undefined && { failures: resource.failures }),
+    })),
+  };
+}
+
+/** Absent without a placement policy; null while a placement policy has no coordinator. Such a policy always has a record. */
+function coordinatorOf({ coordinator, record }: PolicyView): Pick<StatusDocument, "coordinator"> {
+  return coordinator === undefined && record === undefined ? {} : { coordinator: coordinator ?? null };
+}
+
+/** Returns the document for the present state. */
+export function statusDocument(status: ClusterStatus): StatusDocument {
+  const { schemaVersion, node, stable, why, ...rest } = situationOf(status);
+  const alerts = alertsOf({ schemaVersion, node, stable, why, ...rest });
+  return { schemaVersion, node, stable, why, alerts, ...rest };
+}
+
+function situationOf(status: ClusterStatus): Situation {
+  const { framesRefused, framesSent, framesReceived } = status.counters;
+  const { fencing } = status.policy;
+  const { operations = [] } = status;
+  return {
+    schemaVersion: 1,
+    node: status.self,
+    stable: status.policy.stable,
+    why: status.policy.why,
+    nodes: status.nodes.map((node) => nodeDocument(node, status)),
+    ...(status.keys !== undefined && status.keys.mode !== "off" && { sealing: status.keys.mode }),
+    groups: status.policy.groups.map((group) => groupDocument(group, status.unserved)),
+    ...coordinatorOf(status.policy),
+    ...(operations.length > 0 && { operations: operations.map((one) => ({ ...one })) }),
+    ...(fencing !== undefined && { fencing: fencing.map((one) => ({ ...one })) }),
+    ...(status.policy.record !== undefined && { record: recordDocument(status.policy.record) }),
+    ...(status.policy.isolation !== undefined && { isolation: isolationDocument(status.policy.isolation) }),
+    ...(status.quorums !== undefined && { quorums: status.quorums.map((one) => ({ ...one })) }),
+    ...(status.disks !== undefined && { disks: status.disks.map((one) => ({ ...one })) }),
+    ...(status.health !== undefined && { health: healthDocument(status.health) }),
+    ...(status.addressGuard !== undefined && { addressGuard: { ...status.addressGuard } }),
+    problems: [...(status.problems ?? [])],
+    counters: { framesRefused: { ...framesRefused }, framesSent, framesReceived },
+  };
+}
+
+function recordDocument({ configuration, ...record }: ClusterRecord): NonNullable<StatusDocument["record"]> {
+  const { version, by, modes, maintenance, wishes, attributes, failures } = record;
+  return {
+    version,
+    by,
+    modes,
+    maintenance: maintenance === "cluster" ? maintenance : [...maintenance],
+    wishes: wishes.map((wish) => ({ ...wish })),
+    ...(record.disabled !== undefined && { disabled: [...record.disabled] }),
+    attributes,
+    failures,
+    agreedConfiguration: configuration !== undefined,
+  };
+}
+
+export interface FrameCounters {
+  readonly framesSent: number;
+  /** Accepted and refused frames together. */
+  readonly framesReceived: number;
+  /** By reason, e.g. `mismatch`. */
+  readonly framesRefused: Readonly<Record<string, number>>;
+}
+
+/** The data from which the status document is made. */
+export interface ClusterStatus {
+  /** This node. */
+  readonly self: string;
+  readonly nodes: readonly NodeView[];
+  readonly policy: PolicyView;
+  /** Problems among the nodes that an operator has to solve, as sentences. Absent: none. */
+  readonly problems?: readonly string[];
+  readonly counters: FrameCounters;
+  /** Operations of agents on this node, the oldest first. Absent: none. */
+  readonly operations?: readonly OperationView[];
+  /** By node: status messages that came late. Absent: not counted. */
+  readonly lateBeats?: ReadonlyMap<string, LateBeats>;
+  /** By group: for how many milliseconds no node has served it. Absent: not measured. */
+  readonly unserved?: ReadonlyMap<string, number>;
+  /** Results of `look`: disks that cannot be written to, and whether each quorum answers. */
+  readonly disks?: readonly FullDisk[];
+  readonly quorums?: readonly QuorumCheck[];
+  /** The keys that seal frames. Absent: frames are only signed. */
+  readonly keys?: KeyReport;
+  /** The address guard. Absent: none runs. */
+  readonly addressGuard?: AddressGuardView;
+  /** The load of this node; absent: not measured. */
+  readonly health?: SelfView;
+}
