@@ -1,8 +1,66 @@
 // Which package may import which: the table of docs/architecture.md as rules.
 /** @type {import('dependency-cruiser').IConfiguration} */
 const test = "\\.(test|lab)\\.ts$";
+/** The folders of daemon/src/node. Each imports only those before it, so none is in a cycle. */
+const ROOMS = [
+  "config",
+  "journal",
+  "plugins",
+  "status",
+  "control",
+  "peers",
+  "reconfigure",
+  "heartbeat",
+  "host",
+];
+
 module.exports = {
   forbidden: [
+    {
+      name: "kit-imports-no-other-floor",
+      severity: "error",
+      from: { path: "^daemon/src/kit/", pathNot: test },
+      to: { path: "^daemon/src/", pathNot: "^daemon/src/kit/" },
+    },
+    {
+      name: "the-node-imports-no-feature",
+      severity: "error",
+      from: { path: "^daemon/src/node/", pathNot: test },
+      to: { path: "^daemon/src/", pathNot: "^daemon/src/(kit|node)/" },
+    },
+    ...ROOMS.map((room, index) => ({
+      name: "the-folders-of-the-node-import-downwards",
+      severity: "error",
+      from: { path: `^daemon/src/node/${room}/`, pathNot: test },
+      to: {
+        path: "^daemon/src/node/",
+        pathNot: `^daemon/src/node/(${ROOMS.slice(0, index + 1).join("|")})/`,
+      },
+    })),
+    {
+      name: "features-see-each-other-by-their-index",
+      severity: "error",
+      from: { path: "^daemon/src/features/([^/]+)/", pathNot: test },
+      to: { path: "^daemon/src/", pathNot: "^daemon/src/(kit/|node/|features/($1/|[^/]+/index\\.ts$))" },
+    },
+    {
+      name: "the-list-sees-features-by-their-index",
+      severity: "error",
+      from: { path: "^daemon/src/(cli|daemon|features|main)\\.ts$" },
+      to: { path: "^daemon/src/features/", pathNot: "/index\\.ts$" },
+    },
+    {
+      name: "features-are-in-no-cycle",
+      severity: "error",
+      from: { path: "^daemon/src/features/([^/]+)/", pathNot: test },
+      to: { path: "^daemon/src/features/", pathNot: "^daemon/src/features/$1/", circular: true },
+    },
+    {
+      name: "the-daemon-knows-plugins-only-as-plugins",
+      severity: "error",
+      from: { path: "^daemon/src/", pathNot: `^daemon/src/(node/plugins/load-plugins|testkit/)|${test}` },
+      to: { path: "^plugins/agent-(nginx|haproxy)/" },
+    },
     {
       name: "no-cycles",
       severity: "error",
@@ -69,7 +127,7 @@ module.exports = {
       severity: "error",
       from: {
         path: "^sdk/src",
-        pathNot: `^sdk/src/(functions/node|node/.+|testing/fuzz-targets)\\.ts$|${test}`,
+        pathNot: `^sdk/src/(functions/(node|settings)|node/.+|testing/fuzz-targets)\\.ts$|${test}`,
       },
       to: { pathNot: "^(sdk/src|core/(src|dist)/(ports|http))" },
     },
@@ -129,7 +187,7 @@ module.exports = {
     {
       name: "only-the-wire-tool-sees-the-codec",
       severity: "error",
-      from: { path: "^daemon/src", pathNot: `^daemon/src/(wire|testkit/fuzz-targets)|${test}` },
+      from: { path: "^daemon/src", pathNot: `^daemon/src/(features/wire|testkit/fuzz-targets)|${test}` },
       to: { path: "^core/(src|dist)/message/" },
     },
     {

@@ -40,7 +40,7 @@ const PROGRAMS = [
     name: "run",
     // With CommonJS, Node.js 20 can keep the compiled code: see run-bundled.ts.
     form: "cjs",
-    entry: "daemon/dist/node/run.js",
+    entry: "daemon/dist/daemon.js",
     groups: [{ name: "daemon", tags: ["$initial"] }],
   },
   {
@@ -57,7 +57,14 @@ const PROGRAMS = [
 /** Connects the bundle of the commands to that of the daemon. */
 const linkDaemon = {
   name: "link-daemon",
-  resolveId: (id) => (id.endsWith("/commands/run.js") ? join(root, "daemon/dist/node/run-bundled.js") : null),
+  resolveId: (id) => (id === "./daemon.js" ? join(root, "daemon/dist/node/run-bundled.js") : null),
+};
+
+/** The daemon parses no command line. */
+const withoutCommands = {
+  name: "without-commands",
+  load: (file) =>
+    /\/features\/[^/]+\/commands\.js$/.test(file) ? "export const commands = undefined;" : null,
 };
 
 /** Corrects `import.meta.url`, so that a module still finds the files next to it. The new path is known only when the bundle is written. */
@@ -108,7 +115,11 @@ async function write({ name, entry, groups, form = "esm" }, layout, inOrder) {
     platform: "node",
     // The daemon shares modules with the commands, but parses no command line.
     treeshake: { moduleSideEffects: [{ test: /\/node_modules\/commander\//, sideEffects: false }] },
-    plugins: [name === "run" ? importThroughLoader : linkDaemon, keepModuleUrls(layout), escapeNonAscii],
+    plugins: [
+      ...(name === "run" ? [importThroughLoader, withoutCommands] : [linkDaemon]),
+      keepModuleUrls(layout),
+      escapeNonAscii,
+    ],
   });
   const ending = form === "cjs" ? "cjs" : "js";
   const { output } = await bundle.write({

@@ -26,8 +26,10 @@ export {
   isPlugin,
 } from "./runtime/check-plugins.js";
 export * from "./runtime/cluster-model.js";
+export { DELIVERY_LIMITS, DeliveryQueue, type Delivered, type Recipient } from "./runtime/delivery-queue.js";
+export type { NotifierQueue, QueuedEvent } from "./runtime/notifications.js";
 export { createCluster, type Cluster, type ClusterEnd } from "./runtime/cluster.js";
-export { agentsAlone, checkCluster, composePlugins } from "./runtime/compose-node.js";
+export { checkCluster, composeAlone, composePlugins } from "./runtime/compose-node.js";
 export type { ComposedPlugins } from "./runtime/compose-plugins.js";
 export {
   hostService,
@@ -68,3 +70,4 @@ export {
   obstaclesBetween,
   type Obstacle,
 } from "./runtime/running-configuration.js";
+export type { AlertReceiver, SyncRule } from "./deprecated.js";

@@ -6,6 +6,7 @@ import {
   type Processes,
   type ProcessRequest,
   type ProcessResult,
+  errorText,
 } from "@systole/core/ports";
 
 /** Normally the operation's signal ends a program. This is the limit for a signal that never aborts. */
@@ -48,7 +49,7 @@ export async function runAgentProgram(
 
 /** Converts an error of `Processes.run` into an answer: `not-here`, or `error` where a retry may help. */
 export function programNotStarted(cause: unknown): FailedOperation {
-  const reason = cause instanceof Error ? cause.message : String(cause);
+  const reason = errorText(cause);
   const isMissing =
     cause instanceof SystoleError && cause.code === "PROCESS_SPAWN_FAILED" && !cause.retryable;
   return { ok: false, kind: isMissing ? "not-here" : "error", reason };

@@ -2,6 +2,7 @@
 export * from "@systole/core/ports";
 export * from "./agent-program.js";
 export { definePlugin, SDK_VERSION } from "./define-plugin.js";
+export * from "./glob.js";
 export * from "./memory-attributes.js";
 export * from "./nearest-word.js";
 export * from "./secrets.js";

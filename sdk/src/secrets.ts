@@ -1,5 +1,5 @@
 // Reads passwords and keys of plugins from files and environment variables, and hides them in output.
-import { SystoleError, type Processes } from "@systole/core/ports";
+import { SystoleError, type Processes, errorText } from "@systole/core/ports";
 
 /** The secret itself, a file that contains it, or a variable in the daemon's environment. */
 export type SecretSource = string | { readonly file: string } | { readonly env: string };
@@ -48,7 +48,7 @@ export async function readParameters(
   const secrets: string[] = [];
   for (const [name, source] of Object.entries(parameters)) {
     const value = await readSecret(source, places).catch((cause: unknown) => {
-      throw unreadable(`parameter ${name}: ${cause instanceof Error ? cause.message : String(cause)}`);
+      throw unreadable(`parameter ${name}: ${errorText(cause)}`);
     });
     values[name] = value;
     if (typeof source !== "string" || SECRET_NAME.test(name)) secrets.push(value);
@@ -78,7 +78,7 @@ export function hidingSecrets(processes: Processes, secrets: readonly string[]):
 
 async function textOf(path: string, places: SecretPlaces): Promise<string> {
   const { text, mode } = await places.read(path).catch((cause: unknown) => {
-    throw unreadable(`${path} cannot be read: ${cause instanceof Error ? cause.message : String(cause)}`);
+    throw unreadable(`${path} cannot be read: ${errorText(cause)}`);
   });
   if ((mode & READABLE_BY_ALL) !== 0)
     throw unreadable(`every user of this machine can read ${path}; run: chmod 0600 ${path}`);

@@ -1,5 +1,5 @@
 /** The client with which a node asks one witness for a lease. @packageDocumentation */
-import { type Clock, timeLimit } from "@systole/sdk";
+import { type Clock, timeLimit, pause } from "@systole/sdk";
 import { attemptCall, type Attempt, type Fetch } from "@systole/sdk/http";
 import {
   type Answer,
@@ -110,18 +110,4 @@ export class WitnessClient {
     else if (answer.result === "held") this.#lease = undefined;
     return { kind: "answered", answer, askedAtMs };
   }
-}
-
-/** Ends early when the signal aborts. */
-function pause(clock: Clock, forMs: number, signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return Promise.resolve();
-  return new Promise((resolve) => {
-    const end = (): void => {
-      cancel();
-      signal.removeEventListener("abort", end);
-      resolve();
-    };
-    const cancel = clock.wakeAt(clock.nowMs() + forMs, end);
-    signal.addEventListener("abort", end, { once: true });
-  });
 }

@@ -1,6 +1,6 @@
 // Grants the leases of a witness. For each question, reads the stored lease of the cluster, decides, and writes the new lease back. If another
 // question has changed the lease meanwhile, decides again. Also defines the interface of storage, and the clocks by which leases end.
-import { timeLimit } from "@systole/sdk";
+import { timeLimit, errorText } from "@systole/sdk";
 import { LateCall, RefusedCall } from "@systole/sdk/http";
 import {
   type Answer,
@@ -68,7 +68,7 @@ export async function answerQuestion(
       onEvent({
         kind: "store-failed",
         cluster,
-        reason: cause instanceof Error ? cause.message : String(cause),
+        reason: errorText(cause),
       });
     throw cause;
   }

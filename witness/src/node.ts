@@ -1,7 +1,8 @@
 /** Storage of leases in files, for a witness on Node.js. `listen` of `@systole/sdk/functions/node` runs the server. @packageDocumentation */
-import { link, mkdir, open, readFile, rename, rm } from "node:fs/promises";
+import { link, mkdir, open, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
+import { replaceFile } from "@systole/sdk/node";
 import { type LeaseClock, type LeaseStore, processClock, type StoredLease } from "./leases.js";
 
 const LOCK = ".lock";
@@ -51,22 +52,7 @@ export class LeaseFiles implements LeaseStore {
   async #replace(cluster: string, text: string, over: string | undefined): Promise<boolean> {
     const path = this.#path(cluster);
     if ((await readText(path)) !== over) return false;
-    const next = `${path}.next`;
-    await rm(next, { force: true });
-    const file = await open(next, "wx", 0o600);
-    try {
-      await file.writeFile(text);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await rename(next, path);
-    const directory = await open(this.#directory, "r");
-    try {
-      await directory.sync();
-    } finally {
-      await directory.close();
-    }
+    await replaceFile(path, text, { mode: 0o600 });
     return true;
   }
 

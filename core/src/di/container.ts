@@ -1,5 +1,5 @@
 // The container for the services of one cluster. Typed by token; each name is registered once, and registration ends before anything starts.
-import { SystoleError, type Token } from "../ports/index.js";
+import { SystoleError, type Token, errorText } from "../ports/index.js";
 import { injectedTokens, type ServiceClass } from "./injected-tokens.js";
 import {
   choices,
@@ -174,7 +174,7 @@ function checkedInstance(instance: unknown): unknown {
 }
 
 function creationError(entry: Entry, thrown: unknown): SystoleError {
-  const reason = thrown instanceof Error ? thrown.message : String(thrown);
+  const reason = errorText(thrown);
   const { token, name, owner: plugin } = entry;
   return new SystoleError(
     "PLUGIN_START_FAILED",

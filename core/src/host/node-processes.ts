@@ -5,7 +5,14 @@ import { readdir, readFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import type { Readable } from "node:stream";
 import { setImmediate as nextTurn, setTimeout as pause } from "node:timers/promises";
-import { SystoleError, type Processes, type ProcessRequest, type ProcessResult } from "../ports/index.js";
+import {
+  SystoleError,
+  type Processes,
+  type ProcessRequest,
+  type ProcessResult,
+  errorText,
+  errnoOf,
+} from "../ports/index.js";
 
 const SEARCH_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 const DEFAULT_KILL_GRACE_MS = 1000;
@@ -121,8 +128,8 @@ function exitOf(child: Leader): Promise<Exit> {
 }
 
 function spawnFailed(request: Pick<ProcessRequest, "command" | "cwd">, cause: unknown): SystoleError {
-  const errno = errnoOf(cause);
-  const advice = (errno && ADVICE[errno]) ?? (cause instanceof Error ? cause.message : String(cause));
+  const errno = errnoOf(cause) ?? "";
+  const advice = (errno && ADVICE[errno]) ?? errorText(cause);
   return new SystoleError(
     "PROCESS_SPAWN_FAILED",
     `cannot start ${request.command}: ${errno ? `${errno}, ` : ""}${advice}`,
@@ -132,11 +139,6 @@ function spawnFailed(request: Pick<ProcessRequest, "command" | "cwd">, cause: un
       details: { command: request.command, errno, cwd: request.cwd ?? "/" },
     },
   );
-}
-
-function errnoOf(cause: unknown): string {
-  const code = cause instanceof Error && "code" in cause ? cause.code : undefined;
-  return typeof code === "string" ? code : "";
 }
 
 /** Waits for the exit, the timeout or the abort, and removes all timers and listeners. */

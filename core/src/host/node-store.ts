@@ -1,8 +1,10 @@
 // Stores small values on disk so that after a power failure at any moment either the last value or the previous one can be read.
 import { createHash } from "node:crypto";
-import { mkdir, open, rename, rm, unlink, type FileHandle } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { mkdir, open, rename, rm, type FileHandle } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { SystoleError, type Store } from "../ports/index.js";
+import { SystoleError, type Store, errorText, errnoOf } from "../ports/index.js";
+import { syncDirectory, writeNewFile } from "./replace-file.js";
 
 /** The format of a file with its version. A file of a later version is never overwritten. */
 const FORMAT = "systole-store-";
@@ -71,7 +73,7 @@ export class FileStore implements Store {
       if (made !== undefined) await syncDirectory(dirname(made));
       const current = await load(path);
       if (current.kind === "later") throw writtenLater(path);
-      await writeDurably(`${path}.tmp`, envelope);
+      await writeNewFile(`${path}.tmp`, envelope, { mode: 0o600 });
       // A damaged value must not replace the intact previous one.
       if (current.kind === "value") await rename(path, `${path}.prev`);
       if (current.kind === "damaged") await rename(path, `${path}.damaged`);
@@ -84,7 +86,7 @@ export class FileStore implements Store {
     return this.#inTurn(name, async (path) => {
       // The previous value is removed first. Otherwise it would be restored after a crash in between.
       for (const victim of [`${path}.tmp`, `${path}.prev`, path]) await rm(victim, { force: true });
-      await syncDirectory(this.#directory);
+      if (existsSync(this.#directory)) await syncDirectory(this.#directory);
     });
   }
 
@@ -149,36 +151,6 @@ async function load(path: string): Promise<Content> {
   }
 }
 
-/** Always creates a new file. An existing one was left by a crash, or is a link with which an attacker wants to redirect the write. */
-async function writeDurably(path: string, bytes: Uint8Array): Promise<void> {
-  await unlink(path).catch((cause: unknown) => {
-    if (errnoOf(cause) !== "ENOENT") throw cause;
-  });
-  const file = await open(path, "wx", 0o600);
-  try {
-    await file.writeFile(bytes);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-}
-
-/** Ensures that renames and removals in the directory survive a power failure. A missing directory is ignored. */
-async function syncDirectory(path: string): Promise<void> {
-  let directory: FileHandle;
-  try {
-    directory = await open(path, "r");
-  } catch (cause) {
-    if (errnoOf(cause) === "ENOENT") return;
-    throw cause;
-  }
-  try {
-    await directory.sync();
-  } finally {
-    await directory.close();
-  }
-}
-
 function writtenLater(path: string): SystoleError {
   const words =
     `${path} was written by a later version of Systole, and is left as it is: install that version again. ` +
@@ -195,16 +167,10 @@ function damaged(path: string): SystoleError {
 
 function failure(path: string, cause: unknown): SystoleError {
   if (cause instanceof SystoleError) return cause;
-  const errno = errnoOf(cause);
-  const words = cause instanceof Error ? cause.message : String(cause);
-  return new SystoleError("STORE_FAILED", `cannot keep state in ${path}: ${words}`, {
+  const errno = errnoOf(cause) ?? "";
+  return new SystoleError("STORE_FAILED", `cannot keep state in ${path}: ${errorText(cause)}`, {
     cause,
     retryable: RETRYABLE.has(errno),
     details: { path, errno },
   });
-}
-
-function errnoOf(cause: unknown): string {
-  const code = cause instanceof Error && "code" in cause ? cause.code : undefined;
-  return typeof code === "string" ? code : "";
 }

@@ -1,5 +1,6 @@
 /** Signed calls over HTTP, for nodes that call and functions that answer. Uses nothing of Node.js. @packageDocumentation */
 export { MAX_BODY_BYTES, MIN_KEY_CHARACTERS, readBody } from "./call-format.js";
+export { pause } from "../ports/index.js";
 export {
   fitting,
   framesAnswer,
@@ -15,7 +16,6 @@ export {
 export { asLambda, type LambdaAnswer, type LambdaEvent } from "./lambda-events.js";
 export {
   attemptCall,
-  pause,
   repeatCall,
   type Attempt,
   type Call,

@@ -1,5 +1,5 @@
 // Makes a signed call to a function. Repeats it with the same id until it is answered or the caller gives up; the function carries it out once.
-import { timeLimit, type Clock } from "../ports/index.js";
+import { timeLimit, type Clock, pause } from "../ports/index.js";
 import {
   DATE_HEADER,
   FIRST_PAUSE_MS,
@@ -165,18 +165,4 @@ function causeOf(cause: unknown): string {
   if (!(inner instanceof Error)) return String(inner);
   const isUnknownSigner = "code" in inner && UNKNOWN_SIGNER.has(inner.code);
   return `${inner.message || inner.name}${isUnknownSigner ? "; `ca` names an authority of one's own" : ""}`;
-}
-
-/** Waits on the cluster's clock. Ends early when the signal aborts. */
-export function pause(clock: Clock, forMs: number, signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return Promise.resolve();
-  return new Promise((resolve) => {
-    const end = (): void => {
-      cancel();
-      signal.removeEventListener("abort", end);
-      resolve();
-    };
-    const cancel = clock.wakeAt(clock.nowMs() + forMs, end);
-    signal.addEventListener("abort", end, { once: true });
-  });
 }

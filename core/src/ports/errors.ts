@@ -63,3 +63,15 @@ export class SystoleError extends Error {
     return value instanceof Error && value.name === "SystoleError";
   }
 }
+
+/** The message of whatever was thrown. */
+export function errorText(thrown: unknown): string {
+  return thrown instanceof Error ? thrown.message : String(thrown);
+}
+
+/** The code of an error of the system, such as `ENOENT`. */
+export function errnoOf(thrown: unknown): string | undefined {
+  return thrown instanceof Error && "code" in thrown && typeof thrown.code === "string"
+    ? thrown.code
+    : undefined;
+}

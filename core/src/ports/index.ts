@@ -1,8 +1,10 @@
 // All ports of Systole with their tokens. Plugins import them from `@systole/sdk`.
 export * from "./agent-programs.js";
 export * from "./attributes.js";
+export * from "./check.js";
 export * from "./cluster-record.js";
 export * from "./companion.js";
+export * from "./durations.js";
 export * from "./errors.js";
 export * from "./fencing.js";
 export * from "./host-services.js";

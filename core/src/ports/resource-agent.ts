@@ -178,7 +178,14 @@ export interface ResourceAgent {
   notify?(resource: ResourceSpec, signal: AbortSignal, options?: OperationOptions): Promise<OperationResult>;
   /** Whether `reload` can apply this change of the parameters. Changes nothing. Absent or false: the resource is restarted. */
   canReload?(before: ResourceSpec, after: ResourceSpec, signal: AbortSignal): Promise<boolean>;
-  /** Applies changed parameters to a running resource. After a failure it is restarted. */
+  /** The absolute paths of the files that the service reads, such as its configuration and certificates. `systole diff` and `doctor` compare them between nodes. */
+  files?(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]>;
+  /** Why the service could not start with its files as they are on disk. Undefined: it could. Changes nothing, and also works while it is stopped. */
+  test?(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined>;
+  /**
+   * Applies changes to a running resource: parameters that `canReload` has accepted, after which a failure restarts it; or, if the agent has `files`,
+   * those that `systole sync` has replaced. That call comes on every node, also during other operations, and must leave a stopped resource stopped.
+   */
   reload?(resource: ResourceSpec, signal: AbortSignal, options?: OperationOptions): Promise<OperationResult>;
   /** Problems with the parameters that can be found without starting anything. Empty: none. */
   validate(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]>;

@@ -10,6 +10,7 @@ import {
   type AgentAction,
   type ResourceAgent,
   type ResourceSpec,
+  errorText,
 } from "../ports/index.js";
 import { FewAtOnce, InSlices } from "./admission.js";
 import type { ClusterModel } from "./cluster-model.js";
@@ -232,7 +233,7 @@ async function perform(
 
 function reasonOf(error: unknown): string {
   if (error instanceof SystoleError) return `${error.message} (${error.code})`;
-  return error instanceof Error ? error.message : String(error);
+  return errorText(error);
 }
 
 /** `idle`: the service runs for a planned move of the group. */

@@ -409,6 +409,7 @@ function unusedChoices(
 const HOST_PORTS: readonly Token<unknown>[] = [
   ports.AgentCatalogue,
   ports.Authenticator,
+  ports.Check,
   ports.Clock,
   ports.ClusterAccess,
   ports.Companion,

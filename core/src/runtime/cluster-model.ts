@@ -48,42 +48,6 @@ export interface ClientProgram {
   readonly command: string;
 }
 
-/** Text in the configuration, or in a file because it is secret. */
-type TextOrFile = string | { readonly file: string };
-
-/** A program, URL or mail address that the daemon tells of events (`alerts`). */
-export interface AlertReceiver {
-  readonly to:
-    | {
-        readonly kind: "program";
-        /** Absolute path. */
-        readonly program: string;
-        /** In the words of the program: an address, a file. Absent: it needs none. */
-        readonly recipient?: string;
-        /** Further environment variables of the program. */
-        readonly variables: Readonly<Record<string, TextOrFile>>;
-      }
-    | { readonly kind: "webhook"; readonly url: TextOrFile }
-    | { readonly kind: "mail"; readonly address: string };
-  /** Pacemaker's kinds of alerts, and names of events. */
-  readonly on: readonly string[];
-  /** Time limit of one attempt. */
-  readonly timeoutMs: number;
-}
-
-/** The files of a group that the daemon keeps equal on all nodes (`sync`). */
-export interface SyncRule {
-  readonly group: string;
-  /** Absolute and sorted. None lies below another. */
-  readonly paths: readonly string[];
-  /** Patterns of names and of absolute paths that each node keeps for itself. */
-  readonly exclude: readonly string[];
-  readonly copy: "auto" | "manual";
-  /** Programs with their arguments: one that tests the files, and one that runs after they were replaced. */
-  readonly test?: readonly string[];
-  readonly reload?: readonly string[];
-}
-
 /** A watchdog device, which resets the machine when it is not fed (`watchdog`). */
 export interface WatchdogUse {
   readonly device: string;
@@ -141,10 +105,6 @@ export interface ClusterModel {
   readonly clients?: readonly ClientProgram[];
   /** Environment variables of client programs, with names that begin with `HA_`. */
   readonly clientEnvironment?: Readonly<Record<string, string>>;
-  /** Absent: none. */
-  readonly alerts?: readonly AlertReceiver[];
-  /** Absent: none. */
-  readonly sync?: readonly SyncRule[];
   readonly watchdog?: WatchdogUse;
   /** How fence devices are used. Absent: one at a time, in their order. */
   readonly fencing?: FencingConfig;

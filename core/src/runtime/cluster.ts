@@ -20,11 +20,13 @@ import {
   type Plugin,
   type QuorumCheck,
   type Sealer,
+  ResourceAgent,
 } from "../ports/index.js";
 import { Operations, stopAllResources, type OperationView } from "./agent-operations.js";
 import type { ClusterModel, PluginUse } from "./cluster-model.js";
 import { composeNode, renewedAuthenticator } from "./compose-node.js";
 import type { ComposedPlugins } from "./compose-plugins.js";
+import type { Recipient } from "./delivery-queue.js";
 import { Driver, type Answer } from "./engine-driver.js";
 import { EventLog } from "./event-log.js";
 import { fencingBy } from "./fencing/fencing-config.js";
@@ -40,7 +42,7 @@ import {
   type Restored,
 } from "./node-parts.js";
 import type { ClusterHost, NodeServices } from "./node-services.js";
-import { Notifications } from "./notifications.js";
+import { QueueInMemory, recipientOf, type NotifierQueue, type QueuedEvent } from "./notifications.js";
 import { Quorums } from "./quorums.js";
 import { ResultBatches } from "./result-batches.js";
 import { RunningAgents, RunningConfiguration } from "./running-configuration.js";
@@ -66,6 +68,8 @@ export interface Cluster {
   request(request: OperatorRequest): Promise<Answer>;
   /** Changes the list of nodes, or the weight or site of a node, on all nodes. Resolves when that was completed or refused. */
   editNodes(request: NodeRequest): Promise<Answer>;
+  /** The agent of that name, which a group must use. */
+  agent(name: string): ResourceAgent;
   /** Information about fence devices and past fences. */
   readonly fencing: FenceDesk;
   /** The actions that would follow from these rules. Changes nothing. Undefined: the groups are not placed by rules. */
@@ -149,7 +153,8 @@ class RunningCluster implements Cluster {
   private readonly fencingOthers: NodeFencing;
   private readonly quorums: Quorums;
   private readonly selfWatch: SelfWatch;
-  private readonly notifications: Notifications;
+  private readonly notifications: NotifierQueue;
+  private readonly notifiers: readonly Recipient<QueuedEvent>[];
   private readonly state: StateWriter;
   private readonly nodeState: StateWriter;
   private readonly events: EventLog;
@@ -189,14 +194,10 @@ class RunningCluster implements Cluster {
     this.fencingOthers = this.composeFencing(restored.fencing);
     this.quorums = this.composeQuorums();
     this.selfWatch = this.watchOverSelf();
-    this.notifications = new Notifications({
-      clock: host.clock,
-      log: host.logger,
-      node: model.self,
-      notifiers: (model.providers.notifiers ?? []).map((name) => {
-        return { name, notifier: composed.get(Notifier, name) };
-      }),
-    });
+    this.notifications = host.notifications ?? new QueueInMemory(model.self, host.clock, host.logger);
+    this.notifiers = (model.providers.notifiers ?? []).map((name) =>
+      recipientOf(name, composed.get(Notifier, name), host.clock),
+    );
     this.sealer = sealerOf(model, composed);
     this.media = mediaOf(model, composed, {
       received: (link, message) => this.driver.input({ kind: "frame.received", link, message }),
@@ -212,8 +213,13 @@ class RunningCluster implements Cluster {
 
   async start(signal: AbortSignal): Promise<void> {
     await this.composed.start(signal);
+    this.notifications.open(this.notifiers);
     this.driver.start();
     await this.selfWatch.start();
+  }
+
+  agent(name: string): ResourceAgent {
+    return this.agents.get(ResourceAgent, name);
   }
 
   view(): ReturnType<Cluster["view"]> {
@@ -380,7 +386,7 @@ class RunningCluster implements Cluster {
 
   private tell(event: EngineEvent): void {
     this.record(event);
-    this.notifications.tell(event);
+    this.notifications.tell?.(event);
   }
 
   private record(event: EngineEvent): void {

@@ -11,12 +11,12 @@ import {
   NodeProblems,
   Processes,
   Pulse,
-  ResourceAgent,
   SelfReset,
   Store,
   SystoleError,
   type Plugin,
   type RuntimeName,
+  type Token,
 } from "../ports/index.js";
 import { checkPlugins, inspectComposition, type Declaration } from "./check-plugins.js";
 import type { ClusterModel, PluginUse } from "./cluster-model.js";
@@ -26,7 +26,7 @@ import {
   type ComposedPlugins,
   type LifecycleDeadlines,
 } from "./compose-plugins.js";
-import type { Composition, HostService, PluginEntry, PluginProblem } from "./composition.js";
+import type { Composition, HostService, PluginProblem } from "./composition.js";
 import { ConfirmationDesk } from "./fencing/node-fencing.js";
 import { composition, compositionOf, missingPlugins } from "./node-parts.js";
 import {
@@ -95,14 +95,15 @@ export async function composeNode(
   return { composed, services };
 }
 
-/** Names of the plugins that provide these agents, and all that they need besides the services of the host. */
+/** Names of the plugins that provide these parts, and all that they need besides the services of the host. */
 export function pluginsBehind(
-  agents: readonly string[],
+  port: Token<unknown>,
+  names: readonly string[],
   declarations: readonly Declaration[],
   hostServices: readonly HostService[],
 ): readonly string[] {
   const needed = new Set(
-    declarations.filter(({ token, name }) => token.id === ResourceAgent.id && agents.includes(name)),
+    declarations.filter(({ token, name }) => token.id === port.id && names.includes(name)),
   );
   for (const { inject } of needed)
     for (const { id } of inject) {
@@ -112,26 +113,20 @@ export function pluginsBehind(
   return [...needed].map(({ owner }) => owner);
 }
 
-/** Creates agents without a cluster, to answer questions about resources. An agent that cannot be created is left out. Starts nothing. */
-export async function agentsAlone(
-  names: readonly string[],
-  plugins: readonly PluginEntry[],
-  runtime: RuntimeName,
-  hostServices: readonly HostService[],
-): Promise<ReadonlyMap<string, ResourceAgent>> {
-  const parts = { runtime, services: {}, hostServices };
-  const { declarations } = await inspectComposition({ ...parts, plugins, required: [] });
-  const made = new Map<string, ResourceAgent>();
-  for (const wanted of names) {
-    const owners = pluginsBehind([wanted], declarations, hostServices);
-    const composed = await composePlugins({
-      ...parts,
-      plugins: plugins.filter(({ plugin }) => owners.includes(plugin.name)),
-      required: [{ port: ResourceAgent, names: [wanted] }],
-    }).catch(() => undefined);
-    if (composed !== undefined) made.set(wanted, composed.get(ResourceAgent, wanted));
-  }
-  return made;
+/** For each provider of a port, by its name: a function that creates it without a cluster, with only the plugins that it needs. */
+export async function composeAlone(
+  port: Token<unknown>,
+  whole: Pick<Composition, "plugins" | "runtime" | "hostServices">,
+): Promise<ReadonlyMap<string, () => Promise<ComposedPlugins>>> {
+  const { declarations } = await inspectComposition({ ...whole, services: {}, required: [] });
+  const compose = (name: string): Promise<ComposedPlugins> => {
+    const owners = pluginsBehind(port, [name], declarations, whole.hostServices);
+    const plugins = whole.plugins.filter(({ plugin }) => owners.includes(plugin.name));
+    return composePlugins({ ...whole, plugins, services: {}, required: [{ port, names: [name] }] });
+  };
+  return new Map(
+    declarations.flatMap(({ token, name }) => (token.id === port.id ? [[name, () => compose(name)]] : [])),
+  );
 }
 
 /**

@@ -8,6 +8,7 @@ import {
   type FrameKind,
   type Message,
   type Transport,
+  errorText,
 } from "../ports/index.js";
 import {
   Framing,
@@ -134,7 +135,7 @@ export class Media {
       this.failures.set(transport.medium, (this.failures.get(transport.medium) ?? 0) + 1);
       if (this.failing.has(transport)) return;
       this.failing.add(transport);
-      this.note("medium.send-failed", { medium: transport.medium, reason: reasonOf(error) });
+      this.note("medium.send-failed", { medium: transport.medium, reason: errorText(error) });
     }
   }
 
@@ -173,8 +174,4 @@ export class Media {
   ): void {
     this.init.event({ name, level, fields });
   }
-}
-
-function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

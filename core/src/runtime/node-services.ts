@@ -26,6 +26,7 @@ import {
 import { hostService, type HostService } from "./composition.js";
 import type { Answer, Driver } from "./engine-driver.js";
 import type { ConfirmationDesk } from "./fencing/node-fencing.js";
+import type { NotifierQueue } from "./notifications.js";
 import type { ReportedProblems } from "./reported-problems.js";
 import type { RequestProblem } from "./request-monitors.js";
 import type { Succession } from "./succession.js";
@@ -45,6 +46,8 @@ export interface ClusterHost {
   readonly selfReset?: SelfReset;
   /** Absent: each daemon begins anew. */
   readonly succession?: Succession;
+  /** Absent: events wait for notifiers in memory. */
+  readonly notifications?: NotifierQueue;
   /** Absent: resources are monitored by their agents only. */
   readonly requestProblem?: RequestProblem;
 }

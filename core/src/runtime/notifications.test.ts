@@ -1,9 +1,11 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import type { ClusterEvent, EngineEvent, Notifier } from "../ports/index.js";
-import { NOTIFICATION_LIMITS, Notifications } from "./notifications.js";
 import { JumpingClock, RecordedLog } from "../testing/test-fixtures.js";
+import { DELIVERY_LIMITS } from "./delivery-queue.js";
+import { NOTIFICATION_LIMITS, QueueInMemory, recipientOf } from "./notifications.js";
 
-const { attempts, againMs, queue, deadlineMs, releaseMs, farewellMs } = NOTIFICATION_LIMITS;
+const { deadlineMs, releaseMs } = NOTIFICATION_LIMITS;
+const { waiting: queue, flushMs } = DELIVERY_LIMITS;
 const event = (name: string, level: EngineEvent["level"] = "info"): EngineEvent => {
   return { name, level, fields: { group: "web" } };
 };
@@ -16,9 +18,10 @@ beforeEach(() => {
   log = new RecordedLog();
 });
 
-function telling(notifiers: Readonly<Record<string, Notifier["notify"]>>): Notifications {
-  const named = Object.entries(notifiers).map(([name, notify]) => ({ name, notifier: { notify } }));
-  return new Notifications({ clock, log, node: "one", notifiers: named });
+function telling(notifiers: Readonly<Record<string, Notifier["notify"]>>): QueueInMemory {
+  const all = new QueueInMemory("one", clock, log);
+  all.open(Object.entries(notifiers).map(([name, notify]) => recipientOf(name, { notify }, clock)));
+  return all;
 }
 
 /** A well-behaved call without an answer: it ends when its signal aborts. */
@@ -51,12 +54,9 @@ describe("notifications", () => {
       "critical resource.stop-failed",
     ]);
     expect(heard[0]).toMatchObject({ node: "one", atWallMs: 0, fields: { group: "web" } });
-    expect(log.of("notifier.ended")).toEqual([
-      { notifier: "slow", delivered: 3, failed: 0, timedOut: 0, dropped: 0 },
-    ]);
   });
 
-  it("count rejections, exceptions and timeouts, and continue", async () => {
+  it("give an event up after its rejections, exceptions or timeouts, and continue", async () => {
     const heard: string[] = [];
     const notifications = telling({
       odd: async ({ name }, signal) => {
@@ -68,19 +68,14 @@ describe("notifications", () => {
         throw new Error("no such host");
       },
     });
-    for (const name of ["refused", "late", "good"]) notifications.tell(event(name));
-    const patienceMs = 3 * (attempts * (deadlineMs + releaseMs) + againMs * 2 ** attempts);
-    await clock.until(new Promise((resolve) => void clock.wakeAt(patienceMs, () => resolve(0))));
-    await clock.until(notifications.close());
+    for (const name of ["refused", "good", "late"]) notifications.tell(event(name));
+    await clock.until(notifications.emptied());
     expect(heard).toEqual(["good"]);
-    expect(log.of("notifier.ended")).toEqual([
-      { notifier: "odd", delivered: 1, failed: 1, timedOut: 1, dropped: 0 },
-      { notifier: "throws", delivered: 0, failed: 3, timedOut: 0, dropped: 0 },
-    ]);
-    expect(log.of("notifier.failed")[0]).toEqual({
-      notifier: "throws",
+    expect(log.of("notifier.dropped")).toHaveLength(5);
+    expect(log.of("notifier.failed")).toContainEqual({
+      receiver: "throws",
       event: "refused",
-      again: true,
+      attempts: 1,
       reason: "no such host",
     });
   });
@@ -96,7 +91,7 @@ describe("notifications", () => {
     });
     notifications.tell(event("one"));
     notifications.tell(event("two"));
-    await clock.until(notifications.told());
+    await clock.until(notifications.emptied());
     expect(heard).toEqual(["one", "one", "one", "two"]);
     expect(log.of("notifier.failed")[0]).toMatchObject({
       reason: "fetch failed; connect ECONNREFUSED 192.0.2.9:80",
@@ -112,7 +107,9 @@ describe("notifications", () => {
         return heard.length > 1 ? Promise.resolve() : new Promise((resolve) => (release = resolve));
       },
     });
-    for (let count = 0; count < queue + 3; count += 1) notifications.tell(event(`event.${count}`));
+    notifications.tell(event("event.0"));
+    await Promise.resolve();
+    for (let count = 1; count < queue + 3; count += 1) notifications.tell(event(`event.${count}`));
     const later = deadlineMs + releaseMs + 1;
     await clock.until(new Promise((resolve) => void clock.wakeAt(later, () => resolve(0))));
     expect(heard).toEqual(["event.0"]);
@@ -120,10 +117,7 @@ describe("notifications", () => {
     await clock.until(notifications.close());
     expect(heard.slice(0, 2)).toEqual(["event.0", "event.3"]);
     expect(heard.at(-1)).toBe(`event.${queue + 2}`);
-    expect(log.of("notifier.falls-behind")).toEqual([{ notifier: "hangs", queue }]);
-    expect(log.of("notifier.ended")).toEqual([
-      { notifier: "hangs", delivered: queue, failed: 0, timedOut: 1, dropped: 2 },
-    ]);
+    expect(log.of("notifier.dropped")).toHaveLength(3);
   });
 
   it("keep a rare event when a flood of others fills the queue", async () => {
@@ -140,10 +134,8 @@ describe("notifications", () => {
     notifications.tell(event("one"));
     notifications.tell(event("two"));
     await clock.until(notifications.close());
-    expect(clock.nowMs()).toBe(farewellMs);
+    expect(clock.nowMs()).toBeLessThanOrEqual(flushMs + releaseMs);
     notifications.tell(event("three"));
-    expect(log.of("notifier.ended")).toEqual([
-      { notifier: "hangs", delivered: 0, failed: 0, timedOut: 0, dropped: 1 },
-    ]);
+    await clock.until(notifications.emptied());
   });
 });

@@ -1,4 +1,5 @@
 // Calls to plugins: with a time limit and a signal, because a plugin may hang, and with a check of the answer's type.
+import { isObject } from "../engine/record/read-record.js";
 import type { Clock, FenceResult, OperationResult, QuorumAnswer } from "../ports/index.js";
 
 /** How the call itself ended. `hung`: it did not, even after its signal had aborted. */
@@ -105,10 +106,6 @@ export function isPowerState(answer: unknown): answer is "on" | "off" | "unknown
 
 export function isListOfNames(answer: unknown): answer is readonly string[] {
   return Array.isArray(answer) && answer.every((one) => typeof one === "string");
-}
-
-function isObject(answer: unknown): answer is Readonly<Record<string, unknown>> {
-  return typeof answer === "object" && answer !== null;
 }
 
 function isOneOf(value: unknown, ...known: readonly string[]): boolean {

@@ -1,6 +1,6 @@
 // Runs the operations of one resource one at a time. Two simultaneous operations would conflict: a stop that overtakes a start reports "stopped" and
 // leaves the resource running.
-import type { AgentAction, Clock, OperationResult } from "../ports/index.js";
+import { type AgentAction, type Clock, type OperationResult, errorText } from "../ports/index.js";
 import type { Admission, Applicant } from "./admission.js";
 
 /** An operation that is waiting or running. */
@@ -137,7 +137,7 @@ export class ResourceQueue {
     try {
       resolve(await turn.perform(controller.signal));
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = errorText(error);
       resolve({ ok: false, kind: "error", reason });
     } finally {
       cancelTimeout();

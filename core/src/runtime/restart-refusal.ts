@@ -1,6 +1,12 @@
 // Refuses a `systole restart` if a resource could not start again. The agents of all resources that would stop are asked first.
 import { groupNames } from "../engine/index.js";
-import { timeLimit, type GroupView, type PlacementRules, type PolicyView } from "../ports/index.js";
+import {
+  timeLimit,
+  type GroupView,
+  type PlacementRules,
+  type PolicyView,
+  errorText,
+} from "../ports/index.js";
 import type { Target } from "./agent-operations.js";
 import { noAnswer } from "./plugin-call.js";
 
@@ -88,7 +94,7 @@ export async function complaintsOf(
       if (Array.isArray(answer)) return answer.map((one) => String(one));
       return [noAnswer(agent, `validate ${spec.name}`, answer)];
     } catch (error) {
-      return [error instanceof Error ? error.message : String(error)];
+      return [errorText(error)];
     }
   };
   return Promise.race([asked(), late]);

@@ -192,7 +192,7 @@ export class RunningAgents implements Pick<ComposedPlugins, "get"> {
     const [first, ...others] = problems;
     if (first !== undefined) throw problemsError([first, ...others]);
     const hostServices = [...pluginServices(this.host, this.services), ...this.networkHere(model)];
-    const owners = pluginsBehind(names, declarations, hostServices);
+    const owners = pluginsBehind(ResourceAgent, names, declarations, hostServices);
     const made = await composePlugins({
       runtime,
       plugins: whole.plugins.filter(({ plugin }) => owners.includes(plugin.name)),
@@ -236,8 +236,6 @@ const CHANGEABLE: ReadonlySet<string> = new Set([
   "plugins",
   "providers",
   "clientEnvironment",
-  "alerts",
-  "sync",
 ] satisfies readonly (keyof ClusterModel)[]);
 
 /** Empty when a node that runs with `before` can apply `after`. A pure function, so that planned changes are checked by the same rules. */

@@ -15,3 +15,5 @@ export function loggerOf(write: WriteLine, bound: LogFields = {}): Logger {
     child: (fields) => loggerOf(write, { ...bound, ...fields }),
   };
 }
+
+export const silent: Logger = loggerOf(() => undefined);

@@ -1,5 +1,7 @@
 // Options that several commands have, and the times and durations that they take.
+import { parseDuration, DURATION } from "@systole/core/durations";
 import { InvalidArgumentError, Option, type Command } from "commander";
+import type { Terminal } from "./terminal.js";
 
 export const DEFAULT_RUN_DIRECTORY = "/run/systole";
 
@@ -10,11 +12,26 @@ const MAX_TIMEOUT_SECONDS = 3600;
 /** Longer than the daemon's own limit, so that its reason arrives. */
 const DEFAULT_TIMEOUT_SECONDS = 150;
 
-function parseSeconds(text: string): number {
-  const seconds = Number(text);
-  if (/^\d+(\.\d+)?$/.test(text) && seconds > 0 && seconds <= MAX_TIMEOUT_SECONDS) return seconds;
-  throw new InvalidArgumentError(`Write seconds, more than 0 and at most ${MAX_TIMEOUT_SECONDS}.`);
+/** Seconds, or a duration with its unit. Returns seconds. */
+export function parseSeconds(text: string, most: number): number {
+  const seconds = parseDuration(/\d$/.test(text) ? `${text}s` : text) / 1000;
+  if (seconds > 0 && seconds <= most) return seconds;
+  throw new InvalidArgumentError(`Write seconds, more than 0 and at most ${most}.`);
 }
+
+export const DEFAULT_HA_DIRECTORY = "/etc/ha.d";
+
+/** Declares commands below `program`. `done` receives the exit code of the one that has run. */
+export type Commands = (program: Command, terminal: Terminal, done: (exitCode: number) => void) => void;
+
+export const haDir = (description = "directory of the configuration files"): Option =>
+  new Option("--ha-dir <dir>", description).default(DEFAULT_HA_DIRECTORY);
+
+export const ownName = (): Option =>
+  new Option("--node <name>", "name of this node, if `uname -n` prints another");
+
+export const insecure = (): Option =>
+  new Option("--insecure", "accept method crc in authkeys, which protects against no attacker");
 
 /** The directory of the daemon's control socket. */
 export const runDir = () =>
@@ -43,7 +60,7 @@ export const moment = (flags: string, description: string) =>
 export const timeout = () =>
   new Option("--timeout <seconds>", "how long to wait for the result")
     .default(DEFAULT_TIMEOUT_SECONDS)
-    .argParser(parseSeconds);
+    .argParser((text) => parseSeconds(text, MAX_TIMEOUT_SECONDS));
 
 /** For a command that requests an operation. */
 export const jsonAnswer = () => new Option("--json", "print ok, reason and tookMs as JSON");
@@ -69,17 +86,6 @@ export function addOperation(parent: Command, name: string, description: string)
     .addOption(jsonAnswer());
 }
 
-const SPAN = /^(\d+(?:\.\d+)?)(ms|s|m|min|h|d)$/;
-
-const UNIT_MS: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  min: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-};
-
 const CLOCK = /^([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d)(\.\d{1,3})?)?$/;
 
 const ADVICE =
@@ -87,17 +93,14 @@ const ADVICE =
 
 /** Parses a duration into whole milliseconds. */
 export function parseSpan(text: string): number {
-  const [, amount, unit = ""] = SPAN.exec(text) ?? [];
-  const ms = Math.round(Number(amount) * (UNIT_MS[unit] ?? Number.NaN));
+  const ms = parseDuration(text);
   if (ms > 0 && Number.isSafeInteger(ms)) return ms;
   throw new InvalidArgumentError("Write a duration with its unit, such as `30s`, `10m`, `2h` or `1d`.");
 }
 
 /** Parses a time into milliseconds since 1970. A time of day means its latest occurrence before `nowMs`, in local time; a duration counts back from `nowMs`. */
 export function parseMoment(text: string, nowMs: number): number {
-  const [, amount, unit = ""] = SPAN.exec(text) ?? [];
-  const unitMs = UNIT_MS[unit];
-  if (unitMs !== undefined) return nowMs - Number(amount) * unitMs;
+  if (DURATION.test(text)) return nowMs - parseDuration(text);
   const clock = CLOCK.exec(text);
   if (clock !== null) {
     const [, hours, minutes, seconds = 0, rest = 0] = clock;

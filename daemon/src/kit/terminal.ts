@@ -115,6 +115,8 @@ export interface Room {
   readonly columns: number;
   /** Where sentences are wrapped. */
   readonly textColumns: number;
+  /** Between two columns. Absent: one blank. */
+  readonly gap?: string;
 }
 
 /** Formats rows and sentences as complete lines. `least` is the minimum width of each column, unless the terminal is too narrow. */
@@ -122,9 +124,22 @@ export function tableText(lines: readonly (Row | Sentence)[], least: readonly nu
   const rows = lines.flatMap((line) => ("cells" in line ? [line.cells.map(harmless)] : []));
   const widths = widthsOf(rows, least, room.columns);
   return lines
-    .flatMap((line) => ("cells" in line ? rowText(line, widths, room.output) : sentenceLines(line, room)))
+    .flatMap((line) => ("cells" in line ? rowText(line, widths, room) : sentenceLines(line, room)))
     .map((line) => `${line}\n`)
     .join("");
+}
+
+/** A table in which nothing is cut. Empty without rows. */
+export function wideTable(heading: readonly string[], rows: readonly Row[], output: Output): string {
+  const head: readonly Row[] =
+    heading.length > 0 && rows.length > 0 ? [{ cells: heading, style: { style: "bold" } }] : [];
+  const room = { output, columns: Infinity, textColumns: Infinity, gap: "  " };
+  return tableText([...head, ...rows], rows[0]?.cells.map(() => 0) ?? [], room);
+}
+
+/** What `--json` prints. */
+export function jsonText(document: unknown): string {
+  return `${JSON.stringify(document, undefined, 2)}\n`;
 }
 
 /** Wraps a sentence into lines without newlines. */
@@ -152,13 +167,13 @@ function widthsOf(
   return widths;
 }
 
-function rowText({ cells, style }: Row, widths: readonly number[], output: Output): string {
+function rowText({ cells, style }: Row, widths: readonly number[], { output, gap = " " }: Room): string {
   const shown = cells.map((text, at) => {
     const cell = fitted(text, widths[at] ?? 0);
     const padded = at === cells.length - 1 ? cell.trimEnd() : cell;
     return style?.cell === at ? paint(output, style.style, padded) : padded;
   });
-  const line = shown.join(" ");
+  const line = shown.join(gap);
   return style !== undefined && style.cell === undefined ? paint(output, style.style, line) : line;
 }
 

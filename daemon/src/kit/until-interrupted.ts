@@ -1,4 +1,5 @@
 // Runs work until Ctrl-C or a signal ends it.
+import { setTimeout as sleep } from "node:timers/promises";
 
 const STOP_SIGNALS = ["SIGINT", "SIGTERM"] as const;
 /** With the signal that a closed terminal sends. */
@@ -21,14 +22,5 @@ export async function untilInterrupted<Value>(
 
 /** Resolves after `ms`, or at once when the signal aborts. */
 export function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) return resolve();
-    const end = (): void => {
-      clearTimeout(timer);
-      signal.removeEventListener("abort", end);
-      resolve();
-    };
-    const timer = setTimeout(end, ms);
-    signal.addEventListener("abort", end);
-  });
+  return sleep(ms, undefined, { signal }).catch(() => undefined);
 }

@@ -2,7 +2,6 @@
 import { randomBytes } from "node:crypto";
 import {
   blueprintOf,
-  checkCluster,
   createCluster,
   predecessorOf,
   type Blueprint,
@@ -10,14 +9,14 @@ import {
   type ClusterEnd,
   type ClusterModel,
   type ClusterObserver,
-  type PluginProblem,
-  type PluginUse,
+  type NotifierQueue,
 } from "@systole/core";
 import { FileStore, NodeClock, NodeProcesses, NodeSelf } from "@systole/core/node";
 import { SystoleError, type Clock, type Logger, type Plugin, type SelfReset } from "@systole/core/ports";
 import { requestProblem } from "@systole/sdk/node";
 import { EXIT_CODES } from "../kit/exit-codes.js";
 import { posixSpawn } from "../kit/posix-spawn.js";
+import { withoutSettings } from "./config/feature-settings.js";
 import type { ClusterHandle } from "./control/cluster-handle.js";
 import { ClientSupervisor } from "./heartbeat/client-programs.js";
 import { HeartbeatState } from "./heartbeat/saved-state.js";
@@ -52,6 +51,8 @@ export interface ComposeOptions {
   readonly systemd?: Systemd | undefined;
   /** Absent: events are not kept. */
   readonly journal?: Journal;
+  /** Absent: notifiers are told from a queue in memory. */
+  readonly notifications?: NotifierQueue;
   /** Called with the loaded plugins before any of them starts. */
   readonly loaded?: (plugins: readonly LoadedPlugin[]) => void;
 }
@@ -118,7 +119,7 @@ async function startCluster(
   options: ComposeOptions & { readonly succession: SuccessionFile | undefined },
   watcher: JournalWatcher,
 ): Promise<Cluster> {
-  const cluster = await createCluster(model, plugins, {
+  const cluster = await createCluster(withoutSettings(model), plugins, {
     runtime: "node",
     clock,
     logger: options.log,
@@ -138,44 +139,12 @@ async function startCluster(
     self: new NodeSelf(),
     requestProblem,
     selfReset: companions.selfReset,
+    ...(options.notifications !== undefined && { notifications: options.notifications }),
     ...(options.succession !== undefined && { succession: options.succession }),
   });
   watcher.watch(cluster);
   await cluster.start(options.signal);
   return cluster;
-}
-
-/** A reason why the plugins of a model cannot be composed. */
-type CompositionProblem = Pick<PluginProblem, "message" | "wanted"> &
-  Partial<Pick<PluginProblem, "plugin" | "path">>;
-
-/** Every problem of the plugins that the model names; nothing is started. `plugin` is the name in the configuration, which may be a path. */
-export async function checkComposition(model: ClusterModel): Promise<readonly CompositionProblem[]> {
-  const { loaded, problems, model: named } = await loadPlugins(model);
-  const plugins = loaded.map(({ plugin }) => plugin);
-  const repeated = named.plugins.filter((use) => isBuiltInAgain(use, named.plugins));
-  const checked = named.plugins.filter(isAmong(plugins)).filter((use) => !repeated.includes(use));
-  const found = await checkCluster({ ...named, plugins: checked }, plugins, "node");
-  const configuredName = (name: string): string =>
-    model.plugins[named.plugins.findIndex(({ use }) => use === name)]?.use ?? name;
-  return [
-    ...problems.map((message) => ({ message })),
-    ...repeated.map(({ use, from }) => ({
-      plugin: from?.specifier ?? use,
-      path: [],
-      message: `The plugin ${use} is loaded already, because this configuration needs it. Delete this entry.`,
-    })),
-    ...found.map((problem) => ({ ...problem, plugin: configuredName(problem.plugin) })),
-  ];
-}
-
-/** Whether systole.yaml names a built-in plugin that the rest of the configuration loads anyway. */
-function isBuiltInAgain({ use, from }: PluginUse, plugins: readonly PluginUse[]): boolean {
-  return from !== undefined && plugins.some((other) => other.use === use && other.from === undefined);
-}
-
-function isAmong(plugins: readonly Plugin[]): (use: ClusterModel["plugins"][number]) => boolean {
-  return ({ use }) => plugins.some((plugin) => plugin.name === use);
 }
 
 function placesOf({ stateDirectory, logFiles }: ComposeOptions): readonly KeptPlace[] {
@@ -223,13 +192,14 @@ function handleOf(
       return cluster.request(request);
     },
     fencing: cluster.fencing,
+    agent: (name) => cluster.agent(name),
     editNodes: (request) => cluster.editNodes(request),
     preview: (placement) => cluster.preview(placement),
     planRequest: (request) => cluster.plan(request),
     reconfigure: async (model, agreed) => {
       const { loaded, model: named } = await pluginsOf(model, known);
       const plugins = loaded.map(({ plugin }) => plugin);
-      await cluster.reconfigure(named, plugins, agreed);
+      await cluster.reconfigure(withoutSettings(named), plugins, agreed);
       succession?.configured(model);
     },
     onAgreed: (listener) => watcher.on("configuration.agreed", listener),

@@ -1,11 +1,9 @@
 // `systole run`: runs the daemon in the foreground, from reading the configuration to the last line of the log.
 import { dirname, join, resolve } from "node:path";
 import { type ClusterModel, firstOnes } from "@systole/core";
-import { FileStore, NodeClock, NodeProcesses } from "@systole/core/node";
+import { FileStore, NodeClock } from "@systole/core/node";
 import type { Logger } from "@systole/core/ports";
-import { Alerts } from "../features/alerts/alerts.js";
 import { EXIT_CODES } from "../kit/exit-codes.js";
-import { posixSpawn } from "../kit/posix-spawn.js";
 import type { Terminal } from "../kit/terminal.js";
 import { daemonVersion } from "../kit/version.js";
 import { composeCluster, type ComposeOptions } from "./compose.js";
@@ -15,6 +13,7 @@ import { formatProblem, summary } from "./config/problem-text.js";
 import { isGood, readConfig, type GoodConfig, type LoadedConfig } from "./config/read-config.js";
 import type { Answer, ClusterHandle, DaemonRequests } from "./control/cluster-handle.js";
 import { ControlSockets } from "./control/control-server.js";
+import { features } from "./feature.js";
 import { openLog, type LogOptions, type OpenLog } from "./host/log.js";
 import { keepHurrying } from "./host/priority.js";
 import { isSucceeded, replaceDaemon } from "./host/replace-daemon.js";
@@ -23,6 +22,7 @@ import { adaptV8ToLoad } from "./host/v8-settings.js";
 import { GroupNames } from "./journal/group-names.js";
 import { Journal, keptBy } from "./journal/journal.js";
 import type { JournalEntry } from "./journal/journal-entry.js";
+import { Outbox, type Receiver } from "./journal/outbox.js";
 import { journalDirectory } from "./journal/read-journal.js";
 import { DaemonServices } from "./peers/daemon-services.js";
 import type { LoadedPlugin } from "./plugins/load-plugins.js";
@@ -104,7 +104,9 @@ interface EventOutputs {
   /** Only the daemon that holds the control socket writes to it. */
   readonly journal: Journal;
   /** Sends on what the journal records. */
-  readonly alerts: Alerts;
+  readonly outbox: Outbox;
+  /** The configuration in effect. */
+  model: ClusterModel;
   /** Writes to log and journal. */
   readonly log: Logger;
 }
@@ -126,16 +128,19 @@ function openOutputs(
   // The first entry, and one after each change of the configuration, has the resources of every group.
   journal.recent.listen((entry) => void names.learn(entry));
   const log = keptBy(journal, opened.log);
-  const alerts = new Alerts({
+  const outbox = new Outbox({
     node: model.self,
     recent: journal.recent,
     journalDirectory: directory,
     store: new FileStore(stateDir),
     clock: new NodeClock(),
     log,
-    processes: () => new NodeProcesses(posixSpawn()),
   });
-  return { opened, journal, alerts, log };
+  return { opened, journal, outbox, log, model };
+}
+
+function receiversOf(outputs: EventOutputs): readonly Receiver[] {
+  return features().flatMap(({ receivers }) => receivers?.(() => outputs.model) ?? []);
 }
 
 function modelToRun({ model }: GoodConfig, { clientApi }: RunOptions): ClusterModel {
@@ -184,6 +189,7 @@ async function serve(
     const running = (handle = await parts.compose(modelToRun(loaded, options), {
       ...storageOptions(options, loaded, opened.log, journal),
       systemd,
+      notifications: outputs.outbox.notifiers,
       signal: stopping.signal,
       loaded: pluginsLoaded,
     }));
@@ -214,8 +220,8 @@ function stoppedEarly(log: Logger): number {
 }
 
 /** Called while this daemon still holds the socket, because the next one goes on with the alerts that are left. */
-async function closeOutputs({ alerts, journal }: EventOutputs): Promise<void> {
-  await alerts.close();
+async function closeOutputs({ outbox, journal }: EventOutputs): Promise<void> {
+  await outbox.close();
   await journal.close();
 }
 
@@ -232,7 +238,7 @@ function attach(
   const model = () => reloads.configuration.model;
   const requests = { ...reloads.requests(handle), restart };
   const daemon = { handle, requests, model, directories, log, events: journal.recent };
-  const services = new DaemonServices(daemon, () => reloads.crcWatch());
+  const services = new DaemonServices(daemon, features(), () => reloads.crcWatch());
   sockets.attach(handle, requests, services);
   return services;
 }
@@ -241,9 +247,10 @@ function reloadsOf(
   loaded: GoodConfig,
   options: RunOptions,
   { machine }: RunParts,
-  { journal, alerts, log }: EventOutputs,
+  outputs: EventOutputs,
   reconfigured: () => void,
 ): Reloads {
+  const { journal, outbox, log } = outputs;
   const configuration = new RunningConfiguration({
     options: loadOptions(options),
     running: runningBy(loaded),
@@ -254,7 +261,8 @@ function reloadsOf(
     log,
     holds: (model) => {
       logConfigured(journal, model, "daemon.groups");
-      alerts.use(model);
+      outputs.model = model;
+      outbox.use(model, receiversOf(outputs));
       reconfigured();
     },
   });
@@ -284,8 +292,9 @@ function successionOf(handle: ClusterHandle, reloads: Reloads, journal: Journal)
 async function openSockets(
   { model, security }: GoodConfig,
   { runDir: runDirectory, haDir }: RunOptions,
-  { journal, alerts, log }: EventOutputs,
+  outputs: EventOutputs,
 ): Promise<ControlSockets> {
+  const { journal, outbox, log } = outputs;
   const version = daemonVersion();
   const shared = {
     version,
@@ -300,7 +309,7 @@ async function openSockets(
   logConfigured(journal, model);
   const fields = { node: model.self, version, pid: process.pid, haDir, runDir: resolve(runDirectory) };
   log.info("daemon.starting", fields);
-  alerts.begin(model);
+  outbox.begin(model, receiversOf(outputs));
   return sockets;
 }
 

@@ -2,7 +2,7 @@
 import { inspectComposition, type RequiredPort } from "@systole/core";
 import { Clock, ClusterAccess, Logger, Quorum, Store, type Token } from "@systole/core/ports";
 import { parse } from "yaml";
-import { SystoleYaml } from "../node/config/systole-yaml/schema.js";
+import { type SystoleYaml, systoleYamlSchema } from "../node/config/systole-yaml/schema.js";
 import { loadPlugin } from "../node/plugins/load-plugins.js";
 
 /** Returns the problems of a composition with these plugins. `services`: the services of the host that they may use. */
@@ -28,7 +28,7 @@ export async function compositionProblems(
 export async function composedQuorums(
   text: string,
 ): Promise<{ readonly quorum: readonly string[]; readonly problems: readonly string[] }> {
-  const { plugins = [], quorum = [] } = SystoleYaml.parse(parse(text));
+  const { plugins = [], quorum = [] } = systoleYamlSchema().parse(parse(text));
   const required = [{ port: Quorum, names: quorum }];
   const services = [Clock, ClusterAccess, Logger, Store];
   return { quorum, problems: await compositionProblems(plugins, required, services) };

@@ -1,4 +1,5 @@
 // Configuration directories for tests: a two-node cluster with nginx, as its node `master` has them, and a fake of that machine.
+import "../features.js";
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -12,6 +12,7 @@ import {
   type ResourceState,
   type StopOptions,
   timeLimit,
+  pause,
 } from "@systole/sdk";
 import {
   type AgentCall,
@@ -19,12 +20,10 @@ import {
   asLookup,
   asOperationResult,
   asProblems,
-  ATTEMPT_TIMEOUT_MS,
-  CALL_WITHIN_MS,
   type FunctionClient,
   WORKING_SHARE,
 } from "@systole/sdk/functions";
-import { pause } from "@systole/sdk/http";
+import { functionSettings } from "@systole/sdk/functions/settings";
 import * as v from "valibot";
 
 const name = v.pipe(
@@ -34,40 +33,11 @@ const name = v.pipe(
     "must be a name of letters, digits, _ . : and -, such as function:elastic-ip",
   ),
 );
-const key = v.union(
-  [
-    v.strictObject({ file: v.pipe(v.string(), v.startsWith("/")) }),
-    v.strictObject({ env: v.pipe(v.string(), v.nonEmpty()) }),
-  ],
-  "must say where the key is: { file: /absolute/path } or { env: NAME }",
-);
-const milliseconds = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(600_000));
 
-const Agent = v.pipe(
-  v.strictObject({
-    url: v.pipe(
-      v.string(),
-      v.url("must be a URL"),
-      v.regex(/^https?:\/\//, "must begin with https:// or http://"),
-    ),
-    /** The secret shared with the function, at least 32 characters. Generate it with `openssl rand -hex 32`. */
-    key,
-    /** PEM file with the authority that has signed the function's certificate. Default: the authorities that Node.js trusts. */
-    ca: v.optional(v.pipe(v.string(), v.startsWith("/", "must be an absolute path"))),
-    /** The name under which the function has the key. A function may serve several clusters, each with its own key. */
-    cluster: v.pipe(v.string(), v.nonEmpty("must be a name"), v.maxLength(255)),
-    /** Name of the agent in the function. Required only if the function has several. */
-    agent: v.optional(v.pipe(v.string(), v.nonEmpty(), v.maxLength(255))),
-    /** Longest duration of one attempt of a call. Keep it below `withinMs`, so that a call can be repeated. */
-    timeoutMs: v.optional(milliseconds, ATTEMPT_TIMEOUT_MS),
-    /** Longest duration of an operation for which the cluster sets no time limit. */
-    withinMs: v.optional(milliseconds, CALL_WITHIN_MS),
-  }),
-  v.check(
-    ({ ca, url }) => ca === undefined || url.startsWith("https://"),
-    "ca needs a URL that begins with https://",
-  ),
-);
+const Agent = functionSettings({
+  /** Name of the agent in the function. Required only if the function has several. */
+  agent: v.optional(v.pipe(v.string(), v.nonEmpty(), v.maxLength(255))),
+});
 
 export const AgentFunctionConfig = v.strictObject({
   /** The key is the agent's name, which `agent` of a resource in systole.yaml refers to. */

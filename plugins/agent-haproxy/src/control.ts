@@ -3,20 +3,26 @@ import { once } from "node:events";
 import { mkdir, readFile, rm } from "node:fs/promises";
 import { connect, type Socket } from "node:net";
 import { dirname } from "node:path";
-import { type Clock, endingOf, type FailedOperation, type Processes, runAgentProgram } from "@systole/sdk";
-import { pause } from "@systole/sdk/http";
-import { isAlive, type RunningProcess } from "@systole/sdk/node";
+import {
+  type Clock,
+  endingOf,
+  type FailedOperation,
+  type Processes,
+  runAgentProgram,
+  pause,
+} from "@systole/sdk";
+import { isAlive, type RunningProcess, replaceFile } from "@systole/sdk/node";
 import { digestOf, type Proxy, statsSockets } from "./proxy.js";
 import {
   ownPath,
   pidsOf,
   readRecord,
-  replaceFile,
   type Running,
   survey,
   type Survey,
   workerName,
   writeRecord,
+  OWN_FILE,
 } from "./survey.js";
 
 type Outcome = Promise<FailedOperation | undefined>;
@@ -140,7 +146,7 @@ export class Control {
     for (const path of [pidFile, ...statsSockets(proxy)]) await mkdir(dirname(path), { recursive: true });
     const addition = ownPath(proxy, "cfg");
     const socket = `stats socket "${ownPath(proxy, "sock")}" mode 600 level admin expose-fd listeners`;
-    await replaceFile(addition, `global\n  ${socket}\n`);
+    await replaceFile(addition, `global\n  ${socket}\n`, OWN_FILE);
     return this.run(proxy, ["-W", "-D", ...options, "-f", addition, "-p", pidFile, ...further], signal);
   }
 

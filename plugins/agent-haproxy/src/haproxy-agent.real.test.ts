@@ -14,7 +14,6 @@ import { everyProcess } from "@systole/sdk/node";
 import { contractFor, RecordingLogger, runCase } from "@systole/sdk/testkit";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { HaproxyAgent } from "./haproxy-agent.js";
-import { HaproxyFiles } from "./haproxy-files.js";
 
 const BINARY = "/usr/sbin/haproxy";
 const RUNNING = { ok: true, state: "running" };
@@ -153,8 +152,7 @@ describe.runIf(existsSync(BINARY))("HAProxy", () => {
     await configure("two");
     await agent.status(resource, signal);
     expect(await page()).toBe("one");
-    const files = new HaproxyFiles(new NodeProcesses(), new NodeClock());
-    expect(await files.reload({ ...resource, args: [config, `pidfile=${pidFile}`] }, signal)).toBeUndefined();
+    expect(await agent.reload(resource, signal)).toEqual(RUNNING);
     await expect.poll(page).toBe("two");
     const eager = { ...resource, parameters: { reload: "on-change" } };
     for (const text of ["two", "three words", "four"]) {

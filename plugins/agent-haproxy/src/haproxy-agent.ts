@@ -9,11 +9,11 @@ import {
   programNotStarted,
   type ResourceAgent,
   type ResourceSpec,
+  pause,
 } from "@systole/sdk";
-import { pause } from "@systole/sdk/http";
 import { ABORTED, Control, isOutdated } from "./control.js";
 import { DEFAULTS_FILE, digestOf, type Proxy, proxyOf } from "./proxy.js";
-import { readRecord, type Running, survey, type Survey, writeRecord } from "./survey.js";
+import { readRecord, type Running, survey, type Survey, writeRecord, workerName } from "./survey.js";
 
 /** During a reload the process table shows no working HAProxy for a moment. It is read this often, with this pause, before that counts. */
 const LOOKS = 4;
@@ -47,6 +47,23 @@ export class HaproxyAgent implements ResourceAgent {
     return this.#with(resource, signal, async (proxy) => {
       return (await this.#bringUp(resource, proxy, { idle: false }, signal)) ?? RUNNING;
     });
+  }
+
+  async files(resource: ResourceSpec): Promise<readonly string[]> {
+    return (await proxyOf(resource, this.defaultsFile)).files;
+  }
+
+  async test(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {
+    return (await this.#control.test(await proxyOf(resource, this.defaultsFile), signal))?.reason;
+  }
+
+  /** An idle HAProxy loads its files when it starts. */
+  async reload(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+    const proxy = await proxyOf(resource, this.defaultsFile);
+    const [found, record] = [await survey(proxy), await readRecord(proxy)];
+    if (found.state !== "running" || record?.idle === true) return STOPPED;
+    if (record?.worker === workerName(found) && record.digest === (await digestOf(proxy))) return RUNNING;
+    return (await this.#control.reload(proxy, found, signal)) ?? RUNNING;
   }
 
   stop(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {

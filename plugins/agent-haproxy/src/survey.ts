@@ -1,9 +1,16 @@
 // Determines the state of one HAProxy from the process table, also if another program has started or reloaded it. A file records the remaining facts.
-import { readFile, rename, rm, writeFile } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import { basename } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ResourceState } from "@systole/sdk";
-import { everyProcess, openSockets, type RunningProcess, samePath, socketInodesOf } from "@systole/sdk/node";
+import {
+  everyProcess,
+  openSockets,
+  type RunningProcess,
+  samePath,
+  socketInodesOf,
+  replaceFile,
+} from "@systole/sdk/node";
 import { type Proxy, valuesOf } from "./proxy.js";
 
 const EXEC_POLL_MS = 5;
@@ -92,22 +99,17 @@ export async function readRecord(proxy: Proxy): Promise<ProxyRecord | undefined>
   return digest === undefined ? undefined : { idle: state === "idle", worker, digest };
 }
 
+export const OWN_FILE = { mode: 0o644, durable: false } as const;
+
 export function writeRecord(proxy: Proxy, { idle, worker, digest }: ProxyRecord): Promise<void> {
-  return replaceFile(ownPath(proxy, "state"), `${idle ? "idle" : "serving"}\n${worker}\n${digest}\n`);
+  return replaceFile(
+    ownPath(proxy, "state"),
+    `${idle ? "idle" : "serving"}\n${worker}\n${digest}\n`,
+    OWN_FILE,
+  );
 }
 
 /** The agent's files: its record, its addition to the configuration, and its command socket. */
 export function ownPath({ pidFile }: Proxy, kind: "state" | "cfg" | "sock"): string {
   return `${pidFile}.systole.${kind}`;
-}
-
-/** The file is never incomplete, and never written through a link. */
-export async function replaceFile(path: string, text: string): Promise<void> {
-  const temporary = `${path}.${crypto.randomUUID()}`;
-  try {
-    await writeFile(temporary, text, { flag: "wx", mode: 0o644 });
-    await rename(temporary, path);
-  } finally {
-    await rm(temporary, { force: true });
-  }
 }

@@ -11,9 +11,9 @@ import {
   type ResourceSpec,
   type ResourceState,
   SystoleError,
+  errorText,
 } from "@systole/sdk";
 import type { AddressKeeper } from "./address-keeper.js";
-import { type WantedAddress, wantedAddress } from "./address-text.js";
 import {
   entriesOf,
   findAddress,
@@ -24,6 +24,7 @@ import {
   placeAddress,
   type Placement,
 } from "./address-placement.js";
+import { type WantedAddress, wantedAddress } from "./address-text.js";
 import { ADDRESS_LIMITS } from "./address-timing.js";
 import { askSegment } from "./ask-segment.js";
 import type { PlannedMoves } from "./planned-move.js";
@@ -230,7 +231,7 @@ export class AddressAgent implements ResourceAgent {
       const placement = await this.#place(wanted.value, host);
       return placement.ok ? [] : [placement.reason];
     } catch (error) {
-      return [text(error)];
+      return [errorText(error)];
     }
   }
 
@@ -342,7 +343,7 @@ export class AddressAgent implements ResourceAgent {
       await this.#network.addresses.announce(spec);
     } catch (error) {
       const { address, interface: name } = spec;
-      this.#log.error("address.announce-failed", { address, interface: name, error: text(error) });
+      this.#log.error("address.announce-failed", { address, interface: name, error: errorText(error) });
     }
   }
 }
@@ -407,7 +408,7 @@ async function answering(operation: () => Promise<OperationResult>): Promise<Ope
   try {
     return await operation();
   } catch (error) {
-    return failed(isInterfaceMissing(error) ? "not-here" : "error", text(error));
+    return failed(isInterfaceMissing(error) ? "not-here" : "error", errorText(error));
   }
 }
 
@@ -431,10 +432,6 @@ function broken(reason: string): OperationResult {
 
 function failed(kind: "timeout" | "not-here" | "error", reason: string): OperationResult {
   return { ok: false, kind, reason };
-}
-
-function text(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /**

@@ -26,6 +26,8 @@ test("ipaddr fulfils the contract of resource agents", async () => {
   expect(hosts).toHaveLength(results.length);
   const notPassed = results.filter(({ outcome }) => outcome !== "passed");
   expect(new Set(notPassed.map(({ outcome, reason }) => `${outcome}, ${reason}`))).toEqual(
-    new Set(["warm", "handover", "promotable", "reloaded"].map((need) => `not-applicable, needs ${need}`)),
+    new Set(
+      ["warm", "handover", "promotable", "reloaded", "spoil"].map((need) => `not-applicable, needs ${need}`),
+    ),
   );
 });

@@ -12,6 +12,7 @@ import {
   type Startable,
   token,
   type Token,
+  durationText,
 } from "@systole/sdk";
 import { entriesOf, heldAddresses } from "./address-placement.js";
 import { ADDRESS_LIMITS, type AddressConfig } from "./address-timing.js";
@@ -296,7 +297,7 @@ export class AddressKeeper implements Startable {
   #forfeit(kept: Kept, silentMs: number): void {
     const { log, network } = this.#init;
     log.error("address.forfeited", { ...whereOf(kept), silentMs: Math.round(silentMs) });
-    kept.givenUp = `${kept.spec.address} was removed, because this node was frozen for ${seconds(silentMs)} and another node may have taken it over`;
+    kept.givenUp = `${kept.spec.address} was removed, because this node was frozen for ${durationText(silentMs)} and another node may have taken it over`;
     const before = kept.change ?? Promise.resolve();
     kept.change = undefined;
     this.#change(kept, async () => {
@@ -367,7 +368,7 @@ export class AddressKeeper implements Startable {
       return true;
     }
     const { putBacks, putBackWindowMs } = ADDRESS_LIMITS;
-    kept.givenUp = `another program removed ${address} from ${name} more than ${putBacks} times within ${seconds(putBackWindowMs)}, so Systole no longer restores it; find and stop that program`;
+    kept.givenUp = `another program removed ${address} from ${name} more than ${putBacks} times within ${durationText(putBackWindowMs)}, so Systole no longer restores it; find and stop that program`;
     log.error("address.given-up", { ...whereOf(kept), putBacks });
     return false;
   }
@@ -450,10 +451,6 @@ export class AddressKeeper implements Startable {
 
 function whereOf({ spec }: Leased): { readonly address: string; readonly interface: string } {
   return { address: spec.address, interface: spec.interface };
-}
-
-function seconds(ms: number): string {
-  return `${Math.round(ms / 100) / 10} s`;
 }
 
 type LossVerdict =

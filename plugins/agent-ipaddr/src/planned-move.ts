@@ -20,7 +20,15 @@
 // - Whatever a new daemon must know is in the rules, and `recover` reads it.
 // - Changes of one address run one after another, so that the end of one move does not undo the silence of the next.
 // - A handover that does not happen is logged as `address.not-handed-over`.
-import type { AddressHandover, AddressSpec, Clock, FormerOwner, Logger } from "@systole/sdk";
+import {
+  type AddressHandover,
+  type AddressSpec,
+  type Clock,
+  type FormerOwner,
+  type Logger,
+  errorText,
+  pause,
+} from "@systole/sdk";
 import type { AddressKeeper } from "./address-keeper.js";
 import { ADDRESS_LIMITS } from "./address-timing.js";
 
@@ -200,7 +208,7 @@ export class PlannedMoves {
       if (nowMs >= untilMs) return false;
       // At least as long as the look took, so that large tables do not take the whole processor.
       const pauseMs = Math.max(ADDRESS_LIMITS.lookAgainMs, nowMs - lookedMs);
-      await sleepUntil(clock, Math.min(untilMs, nowMs + pauseMs), signal);
+      await pause(clock, Math.min(untilMs, nowMs + pauseMs) - clock.nowMs(), signal);
     }
     return true;
   }
@@ -248,7 +256,7 @@ export class PlannedMoves {
     try {
       return await change();
     } catch (error) {
-      this.logObstacle(spec, error instanceof Error ? error.message : String(error));
+      this.logObstacle(spec, errorText(error));
       return undefined;
     }
   }
@@ -256,17 +264,4 @@ export class PlannedMoves {
 
 function noOwner({ address, interface: name }: AddressSpec): string {
   return `no host on ${name} answers for ${address}, so its connections cannot be passed on; put the nodes into one network segment, and let ARP and neighbour discovery through`;
-}
-
-/** An abort ends the wait. */
-function sleepUntil(clock: Clock, atMs: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const wake = (): void => {
-      cancel();
-      signal.removeEventListener("abort", wake);
-      resolve();
-    };
-    const cancel = clock.wakeAt(atMs, wake);
-    signal.addEventListener("abort", wake, { once: true });
-  });
 }

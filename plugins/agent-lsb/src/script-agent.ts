@@ -15,6 +15,7 @@ import {
   type ResourceAgent,
   type ResourceSpec,
   runAgentProgram,
+  errnoOf,
 } from "@systole/sdk";
 import * as v from "valibot";
 import type { StatusRule, Verdict } from "./status-rule.js";
@@ -241,7 +242,7 @@ async function locateScript(directory: string, name: string | undefined): Promis
     if ((file.mode & 0o111) === 0) return missing(`${path} is not executable: run chmod +x ${path}`);
     return { found: true, path };
   } catch (cause) {
-    const errno = cause instanceof Error && "code" in cause ? String(cause.code) : String(cause);
+    const errno = errnoOf(cause) ?? String(cause);
     return missing(errno === "ENOENT" ? `there is no script ${path}` : `cannot look at ${path}: ${errno}`);
   }
 }

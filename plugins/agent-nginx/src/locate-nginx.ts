@@ -1,10 +1,10 @@
 // Finds the binary and the configuration of an nginx resource, and the problems that prevent a start.
 import { realpath, stat } from "node:fs/promises";
 import { isAbsolute, join, resolve } from "node:path";
-import type { OperationResult, Processes, ResourceSpec } from "@systole/sdk";
+import { type OperationResult, type Processes, type ResourceSpec, errorText } from "@systole/sdk";
 import { type NginxConfiguration, readConfiguration, unreadConfiguration } from "./configuration.js";
-import { type NginxParameters, readParameters } from "./parameters.js";
 import { type Site, timeout } from "./nginx-state.js";
+import { type NginxParameters, readParameters } from "./parameters.js";
 
 /** Used if nginx is not installed, because a stop must still look for running processes. */
 const NO_BUILD: NginxBuild = {
@@ -51,7 +51,7 @@ async function configurationAt(
     const foreground = foregroundProblem(configuration);
     return { configuration, problems: foreground === undefined ? [] : [foreground] };
   } catch (cause) {
-    const problem = `cannot read ${file}: ${cause instanceof Error ? cause.message : String(cause)}`;
+    const problem = `cannot read ${file}: ${errorText(cause)}`;
     return { configuration: unreadConfiguration(file, build), problems: [problem] };
   }
 }

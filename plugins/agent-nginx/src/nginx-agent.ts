@@ -1,19 +1,21 @@
 // The resource agent for nginx: start, stop, status, and `warm`, which keeps nginx running on a standby node.
-import type {
-  Clock,
-  Logger,
-  OperationOptions,
-  OperationResult,
-  Processes,
-  ResourceAgent,
-  ResourceSpec,
-  StopOptions,
+import {
+  type Clock,
+  type Logger,
+  type OperationOptions,
+  type OperationResult,
+  type Processes,
+  type ResourceAgent,
+  type ResourceSpec,
+  type StopOptions,
+  pause,
 } from "@systole/sdk";
 import { Checks, unservedChecks } from "./http-checks.js";
 import { connectionsOn } from "./idle-connections.js";
-import { pause, SiteControl } from "./nginx-control.js";
-import { locate, type Located, NginxFinder } from "./locate-nginx.js";
 import { nonlocalProblem } from "./listen.js";
+import { locate, type Located, NginxFinder } from "./locate-nginx.js";
+import { SiteControl } from "./nginx-control.js";
+import { NginxFiles } from "./nginx-files.js";
 import {
   resultOf,
   failed,
@@ -60,6 +62,9 @@ export class NginxAgent implements ResourceAgent {
   readonly #control: SiteControl;
   readonly #checks: Checks;
   readonly #loaded: LoadedConfigurations;
+  readonly files: NginxFiles["list"];
+  readonly test: NginxFiles["test"];
+  readonly reload: NginxFiles["load"];
 
   constructor(processes: Processes, log: Logger, clock: Clock) {
     this.#processes = processes;
@@ -69,6 +74,10 @@ export class NginxAgent implements ResourceAgent {
     this.#control = new SiteControl(processes, log, clock);
     this.#checks = new Checks(log, clock);
     this.#loaded = new LoadedConfigurations(this.#control, log, clock);
+    const files = new NginxFiles(processes, log, clock);
+    this.files = files.list.bind(files);
+    this.test = files.test.bind(files);
+    this.reload = files.load.bind(files);
   }
 
   start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
@@ -167,7 +176,7 @@ export class NginxAgent implements ResourceAgent {
         if (connections === "idle") return await this.#closeIdleConnections(resource, signal);
         if (connections === "unknown")
           return this.#skipDrain("`ss` does not list its connections; install iproute2");
-        await pause(DRAIN_POLL_MS, this.#clock, signal);
+        await pause(this.#clock, DRAIN_POLL_MS, signal);
       }
     });
   }
@@ -260,7 +269,7 @@ export class NginxAgent implements ResourceAgent {
       if (signal.aborted) return timeout(`nginx runs, but its checks did not pass in time: ${last || why}`);
       last = why || "nginx ended right after its start";
       if (state === "stopped" || this.#clock.nowMs() >= until) return failed(last);
-      await pause(CHECKS_EVERY_MS, this.#clock, signal);
+      await pause(this.#clock, CHECKS_EVERY_MS, signal);
     }
   }
 

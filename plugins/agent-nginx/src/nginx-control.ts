@@ -1,6 +1,18 @@
 // Starts, reloads, drains and ends one nginx. The agent decides when to do so.
 import { lstat, readFile, rm } from "node:fs/promises";
-import type { Clock, Logger, OperationResult, Processes } from "@systole/sdk";
+import { type Clock, type Logger, type OperationResult, type Processes, pause } from "@systole/sdk";
+import type { NginxConfiguration } from "./configuration.js";
+import { listenText, isOnThisNode, type Listen } from "./listen.js";
+import {
+  accepts,
+  descendantsOf,
+  isAlive,
+  type NginxProcess,
+  nginxProcess,
+  openSockets,
+  serves,
+  socketInodesOf,
+} from "./listening-processes.js";
 import {
   failed,
   foreignSocketProblem,
@@ -14,18 +26,6 @@ import {
   timeout,
   outputOf,
 } from "./nginx-state.js";
-import { listenText, isOnThisNode, type Listen } from "./listen.js";
-import {
-  accepts,
-  descendantsOf,
-  isAlive,
-  type NginxProcess,
-  nginxProcess,
-  openSockets,
-  serves,
-  socketInodesOf,
-} from "./listening-processes.js";
-import type { NginxConfiguration } from "./configuration.js";
 
 /** Time limits of nginx's own commands, for operations without a time limit. */
 const TEST_TIMEOUT_MS = 60_000;
@@ -155,7 +155,7 @@ export class SiteControl {
     const ready = launch.timedOut ? "aborted" : await waitUntilReady(site, this.#clock, signal);
     if (ready === "ready") return undefined;
     // `undo` would not find a master that has not set its title yet.
-    if (ready === "aborted") await pause(TITLE_WITHIN_MS, this.#clock, new AbortController().signal);
+    if (ready === "aborted") await pause(this.#clock, TITLE_WITHIN_MS, new AbortController().signal);
     return this.undo(
       site,
       ready === "aborted"
@@ -198,7 +198,7 @@ async function waitUntilReady(site: Site, clock: Clock, signal: AbortSignal): Pr
     }
     if (elapsedMs > ACCEPTS_WITHIN_MS)
       return { reason: `nginx does not accept connections on ${missing.map(listenText).join(", ")}` };
-    await pause(READY_POLL_MS, clock, signal);
+    await pause(clock, READY_POLL_MS, signal);
   }
   return "aborted";
 }
@@ -242,7 +242,7 @@ async function replaceWorkers(
   }
   while (!signal.aborted && clock.nowMs() < until) {
     if (before.length > 0 && before.every(isRetiring)) return before;
-    await pause(REPLACED_POLL_MS, clock, signal);
+    await pause(clock, REPLACED_POLL_MS, signal);
   }
   return undefined;
 }
@@ -297,20 +297,6 @@ async function endProcesses(
   return signal.aborted ? { kind: "aborted" } : { kind: "left", pids: left.map(({ pid }) => pid) };
 }
 
-/** Waits on the injected clock; an abort ends the wait. */
-export function pause(delayMs: number, clock: Clock, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const wake = (): void => {
-      cancel();
-      signal.removeEventListener("abort", wake);
-      resolve();
-    };
-    const cancel = clock.wakeAt(clock.nowMs() + delayMs, wake);
-    if (signal.aborted) wake();
-    else signal.addEventListener("abort", wake);
-  });
-}
-
 /** Waits until all targets have ended, `withinMs` have passed or `signal` aborts. Returns the targets that still run. */
 async function survivors(
   targets: readonly NginxProcess[],
@@ -322,7 +308,7 @@ async function survivors(
   for (;;) {
     const left = targets.filter(isAlive);
     if (left.length === 0 || signal.aborted || clock.nowMs() >= until) return left;
-    await pause(POLL_MS, clock, signal);
+    await pause(clock, POLL_MS, signal);
   }
 }
 

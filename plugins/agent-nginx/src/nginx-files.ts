@@ -1,10 +1,10 @@
-// Lists, tests and loads the files of an nginx resource, for the part of the daemon that keeps them equal on all nodes.
-import type { Clock, Logger, Processes, ResourceSpec } from "@systole/sdk";
+// Lists, tests and loads the files of an nginx resource.
+import type { Clock, Logger, Processes, ResourceSpec, OperationResult } from "@systole/sdk";
 import { locate, NginxFinder } from "./locate-nginx.js";
 import { SiteControl } from "./nginx-control.js";
 import { readRecord, survey, writeRecord } from "./nginx-state.js";
 
-export { matchesSegment } from "./configuration.js";
+export { matchesSegment } from "@systole/sdk";
 
 const NO_ANSWER = "nginx -V did not answer in time";
 
@@ -30,20 +30,26 @@ export class NginxFiles {
     return located.problems[0] ?? this.#control.configurationProblem(located.site, false, signal);
   }
 
-  /** Makes an nginx that serves load changed files; a warm one loads them when it takes over. Returns why it did not, or undefined. */
-  async reload(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {
+  /** Makes an nginx that serves load changed files; a warm one loads them when it takes over. */
+  async load(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     const located = await locate(resource, this.#finder, signal);
-    if (!located.ok) return NO_ANSWER;
+    if (!located.ok) return { ok: false, kind: "timeout", reason: NO_ANSWER };
     const { site } = located;
     const { configuration } = site;
     const [record, running] = [await readRecord(configuration), await survey(site)];
-    if (running.masters.length === 0 || record?.serving === false || record?.loaded === configuration.digest)
-      return undefined;
+    if (running.masters.length === 0 || record?.serving === false) return { ok: true, state: "stopped" };
+    if (record?.loaded === configuration.digest) return { ok: true, state: "running" };
     const refusal = await this.#control.reload(site, running, signal);
-    if (refusal?.ok === false) return refusal.reason;
+    if (refusal?.ok === false) return refusal;
     // The group may have moved during the reload.
     if ((await readRecord(configuration))?.serving === true)
       await writeRecord(configuration, { serving: true, loaded: configuration.digest });
-    return undefined;
+    return { ok: true, state: "running" };
+  }
+
+  /** As `load`. Returns why it has failed, or undefined. */
+  async reload(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {
+    const result = await this.load(resource, signal);
+    return result.ok ? undefined : result.reason;
   }
 }

@@ -1,14 +1,14 @@
 // Determines the state of one nginx on this node: its master, workers whose master is dead, other programs on its sockets, and the agent's own
 // record. Also puts the reasons for failures into sentences.
-import { readFile, rename, rm, writeFile } from "node:fs/promises";
+import { readFile, rm } from "node:fs/promises";
 import {
   type OperationResult,
   type ProcessResult,
   programNotStarted,
   type ResourceState,
 } from "@systole/sdk";
+import { replaceFile } from "@systole/sdk/node";
 import type { NginxConfiguration } from "./configuration.js";
-import type { NginxBuild } from "./locate-nginx.js";
 import {
   blocks,
   descendantsOf,
@@ -23,6 +23,7 @@ import {
   serves,
   socketInodesOf,
 } from "./listening-processes.js";
+import type { NginxBuild } from "./locate-nginx.js";
 
 /** A binary and a configuration. Together they determine which processes and sockets belong to the resource. */
 export interface Site {
@@ -151,12 +152,8 @@ export async function readRecord(configuration: NginxConfiguration): Promise<Sit
 
 /** Rejects if the record cannot be written. */
 export async function writeRecord(configuration: NginxConfiguration, record: SiteRecord): Promise<void> {
-  const path = pathOf(configuration);
   const lines = [await bootId(), record.serving ? "serving" : "warm", record.loaded, ""];
-  // Written to a new file, which is then renamed, so that the record is never incomplete and never written through a link.
-  await rm(`${path}.new`, { force: true });
-  await writeFile(`${path}.new`, lines.join("\n"), { flag: "wx", mode: 0o644 });
-  await rename(`${path}.new`, path);
+  await replaceFile(pathOf(configuration), lines.join("\n"), { mode: 0o644, durable: false });
 }
 
 /** Call this only when no process is left. If the record cannot be removed then, it does no harm. */

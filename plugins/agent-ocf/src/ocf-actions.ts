@@ -13,6 +13,7 @@ import {
   type OperationResult,
   type ProcessResult,
   type ResourceSpec,
+  errnoOf,
 } from "@systole/sdk";
 import { cloneMeta, transitionMeta } from "./clone-meta.js";
 import { instanceName, type OcfAction, type OcfConfig, ocfEnvironment } from "./ocf-environment.js";
@@ -173,7 +174,7 @@ export async function locateAgent(root: string, args: readonly string[]): Promis
       file: { provider, type, path, version: `${file.ino}:${file.size}:${file.mtimeMs}` },
     };
   } catch (cause) {
-    const errno = cause instanceof Error && "code" in cause ? String(cause.code) : String(cause);
+    const errno = errnoOf(cause) ?? String(cause);
     return missing(errno === "ENOENT" ? `there is no agent ${path}` : `cannot look at ${path}: ${errno}`);
   }
 }

@@ -7,8 +7,11 @@ import {
   endingOf,
   quotedWords,
   timeLimit,
+  errorText,
 } from "@systole/sdk";
 import { type Document, DOMParser, type Element } from "@xmldom/xmldom";
+import { refusalOf } from "./known-agents.js";
+import { listAgents, locateAgent, type OcfAgentFile } from "./ocf-actions.js";
 import {
   commonEnvironment,
   MAX_KEPT_DESCRIPTIONS,
@@ -16,8 +19,6 @@ import {
   METADATA_TIMEOUT_MS,
   type OcfConfig,
 } from "./ocf-environment.js";
-import { refusalOf } from "./known-agents.js";
-import { listAgents, locateAgent, type OcfAgentFile } from "./ocf-actions.js";
 import { runScript, type ScriptServices, tryScript } from "./run-script.js";
 
 export class OcfCatalogue implements AgentCatalogue {
@@ -90,7 +91,7 @@ export class OcfCatalogue implements AgentCatalogue {
         final: true,
       };
     } catch (cause) {
-      const problem = cause instanceof Error ? cause.message : String(cause);
+      const problem = errorText(cause);
       return {
         lookup: { ok: false, reason: `${file.path} does not describe itself: ${problem}` },
         final: true,
@@ -142,7 +143,7 @@ function documentOf(text: string): Document {
   try {
     document = parser.parseFromString(text.slice(begin), "text/xml");
   } catch (cause) {
-    problems.push(cause instanceof Error ? (cause.message.split("\n")[0] ?? "") : String(cause));
+    problems.push(errorText(cause).split("\n")[0] ?? "");
   }
   if (document === undefined || problems.length > 0) throw new Error(`its XML is wrong: ${problems[0]}`);
   return document;

@@ -1,11 +1,6 @@
 // Parameters that are kept in files because they are secret. They are read for each action, so a changed password needs no restart.
-import { readFile, stat } from "node:fs/promises";
-import { readSecret, type ResourceSpec, type SecretPlaces } from "@systole/sdk";
-
-const FILES: SecretPlaces = {
-  env: {},
-  read: async (path) => ({ mode: (await stat(path)).mode, text: await readFile(path, "utf8") }),
-};
+import { readSecret, type ResourceSpec } from "@systole/sdk";
+import { LOCAL_SECRETS } from "@systole/sdk/node";
 
 /** Number of files whose last text is kept. With more, all are forgotten. */
 const MAX_KEPT_FILES = 4096;
@@ -24,7 +19,7 @@ export class ParameterFiles {
     const values: Record<string, string> = {};
     let problem: string | undefined;
     for (const [name, file] of Object.entries(parameterFiles)) {
-      const text = await readSecret({ file }, FILES).catch((cause: Error) => {
+      const text = await readSecret({ file }, LOCAL_SECRETS).catch((cause: Error) => {
         problem ??= `the parameter ${name}: ${cause.message}`;
         return this.#lastTexts.get(file);
       });

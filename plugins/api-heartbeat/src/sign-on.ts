@@ -2,7 +2,7 @@
 import { createRequire } from "node:module";
 import type { Socket } from "node:net";
 import { endianness } from "node:os";
-import { type Field, type Message, textField } from "@systole/sdk";
+import { type Field, type Message, textField, errorText } from "@systole/sdk";
 import { answer, text } from "./answers.js";
 import type { AccessRule, ApiConfig } from "./api-config.js";
 import { facilityNumber } from "./syslog-facility.js";
@@ -134,7 +134,7 @@ export function loadCredentials(): CredentialsLoad {
     ) => number;
     return { ok: true, ask: (socket) => credentialsOf(socket, getsockopt) };
   } catch (error) {
-    return { ok: false, reason: `koffi does not load: ${error instanceof Error ? error.message : error}` };
+    return { ok: false, reason: `koffi does not load: ${errorText(error)}` };
   }
 }
 

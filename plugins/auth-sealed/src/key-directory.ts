@@ -10,11 +10,12 @@ import {
   readFileSync,
   type Stats,
 } from "node:fs";
-import { lstat, mkdir, open, readdir, rename, rm } from "node:fs/promises";
-import { dirname, join } from "node:path";
-import { SystoleError } from "@systole/sdk";
-import { MAX_KEY_FILE_BYTES, MAX_NODE_KEYS, MAX_PEERS, MAX_REVOKED } from "./sealed-limits.js";
+import { lstat, mkdir, open, readdir, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { SystoleError, errorText, errnoOf } from "@systole/sdk";
+import { replaceFile } from "@systole/sdk/node";
 import { PublicKey, SecretKey } from "./node-keys.js";
+import { MAX_KEY_FILE_BYTES, MAX_NODE_KEYS, MAX_PEERS, MAX_REVOKED } from "./sealed-limits.js";
 
 const SECRET_FILE = "node.key";
 const REVOKED_FILE = "revoked";
@@ -143,21 +144,9 @@ export class KeyDirectory {
     const path = join(this.path, name);
     try {
       await mkdir(this.path, { recursive: true, mode: 0o700 });
-      await rm(`${path}.new`, { force: true });
-      const file = await open(`${path}.new`, "wx", mode);
-      try {
-        await file.chmod(mode);
-        await file.writeFile(text);
-        await file.sync();
-      } finally {
-        await file.close();
-      }
-      await rename(`${path}.new`, path);
-      const directory = await open(dirname(path), "r");
-      await directory.sync().finally(() => directory.close());
+      await replaceFile(path, text, { mode });
     } catch (cause) {
-      const reason = cause instanceof Error ? cause.message : String(cause);
-      throw new SystoleError("KEYS_INVALID", `${path} cannot be written: ${reason}`, { cause });
+      throw new SystoleError("KEYS_INVALID", `${path} cannot be written: ${errorText(cause)}`, { cause });
     }
   }
 }
@@ -201,7 +190,7 @@ async function loadOptional(path: string, forbidden: number): Promise<string | u
 
 /** Throws unless the file could not be opened because it does not exist. */
 function missing(path: string, cause: unknown): undefined {
-  const code = cause instanceof Error && "code" in cause ? cause.code : undefined;
+  const code = errnoOf(cause);
   if (code === "ENOENT") return undefined;
   if (code === "ELOOP") throw unsafe(path, "is a symbolic link", "replace it with the file itself");
   throw new SystoleError("KEYS_INVALID", `the key file ${path} cannot be read: ${String(code)}`, { cause });

@@ -12,6 +12,7 @@ import {
   type StandardSchema,
   type Startable,
   SystoleError,
+  errorText,
 } from "@systole/sdk";
 import * as v from "valibot";
 import {
@@ -28,10 +29,10 @@ import {
   writeNotice,
 } from "./frame-cipher.js";
 import { KeyDirectory } from "./key-directory.js";
-import { EPOCH_BYTES, KeyRing, type PublicKey, type SecretKey } from "./node-keys.js";
-import { GREETING_BURST, GREETING_PAUSE_MS, MAX_PEERS } from "./sealed-limits.js";
-import { obstacleTo, PeerRecord, ReplayWindow } from "./peer-session.js";
 import { OwnKeys, PeerKeys, type RotationState } from "./key-rotation.js";
+import { EPOCH_BYTES, KeyRing, type PublicKey, type SecretKey } from "./node-keys.js";
+import { obstacleTo, PeerRecord, ReplayWindow } from "./peer-session.js";
+import { GREETING_BURST, GREETING_PAUSE_MS, MAX_PEERS } from "./sealed-limits.js";
 
 const Path = v.pipe(v.string("must be a path"), v.startsWith("/", "must be an absolute path"));
 
@@ -162,7 +163,7 @@ export class SealedFrames implements Sealer, Startable {
     try {
       return request.kind === "rotate" ? await this.#rotate() : await this.#reload(request.mode);
     } catch (error) {
-      return { ok: false, reason: error instanceof Error ? error.message : String(error) };
+      return { ok: false, reason: errorText(error) };
     }
   }
 

@@ -13,6 +13,7 @@ import {
   runAgentProgram,
   type SecretPlaces,
   type SecretSource,
+  errorText,
 } from "@systole/sdk";
 import {
   agentActions,
@@ -133,7 +134,7 @@ export class AgentDevice implements FenceDevice {
       secrets = read.secrets;
       input = agentInput({ ...read.values, action });
     } catch (cause) {
-      return { ok: false, kind: "error", reason: cause instanceof Error ? cause.message : String(cause) };
+      return { ok: false, kind: "error", reason: errorText(cause) };
     }
     const program = { command: `${directory}/${settings.agent}`, args: [], input };
     const run = await runAgentProgram(hidingSecrets(processes, secrets), program, signal);

@@ -1,5 +1,5 @@
 // Reads the XML in which a fence agent describes itself: its parameters, its actions, and the parameter that selects a machine.
-import type { FenceAction } from "@systole/sdk";
+import { type FenceAction, errorText } from "@systole/sdk";
 import { type Document, DOMParser, type Element } from "@xmldom/xmldom";
 
 /** Longest output of the action `metadata`. An agent that prints more is refused. */
@@ -57,7 +57,7 @@ function documentOf(text: string): Document {
   try {
     document = parser.parseFromString(text.slice(begin), "text/xml");
   } catch (cause) {
-    problems.push(cause instanceof Error ? (cause.message.split("\n")[0] ?? "") : String(cause));
+    problems.push(errorText(cause).split("\n")[0] ?? "");
   }
   if (document === undefined || problems.length > 0) throw new Error(`its XML is wrong: ${problems[0]}`);
   return document;

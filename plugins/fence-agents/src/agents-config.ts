@@ -2,7 +2,7 @@
 // The daemon has no services at that time, so this file starts processes and reads files by itself.
 import { execFile } from "node:child_process";
 import { readdir, stat } from "node:fs/promises";
-import { didYouMean, nearestWord } from "@systole/sdk";
+import { didYouMean, nearestWord, errorText } from "@systole/sdk";
 import * as v from "valibot";
 import {
   canList,
@@ -123,8 +123,7 @@ async function describeAgent(directory: string, agent: string): Promise<Describe
   try {
     return { ok: true, description: parseMetadata(answer.text) };
   } catch (cause) {
-    const problem = cause instanceof Error ? cause.message : String(cause);
-    return { ok: false, reason: `the metadata of ${path} cannot be read: ${problem}` };
+    return { ok: false, reason: `the metadata of ${path} cannot be read: ${errorText(cause)}` };
   }
 }
 

@@ -1,16 +1,8 @@
 /** Provides fence devices that run programs of the package `fence-agents`, one for each configured name. @packageDocumentation */
-import { readFile, stat } from "node:fs/promises";
-import { definePlugin, FenceDevice, Logger, Processes, type SecretPlaces } from "@systole/sdk";
+import { definePlugin, FenceDevice, Logger, Processes } from "@systole/sdk";
+import { LOCAL_SECRETS } from "@systole/sdk/node";
 import { AgentDevice } from "./agent-device.js";
 import { AgentsConfig } from "./agents-config.js";
-
-const places: SecretPlaces = {
-  env: process.env,
-  async read(path) {
-    const { mode } = await stat(path);
-    return { mode, text: await readFile(path, "utf8") };
-  },
-};
 
 const plugin = definePlugin({
   name: "fence-agents",
@@ -29,7 +21,7 @@ const plugin = definePlugin({
             settings,
             description,
             directory,
-            places,
+            places: LOCAL_SECRETS,
             processes,
             log: log.child({ device: name }),
           }),

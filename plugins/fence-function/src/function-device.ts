@@ -1,58 +1,20 @@
 // A fence device that calls a cloud function, and returns the answer of the fence device there.
 import type { Clock, FenceAction, FenceDevice, FenceResult, Logger, SecretPlaces } from "@systole/sdk";
-import {
-  asFenceResult,
-  asPower,
-  ATTEMPT_TIMEOUT_MS,
-  CALL_WITHIN_MS,
-  FunctionClient,
-} from "@systole/sdk/functions";
-import { fetchTrusting } from "@systole/sdk/functions/node";
+import { asFenceResult, asPower, FunctionClient } from "@systole/sdk/functions";
+import { functionSettings, functionClient } from "@systole/sdk/functions/settings";
 import * as v from "valibot";
 
 const name = v.pipe(
   v.string(),
   v.regex(/^[A-Za-z0-9][A-Za-z0-9_.-]*$/, "must be a name of letters, digits, _ . and -"),
 );
-const key = v.union(
-  [
-    v.strictObject({ file: v.pipe(v.string(), v.startsWith("/")) }),
-    v.strictObject({ env: v.pipe(v.string(), v.nonEmpty()) }),
-  ],
-  "must say where the key is: { file: /absolute/path } or { env: NAME }",
-);
-const milliseconds = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(600_000));
 
-const Device = v.pipe(
-  v.strictObject({
-    url: v.pipe(
-      v.string(),
-      v.url("must be a URL"),
-      v.regex(/^https?:\/\//, "must begin with https:// or http://"),
-    ),
-    /** The secret shared with the function, at least 32 characters. Generate it with `openssl rand -hex 32`. */
-    key,
-    /** PEM file with the authority that has signed the function's certificate. Default: the authorities that Node.js trusts. */
-    ca: v.optional(v.pipe(v.string(), v.startsWith("/", "must be an absolute path"))),
-    /** The name under which the function has the key. A function may serve several clusters, each with its own key. */
-    cluster: v.pipe(v.string(), v.nonEmpty("must be a name"), v.maxLength(255)),
-    /** Names of the nodes that the function can fence. */
-    hosts: v.pipe(
-      v.array(v.pipe(v.string(), v.nonEmpty(), v.maxLength(255))),
-      v.nonEmpty("must name a node"),
-    ),
-    /** Name of the device in the function. Required only if the function has several. */
-    device: v.optional(name),
-    /** Longest duration of one attempt of a call, in ms. Keep it below `withinMs`, so that a call can be repeated. */
-    timeoutMs: v.optional(milliseconds, ATTEMPT_TIMEOUT_MS),
-    /** Time in which the function may carry out a call, in ms, including all attempts. */
-    withinMs: v.optional(milliseconds, CALL_WITHIN_MS),
-  }),
-  v.check(
-    ({ ca, url }) => ca === undefined || url.startsWith("https://"),
-    "ca needs a URL that begins with https://",
-  ),
-);
+const Device = functionSettings({
+  /** Names of the nodes that the function can fence. */
+  hosts: v.pipe(v.array(v.pipe(v.string(), v.nonEmpty(), v.maxLength(255))), v.nonEmpty("must name a node")),
+  /** Name of the device in the function. Required only if the function has several. */
+  device: v.optional(name),
+});
 
 export const FunctionConfig = v.strictObject({
   /** The devices by name. `fence` in systole.yaml uses these names. */
@@ -74,18 +36,7 @@ export class FunctionDevice implements FenceDevice {
   readonly #client: FunctionClient;
 
   constructor(private readonly init: FunctionDeviceInit) {
-    const { settings, places, clock, log } = init;
-    this.#client = new FunctionClient({
-      url: settings.url,
-      key: settings.key,
-      keyName: settings.cluster,
-      attemptTimeoutMs: settings.timeoutMs,
-      places,
-      clock,
-      fetch: fetchTrusting(settings.ca),
-      onRepeat: ({ operation }, attempts, reason) =>
-        log.info("fence.call-repeated", { operation, attempts, reason }),
-    });
+    this.#client = functionClient(init.settings, init.clock, init.log, init.places);
   }
 
   async execute(action: FenceAction, node: string, signal: AbortSignal): Promise<FenceResult> {

@@ -1,15 +1,7 @@
 /** Provides fence devices that call functions in a cloud, one for each configured name. @packageDocumentation */
-import { readFile, stat } from "node:fs/promises";
-import { Clock, definePlugin, FenceDevice, Logger, type SecretPlaces } from "@systole/sdk";
+import { Clock, definePlugin, FenceDevice, Logger } from "@systole/sdk";
+import { LOCAL_SECRETS } from "@systole/sdk/node";
 import { FunctionConfig, FunctionDevice } from "./function-device.js";
-
-const places: SecretPlaces = {
-  env: process.env,
-  async read(path) {
-    const { mode } = await stat(path);
-    return { mode, text: await readFile(path, "utf8") };
-  },
-};
 
 const plugin = definePlugin({
   name: "fence-function",
@@ -21,7 +13,13 @@ const plugin = definePlugin({
       host.provide(FenceDevice, name, {
         inject: [Clock, Logger],
         create: (clock, log) =>
-          new FunctionDevice({ name, settings, places, clock, log: log.child({ device: name }) }),
+          new FunctionDevice({
+            name,
+            settings,
+            places: LOCAL_SECRETS,
+            clock,
+            log: log.child({ device: name }),
+          }),
       });
     }
   },

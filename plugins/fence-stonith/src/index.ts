@@ -1,16 +1,8 @@
 /** Provides fence devices that use heartbeat's STONITH plugins, one for each configured name. @packageDocumentation */
-import { readFile, stat } from "node:fs/promises";
-import { ClusterAccess, definePlugin, FenceDevice, Logger, Processes, type SecretPlaces } from "@systole/sdk";
+import { ClusterAccess, definePlugin, FenceDevice, Logger, Processes } from "@systole/sdk";
+import { LOCAL_SECRETS } from "@systole/sdk/node";
 import { StonithConfig } from "./stonith-config.js";
 import { StonithDevice } from "./stonith-device.js";
-
-const places: SecretPlaces = {
-  env: process.env,
-  async read(path) {
-    const { mode } = await stat(path);
-    return { mode, text: await readFile(path, "utf8") };
-  },
-};
 
 const plugin = definePlugin({
   name: "fence-stonith",
@@ -27,7 +19,7 @@ const plugin = definePlugin({
             settings,
             type: types[name],
             programs,
-            places,
+            places: LOCAL_SECRETS,
             processes,
             cluster,
             log: log.child({ device: name }),

@@ -15,7 +15,9 @@ import {
   runAgentProgram,
   type SecretPlaces,
   type SecretSource,
+  errorText,
 } from "@systole/sdk";
+import { type DeviceConfig, mayUse } from "./stonith-config.js";
 import {
   namedValues,
   isExternal,
@@ -28,7 +30,6 @@ import {
   type StonithType,
   words,
 } from "./stonith-programs.js";
-import { type DeviceConfig, mayUse } from "./stonith-config.js";
 
 export interface StonithDeviceInit {
   readonly name: string;
@@ -102,7 +103,7 @@ export class StonithDevice implements FenceDevice {
     try {
       read = await readParameters(await this.parameters(), places);
     } catch (cause) {
-      const reason = cause instanceof Error ? cause.message : String(cause);
+      const reason = errorText(cause);
       return { ran: false, answer: { ok: false, kind: "error", reason } };
     }
     const program = programFor(programs, settings.type, read.values, request);

@@ -11,6 +11,7 @@ import {
   type Processes,
   runAgentProgram,
   type SelfReset,
+  errorText,
 } from "@systole/sdk";
 import * as v from "valibot";
 
@@ -74,7 +75,7 @@ export class SuicideDevice implements FenceDevice {
       const problem =
         way.kind === "watchdog" && resetMs === undefined
           ? NO_WATCHDOG
-          : await this.tryToEnd(way, untilMs, signal).catch((cause: unknown) => reasonOf(cause));
+          : await this.tryToEnd(way, untilMs, signal).catch((cause: unknown) => errorText(cause));
       failures.push(`${how}: ${problem ?? `still running after ${Math.round(untilMs - begunMs)} ms`}`);
       if (signal.aborted) return { ok: false, kind: "timeout", reason: failures.join("; ") };
     }
@@ -147,10 +148,6 @@ async function trigger(path: string, letter: string): Promise<void> {
   } finally {
     await file.close();
   }
-}
-
-function reasonOf(cause: unknown): string {
-  return cause instanceof Error ? cause.message : String(cause);
 }
 
 type Way =

@@ -8,6 +8,7 @@ import type {
   NetworkAddresses,
   NetworkLinks,
 } from "@systole/sdk";
+import { errorText } from "@systole/sdk/errors";
 import { announcementKey, type Announcements } from "./announcements.js";
 import { Batches, groupBy } from "./batches.js";
 import { type Forwarding, parseElements, remainingMs, type Silence } from "./handover-rules.js";
@@ -91,7 +92,7 @@ export class LinuxHandover implements AddressHandover {
       await trial.result;
       return undefined;
     } catch (error) {
-      return error instanceof Error ? error.message : String(error);
+      return errorText(error);
     }
   }
 

@@ -9,6 +9,7 @@
 // Either copy alone does the job, so no packet meets a host without rules. Where the kernel or `nft` knows no owned tables, there are none for the
 // milliseconds that the restoration takes. An address is in at most one table of each purpose.
 import type { Logger } from "@systole/sdk";
+import { errorText } from "@systole/sdk/errors";
 import { Batches, groupBy, nameSome } from "./batches.js";
 import {
   type Copy,
@@ -154,7 +155,7 @@ export class HandoverTables {
       await this.#restore();
     }).catch((error: unknown) => {
       this.#log.error("address.rules-lost", {
-        error: error instanceof Error ? error.message : String(error),
+        error: errorText(error),
       });
     });
   }

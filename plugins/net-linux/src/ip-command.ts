@@ -9,6 +9,7 @@ import {
   type ProcessResult,
   SystoleError,
 } from "@systole/sdk";
+import { errorText } from "@systole/sdk/errors";
 import { Batches } from "./batches.js";
 import { canonicalIp, checkInterfaceName, ownerOfTag } from "./ip-address.js";
 import { interfaceNotFound } from "./network-errors.js";
@@ -57,7 +58,7 @@ export async function runProgram(
     return { exitCode: exitCode ?? -1, stdout, errorText: lines.join("; ") };
   } catch (error) {
     if (error instanceof SystoleError && error.details["errno"] === "ENOENT") throw programMissing(command);
-    return { exitCode: -1, stdout: "", errorText: error instanceof Error ? error.message : String(error) };
+    return { exitCode: -1, stdout: "", errorText: errorText(error) };
   }
 }
 

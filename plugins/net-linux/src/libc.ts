@@ -1,6 +1,7 @@
 // The functions of the C library that the native back end calls through koffi, and socket addresses in the layout of the kernel.
 import { createRequire } from "node:module";
 import { endianness } from "node:os";
+import { errorText } from "@systole/sdk/errors";
 import { formatIp, type IpAddress } from "./ip-address.js";
 
 type Koffi = typeof import("koffi");
@@ -47,7 +48,7 @@ function load(): LibcLoad {
     const koffi = createRequire(import.meta.url)("koffi") as Koffi;
     return { ok: true, libc: bindLibc(koffi) };
   } catch (error) {
-    return { ok: false, reason: `koffi cannot be loaded: ${error instanceof Error ? error.message : error}` };
+    return { ok: false, reason: `koffi cannot be loaded: ${errorText(error)}` };
   }
 }
 

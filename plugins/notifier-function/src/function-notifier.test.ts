@@ -2,16 +2,8 @@
 import { Clock, definePlugin, Notifier, type ClusterEvent } from "@systole/sdk";
 import { serve } from "@systole/sdk/functions";
 import { listen, type ListeningFunction } from "@systole/sdk/functions/node";
-import {
-  contractFor,
-  RealClock,
-  RecordingLogger,
-  runContract,
-  service,
-  TestHost,
-} from "@systole/sdk/testkit";
+import { contractFor, RealClock, runContract, service, TestHost } from "@systole/sdk/testkit";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { FunctionNotifier } from "./function-notifier.js";
 import plugin from "./index.js";
 
 const KEY = "a-key-that-is-long-enough-to-be-one";
@@ -89,9 +81,6 @@ async function open(settings: object = {}): Promise<Notifier> {
 }
 
 const names = (): string[] => received.map(({ name }) => name);
-async function soon(condition: () => boolean): Promise<void> {
-  await expect.poll(condition, { timeout: 15_000 }).toBe(true);
-}
 
 it("passes the notifier contract", async () => {
   const results = await runContract(contractFor("notifier"), {
@@ -120,69 +109,14 @@ describe("events", () => {
     expect(host?.log.of("function.call-repeated")).toHaveLength(2);
   });
 
-  it("that were not accepted are sent again before the next event", async () => {
-    const notifier = await open();
-    condition = "gone";
-    for (const name of ["one", "two"])
-      await expect(notifier.notify(event(name), live())).rejects.toThrow(/502/);
-    condition = "working";
-    await notifier.notify(event("three"), live());
-    expect(names()).toEqual(["one", "two", "three"]);
-  });
-
-  it("that were not accepted are sent again after a pause, without a new event", async () => {
-    const notifier = await open();
-    condition = "gone";
-    await expect(notifier.notify(event("one"), live())).rejects.toThrow(/502/);
-    condition = "working";
-    await soon(() => names().join() === "one");
-    await soon(() => host?.log.of("notifier.caught-up").length === 1);
-    expect(host?.log.of("notifier.caught-up")).toMatchObject([{ fields: { notifier: "pager", events: 1 } }]);
-  });
-
-  it("beyond the limit of the queue replace the oldest one, which is logged", async () => {
-    let isReachable = false;
-    const client: ConstructorParameters<typeof FunctionNotifier>[0] = {
-      async ask(call, _withinMs, read) {
-        if (!isReachable) return { ok: false, isUnknown: true, reason: "gone" };
-        if ("event" in call) received.push(call.event);
-        const answer = read({ ok: true });
-        return answer === undefined
-          ? { ok: false, isUnknown: false, reason: "invalid answer" }
-          : { ok: true, answer };
-      },
-    };
-    const log = new RecordingLogger();
-    const notifier = new FunctionNotifier(client, { withinMs: 1000 }, new FastClock(), log);
-    await expect(notifier.notify(event("never"), AbortSignal.abort())).rejects.toThrow(/abort/);
-    for (let index = 0; index <= 256; index += 1)
-      await expect(notifier.notify(event(`event-${index}`), live())).rejects.toThrow("gone");
-    isReachable = true;
-    await soon(() => received.length >= 256);
-    expect([names()[0], names().at(-1), received.length]).toEqual(["event-1", "event-256", 256]);
-    expect(log.of("notifier.dropped")).toMatchObject([{ fields: { event: "event-0" } }]);
-    await notifier.stop();
-  });
-
-  it("that the function always refuses are dropped, so that later ones are sent", async () => {
+  it("that were not accepted are rejected with the reason, so that the node repeats them", async () => {
     const notifier = await open();
     await expect(notifier.notify(event("odd"), live())).rejects.toThrow(
       "the function answered: the pager is off",
     );
-    await notifier.notify(event("one"), live()).catch(() => undefined);
-    await soon(() => names().join() === "one");
-    expect(host?.log.of("notifier.dropped")).toMatchObject([
-      { fields: { event: "odd", reason: "the function answered: the pager is off" } },
-    ]);
-  });
-
-  it("that wait when the node stops are counted in the log", async () => {
-    const notifier = await open();
-    await host?.start();
     condition = "gone";
-    await notifier.notify(event("one"), live()).catch(() => undefined);
-    await host?.stop();
-    expect(host?.log.of("notifier.untold")).toMatchObject([{ fields: { events: 1 } }]);
+    await expect(notifier.notify(event("one"), live())).rejects.toThrow(/502/);
+    expect(names()).toEqual([]);
   });
 });
 

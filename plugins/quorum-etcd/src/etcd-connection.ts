@@ -1,26 +1,18 @@
 // Opens connections to etcd with the configured certificates, user and password. The size of answers is limited.
-import { readFile, stat } from "node:fs/promises";
 import { Agent } from "node:http";
 import { Agent as SecureAgent } from "node:https";
 import { createSecureContext } from "node:tls";
-import { readSecret, SystoleError, type SecretPlaces } from "@systole/sdk";
+import { readSecret, SystoleError, type SecretPlaces, errorText } from "@systole/sdk";
 import { postOver } from "@systole/sdk/functions/node";
+import { LOCAL_SECRETS } from "@systole/sdk/node";
 import { EtcdGateway } from "@systole/witness/etcd-gateway";
 import { type EtcdConfig, MAX_ANSWER_BYTES, MAX_CONNECTIONS } from "./etcd-config.js";
 import type { EtcdConnection } from "./etcd-quorum.js";
 
-export const places: SecretPlaces = {
-  env: process.env,
-  async read(path) {
-    const { mode } = await stat(path);
-    return { mode, text: await readFile(path, "utf8") };
-  },
-};
-
 /** Throws `SECRET_UNREADABLE`. The message names the file or variable, and never has its contents. */
 export async function connectToEtcd(
   { endpoints, user, password, tls }: EtcdConfig,
-  from = places,
+  from = LOCAL_SECRETS,
 ): Promise<EtcdConnection> {
   const agentOptions = { keepAlive: true, maxSockets: MAX_CONNECTIONS, maxFreeSockets: MAX_CONNECTIONS };
   const plain = new Agent(agentOptions);
@@ -45,7 +37,7 @@ async function certificates(tls: EtcdConfig["tls"] = {}): Promise<Parameters<typ
   const context = {
     ...(ca !== undefined && { ca: await read(ca) }),
     ...(cert !== undefined && { cert: await read(cert) }),
-    ...(key !== undefined && { key: await readSecret({ file: key }, places) }),
+    ...(key !== undefined && { key: await readSecret({ file: key }, LOCAL_SECRETS) }),
   };
   try {
     createSecureContext(context);
@@ -57,12 +49,11 @@ async function certificates(tls: EtcdConfig["tls"] = {}): Promise<Parameters<typ
 }
 
 function readFileOf(path: string): ReturnType<SecretPlaces["read"]> {
-  return places.read(path).catch((cause: unknown) => {
+  return LOCAL_SECRETS.read(path).catch((cause: unknown) => {
     throw unusable(`${path} cannot be read`, cause);
   });
 }
 
 function unusable(what: string, cause: unknown): SystoleError {
-  const reason = cause instanceof Error ? cause.message : String(cause);
-  return new SystoleError("SECRET_UNREADABLE", `${what}: ${reason}`, { cause });
+  return new SystoleError("SECRET_UNREADABLE", `${what}: ${errorText(cause)}`, { cause });
 }

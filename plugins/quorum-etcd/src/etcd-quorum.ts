@@ -8,6 +8,7 @@ import {
   type QuorumQuestion,
   type Startable,
   timeLimit,
+  errorText,
 } from "@systole/sdk";
 import { fromBase64, toBase64 } from "@systole/witness/etcd-gateway";
 import { type EtcdConfig, LEAST_ATTEMPTS, RELEASE_MS } from "./etcd-config.js";
@@ -62,7 +63,7 @@ export class EtcdQuorum implements Quorum, Startable {
       .read(this.#ended.signal)
       .then((state) => this.#compare(state))
       .catch((cause: unknown) => {
-        if (!this.#ended.signal.aborted) log.warn("etcd.unreachable", { reason: reasonOf(cause) });
+        if (!this.#ended.signal.aborted) log.warn("etcd.unreachable", { reason: errorText(cause) });
       });
   }
 
@@ -90,7 +91,7 @@ export class EtcdQuorum implements Quorum, Startable {
       this.#logChange(answer);
       return answer;
     } catch (cause) {
-      const answer: QuorumAnswer = { kind: "unreachable", reason: reasonOf(cause) };
+      const answer: QuorumAnswer = { kind: "unreachable", reason: errorText(cause) };
       this.#logChange(answer);
       return answer;
     }
@@ -101,7 +102,7 @@ export class EtcdQuorum implements Quorum, Startable {
       await this.#key?.read(signal);
       return undefined;
     } catch (cause) {
-      return reasonOf(cause);
+      return errorText(cause);
     }
   }
 
@@ -203,7 +204,7 @@ export class EtcdQuorum implements Quorum, Startable {
       try {
         return await connection.ask<Answer>(path, body, bounded);
       } catch (cause) {
-        const reason = bounded.aborted ? `etcd did not answer within ${callMs} ms` : reasonOf(cause);
+        const reason = bounded.aborted ? `etcd did not answer within ${callMs} ms` : errorText(cause);
         if (signal.aborted || attempt >= attempts) throw new Error(reason, { cause });
       }
     }
@@ -223,10 +224,6 @@ export class EtcdQuorum implements Quorum, Startable {
 
 /** Takes the place of a key that etcd may have lost. */
 const LOST = { holder: "an unknown node", lease: "lost" };
-
-function reasonOf(cause: unknown): string {
-  return cause instanceof Error ? cause.message : String(cause);
-}
 
 type AskEtcd = <Answer>(path: string, body: unknown, signal: AbortSignal) => Promise<Answer>;
 

@@ -1,15 +1,16 @@
 // A quorum of hosts that answer a ping: a node that reaches enough of them may serve. It never denies, because a missing answer means that this node
 // is cut off, not that another node serves.
-import type {
-  Clock,
-  EchoReply,
-  EchoSocket,
-  IpFamily,
-  Network,
-  Quorum,
-  QuorumAnswer,
-  QuorumQuestion,
-  Startable,
+import {
+  type Clock,
+  type EchoReply,
+  type EchoSocket,
+  type IpFamily,
+  type Network,
+  type Quorum,
+  type QuorumAnswer,
+  type QuorumQuestion,
+  type Startable,
+  errorText,
 } from "@systole/sdk";
 import * as v from "valibot";
 
@@ -79,7 +80,7 @@ export class PingQuorum implements Quorum, Startable {
       const reason = `${answered} of ${targets.length} targets answered within ${deadlineMs} ms; required: ${need}`;
       return { kind: "unreachable", reason };
     } catch (error) {
-      return { kind: "unreachable", reason: error instanceof Error ? error.message : String(error) };
+      return { kind: "unreachable", reason: errorText(error) };
     }
   }
 

@@ -1,16 +1,8 @@
 /** Provides the quorum `witness`: the side that has the lease of a majority of witnesses may serve. @packageDocumentation */
-import { readFile, stat } from "node:fs/promises";
-import { Clock, definePlugin, Logger, Quorum, type SecretPlaces } from "@systole/sdk";
+import { Clock, definePlugin, Logger, Quorum } from "@systole/sdk";
+import { LOCAL_SECRETS } from "@systole/sdk/node";
 import { WitnessConfig } from "./witness-config.js";
 import { WitnessQuorum } from "./witness-quorum.js";
-
-const places: SecretPlaces = {
-  env: process.env,
-  async read(path) {
-    const { mode } = await stat(path);
-    return { mode, text: await readFile(path, "utf8") };
-  },
-};
 
 export default definePlugin({
   name: "quorum-witness",
@@ -20,7 +12,7 @@ export default definePlugin({
   register(host, config) {
     host.provide(Quorum, "witness", {
       inject: [Clock, Logger],
-      create: (clock, log) => new WitnessQuorum({ config, places, clock, log }),
+      create: (clock, log) => new WitnessQuorum({ config, places: LOCAL_SECRETS, clock, log }),
     });
   },
 });

@@ -10,6 +10,7 @@ import {
   type SecretPlaces,
   type Startable,
   timeLimit,
+  pause,
 } from "@systole/sdk";
 import { fetchTrusting, readAuthority } from "@systole/sdk/functions/node";
 import type { Fetch } from "@systole/sdk/http";
@@ -76,7 +77,8 @@ export class WitnessQuorum implements Quorum, Startable {
       void this.#release(this.#ended.signal);
       return { kind: "granted" };
     }
-    await pauseUntil(clock, this.#tiePauseUntilMs, signal);
+    const leftMs = this.#tiePauseUntilMs - clock.nowMs();
+    if (leftMs > 0) await pause(clock, leftMs, signal);
     const witnesses = this.#voters.length;
     const count = { questionMs, marginMs: config.marginMs, ours: alive, witnesses };
     const { answer, votes } = await this.#collectVotes(self, signal, (votes) => countVotes(votes, count));
@@ -143,20 +145,6 @@ export class WitnessQuorum implements Quorum, Startable {
       clock.wakeAt(atMs, () => void this.#greet(voter)),
     );
   }
-}
-
-/** Resolves at `atMs`, or earlier if the signal aborts. */
-function pauseUntil(clock: Clock, atMs: number, signal: AbortSignal): Promise<void> {
-  if (signal.aborted || atMs <= clock.nowMs()) return Promise.resolve();
-  return new Promise((resolve) => {
-    const end = (): void => {
-      cancel();
-      signal.removeEventListener("abort", end);
-      resolve();
-    };
-    const cancel = clock.wakeAt(atMs, end);
-    signal.addEventListener("abort", end, { once: true });
-  });
 }
 
 interface VoterInit {

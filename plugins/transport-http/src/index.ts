@@ -1,16 +1,8 @@
 /** Provides media to nodes that are cloud functions, each as `http:NAME` with its configured name. @packageDocumentation */
-import { readFile, stat } from "node:fs/promises";
-import { Clock, ClusterAccess, definePlugin, readSecret, Transport, type SecretPlaces } from "@systole/sdk";
+import { Clock, ClusterAccess, definePlugin, readSecret, Transport } from "@systole/sdk";
+import { LOCAL_SECRETS } from "@systole/sdk/node";
 import { HttpConfig } from "./http-config.js";
 import { HttpTransport } from "./http-transport.js";
-
-const places: SecretPlaces = {
-  env: process.env,
-  async read(path) {
-    const { mode } = await stat(path);
-    return { mode, text: await readFile(path, "utf8") };
-  },
-};
 
 export default definePlugin({
   name: "transport-http",
@@ -26,7 +18,7 @@ export default definePlugin({
             medium: `http:${name}`,
             link,
             clock,
-            readKey: () => readSecret(link.key, places),
+            readKey: () => readSecret(link.key, LOCAL_SECRETS),
             self: () => cluster.view().node,
           }),
       });

@@ -2,7 +2,8 @@
 import { readFile, stat } from "node:fs/promises";
 import { isIPv4 } from "node:net";
 import { createSecureContext } from "node:tls";
-import { readSecret, type SecretPlaces, SystoleError } from "@systole/sdk";
+import { readSecret, SystoleError, errorText } from "@systole/sdk";
+import { LOCAL_SECRETS } from "@systole/sdk/node";
 import * as v from "valibot";
 import {
   clusterProblem,
@@ -12,13 +13,13 @@ import {
   prefixProblem,
   readBrokerUrl,
 } from "./broker-names.js";
+import type { Credentials } from "./mqtt-connection.js";
 import {
   DEFAULT_ANSWER_MS,
   DEFAULT_KEEPALIVE_SECONDS,
   MAX_BROKERS,
   MAX_CLIENT_ID_CHARACTERS,
 } from "./mqtt-limits.js";
-import type { Credentials } from "./mqtt-connection.js";
 
 const path = v.pipe(v.string(), v.regex(/^\//, "must be the full path of a file"));
 
@@ -167,19 +168,11 @@ export type MqttConfigInput = v.InferInput<typeof MqttConfig>;
 
 const READABLE_BY_ALL = 0o004;
 
-const places: SecretPlaces = {
-  env: process.env,
-  async read(path) {
-    const [text, { mode }] = await Promise.all([readFile(path, "utf8"), stat(path)]);
-    return { text, mode };
-  },
-};
-
 /** Throws `SECRET_UNREADABLE`. The message names the file or variable, and never has its contents. */
 export async function readCredentials({ user, password, ca, cert, key }: Broker): Promise<Credentials> {
   const credentials: Credentials = {
     ...(user !== undefined && { user }),
-    ...(password !== undefined && { password: await readSecret(password, places) }),
+    ...(password !== undefined && { password: await readSecret(password, LOCAL_SECRETS) }),
     ...(ca !== undefined && { ca: await pem(ca) }),
     ...(cert !== undefined && { cert: await pem(cert) }),
     ...(key !== undefined && { key: await secretPem(key) }),
@@ -189,16 +182,14 @@ export async function readCredentials({ user, password, ca, cert, key }: Broker)
     createSecureContext(credentials);
   } catch (cause) {
     const files = [ca, cert, key].filter((path) => path !== undefined).join(", ");
-    throw unreadable(
-      `${files} cannot be used as certificate and key: ${cause instanceof Error ? cause.message : String(cause)}`,
-    );
+    throw unreadable(`${files} cannot be used as certificate and key: ${errorText(cause)}`);
   }
   return credentials;
 }
 
 async function pem(path: string): Promise<Buffer> {
   const bytes = await readFile(path).catch((cause: unknown) => {
-    throw unreadable(`${path} cannot be read: ${cause instanceof Error ? cause.message : String(cause)}`);
+    throw unreadable(`${path} cannot be read: ${errorText(cause)}`);
   });
   if (!bytes.includes("-----BEGIN "))
     throw unreadable(`${path} is not a PEM file: it has no line -----BEGIN`);

@@ -1,5 +1,6 @@
 // One connection to a broker, from the first attempt to its end. It publishes frames within the broker's limits, classifies received messages, and
 // explains why the connection ended. The mqtt package must neither queue nor reconnect here, because `MqttTransport` does that.
+import { errorText } from "@systole/sdk";
 import type { IClientOptions, IConnackPacket, MqttClient } from "mqtt";
 import type { BrokerAddress, Topics } from "./broker-names.js";
 import {
@@ -230,7 +231,7 @@ function reasonOf(error: Error, connectTimeoutMs: number): string {
     return `the broker accepted the connection but did not answer within ${connectTimeoutMs / 1000} s`;
   if (error.message === "Keepalive timeout") return "the broker stopped answering";
   if (error instanceof AggregateError && error.message === "")
-    return error.errors.map((one) => (one instanceof Error ? one.message : String(one))).join(", ");
+    return error.errors.map((one) => errorText(one)).join(", ");
   return error.message;
 }
 

@@ -10,8 +10,10 @@ import {
   SystoleError,
   timeLimit,
   type Transport,
+  errorText,
 } from "@systole/sdk";
 import type { IClientOptions, MqttClient } from "mqtt";
+import type { Broker } from "./broker-config.js";
 import {
   type BrokerAddress,
   isFitForTopic,
@@ -20,7 +22,6 @@ import {
   type Topics,
   topicsOf,
 } from "./broker-names.js";
-import type { Broker } from "./broker-config.js";
 import {
   type BrokerMessage,
   Connection,
@@ -138,7 +139,7 @@ export class MqttTransport implements Transport {
     } catch (cause) {
       throw new SystoleError(
         "TRANSPORT_SEND_FAILED",
-        `The frame was not sent on ${this.medium}: ${reasonOf(cause)}.`,
+        `The frame was not sent on ${this.medium}: ${errorText(cause)}.`,
         {
           retryable: session !== undefined,
           details: { medium: this.medium },
@@ -193,7 +194,7 @@ export class MqttTransport implements Transport {
     try {
       return await this.init.credentials(this.init.broker);
     } catch (cause) {
-      throw this.startFailed(reasonOf(cause), cause);
+      throw this.startFailed(errorText(cause), cause);
     }
   }
 
@@ -202,7 +203,7 @@ export class MqttTransport implements Transport {
     try {
       credentials = await this.credentials();
     } catch (error) {
-      return this.ended(session, { reason: reasonOf(error), waitLongest: true }, 0);
+      return this.ended(session, { reason: errorText(error), waitLongest: true }, 0);
     }
     if (this.session === session) session.connection = this.connectionOf(session, credentials);
   }
@@ -271,7 +272,7 @@ export class MqttTransport implements Transport {
           return receiver.refused?.(incoming.reason, incoming.node);
       }
     } catch (error) {
-      this.log.error("medium.receiver_threw", { reason: reasonOf(error) });
+      this.log.error("medium.receiver_threw", { reason: errorText(error) });
     }
   }
 
@@ -281,10 +282,6 @@ export class MqttTransport implements Transport {
       cause,
     });
   }
-}
-
-function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /** How long to wait before the next attempt to connect. */

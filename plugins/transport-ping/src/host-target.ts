@@ -1,7 +1,7 @@
 // One host that is pinged. Chooses its address, and decides when its name must be resolved again. It has no timers: it acts only when a frame is
 // sent.
 import { isIP, SocketAddress } from "node:net";
-import type { IpFamily, Logger } from "@systole/sdk";
+import { type IpFamily, type Logger, errorText } from "@systole/sdk";
 
 /** Resolves a host name to its addresses, the best one first. */
 export type Resolve = (host: string) => Promise<readonly string[]>;
@@ -87,7 +87,7 @@ export class HostTarget {
       this.#unanswered = 0;
       this.#log.debug("ping.resolved", { host: this.host, addresses: found });
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = errorText(error);
       this.#log.warn("ping.unresolved", { host: this.host, reason, againInMs });
     }
   }

@@ -10,6 +10,7 @@ import {
   type NetworkSockets,
   SystoleError,
   type Transport,
+  errorText,
 } from "@systole/sdk";
 import * as v from "valibot";
 import { HostTarget, type Resolve } from "./host-target.js";
@@ -95,7 +96,7 @@ export class PingTransport implements Transport {
       if (cause instanceof SystoleError) throw cause;
       throw new SystoleError(
         "TRANSPORT_START_FAILED",
-        `Ping node ${this.#node.name} cannot be pinged: ${reasonOf(cause)}.`,
+        `Ping node ${this.#node.name} cannot be pinged: ${errorText(cause)}.`,
         { details: { node: this.#node.name }, cause },
       );
     }
@@ -152,7 +153,7 @@ export class PingTransport implements Transport {
   }
 
   #reportRefused(family: IpFamily, error: unknown): void {
-    this.#log.warn("ping.socket_refused", { family, reason: reasonOf(error) });
+    this.#log.warn("ping.socket_refused", { family, reason: errorText(error) });
     this.#receiver?.failed(error instanceof Error ? error : new Error(String(error)));
   }
 
@@ -199,7 +200,7 @@ export class PingTransport implements Transport {
       // Logged the first time, and then each time the count has doubled.
       const isLogged = (this.#receiverThrows & (this.#receiverThrows - 1)) === 0;
       if (isLogged) {
-        this.#log.error("medium.receiver_threw", { reason: reasonOf(error), times: this.#receiverThrows });
+        this.#log.error("medium.receiver_threw", { reason: errorText(error), times: this.#receiverThrows });
       }
     }
   }
@@ -207,14 +208,10 @@ export class PingTransport implements Transport {
   #sendFailed(cause: unknown, retryable: boolean): SystoleError {
     return new SystoleError(
       "TRANSPORT_SEND_FAILED",
-      `Ping node ${this.#node.name} was not pinged: ${reasonOf(cause)}.`,
+      `Ping node ${this.#node.name} was not pinged: ${errorText(cause)}.`,
       { retryable, details: { node: this.#node.name }, cause },
     );
   }
-}
-
-function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /** Number of remembered frames. Later replies to older frames are ignored. */

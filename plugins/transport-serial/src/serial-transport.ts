@@ -1,5 +1,14 @@
 // A serial line as a medium. Opens the port, opens it again after a failure, and sends no faster than the line can transmit.
-import { type FrameKind, type FrameReceiver, type Logger, SystoleError, type Transport } from "@systole/sdk";
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  type FrameKind,
+  type FrameReceiver,
+  type Logger,
+  SystoleError,
+  type Transport,
+  errorText,
+} from "@systole/sdk";
+import { FrameCollector } from "./frame-collector.js";
 import {
   BITS_PER_BYTE,
   CHUNK_BYTES,
@@ -9,7 +18,6 @@ import {
   type SerialPortConfig,
   STOP_DRAIN_MS,
 } from "./serial-config.js";
-import { FrameCollector } from "./frame-collector.js";
 import type { OpenDevice, SerialDevice } from "./serial-device.js";
 
 /** Pauses between two attempts to open a lost device. Each pause is twice as long as the previous one, up to `lastMs`. */
@@ -82,7 +90,7 @@ export class SerialTransport implements Transport {
       const drained = new AbortController();
       void this.#writer.idle().then(() => drained.abort());
       const ends = signal === undefined ? [drained.signal] : [drained.signal, signal];
-      await pauseOf(STOP_DRAIN_MS, AbortSignal.any(ends));
+      await sleep(STOP_DRAIN_MS, undefined, { signal: AbortSignal.any(ends) }).catch(() => undefined);
     }
     const device = this.#device;
     this.#device = undefined;
@@ -106,7 +114,7 @@ export class SerialTransport implements Transport {
     } catch (cause) {
       throw new SystoleError(
         "TRANSPORT_SEND_FAILED",
-        `The frame was not sent on ${this.#config.name}: ${reasonOf(cause)}.`,
+        `The frame was not sent on ${this.#config.name}: ${errorText(cause)}.`,
         { retryable: this.#life !== undefined, details: { medium: this.#config.name }, cause },
       );
     }
@@ -143,7 +151,7 @@ export class SerialTransport implements Transport {
 
   async #reopen(life: AbortSignal): Promise<void> {
     while (!life.aborted) {
-      await pauseOf(this.#pauseMs, life);
+      await sleep(this.#pauseMs, undefined, { signal: life }).catch(() => undefined);
       this.#pauseMs = Math.min(this.#pauseMs * 2, this.#pauses.lastMs);
       if (life.aborted) return;
       try {
@@ -151,15 +159,15 @@ export class SerialTransport implements Transport {
         if (!life.aborted) this.#log.info("medium.ready");
         return;
       } catch (error) {
-        this.#log.debug("medium.still_waiting", { reason: reasonOf(error) });
+        this.#log.debug("medium.still_waiting", { reason: errorText(error) });
       }
     }
   }
 
   #report(error: Error): void {
-    this.#log.warn("medium.waiting", { reason: reasonOf(error) });
+    this.#log.warn("medium.waiting", { reason: errorText(error) });
     this.#receiver?.failed(
-      new SystoleError("TRANSPORT_START_FAILED", `${this.#config.name} does not work: ${reasonOf(error)}.`, {
+      new SystoleError("TRANSPORT_START_FAILED", `${this.#config.name} does not work: ${errorText(error)}.`, {
         retryable: true,
         details: { medium: this.#config.name, device: this.#config.device },
         cause: error,
@@ -175,35 +183,17 @@ export class SerialTransport implements Transport {
       // Logged the first time, and then each time the count has doubled.
       const isLogged = (this.#receiverThrows & (this.#receiverThrows - 1)) === 0;
       if (isLogged)
-        this.#log.error("medium.receiver_threw", { reason: reasonOf(error), times: this.#receiverThrows });
+        this.#log.error("medium.receiver_threw", { reason: errorText(error), times: this.#receiverThrows });
     }
   }
-}
-
-function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 function startFailed(port: SerialPortConfig, cause: unknown): SystoleError {
   return new SystoleError(
     "TRANSPORT_START_FAILED",
-    `Medium ${port.name} cannot be opened: ${reasonOf(cause)}. Does another program use ${port.device}?`,
+    `Medium ${port.name} cannot be opened: ${errorText(cause)}. Does another program use ${port.device}?`,
     { details: { medium: port.name, device: port.device, baud: port.baud }, cause },
   );
-}
-
-/** Resolves after `delayMs`, or when the signal aborts. */
-function pauseOf(delayMs: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      clearTimeout(timer);
-      signal.removeEventListener("abort", end);
-      resolve();
-    };
-    const timer = setTimeout(end, delayMs);
-    if (signal.aborted) end();
-    else signal.addEventListener("abort", end, { once: true });
-  });
 }
 
 /** Writes one chunk. Resolves when the kernel has it. */

@@ -1,7 +1,15 @@
 // The transport of one unicast, broadcast or multicast medium: sends and receives frames, and reports when its interface cannot carry them.
-import { type FrameReceiver, type Logger, type Network, SystoleError, type Transport } from "@systole/sdk";
-import type { Medium } from "./media-config.js";
+import {
+  type FrameReceiver,
+  type Logger,
+  type Network,
+  SystoleError,
+  type Transport,
+  errorText,
+  errnoOf,
+} from "@systole/sdk";
 import { type InterfaceUser, InterfaceFollower, type RetryPauses } from "./interface-follower.js";
+import type { Medium } from "./media-config.js";
 import { type Binding, familyOf, type InterfaceFacts, whyUnusable } from "./socket-plans.js";
 import { type Listener, type Outcome, Reader, Writer } from "./udp-sockets.js";
 
@@ -137,13 +145,13 @@ export class UdpTransport implements Transport {
   #sendFailed(cause: unknown): SystoleError {
     // The interface may have lost its carrier or may be gone: read its state again, with growing pauses.
     if (this.#running !== undefined) this.#shared.follower(this.medium).retryLater();
-    const why = this.#condition.kind === "waiting" ? this.#condition.reason : reasonOf(cause);
+    const why = this.#condition.kind === "waiting" ? this.#condition.reason : errorText(cause);
     return new SystoleError(
       "TRANSPORT_SEND_FAILED",
       `A frame was not sent over medium ${this.#config.name}: ${why}.`,
       {
         retryable: this.#running !== undefined,
-        details: { medium: this.#config.name, code: codeOf(cause) },
+        details: { medium: this.#config.name, code: errnoOf(cause) },
         cause,
       },
     );
@@ -197,7 +205,7 @@ export class UdpTransport implements Transport {
   }
 
   #lost(error: Error): void {
-    this.#enter({ kind: "failed", reason: reasonOf(error), cause: error });
+    this.#enter({ kind: "failed", reason: errorText(error), cause: error });
     this.#shared.follower(this.medium).retryLater();
   }
 
@@ -209,7 +217,7 @@ export class UdpTransport implements Transport {
       // Logged the 1st, 2nd, 4th, 8th … time, so that a repeated fault does not fill the log.
       const isLogged = (this.#receiverThrows & (this.#receiverThrows - 1)) === 0;
       if (isLogged)
-        this.#log.error("medium.receiver_threw", { reason: reasonOf(error), times: this.#receiverThrows });
+        this.#log.error("medium.receiver_threw", { reason: errorText(error), times: this.#receiverThrows });
     }
   }
 }
@@ -226,22 +234,14 @@ function conditionOf(
   const failure = outcomes.find((outcome) => outcome.kind === "failed");
   if (failure === undefined) return { kind: "ready" };
   const { error } = failure;
-  if (NOT_YET_ERRORS.has(codeOf(error) ?? "")) return { kind: "waiting", reason: reasonOf(error) };
-  return { kind: "failed", reason: reasonOf(error), cause: error };
-}
-
-function codeOf(error: unknown): string | undefined {
-  return error instanceof Error && "code" in error && typeof error.code === "string" ? error.code : undefined;
-}
-
-function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  if (NOT_YET_ERRORS.has(errnoOf(error) ?? "")) return { kind: "waiting", reason: errorText(error) };
+  return { kind: "failed", reason: errorText(error), cause: error };
 }
 
 function startFailed(medium: Medium, cause: unknown): SystoleError {
   return new SystoleError(
     "TRANSPORT_START_FAILED",
-    `Medium ${medium.name} cannot use port ${medium.port} on interface ${medium.interface}: ${reasonOf(cause)}.`,
+    `Medium ${medium.name} cannot use port ${medium.port} on interface ${medium.interface}: ${errorText(cause)}.`,
     { details: { medium: medium.name, interface: medium.interface, port: medium.port }, cause },
   );
 }

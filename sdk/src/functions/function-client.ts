@@ -1,6 +1,6 @@
 // Calls a function from a node. Repeats a call with the same id until it is answered, adapts to the function's clock, and checks the answer.
-import type { Clock } from "@systole/core/ports";
 import { MIN_KEY_CHARACTERS, repeatCall, type Fetch } from "@systole/core/http";
+import { type Clock, errorText } from "@systole/core/ports";
 import { readSecret, type SecretPlaces, type SecretSource } from "../secrets.js";
 import { FUNCTION_PURPOSE, type FunctionCall, parsedJson } from "./function-protocol.js";
 
@@ -70,5 +70,5 @@ export class FunctionClient {
 }
 
 function failed(cause: unknown): Extract<Asked<never>, { readonly ok: false }> {
-  return { ok: false, isUnknown: false, reason: cause instanceof Error ? cause.message : String(cause) };
+  return { ok: false, isUnknown: false, reason: errorText(cause) };
 }

@@ -11,7 +11,7 @@ import {
 import { Agent, createServer as createTlsServer, request as httpsRequest } from "node:https";
 import type { AddressInfo } from "node:net";
 import { type Fetch, MAX_BODY_BYTES } from "@systole/core/http";
-import { SystoleError } from "@systole/core/ports";
+import { SystoleError, errorText } from "@systole/core/ports";
 
 export interface ListenOptions {
   /** 0: any free port. */
@@ -121,7 +121,7 @@ export async function readAuthority(path: string): Promise<string> {
     void new X509Certificate(text);
     return text;
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = errorText(cause);
     const message = `${path} is not a usable CA certificate: ${reason}`;
     throw new SystoleError("SECRET_UNREADABLE", message);
   }

@@ -1,6 +1,13 @@
 // Carries out a call with the services of a function, and returns the result of the port as the answer. A failure is an answer too.
-import { AgentCatalogue, FenceDevice, Notifier, ResourceAgent, type Token } from "@systole/core/ports";
 import { RefusedCall } from "@systole/core/http";
+import {
+  AgentCatalogue,
+  FenceDevice,
+  Notifier,
+  ResourceAgent,
+  type Token,
+  errorText,
+} from "@systole/core/ports";
 import {
   type AgentCall,
   type FenceCall,
@@ -117,5 +124,5 @@ function failed(cause: unknown, signal: AbortSignal): object {
 }
 
 function sentenceOf(cause: unknown): string {
-  return (cause instanceof Error ? cause.message : String(cause)).slice(0, MAX_SENTENCE_CHARACTERS);
+  return errorText(cause).slice(0, MAX_SENTENCE_CHARACTERS);
 }

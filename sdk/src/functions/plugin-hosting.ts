@@ -8,6 +8,7 @@ import {
   type Startable,
   SystoleError,
   type Token,
+  errorText,
 } from "@systole/core/ports";
 
 /** A service that the host supplies to the plugin, such as a clock. */
@@ -148,6 +149,5 @@ export function register({ name, register: declare }: Plugin, host: PluginHost, 
 }
 
 export function failure(code: ErrorCode, what: string, cause: unknown): SystoleError {
-  const reason = cause instanceof Error ? cause.message : String(cause);
-  return new SystoleError(code, `${what}: ${reason}`, { cause });
+  return new SystoleError(code, `${what}: ${errorText(cause)}`, { cause });
 }

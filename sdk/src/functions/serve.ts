@@ -20,11 +20,12 @@ import {
   SystoleError,
   timeLimit,
   type Token,
+  errorText,
 } from "@systole/core/ports";
-import { isPart, ProvidedServices, register, type Service, service, validConfig } from "./plugin-hosting.js";
+import { RealClock } from "../real-clock.js";
 import { FUNCTION_PURPOSE, MAX_CLUSTERS, isReadOnly, parseFunctionCall } from "./function-protocol.js";
 import { type FunctionServices, performCall } from "./perform-call.js";
-import { RealClock } from "../real-clock.js";
+import { isPart, ProvidedServices, register, type Service, service, validConfig } from "./plugin-hosting.js";
 
 export interface ServeOptions {
   /** Returns the plugin's configuration for a cluster. Default: the JSON in `SYSTOLE_CONFIG`, if it is set. */
@@ -141,7 +142,7 @@ class PluginServer {
         this.#log.error("function.failed", {
           plugin: this.plugin.name,
           cluster,
-          reason: cause instanceof Error ? cause.message : String(cause),
+          reason: errorText(cause),
         });
       throw cause;
     }

@@ -1,4 +1,6 @@
-/** For agents of services on a Linux node: processes, listening sockets, and requests that check a service. @packageDocumentation */
+/** For plugins on a Linux node: files, secrets, processes, listening sockets, and requests that check a service. @packageDocumentation */
+export { replaceFile, type ReplaceOptions } from "@systole/core/files";
+export * from "./local-secrets.js";
 export * from "./open-sockets.js";
 export * from "./process-table.js";
 export * from "./service-request.js";

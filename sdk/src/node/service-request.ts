@@ -3,7 +3,7 @@ import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import { createRequire } from "node:module";
 import { connect, isIP } from "node:net";
-import { type Clock, type ServiceRequest, timeLimit } from "@systole/core/ports";
+import { type Clock, type ServiceRequest, timeLimit, errorText } from "@systole/core/ports";
 
 /** HTTP and TLS are loaded at the first check that needs them, so that the daemon starts sooner and stays smaller. */
 const load = createRequire(import.meta.url);
@@ -154,5 +154,5 @@ function hostOf(url: URL): string {
 /** A name with several addresses fails with an error for each. */
 function reasonOf(cause: unknown): string {
   if (cause instanceof AggregateError) return cause.errors.map(reasonOf).join(", ");
-  return cause instanceof Error ? cause.message : String(cause);
+  return errorText(cause);
 }

@@ -1,4 +1,5 @@
 // Runs the contract of a port on an implementation. A contract is a list of cases, so that any test runner can run them.
+import { errorText } from "@systole/core/ports";
 
 /** `Subject` is what the case tests: an implementation of the port with the means to observe and disturb it. */
 export interface ContractCase<Subject> {
@@ -100,7 +101,7 @@ async function runOnSubject<Subject>(
     }
     return { outcome: "passed" };
   } catch (thrown) {
-    return { outcome: "failed", reason: thrown instanceof Error ? thrown.message : String(thrown) };
+    return { outcome: "failed", reason: errorText(thrown) };
   }
 }
 

@@ -10,12 +10,14 @@ import {
   Sealer,
   Store,
   Transport,
+  Check,
 } from "@systole/core/ports";
 import {
   authenticatorContract,
   authenticatorOffers,
   type AuthenticatorSubject,
 } from "./authenticator-contract.js";
+import { checkContract, type CheckSubject } from "./check-contract.js";
 import { type CaseResult, type Contract, runContract, type SubjectSource } from "./contract.js";
 import { fenceDeviceContract, fenceDeviceOffers, type FenceDeviceSubject } from "./fence-device-contract.js";
 import { membershipContract, membershipOffers, type MembershipSubject } from "./membership-contract.js";
@@ -38,6 +40,7 @@ import { transportContract, type TransportSubject } from "./transport-contract.j
 /** The type of subject that the contract of each port tests, by the name of the port. */
 export interface ContractSubjects {
   readonly authenticator: AuthenticatorSubject;
+  readonly check: CheckSubject;
   readonly "fence-device": FenceDeviceSubject;
   readonly membership: MembershipSubject;
   readonly notifier: NotifierSubject;
@@ -59,6 +62,7 @@ const CONTRACTS: { readonly [Port in ContractPort]: Contract<ContractSubjects[Po
     cases: authenticatorContract,
     offers: authenticatorOffers,
   },
+  check: { port: Check.port, version: Check.contract, cases: checkContract, offers: () => [] },
   "fence-device": {
     port: FenceDevice.port,
     version: FenceDevice.contract,

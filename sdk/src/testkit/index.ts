@@ -9,6 +9,7 @@ export * from "../memory-attributes.js";
 export * from "./memory-services.js";
 export * from "./memory-network.js";
 export * from "./memory-providers.js";
+export * from "./check-contract.js";
 export * from "./notifier-contract.js";
 export * from "./quorum-contract.js";
 export * from "../real-clock.js";

@@ -20,6 +20,8 @@ export interface ResourceAgentSubject {
   readonly attributes?: Attributes;
   /** `resource` with other parameters, which the agent can apply while it runs. */
   readonly reloaded?: ResourceSpec;
+  /** Makes one of the agent's `files` invalid, and returns its path. */
+  readonly spoil?: () => Promise<string>;
   /** Kills the service of `resource` without the agent. */
   readonly crash?: () => Promise<void>;
   /** Finds out without the agent whether the service of `resource` works. */
@@ -34,6 +36,7 @@ export type ResourceAgentNeed =
   | "broken"
   | "promotable"
   | "reloaded"
+  | "spoil"
   | "crash"
   | "probe";
 
@@ -43,6 +46,7 @@ export function resourceAgentOffers({
   broken,
   promotable,
   reloaded,
+  spoil,
   crash,
   probe,
 }: ResourceAgentSubject): readonly ResourceAgentNeed[] {
@@ -54,6 +58,7 @@ export function resourceAgentOffers({
     ...(broken === undefined ? [] : ["broken" as const]),
     ...(promotable === undefined ? [] : ["promotable" as const]),
     ...(reloaded === undefined ? [] : ["reloaded" as const]),
+    ...(spoil === undefined ? [] : ["spoil" as const]),
     ...(crash === undefined ? [] : ["crash" as const]),
     ...(probe === undefined ? [] : ["probe" as const]),
   ];

@@ -345,5 +345,32 @@ export const resourceAgentContract: readonly ContractCase<ResourceAgentSubject>[
       await status({ agent, resource: reloaded }, "running", "status after reload");
     },
   },
+  {
+    id: "files",
+    name: "names its files, and tests them without starting anything",
+    needs: "spoil",
+    async run(subject) {
+      const { agent, resource } = subject;
+      demand(agent.files !== undefined && agent.test !== undefined, "the agent must have files and test");
+      const files = await agent.files(resource, live());
+      demand((await agent.test(resource, live())) === undefined, "test must accept valid files");
+      demand(files.includes((await subject.spoil?.()) ?? ""), "files must name the file that was changed");
+      demand(Boolean(await agent.test(resource, live())), "test must say why it refuses invalid files");
+      await status(subject, "stopped", "status after test");
+    },
+  },
+  {
+    id: "reload-files",
+    name: "reloads its files without starting or stopping the resource",
+    needs: "spoil",
+    async run(subject) {
+      const { agent, resource } = subject;
+      demand(agent.reload !== undefined, "the agent must have reload");
+      demandState(await agent.reload(resource, live()), "stopped", "reload of a stopped resource");
+      await start(subject);
+      demandState(await agent.reload(resource, live()), "running", "reload");
+      await status(subject, "running", "status after reload");
+    },
+  },
   ...promotionContract,
 ];

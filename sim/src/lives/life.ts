@@ -2,16 +2,22 @@
 // to the faults and nodes that make it fail.
 import type { Opened } from "@systole/core";
 import type { EngineEffect, EngineInput } from "@systole/core/engine";
-import { type Authenticator, type Message, type AgentAction, textField } from "@systole/core/ports";
+import {
+  type Authenticator,
+  type Message,
+  type AgentAction,
+  textField,
+  errorText,
+} from "@systole/core/ports";
 import { allChecks } from "../checks/all-checks.js";
 import { type Complaint, Complaints } from "../checks/complaints.js";
 import type { SimulatedCluster } from "../cluster.js";
+import type { Frame } from "../network.js";
+import type { SimNode } from "../node.js";
 import type { Observer } from "../observer.js";
 import { befall, type Fault, type FaultKind, type Misfortune } from "./fault.js";
 import { leaveInPeace } from "./peace.js";
 import { clusterOf, type Scene, smallerScene } from "./scene.js";
-import type { Frame } from "../network.js";
-import type { SimNode } from "../node.js";
 
 export interface LifeInit {
   readonly scene: Scene;
@@ -65,7 +71,7 @@ export function live(init: LifeInit): Life {
     for (const what of leaveInPeace(cluster, scene, witness, init.wholePeace === true))
       complaints.add("peace", cluster.nowMs, what);
   } catch (error) {
-    complaints.add("halt", cluster.nowMs, error instanceof Error ? error.message : String(error));
+    complaints.add("halt", cluster.nowMs, errorText(error));
   }
   return {
     complaints: complaints.list(),

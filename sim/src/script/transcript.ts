@@ -1,17 +1,17 @@
 // Plays scripts of faults on a simulated cluster, and writes what happens into the script, which can be played again.
-import type { Authenticator } from "@systole/core/ports";
+import { type Authenticator, errorText } from "@systole/core/ports";
 import { secondsText } from "@systole/core/words";
-import { befall, type Misfortune } from "../lives/fault.js";
-import { clusterOf, type Scene, type Stage } from "../lives/scene.js";
-import { faultLine, parseFault } from "./fault-lines.js";
-import { isSceneLine, parseScene, parseSpan, sceneLines, spanText } from "./scene-lines.js";
 import { allChecks } from "../checks/all-checks.js";
 import { Complaints } from "../checks/complaints.js";
 import { unrest } from "../checks/liveness.js";
-import { leaveInPeace } from "../lives/peace.js";
-import { Narrator } from "./narrator.js";
 import type { SimulatedCluster } from "../cluster.js";
+import { befall, type Misfortune } from "../lives/fault.js";
+import { leaveInPeace } from "../lives/peace.js";
+import { clusterOf, type Scene, type Stage } from "../lives/scene.js";
 import type { SimNode } from "../node.js";
+import { faultLine, parseFault } from "./fault-lines.js";
+import { Narrator } from "./narrator.js";
+import { isSceneLine, parseScene, parseSpan, sceneLines, spanText } from "./scene-lines.js";
 
 /** Writes the life of a cluster as a script with results. `stage`: see `LifeInit`. */
 export function transcriptOf(
@@ -83,7 +83,7 @@ export function play(script: string, authenticator: Authenticator): string {
         block.push(run.command(line));
       }
     } catch (error) {
-      throw new Error(`line ${index + 2}: ${error instanceof Error ? error.message : String(error)}`, {
+      throw new Error(`line ${index + 2}: ${errorText(error)}`, {
         cause: error,
       });
     }
@@ -148,7 +148,7 @@ class ScriptRun {
         this.narrator.look();
       }
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = errorText(error);
       this.remarks.push(`!! the simulation ended here: ${reason}`);
     }
     const happenings = this.narrator.take();

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { sources, textOf } from "./repository.js";
 
 const REPORTERS =
-  /^(core\/src\/(engine|runtime)|daemon\/src\/(sync|update|drill)|plugins\/membership-swim\/src)\//;
+  /^(core\/src\/(engine|runtime)|daemon\/src\/features\/(sync|jobs)|plugins\/membership-swim\/src)\//;
 const NAME = `"([a-z0-9]+\\.[a-z][a-z-]*)"`;
 /** How the code reports an event: by a function that is named after it, or as an object with a name and a level. */
 const REPORTS = [

@@ -1,5 +1,6 @@
 // The saved list of nodes as JSON. It corresponds to heartbeat's files hostcache and delhostcache.
 import { LIMITS } from "../limits.js";
+import { isObject } from "../record/read-record.js";
 import { DEFAULT_WEIGHT } from "./roster.js";
 
 export interface SavedNode {
@@ -35,7 +36,7 @@ export function savedNodes({ nodes, deleted, unconfigured }: SavedNodes): unknow
 
 /** Never throws. Invalid entries are ignored. */
 export function readSavedNodes(value: unknown): SavedNodes {
-  if (!isRecord(value) || value["version"] !== 1) return NONE;
+  if (!isObject(value) || value["version"] !== 1) return NONE;
   const { nodes, deleted, unconfigured } = value;
   return {
     nodes: Array.isArray(nodes) ? nodes.slice(0, LIMITS.nodes).flatMap(readNode) : [],
@@ -50,7 +51,7 @@ function namesOf(value: unknown): readonly string[] {
 }
 
 function readNode(value: unknown): readonly SavedNode[] {
-  if (!isRecord(value)) return [];
+  if (!isObject(value)) return [];
   const { name, uuid, weight, site, configured } = value;
   if (typeof name !== "string" || name === "") return [];
   return [
@@ -67,10 +68,6 @@ function readNode(value: unknown): readonly SavedNode[] {
 /** The same bounds as for operators; JSON also permits larger numbers. */
 function isWeight(value: unknown): value is number {
   return typeof value === "number" && Number.isSafeInteger(value) && value >= 0;
-}
-
-function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null;
 }
 
 /** Bytes as hexadecimal text. */

@@ -1,6 +1,12 @@
 // Fences a node with the devices of one level. All of them must succeed: a node with two power supplies is off only when both are. Each call has a
 // time limit, and a device that can report the state of the node is asked whether it really is off.
-import type { Clock, FenceAction, FenceDevice, FenceResult } from "../../ports/index.js";
+import {
+  type Clock,
+  type FenceAction,
+  type FenceDevice,
+  type FenceResult,
+  pause,
+} from "../../ports/index.js";
 import {
   boundedCall,
   isFenceResult,
@@ -52,20 +58,8 @@ export class DeviceCalls {
       const last = status.ok ? `its status is still ${status.value}` : status.reason;
       if (this.clock.nowMs() >= untilMs || this.ended.aborted)
         return { ok: false, kind: "error", reason: `it said that ${node} is off, and ${last}` };
-      await this.pause(FENCING_LIMITS.verifyEveryMs);
+      await pause(this.clock, FENCING_LIMITS.verifyEveryMs, this.ended);
     }
-  }
-
-  private pause(durationMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      const over = (): void => {
-        cancel();
-        this.ended.removeEventListener("abort", over);
-        resolve();
-      };
-      const cancel = this.clock.wakeAt(this.clock.nowMs() + durationMs, over);
-      this.ended.addEventListener("abort", over, { once: true });
-    });
   }
 
   private async call<Value>(

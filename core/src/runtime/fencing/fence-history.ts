@@ -1,4 +1,5 @@
 // The saved history of fences: which node, when, by whom, how and why.
+import { isObject } from "../../engine/record/read-record.js";
 import type { EngineEvent, FenceAction } from "../../ports/index.js";
 import type { FenceStep } from "./fence-devices.js";
 import { FENCING_LIMITS } from "./fencing-config.js";
@@ -80,12 +81,12 @@ function cutStep(step: FenceStep): FenceStep {
 }
 
 function readRecords(restored: unknown): readonly FenceRecord[] {
-  if (!isRecord(restored) || restored["version"] !== 1 || !Array.isArray(restored["records"])) return [];
+  if (!isObject(restored) || restored["version"] !== 1 || !Array.isArray(restored["records"])) return [];
   return restored["records"].flatMap((value: unknown) => readRecord(value) ?? []);
 }
 
 function readRecord(value: unknown): FenceRecord | undefined {
-  if (!isRecord(value) || !Array.isArray(value["steps"])) return undefined;
+  if (!isObject(value) || !Array.isArray(value["steps"])) return undefined;
   const { atWallMs, node, by, ok, how, why, tookMs } = value;
   const isWhole =
     isTime(atWallMs) && isTime(tookMs) && typeof ok === "boolean" && [node, by, how, why].every(isText);
@@ -106,15 +107,11 @@ function readRecord(value: unknown): FenceRecord | undefined {
 const ACTIONS: readonly FenceAction[] = ["off", "on", "reset"];
 
 function readStep(value: unknown): FenceStep | undefined {
-  if (!isRecord(value)) return undefined;
+  if (!isObject(value)) return undefined;
   const { device, ok, verified, reason, tookMs } = value;
   const action = ACTIONS.find((candidate) => candidate === value["action"]);
   if (!isText(device) || action === undefined || typeof ok !== "boolean" || !isTime(tookMs)) return undefined;
   return { device, action, ok, verified: verified === true, ...(isText(reason) && { reason }), tookMs };
-}
-
-function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function isText(value: unknown): value is string {

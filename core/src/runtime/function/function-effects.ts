@@ -6,11 +6,11 @@ import { Operations, stopAllResources } from "../agent-operations.js";
 import type { ClusterModel } from "../cluster-model.js";
 import type { ComposedPlugins } from "../compose-plugins.js";
 import { EventLog } from "../event-log.js";
-import { fencingBy } from "../fencing/fencing-config.js";
 import { Fencing, OwnEnd } from "../fencing/fencing.js";
+import { fencingBy } from "../fencing/fencing-config.js";
 import { resourcesOf } from "../node-parts.js";
 import type { ClusterHost } from "../node-services.js";
-import { Notifications } from "../notifications.js";
+import { QueueInMemory, recipientOf } from "../notifications.js";
 import { Quorums } from "../quorums.js";
 
 interface FunctionEffectsInit {
@@ -34,7 +34,7 @@ export class FunctionEffects {
   private readonly fencing: Fencing;
   private readonly ownEnd: OwnEnd;
   private readonly quorums: Quorums;
-  private readonly notifications: Notifications;
+  private readonly notifications: QueueInMemory;
   private readonly events: EventLog;
   /** Running work by a number of its own, because the engine's ids start again after each restart. */
   private readonly begun = new Map<number, Begun>();
@@ -68,14 +68,12 @@ export class FunctionEffects {
     this.fencing = new Fencing({ self, clock, config, devices, event, report });
     const { action, timeoutMs } = config;
     this.ownEnd = new OwnEnd({ self, clock, devices, action, timeoutMs, event });
-    this.notifications = new Notifications({
-      clock,
-      log,
-      node: model.self,
-      notifiers: (model.providers.notifiers ?? []).map((name) => {
-        return { name, notifier: composed.get(Notifier, name) };
-      }),
-    });
+    this.notifications = new QueueInMemory(model.self, host.clock, host.logger);
+    this.notifications.open(
+      (model.providers.notifiers ?? []).map((name) =>
+        recipientOf(name, composed.get(Notifier, name), host.clock),
+      ),
+    );
   }
 
   /** Some work has not ended, or its result was not reported. */
@@ -127,7 +125,7 @@ export class FunctionEffects {
     this.ownEnd.hear(event);
     this.events.write(event);
     this.notifications.tell(event);
-    if ((this.init.model.providers.notifiers ?? []).length > 0) this.work(this.notifications.told());
+    if ((this.init.model.providers.notifiers ?? []).length > 0) this.work(this.notifications.emptied());
   }
 
   private begin(kind: Begun["kind"], id: number, life: number): number {

@@ -1,6 +1,6 @@
 // Declares `systole agents` and its subcommands.
-import { Argument, InvalidArgumentError, Option, type Command } from "commander";
-import type { Terminal } from "../../kit/terminal.js";
+import { Argument, Option } from "commander";
+import { type Commands, haDir, parseSeconds } from "../../kit/options.js";
 import { untilInterrupted } from "../../kit/until-interrupted.js";
 import { AGENT_CLASSES } from "./agent-classes.js";
 import type { DescribeOptions, ListOptions } from "./show-agents.js";
@@ -20,20 +20,8 @@ Examples:
 Write an agent as in haresources. Its parameters follow "::", or are arguments of their own.
 `;
 
-function seconds(text: string): number {
-  const value = Number(text);
-  if (/^\d+(\.\d+)?$/.test(text) && value > 0 && value <= MAX_STEP_SECONDS) return value;
-  throw new InvalidArgumentError(`Write seconds, more than 0 and at most ${MAX_STEP_SECONDS}.`);
-}
-
-const haDir = () => new Option("--ha-dir <dir>", "directory of heartbeat's resource.d").default("/etc/ha.d");
-
 /** Adds `agents list`, `agents describe` and `agents test`; `done` receives the exit code. */
-export function addAgentsCommands(
-  program: Command,
-  terminal: Terminal,
-  done: (exitCode: number) => void,
-): void {
+export const commands: Commands = (program, terminal, done) => {
   const agents = program
     .command("agents")
     .description("list, describe and test the resource agents of this machine")
@@ -43,7 +31,7 @@ export function addAgentsCommands(
     .command("list")
     .description("list the agents that are installed on this machine")
     .addArgument(new Argument("[class]", "list only this class").choices([...AGENT_CLASSES.keys()]))
-    .addOption(haDir())
+    .addOption(haDir("directory of heartbeat's resource.d"))
     .option("--json", "print JSON")
     .action(async (wanted: string | undefined, options: ListOptions) => {
       const { listAgents } = await import("./show-agents.js");
@@ -53,7 +41,7 @@ export function addAgentsCommands(
     .command("describe")
     .description("show the parameters of an agent with their defaults, and its actions")
     .argument("<agent>", "e.g. ocf:heartbeat:Filesystem, nginx, lsb:ssh")
-    .addOption(haDir())
+    .addOption(haDir("directory of heartbeat's resource.d"))
     .option("--json", "print JSON")
     .action(async (name: string, options: DescribeOptions) => {
       const { describeAgent } = await import("./show-agents.js");
@@ -64,11 +52,11 @@ export function addAgentsCommands(
     .description("start and stop a resource on this machine, and check that its agent answers correctly")
     .argument("<agent>", "as in haresources; the resource must not be running")
     .argument("[parameter...]", "e.g. device=/dev/sdb1 directory=/data")
-    .addOption(haDir())
+    .addOption(haDir("directory of heartbeat's resource.d"))
     .addOption(
       new Option("--timeout <seconds>", "time limit of each step")
         .default(DEFAULT_STEP_SECONDS)
-        .argParser(seconds),
+        .argParser((text) => parseSeconds(text, MAX_STEP_SECONDS)),
     )
     .option("--promote", "start it as one of several copies, and also promote and demote it")
     .option("--contract", "also run every contract test of the SDK for agents")
@@ -77,4 +65,4 @@ export function addAgentsCommands(
       const { testAgent } = await import("./test-agent.js");
       done(await untilInterrupted((signal) => testAgent([name, ...parameters], options, terminal, signal)));
     });
-}
+};

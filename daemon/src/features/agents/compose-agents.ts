@@ -15,6 +15,7 @@ import {
   resolveResource,
   type AgentName,
   type Resolution,
+  SERVICE_AGENTS,
 } from "../../node/config/resolve-resource.js";
 import { loadPlugin } from "../../node/plugins/load-plugins.js";
 import { loneServices } from "../../node/plugins/lone-services.js";
@@ -33,7 +34,7 @@ export interface LocalAgentsOptions {
   readonly machine?: Machine;
 }
 
-const CATALOGUES: readonly AgentName[] = ["ipaddr", "nginx", "haproxy", "ocf", "heartbeat", "lsb", "systemd"];
+const CATALOGUES: readonly AgentName[] = ["ipaddr", ...SERVICE_AGENTS, "ocf", "heartbeat", "lsb", "systemd"];
 
 /**
  * Creates the catalogues of agents, and the one agent `wanted`. Throws a `SystoleError` when a plugin is missing or does not
@@ -71,8 +72,7 @@ function pluginUses({ haDir, machine }: LocalAgentsOptions): readonly PluginUse[
   return [
     { use: "net-linux" },
     { use: "agent-ipaddr" },
-    { use: "agent-nginx" },
-    { use: "agent-haproxy" },
+    ...SERVICE_AGENTS.map((name) => ({ use: `agent-${name}` })),
     { use: "agent-ocf", with: { programs: "pacemaker" } },
     { use: "api-pacemaker" },
     { use: "agent-lsb", with: { resourceDirectory: join(haDir, "resource.d"), initDirectory } },

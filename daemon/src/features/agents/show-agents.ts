@@ -2,7 +2,15 @@
 import type { AgentDescription, AgentParameter } from "@systole/core/ports";
 import { timeLimit } from "@systole/sdk";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, paint, WIDTH, wrappedText, type Output, type Terminal } from "../../kit/terminal.js";
+import {
+  harmless,
+  paint,
+  WIDTH,
+  wrappedText,
+  type Output,
+  type Terminal,
+  jsonText,
+} from "../../kit/terminal.js";
 import { nativeAgent, type AgentName } from "../../node/config/resolve-resource.js";
 import { AGENT_CLASSES } from "./agent-classes.js";
 import { openLocalAgents, resourceOf, type LocalAgentsOptions } from "./compose-agents.js";
@@ -39,7 +47,7 @@ function classOf(name: string): string {
 
 function json(names: readonly string[]): string {
   const agents = names.map((name) => ({ class: classOf(name), name }));
-  return `${JSON.stringify({ agents }, undefined, 2)}\n`;
+  return jsonText({ agents });
 }
 
 function table(names: readonly string[], wanted: string | undefined, { out }: Terminal): string {
@@ -101,9 +109,7 @@ export async function describeAgent(
     const { description } = lookup;
     const document = { name, ...description };
     const { out } = terminal;
-    out.write(
-      options.json === true ? `${JSON.stringify(document, undefined, 2)}\n` : page(name, description, out),
-    );
+    out.write(options.json === true ? jsonText(document) : page(name, description, out));
     return EXIT_CODES.ok;
   } finally {
     await local.close();

@@ -4,7 +4,7 @@ import type { Clock, OperationResult, ResourceAgent, ResourceSpec, ResourceState
 import { timeLimit } from "@systole/sdk";
 import { contractFor, runContract, type CaseResult, type ResourceAgentSubject } from "@systole/sdk/testkit";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, paint, wrappedText, type Output, type Terminal } from "../../kit/terminal.js";
+import { harmless, paint, wrappedText, type Output, type Terminal, jsonText } from "../../kit/terminal.js";
 import { openLocalAgents, resourceOf, type LocalAgentsOptions } from "./compose-agents.js";
 
 type Verb = "start" | "stop" | "status" | "promote" | "demote";
@@ -164,7 +164,7 @@ export async function testAgent(
         signal,
       )),
     };
-    if (options.json === true) terminal.out.write(`${JSON.stringify(verdict, undefined, 2)}\n`);
+    if (options.json === true) terminal.out.write(jsonText(verdict));
     else out.write(conclusion(verdict, out));
     return verdict.keepsItsPromises ? EXIT_CODES.ok : EXIT_CODES.error;
   } finally {

@@ -1,6 +1,5 @@
 // Declares `systole alerts` and `systole alerts test`.
-import { Option, type Command } from "commander";
-import type { Terminal } from "../../kit/terminal.js";
+import { type Commands, haDir, ownName } from "../../kit/options.js";
 import { untilInterrupted } from "../../kit/until-interrupted.js";
 import type { TestAlertsOptions } from "./test-alerts.js";
 
@@ -12,12 +11,7 @@ Examples:
   systole config explain alerts    show the keys
 `;
 
-/** `done` receives the exit code. */
-export function addAlertsCommands(
-  program: Command,
-  terminal: Terminal,
-  done: (exitCode: number) => void,
-): void {
+export const commands: Commands = (program, terminal, done) => {
   program
     .command("alerts")
     .description("try the programs, webhooks and mail addresses that are told of events")
@@ -25,10 +19,10 @@ export function addAlertsCommands(
     .addHelpText("after", AFTER_HELP)
     .command("test")
     .description("send a harmless alert to each receiver, and show what it answers; the daemon need not run")
-    .addOption(new Option("--ha-dir <dir>", "directory of the configuration files").default("/etc/ha.d"))
-    .addOption(new Option("--node <name>", "name of this node, if `uname -n` prints another"))
+    .addOption(haDir())
+    .addOption(ownName())
     .action(async (options: TestAlertsOptions) => {
       const { testAlerts } = await import("./test-alerts.js");
       done(await untilInterrupted((signal) => testAlerts(options, terminal, signal)));
     });
-}
+};

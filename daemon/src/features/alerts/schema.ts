@@ -1,8 +1,9 @@
 // Schema of `alerts` in systole.yaml.
 import { nearestWord } from "@systole/sdk";
-import { z } from "zod";
-import { duration, LIST, mapping, MAPPING } from "../../node/config/systole-yaml/schema-parts.js";
-import { ALERT_KINDS, EVENT_NAMES } from "./alert-events.js";
+import type { z } from "zod";
+import type { SchemaParts } from "../../node/config/feature-settings.js";
+import { EVENT_NAMES } from "../../node/journal/event-names.js";
+import { ALERT_KINDS } from "./alert-events.js";
 import { webhookProblem } from "./webhook-url.js";
 
 const ALERTS_YAML_LIMITS = { alerts: 16, recipients: 16, events: 64, variables: 64 } as const;
@@ -10,13 +11,6 @@ const MAX_TIMEOUT_MS = 600_000;
 
 const PROGRAM = "write the full path of a program, such as `/usr/local/lib/alert.sh`";
 const FILE = "write the full path of a file that only root can read";
-const File = mapping({
-  file: z
-    .string(FILE)
-    .startsWith("/", FILE)
-    .describe("Full path of a file with the text, readable only by root, e.g. `/etc/ha.d/webhook.url`."),
-});
-
 const URL_TEXT =
   "write a URL such as `https://example.com/hook`, or `{ file: /path }` if it contains a secret";
 const MAIL = "write one mail address, such as `ops@example.com`";
@@ -31,70 +25,92 @@ function eventAdvice(word: unknown): string {
   return nearest === undefined ? known : `did you mean "${nearest}"?`;
 }
 
-const Alert = mapping({
-  program: z
-    .string(PROGRAM)
-    .startsWith("/", PROGRAM)
-    .optional()
-    .describe(
-      "Full path of a program, e.g. `/usr/local/lib/alert.sh`. It finds the event in its environment.",
-    ),
-  recipients: z
-    .array(z.string(RECIPIENT).regex(/^[^\p{Cc}]{1,1000}$/u, RECIPIENT), LIST)
-    .min(1, "name at least one recipient, or delete the key")
-    .max(ALERTS_YAML_LIMITS.recipients, `at most ${ALERTS_YAML_LIMITS.recipients} recipients`)
-    .optional()
-    .describe("The program runs once for each, and interprets it, e.g. `[ops@example.com]`."),
-  webhook: z
-    .union([z.string().refine((text) => webhookProblem(text) === undefined, URL_TEXT), File], URL_TEXT)
-    .optional()
-    .describe("URL that gets the event as JSON by POST, e.g. `https://example.com/hook`."),
-  mail: z
-    .string(MAIL)
-    .regex(/^[\w.+=][\w.+=-]{0,63}(@[A-Za-z0-9.-]{1,255})?$/, MAIL)
-    .optional()
-    .describe("Address that gets a mail through the sendmail of this machine, e.g. `ops@example.com`."),
-  on: z
-    .array(
-      z.string().refine((word) => EVENTS.includes(word), { error: ({ input }) => eventAdvice(input) }),
-      LIST,
-    )
-    .min(1, "name at least one event, or delete the key")
-    .max(ALERTS_YAML_LIMITS.events, `at most ${ALERTS_YAML_LIMITS.events} events`)
-    .optional()
-    .describe(
-      "Events to report: `node`, `fencing`, `resource`, `attribute`, or names of events, e.g. `[node, group.claimed]`. Without it, the first three.",
-    ),
-  timeout: duration({ leastMs: 1000 })
-    .refine((ms) => ms <= MAX_TIMEOUT_MS, "write at most `10m`")
-    .optional()
-    .describe("Time limit of one attempt. Default: `30s`."),
-  with: z
-    .record(
-      z.string().regex(/^[A-Za-z_][A-Za-z0-9_]{0,99}$/, "write the name of an environment variable"),
-      z.union([z.union([z.string(), z.number(), z.boolean()]).transform(String), File], VARIABLE),
-      MAPPING,
+/** The keys that say who is told. */
+function receiverKeys({ z, mapping, LIST, MAPPING }: SchemaParts) {
+  const File = mapping({
+    file: z
+      .string(FILE)
+      .startsWith("/", FILE)
+      .describe("Full path of a file with the text, readable only by root, e.g. `/etc/ha.d/webhook.url`."),
+  });
+
+  return {
+    program: z
+      .string(PROGRAM)
+      .startsWith("/", PROGRAM)
+      .optional()
+      .describe(
+        "Full path of a program, e.g. `/usr/local/lib/alert.sh`. It finds the event in its environment.",
+      ),
+    recipients: z
+      .array(z.string(RECIPIENT).regex(/^[^\p{Cc}]{1,1000}$/u, RECIPIENT), LIST)
+      .min(1, "name at least one recipient, or delete the key")
+      .max(ALERTS_YAML_LIMITS.recipients, `at most ${ALERTS_YAML_LIMITS.recipients} recipients`)
+      .optional()
+      .describe("The program runs once for each, and interprets it, e.g. `[ops@example.com]`."),
+    webhook: z
+      .union([z.string().refine((text) => webhookProblem(text) === undefined, URL_TEXT), File], URL_TEXT)
+      .optional()
+      .describe("URL that gets the event as JSON by POST, e.g. `https://example.com/hook`."),
+    mail: z
+      .string(MAIL)
+      .regex(/^[\w.+=][\w.+=-]{0,63}(@[A-Za-z0-9.-]{1,255})?$/, MAIL)
+      .optional()
+      .describe("Address that gets a mail through the sendmail of this machine, e.g. `ops@example.com`."),
+    with: z
+      .record(
+        z.string().regex(/^[A-Za-z_][A-Za-z0-9_]{0,99}$/, "write the name of an environment variable"),
+        z.union([z.union([z.string(), z.number(), z.boolean()]).transform(String), File], VARIABLE),
+        MAPPING,
+      )
+      .refine(
+        (all) => Object.keys(all).length <= ALERTS_YAML_LIMITS.variables,
+        `at most ${ALERTS_YAML_LIMITS.variables} variables`,
+      )
+      .optional()
+      .describe(
+        "Further environment variables of the program, e.g. `{ email_sender: systole@example.com }`. Pacemaker calls them instance attributes.",
+      ),
+  };
+}
+
+export function alertsSchema(parts: SchemaParts) {
+  const { z, mapping, duration, LIST } = parts;
+  const Alert = mapping({
+    ...receiverKeys(parts),
+    on: z
+      .array(
+        z.string().refine((word) => EVENTS.includes(word), { error: ({ input }) => eventAdvice(input) }),
+        LIST,
+      )
+      .min(1, "name at least one event, or delete the key")
+      .max(ALERTS_YAML_LIMITS.events, `at most ${ALERTS_YAML_LIMITS.events} events`)
+      .optional()
+      .describe(
+        "Events to report: `node`, `fencing`, `resource`, `attribute`, or names of events, e.g. `[node, group.claimed]`. Without it, the first three.",
+      ),
+    timeout: duration({ leastMs: 1000 })
+      .refine((ms) => ms <= MAX_TIMEOUT_MS, "write at most `10m`")
+      .optional()
+      .describe("Time limit of one attempt. Default: `30s`."),
+  })
+    .refine(
+      ({ program, webhook, mail }) =>
+        [program, webhook, mail].filter((one) => one !== undefined).length === 1,
+      "write exactly one of `program`, `webhook` and `mail` in each entry",
     )
     .refine(
-      (all) => Object.keys(all).length <= ALERTS_YAML_LIMITS.variables,
-      `at most ${ALERTS_YAML_LIMITS.variables} variables`,
-    )
-    .optional()
-    .describe(
-      "Further environment variables of the program, e.g. `{ email_sender: systole@example.com }`. Pacemaker calls them instance attributes.",
-    ),
-})
-  .refine(
-    ({ program, webhook, mail }) => [program, webhook, mail].filter((one) => one !== undefined).length === 1,
-    "write exactly one of `program`, `webhook` and `mail` in each entry",
-  )
-  .refine(
-    ({ program, recipients, with: variables }) =>
-      program !== undefined || (recipients === undefined && variables === undefined),
-    "only a program can have `recipients` and `with`; write one entry for each webhook and mail address",
-  );
+      ({ program, recipients, with: variables }) =>
+        program !== undefined || (recipients === undefined && variables === undefined),
+      "only a program can have `recipients` and `with`; write one entry for each webhook and mail address",
+    );
 
-export const Alerts = z
-  .array(Alert, LIST)
-  .max(ALERTS_YAML_LIMITS.alerts, `at most ${ALERTS_YAML_LIMITS.alerts} entries`);
-export type AlertsYaml = z.infer<typeof Alerts>;
+  return z
+    .array(Alert, LIST)
+    .max(ALERTS_YAML_LIMITS.alerts, `at most ${ALERTS_YAML_LIMITS.alerts} entries`)
+    .describe(
+      "Programs, webhooks and mail addresses that are told of events, e.g. `[{ mail: ops@example.com, on: [node, fencing] }]`. Alert agents of Pacemaker work unchanged.",
+    );
+}
+
+export type AlertsYaml = z.infer<ReturnType<typeof alertsSchema>>;

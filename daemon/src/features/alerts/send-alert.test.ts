@@ -2,13 +2,13 @@
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { AlertReceiver } from "@systole/core";
 import { listen } from "@systole/sdk/functions/node";
 import { MemoryProcesses, VirtualClock } from "@systole/sdk/testkit";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { JournalEntry } from "../../node/journal/journal-entry.js";
-import { receiverName, sendAlert } from "./send-alert.js";
-import { SENDMAIL } from "./settings.js";
+import { receiverName } from "./receivers.js";
+import { sendAlert } from "./send-alert.js";
+import { type AlertReceiver, SENDMAIL } from "./settings.js";
 
 const PROGRAM = "/usr/local/lib/alert.sh";
 const SURROUNDINGS = {

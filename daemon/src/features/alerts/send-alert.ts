@@ -1,27 +1,34 @@
 // Sends one alert to one receiver: runs a program with Pacemaker's variables, posts JSON to a URL, or hands a mail to this machine's sendmail.
-import { readFile, stat } from "node:fs/promises";
-import type { AlertReceiver } from "@systole/core";
-import { timeLimit, type Processes, type ProcessRequest } from "@systole/core/ports";
-import { readParameters, readSecret, withoutSecrets, type SecretPlaces } from "@systole/sdk";
+import type { Delivered, Recipient } from "@systole/core";
+import { NodeProcesses } from "@systole/core/node";
+import { timeLimit, type Processes, type ProcessRequest, errorText } from "@systole/core/ports";
+import { readParameters, readSecret, withoutSecrets } from "@systole/sdk";
+import { LOCAL_SECRETS } from "@systole/sdk/node";
+import { posixSpawn } from "../../kit/posix-spawn.js";
 import { harmless } from "../../kit/terminal.js";
 import { entrySentence } from "../../node/journal/entry-words.js";
 import type { JournalEntry } from "../../node/journal/journal-entry.js";
 import { pacemakerVariables, type AlertSurroundings } from "./pacemaker-variables.js";
-import { SENDMAIL } from "./settings.js";
-import { webhookProblem, withoutPath } from "./webhook-url.js";
+import { type AlertReceiver, SENDMAIL } from "./settings.js";
+import { webhookProblem } from "./webhook-url.js";
 
 const MAX_OUTPUT_BYTES = 4096;
 const MAX_REASON_CHARACTERS = 300;
 const MAX_SUBJECT_CHARACTERS = 200;
 
-export interface AlertAnswer {
-  readonly ok: boolean;
-  /** What the receiver said, or why it could not be reached. Contains no secret of the configuration. */
-  readonly answer: string;
-}
-
 interface AlertSending extends AlertSurroundings {
   readonly processes: Processes;
+}
+
+/** For the daemon, which must not block while it starts a program. */
+export function senderFor(
+  receiver: AlertReceiver,
+  model: () => AlertSurroundings,
+): Recipient<JournalEntry>["send"] {
+  if (receiver.to.kind === "webhook") void loadWebhooks().catch(() => undefined);
+  const processes = new NodeProcesses(posixSpawn());
+  return (entry, signal) =>
+    sendAlert(receiver, entry, { processes, nodes: model().nodes, groups: model().groups }, signal);
 }
 
 /** Makes one attempt. Never rejects. */
@@ -30,13 +37,13 @@ export async function sendAlert(
   entry: JournalEntry,
   { processes, ...surroundings }: AlertSending,
   signal: AbortSignal,
-): Promise<AlertAnswer> {
-  const run = (request: Omit<ProcessRequest, "timeoutMs">): Promise<AlertAnswer> =>
+): Promise<Delivered> {
+  const run = (request: Omit<ProcessRequest, "timeoutMs">): Promise<Delivered> =>
     runProgram(processes, { ...request, timeoutMs, maxOutputBytes: MAX_OUTPUT_BYTES }, signal);
   try {
     switch (to.kind) {
       case "program": {
-        const { values, secrets } = await readParameters(to.variables, places);
+        const { values, secrets } = await readParameters(to.variables, { ...LOCAL_SECRETS, env: {} });
         const own = pacemakerVariables(entry, to.recipient, surroundings);
         const env = { ...own, SYSTOLE_EVENT: JSON.stringify(entry), ...values };
         const { ok, answer } = await run({ command: to.program, args: [], env });
@@ -52,23 +59,11 @@ export async function sendAlert(
   }
 }
 
-/** The receiver in logs and messages. Of a URL, whose path may be a secret, only the host. */
-export function receiverName({ to }: Pick<AlertReceiver, "to">): string {
-  switch (to.kind) {
-    case "program":
-      return to.recipient === undefined ? to.program : `${to.program} for ${withoutPath(to.recipient)}`;
-    case "mail":
-      return `mail to ${to.address}`;
-    case "webhook":
-      return `webhook ${typeof to.url === "string" ? withoutPath(to.url) : `in ${to.url.file}`}`;
-  }
-}
-
 async function runProgram(
   processes: Processes,
   request: ProcessRequest,
   signal: AbortSignal,
-): Promise<AlertAnswer> {
+): Promise<Delivered> {
   const { exitCode, signal: endedBy, stdout, stderr, timedOut } = await processes.run(request, signal);
   const said = short(`${stdout}\n${stderr}`);
   const after = said === "" ? "" : `: ${said}`;
@@ -82,26 +77,12 @@ async function runProgram(
 
 const loadWebhooks = () => import("./post-webhook.js");
 
-/** Loads what the receiver needs. Call it early, because an upgrade may replace the files while the daemon runs. */
-export function prepareFor({ to }: AlertReceiver): void {
-  // The first alert reports a failure.
-  if (to.kind === "webhook") void loadWebhooks().catch(() => undefined);
-}
-
-const places: SecretPlaces = {
-  env: {},
-  async read(path) {
-    const { mode } = await stat(path);
-    return { mode, text: await readFile(path, "utf8") };
-  },
-};
-
 async function post(
   source: string | { readonly file: string },
   entry: JournalEntry,
   signal: AbortSignal,
-): Promise<AlertAnswer> {
-  const text = await readSecret(source, places);
+): Promise<Delivered> {
+  const text = await readSecret(source, { ...LOCAL_SECRETS, env: {} });
   const problem = webhookProblem(text);
   if (problem !== undefined) throw new Error(`the URL in the file is not valid; ${problem}`);
   const url = new URL(text);
@@ -138,8 +119,7 @@ function mailOf(entry: JournalEntry, address: string): string {
 
 /** The reason of an abort is the cause of its error. */
 function messageOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return error.name === "AbortError" && error.cause instanceof Error ? error.cause.message : error.message;
+  return errorText(error instanceof Error && error.name === "AbortError" ? (error.cause ?? error) : error);
 }
 
 /** The text in one line, of limited length. */

@@ -5,13 +5,13 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { loadConfig } from "../../node/config/load-config.js";
 import type { Machine } from "../../node/config/local-machine.js";
+import { EVENT_NAMES } from "../../node/journal/event-names.js";
 import {
   makeWholeDirectory,
   SEED_SYSTOLE_YAML,
   seedMachine,
   type HaDirectory,
 } from "../../testkit/seed-files.js";
-import { EVENT_NAMES } from "./alert-events.js";
 import { SENDMAIL } from "./settings.js";
 
 const page = (name: string): string =>

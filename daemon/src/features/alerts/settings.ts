@@ -1,20 +1,56 @@
 // Turns `alerts` of systole.yaml into the receivers of the model, and checks it against this machine.
 import { basename, dirname } from "node:path";
-import type { AlertReceiver } from "@systole/core";
-import type { Machine } from "../../node/config/local-machine.js";
+import type { Settings, SettingsSurroundings } from "../../node/config/feature-settings.js";
 import type { Problems } from "../../node/config/problem.js";
-import type { SystoleSettings } from "../../node/config/systole-yaml/parse-systole-yaml.js";
 import { DEFAULT_KINDS } from "./alert-events.js";
-import type { AlertsYaml } from "./schema.js";
+import { type AlertsYaml, alertsSchema } from "./schema.js";
 
-/** Of Pacemaker too. */
+/** Text in the configuration, or in a file because it is secret. */
+type TextOrFile = string | { readonly file: string };
+
+/** A program, URL or mail address that the daemon tells of events (`alerts`). */
+export interface AlertReceiver {
+  readonly to:
+    | {
+        readonly kind: "program";
+        /** Absolute path. */
+        readonly program: string;
+        /** In the words of the program: an address, a file. Absent: it needs none. */
+        readonly recipient?: string;
+        /** Further environment variables of the program. */
+        readonly variables: Readonly<Record<string, TextOrFile>>;
+      }
+    | { readonly kind: "webhook"; readonly url: TextOrFile }
+    | { readonly kind: "mail"; readonly address: string };
+  /** Pacemaker's kinds of alerts, and names of events. */
+  readonly on: readonly string[];
+  /** Time limit of one attempt. */
+  readonly timeoutMs: number;
+}
+
+declare module "@systole/core" {
+  interface ClusterModel {
+    /** Absent: none. */
+    readonly alerts?: readonly AlertReceiver[];
+  }
+}
+
+export const settings: Settings<AlertsYaml> = {
+  key: "alerts",
+  schema: alertsSchema,
+  isSecret: (path) => path.includes("webhook") || path.includes("with"),
+  check: checkAlerts,
+  toModel: alertReceivers,
+};
+
+/** As in Pacemaker. */
 const DEFAULT_TIMEOUT_MS = 30_000;
 
-/** The program by which every mail server takes the mails of its own machine. */
+/** Every mail server has this program, for mail that is sent from its machine. */
 export const SENDMAIL = "/usr/sbin/sendmail";
 
 /** One receiver for each recipient. */
-export function alertReceivers(alerts: AlertsYaml = []): readonly AlertReceiver[] {
+function alertReceivers(alerts: AlertsYaml): readonly AlertReceiver[] {
   return alerts.flatMap((alert) => {
     const rest = { on: alert.on ?? DEFAULT_KINDS, timeoutMs: alert.timeout ?? DEFAULT_TIMEOUT_MS };
     return targetsOf(alert).map((to) => ({ to, ...rest }));
@@ -32,23 +68,19 @@ function targetsOf(alert: AlertsYaml[number]): readonly AlertReceiver["to"][] {
 }
 
 /** Warnings only, because a cluster without a program for alerts still serves. */
-export function checkAlerts(
-  { settings, place }: SystoleSettings,
-  machine: Pick<Machine, "isExecutableFile" | "namesIn">,
-  problems: Problems,
-): void {
-  const tell = (at: readonly PropertyKey[], message: string): void =>
-    problems.warning(place("alerts", ...at), "yaml.program-missing", message);
-  for (const [position, { program, mail }] of (settings.alerts ?? []).entries()) {
+function checkAlerts(alerts: AlertsYaml, { place, machine }: SettingsSurroundings, problems: Problems): void {
+  const warn = (at: readonly PropertyKey[], message: string): void =>
+    problems.warning(place(...at), "yaml.program-missing", message);
+  for (const [position, { program, mail }] of alerts.entries()) {
     if (program !== undefined && !machine.isExecutableFile(program))
-      tell(
+      warn(
         [position, "program"],
         machine.namesIn(dirname(program)).includes(basename(program))
           ? `${program} is not executable, so its alerts fail; run: chmod +x ${program}`
           : `this machine has no program ${program}, so its alerts fail; install it, or delete the entry`,
       );
     if (mail !== undefined && !machine.isExecutableFile(SENDMAIL))
-      tell(
+      warn(
         [position, "mail"],
         `this machine has no ${SENDMAIL}, so no mail can be sent; install a mail server, or a relay such as msmtp-mta`,
       );

@@ -6,7 +6,8 @@ import type { Machine } from "../../node/config/local-machine.js";
 import { readConfig } from "../../node/config/read-config.js";
 import type { JournalEntry } from "../../node/journal/journal-entry.js";
 import { TEST_EVENT } from "./alert-events.js";
-import { receiverName, sendAlert } from "./send-alert.js";
+import { receiverName } from "./receivers.js";
+import { sendAlert } from "./send-alert.js";
 
 export interface TestAlertsOptions {
   readonly haDir: string;

@@ -1,9 +1,6 @@
 // Declares `systole plan`, `apply` and `reload`.
-import type { Command } from "commander";
-import { jsonAnswer, runDir, timeout } from "../../kit/options.js";
-import type { Terminal } from "../../kit/terminal.js";
+import { jsonAnswer, runDir, timeout, type Commands } from "../../kit/options.js";
 import { operate, type OperateOptions } from "../../node/control/operate.js";
-import { EXAMINE_COMMAND } from "../../node/reconfigure/configuration-change.js";
 import type { PlanOptions } from "./plan-and-apply.js";
 
 const PLAN_HELP = `
@@ -11,12 +8,7 @@ Exit codes: 0 nothing to do · 2 something to do · 6 the file has errors · 1 r
   102 no daemon answers
 `;
 
-/** `done` receives the exit code. */
-export function addChangeCommands(
-  program: Command,
-  terminal: Terminal,
-  done: (exitCode: number) => void,
-): void {
+export const commands: Commands = (program, terminal, done) => {
   program
     .command("plan")
     .description("show what a changed configuration would start, stop and move; changes nothing")
@@ -39,10 +31,6 @@ export function addChangeCommands(
       const { apply } = await import("./plan-and-apply.js");
       done(await apply(file, options, terminal));
     });
-  program.command(EXAMINE_COMMAND, { hidden: true }).action(async () => {
-    const { answerExamination } = await import("../../node/reconfigure/examine.js");
-    done(await answerExamination(terminal));
-  });
   program
     .command("reload")
     .description("read this node's configuration files again and apply them, as SIGHUP does")
@@ -52,4 +40,4 @@ export function addChangeCommands(
     .action(async (options: OperateOptions) => {
       done(await operate({ command: "reload" }, options, terminal));
     });
-}
+};

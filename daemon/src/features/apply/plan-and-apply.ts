@@ -1,7 +1,7 @@
 // `systole plan` and `systole apply`: show what another configuration would start, stop and move; `apply` then has all nodes take it over.
 import { resolve } from "node:path";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, paint, type Output, type Terminal } from "../../kit/terminal.js";
+import { harmless, type Output, type Terminal, wideTable, jsonText } from "../../kit/terminal.js";
 import { readConfigFile, shownLine, splitLines, type GivenFile } from "../../node/config/config-file.js";
 import { PROBLEM_CODES, type Problem } from "../../node/config/problem.js";
 import { formatProblem, summary } from "../../node/config/problem-text.js";
@@ -29,7 +29,7 @@ export async function plan(
     terminal.err.write(`systole plan: ${harmless(planned.refused)}\n`);
     return planned.exitCode;
   }
-  const text = json === true ? `${JSON.stringify(planned, undefined, 2)}\n` : planText(planned, terminal.out);
+  const text = json === true ? jsonText(planned) : planText(planned, terminal.out);
   terminal.out.write(text);
   return exitCodeOfPlan(planned);
 }
@@ -132,19 +132,11 @@ function rowsText({ steps, quiet }: PlanDocument, output: Output): string {
     ...steps.map((step) => ({ ...step, kind: verbOf(step), what: whatOf(step), where: `on ${step.node}` })),
     ...quiet.map(({ group = "rules", why }) => ({ kind: "change", what: group, where: "", why }) as const),
   ];
-  const width = (cell: (row: Row) => string): number =>
-    Math.max(0, ...rows.map((row) => harmless(cell(row)).length));
-  const [kinds, whats, wheres] = [
-    width(({ kind }) => kind),
-    width(({ what }) => what),
-    width(({ where }) => where),
-  ];
-  return rows
-    .map(({ kind, what, where, why }) => {
-      const verb = paint(output, COLOURS[kind], kind.padEnd(kinds));
-      return `  ${verb}  ${harmless(what).padEnd(whats)}  ${harmless(where).padEnd(wheres)}  ${harmless(why)}\n`;
-    })
-    .join("");
+  const lines = rows.map(({ kind, what, where, why }) => ({
+    cells: ["", kind, what, where, why],
+    style: { style: COLOURS[kind], cell: 1 },
+  }));
+  return wideTable([], lines, output);
 }
 
 /** A changed group may only gain or lose resources. */

@@ -1,14 +1,14 @@
 // `systole check`: reads the configuration, shows every problem at once, what each resource resolves to, and what planned moves do to connections.
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, paint, type Output, type Terminal } from "../../kit/terminal.js";
+import { paint, type Output, type Terminal, wideTable, jsonText, type Row } from "../../kit/terminal.js";
 import { plannedMoves, type PlannedMove } from "../../node/config/handover.js";
 import type { Machine } from "../../node/config/local-machine.js";
 import { hasErrors, Problems, WHOLE_FILE, type Problem } from "../../node/config/problem.js";
 import { formatProblem, summary } from "../../node/config/problem-text.js";
 import { readConfig, type LoadedConfig } from "../../node/config/read-config.js";
 import { resourceRisks } from "../../node/config/resource-risks.js";
+import { agentsOf } from "../../node/plugins/lone-providers.js";
 import {
-  agentsOf,
   missingSecrets,
   refusals,
   resourceRemarks,
@@ -24,13 +24,11 @@ export interface CheckOptions {
 }
 
 function resourceTable({ resources }: LoadedConfig, output: Output): string {
-  const width = Math.max(8, ...resources.map(({ text }) => text.length));
-  const rows = resources.map(({ text, resolvesTo }) => {
-    const meaning = resolvesTo === null ? paint(output, "red", "nothing") : harmless(resolvesTo);
-    return `${harmless(text).padEnd(width)}  ${meaning}\n`;
-  });
-  const head = paint(output, "bold", `${"RESOURCE".padEnd(width)}  RESOLVES TO`);
-  return rows.length === 0 ? "" : `${head}\n${rows.join("")}\n`;
+  const rows = resources.map(({ text, resolvesTo }): Row => ({
+    cells: [text, resolvesTo ?? "nothing"],
+    ...(resolvesTo === null && { style: { style: "red", cell: 1 } }),
+  }));
+  return rows.length === 0 ? "" : `${wideTable(["RESOURCE", "RESOLVES TO"], rows, output)}\n`;
 }
 
 function riskWarnings({ model, resourcePlaces, resourcesPath }: LoadedConfig): readonly Problem[] {
@@ -52,10 +50,8 @@ async function movesOf({ model }: LoadedConfig): Promise<readonly PlannedMove[]>
 }
 
 function moveTable(moves: readonly PlannedMove[], output: Output): string {
-  const width = Math.max(5, ...moves.map(({ group }) => group.length));
-  const rows = moves.map(({ group, note }) => `${harmless(group).padEnd(width)}  ${harmless(note)}\n`);
-  const head = paint(output, "bold", `${"GROUP".padEnd(width)}  A PLANNED MOVE`);
-  return rows.length === 0 ? "" : `${head}\n${rows.join("")}\n`;
+  const rows = moves.map(({ group, note }) => ({ cells: [group, note] }));
+  return rows.length === 0 ? "" : `${wideTable(["GROUP", "A PLANNED MOVE"], rows, output)}\n`;
 }
 
 /** Resolves to the exit code: 0 without errors, even with warnings; 6 with errors. */
@@ -87,7 +83,7 @@ export async function check(options: CheckOptions, terminal: Terminal, machine?:
     const listed = problems.map(({ severity, code, file, line, column, message }) => {
       return { severity, code, file, line, column, message };
     });
-    out.write(`${JSON.stringify({ ok, problems: listed, resources, moves }, undefined, 2)}\n`);
+    out.write(jsonText({ ok, problems: listed, resources, moves }));
   } else {
     for (const problem of problems) out.write(formatProblem(problem, sources, out));
     if (problems.length > 0) out.write("\n");

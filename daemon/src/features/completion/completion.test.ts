@@ -24,7 +24,7 @@ async function completionsOf(line: string, shell = "zsh"): Promise<readonly stri
 
 describe("the completions of a command line", () => {
   it("are commands, subcommands and choices of arguments", async () => {
-    expect(await completionsOf("systole mo")).toEqual(["move", "monitor"]);
+    expect(await completionsOf("systole mo")).toEqual(["monitor", "move"]);
     expect(await completionsOf("systole node st")).toEqual(["standby"]);
     expect(await completionsOf("systole standby ")).toEqual(["all", "local", "foreign"]);
     expect(await completionsOf("systole completion z")).toEqual(["zsh"]);

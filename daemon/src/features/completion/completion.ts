@@ -1,11 +1,11 @@
 // `systole completion SHELL`: prints the script for a shell; at each Tab, the script calls the command again for the candidates.
 import type { Argument, Command, Option } from "commander";
-import type { Shell } from "../../cli.js";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { DEFAULT_RUN_DIRECTORY } from "../../kit/options.js";
 import type { Terminal } from "../../kit/terminal.js";
 import { askReading } from "../../node/control/control-client.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
+import type { Shell } from "./commands.js";
 
 export interface CompletionOptions {
   /** The command line up to the cursor. Absent: print the script. */

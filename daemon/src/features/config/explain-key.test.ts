@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { runCommandLine } from "../../cli.js";
-import { SystoleYaml } from "../../node/config/systole-yaml/schema.js";
+import { systoleYamlSchema } from "../../node/config/systole-yaml/schema.js";
 import { PRESETS } from "../../node/config/timings.js";
 import { recordingTerminal } from "../../testkit/recording-terminal.js";
 import { everyKey, findKey } from "./explain-key.js";
@@ -25,7 +25,7 @@ describe("systole config explain", () => {
     const found = findKey(key);
     const example = found.ok ? found.key.example : undefined;
     const value: unknown = example === undefined ? {} : parse(example);
-    expect(SystoleYaml.safeParse(value).error?.issues).toBeUndefined();
+    expect(systoleYamlSchema().safeParse(value).error?.issues).toBeUndefined();
     expect(example !== undefined || (found.ok && found.key.below.length > 0)).toBe(true);
   });
 

@@ -2,9 +2,9 @@
 import { nearestWord } from "@systole/sdk";
 import { z } from "zod";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { paint, WIDTH, wrappedText, type Output, type Terminal } from "../../kit/terminal.js";
-import { SystoleYaml } from "../../node/config/systole-yaml/schema.js";
-import { DEFAULT_PRESET, durationText, PRESETS, timesInOrder } from "../../node/config/timings.js";
+import { paint, WIDTH, wrappedText, type Output, type Terminal, jsonText } from "../../kit/terminal.js";
+import { systoleYamlSchema } from "../../node/config/systole-yaml/schema.js";
+import { DEFAULT_PRESET, writtenDuration, PRESETS, timesInOrder } from "../../node/config/timings.js";
 
 const NAME_WIDTH = 22;
 
@@ -20,7 +20,7 @@ export function explainKey(dotted: string, json: boolean, { out, err }: Terminal
       err.write(`systole: \`systole config explain ${found.known}\` lists the possible keys\n`);
     return EXIT_CODES.error;
   }
-  out.write(json ? `${JSON.stringify(found.key, undefined, 2)}\n` : page(found.key, out));
+  out.write(json ? jsonText(found.key) : page(found.key, out));
   return EXIT_CODES.ok;
 }
 
@@ -55,7 +55,7 @@ function belowLine(path: string, name: string): string {
 
 function presetTable(): string {
   const rows = Object.entries(PRESETS).map(([name, preset]) => {
-    const cells = timesInOrder(preset).map((ms) => durationText(ms).padStart(11));
+    const cells = timesInOrder(preset).map((ms) => writtenDuration(ms).padStart(11));
     const mark = name === DEFAULT_PRESET ? "*" : " ";
     return `  ${name.padEnd(9)}${mark}${cells.join("")}\n${wrappedText(preset.reason, "      ")}`;
   });
@@ -99,7 +99,7 @@ type FoundKey =
 
 /** `dotted` is the path of a key without list indexes: `media.unicast.port`, `nodes.alpha.address`. */
 export function findKey(dotted: string): FoundKey {
-  let at: Schema = SystoleYaml;
+  let at: Schema = systoleYamlSchema();
   let description = "The configuration of a cluster.";
   const path: string[] = [];
   for (const step of dotted === "" ? [] : dotted.split(".")) {
@@ -122,7 +122,7 @@ export function everyKey(): readonly string[] {
       const here = [...path, step];
       return [...(name === "*" ? [] : [here.join(".")]), ...below(child, here)];
     });
-  return below(SystoleYaml, []);
+  return below(systoleYamlSchema(), []);
 }
 
 function keyAt(path: readonly string[], schema: Schema, description: string): SchemaKey {

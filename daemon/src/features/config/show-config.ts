@@ -1,6 +1,6 @@
 // `systole config show`: the values in effect on this node, and where each comes from.
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, paint, type Terminal } from "../../kit/terminal.js";
+import { type Terminal, wideTable, jsonText, type Row } from "../../kit/terminal.js";
 import type { Machine } from "../../node/config/local-machine.js";
 import { formatProblem, summary } from "../../node/config/problem-text.js";
 import { readConfig } from "../../node/config/read-config.js";
@@ -28,17 +28,13 @@ export async function showConfig(
     return EXIT_CODES.notConfigured;
   }
   if (options.json === true) {
-    out.write(`${JSON.stringify({ values: effective }, undefined, 2)}\n`);
+    out.write(jsonText({ values: effective }));
     return EXIT_CODES.ok;
   }
-  const width = (cells: readonly string[]): number => Math.max(5, ...cells.map((cell) => cell.length));
-  const keys = width(effective.map(({ key }) => key));
-  const values = width(effective.map(({ value }) => value));
-  out.write(paint(out, "bold", `${"KEY".padEnd(keys)}  ${"VALUE".padEnd(values)}  FROM`));
-  for (const { key, value, from } of effective)
-    out.write(
-      `\n${harmless(key).padEnd(keys)}  ${harmless(value).padEnd(values)}  ${paint(out, "dim", from)}`,
-    );
-  out.write("\n");
+  const rows = effective.map(({ key, value, from }): Row => ({
+    cells: [key, value, from],
+    style: { style: "dim", cell: 2 },
+  }));
+  out.write(wideTable(["KEY", "VALUE", "FROM"], rows, out));
   return EXIT_CODES.ok;
 }

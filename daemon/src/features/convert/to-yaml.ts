@@ -1,5 +1,6 @@
 // `systole convert`: heartbeat's three files, and a systole.yaml beside them, become one systole.yaml that means the same. Pure.
-import { parseDocument, stringify, type Document } from "yaml";
+import { parseDocument, type Document } from "yaml";
+import { inline, keyText } from "../../kit/yaml-text.js";
 import {
   DEFAULT_UDP_PORT,
   type ClusterSettings,
@@ -10,7 +11,7 @@ import { shownLine, splitLines, withoutComment } from "../../node/config/config-
 import type { AuthKeys } from "../../node/config/signing-keys.js";
 import { parseSystoleYaml } from "../../node/config/systole-yaml/parse-systole-yaml.js";
 import { heartbeatWords } from "../../node/config/systole-yaml/settings-from-yaml.js";
-import { durationText } from "../../node/config/timings.js";
+import { writtenDuration } from "../../node/config/timings.js";
 
 interface ThreeFiles {
   readonly haCf: ClusterSettings;
@@ -131,7 +132,7 @@ function isName(text: string): boolean {
 function timeLines(haCf: ClusterSettings, origins: Origins): readonly string[] {
   const times = Object.entries(haCf.times).flatMap(([name, { value, at }]) => [
     ...origins.remarks(at.line),
-    withOrigin(`${name}: ${durationText(value)}`, origins.of(at.line)),
+    withOrigin(`${name}: ${writtenDuration(value)}`, origins.of(at.line)),
   ]);
   const retransmit = isWritten(haCf, "max_rexmit_delay")
     ? [withOrigin(`retransmit: ${haCf.maxRetransmitDelayMs}ms`, origins.ofDirective("max_rexmit_delay"))]
@@ -397,20 +398,6 @@ class Origins {
 /** Whether ha.cf has the directive at all. */
 function isWritten({ environment }: Pick<ClusterSettings, "environment">, directive: string): boolean {
   return Object.hasOwn(environment, directive);
-}
-
-// Pieces of YAML: short mappings stay on one line.
-
-/** The value as YAML on one line. */
-export function inline(value: unknown): string {
-  return stringify(value, { collectionStyle: "flow", lineWidth: 0 }).trimEnd();
-}
-
-/** A key of a mapping, in quotes where it needs them. */
-export function keyText(name: string): string {
-  return stringify({ [name]: 1 }, { lineWidth: 0 })
-    .trimEnd()
-    .slice(0, -": 1".length);
 }
 
 /** Adds `origin` to the line as a comment. */

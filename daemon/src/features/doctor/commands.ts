@@ -1,7 +1,6 @@
 // Declares `systole doctor`.
-import { Option, type Command } from "commander";
-import { oneNode, runDir, stateDir } from "../../kit/options.js";
-import type { Terminal } from "../../kit/terminal.js";
+import { Option } from "commander";
+import { oneNode, runDir, stateDir, type Commands, haDir } from "../../kit/options.js";
 import type { DoctorOptions } from "./doctor.js";
 
 const AFTER_HELP = `
@@ -9,16 +8,11 @@ Run it as root on any node. It examines all nodes, and changes nothing.
 Exit codes are those of \`systole status --check\`: 0 nothing found, 190 something found, 7 a group is not served.
 `;
 
-/** `done` receives the exit code. */
-export function addDoctorCommand(
-  program: Command,
-  terminal: Terminal,
-  done: (exitCode: number) => void,
-): void {
+export const commands: Commands = (program, terminal, done) => {
   program
     .command("doctor")
     .description("show what will go wrong at the next failover, on all nodes")
-    .addOption(new Option("--ha-dir <dir>", "directory of the configuration files").default("/etc/ha.d"))
+    .addOption(haDir())
     .addOption(oneNode("examine only this node of the cluster"))
     .addOption(
       new Option(
@@ -36,7 +30,7 @@ export function addDoctorCommand(
     });
   program.command("examine-node", { hidden: true }).action(async () => {
     const { examineNode } = await import("./examine-node.js");
-    const { answerDaemon } = await import("../../node/peers/node-subprocess.js");
-    await answerDaemon(examineNode, terminal);
+    const { answerParent } = await import("../../kit/run-systole.js");
+    await answerParent(examineNode, terminal);
   });
-}
+};

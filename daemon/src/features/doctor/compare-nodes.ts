@@ -3,7 +3,7 @@ import type { Unanswered } from "../../node/control/call-answers.js";
 import { askNodes } from "../../node/peers/ask-nodes.js";
 import { CLOCKS_APART_MS } from "../../node/peers/cluster-journals.js";
 import { isOfOneNode } from "../../node/peers/cluster-status.js";
-import type { Comparison } from "../sync/differing-files.js";
+import type { Comparison } from "../sync/index.js";
 import { MEANINGS, type Finding } from "./daemon-findings.js";
 import type { Examination } from "./examine-node.js";
 

@@ -1,13 +1,9 @@
-// What the daemon knows that will hurt at the next failover: the alerts of its status, and fence devices that may not work.
-import type { FenceDocumentOf } from "../../node/control/fence-document.js";
+// What the daemon knows that will hurt at the next failover: the alerts of its status.
+import type { Finding as Found } from "@systole/core/ports";
 import type { Alert } from "../../node/status/status-schema.js";
 
 /** An alert with what it means for a failover. */
-export interface Finding extends Alert {
-  /** Why it matters when a node fails, as a sentence. */
-  readonly matters: string;
-  readonly advice: string;
-}
+export type Finding = Alert & Pick<Found, "matters" | "advice">;
 
 interface Meaning {
   readonly matters: string;
@@ -70,45 +66,4 @@ const UNKNOWN: Meaning = { matters: "the next fault may cause an outage" };
 export function findingOf(alert: Alert): Finding {
   const { matters, advice = "`systole status` shows more" } = MEANINGS[alert.name] ?? UNKNOWN;
   return { ...alert, matters, advice: alert.advice ?? advice };
-}
-
-/** Devices that do not answer now, have failed at their last use, or were never used by this node. */
-export function fenceFindings(
-  { devices, nodes }: FenceDocumentOf<"list">,
-  { records }: FenceDocumentOf<"history">,
-): readonly Finding[] {
-  const steps = records.flatMap((record) =>
-    record.steps.map((step) => ({ ...step, atWallMs: record.atWallMs })),
-  );
-  return devices.flatMap(({ name, problem }) => {
-    const finding = { level: "degraded" as const, about: [name] };
-    const node = nodes.find(({ levels }) => levels.flat().includes(name))?.node ?? "NODE";
-    const test = `\`systole fence test ${node}\``;
-    if (problem !== undefined)
-      return {
-        ...finding,
-        name: "fence-device-silent",
-        text: `the fence device ${name} does not answer: ${problem}`,
-        matters: "a silent node that cannot be fenced keeps its groups from starting elsewhere",
-        advice: `check the device, its address and its password, and then run ${test}`,
-      };
-    const last = steps.findLast(({ device }) => device === name);
-    if (last === undefined)
-      return {
-        ...finding,
-        name: "fence-device-untried",
-        text: `this node has never used the fence device ${name}`,
-        matters: "if it does not work, the groups of a silent node do not start elsewhere",
-        advice: `run ${test}, which switches nothing; then fence the node once, at a time when it may fail`,
-      };
-    if (last.ok) return [];
-    const day = new Date(last.atWallMs).toISOString().slice(0, 10);
-    return {
-      ...finding,
-      name: "fence-device-failed",
-      text: `the fence device ${name} failed at its last use on ${day}: ${last.reason ?? "it gave no reason"}`,
-      matters: "if it fails again, the groups of a silent node do not start elsewhere",
-      advice: `remove the cause, and run ${test}`,
-    };
-  });
 }

@@ -2,7 +2,15 @@
 import { SystoleError } from "@systole/core/errors";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { OneNode } from "../../kit/options.js";
-import { harmless, paint, sentenceLines, widthOf, type Output, type Terminal } from "../../kit/terminal.js";
+import {
+  harmless,
+  paint,
+  sentenceLines,
+  widthOf,
+  type Output,
+  type Terminal,
+  jsonText,
+} from "../../kit/terminal.js";
 import {
   checked,
   failure,
@@ -11,13 +19,18 @@ import {
   type NodeAnswer,
   type Unanswered,
 } from "../../node/control/call-answers.js";
+import { ownStatus } from "../../node/control/control-client.js";
 import { askNodes, unlessDaemonIsDown } from "../../node/peers/ask-nodes.js";
 import { BESIDE_MS, type NodeDirectories } from "../../node/peers/node-subprocess.js";
 import { checkCode } from "../../node/status/alerts.js";
-import { differingFiles } from "../sync/differing-files.js";
+import { loadComparison } from "../sync/index.js";
 import { clockOffsets, compareNodes, fileFindings } from "./compare-nodes.js";
 import type { Finding } from "./daemon-findings.js";
-import { Examination, examineNode, ownStatus, PARTS, type DoctorParts } from "./examine-node.js";
+import { Examination, examineNode, PARTS, type DoctorParts } from "./examine-node.js";
+
+export { clockOffsets, compareNodes } from "./compare-nodes.js";
+export { Examination, examineNode, packageVersions } from "./examine-node.js";
+export { isClockSynchronised } from "./machine-findings.js";
 
 export interface DoctorOptions extends NodeDirectories, OneNode {
   /** Further files and directories to compare. */
@@ -47,11 +60,7 @@ export async function doctor(
   const document = await clusterFindings(options, parts);
   if (!parts.isRoot)
     terminal.err.write("systole doctor: only root can check the resources and the other nodes\n");
-  terminal.out.write(
-    options.json === true
-      ? `${JSON.stringify(document, undefined, 2)}\n`
-      : findingsText(document, terminal.out),
-  );
+  terminal.out.write(options.json === true ? jsonText(document) : findingsText(document, terminal.out));
   return checkCode({ alerts: [...document.findings] });
 }
 
@@ -87,7 +96,8 @@ export async function clusterFindings(
       details: { exitCode: EXIT_CODES.error },
     });
   const examined = examinations.map(({ node }) => node);
-  const files = examined.length > 1 ? await differingFiles(runDir, options.compare) : [];
+  const files =
+    examined.length > 1 ? await (await loadComparison()).differingFiles(runDir, options.compare) : [];
   const findings = [
     ...compareNodes(examinations, clocks ?? [], unanswered),
     ...files.flatMap((one) => fileFindings(one, examined)),

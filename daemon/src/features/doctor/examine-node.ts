@@ -1,18 +1,19 @@
 // Examines the node of this machine for `systole doctor`: asks its daemon, reads its configuration, and asks agents and the package manager.
-import { SystoleError } from "@systole/core/errors";
+import { once } from "node:events";
 import { NodeProcesses } from "@systole/core/node";
+import { type Check, timeLimit, errorText } from "@systole/core/ports";
 import * as v from "valibot";
-import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { daemonVersion } from "../../kit/version.js";
 import type { Machine } from "../../node/config/local-machine.js";
 import { readConfig, type LoadedConfig } from "../../node/config/read-config.js";
-import type { ControlResponse } from "../../node/control/answer-schema.js";
-import { askReading } from "../../node/control/control-client.js";
+import { SERVICE_AGENTS } from "../../node/config/resolve-resource.js";
+import { ownStatus } from "../../node/control/control-client.js";
+import { features } from "../../node/feature.js";
 import { PeerAlert } from "../../node/peers/cluster-status.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
+import { checksOf } from "../../node/plugins/lone-providers.js";
 import { alertsIn } from "../../node/status/alerts.js";
-import type { StatusDocument } from "../../node/status/status-schema.js";
-import { fenceFindings, findingOf, type Finding } from "./daemon-findings.js";
+import { findingOf, type Finding } from "./daemon-findings.js";
 import {
   clockFindings,
   isClockSynchronised,
@@ -47,19 +48,9 @@ export interface DoctorParts {
 
 export const PARTS: DoctorParts = { isRoot: process.getuid?.() === 0, isClockSynchronised, spaceOf };
 
-const STATUS_MS = 5000;
-/** Every fence device has ten seconds for its list. */
-const FENCING_MS = 30_000;
+/** A little longer than a check is given, so that one that has a time limit of its own reports it itself. */
+const CHECK_MS = 31_000;
 const PACKAGES_MS = 10_000;
-
-/** Throws `CONTROL_UNREACHABLE` when no daemon answers, and `CONTROL_REFUSED` while it starts. */
-export async function ownStatus(runDirectory: string): Promise<{ status: StatusDocument; version: string }> {
-  const answer = await askReading(runDirectory, { command: "status", look: true }, { timeoutMs: STATUS_MS });
-  if (answer.ok && answer.status !== undefined) return { status: answer.status, version: answer.version };
-  throw new SystoleError("CONTROL_REFUSED", answer.reason ?? "the daemon's answer has no status", {
-    details: { exitCode: EXIT_CODES.error },
-  });
-}
 
 /** Throws as `ownStatus` does. */
 export async function examineNode(
@@ -74,11 +65,17 @@ export async function examineNode(
     node: status.node,
     ...(parts.machine && { machine: parts.machine }),
   });
+  const { isRoot } = parts;
+  const node = { haDir, stateDir, runDir, config: loaded, status, version, isRoot };
+  const checks = [
+    ...features().flatMap(({ name, checks: of }) => of?.(node).map((check) => [name, check] as const) ?? []),
+    ...(isRoot && loaded.model !== undefined ? await checksOf(loaded.model) : []),
+  ];
   const findings = [
     ...alertsIn(status).map(findingOf),
-    ...(await ofFencing(runDir)),
+    ...(await Promise.all(checks.map(([name, check]) => findingsOf(name, check)))).flat(),
     // Agents of other users refuse what root may do.
-    ...(parts.isRoot ? await resourceFindings(loaded, status) : []),
+    ...(isRoot ? await resourceFindings(loaded, status) : []),
     ...riskFindings(loaded),
     ...(await spaceFindings(stateDir, loaded, parts.spaceOf)),
     ...clockFindings(parts.isClockSynchronised()),
@@ -88,23 +85,20 @@ export async function examineNode(
   return { node: status.node, findings, versions: { ...packages, systole: version } };
 }
 
-async function ofFencing(runDirectory: string): Promise<readonly Finding[]> {
-  const ask = (command: "fence-list" | "fence-history"): Promise<ControlResponse> =>
-    askReading(runDirectory, { command }, { timeoutMs: FENCING_MS });
-  const [list, history] = await Promise.all([ask("fence-list"), ask("fence-history")]);
-  if (list.ok && list.fence?.kind === "list" && history.ok && history.fence?.kind === "history")
-    return fenceFindings(list.fence, history.fence);
-  const reason = list.reason ?? history.reason ?? "the daemon sent an empty answer";
-  return [
-    {
-      level: "degraded",
-      name: "fence-device-silent",
-      about: [],
-      text: `the fence devices were not checked: ${reason}`,
-      matters: "a silent node that cannot be fenced keeps its groups from starting elsewhere",
-      advice: "run `systole fence list` on this node",
-    },
-  ];
+async function findingsOf(name: string, check: Check): Promise<readonly Finding[]> {
+  const signal = timeLimit(CHECK_MS);
+  const late = once(signal, "abort").then(() => Promise.reject(new Error("it did not answer in time")));
+  try {
+    return v.parse(Examination.entries.findings, await Promise.race([check.examine(signal), late]));
+  } catch (error) {
+    const text = `the check ${name} has failed: ${errorText(error)}`;
+    const words = {
+      text,
+      matters: "what it looks for may be wrong",
+      advice: "remove the cause, and run this command again",
+    };
+    return [{ level: "degraded", name: "check-failed", about: [name], ...words }];
+  }
 }
 
 function ofVersion(running: string): readonly Finding[] {
@@ -140,9 +134,9 @@ export async function packageVersions({
 }
 
 function filesOf(resolvesTo: string): readonly string[] {
-  if (resolvesTo === "native:nginx") return ["/usr/sbin/nginx"];
-  if (resolvesTo === "native:haproxy") return ["/usr/sbin/haproxy"];
   const name = resolvesTo.slice(resolvesTo.indexOf(":") + 1);
+  if (resolvesTo.startsWith("native:"))
+    return SERVICE_AGENTS.some((one) => one === name) ? [`/usr/sbin/${name}`] : [];
   if (!resolvesTo.startsWith("systemd:")) return name.startsWith("/") ? [name] : [];
   const unit = name.replace(/@[^@]*\./, "@.");
   return [`/lib/systemd/system/${unit}`, `/usr/lib/systemd/system/${unit}`];

@@ -1,9 +1,6 @@
-// Declares `systole explain`, `events` and `monitor`.
-import type { Command } from "commander";
-import { moment, oneNode, runDir, stateDir } from "../../kit/options.js";
-import type { Terminal } from "../../kit/terminal.js";
+// Declares `systole explain` and `systole events`.
+import { moment, oneNode, runDir, stateDir, type Commands } from "../../kit/options.js";
 import { STOP_OR_HANGUP, untilInterrupted } from "../../kit/until-interrupted.js";
-import type { MonitorOptions } from "../status/monitor.js";
 import type { EventsOptions } from "./events.js";
 import type { ExplainOptions } from "./explain.js";
 
@@ -21,12 +18,7 @@ docs/troubleshooting.md is the guide.
 const onlyJournal = () => oneNode("read only the journal of this node of the cluster");
 const since = () => moment("--since <time>", "begin at a time, or so long ago, e.g. 1h");
 
-/** `done` receives the exit code. */
-export function addExplainCommands(
-  program: Command,
-  terminal: Terminal,
-  done: (exitCode: number) => void,
-): void {
+export const commands: Commands = (program, terminal, done) => {
   program
     .command("explain")
     .description(
@@ -58,12 +50,4 @@ export function addExplainCommands(
       const { events } = await import("./events.js");
       done(await untilInterrupted((signal) => events(options, terminal, signal), STOP_OR_HANGUP));
     });
-  program
-    .command("monitor")
-    .description("show a live view of nodes, links, groups and operations; q or Ctrl-C quits")
-    .addOption(runDir())
-    .action(async (options: MonitorOptions) => {
-      const { monitor } = await import("../status/monitor.js");
-      done(await untilInterrupted((signal) => monitor(options, terminal, signal), STOP_OR_HANGUP));
-    });
-}
+};

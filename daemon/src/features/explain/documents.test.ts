@@ -1,10 +1,11 @@
 // Tests that the examples, commands and exit codes in docs/troubleshooting.md and docs/operating.md match the program.
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
-import { runCommandLine, SHELLS } from "../../cli.js";
+import { runCommandLine } from "../../cli.js";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { entryOf } from "../../node/journal/journal-entry.js";
 import { recordingTerminal } from "../../testkit/recording-terminal.js";
+import { SHELLS } from "../completion/commands.js";
 import { SCRIPTS } from "../completion/completion.js";
 
 const textOf = (path: string): string =>

@@ -10,6 +10,7 @@ import {
   wrapped,
   type Output,
   type Terminal,
+  jsonText,
 } from "../../kit/terminal.js";
 import { unansweredSentences } from "../../node/control/call-answers.js";
 import { probeSocket } from "../../node/control/control-client.js";
@@ -33,6 +34,9 @@ import {
 import { WITHIN_MS } from "./causes.js";
 import { explain as explanationOf, knownNames, type Explanation, type Question } from "./explanation.js";
 import type { Step, Story } from "./stories.js";
+
+export { entryText } from "./events.js";
+export { explain as explanationIn } from "./explanation.js";
 
 export interface ExplainOptions extends JournalOptions {
   /** Copies of other nodes' journal directories. */
@@ -76,7 +80,7 @@ export async function explain(name: string, options: ExplainOptions, terminal: T
   const ended = mayHaveEnded ? await endedDaemon(own, explanation.runDirectories) : undefined;
   terminal.out.write(
     options.json === true
-      ? `${JSON.stringify(documentOf(explanation, ended, cluster), undefined, 2)}\n`
+      ? jsonText(documentOf(explanation, ended, cluster))
       : `${endText(ended, terminal.out)}${explanationText(explanation, terminal.out, widthOf(terminal.out), cluster)}`,
   );
   return EXIT_CODES.ok;

@@ -1,6 +1,7 @@
 // `systole fence …`: asks the daemon, and prints its answer as text or JSON.
+import { durationText } from "@systole/core/durations";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, paint, wrappedText, type Output, type Terminal } from "../../kit/terminal.js";
+import { harmless, paint, wrappedText, type Output, type Terminal, jsonText } from "../../kit/terminal.js";
 import type { FenceDocument } from "../../node/control/answer-schema.js";
 import { askDaemon } from "../../node/control/control-client.js";
 import type { FenceDocumentOf } from "../../node/control/fence-document.js";
@@ -35,9 +36,7 @@ export async function askFence(
     return EXIT_CODES.error;
   }
   const { fence } = answer;
-  terminal.out.write(
-    json === true ? `${JSON.stringify(fence, undefined, 2)}\n` : fenceTable(fence, terminal.out),
-  );
+  terminal.out.write(json === true ? jsonText(fence) : fenceTable(fence, terminal.out));
   return fence.kind === "test" && !fence.ok ? EXIT_CODES.error : EXIT_CODES.ok;
 }
 
@@ -94,7 +93,7 @@ function listTable({ devices, nodes, action }: FenceDocumentOf<"list">, output: 
   });
   const plans = nodes.map(({ node, levels, delayMs }) => {
     const order = levels.map((level) => level.join(" and ")).join(", then ");
-    const delay = delayMs === 0 ? "" : `; after ${seconds(delayMs)}`;
+    const delay = delayMs === 0 ? "" : `; after ${durationText(delayMs)}`;
     return wrappedText(`${column(node)} ${action} by ${order || "nothing"}${delay}`, "  ");
   });
   return [
@@ -137,7 +136,7 @@ function historyTable({ records }: FenceDocumentOf<"history">, output: Output): 
   return records
     .map(({ atWallMs, node, by, ok, how, why, tookMs }) => {
       const result = ok ? paint(output, "green", "fenced") : paint(output, "red", "failed");
-      const head = `${new Date(atWallMs).toISOString()} ${harmless(node)} ${result} by ${harmless(by)} in ${seconds(tookMs)}\n`;
+      const head = `${new Date(atWallMs).toISOString()} ${harmless(node)} ${result} by ${harmless(by)} in ${durationText(tookMs)}\n`;
       return [head, wrappedText(how, "  "), wrappedText(`why: ${why}`, "  ")].join("");
     })
     .join("");
@@ -145,8 +144,4 @@ function historyTable({ records }: FenceDocumentOf<"history">, output: Output): 
 
 function column(text: string): string {
   return harmless(text).padEnd(18);
-}
-
-function seconds(ms: number): string {
-  return `${(ms / 1000).toFixed(1)} s`;
 }

@@ -1,7 +1,6 @@
 // Declares `systole fence` and its subcommands.
 import type { Command } from "commander";
-import { runDir, timeout } from "../../kit/options.js";
-import type { Terminal } from "../../kit/terminal.js";
+import { runDir, timeout, type Commands } from "../../kit/options.js";
 import type { OperateOptions } from "../../node/control/operate.js";
 import type { AskFenceOptions, SureOptions } from "./ask-fence.js";
 
@@ -18,11 +17,7 @@ docs/fencing.md is the guide.
 `;
 
 /** Adds `fence`, with `list`, `status`, `test`, `history` and `confirm`; `done` receives the exit code. */
-export function addFenceCommands(
-  program: Command,
-  terminal: Terminal,
-  done: (exitCode: number) => void,
-): void {
+export const commands: Commands = (program, terminal, done) => {
   const fence = program
     .command("fence")
     .description("fence a node now; show, test and confirm fencing")
@@ -70,4 +65,4 @@ export function addFenceCommands(
       const { confirmFence } = await import("./ask-fence.js");
       done(await confirmFence(node, command.optsWithGlobals(), terminal));
     });
-}
+};

@@ -7,13 +7,13 @@ import { join } from "node:path";
 import { isCancel, text } from "@clack/prompts";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { Terminal } from "../../kit/terminal.js";
+import { inline, keyText } from "../../kit/yaml-text.js";
 import { INTERFACE_NAME, NODE_NAME } from "../../node/config/cluster-settings.js";
 import { isProxy } from "../../node/config/handover.js";
 import { thisMachine, type Machine } from "../../node/config/local-machine.js";
 import { nativeAgent, parseAddressResource } from "../../node/config/resolve-resource.js";
 import { PRESET_NAMES, type PresetName } from "../../node/config/timings.js";
-import { check } from "../check/check.js";
-import { inline, keyText } from "../convert/to-yaml.js";
+import { loadCheck } from "../check/index.js";
 
 export interface InitOptions {
   readonly haDir: string;
@@ -98,6 +98,7 @@ export async function init(
   writeFiles(options, answers, terminal);
   const self = answers.nodes[0]?.name ?? "";
   const isHere = answers.nodes.some(({ name }) => name === parts.machine.hostname().toLowerCase());
+  const { check } = await loadCheck();
   const code = await check({ haDir: options.haDir, ...(!isHere && { node: self }) }, terminal, parts.machine);
   if (code === EXIT_CODES.ok) terminal.out.write(nextSteps(options.haDir, answers));
   return code;

@@ -1,12 +1,10 @@
 // Declares `systole update`, and the hidden command of the worker that daemons start for updates and drills.
-import { InvalidArgumentError, Option, type Command } from "commander";
-import { parseSpan, runDir, stateDir } from "../../kit/options.js";
-import type { Terminal } from "../../kit/terminal.js";
+import { Option, type Command } from "commander";
+import { runDir, stateDir, type Commands } from "../../kit/options.js";
+import { addDrillCommands } from "./drill-commands.js";
+import { spanOption, ignoreOption, MINUTE_MS, parseNames } from "./job-options.js";
 import type { UpdateOptions } from "./update.js";
 import type { Place } from "./worker-process.js";
-
-const MINUTE_MS = 60_000;
-const DAY_MINUTES = 24 * 60;
 
 const AFTER_HELP = `
 Each node hands its groups over, runs the command as root, reboots if needed, passes \`systole doctor\`, and takes its groups back.
@@ -24,32 +22,7 @@ const ACTIONS = {
   abandon: "end it where it is, and free the lock",
 } as const;
 
-/** An option whose value is a duration, in milliseconds. */
-export function spanOption(flags: string, description: string, mostMinutes = DAY_MINUTES): Option {
-  return new Option(flags, description).argParser((text) => {
-    const ms = parseSpan(text);
-    if (ms > mostMinutes * MINUTE_MS) throw new InvalidArgumentError(`Write at most ${mostMinutes}m.`);
-    return ms;
-  });
-}
-
-function parseNames(text: string, earlier: readonly string[] = []): readonly string[] {
-  const names = text.toLowerCase().match(/[^\s,]+/g);
-  if (names === null) throw new InvalidArgumentError("Write names with commas between them.");
-  return [...earlier, ...names];
-}
-
-export const ignoreOption = (): Option =>
-  new Option("--ignore <findings>", "go on in spite of these findings, e.g. disk-nearly-full").argParser(
-    parseNames,
-  );
-
-/** `done` receives the exit code. */
-export function addUpdateCommands(
-  program: Command,
-  terminal: Terminal,
-  done: (exitCode: number) => void,
-): void {
+export const commands: Commands = (program, terminal, done) => {
   const actions = Object.keys(ACTIONS);
   const ofNew = [
     new Option("--reboot <when>", "whether each node reboots after the command")
@@ -86,6 +59,7 @@ export function addUpdateCommands(
       const { update } = await import("./update.js");
       done(await update(words, options, terminal));
     });
+  addDrillCommands(program, terminal, done);
   program
     .command("job-worker", { hidden: true })
     .requiredOption("--node <name>", "name of this node")
@@ -93,7 +67,7 @@ export function addUpdateCommands(
     .addOption(stateDir())
     .addOption(runDir())
     .action(async (place: Place) => done(await work(place)));
-}
+};
 
 async function work(place: Place): Promise<number> {
   const { runWorker } = await import("./worker.js");

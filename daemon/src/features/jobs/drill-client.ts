@@ -4,9 +4,10 @@ import { get as getHttp } from "node:http";
 import { get as getHttps } from "node:https";
 import { connect } from "node:net";
 import { networkInterfaces } from "node:os";
+import { errorText } from "@systole/core/errors";
 import { timeLimit } from "@systole/sdk";
 import type { Gap, Measured } from "./job.js";
-import { messageOf, refusal } from "./job-client.js";
+import { refusal } from "./job-client.js";
 
 const REQUEST_EVERY_MS = 20;
 /** TCP repeats a lost first packet after this time, so a later answer would hide a loss. */
@@ -49,7 +50,7 @@ export class DrillClient {
         return new DrillClient(url, address);
       } catch (error) {
         problems.push(
-          `${publicText(url)}: ${error instanceof Error && error.name === "AbortError" ? "no answer within 1 s" : messageOf(error)}`,
+          `${publicText(url)}: ${error instanceof Error && error.name === "AbortError" ? "no answer within 1 s" : errorText(error)}`,
         );
       }
     }

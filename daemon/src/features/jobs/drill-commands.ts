@@ -1,9 +1,8 @@
 // Declares `systole drill`.
-import { InvalidArgumentError, Option, type Command } from "commander";
-import { parseMoment, parseSpan, runDir } from "../../kit/options.js";
-import type { Terminal } from "../../kit/terminal.js";
-import { ignoreOption, spanOption } from "./commands.js";
+import { InvalidArgumentError, Option } from "commander";
+import { parseMoment, parseSpan, runDir, type Commands } from "../../kit/options.js";
 import type { DrillOptions } from "./drill.js";
+import { ignoreOption, spanOption } from "./job-options.js";
 
 const MAX_FAULT_MINUTES = 10;
 const MAX_URL_LENGTH = 2000;
@@ -44,12 +43,7 @@ function parseUrl(text: string): string {
   );
 }
 
-/** `done` receives the exit code. */
-export function addDrillCommands(
-  program: Command,
-  terminal: Terminal,
-  done: (exitCode: number) => void,
-): void {
+export const addDrillCommands: Commands = (program, terminal, done) => {
   const exclusive = [
     new Option("--kill-daemon", "kill the daemon of the node that runs the group"),
     new Option("--cut-link", "drop all network traffic of that node"),
@@ -80,4 +74,4 @@ export function addDrillCommands(
       const { drill } = await import("./drill.js");
       done(await drill(group, options, terminal));
     });
-}
+};

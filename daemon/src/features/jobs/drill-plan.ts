@@ -3,6 +3,7 @@ import { isIPv6 } from "node:net";
 import type { ClusterModel } from "@systole/core";
 import type { GroupMember, GroupSpec } from "@systole/core/ports";
 import * as v from "valibot";
+import { SERVICE_AGENTS } from "../../node/config/resolve-resource.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { Fault, type DrillOrder } from "./job.js";
 import { refusal } from "./job-client.js";
@@ -24,7 +25,7 @@ export type DrillRequest = v.InferOutput<typeof DrillRequest>;
 /** Parts of the default duration of a fault. */
 const TIMES_MS = { move: 3000, takeover: 10_000, fencing: 60_000, recovery: 60_000 } as const;
 /** Agents whose resources do no harm when they run on two nodes of which only one is reached. */
-const STATELESS: ReadonlySet<string> = new Set(["ipaddr", "nginx", "haproxy"]);
+const STATELESS: ReadonlySet<string> = new Set(["ipaddr", ...SERVICE_AGENTS]);
 
 /** Throws the reason why there can be no such drill. */
 export function planDrill(request: DrillRequest, model: ClusterModel, status: StatusDocument): DrillOrder {

@@ -2,7 +2,15 @@
 import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import * as v from "valibot";
-import { clockText, dayText, tableText, WIDTH, wrappedText, type Output } from "../../kit/terminal.js";
+import {
+  clockText,
+  dayText,
+  tableText,
+  WIDTH,
+  wrappedText,
+  type Output,
+  jsonText,
+} from "../../kit/terminal.js";
 import type { DaemonContext } from "../../node/peers/service.js";
 import { Fault, Measured, type DrillOrder, type Gap, type Job } from "./job.js";
 
@@ -43,10 +51,7 @@ export async function keepReport(
   const directory = join(directories.state, "drills");
   try {
     await mkdir(directory, { recursive: true });
-    await writeFile(
-      join(directory, `${report.beganAt.replaceAll(":", "")}.json`),
-      `${JSON.stringify(report, undefined, 2)}\n`,
-    );
+    await writeFile(join(directory, `${report.beganAt.replaceAll(":", "")}.json`), jsonText(report));
     for (const path of (await reportPaths(directories.state)).slice(0, -MAX_REPORTS)) await rm(path);
   } catch (error) {
     log.error("daemon.service.failed", { service: "drill", reason: String(error) });

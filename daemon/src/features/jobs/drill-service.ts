@@ -1,5 +1,6 @@
 // The daemon's part in `systole drill`: starts a drill now or at a planned time, and lists the reports.
 import { randomUUID } from "node:crypto";
+import { errorText } from "@systole/core/errors";
 import { FileStore } from "@systole/core/node";
 import * as v from "valibot";
 import type { DaemonContext, Service } from "../../node/peers/service.js";
@@ -7,7 +8,7 @@ import { statusDocument } from "../../node/status/status-document.js";
 import { DrillRequest, planDrill } from "./drill-plan.js";
 import { keepReport, momentText, readReports, type DrillReport } from "./drill-report.js";
 import type { DrillOrder, Job } from "./job.js";
-import { JobClient, messageOf, refusal } from "./job-client.js";
+import { JobClient, refusal } from "./job-client.js";
 import { STORED } from "./stored-names.js";
 import { oncePerDaemon, readStored, writeStored } from "./worker-process.js";
 
@@ -136,7 +137,7 @@ class Planner {
         group: request.name,
       };
       await keepReport(
-        { schemaVersion: 1, ...about, result: "refused", problem: messageOf(error), steps: [] },
+        { schemaVersion: 1, ...about, result: "refused", problem: errorText(error), steps: [] },
         this.context,
       );
     }

@@ -6,11 +6,12 @@ import { mkdir, open, readFile, readlink, rm, writeFile } from "node:fs/promises
 import { dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { specOf } from "@systole/core";
+import { errorText } from "@systole/core/errors";
 import { timeLimit } from "@systole/sdk";
 import { readConfig } from "../../node/config/read-config.js";
-import { agentsOf } from "../../node/plugins/plugin-problems.js";
+import { agentsOf } from "../../node/plugins/lone-providers.js";
 import type { DrillOrder } from "./job.js";
-import { messageOf, refusal, STEP_MS } from "./job-client.js";
+import { refusal, STEP_MS } from "./job-client.js";
 import { ownersIn, SETTLE_MS, untilClear } from "./local-daemon.js";
 import { mustRun } from "./safety-checks.js";
 import type { Worker } from "./worker.js";
@@ -34,7 +35,7 @@ const FAULTS: Readonly<Record<DrillOrder["fault"], (order: DrillOrder, worker: W
 export async function causeFault(worker: Worker, order: DrillOrder): Promise<void> {
   const fault = FAULTS[order.fault](order, worker);
   const problems: string[] = [];
-  const note = (error: unknown): void => void problems.push(`${order.owner}: ${messageOf(error)}`);
+  const note = (error: unknown): void => void problems.push(`${order.owner}: ${errorText(error)}`);
   const isFirst = worker.job.step === "prepare";
   if (isFirst) {
     await worker.publish(

@@ -27,10 +27,6 @@ export function refusal(message: string, exitCode: number = EXIT_CODES.error): S
   return new SystoleError("CONTROL_REFUSED", message, { details: { exitCode } });
 }
 
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}
-
 export class JobClient {
   constructor(private readonly ask: Ask) {}
 

@@ -1,10 +1,11 @@
 // The cluster as a worker sees and operates it, through the daemon of its node.
 import { setTimeout as sleep } from "node:timers/promises";
+import { errorText } from "@systole/core/errors";
 import { askDaemon } from "../../node/control/control-client.js";
 import type { Operation } from "../../node/control/protocol.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import { messageOf, refusal } from "./job-client.js";
+import { refusal } from "./job-client.js";
 
 /** Time limit of a move, and of the wait for a cluster at rest. */
 export const SETTLE_MS = 180_000;
@@ -34,7 +35,7 @@ export async function untilClear(
 ): Promise<void> {
   const untilMs = performance.now() + withinMs;
   for (;;) {
-    const found = await obstacle().catch(messageOf);
+    const found = await obstacle().catch(errorText);
     if (found === undefined) return;
     if (performance.now() >= untilMs) throw refusal(found);
     await sleep(everyMs);

@@ -1,9 +1,10 @@
 // The observer's part in a drill: checks that it is safe, measures while the owner causes the fault, moves the groups back, and judges the result.
 import { setTimeout as sleep } from "node:timers/promises";
+import { errorText } from "@systole/core/errors";
 import { DrillClient, measure, type Serving } from "./drill-client.js";
 import { gapText } from "./drill-report.js";
 import { changed, type DrillOrder, type Measured } from "./job.js";
-import { messageOf, refusal } from "./job-client.js";
+import { refusal } from "./job-client.js";
 import { ownersIn, untilClear, type LocalDaemon, type Owners } from "./local-daemon.js";
 import { absenceObstacles, doctorObstacles, requireNone } from "./safety-checks.js";
 import type { Worker } from "./worker.js";
@@ -34,7 +35,7 @@ export async function observe(worker: Worker, order: DrillOrder): Promise<void> 
       { node: order.owner, step: "prepare" },
       `${order.observer} asks ${client.target} 50 times a second`,
     );
-    problem = await awaitReturn(worker, order, owners).catch(messageOf);
+    problem = await awaitReturn(worker, order, owners).catch(errorText);
   } finally {
     await client.stop();
     watching.abort();

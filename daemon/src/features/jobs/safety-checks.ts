@@ -2,14 +2,13 @@
 import { NodeProcesses } from "@systole/core/node";
 import type { ProcessResult } from "@systole/core/ports";
 import * as v from "valibot";
-import { PROGRAM } from "../../kit/version.js";
+import { runSystole } from "../../kit/run-systole.js";
 import { askReading } from "../../node/control/control-client.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { refusal } from "./job-client.js";
 import { directoryOptions, type Place } from "./worker-process.js";
 
-const PROGRAM_MS = 120_000;
-const MAX_OUTPUT_BYTES = 16 * 1024 * 1024;
+export const LIMITS = { timeoutMs: 120_000, maxOutputBytes: 16 * 1024 * 1024 } as const;
 const MAX_SHOWN = 5;
 const ANSWER_MS = 5000;
 /** Longer values are data of agents, which no rule compares. */
@@ -30,20 +29,15 @@ const HARMLESS: readonly string[] = [
 
 const Obstacle = v.object({ name: v.string(), text: v.string(), node: v.optional(v.string()) });
 export type Obstacle = v.InferOutput<typeof Obstacle>;
-const Findings = v.pipe(v.string(), v.parseJson(), v.object({ findings: v.array(Obstacle) }));
+const Findings = v.object({ findings: v.array(Obstacle) });
 const Served = v.array(v.object({ group: v.string(), servedBy: v.array(v.string()) }));
-const Simulated = v.pipe(
-  v.string(),
-  v.parseJson(),
-  v.object({ acts: v.tuple([v.object({ groups: Served })]) }),
-);
+const Simulated = v.object({ acts: v.tuple([v.object({ groups: Served })]) });
 
 export function runProgram(command: string, args: readonly string[], input?: string): Promise<ProcessResult> {
-  const limits = { timeoutMs: PROGRAM_MS, maxOutputBytes: MAX_OUTPUT_BYTES };
   // The configuration may name secrets in the daemon's environment.
   const { PATH: _path, ...env } = process.env as Record<string, string>;
   return new NodeProcesses().run(
-    { command, args, env, ...limits, ...(input !== undefined && { input }) },
+    { command, args, env, ...LIMITS, ...(input !== undefined && { input }) },
     new AbortController().signal,
   );
 }
@@ -54,14 +48,13 @@ export async function mustRun(command: string, args: readonly string[], input?: 
   if (exitCode !== 0) throw refusal(`${command} failed: ${stderr.trim() || "it gave no reason"}`);
 }
 
-export function runSystole(args: readonly string[]): Promise<ProcessResult> {
-  return runProgram(process.execPath, [PROGRAM, ...args]);
-}
-
 export async function doctorObstacles(place: Place, scope: "cluster" | "node"): Promise<readonly Obstacle[]> {
   const only = scope === "node" ? ["--node", place.node] : [];
-  const { stdout, stderr } = await runSystole(["doctor", "--json", ...only, ...directoryOptions(place)]);
-  const parsed = v.safeParse(Findings, stdout);
+  const { document, stderr } = await runSystole(
+    ["doctor", "--json", ...only, ...directoryOptions(place)],
+    LIMITS,
+  );
+  const parsed = v.safeParse(Findings, document);
   if (!parsed.success)
     throw refusal(`\`systole doctor\` failed on ${place.node}: ${stderr.trim() || "it did not end in time"}`);
   return parsed.output.findings.filter(({ name }) => !HARMLESS.includes(name));
@@ -85,8 +78,11 @@ export async function absenceObstacles(
     name === node ? [] : ["--standby", name],
   );
   const files = ["--ha-dir", place.haDir, "--node", place.node, ...(await attributeOptions(place))];
-  const { stdout, stderr } = await runSystole(["simulate", "--json", ...files, ...resting, `--${how}`, node]);
-  const parsed = v.safeParse(Simulated, stdout);
+  const { document, stderr } = await runSystole(
+    ["simulate", "--json", ...files, ...resting, `--${how}`, node],
+    LIMITS,
+  );
+  const parsed = v.safeParse(Simulated, document);
   if (!parsed.success)
     return [
       {

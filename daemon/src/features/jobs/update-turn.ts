@@ -6,11 +6,12 @@ import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { FileStore, NodeProcesses } from "@systole/core/node";
 import * as v from "valibot";
+import { runSystole } from "../../kit/run-systole.js";
 import { daemonVersion } from "../../kit/version.js";
 import { changed, type UpdateOrder } from "./job.js";
 import { refusal, STEP_MS } from "./job-client.js";
 import { ownersIn, untilClear } from "./local-daemon.js";
-import { absenceObstacles, doctorObstacles, requireNone, runProgram, runSystole } from "./safety-checks.js";
+import { absenceObstacles, doctorObstacles, requireNone, runProgram, LIMITS } from "./safety-checks.js";
 import type { Worker } from "./worker.js";
 import { logPath, readStored, writeStored } from "./worker-process.js";
 
@@ -145,7 +146,7 @@ export class UpdateTurn {
     if (await isCurrent()) return;
     await worker.publish({}, `${node} replaces its daemon by version ${daemonVersion()}`);
     const replace = async (): Promise<string | undefined> => {
-      const { stderr } = await runSystole(["restart-daemon", "--run-dir", worker.place.runDir]);
+      const { stderr } = await runSystole(["restart-daemon", "--run-dir", worker.place.runDir], LIMITS);
       return (await isCurrent()) ? undefined : stderr.trim();
     };
     await untilClear(replace, RECOVERY_MS, RETRY_MS);

@@ -1,7 +1,7 @@
 // `systole update`: starts, shows, continues and abandons an update. The nodes do the work, so this command may end at any time.
 import { setTimeout as sleep } from "node:timers/promises";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, wrappedText, type Terminal } from "../../kit/terminal.js";
+import { harmless, wrappedText, type Terminal, jsonText } from "../../kit/terminal.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { changed, hasEnded, JOB_LIMITS, type Job, type UpdateOrder } from "./job.js";
 import { JobClient, linesText, refusal } from "./job-client.js";
@@ -61,7 +61,7 @@ export async function update(
   else if (options.abandon !== true)
     job = await jobs.follow(job, status.node, out, options.continue === true ? job.revision - 1 : -1);
   const isGood = job.state === "done" || job.state === "running" || options.abandon === true;
-  if (out === undefined) terminal.out.write(`${JSON.stringify(documentOf(job, order), undefined, 2)}\n`);
+  if (out === undefined) terminal.out.write(jsonText(documentOf(job, order)));
   else (isGood ? out : terminal.err).write(standingText(job, order, await daemon.status()));
   return isGood ? EXIT_CODES.ok : EXIT_CODES.error;
 }

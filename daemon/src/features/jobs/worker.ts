@@ -1,7 +1,8 @@
 // A worker does the steps of a job while it is its node's turn, and tells all nodes of each step before it begins.
+import { errorText } from "@systole/core/errors";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { changed, halted, isNewer, type Job, type JobChange } from "./job.js";
-import { JobClient, messageOf, refusal, STEP_MS } from "./job-client.js";
+import { JobClient, refusal, STEP_MS } from "./job-client.js";
 import { LocalDaemon, SETTLE_MS, untilClear } from "./local-daemon.js";
 import type { Place } from "./worker-process.js";
 
@@ -62,7 +63,7 @@ export async function runWorker(place: Place, work: (worker: Worker) => Promise<
     await work(worker);
   } catch (error) {
     if (error instanceof JobTaken) await jobs.read();
-    else await worker.finish(halted(worker.job, messageOf(error)));
+    else await worker.finish(halted(worker.job, errorText(error)));
   }
   return EXIT_CODES.ok;
 }

@@ -1,7 +1,5 @@
 // Declares `systole keys` and its subcommands.
-import { Option, type Command } from "commander";
-import { runDir, timeout } from "../../kit/options.js";
-import type { Terminal } from "../../kit/terminal.js";
+import { runDir, timeout, type Commands, haDir, ownName } from "../../kit/options.js";
 import { operate, type OperateOptions } from "../../node/control/operate.js";
 import type { NewKeyOptions, RevokeOptions } from "./key-files.js";
 import type { KeyStatusOptions } from "./key-status.js";
@@ -22,16 +20,10 @@ Later:
 docs/security.md is the guide.
 `;
 
-const haDir = () =>
-  new Option("--ha-dir <dir>", "directory of systole.yaml, with the keys below it").default("/etc/ha.d");
-const node = () => new Option("--node <name>", "name of this node, if `uname -n` prints another");
+haDir("directory of systole.yaml, with the keys below it");
 
 /** Adds `keys new`, `rotate`, `reload`, `revoke` and `status`; `done` receives the exit code. */
-export function addKeysCommands(
-  program: Command,
-  terminal: Terminal,
-  done: (exitCode: number) => void,
-): void {
+export const commands: Commands = (program, terminal, done) => {
   const keys = program
     .command("keys")
     .description("manage the keys that seal the messages between nodes")
@@ -40,8 +32,8 @@ export function addKeysCommands(
   keys
     .command("new")
     .description("make the key of this node; the daemon need not run")
-    .addOption(haDir())
-    .addOption(node())
+    .addOption(haDir("directory of systole.yaml, with the keys below it"))
+    .addOption(ownName())
     .option("--replace", "replace an existing key, e.g. after the other nodes have revoked it")
     .action(async (options: NewKeyOptions) => {
       const { newKey } = await import("./key-files.js");
@@ -68,7 +60,7 @@ export function addKeysCommands(
     .command("revoke")
     .description("never accept the present keys of a node again")
     .argument("<name>", "as `systole keys status` shows it")
-    .addOption(haDir())
+    .addOption(haDir("directory of systole.yaml, with the keys below it"))
     .addOption(runDir())
     .option("--force", "revoke the key even if messages with it still arrive")
     .action(async (name: string, options: RevokeOptions) => {
@@ -84,4 +76,4 @@ export function addKeysCommands(
       const { keyStatus } = await import("./key-status.js");
       done(await keyStatus(options, terminal));
     });
-}
+};

@@ -1,6 +1,6 @@
 // `systole keys status` and `systole keys rotate`: show which keys seal frames, and replace this node's key step by step.
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, paint, type Output, type Terminal } from "../../kit/terminal.js";
+import { harmless, paint, type Output, type Terminal, jsonText } from "../../kit/terminal.js";
 import type { KeyDocument } from "../../node/control/answer-schema.js";
 import { askDaemon, askReading } from "../../node/control/control-client.js";
 import type { OperateOptions } from "../../node/control/operate.js";
@@ -22,10 +22,7 @@ export async function keyStatus(options: KeyStatusOptions, terminal: Terminal): 
     );
     return EXIT_CODES.error;
   }
-  const text =
-    options.json === true
-      ? `${JSON.stringify(answer.keys, undefined, 2)}\n`
-      : formatKeys(answer.keys, terminal.out);
+  const text = options.json === true ? jsonText(answer.keys) : formatKeys(answer.keys, terminal.out);
   terminal.out.write(text);
   return EXIT_CODES.ok;
 }

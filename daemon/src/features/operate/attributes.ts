@@ -1,9 +1,8 @@
 // `systole attributes`: lists the attributes of the cluster and of its nodes, and sets those of the cluster.
 import type { AttributeValues } from "@systole/core/ports";
-import type { Command } from "commander";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { addOperation, runDir } from "../../kit/options.js";
-import { harmless, tableText, widthOf, type Row, type Terminal } from "../../kit/terminal.js";
+import { addOperation, runDir, type Commands } from "../../kit/options.js";
+import { harmless, tableText, widthOf, type Row, type Terminal, jsonText } from "../../kit/terminal.js";
 import { askReading } from "../../node/control/control-client.js";
 import { operate, type OperateOptions } from "../../node/control/operate.js";
 
@@ -16,12 +15,7 @@ interface ListOptions {
   readonly json?: boolean;
 }
 
-/** `done` receives the exit code. */
-export function addAttributeCommands(
-  program: Command,
-  terminal: Terminal,
-  done: (exitCode: number) => void,
-): void {
+export const addAttributeCommands: Commands = (program, terminal, done) => {
   const attributes = program
     .command("attributes")
     .description(
@@ -45,7 +39,7 @@ export function addAttributeCommands(
     .action(async (name: string, options: OperateOptions) => {
       done(await operate({ command: "cluster-attribute", name }, options, terminal));
     });
-}
+};
 
 async function list(options: ListOptions, { out, err }: Terminal): Promise<number> {
   const answer = await askReading(options.runDir, { command: "attributes" }, { timeoutMs: TIMEOUT_MS });
@@ -64,7 +58,7 @@ async function list(options: ListOptions, { out, err }: Terminal): Promise<numbe
   ];
   const heading: Row = { cells: ["NODE", "NAME", "LASTS", "VALUE"], style: { style: "bold" } };
   const room = { output: out, textColumns: widthOf(out), columns: Number.POSITIVE_INFINITY };
-  if (options.json === true) out.write(`${JSON.stringify(answer.attributes, undefined, 2)}\n`);
+  if (options.json === true) out.write(jsonText(answer.attributes));
   else
     out.write(rows.length === 0 ? "there are no attributes\n" : tableText([heading, ...rows], COLUMNS, room));
   return EXIT_CODES.ok;

@@ -1,39 +1,23 @@
-// Declares the commands for a running cluster: `systole status`, `standby`, `move`, `ban` and the like, and `systole node`.
+// Declares the commands for a running cluster: `systole standby`, `move`, `ban` and the like, and `systole node`.
 import type { GroupSet, NodeRequest } from "@systole/core/ports";
-import { Argument, InvalidArgumentError, type Command } from "commander";
-import { addOperation, lasting, oneNode, runDir, type Lasting, type OneNode } from "../../kit/options.js";
-import type { Terminal } from "../../kit/terminal.js";
+import { Argument, InvalidArgumentError } from "commander";
+import {
+  addOperation,
+  lasting,
+  oneNode,
+  type Lasting,
+  type OneNode,
+  type Commands,
+} from "../../kit/options.js";
 import { operate, type OperateOptions } from "../../node/control/operate.js";
-import type { StatusOptions } from "../status/status.js";
+import { addAttributeCommands } from "./attributes.js";
 
 const groupSet = () =>
   new Argument("[groups]", "all, those whose home is this node (local), or another node (foreign)")
     .choices(["all", "local", "foreign"])
     .default("all");
 
-const STATUS_HELP = `
-Exit codes of --check: 0 no problems · 190 degraded: every group is served, but an operator should act ·
-  7 no node serves a group · 102 no daemon answers · 1, 4, 124 the state could not be read
-`;
-
-/** `done` receives the exit code. */
-export function addOperatorCommands(
-  program: Command,
-  terminal: Terminal,
-  done: (exitCode: number) => void,
-): void {
-  program
-    .command("status")
-    .description("show problems first, then nodes, links and groups, and why each group is where it is")
-    .option("--json", "print JSON, as described in daemon/status.schema.json")
-    .option("--check", "show only the problems, and exit with a code for scripts")
-    .addOption(oneNode("show only what this node of the cluster sees"))
-    .addOption(runDir())
-    .addHelpText("after", STATUS_HELP)
-    .action(async (options: StatusOptions) => {
-      const { status } = await import("../status/status.js");
-      done(await status(options, terminal));
-    });
+export const commands: Commands = (program, terminal, done) => {
   const operation = (name: string, description: string) => addOperation(program, name, description);
   operation("standby", "move groups from this node to other nodes")
     .addArgument(groupSet())
@@ -76,7 +60,9 @@ export function addOperatorCommands(
       done(await operate({ command: "stop" }, options, terminal));
     },
   );
-}
+  addNodeCommands(program, terminal, done);
+  addAttributeCommands(program, terminal, done);
+};
 
 type BanOptions = OperateOptions & { readonly promotion?: boolean };
 
@@ -85,8 +71,7 @@ const SWITCHES = {
   enable: "let a disabled group run again, and the groups that need it",
 } as const;
 
-/** `done` receives the exit code. */
-function addRecordCommands(program: Command, terminal: Terminal, done: (exitCode: number) => void): void {
+const addRecordCommands: Commands = (program, terminal, done) => {
   addOperation(program, "ban", "keep a group off a node; without a node, off the one where it runs")
     .argument("<group-or-resource>", "as `systole status` shows it, or one of its resources")
     .argument("[node]", "the node that must not run it")
@@ -125,7 +110,7 @@ function addRecordCommands(program: Command, terminal: Terminal, done: (exitCode
     .action(async (word: "on" | "off", group: string | undefined, options: OperateOptions) => {
       done(await operate({ command: "maintenance", on: word === "on", group }, options, terminal));
     });
-}
+};
 
 const NODE_HELP = `
 A change takes effect on every running node. With \`policy: placement\` each node also writes it into its systole.yaml. Otherwise the
@@ -170,11 +155,7 @@ function namesAndAddresses(nodes: readonly string[]): {
 }
 
 /** Adds `node add`, `delete`, `standby`, `online`, `maintenance`, `attribute`, `weight` and `site`; `done` receives the exit code. */
-export function addNodeCommands(
-  program: Command,
-  terminal: Terminal,
-  done: (exitCode: number) => void,
-): void {
+const addNodeCommands: Commands = (program, terminal, done) => {
   const edit = async (
     request: NodeRequest,
     options: OperateOptions,
@@ -214,7 +195,7 @@ export function addNodeCommands(
     .action((name: string, site: string, options: OperateOptions) =>
       edit({ kind: "site", node: name, site }, options),
     );
-}
+};
 
 const MODES = {
   standby: "put a node in standby: move all its groups to other nodes",
@@ -223,7 +204,7 @@ const MODES = {
 } as const;
 
 /** Adds the subcommands of `node` for modes and attributes. */
-function addModeCommands(node: Command, terminal: Terminal, done: (exitCode: number) => void): void {
+const addModeCommands: Commands = (node, terminal, done) => {
   for (const mode of ["standby", "online", "maintenance"] as const)
     addOperation(node, mode, MODES[mode])
       .argument("[node]", "as `systole status` shows it; without it, this node")
@@ -253,4 +234,4 @@ function addModeCommands(node: Command, terminal: Terminal, done: (exitCode: num
         done(await operate({ command, node: name, name: attribute, value }, options, terminal));
       },
     );
-}
+};

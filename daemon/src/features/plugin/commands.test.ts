@@ -36,12 +36,12 @@ async function systole(...args: readonly string[]) {
 describe("systole plugin new", () => {
   it("has a template for every port with contract tests", () => {
     const ports = PLUGIN_KINDS.map(({ port }) => port);
-    // There is deliberately no template for encryption.
-    expect([...ports, "sealer"].toSorted()).toEqual(CONTRACT_PORTS.toSorted());
+    // There is deliberately no template for encryption, and a check is one function.
+    expect([...ports, "check", "sealer"].toSorted()).toEqual(CONTRACT_PORTS.toSorted());
   });
 
   it.each(PLUGIN_KINDS)("has a template for $port that passes the contract tests", async ({ port }) => {
-    const { default: subjects } = (await import(`../../templates/${port}/contract.ts`)) as {
+    const { default: subjects } = (await import(`../../../templates/${port}/contract.ts`)) as {
       readonly default: PluginSubjects;
     };
     const reports = await runSubjects(subjects);

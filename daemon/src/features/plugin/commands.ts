@@ -1,6 +1,6 @@
 // Declares `systole plugin` and its subcommands.
-import { Argument, Option, type Command } from "commander";
-import type { Terminal } from "../../kit/terminal.js";
+import { Argument } from "commander";
+import { type Commands, haDir, ownName } from "../../kit/options.js";
 import { untilInterrupted } from "../../kit/until-interrupted.js";
 import type { ListPluginsOptions } from "./list-plugins.js";
 import type { NewPluginOptions } from "./new-plugin.js";
@@ -8,11 +8,7 @@ import { PLUGIN_KINDS } from "./plugin-kinds.js";
 import type { TestPluginOptions } from "./test-plugin.js";
 
 /** Adds `plugin new`, `plugin test` and `plugin list`; `done` receives the exit code. */
-export function addPluginCommands(
-  program: Command,
-  terminal: Terminal,
-  done: (exitCode: number) => void,
-): void {
+export const commands: Commands = (program, terminal, done) => {
   const plugin = program
     .command("plugin")
     .description("create a plugin, test it, and list the plugins in use")
@@ -50,10 +46,10 @@ export function addPluginCommands(
       done(await untilInterrupted((signal) => developPlugin(path, terminal, signal)));
     });
   addCommandsForPackages(plugin, terminal, done);
-}
+};
 
 /** Those that work on the package of a plugin, or on the configuration. */
-function addCommandsForPackages(plugin: Command, terminal: Terminal, done: (exitCode: number) => void): void {
+const addCommandsForPackages: Commands = (plugin, terminal, done) => {
   plugin
     .command("test")
     .description("run the contract tests of every port that a built package provides")
@@ -66,11 +62,11 @@ function addCommandsForPackages(plugin: Command, terminal: Terminal, done: (exit
   plugin
     .command("list")
     .description("show the plugins that the configuration loads, their directories, and what they provide")
-    .addOption(new Option("--ha-dir <dir>", "directory of the configuration files").default("/etc/ha.d"))
-    .addOption(new Option("--node <name>", "name of this node, if `uname -n` prints another"))
+    .addOption(haDir())
+    .addOption(ownName())
     .option("--json", "print JSON")
     .action(async (options: ListPluginsOptions) => {
       const { listPlugins } = await import("./list-plugins.js");
       done(await listPlugins(options, terminal));
     });
-}
+};

@@ -2,11 +2,12 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { existsSync, mkdirSync, rmSync, watch, writeFileSync, type FSWatcher } from "node:fs";
 import { dirname, join, relative } from "node:path";
+import { errorText } from "@systole/core/errors";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { paint, type Terminal } from "../../kit/terminal.js";
+import { inline, keyText } from "../../kit/yaml-text.js";
 import { loadPlugin } from "../../node/plugins/load-plugins.js";
 import { linkSdk, packageAt } from "../../node/plugins/own-sdk.js";
-import { inline, keyText } from "../convert/to-yaml.js";
 import { PLUGIN_KINDS } from "./plugin-kinds.js";
 import { providersOf, subjectsOf, type Provided } from "./test-plugin.js";
 
@@ -149,7 +150,7 @@ class Sandbox {
       this.say("cyan", `wrote ${configuration}, the cluster in which the plugin runs`);
       return true;
     } catch (error) {
-      this.say("red", error instanceof Error ? error.message : String(error));
+      this.say("red", errorText(error));
       return false;
     }
   }

@@ -1,7 +1,7 @@
 // `systole plugin list`: shows the plugins that the configuration loads, with their versions, directories and providers.
 import { inspectComposition, type ClusterModel } from "@systole/core";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, paint, type Terminal } from "../../kit/terminal.js";
+import { harmless, paint, type Terminal, jsonText, wideTable } from "../../kit/terminal.js";
 import { formatProblem, summary } from "../../node/config/problem-text.js";
 import { readConfig } from "../../node/config/read-config.js";
 import { loadPlugins, type LoadedPlugin } from "../../node/plugins/load-plugins.js";
@@ -37,9 +37,12 @@ export async function listPlugins(options: ListPluginsOptions, terminal: Termina
   const listed = await describe(loaded, renamed);
   const { out } = terminal;
   if (options.json === true) {
-    out.write(`${JSON.stringify({ plugins: listed, problems: refused }, undefined, 2)}\n`);
+    out.write(jsonText({ plugins: listed, problems: refused }));
   } else {
-    out.write(table(listed, (text) => paint(out, "bold", text)));
+    const rows = listed.map(({ name, version, sdk, runtimes, provides, from }) => ({
+      cells: [name, version, sdk, runtimes.join(","), provides.join(" "), from],
+    }));
+    out.write(wideTable(HEAD, rows, out));
     for (const problem of refused) terminal.err.write(`${paint(terminal.err, "red", harmless(problem))}\n`);
   }
   return refused.length === 0 ? EXIT_CODES.ok : EXIT_CODES.notConfigured;
@@ -70,18 +73,3 @@ async function describe(
 }
 
 const HEAD = ["PLUGIN", "VERSION", "SDK", "RUNTIMES", "PROVIDES", "FROM"];
-
-function table(listed: readonly ListedPlugin[], bold: (text: string) => string): string {
-  const rows = listed.map(({ name, version, sdk, runtimes, provides, from }) =>
-    [name, version, sdk, runtimes.join(","), provides.join(" "), from].map((cell) => harmless(cell)),
-  );
-  const widths = HEAD.map((head, column) =>
-    Math.max(head.length, ...rows.map((row) => row[column]?.length ?? 0)),
-  );
-  const line = (row: readonly string[]) =>
-    row
-      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
-      .join("  ")
-      .trimEnd();
-  return `${[bold(line(HEAD)), ...rows.map(line)].join("\n")}\n`;
-}

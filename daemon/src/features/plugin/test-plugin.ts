@@ -17,7 +17,7 @@ import {
 import { SystoleError, type Plugin } from "@systole/sdk";
 import { hasContract, runSubjects, type PluginSubjects, type SubjectReport } from "@systole/sdk/testkit";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, paint, type Output, type Terminal } from "../../kit/terminal.js";
+import { harmless, paint, type Output, type Terminal, jsonText } from "../../kit/terminal.js";
 import { importDefault, importFile, loadPlugin } from "../../node/plugins/load-plugins.js";
 import { entryOf, isPath, readManifest } from "../../node/plugins/locate-plugin.js";
 
@@ -47,7 +47,7 @@ export async function testPlugin(
 ): Promise<number> {
   const report = await reportOn(path);
   const { out } = terminal;
-  out.write(options.json === true ? `${JSON.stringify(report, undefined, 2)}\n` : table(report, out));
+  out.write(options.json === true ? jsonText(report) : table(report, out));
   return report.ok ? EXIT_CODES.ok : EXIT_CODES.error;
 }
 

@@ -1,7 +1,6 @@
 // Declares `systole report`.
-import { InvalidArgumentError, Option, type Command } from "commander";
-import { moment, oneNode, runDir, stateDir } from "../../kit/options.js";
-import type { Terminal } from "../../kit/terminal.js";
+import { InvalidArgumentError } from "commander";
+import { moment, oneNode, runDir, stateDir, type Commands, haDir } from "../../kit/options.js";
 import type { ReportOptions } from "./report.js";
 
 const AFTER_HELP = `
@@ -26,12 +25,7 @@ function addPattern(text: string, earlier?: readonly string[]): readonly string[
   }
 }
 
-/** `done` receives the exit code. */
-export function addReportCommand(
-  program: Command,
-  terminal: Terminal,
-  done: (exitCode: number) => void,
-): void {
+export const commands: Commands = (program, terminal, done) => {
   program
     .command("report")
     .description(
@@ -51,7 +45,7 @@ export function addReportCommand(
     .option("--local", "report only on this machine")
     .option("--directory", "write a directory instead of an archive")
     .option("--json", "print the path and the nodes as JSON")
-    .addOption(new Option("--ha-dir <dir>", "directory of the configuration files").default("/etc/ha.d"))
+    .addOption(haDir())
     .addOption(stateDir())
     .addOption(runDir())
     .addHelpText("after", AFTER_HELP)
@@ -61,7 +55,7 @@ export function addReportCommand(
     });
   program.command("collect-report", { hidden: true }).action(async () => {
     const { nodeReport, packReport } = await import("./node-report.js");
-    const { answerDaemon } = await import("../../node/peers/node-subprocess.js");
-    await answerDaemon(async (request) => packReport(await nodeReport(request)), terminal);
+    const { answerParent } = await import("../../kit/run-systole.js");
+    await answerParent(async (request) => packReport(await nodeReport(request)), terminal);
   });
-}
+};

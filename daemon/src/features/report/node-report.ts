@@ -2,19 +2,20 @@
 import { open, readFile, stat } from "node:fs/promises";
 import * as os from "node:os";
 import { gunzipSync, gzipSync } from "node:zlib";
+import { errorText } from "@systole/core/errors";
 import { NodeProcesses } from "@systole/core/node";
 import * as v from "valibot";
+import { jsonText } from "../../kit/terminal.js";
 import { daemonVersion } from "../../kit/version.js";
 import { sentenceOf } from "../../node/config/problem.js";
 import { readConfig, type LoadedConfig } from "../../node/config/read-config.js";
-import { askReading } from "../../node/control/control-client.js";
+import { askReading, ownStatus } from "../../node/control/control-client.js";
 import { wallMsOf } from "../../node/journal/journal-entry.js";
 import { journalDirectory, lastEntries, readJournal } from "../../node/journal/read-journal.js";
 import { unlessDaemonIsDown } from "../../node/peers/ask-nodes.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
-import { examineNode, ownStatus, packageVersions } from "../doctor/examine-node.js";
-import { isClockSynchronised } from "../doctor/machine-findings.js";
-import { formatStatus } from "../status/status.js";
+import { loadDoctor } from "../doctor/index.js";
+import { loadStatus } from "../status/index.js";
 import { Masks } from "./masks.js";
 import type { ReportQuestion } from "./report-service.js";
 
@@ -68,8 +69,8 @@ export async function nodeReport(request: Request): Promise<NodeReport> {
     ...(status !== undefined && {
       "status.json": () => status,
       // Masked first, because a secret may be broken across lines.
-      "status.txt": () => formatStatus(masks.value(status), PLAIN),
-      "doctor.json": () => examineNode(request),
+      "status.txt": async () => (await loadStatus()).formatStatus(masks.value(status), PLAIN),
+      "doctor.json": async () => (await loadDoctor()).examineNode(request),
       "fence-history.json": async () => {
         const answer = await askReading(runDir, { command: "fence-history" }, { timeoutMs: PROGRAM_MS });
         return answer.ok ? answer.fence : answer;
@@ -81,15 +82,11 @@ export async function nodeReport(request: Request): Promise<NodeReport> {
       const content = masks.value(await source());
       if (content !== "") files[path] = typeof content === "string" ? content : jsonText(content);
     } catch (error) {
-      notes.push(`${path} is missing: ${error instanceof Error ? error.message : String(error)}`);
+      notes.push(`${path} is missing: ${errorText(error)}`);
     }
   };
   await Promise.all(Object.entries(sources).map(collect));
   return { node: node ?? self, files, notes: masks.value(notes) };
-}
-
-export function jsonText(value: unknown): string {
-  return `${JSON.stringify(value, undefined, 2)}\n`;
 }
 
 /** The entries of the period, after the last configuration before it, which `systole explain` needs. */
@@ -109,10 +106,14 @@ function machineSources(loaded: LoadedConfig): Sources {
     "config/effective.json": () => loaded.effective ?? "",
     "config/problems.txt": () => loaded.problems.map((problem) => `${sentenceOf(problem)}\n`).join(""),
     "machine.json": async () => ({
-      versions: { ...(await packageVersions(loaded)), systole: daemonVersion(), node: process.versions.node },
+      versions: {
+        ...(await (await loadDoctor()).packageVersions(loaded)),
+        systole: daemonVersion(),
+        node: process.versions.node,
+      },
       kernel: `${os.release()} ${os.machine()}`,
       time: new Date().toString(),
-      isClockSynchronised: isClockSynchronised(),
+      isClockSynchronised: (await loadDoctor()).isClockSynchronised(),
       uptimeSeconds: os.uptime(),
       load: os.loadavg(),
       processors: os.availableParallelism(),

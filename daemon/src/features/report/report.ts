@@ -2,11 +2,12 @@
 import { accessSync, constants, lstatSync, mkdirSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { gzipSync } from "node:zlib";
+import { errorText } from "@systole/core/errors";
 import { packTar } from "modern-tar";
 import * as v from "valibot";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { OneNode } from "../../kit/options.js";
-import { harmless, WIDTH, type Terminal } from "../../kit/terminal.js";
+import { harmless, WIDTH, type Terminal, jsonText } from "../../kit/terminal.js";
 import {
   checked,
   failure,
@@ -15,18 +16,15 @@ import {
   type NodeAnswer,
   type Unanswered,
 } from "../../node/control/call-answers.js";
+import { ownStatus } from "../../node/control/control-client.js";
 import { namesOf } from "../../node/journal/group-names.js";
 import { entryOf, wallMsOf, type JournalEntry } from "../../node/journal/journal-entry.js";
 import { inTime } from "../../node/journal/read-journal.js";
 import { askNode, fewAtOnce, unlessDaemonIsDown } from "../../node/peers/ask-nodes.js";
 import { BESIDE_MS, type NodeDirectories } from "../../node/peers/node-subprocess.js";
-import { clockOffsets, compareNodes, type ClockOffset } from "../doctor/compare-nodes.js";
-import { findingsText } from "../doctor/doctor.js";
-import { Examination, ownStatus } from "../doctor/examine-node.js";
-import { entryText } from "../explain/events.js";
-import { explanationText } from "../explain/explain.js";
-import { explain } from "../explain/explanation.js";
-import { JOURNAL_FILE, jsonText, nodeReport, PackedReport, PLAIN, type NodeReport } from "./node-report.js";
+import { loadDoctor, type ClockOffset } from "../doctor/index.js";
+import { loadExplain } from "../explain/index.js";
+import { JOURNAL_FILE, nodeReport, PackedReport, PLAIN, type NodeReport } from "./node-report.js";
 import type { ReportQuestion } from "./report-service.js";
 
 export interface ReportOptions extends NodeDirectories, OneNode, Partial<ReportQuestion> {
@@ -64,14 +62,13 @@ export async function report(
   const parts = answers.flatMap((answer) => (answer.ok ? { ...answer.value, node: answer.node } : []));
   const unanswered = unansweredAmong(answers);
   if (parts.length === 0) return refuse(unansweredSentences(unanswered).join("; "));
-  const clocks = parts.length > 1 ? await unlessDaemonIsDown(clockOffsets(options.runDir)) : [];
-  const files = reportFiles(parts, unanswered, clocks ?? [], { from, to });
+  const clocks =
+    parts.length > 1 ? await unlessDaemonIsDown((await loadDoctor()).clockOffsets(options.runDir)) : [];
+  const files = await reportFiles(parts, unanswered, clocks ?? [], { from, to });
   try {
     await write(path, files, directory);
   } catch (error) {
-    return refuse(
-      `${path} was not written completely: ${error instanceof Error ? error.message : String(error)}`,
-    );
+    return refuse(`${path} was not written completely: ${errorText(error)}`);
   }
   const nodes = parts.map(({ node }) => node);
   for (const text of unansweredSentences(unanswered))
@@ -125,18 +122,20 @@ function journalOf({ files }: NodeReport): readonly JournalEntry[] {
 }
 
 /** By path. Files about the whole cluster are made from the masked parts, because only each node knows its own secrets. */
-function reportFiles(
+async function reportFiles(
   parts: readonly NodeReport[],
   unanswered: readonly Unanswered[],
   clocks: readonly ClockOffset[],
   { from, to }: ReportQuestion,
-): ReadonlyMap<string, string> {
+): Promise<ReadonlyMap<string, string>> {
+  const { compareNodes, Examination, findingsText } = await loadDoctor();
+  const { entryText, explanationIn, explanationText } = await loadExplain();
   const journals = parts.map(journalOf);
   const entries = [...inTime(journals)].filter((entry) => wallMsOf(entry) >= from);
   const changed = entries.flatMap(({ fields: { group } }) => (typeof group === "string" ? group : []));
   const moves = [...new Set(changed.toReversed())]
     .slice(0, MAX_EXPLAINED)
-    .flatMap((name) => explain(journals, { name, sinceMs: from }) ?? []);
+    .flatMap((name) => explanationIn(journals, { name, sinceMs: from }) ?? []);
   const examinations = parts.flatMap(({ files }) => {
     const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), Examination), files["doctor.json"]);
     return parsed.success ? parsed.output : [];

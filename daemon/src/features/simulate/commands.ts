@@ -1,9 +1,9 @@
 // Declares `systole simulate`.
-import { InvalidArgumentError, Option, type Command } from "commander";
-import type { Terminal } from "../../kit/terminal.js";
+import { InvalidArgumentError, Option } from "commander";
+import { type Commands, haDir, ownName, insecure } from "../../kit/options.js";
 import { untilInterrupted } from "../../kit/until-interrupted.js";
 import type { SimulateOptions } from "./simulate.js";
-import { SIMULATE_DEFAULTS, SIMULATE_LIMITS, type Deed, type Step } from "./steps.js";
+import { SIMULATE_DEFAULTS, type Deed, type Step, SIMULATE_LIMITS } from "./steps.js";
 
 const AFTER_HELP = `
 Examples:
@@ -77,22 +77,16 @@ function stepOptions(steps: Step[]): readonly Option[] {
 }
 
 /** Adds `simulate`; `done` receives the exit code. */
-export function addSimulateCommands(
-  program: Command,
-  terminal: Terminal,
-  done: (exitCode: number) => void,
-): void {
+export const commands: Commands = (program, terminal, done) => {
   const steps: Step[] = [];
   const simulate = program
     .command("simulate")
     .description(
       "simulate faults in this cluster on a virtual clock, and show what would happen, when and why",
     )
-    .addOption(
-      new Option("--ha-dir <dir>", "directory of the configuration files").default(SIMULATE_DEFAULTS.haDir),
-    )
-    .addOption(new Option("--node <name>", "name of this node, if `uname -n` prints another"))
-    .addOption(new Option("--insecure", "accept method crc in authkeys, which protects against no attacker"));
+    .addOption(haDir())
+    .addOption(ownName())
+    .addOption(insecure());
   for (const option of stepOptions(steps)) simulate.addOption(option);
   simulate
     .addOption(
@@ -128,4 +122,4 @@ export function addSimulateCommands(
       const { simulate: run } = await import("./simulate.js");
       done(await untilInterrupted((signal) => run({ ...options, steps }, terminal, signal)));
     });
-}
+};

@@ -1,19 +1,10 @@
 // Formats the results of `systole simulate` for the terminal.
+import { durationText } from "@systole/core/durations";
 import type { Happening } from "@systole/sim";
 import { harmless, paint, type Output } from "../../kit/terminal.js";
 import type { Findings, WorstSpan } from "./random-lives.js";
 import type { Setting } from "./simulated-cluster.js";
 import type { Act, GroupEnd, WhatIf } from "./what-if.js";
-
-/** Formats a duration as `80 ms`, `12.3 s`, `4 min 05 s` or `2 h 03 min`. */
-export function spanText(ms: number): string {
-  const seconds = ms / 1000;
-  if (ms > 0 && ms < 100) return `${Math.max(1, Math.round(ms))} ms`;
-  if (seconds < 120) return `${seconds.toFixed(1)} s`;
-  const minutes = Math.floor(seconds / 60);
-  if (minutes < 120) return `${minutes} min ${String(Math.floor(seconds % 60)).padStart(2, "0")} s`;
-  return `${Math.floor(minutes / 60)} h ${String(minutes % 60).padStart(2, "0")} min`;
-}
 
 const TIME_WIDTH = 9;
 
@@ -40,9 +31,9 @@ function groupLine({ group, servedBy, why, unservedMs, twiceMs }: GroupEnd, outp
     servedBy.length === 0
       ? paint(output, "red", "no node")
       : servedBy.map((name) => harmless(name)).join(" and ");
-  const unserved = unservedMs === 0 ? "never unserved" : `not served for ${spanText(unservedMs)}`;
+  const unserved = unservedMs === 0 ? "never unserved" : `not served for ${durationText(unservedMs)}`;
   const twice =
-    twiceMs === 0 ? "" : `, ${paint(output, "red", `served by two nodes for ${spanText(twiceMs)}`)}`;
+    twiceMs === 0 ? "" : `, ${paint(output, "red", `served by two nodes for ${durationText(twiceMs)}`)}`;
   const reason = why === undefined || servedBy.length === 0 ? "" : ` (${harmless(why)})`;
   return `  ${harmless(group)}  ${where}${reason}; ${unserved}${twice}\n`;
 }
@@ -50,7 +41,7 @@ function groupLine({ group, servedBy, why, unservedMs, twiceMs }: GroupEnd, outp
 function formatAct({ title, lines, groups, settled, tookMs }: Act, width: number, output: Output): string {
   const events = lines.map((line) => formatLine(line, width, output)).join("");
   const state = settled ? "Stable" : "Still not stable";
-  const end = `${state} after ${spanText(tookMs)}. The node of each group, and its outage:`;
+  const end = `${state} after ${durationText(tookMs)}. The node of each group, and its outage:`;
   return `${paint(output, "bold", title)}\n${events}${end}\n${groups.map((group) => groupLine(group, output)).join("")}`;
 }
 
@@ -59,12 +50,13 @@ export function formatWhatIf(
   setting: Setting,
   output: Output,
 ): string {
-  if (complaint !== undefined) return `${paint(output, "red", complaint)}, not within ${spanText(bootMs)}\n`;
+  if (complaint !== undefined)
+    return `${paint(output, "red", complaint)}, not within ${durationText(bootMs)}\n`;
   const width = widthOf(setting);
   const first = atFirst.map(
     ({ group, servedBy }) => `${harmless(group)} on ${servedBy.join(" and ") || "no node"}`,
   );
-  const boot = `All nodes start together, and are stable after ${spanText(bootMs)}: ${first.join(", ")}.
+  const boot = `All nodes start together, and are stable after ${durationText(bootMs)}: ${first.join(", ")}.
 Times count from that moment.
 
 `;
@@ -77,8 +69,8 @@ interface SeedAdvice {
 }
 
 function spanWords({ group, lastsMs, fromMs, toMs, seed }: WorstSpan, advice: SeedAdvice): string {
-  const when = `from ${spanText(fromMs)} to ${spanText(toMs)} of life ${seed}`;
-  return `${harmless(group)} for ${spanText(lastsMs)}, ${when}\n    to repeat it: systole simulate --seed ${seed} --lives 1 --verbose${advice.options}\n`;
+  const when = `from ${durationText(fromMs)} to ${durationText(toMs)} of life ${seed}`;
+  return `${harmless(group)} for ${durationText(lastsMs)}, ${when}\n    to repeat it: systole simulate --seed ${seed} --lives 1 --verbose${advice.options}\n`;
 }
 
 export function formatFindings(
@@ -90,13 +82,13 @@ export function formatFindings(
   const { lives, simulatedMs, misfortunes, worstOutage, complaints } = findings;
   if (lives === 0) return "Nothing was simulated.\n";
   const faults = Object.values(misfortunes).reduce((sum, count) => sum + count, 0);
-  const head = `${lives} ${lives === 1 ? "life" : "lives"}, ${spanText(simulatedMs)} of cluster time, ${faults} faults\n`;
+  const head = `${lives} ${lives === 1 ? "life" : "lives"}, ${durationText(simulatedMs)} of cluster time, ${faults} faults\n`;
   const outage =
     worstOutage === undefined
       ? "Longest outage while a node could serve: none\n"
       : `Longest outage while a node could serve: ${spanWords(worstOutage, advice)}`;
   const broken = complaints.map(({ seed, atMs, check, what }) => {
-    return `  life ${seed}, ${spanText(atMs)}: ${harmless(what)} [${check}]\n`;
+    return `  life ${seed}, ${durationText(atMs)}: ${harmless(what)} [${check}]\n`;
   });
   const promise =
     complaints.length === 0

@@ -1,9 +1,10 @@
 // `systole simulate`: runs this machine's configuration on a virtual clock, with the faults that were asked for or with random ones.
 import { performance } from "node:perf_hooks";
 import type { Blueprint, ClusterModel, PluginUse } from "@systole/core";
+import { durationText } from "@systole/core/durations";
 import { USERS } from "@systole/sim";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import type { Output, Terminal } from "../../kit/terminal.js";
+import { type Output, type Terminal, jsonText } from "../../kit/terminal.js";
 import { composeBlueprint } from "../../node/compose.js";
 import { loadConfig } from "../../node/config/load-config.js";
 import type { Machine } from "../../node/config/local-machine.js";
@@ -12,9 +13,9 @@ import { formatProblem, summary } from "../../node/config/problem-text.js";
 import type { LoadedConfig } from "../../node/config/read-config.js";
 import { refusals } from "../../node/plugins/plugin-problems.js";
 import { RandomLives, type Findings } from "./random-lives.js";
-import { formatFindings, formatLine, formatSetting, formatWhatIf, spanText, widthOf } from "./report.js";
+import { formatFindings, formatLine, formatSetting, formatWhatIf, widthOf } from "./report.js";
 import { settingOf, type Setting } from "./simulated-cluster.js";
-import { inOrder, objectionTo, SIMULATE_DEFAULTS, SIMULATE_LIMITS, type Step } from "./steps.js";
+import { inOrder, objectionTo, SIMULATE_DEFAULTS, type Step, SIMULATE_LIMITS } from "./steps.js";
 import { whatIf } from "./what-if.js";
 
 export interface SimulateOptions extends ConfigurationOptions {
@@ -69,7 +70,7 @@ function tellWhatIf(setting: Setting, options: SimulateOptions, { out, err }: Te
   const result = whatIf(setting, steps, seed);
   if (options.json === true) {
     const document = { kind: "what-if", seed, assumptions: setting.assumptions, ...result };
-    out.write(`${JSON.stringify(document, undefined, 2)}\n`);
+    out.write(jsonText(document));
   } else out.write(formatSetting(setting, out) + formatWhatIf(result, setting, out));
   return result.complaint === undefined ? EXIT_CODES.ok : EXIT_CODES.error;
 }
@@ -114,7 +115,7 @@ async function liveAtRandom(
       assumptions,
       ...findings,
     };
-    out.write(`${JSON.stringify(document, undefined, 2)}\n`);
+    out.write(jsonText(document));
   } else {
     if (isInterrupted) out.write("Interrupted; so far:\n");
     out.write(formatFindings(findings, setting, adviceOf(options), out));
@@ -153,8 +154,8 @@ class Progress {
     if (this.output.isLive !== true || performance.now() < this.dueMs) return;
     this.dueMs = performance.now() + EVERY_MS;
     const share = Math.min(1, Math.max(lives / this.lives, simulatedMs / this.simulatedMs));
-    const worst = worstOutage === undefined ? "none" : spanText(worstOutage.lastsMs);
-    const line = `${Math.floor(share * 100)} %: ${lives} lives, ${spanText(simulatedMs)}; two owners in ${livesWithTwo}; worst outage ${worst} (Ctrl-C ends it)`;
+    const worst = worstOutage === undefined ? "none" : durationText(worstOutage.lastsMs);
+    const line = `${Math.floor(share * 100)} %: ${lives} lives, ${durationText(simulatedMs)}; two owners in ${livesWithTwo}; worst outage ${worst} (Ctrl-C ends it)`;
     this.output.write(`\r${line.padEnd(this.shown)}`);
     this.shown = line.length;
   }

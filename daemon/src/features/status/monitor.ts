@@ -1,4 +1,6 @@
 // `systole monitor`: shows the status continuously. On a terminal the view is updated in place; into a pipe it is printed after each change.
+import { durationText } from "@systole/core/durations";
+import { errorText } from "@systole/core/errors";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import {
   harmless,
@@ -9,6 +11,7 @@ import {
   type Output,
   type Style,
   type Terminal,
+  fitted,
 } from "../../kit/terminal.js";
 import { pause } from "../../kit/until-interrupted.js";
 import { askReading } from "../../node/control/control-client.js";
@@ -70,7 +73,7 @@ async function currentLines(
     return message(answer.reason ?? "the daemon's answer has no status");
   } catch (error) {
     // The view continues, because the daemon may start later.
-    return message(error instanceof Error ? error.message : String(error));
+    return message(errorText(error));
   }
 }
 
@@ -100,7 +103,7 @@ const BAR_COLUMNS = 10;
 
 export function monitorLines(status: StatusDocument, view: MonitorView): readonly string[] {
   const { output, width } = view;
-  const heading = (text: string) => paint(output, "bold", cell(text, width).trimEnd());
+  const heading = (text: string) => paint(output, "bold", fitted(text, width).trimEnd());
   const { operations = [], alerts = [] } = status;
   const room = { output, textColumns: width };
   return [
@@ -123,12 +126,6 @@ export function monitorLines(status: StatusDocument, view: MonitorView): readonl
   ];
 }
 
-/** Pads or shortens the text to exactly this many columns. */
-function cell(text: string, columns: number): string {
-  const safe = harmless(text);
-  return safe.length > columns ? `${safe.slice(0, columns - 1)}…` : safe.padEnd(columns);
-}
-
 function nameColumns(width: number): number {
   return Math.min(34, Math.max(12, Math.floor(width * 0.4)));
 }
@@ -136,10 +133,10 @@ function nameColumns(width: number): number {
 function row([name = "", state = "", rest = ""]: readonly string[], width: number, output?: Output): string {
   const names = nameColumns(width);
   const style = MONITOR_STYLES[state] ?? "yellow";
-  const shown = cell(state, STATE_COLUMNS);
+  const shown = fitted(state, STATE_COLUMNS);
   const painted = output === undefined || state === "" ? shown : paint(output, style, shown);
   const left = Math.max(1, width - names - STATE_COLUMNS - 2);
-  return `${cell(name, names)} ${painted} ${cell(rest, left).trimEnd()}`.trimEnd();
+  return `${fitted(name, names)} ${painted} ${fitted(rest, left).trimEnd()}`.trimEnd();
 }
 
 function nodeLines({ name, state, links, late }: Node, self: string, view: MonitorView): readonly string[] {
@@ -148,8 +145,8 @@ function nodeLines({ name, state, links, late }: Node, self: string, view: Monit
   const line = row([`${name === self ? "*" : " "} ${name}`, state, states || "-"], width, output);
   if (late === undefined) return [line];
   const times = late.times === 1 ? "once" : `${late.times} times`;
-  const text = `heard late ${times}, by up to ${seconds(late.longestMs)}`;
-  return [line, paint(output, "yellow", cell(`    ${text}`, width).trimEnd())];
+  const text = `heard late ${times}, by up to ${durationText(late.longestMs)}`;
+  return [line, paint(output, "yellow", fitted(`    ${text}`, width).trimEnd())];
 }
 
 /** `hasHome`: the policy has one home node for each group. */
@@ -196,16 +193,12 @@ function operationLine(
   { resource, action, forMs, timeoutMs }: UnderWay,
   { width, isStill }: MonitorView,
 ): string {
-  const name = cell(`  ${action} ${resource}`, nameColumns(width));
+  const name = fitted(`  ${action} ${resource}`, nameColumns(width));
   if (isStill === true) return name.trimEnd();
   const done = Math.min(BAR_COLUMNS, Math.floor((forMs / Math.max(1, timeoutMs)) * BAR_COLUMNS));
   const bar = `[${"#".repeat(done)}${".".repeat(BAR_COLUMNS - done)}]`;
-  const time = `${seconds(forMs)} of ${seconds(timeoutMs)}`;
-  return cell(`${name} ${bar} ${time}`, width).trimEnd();
-}
-
-function seconds(ms: number): string {
-  return ms >= 10_000 ? `${Math.round(ms / 1000)}s` : `${(ms / 1000).toFixed(1)}s`;
+  const time = `${durationText(forMs)} of ${durationText(timeoutMs)}`;
+  return fitted(`${name} ${bar} ${time}`, width).trimEnd();
 }
 
 // The terminal: draws the lines in place, ends the view at a key, and then restores the terminal.

@@ -1,4 +1,5 @@
 // `systole status`: requests the status from the daemon and prints it.
+import { durationText } from "@systole/core/durations";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { OneNode } from "../../kit/options.js";
 import {
@@ -15,6 +16,7 @@ import {
   type Sentence,
   type Style,
   type Terminal,
+  jsonText,
 } from "../../kit/terminal.js";
 import { unansweredSentences } from "../../node/control/call-answers.js";
 import { askReading } from "../../node/control/control-client.js";
@@ -42,9 +44,7 @@ export async function status(options: StatusOptions, terminal: Terminal): Promis
   }
   const found: StatusDocument = { ...answer, alerts: alertsIn(answer) };
   const format = options.check === true ? formatCheck : formatStatus;
-  terminal.out.write(
-    options.json === true ? `${JSON.stringify(found, undefined, 2)}\n` : format(found, terminal.out),
-  );
+  terminal.out.write(options.json === true ? jsonText(found) : format(found, terminal.out));
   return options.check === true ? checkCode(found) : EXIT_CODES.ok;
 }
 
@@ -137,7 +137,7 @@ export function headlineLines(status: StatusDocument, output: Output, columns: n
 export function alertLines(alerts: readonly Alert[], isStill = false): readonly Sentence[] {
   return alerts.flatMap(({ level, text, advice, forMs = 0 }): readonly Sentence[] => [
     {
-      text: isStill || forMs < 1000 ? text : `${text} (for ${durationInWords(forMs)} so far)`,
+      text: isStill || forMs < 1000 ? text : `${text} (for ${durationText(forMs - (forMs % 1000))} so far)`,
       indent: "  ",
       mark: "! ",
       style: level === "outage" ? "red" : "yellow",
@@ -145,18 +145,6 @@ export function alertLines(alerts: readonly Alert[], isStill = false): readonly 
     ...(advice === undefined ? [] : [{ text: advice, indent: "    ", mark: "→ " }]),
   ]);
 }
-
-/** Whole units, of the largest unit that fits. */
-function durationInWords(ms: number): string {
-  const [size, unit] = DURATION_UNITS.find(([one]) => ms >= one) ?? [1000, "s"];
-  return `${Math.floor(ms / size)} ${unit}`;
-}
-
-const DURATION_UNITS = [
-  [86_400_000, "days"],
-  [3_600_000, "h"],
-  [60_000, "min"],
-] as const;
 
 function nodeRows(node: Node, self: string): readonly (Row | Sentence)[] {
   const mark = node.name === self ? "*" : " ";
@@ -344,7 +332,7 @@ export function recordLines({ record }: Pick<StatusDocument, "record">): readonl
     ...disabled.map((group) => ended(`${group} is disabled`, `enable ${group}`)),
     ...wishes.map(({ kind, group, node, role, forMs }) => {
       const where = kind === "move" ? `is moved to ${node}` : `is banned from ${node}`;
-      const until = forMs === undefined ? "" : ` for ${spanText(forMs)}`;
+      const until = forMs === undefined ? "" : ` for ${durationText(forMs)}`;
       if (role !== undefined)
         return ended(
           `${group} must not be promoted on ${node}${until}`,
@@ -362,18 +350,6 @@ export function recordLines({ record }: Pick<StatusDocument, "record">): readonl
 function ended(what: string, command: string): string {
   return `${what}; \`systole ${command}\` ends that`;
 }
-
-/** In the largest unit that gives a whole number, as operators usually write it. */
-function spanText(ms: number): string {
-  const [size, unit] = UNITS.find(([one]) => ms % one === 0) ?? [1, "ms"];
-  return `${ms / size} ${unit}`;
-}
-
-const UNITS = [
-  [3_600_000, "h"],
-  [60_000, "min"],
-  [1000, "s"],
-] as const;
 
 // Copies of one group, shown as one row.
 

@@ -1,11 +1,10 @@
 // Declares `systole diff` and `systole sync`.
-import { InvalidArgumentError, Option, type Command } from "commander";
-import { runDir, timeout } from "../../kit/options.js";
-import type { Terminal } from "../../kit/terminal.js";
+import { InvalidArgumentError, Option } from "commander";
+import { runDir, timeout, type Commands } from "../../kit/options.js";
 import type { DiffOptions, SyncOptions } from "./diff-and-sync.js";
 
 const DIFF_HELP = `
-Compares the paths of \`sync\` in systole.yaml, and the configuration and certificates of nginx and HAProxy. Private keys are never shown.
+Compares the paths of \`sync\` in systole.yaml, and the files that agents name, such as the configuration and certificates of nginx. Private keys are never shown.
 
 Exit codes: 0 equal · 2 files differ · 1 a node could not be compared · 102 no daemon answers
 `;
@@ -25,12 +24,7 @@ function parseVersion(text: string): number {
   throw new InvalidArgumentError("Write a number that --versions lists.");
 }
 
-/** `done` receives the exit code. */
-export function addSyncCommands(
-  program: Command,
-  terminal: Terminal,
-  done: (exitCode: number) => void,
-): void {
+export const commands: Commands = (program, terminal, done) => {
   program
     .command("diff")
     .description("show how the files of a group differ between the nodes")
@@ -64,6 +58,6 @@ export function addSyncCommands(
   // The daemon runs this command in a mount namespace.
   program.command("test-new-files", { hidden: true }).action(async () => {
     const { runTrial } = await import("./service-test.js");
-    terminal.out.write(JSON.stringify(await runTrial()));
+    await (await import("../../kit/run-systole.js")).answerParent(runTrial, terminal);
   });
-}
+};

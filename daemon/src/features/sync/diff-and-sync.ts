@@ -1,7 +1,15 @@
 // Carries out `systole diff` and `systole sync`, and prints their results.
 import { structuredPatch } from "diff";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { clockText, dayText, harmless, paint, type Output, type Terminal } from "../../kit/terminal.js";
+import {
+  clockText,
+  dayText,
+  harmless,
+  paint,
+  type Output,
+  type Terminal,
+  jsonText,
+} from "../../kit/terminal.js";
 import type { OperateOptions } from "../../node/control/operate.js";
 import { differingFiles, SyncClient, type Comparison, type FileDifference } from "./differing-files.js";
 import { refusal } from "./file-list.js";
@@ -140,5 +148,5 @@ function print(output: Output, text: string): void {
 }
 
 function printJson(output: Output, document: unknown): void {
-  output.write(`${JSON.stringify(document, undefined, 2)}\n`);
+  output.write(jsonText(document));
 }

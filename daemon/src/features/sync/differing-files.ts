@@ -35,7 +35,7 @@ export interface Comparison {
 }
 
 /**
- * Returns one comparison for each group that has `sync`, nginx or HAProxy, and one for `paths`, if there are any. Throws as `askNodes` does, also for a
+ * Returns one comparison for each group whose files `sync` or its agents name, and one for `paths`, if there are any. Throws as `askNodes` does, also for a
  * user who may only read the status.
  */
 export async function differingFiles(

@@ -3,11 +3,10 @@ import { createHash } from "node:crypto";
 import { constants, type Stats } from "node:fs";
 import { lstat, open, readdir, readFile, readlink, realpath, stat, type FileHandle } from "node:fs/promises";
 import { basename, dirname, join, relative, resolve } from "node:path";
-import { matchesSegment } from "@systole/agent-nginx/files";
-import type { SyncRule } from "@systole/core";
 import { SystoleError } from "@systole/core/ports";
+import { matchesSegment } from "@systole/sdk";
 import * as v from "valibot";
-import { DATABASE_ADVICE, isWithin } from "./settings.js";
+import { type SyncRule, DATABASE_ADVICE, isWithin } from "./settings.js";
 
 const MIB = 1_048_576;
 export const MAX_ENTRIES = 5000;
@@ -48,10 +47,6 @@ export type Scope = Pick<SyncRule, "paths" | "exclude">;
 
 export function refusal(message: string): SystoleError {
   return new SystoleError("SYNC_REFUSED", message);
-}
-
-export function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /** For `catch`: a missing file gives undefined. */

@@ -1,9 +1,10 @@
 // Decides in which direction the files of one group are copied, and when. The serving node first fetches a newer version if a peer has one, then
 // makes a version of its own changes, and then asks each peer to fetch that.
+import { errorText } from "@systole/core/errors";
 import * as v from "valibot";
 import { checked, type NodeAnswer } from "../../node/control/call-answers.js";
 import type { DaemonContext } from "../../node/peers/service.js";
-import { fingerprintOf, reasonOf, refusal, type FileList } from "./file-list.js";
+import { fingerprintOf, refusal, type FileList } from "./file-list.js";
 import { changedNames, choiceAdvice, type GroupFiles } from "./group-files.js";
 import type { Service } from "./service-test.js";
 import { SEAL_ADVICE } from "./settings.js";
@@ -63,7 +64,7 @@ export class GroupSync {
       // A change in the last second before the group moved is still copied.
       await this.round("auto", await this.files.list(service));
     } catch (error) {
-      this.report(reasonOf(error));
+      this.report(errorText(error));
       // The next look must clear a problem that has gone.
       if (this.last.pauseLooks === 0) this.last.situation = "";
     } finally {
@@ -151,7 +152,7 @@ export class GroupSync {
     );
     const own = await this.makeNewest(cause, files, versions).then(
       (reason) => ({ node: self, ok: true, reason }),
-      (error: unknown) => ({ node: self, ok: false, reason: reasonOf(error) }),
+      (error: unknown) => ({ node: self, ok: false, reason: errorText(error) }),
     );
     // While this node's files are broken, a peer that returns still gets the last good version.
     const offered = own.ok || cause === "auto" ? states : [];

@@ -2,27 +2,23 @@
 // its own covers the directories with overlays, puts the files there, and runs the test.
 import { mkdir, readFile, realpath } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { text } from "node:stream/consumers";
-import { fileURLToPath } from "node:url";
-import { HaproxyFiles } from "@systole/agent-haproxy/files";
-import { NginxFiles } from "@systole/agent-nginx/files";
-import { specOf, type ClusterModel, type SyncRule } from "@systole/core";
-import { NodeClock, NodeProcesses } from "@systole/core/node";
-import type { Logger, Processes, ResourceSpec } from "@systole/core/ports";
+import { specOf, type ClusterModel } from "@systole/core";
+import { errorText } from "@systole/core/errors";
+import { NodeProcesses } from "@systole/core/node";
+import type { Processes, ResourceSpec, ResourceAgent } from "@systole/core/ports";
 import { timeLimit } from "@systole/sdk";
-import { byPath, reasonOf } from "./file-list.js";
+import { runSystole } from "../../kit/run-systole.js";
+import { byPath } from "./file-list.js";
 import { placeFiles, type Replacement } from "./place-files.js";
-import { isWithin } from "./settings.js";
+import { type SyncRule, isWithin } from "./settings.js";
 
-const PROGRAM = fileURLToPath(new URL("../../main.js", import.meta.url));
 const COMMAND_MS = 30_000;
 const TRIAL_MS = 90_000;
 const MAX_REASON_CHARACTERS = 1000;
-const UNLOGGED: Logger = { debug() {}, info() {}, warn() {}, error() {}, child: () => UNLOGGED };
 
 /** A rule, and the resources of its group whose agents know their files. */
 export interface Service extends SyncRule {
-  readonly servers: readonly { readonly agent: "nginx" | "haproxy"; readonly spec: ResourceSpec }[];
+  readonly servers: readonly { readonly agent: string; readonly spec: ResourceSpec }[];
 }
 
 /** `impossible`: this machine does not permit the mounts. */
@@ -30,37 +26,43 @@ export type Trial =
   | { readonly kind: "passed" }
   | { readonly kind: "failed" | "impossible"; readonly reason: string };
 
+export type AgentOf = (name: string) => ResourceAgent | undefined;
+
 /** A group without `sync` has no paths. */
-export function serviceOf(model: ClusterModel, group: string): Service {
+export function serviceOf(model: ClusterModel, group: string, agentOf: AgentOf): Service {
   const members = model.groups.find(({ key }) => key === group)?.resources ?? [];
   const servers = members.flatMap(({ agent, name }): Service["servers"] => {
     const spec = specOf(model, name);
-    return spec !== undefined && (agent === "nginx" || agent === "haproxy") ? [{ agent, spec }] : [];
+    return spec !== undefined && agentOf(agent)?.files !== undefined ? [{ agent, spec }] : [];
   });
   const rule = model.sync?.find((one) => one.group === group);
   return { group, paths: [], exclude: [], copy: "manual", ...rule, servers };
 }
 
 export class ServicePrograms {
-  readonly nginx: NginxFiles;
-  readonly haproxy: HaproxyFiles;
-
   constructor(
     private readonly processes: Processes,
     private readonly signal: AbortSignal,
-  ) {
-    this.nginx = new NginxFiles(processes, UNLOGGED, new NodeClock());
-    this.haproxy = new HaproxyFiles(processes, new NodeClock());
-  }
+    private readonly agentOf: AgentOf,
+    private readonly model: () => ClusterModel,
+  ) {}
 
   /** Tests or loads the files on disk. Returns the reason of a failure, or undefined. */
   async run(step: "test" | "reload", service: Service): Promise<string | undefined> {
     for (const { agent, spec } of service.servers) {
-      const failure = await this[agent][step](spec, this.signal);
+      const failure = await this.ask(step, agent, spec).catch(errorText);
       if (failure !== undefined) return failure.slice(0, MAX_REASON_CHARACTERS);
     }
     const command = service[step];
     return command && failureOf(this.processes, command, this.signal);
+  }
+
+  private async ask(step: "test" | "reload", name: string, spec: ResourceSpec): Promise<string | undefined> {
+    const [agent, signal] = [this.agentOf(name), timeLimit(TRIAL_MS, this.signal)];
+    if (agent === undefined) return `the agent ${name} cannot be loaded; \`systole check\` says why`;
+    if (step === "test") return agent.test?.(spec, signal);
+    const result = await agent.reload?.(spec, signal);
+    return result?.ok === false ? result.reason : undefined;
   }
 
   /** Tests files that are not in place yet. */
@@ -68,16 +70,15 @@ export class ServicePrograms {
     if (service.servers.length === 0 && service.test === undefined) return { kind: "passed" };
     const reason = await failureOf(this.processes, ["unshare", "--mount", "true"], this.signal);
     if (reason !== undefined) return { kind: "impossible", reason };
-    const { exitCode, stdout, stderr } = await this.processes.run(
-      {
-        command: "unshare",
-        args: ["--mount", "--propagation", "private", process.execPath, PROGRAM, "test-new-files"],
-        input: JSON.stringify([service, replacement]),
-        timeoutMs: TRIAL_MS,
-      },
-      this.signal,
-    );
-    if (exitCode === 0) return JSON.parse(stdout) as Trial;
+    const node = ["unshare", "--mount", "--propagation", "private", process.execPath];
+    const request = {
+      node,
+      input: [service, replacement, this.model()],
+      timeoutMs: TRIAL_MS,
+      signal: this.signal,
+    };
+    const { exitCode, document, stderr } = await runSystole(["test-new-files"], request);
+    if (exitCode === 0) return document as Trial;
     return {
       kind: "failed",
       reason: stderr.trim().slice(-MAX_REASON_CHARACTERS) || "it did not end in time",
@@ -97,20 +98,34 @@ async function failureOf(
     const output = `${result.stdout}\n${result.stderr}`.trim().slice(-MAX_REASON_CHARACTERS);
     return `${command} ended with ${result.signal ?? `code ${result.exitCode}`}${output && `: ${output}`}`;
   } catch (error) {
-    return reasonOf(error);
+    return errorText(error);
   }
 }
 
-/** Runs in the process that `trial` starts, and reads its request from stdin. */
-export async function runTrial(): Promise<Trial> {
-  const [service, replacement] = JSON.parse(await text(process.stdin)) as [Service, Replacement];
+/** Runs in the process that `trial` starts. */
+export async function runTrial([service, replacement, sent]: readonly [
+  Service,
+  Replacement,
+  ClusterModel?,
+]): Promise<Trial> {
+  const names = service.servers.map(({ agent }) => agent);
+  // A daemon of release 1.0 sends no model.
+  const model =
+    sent ??
+    ({ nodes: [], plugins: names.map((name) => ({ use: `agent-${name}` })) } as unknown as ClusterModel);
+  const agents = await (await import("../../node/plugins/lone-providers.js")).agentsOf(model, names);
   const [processes, signal] = [new NodeProcesses(), timeLimit(TRIAL_MS)];
   const obstacle = await cover(replacement, (...args) =>
     failureOf(processes, ["mount", "-n", ...args], signal),
   );
   if (obstacle !== undefined) return { kind: "impossible", reason: obstacle };
-  const programs = new ServicePrograms(processes, signal);
-  const reason = await placeFiles(replacement).then(() => programs.run("test", service), reasonOf);
+  const programs = new ServicePrograms(
+    processes,
+    signal,
+    (name) => agents.get(name),
+    () => model,
+  );
+  const reason = await placeFiles(replacement).then(() => programs.run("test", service), errorText);
   return reason === undefined ? { kind: "passed" } : { kind: "failed", reason };
 }
 

@@ -1,13 +1,36 @@
 // Turns `sync` of systole.yaml into the rules of the model, and checks it against the rest of the configuration.
 import { resolve } from "node:path";
-import type { SyncRule } from "@systole/core";
 import { didYouMean } from "@systole/sdk";
-import type { WrittenGroup } from "../../node/config/cluster-settings.js";
-import type { Machine } from "../../node/config/local-machine.js";
+import type { Settings, SettingsSurroundings } from "../../node/config/feature-settings.js";
 import type { Problems } from "../../node/config/problem.js";
-import type { SealingChoice } from "../../node/config/security.js";
-import type { SyncYaml } from "../../node/config/systole-yaml/group-schema.js";
-import type { SystoleSettings } from "../../node/config/systole-yaml/parse-systole-yaml.js";
+import { syncSchema, type SyncYaml } from "./schema.js";
+
+/** The files of a group that the daemon keeps equal on all nodes (`sync`). */
+export interface SyncRule {
+  readonly group: string;
+  /** Absolute and sorted. None lies below another. */
+  readonly paths: readonly string[];
+  /** Patterns of names and of absolute paths that each node keeps for itself. */
+  readonly exclude: readonly string[];
+  readonly copy: "auto" | "manual";
+  /** Programs with their arguments: one that tests the files, and one that runs after they were replaced. */
+  readonly test?: readonly string[];
+  readonly reload?: readonly string[];
+}
+
+declare module "@systole/core" {
+  interface ClusterModel {
+    /** Absent: none. */
+    readonly sync?: readonly SyncRule[];
+  }
+}
+
+export const settings: Settings<SyncYaml> = {
+  key: "sync",
+  schema: syncSchema,
+  check: checkSync,
+  toModel: syncRules,
+};
 
 export const SEAL_ADVICE =
   "run `systole keys new` on each node, copy the .pub files to the other nodes, and raise `security.mode` step by step to `enforce` (docs/security.md)";
@@ -25,7 +48,7 @@ export function overlaps(one: string, other: string): boolean {
   return isWithin(one, other) || isWithin(other, one);
 }
 
-export function syncRules(sync: SyncYaml): readonly SyncRule[] {
+function syncRules(sync: SyncYaml): readonly SyncRule[] {
   return Object.entries(sync).map(([group, { paths, exclude = [], copy = "manual", test, reload }]) => ({
     group,
     paths: paths.map((path) => resolve(path)).toSorted(),
@@ -36,16 +59,9 @@ export function syncRules(sync: SyncYaml): readonly SyncRule[] {
   }));
 }
 
-interface Surroundings {
-  readonly groups: readonly WrittenGroup[];
-  readonly haDirectory: string;
-  readonly sealing: SealingChoice;
-  readonly machine: Pick<Machine, "isExecutableFile">;
-}
-
-export function checkSync(
-  { settings: { sync = {} }, place }: SystoleSettings,
-  { groups, haDirectory, sealing, machine }: Surroundings,
+function checkSync(
+  sync: SyncYaml,
+  { place, groups, haDirectory, sealing, machine }: SettingsSurroundings,
   problems: Problems,
 ): void {
   const keys = groups.map(({ key, resources }) => key ?? resources[0]?.text ?? "");
@@ -54,25 +70,25 @@ export function checkSync(
   for (const [group, files] of Object.entries(sync)) {
     if (!keys.includes(group)) {
       const advice = didYouMean(group, keys) || `; write one of: ${keys.join(", ")}`;
-      problems.error(place("sync", group), "yaml.group-unknown", `there is no group "${group}"${advice}`);
+      problems.error(place(group), "yaml.group-unknown", `there is no group "${group}"${advice}`);
     }
     const paths = files.paths.map((path) => resolve(path));
     for (const [position, path] of paths.entries()) {
       const message = pathProblem(path, own, earlier) ?? certbotProblem(path, paths);
       if (message !== undefined)
-        problems.error(place("sync", group, "paths", position), "sync.path-refused", message);
+        problems.error(place(group, "paths", position), "sync.path-refused", message);
       else earlier.push(path);
     }
     for (const key of ["test", "reload"] as const) {
       const program = files[key]?.[0];
       if (program === undefined || machine.isExecutableFile(program)) continue;
       const message = `this machine has no program ${program}, so the ${key} fails; install it, or correct the path`;
-      problems.warning(place("sync", group, key), "yaml.program-missing", message);
+      problems.warning(place(group, key), "yaml.program-missing", message);
     }
   }
   if (earlier.length > 0 && sealing.mode !== "enforce") {
     const message = `files are compared but not copied, because not all frames are sealed; ${SEAL_ADVICE}`;
-    problems.warning(place("sync"), "sync.not-sealed", message);
+    problems.warning(place(), "sync.not-sealed", message);
   }
 }
 

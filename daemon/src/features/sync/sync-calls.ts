@@ -57,7 +57,7 @@ export type Question = v.InferOutput<typeof Question>;
 /** Why files are copied. `choice`: an operator has chosen the node whose files count. */
 export type Cause = Extract<Question, { ask: "take" }>["cause"];
 
-/** `source`: the node that serves the group. `nodes`: those that need its files; none if it has no `sync`, nginx or HAProxy. */
+/** `source`: the node that serves the group. `nodes`: those that need its files; none if neither `sync` nor its agents name any. */
 export const Groups = v.array(
   v.object({ group, source: v.optional(v.string()), isSynced: v.boolean(), nodes: v.array(v.string()) }),
 );

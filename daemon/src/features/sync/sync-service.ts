@@ -3,6 +3,7 @@ import { realpath } from "node:fs/promises";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import type { ClusterModel } from "@systole/core";
+import { errorText } from "@systole/core/errors";
 import { NodeProcesses } from "@systole/core/node";
 import { posixSpawn } from "../../kit/posix-spawn.js";
 import type { DaemonContext, DaemonTask, Service as DaemonService } from "../../node/peers/service.js";
@@ -13,14 +14,13 @@ import {
   fingerprintOf,
   isInScope,
   piecesOf,
-  reasonOf,
   refusal,
   Scanner,
   type FileList,
 } from "./file-list.js";
 import { GroupFiles } from "./group-files.js";
 import { GroupSync } from "./group-sync.js";
-import { serviceOf, ServicePrograms } from "./service-test.js";
+import { serviceOf, ServicePrograms, type Service, type AgentOf } from "./service-test.js";
 import { isWithin, overlaps } from "./settings.js";
 import { Question, type Groups, type Shown } from "./sync-calls.js";
 import { VersionStore } from "./version-store.js";
@@ -49,12 +49,19 @@ export const syncService: DaemonService<Question> = {
 
 class SyncTask implements DaemonTask {
   private readonly stopping = new AbortController();
-  private readonly programs = new ServicePrograms(new NodeProcesses(posixSpawn()), this.stopping.signal);
+  private readonly agentOf: AgentOf = (name) => this.context.handle.agent?.(name);
+  private readonly programs: ServicePrograms;
   private readonly groups = new Map<string, Promise<GroupSync>>();
   private readonly timers = new Map<string, NodeJS.Timeout>();
   private readonly scanner = new Scanner();
 
   constructor(private readonly context: DaemonContext) {
+    this.programs = new ServicePrograms(
+      new NodeProcesses(posixSpawn()),
+      this.stopping.signal,
+      this.agentOf,
+      context.model,
+    );
     this.reconfigured();
   }
 
@@ -83,6 +90,10 @@ class SyncTask implements DaemonTask {
     return (await this.syncOf(question.group)).answer(question, from);
   }
 
+  private serviceOf(group: string): Service {
+    return serviceOf(this.context.model(), group, this.agentOf);
+  }
+
   private lookAfter(group: string, pauseMs: number): void {
     if (this.stopping.signal.aborted) return;
     const look = async (): Promise<void> => {
@@ -93,7 +104,7 @@ class SyncTask implements DaemonTask {
       this.lookAfter(group, LOOK_PAUSE_MS + PAUSE_PER_FILE_MS * sync.seen.length);
     };
     const failed = (error: unknown): void => {
-      this.context.log.warn("sync.failed", { group, reason: reasonOf(error) });
+      this.context.log.warn("sync.failed", { group, reason: errorText(error) });
       this.lookAfter(group, RETRY_MS);
     };
     this.timers.set(group, setTimeout(() => void look().catch(failed), pauseMs).unref());
@@ -101,10 +112,10 @@ class SyncTask implements DaemonTask {
 
   private async syncOf(group: string): Promise<GroupSync> {
     const { model, directories } = this.context;
-    const { paths } = serviceOf(model(), group);
+    const { paths } = this.serviceOf(group);
     if (paths.length === 0)
       throw refusal(
-        `${model().self} has no \`sync\` for ${group}; write \`sync: { ${group}: { paths: [/etc/nginx] } }\` with the service's files in systole.yaml`,
+        `${model().self} has no \`sync\` for ${group}; write \`sync: { ${group}: { paths: [DIRECTORY] } }\` with the service's files in systole.yaml`,
       );
     const own = paths.find((path) => overlaps(path, directories.state) || overlaps(path, directories.run));
     if (own !== undefined) throw refusal(`${own} has files of the daemon itself; remove it from \`sync\``);
@@ -121,7 +132,7 @@ class SyncTask implements DaemonTask {
     const store = await VersionStore.open(join(directories.state, "sync", name));
     const { signal } = this.stopping;
     const files = new GroupFiles({ self, store, programs: this.programs, log, signal });
-    const service = () => serviceOf(model(), group);
+    const service = () => this.serviceOf(group);
     await files.recover(service());
     const serves = () => this.sourceOf(group) === self;
     const peers = () =>
@@ -145,7 +156,7 @@ class SyncTask implements DaemonTask {
   private described(): Groups {
     const model = this.context.model();
     return model.groups.map(({ key: group }) => {
-      const { paths, servers } = serviceOf(model, group);
+      const { paths, servers } = this.serviceOf(group);
       const hasFiles = paths.length + servers.length > 0;
       const nodes = hasFiles ? model.nodes.filter((node) => mayRun(model, group, node)) : [];
       return {
@@ -157,12 +168,12 @@ class SyncTask implements DaemonTask {
     });
   }
 
-  /** The files below the paths of `sync`, and the others that the group's nginx or HAProxy reads. */
+  /** The files below the paths of `sync`, and the others that the agents of the group name. */
   private async list(group: string, signal: AbortSignal): Promise<FileList> {
-    const service = serviceOf(this.context.model(), group);
+    const service = this.serviceOf(group);
     const others = new Set<string>();
     for (const { agent, spec } of service.servers)
-      for (const path of await this.programs[agent].list(spec, signal)) {
+      for (const path of (await this.agentOf(agent)?.files?.(spec, signal)) ?? []) {
         const read = isInScope(path, service) ? await realpath(path).catch(() => path) : path;
         if (!service.paths.some((root) => isWithin(read, root))) others.add(read);
       }

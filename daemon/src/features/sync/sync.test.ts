@@ -1,21 +1,14 @@
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { errorText } from "@systole/core/errors";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { loggerOf } from "../../kit/logger.js";
 import { loadConfig } from "../../node/config/load-config.js";
 import { failure } from "../../node/control/call-answers.js";
 import { makeWholeDirectory, SEED_SYSTOLE_YAML, seedMachine } from "../../testkit/seed-files.js";
 import { shownOf } from "./certificates.js";
-import {
-  checkList,
-  inDirectory,
-  MAX_FILE_BYTES,
-  reasonOf,
-  Scanner,
-  TEMPORARY,
-  type Entry,
-} from "./file-list.js";
+import { checkList, inDirectory, MAX_FILE_BYTES, Scanner, TEMPORARY, type Entry } from "./file-list.js";
 import { GroupFiles } from "./group-files.js";
 import { GroupSync } from "./group-sync.js";
 import type { Service } from "./service-test.js";
@@ -70,7 +63,7 @@ async function pair() {
         try {
           return { node, ok: true, value: await on(node).answer(input as never, self) };
         } catch (error) {
-          return { node, ...failure("failed", reasonOf(error)) };
+          return { node, ...failure("failed", errorText(error)) };
         } finally {
           on(self);
         }

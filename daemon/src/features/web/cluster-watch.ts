@@ -1,4 +1,5 @@
 // What `systole web` knows of the cluster: the status, which it asks the daemon for, and the events, which it follows.
+import { errorText } from "@systole/core/errors";
 import { pause } from "../../kit/until-interrupted.js";
 import type { FenceDocument } from "../../node/control/answer-schema.js";
 import { askReading } from "../../node/control/control-client.js";
@@ -128,7 +129,7 @@ export class ClusterWatch {
           received: (line) => "entry" in line && this.#take(line.entry),
         });
       } catch (error) {
-        const reason = error instanceof Error ? error.message : String(error);
+        const reason = errorText(error);
         if (reason !== complaint) complain(reason);
         complaint = reason;
       }

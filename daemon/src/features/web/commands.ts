@@ -1,7 +1,5 @@
 // Declares `systole web`.
-import type { Command } from "commander";
-import { runDir } from "../../kit/options.js";
-import type { Terminal } from "../../kit/terminal.js";
+import { runDir, type Commands } from "../../kit/options.js";
 import { untilInterrupted } from "../../kit/until-interrupted.js";
 import type { WebOptions } from "./web.js";
 
@@ -15,8 +13,7 @@ Examples:
 docs/monitoring.md lists the addresses and the metrics.
 `;
 
-/** `done` receives the exit code. */
-export function addWebCommand(program: Command, terminal: Terminal, done: (exitCode: number) => void): void {
+export const commands: Commands = (program, terminal, done) => {
   program
     .command("web")
     .description("serve a page for browsers, health checks and metrics over HTTP")
@@ -33,4 +30,4 @@ export function addWebCommand(program: Command, terminal: Terminal, done: (exitC
       const { web } = await import("./web.js");
       done(await untilInterrupted((signal) => web(options, terminal, signal)));
     });
-}
+};

@@ -1,6 +1,7 @@
 // The requests of the page below /api: stories, plans, simulations, and actions, which only operators may send.
 import type { IncomingMessage } from "node:http";
 import { json } from "node:stream/consumers";
+import { errorText } from "@systole/core/errors";
 import * as v from "valibot";
 import type { FenceDocument } from "../../node/control/answer-schema.js";
 import { askOperating, askReading } from "../../node/control/control-client.js";
@@ -101,7 +102,7 @@ export class PageApi {
       const input = request.method === "POST" ? await bodyOf(request) : Object.fromEntries(url.searchParams);
       return { status: 200, value: await this.#routes.get(url.pathname)?.answer(input, user) };
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = errorText(error);
       return { status: error instanceof Refusal ? error.status : 503, value: { ok: false, reason } };
     } finally {
       this.#underWay -= 1;

@@ -2,8 +2,7 @@
 import * as v from "valibot";
 import type { PlanStep } from "../../node/control/answer-schema.js";
 import { ControlRequest, type RoutineOperation } from "../../node/control/protocol.js";
-import { DEEDS, SIMULATE_LIMITS } from "../simulate/steps.js";
-import type { WhatIf } from "../simulate/what-if.js";
+import { DEEDS, SIMULATE_LIMITS, type WhatIf } from "../simulate/index.js";
 
 /** A simulation is ended after this time. */
 export const SIMULATION_MS = 120_000;

@@ -2,10 +2,8 @@
 import { createHash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { RECOVERY_DEFAULTS, type ClusterModel } from "@systole/core";
-import { NodeProcesses } from "@systole/core/node";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { posixSpawn } from "../../kit/posix-spawn.js";
-import { PROGRAM } from "../../kit/version.js";
+import { runSystole } from "../../kit/run-systole.js";
 import type { ClusterHandle } from "../../node/control/cluster-handle.js";
 import { policyRequest } from "../../node/control/policy-request.js";
 import { MAX_BODY_BYTES, type Service, type ServiceContext } from "../../node/peers/service.js";
@@ -101,34 +99,21 @@ async function simulate(
   isSimulating = true;
   // The daemon itself may have been started with --insecure, and a simulation sends no frames.
   const options = ["--json", "--insecure", `--ha-dir=${directories.ha}`, `--node=${model().self}`, ...faults];
-  const args = [
-    "-n",
-    "39",
-    process.execPath,
-    `--max-old-space-size=${SIMULATION_HEAP_MB}`,
-    PROGRAM,
-    "simulate",
-    ...options,
-  ];
-  // The configuration may take keys from the environment.
-  const env = process.env as Record<string, string>;
-  const { exitCode, stdout, stderr, timedOut } = await new NodeProcesses(posixSpawn())
-    .run({ command: "nice", args, env, timeoutMs: SIMULATION_MS, maxOutputBytes: MAX_BODY_BYTES }, signal)
-    .finally(() => (isSimulating = false));
+  const node = ["nice", "-n", "39", process.execPath, `--max-old-space-size=${SIMULATION_HEAP_MB}`];
+  const limits = { node, timeoutMs: SIMULATION_MS, maxOutputBytes: MAX_BODY_BYTES, signal };
+  const { exitCode, document, stderr, timedOut } = await runSystole(["simulate", ...options], limits).finally(
+    () => (isSimulating = false),
+  );
   if (timedOut)
     throw new Error(
       `the simulation needs more than ${SIMULATION_MS / 1000} s; run the command in a terminal`,
     );
   if (exitCode === EXIT_CODES.usage) throw new Error(stderr.replace(/^systole: /, "").trim());
-  try {
-    // Plugins may print something while they are loaded.
-    return JSON.parse(stdout.slice(stdout.search(/^\{$/m)));
-  } catch {
-    // Other errors are not passed on, because they quote lines of the configuration, which may be secret.
-    throw new Error(
-      exitCode === EXIT_CODES.notConfigured
-        ? "the configuration files have errors; `systole check` shows them"
-        : "the simulation has failed; run the command in a terminal to see why",
-    );
-  }
+  if (document !== undefined) return document;
+  // Other errors are not passed on, because they quote lines of the configuration, which may be secret.
+  throw new Error(
+    exitCode === EXIT_CODES.notConfigured
+      ? "the configuration files have errors; `systole check` shows them"
+      : "the simulation has failed; run the command in a terminal to see why",
+  );
 }

@@ -1,16 +1,15 @@
 // Events and explanations of all nodes, as the sentences that the page shows.
 import { resolve } from "node:path";
-import { NodeProcesses } from "@systole/core/node";
 import * as v from "valibot";
 import { parseMoment } from "../../kit/options.js";
+import { runSystole } from "../../kit/run-systole.js";
 import { harmless } from "../../kit/terminal.js";
-import { PROGRAM } from "../../kit/version.js";
 import { unansweredSentences } from "../../node/control/call-answers.js";
 import { entrySentence } from "../../node/journal/entry-words.js";
 import type { JournalEntry } from "../../node/journal/journal-entry.js";
 import { inTime } from "../../node/journal/read-journal.js";
 import { clusterJournals } from "../../node/peers/cluster-journals.js";
-import type { ExplainDocument } from "../explain/explain.js";
+import type { ExplainDocument } from "../explain/index.js";
 
 const EXPLAIN_MS = 60_000;
 const MAX_EXPLANATION_BYTES = 64 * 1024 * 1024;
@@ -81,29 +80,14 @@ export class Journals {
   /** Runs `systole explain` as a process, because its search for causes would delay the health checks. */
   async stories({ name, since }: v.InferOutput<typeof StoryQuestion>): Promise<StoryList> {
     const period = since === undefined ? [] : [`--since=${since}`];
-    const args = [
-      PROGRAM,
-      "explain",
-      "--json",
-      `--run-dir=${resolve(this.runDirectory)}`,
-      ...period,
-      "--",
-      name,
-    ];
-    const request = {
-      command: process.execPath,
-      args,
-      timeoutMs: EXPLAIN_MS,
-      maxOutputBytes: MAX_EXPLANATION_BYTES,
-    };
-    const { exitCode, stdout, stderr } = await this.#inTurn(() =>
-      new NodeProcesses().run(request, this.signal),
-    );
+    const args = ["explain", "--json", `--run-dir=${resolve(this.runDirectory)}`, ...period, "--", name];
+    const limits = { timeoutMs: EXPLAIN_MS, maxOutputBytes: MAX_EXPLANATION_BYTES, signal: this.signal };
+    const { exitCode, document, stderr } = await this.#inTurn(() => runSystole(args, limits));
     if (exitCode !== 0)
       throw new Error(
         stderr.trim() || "the journals were not read in time; run `systole explain` in a terminal",
       );
-    const found = JSON.parse(stdout) as ExplainDocument;
+    const found = document as ExplainDocument;
     const stories = found.stories.slice(-MAX_STORIES).map(({ began, unserved, steps, leftOut = 0 }) => ({
       beganMs: Date.parse(began),
       unservedMs: Math.max(0, ...unserved.map(({ ms }) => ms)),

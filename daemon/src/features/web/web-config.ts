@@ -1,9 +1,9 @@
 // Reads the web configuration file of Prometheus and its exporters: TLS, and users with the bcrypt hashes of their passwords.
 import { readFileSync } from "node:fs";
-import type { SecureContextOptions } from "node:tls";
 import { dirname, resolve } from "node:path";
+import type { SecureContextOptions } from "node:tls";
 import { isDeepStrictEqual } from "node:util";
-import { SystoleError } from "@systole/core/errors";
+import { SystoleError, errorText } from "@systole/core/errors";
 import * as v from "valibot";
 import { parse } from "yaml";
 
@@ -75,7 +75,7 @@ function readWebConfig(file: string): WebConfig {
       headers: http?.headers ?? {},
     };
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = errorText(cause);
     throw new SystoleError("CONFIG_INVALID", `the web configuration file ${file} cannot be used: ${reason}`, {
       cause,
     });
@@ -158,7 +158,7 @@ export class WebConfigFile {
       this.#complaint = "";
       changed?.(found);
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = errorText(error);
       if (reason !== this.#complaint) this.complain(reason);
       this.#complaint = reason;
     }

@@ -4,6 +4,7 @@ import { createServer as createTlsServer, Server as TlsServer } from "node:https
 import { isIP, type AddressInfo } from "node:net";
 import { hostname } from "node:os";
 import { TLSSocket } from "node:tls";
+import { errorText } from "@systole/core/errors";
 import type { ClusterWatch, Seen } from "./cluster-watch.js";
 import { exposition, EXPOSITION_TYPE, flag, type Family } from "./exposition.js";
 import { condition, liveness, readiness, serving, type Verdict } from "./health-checks.js";
@@ -196,7 +197,7 @@ export class WebServer {
         ? { status: 200, type: JSON_TYPE, body: lineOf(seen.status) }
         : verdictPage(verdictOf(seen));
     } catch (error) {
-      return verdictPage({ status: 503, reason: error instanceof Error ? error.message : String(error) });
+      return verdictPage({ status: 503, reason: errorText(error) });
     }
   }
 

@@ -1,5 +1,6 @@
 // `systole web`: a process of its own, without privileges, that answers load balancers, Prometheus and programs about this node.
 import { isIP } from "node:net";
+import { errorText, errnoOf } from "@systole/core/errors";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { harmless, type Terminal } from "../../kit/terminal.js";
 import { ClusterWatch } from "./cluster-watch.js";
@@ -72,9 +73,9 @@ function isLoopback(address: string): boolean {
 }
 
 function reasonNotToListen(place: string, error: unknown): string {
-  const code = error instanceof Error && "code" in error ? error.code : undefined;
+  const code = errnoOf(error);
   if (code === "EADDRINUSE")
     return `another program listens on ${place}, perhaps ha_cluster_exporter; stop it, or choose another port with --listen`;
   if (code === "EADDRNOTAVAIL") return `this machine does not have the address of ${place}`;
-  return `cannot listen on ${place}: ${error instanceof Error ? error.message : String(error)}`;
+  return `cannot listen on ${place}: ${errorText(error)}`;
 }

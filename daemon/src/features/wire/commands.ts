@@ -1,6 +1,6 @@
 // Declares `systole wire decode` and `systole wire sniff`.
-import { InvalidArgumentError, Option, type Command } from "commander";
-import type { Terminal } from "../../kit/terminal.js";
+import { InvalidArgumentError, Option } from "commander";
+import type { Commands } from "../../kit/options.js";
 import type { DecodeOptions } from "./decode.js";
 import type { SniffOptions } from "./sniff.js";
 
@@ -17,11 +17,7 @@ const authkeys = () =>
   new Option("--authkeys <file>", "file with the keys that verify signatures; without it, none is verified");
 
 /** Adds `wire decode` and `wire sniff`; `done` receives the exit code. */
-export function addWireCommands(
-  program: Command,
-  terminal: Terminal,
-  done: (exitCode: number) => void,
-): void {
+export const commands: Commands = (program, terminal, done) => {
   const wire = program.command("wire").description("show the messages of a cluster").helpCommand(false);
   wire
     .command("decode")
@@ -53,4 +49,4 @@ export function addWireCommands(
       const { sniff } = await import("./sniff.js");
       done(await sniff(name, options, terminal));
     });
-}
+};

@@ -18,6 +18,7 @@ import {
   type Field,
   type Message,
   type Verdict,
+  errorText,
 } from "@systole/core/ports";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { harmless, type Terminal } from "../../kit/terminal.js";
@@ -70,7 +71,7 @@ function readPayload(file: string): Uint8Array | string {
     }
     return new Uint8Array(room.subarray(0, length));
   } catch (error) {
-    return error instanceof Error ? error.message : String(error);
+    return errorText(error);
   } finally {
     if (descriptor !== undefined && descriptor !== STDIN_DESCRIPTOR) closeSync(descriptor);
   }

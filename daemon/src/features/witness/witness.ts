@@ -1,8 +1,9 @@
 // `systole witness`: runs the witness of two-node clusters as a server, and prints the keys of clusters.
-import { readFile, stat } from "node:fs/promises";
-import { SystoleError } from "@systole/core/ports";
-import { readSecret, type SecretPlaces } from "@systole/sdk";
+import { readFile } from "node:fs/promises";
+import { SystoleError, errorText } from "@systole/core/ports";
+import { readSecret } from "@systole/sdk";
 import { listen } from "@systole/sdk/functions/node";
+import { LOCAL_SECRETS } from "@systole/sdk/node";
 import { clusterKey, keysFrom, witness, type WitnessEvent } from "@systole/witness";
 import { LeaseFiles } from "@systole/witness/node";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
@@ -84,7 +85,7 @@ export async function printKey(
   try {
     terminal.out.write(`${await clusterKey(secret, cluster)}\n`);
   } catch (error) {
-    return usageError(terminal, error instanceof Error ? error.message : String(error));
+    return usageError(terminal, errorText(error));
   }
   return EXIT_CODES.ok;
 }
@@ -98,10 +99,7 @@ async function secretOf(
   { secretFile }: WitnessKeyOptions,
   { env }: Pick<WitnessSurroundings, "env">,
 ): Promise<string> {
-  const places: SecretPlaces = {
-    env,
-    read: async (path) => ({ text: await readFile(path, "utf8"), mode: (await stat(path)).mode }),
-  };
+  const places = { ...LOCAL_SECRETS, env };
   const secret = await readSecret(secretFile === undefined ? { env: SECRET } : { file: secretFile }, places);
   if (secret.length < 32)
     throw new SystoleError(

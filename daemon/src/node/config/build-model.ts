@@ -10,11 +10,10 @@ import {
   type PlacementRules,
   type ResourceSpec,
 } from "@systole/core/ports";
-import { alertReceivers } from "../../features/alerts/settings.js";
-import { syncRules } from "../../features/sync/settings.js";
 import type { AddressSafety } from "./address-safety.js";
 import type { ResourceMeaning } from "./check-cluster.js";
 import { memberNames, type ClusterSettings, type WrittenGroup } from "./cluster-settings.js";
+import { settingsIn } from "./feature-settings.js";
 import { fenceDevices, fencingConfig, ownFenceDevices } from "./fencing-config.js";
 import { CLIENT_API, pluginsOf, scriptEnvironment, transportsOf } from "./model-plugins.js";
 import type { ResourceLookup } from "./resolve-resource.js";
@@ -219,8 +218,7 @@ function optionalParts(parts: ModelParts): Partial<ClusterModel> {
       clients: cluster.clients.map(({ value }) => value),
       clientEnvironment: scriptEnvironment(parts),
     }),
-    ...(yaml.alerts !== undefined && { alerts: alertReceivers(yaml.alerts) }),
-    ...(yaml.sync !== undefined && { sync: syncRules(yaml.sync) }),
+    ...Object.fromEntries(settingsIn(yaml).map(([one, value]) => [one.key, one.toModel(value)])),
     ...(cluster.watchdog !== undefined && { watchdog: { device: cluster.watchdog.value, timeoutSeconds } }),
     ...(!cluster.logsRefusedFrames && { logsRefusedFrames: false }),
   };

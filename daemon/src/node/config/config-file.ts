@@ -2,6 +2,7 @@
 import { isUtf8 } from "node:buffer";
 import { closeSync, constants, fstatSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { errorText, errnoOf } from "@systole/core/errors";
 import { Problems, WHOLE_FILE, type Position, type Problem } from "./problem.js";
 
 type FileText =
@@ -45,10 +46,10 @@ export function readConfigFile(path: string): FileText {
     descriptor = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
     return readDescriptor(descriptor);
   } catch (error) {
-    const code = error instanceof Error && "code" in error ? String(error.code) : "";
+    const code = errnoOf(error) ?? "";
     if (code === "ENOENT") return failure("the file does not exist", true);
     if (code === "EACCES") return failure("this user is not permitted to read it");
-    return failure(error instanceof Error ? error.message : String(error));
+    return failure(errorText(error));
   } finally {
     if (descriptor !== undefined) closeSync(descriptor);
   }

@@ -5,7 +5,7 @@ import type { Position } from "./problem.js";
 import type { ConstraintYaml, FailbackYaml, GroupYaml } from "./systole-yaml/group-schema.js";
 import type { SystoleSettings } from "./systole-yaml/parse-systole-yaml.js";
 import { placementNeeds } from "./systole-yaml/placement.js";
-import { DEFAULT_PRESET, durationText } from "./timings.js";
+import { DEFAULT_PRESET, writtenDuration } from "./timings.js";
 
 export interface EffectiveValue {
   /** Dotted, as systole.yaml has it. */
@@ -57,7 +57,7 @@ function clusterValues({
       : [{ key: "cluster", value: clusterName.value, from: at(clusterName.at) }]),
     ...TIMES.map(([name, field]) => {
       const written = cluster.times[name];
-      const value = durationText(model.timings[field]);
+      const value = writtenDuration(model.timings[field]);
       const isAsDeadtime = name === "deadping" && model.timings.pingDeadMs === model.timings.deadMs;
       const derived = isAsDeadtime ? "as deadtime" : otherwise;
       return { key: `timings.${name}`, value, from: written === undefined ? derived : at(written.at) };
@@ -235,7 +235,7 @@ function preferText(prefer: readonly string[] | Readonly<Record<string, number>>
 }
 
 function failbackText(failback: FailbackYaml): string {
-  return typeof failback === "object" ? `after ${durationText(failback.afterMs)}` : failback;
+  return typeof failback === "object" ? `after ${writtenDuration(failback.afterMs)}` : failback;
 }
 
 function constraintValues({ settings, place }: SystoleSettings): readonly EffectiveValue[] {

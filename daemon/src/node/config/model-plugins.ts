@@ -4,6 +4,7 @@ import type { MembershipTimings } from "@systole/core/ports";
 import type { ModelParts } from "./build-model.js";
 import { DEFAULT_UDP_PORT, mediumTarget, type ClusterSettings, type Medium } from "./cluster-settings.js";
 import { fenceDevices, ownFenceDevices, stonithPlugin } from "./fencing-config.js";
+import { SERVICE_AGENTS } from "./resolve-resource.js";
 import type { SystoleYaml } from "./systole-yaml/schema.js";
 
 /** The plugin to which heartbeat's client programs connect. */
@@ -93,12 +94,14 @@ function agentPlugins(parts: ModelParts, agents: ReadonlySet<string>): readonly 
   const environment = scriptEnvironment(parts);
   const fencing = fenceDevices(parts.yaml, ownFenceDevices(parts.self, parts.cluster)).length > 0;
   const hasScripts = agents.has("heartbeat") || agents.has("lsb");
-  // Before the agent was built in, a plugin of the operator could have its name.
-  const hasOwnHaproxy = parts.yaml.plugins?.some(({ use }) => use.includes("haproxy")) === true;
+  // Before an agent was built in, a plugin of the operator could have its name.
+  const isReplaced = (name: string): boolean =>
+    name === "haproxy" && parts.yaml.plugins?.some(({ use }) => use.includes(name)) === true;
   return [
     ...(agents.has("ipaddr") ? [{ use: "agent-ipaddr", with: held }] : []),
-    ...(agents.has("nginx") ? [{ use: "agent-nginx" }] : []),
-    ...(agents.has("haproxy") && !hasOwnHaproxy ? [{ use: "agent-haproxy" }] : []),
+    ...SERVICE_AGENTS.flatMap((name) =>
+      agents.has(name) && !isReplaced(name) ? { use: `agent-${name}` } : [],
+    ),
     ...(hasScripts ? [{ use: "agent-lsb", with: { resourceDirectory, initDirectory, environment } }] : []),
     ...(agents.has("ocf")
       ? [

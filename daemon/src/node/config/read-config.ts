@@ -3,8 +3,6 @@
 import { basename, join, resolve } from "node:path";
 import type { ClusterModel } from "@systole/core";
 import type { MembershipTimings } from "@systole/core/ports";
-import { checkAlerts } from "../../features/alerts/settings.js";
-import { checkSync } from "../../features/sync/settings.js";
 import { addressSafety, type AddressSafety } from "./address-safety.js";
 import { buildModel } from "./build-model.js";
 import {
@@ -19,6 +17,7 @@ import {
 import { memberNames, type ClusterSettings, type WrittenGroup } from "./cluster-settings.js";
 import { ConfigFile, readConfigFile, shownLine, splitLines, type GivenFile } from "./config-file.js";
 import { effectiveValues, type EffectiveValue } from "./effective-values.js";
+import { settingsIn } from "./feature-settings.js";
 import { checkFencing, checkStonith, fenceDevicePath } from "./fencing-config.js";
 import { checkHandovers } from "./handover.js";
 import { parseHaCf } from "./heartbeat-files/parse-ha-cf.js";
@@ -287,8 +286,10 @@ function checked(reading: Reading, written: Written): LoadedConfig {
     checkFencing(systoleYaml, { self: self.name, cluster, isExecutableFile }, found);
     if (options.isElsewhere !== true) checkSealing(sealing, self.name, cluster, systoleYaml.place, found);
     checkReaders(systoleYaml, machine, found);
-    checkAlerts(systoleYaml, machine, found);
-    checkSync(systoleYaml, { groups, haDirectory, sealing, machine }, found);
+    for (const [one, value] of settingsIn(settings)) {
+      const place = (...path: readonly PropertyKey[]): Position => systoleYaml.place(one.key, ...path);
+      one.check(value, { place, groups, haDirectory, sealing, machine }, found);
+    }
   });
   settingsFile.check((found) => checkAutoJoin(cluster, groups.length, found));
   const hasAddresses = [...resolutions.values()].some(({ agent }) => agent === "ipaddr");

@@ -38,7 +38,9 @@ export function lookupOn(machine: Machine, haDirectory: string): ResourceLookup 
   };
 }
 
-type NativeAgent = "ipaddr" | "nginx" | "haproxy";
+/** The services for which the plugin `agent-NAME` comes with this program. None keeps data of its own. */
+export const SERVICE_AGENTS = ["nginx", "haproxy"] as const;
+type NativeAgent = "ipaddr" | (typeof SERVICE_AGENTS)[number];
 /** Provider names of the agents. */
 export type AgentName = NativeAgent | "heartbeat" | "lsb" | "ocf" | "systemd";
 
@@ -59,13 +61,12 @@ export type Resolution =
     }
   | { readonly ok: false; readonly code: ProblemCode; readonly message: string };
 
-const NATIVE_AGENTS: ReadonlyMap<string, NativeAgent> = new Map([
+const NATIVE_AGENTS: ReadonlyMap<string, NativeAgent> = new Map<string, NativeAgent>([
   ["IPaddr", "ipaddr"],
   ["IPaddr2", "ipaddr"],
   ["IPv6addr", "ipaddr"],
   ["ipaddr", "ipaddr"],
-  ["nginx", "nginx"],
-  ["haproxy", "haproxy"],
+  ...SERVICE_AGENTS.map((name) => [name, name] as const),
 ]);
 
 /** Looked through in this order when a name says no class. */

@@ -251,6 +251,6 @@ export function formatMs(ms: number): string {
 }
 
 /** `2s` or `250ms`, the format of systole.yaml. */
-export function durationText(ms: number): string {
+export function writtenDuration(ms: number): string {
   return ms % 1000 === 0 ? `${ms / 1000}s` : `${ms}ms`;
 }

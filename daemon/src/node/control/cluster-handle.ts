@@ -8,10 +8,13 @@ import type {
   PlacementRules,
   PlannedAction,
   RequestPlan,
+  ResourceAgent,
 } from "@systole/core/ports";
 import type { ClusterStatus } from "../status/status-document.js";
+import type { StatusDocument } from "../status/status-schema.js";
 import type { PlanDocument } from "./answer-schema.js";
-import type { PlanQuestion } from "./protocol.js";
+import type { NodeAnswer } from "./call-answers.js";
+import type { PlanQuestion, CallQuestion, RoutedOperation } from "./protocol.js";
 
 export interface Answer {
   readonly ok: boolean;
@@ -32,6 +35,8 @@ export interface ClusterHandle {
    * operation may continue. After a `stop` was accepted, `done` resolves.
    */
   request(request: OperatorRequest, signal: AbortSignal): Promise<Answer>;
+  /** The agent of that name, which a group must use. */
+  agent?(name: string): ResourceAgent;
   /** The fence devices and the history of fencing. */
   readonly fencing: FenceDesk;
   /** Adds or deletes nodes, or changes weight or site of one, on all nodes. Resolves when it is done or refused. */
@@ -86,4 +91,13 @@ export interface NodeEdit {
   readonly addresses?: undefined | Readonly<Record<string, readonly string[]>>;
   /** Nodes that are deleted, and still run, are stopped first. */
   readonly stop?: undefined | boolean;
+}
+
+/** What needs the daemons of the other nodes. */
+export interface PeerAccess {
+  request(question: CallQuestion, isReader: boolean): Promise<readonly NodeAnswer[]>;
+  /** Adds what the peers report to the status of this node. */
+  withPeers(own: () => Promise<StatusDocument>): Promise<StatusDocument>;
+  /** Performs the operation on the node that it concerns. */
+  route(operation: RoutedOperation, signal: AbortSignal): Promise<Answer>;
 }

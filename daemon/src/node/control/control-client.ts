@@ -1,9 +1,10 @@
 // The client of the control socket: sends one request to the daemon and waits for its answer.
 import { existsSync } from "node:fs";
 import { connect, type Socket } from "node:net";
-import { SystoleError } from "@systole/core/errors";
+import { SystoleError, errnoOf } from "@systole/core/errors";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { daemonVersion } from "../../kit/version.js";
+import type { StatusDocument } from "../status/status-schema.js";
 import type { ControlResponse } from "./answer-schema.js";
 import { LineReader } from "./line-reader.js";
 import type { ControlRequest } from "./protocol.js";
@@ -164,8 +165,19 @@ export async function probeSocket(path: string): Promise<Probe> {
     return answer.ok ? { kind: "alive", pid: answer.pid } : { kind: "alive" };
   } catch (error) {
     const cause = error instanceof SystoleError ? error.cause : undefined;
-    const code = cause instanceof Error && "code" in cause ? cause.code : undefined;
+    const code = errnoOf(cause);
     if (code === "ENOENT") return { kind: "absent" };
     return { kind: code === "ECONNREFUSED" ? "dead" : "alive" };
   }
+}
+
+const STATUS_MS = 5000;
+
+/** Throws `CONTROL_UNREACHABLE` when no daemon answers, and `CONTROL_REFUSED` while it starts. */
+export async function ownStatus(runDirectory: string): Promise<{ status: StatusDocument; version: string }> {
+  const answer = await askReading(runDirectory, { command: "status", look: true }, { timeoutMs: STATUS_MS });
+  if (answer.ok && answer.status !== undefined) return { status: answer.status, version: answer.version };
+  throw new SystoleError("CONTROL_REFUSED", answer.reason ?? "the daemon's answer has no status", {
+    details: { exitCode: EXIT_CODES.error },
+  });
 }

@@ -3,11 +3,10 @@ import { createServer, type Server, type Socket } from "node:net";
 import type { KeyReport, Logger } from "@systole/core/ports";
 import { timeLimit } from "@systole/sdk";
 import type { RecentEntries } from "../journal/journal.js";
-import type { DaemonServices } from "../peers/daemon-services.js";
 import { statusDocument } from "../status/status-document.js";
 import type { StatusDocument } from "../status/status-schema.js";
 import type { ControlResponse, FailureCode, KeyDocument } from "./answer-schema.js";
-import type { Answer, ClusterHandle, DaemonRequests } from "./cluster-handle.js";
+import type { Answer, ClusterHandle, DaemonRequests, PeerAccess } from "./cluster-handle.js";
 import { Connection, followEvents } from "./connection.js";
 import { fenceDocument } from "./fence-document.js";
 import { policyRequest } from "./policy-request.js";
@@ -96,7 +95,7 @@ export class ControlServer {
     return control;
   }
 
-  attach(handle: ClusterHandle, requests: DaemonRequests, services?: DaemonServices): void {
+  attach(handle: ClusterHandle, requests: DaemonRequests, services?: PeerAccess): void {
     this.attached = { handle, requests, services };
   }
 
@@ -274,7 +273,7 @@ function keyDocument({ mode, own, peers, revoked }: KeyReport): KeyDocument {
 interface Attached {
   readonly handle: ClusterHandle;
   readonly requests: DaemonRequests;
-  readonly services: DaemonServices | undefined;
+  readonly services: PeerAccess | undefined;
 }
 
 /** The fields of an operation in the log. */
@@ -359,7 +358,7 @@ export class ControlSockets {
     }
   }
 
-  attach(handle: ClusterHandle, requests: DaemonRequests, services?: DaemonServices): void {
+  attach(handle: ClusterHandle, requests: DaemonRequests, services?: PeerAccess): void {
     for (const server of this.servers) server.attach(handle, requests, services);
   }
 

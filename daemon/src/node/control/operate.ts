@@ -1,6 +1,6 @@
 // Commands that request an operation from the running daemon, such as `systole standby`. Each returns when the operation is done.
+import { durationText } from "@systole/core/durations";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { runDir } from "../../kit/options.js";
 import { harmless, widthOf, type Output, type Terminal } from "../../kit/terminal.js";
 import type { StatusDocument } from "../status/status-schema.js";
 import type { ControlResponse } from "./answer-schema.js";
@@ -94,6 +94,5 @@ function showProgress(runDir: string, output: Output): () => void {
 function progressText({ operations = [], why }: StatusDocument): string {
   const [first] = operations.filter(({ action }) => action === "start" || action === "stop");
   if (first === undefined) return why;
-  const seconds = (ms: number): string => `${Math.round(ms / 1000)} s`;
-  return `${first.action} ${first.resource}: ${seconds(first.forMs)} of at most ${seconds(first.timeoutMs)}`;
+  return `${first.action} ${first.resource}: ${durationText(first.forMs)} of at most ${durationText(first.timeoutMs)}`;
 }

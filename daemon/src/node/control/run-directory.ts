@@ -1,7 +1,7 @@
 // The directory of the control sockets (/run/systole): created with safe permissions, and refused when another user could write to it.
 import { chmodSync, chownSync, lstatSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { SystoleError } from "@systole/core/errors";
+import { SystoleError, errorText } from "@systole/core/errors";
 
 const MODE = 0o750;
 
@@ -31,7 +31,7 @@ export function prepareRunDirectory(path: string, readers?: number): void {
   try {
     mkdirSync(path, { mode: MODE, recursive: true });
   } catch (error) {
-    throw refuse(`cannot be created: ${error instanceof Error ? error.message : String(error)}`, error);
+    throw refuse(`cannot be created: ${errorText(error)}`, error);
   }
   const directory = lstatSync(path.replace(/(?<=.)\/+$/, ""));
   if (directory.isSymbolicLink()) throw refuse("is a symbolic link");

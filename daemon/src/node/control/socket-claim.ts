@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { chmodSync, chownSync, linkSync, lstatSync, renameSync, unlinkSync } from "node:fs";
 import type { Server } from "node:net";
 import { dirname, join } from "node:path";
-import { SystoleError } from "@systole/core/ports";
+import { SystoleError, errnoOf } from "@systole/core/ports";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { probeSocket } from "./control-client.js";
 
@@ -26,7 +26,7 @@ function randomName(): string {
 }
 
 function errorCode(error: unknown): string {
-  return error instanceof Error && "code" in error ? String(error.code) : "";
+  return errnoOf(error) ?? "";
 }
 
 function removeQuietly(path: string): void {

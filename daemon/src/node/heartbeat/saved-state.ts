@@ -1,8 +1,10 @@
 // heartbeat's saved state on this machine: its uuid, its generation and its list of nodes. A node continues them when Systole replaces heartbeat, and
 // keeps them current for the way back: peers know the node by its uuid, and refuse one whose generation decreases.
-import { access, open, readFile, rename, rm } from "node:fs/promises";
+import { access, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { readSavedNodes, savedNodes, type SavedNode } from "@systole/core";
+import { errorText } from "@systole/core/errors";
+import { replaceFile } from "@systole/core/files";
 import type { Store } from "@systole/core/ports";
 
 const UUID_BYTES = 16;
@@ -110,23 +112,14 @@ export class HeartbeatState implements Store {
     const path = join(this.directory, name);
     if (this.unread.has(name)) return;
     try {
-      // The directory may belong to another user: an existing file or link at that path is removed, never written through.
-      await rm(`${path}.systole`, { force: true });
-      const file = await open(`${path}.systole`, "wx", 0o600);
-      try {
-        await file.writeFile(text);
-        await file.sync();
-      } finally {
-        await file.close();
-      }
-      await rename(`${path}.systole`, path);
+      await replaceFile(path, text, { mode: 0o600 });
     } catch (error) {
       this.trouble(path, error);
     }
   }
 
   private trouble(path: string, error: unknown): void {
-    this.onTrouble(path, error instanceof Error ? error.message : String(error));
+    this.onTrouble(path, errorText(error));
   }
 }
 

@@ -1,10 +1,11 @@
 // Loads the bundled daemon together with the machine's compiled code for it, which an earlier daemon has kept. Compiling takes almost half of the time
 // until a daemon sends its first message.
 import { createHash } from "node:crypto";
-import { lstatSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { lstatSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join, resolve } from "node:path";
 import { Script } from "node:vm";
+import { replaceFileSync } from "@systole/core/files";
 
 const DIRECTORY = "/var/cache/systole";
 /** Others may read the directory, but not write to it: the daemon runs what it finds there. */
@@ -54,12 +55,8 @@ export class CachedCode {
     try {
       mkdirSync(this.directory, { recursive: true, mode: 0o755 });
       if (!isOwn(this.directory)) return;
-      for (const [name, { script }] of this.#scripts) {
-        const path = join(this.directory, name);
-        rmSync(`${path}.new`, { force: true });
-        writeFileSync(`${path}.new`, script.createCachedData(), { mode: 0o644, flag: "wx" });
-        renameSync(`${path}.new`, path);
-      }
+      for (const [name, { script }] of this.#scripts)
+        replaceFileSync(join(this.directory, name), script.createCachedData(), 0o644);
       for (const name of readdirSync(this.directory))
         if (!this.#scripts.has(name)) rmSync(join(this.directory, name), { force: true });
     } catch {

@@ -2,8 +2,17 @@
 // ExecStopPost. Only addresses with Systole's own tag are touched; the kernel keeps the tag since Linux 5.18.
 import { composePlugins, hostService } from "@systole/core";
 import { NodeClock, NodeProcesses } from "@systole/core/node";
-import { Clock, Logger, Network, Processes, SystoleError, type HeldAddress } from "@systole/core/ports";
+import {
+  Clock,
+  Logger,
+  Network,
+  Processes,
+  SystoleError,
+  type HeldAddress,
+  errorText,
+} from "@systole/core/ports";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { silent } from "../../kit/logger.js";
 import type { Terminal } from "../../kit/terminal.js";
 import { probeSocket } from "../control/control-client.js";
 import { controlSocketPath } from "../control/run-directory.js";
@@ -28,7 +37,7 @@ async function removeLeftovers(network: Network): Promise<Cleared> {
       try {
         if ((await network.addresses.remove(held)) === "removed") removed.push(held);
       } catch (error) {
-        left.push({ held, reason: error instanceof Error ? error.message : String(error) });
+        left.push({ held, reason: errorText(error) });
       }
     }),
   );
@@ -110,8 +119,6 @@ export interface ReapOptions {
 
 /** What tests replace. */
 type WithNetwork = <Result>(log: Logger, use: (network: Network) => Promise<Result>) => Promise<Result>;
-
-const silent: Logger = { debug() {}, info() {}, warn() {}, error() {}, child: () => silent };
 
 /** Resolves to the exit code. Removes nothing while a daemon runs. */
 export async function reap(

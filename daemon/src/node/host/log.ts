@@ -4,6 +4,7 @@ import { constants, fstat, open } from "node:fs";
 import { stat } from "node:fs/promises";
 import { setTimeout as pause } from "node:timers/promises";
 import { promisify } from "node:util";
+import { errorText } from "@systole/core/errors";
 import type { Logger } from "@systole/core/ports";
 import pino from "pino";
 import { type WriteLine, loggerOf } from "../../kit/logger.js";
@@ -188,7 +189,7 @@ class LogFile {
       this.current = { stream, descriptor };
       if (this.waiting) stream.write(this.waiting);
     } catch (error) {
-      this.onFailure(error instanceof Error ? error.message : String(error));
+      this.onFailure(errorText(error));
     }
     this.waiting = undefined;
   }

@@ -1,9 +1,10 @@
 // The file in the run directory through which a new daemon goes on where the last one has ended. It is written with every status message, so it belongs
 // on a file system in memory, as /run is.
 import { createHash } from "node:crypto";
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ClusterModel, Succession } from "@systole/core";
+import { replaceFileSync } from "@systole/core/files";
 import { writtenName } from "@systole/core/ports";
 import { guardTime } from "../config/address-safety.js";
 
@@ -74,8 +75,7 @@ export class SuccessionFile implements Succession {
     const headBytes = head.length + SLACK_BYTES;
     const tail = Buffer.from(`,"policy":${JSON.stringify(policy)}}}`);
     // A daemon that is killed must not leave half a file.
-    writeFileSync(`${path}.new`, Buffer.concat([padded(headBytes), tail]), { mode: 0o600 });
-    renameSync(`${path}.new`, path);
+    replaceFileSync(path, Buffer.concat([padded(headBytes), tail]), 0o600);
     this.written = { policy, headBytes };
     this.isThere = true;
   }

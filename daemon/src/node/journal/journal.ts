@@ -5,6 +5,7 @@ import { mkdir, open, rename, type FileHandle } from "node:fs/promises";
 import { uptime } from "node:os";
 import { dirname } from "node:path";
 import { EventLog } from "@systole/core";
+import { errnoOf } from "@systole/core/errors";
 import type { Clock, EngineEvent, LogFields, Logger } from "@systole/core/ports";
 import { loggerOf } from "../../kit/logger.js";
 import { JOURNAL_LIMITS, lineOf, type JournalEntry } from "./journal-entry.js";
@@ -227,7 +228,7 @@ class AppendedFile {
     for (let age = this.paths.length - 1; age > 0; age -= 1) {
       const [from = "", to = ""] = [this.paths[age - 1], this.paths[age]];
       await rename(from, to).catch((error: unknown) => {
-        if (!(error instanceof Error && "code" in error && error.code === "ENOENT")) throw error;
+        if (errnoOf(error) !== "ENOENT") throw error;
       });
     }
     this.bytes = 0;

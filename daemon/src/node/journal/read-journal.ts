@@ -1,7 +1,7 @@
 // Reads the journal, also while its daemon writes to it; a torn last line is left out. Only a small part of it is in memory at a time.
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { join } from "node:path";
-import { SystoleError, type EngineEvent } from "@systole/core/ports";
+import { SystoleError, type EngineEvent, errnoOf } from "@systole/core/ports";
 import { entryOf, JOURNAL_LIMITS, wallMsOf, type JournalEntry } from "./journal-entry.js";
 
 const PIECE_BYTES = 256 * 1024;
@@ -94,7 +94,7 @@ function opened(directory: string): readonly OpenFile[] {
       if (files.some((one) => one.inode === inode)) closeSync(file);
       else files.push({ path, file, inode });
     } catch (error) {
-      const code = error instanceof Error && "code" in error ? error.code : undefined;
+      const code = errnoOf(error);
       if (code === "ENOENT" || code === "ENOTDIR") continue;
       for (const { file } of files) closeSync(file);
       throw unreadable(path, error);
@@ -130,7 +130,7 @@ function readPiece(file: number, piece: Buffer, path: string, position?: number)
 }
 
 function unreadable(path: string, error: unknown): SystoleError {
-  const code = error instanceof Error && "code" in error ? error.code : undefined;
+  const code = errnoOf(error);
   const message =
     code === "EACCES"
       ? `this user may not read ${path}; run the command as the daemon's user, mostly root`

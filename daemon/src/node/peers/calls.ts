@@ -1,4 +1,5 @@
 // Routes calls of services: runs those for this node, sends the others to their nodes, and refuses at once those that cannot succeed.
+import { errorText } from "@systole/core/errors";
 import type { Message, NodeView } from "@systole/core/ports";
 import * as v from "valibot";
 import { failure, type CallFailure, type NodeAnswer, type Outcome } from "../control/call-answers.js";
@@ -13,20 +14,14 @@ import {
   type CallOptions,
   type DaemonContext,
   type Service,
+  type Services,
 } from "./service.js";
 
-export type Services = Readonly<Record<string, () => Promise<Service>>>;
-
+/** Those that every node needs. */
 const SERVICES: Services = {
   status: async () => (await import("./cluster-status.js")).statusService,
   journal: async () => (await import("./journal-service.js")).journalService,
   operate: () => Promise.resolve(operateService),
-  doctor: async () => (await import("../../features/doctor/doctor-service.js")).doctorService,
-  report: async () => (await import("../../features/report/report-service.js")).reportService,
-  page: async () => (await import("../../features/web/page-service.js")).pageService,
-  sync: async () => (await import("../../features/sync/sync-service.js")).syncService,
-  update: async () => (await import("../../features/jobs/update-service.js")).updateService,
-  drill: async () => (await import("../../features/jobs/drill-service.js")).drillService,
 };
 
 /** Requests of readers that may be under way, so that they leave room for those of root. */
@@ -44,7 +39,7 @@ export class Calls {
   constructor(
     private readonly context: DaemonContext,
     private readonly acceptsCrc: () => boolean,
-    private readonly services: Services = SERVICES,
+    private readonly services: Services,
   ) {
     this.incoming = new IncomingCalls(this.send, (...call) => this.run(...call));
     this.outgoing = new OutgoingCalls(this.send);
@@ -174,7 +169,8 @@ export class Calls {
     name: string,
     input: unknown,
   ): Promise<{ service: Service; input: unknown } | CallFailure> {
-    const service = Object.hasOwn(this.services, name) ? await this.services[name]?.() : undefined;
+    const all = { ...SERVICES, ...this.services };
+    const service = Object.hasOwn(all, name) ? await all[name]?.() : undefined;
     if (service === undefined) return failure("unsupported", `its version of Systole has no service ${name}`);
     const parsed = v.safeParse(service.input, input, { abortEarly: true });
     if (parsed.success) return { service, input: parsed.output };
@@ -195,5 +191,5 @@ export class Calls {
 }
 
 function failed(error: unknown): CallFailure {
-  return failure("failed", error instanceof Error ? error.message : String(error));
+  return failure("failed", errorText(error));
 }

@@ -1,19 +1,28 @@
 // Connects services and their tasks to the running daemon. The code for calls is loaded at the first call.
 import { textField } from "@systole/core/ports";
-import { updateHook } from "../../features/jobs/update-hook.js";
-import { syncHook } from "../../features/sync/sync-hook.js";
 import type { NodeAnswer } from "../control/call-answers.js";
-import type { Answer } from "../control/cluster-handle.js";
+import type { Answer, PeerAccess } from "../control/cluster-handle.js";
 import type { CallQuestion, RoutedOperation } from "../control/protocol.js";
 import type { StatusDocument } from "../status/status-schema.js";
 import type { Calls } from "./calls.js";
 import type { ClusterWideStatus } from "./cluster-status.js";
 import { route } from "./routed-operations.js";
-import { CALL_MESSAGE, type DaemonContext, type DaemonHook, type DaemonTask } from "./service.js";
+import {
+  CALL_MESSAGE,
+  type DaemonContext,
+  type DaemonHook,
+  type DaemonTask,
+  type Services,
+} from "./service.js";
 
-const HOOKS: Readonly<Record<string, DaemonHook>> = { sync: syncHook, update: updateHook };
+/** A feature, as far as it works in the running daemon. */
+interface Part {
+  readonly name: string;
+  readonly calls?: Services;
+  readonly task?: DaemonHook;
+}
 
-export class DaemonServices {
+export class DaemonServices implements PeerAccess {
   private readonly context: DaemonContext;
   private readonly tasks = new Map<string, DaemonTask>();
   private readonly endWatching: () => void;
@@ -24,6 +33,7 @@ export class DaemonServices {
 
   constructor(
     daemon: Omit<DaemonContext, "call" | "isSealed">,
+    private readonly parts: readonly Part[],
     private readonly crcWatch: () => Promise<() => boolean>,
   ) {
     this.context = {
@@ -46,7 +56,6 @@ export class DaemonServices {
     return (await this.loaded()).request(question, isReader);
   }
 
-  /** Adds what the peers report to the status of this node. */
   async withPeers(own: () => Promise<StatusDocument>): Promise<StatusDocument> {
     try {
       const [module] = await Promise.all([import("./cluster-status.js"), this.loaded()]);
@@ -58,7 +67,6 @@ export class DaemonServices {
     return this.status?.completed(own) ?? own();
   }
 
-  /** Performs the operation on the node that it concerns. */
   route(operation: RoutedOperation, signal: AbortSignal): Promise<Answer> {
     return route(operation, this.context, signal);
   }
@@ -80,13 +88,19 @@ export class DaemonServices {
   }
 
   private forEachHook(change: (name: string, hook: DaemonHook) => Promise<void>): void {
-    for (const [name, hook] of Object.entries(HOOKS))
-      this.lastChange = this.lastChange.then(() => change(name, hook)).catch(this.logFailure(name));
+    for (const { name, task } of this.parts)
+      if (task !== undefined)
+        this.lastChange = this.lastChange.then(() => change(name, task)).catch(this.logFailure(name));
   }
 
   private loaded(): Promise<Calls> {
     return (this.calls ??= import("./calls.js").then(
-      async (module) => new module.Calls(this.context, await this.crcWatch()),
+      async (module) =>
+        new module.Calls(
+          this.context,
+          await this.crcWatch(),
+          Object.assign({}, ...this.parts.map(({ calls }) => calls)),
+        ),
     ));
   }
 

@@ -1,9 +1,5 @@
 // Runs the slow part of a service in a process of its own, because reading the configuration or the logs would block the daemon.
-import { json } from "node:stream/consumers";
-import { NodeProcesses } from "@systole/core/node";
-import { posixSpawn } from "../../kit/posix-spawn.js";
-import type { Terminal } from "../../kit/terminal.js";
-import { PROGRAM } from "../../kit/version.js";
+import { runSystole } from "../../kit/run-systole.js";
 import { MAX_BODY_BYTES, type ServiceContext } from "./service.js";
 
 export const BESIDE_MS = 120_000;
@@ -31,29 +27,16 @@ export async function runBeside(
     stateDir: directories.state,
     runDir: directories.run,
   };
-  const request = {
-    command: process.execPath,
-    args: [PROGRAM, command],
-    // The configuration may take keys from the environment.
-    env: process.env as Record<string, string>,
-    input: JSON.stringify({ ...input, ...places }),
+  const run = runSystole([command], {
+    input: { ...input, ...places },
     timeoutMs: BESIDE_MS,
     maxOutputBytes: MAX_BODY_BYTES,
-  };
-  const run = new NodeProcesses(posixSpawn()).run(request, signal);
+    signal,
+  });
   processes += 1;
-  const { exitCode, stdout, stderr, timedOut } = await run.finally(() => (processes -= 1));
+  const { exitCode, document, stderr, timedOut } = await run.finally(() => (processes -= 1));
   if (timedOut) throw new Error(`it was not examined within ${BESIDE_MS / 1000} s`);
   if (exitCode !== 0)
     throw new Error(stderr.trim().slice(-1000) || "the process that examines it was killed");
-  // Plugins may print something while they are loaded.
-  return JSON.parse(stdout.trimEnd().split("\n").at(-1) ?? "");
-}
-
-/** The hidden command's side of `runBeside`. */
-export async function answerDaemon(
-  work: (input: never) => Promise<unknown>,
-  { out }: Terminal,
-): Promise<void> {
-  out.write(`\n${JSON.stringify(await work((await json(process.stdin)) as never))}\n`);
+  return document;
 }

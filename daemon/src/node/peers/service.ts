@@ -71,3 +71,5 @@ export const TOO_LARGE = failure(
 
 /** The type of all messages of calls. With `NS_` they have no sequence number, so membership neither keeps nor repeats them. */
 export const CALL_MESSAGE = "NS_systole_call";
+
+export type Services = Readonly<Record<string, () => Promise<Service>>>;

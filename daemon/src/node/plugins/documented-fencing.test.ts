@@ -13,7 +13,7 @@ import {
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { compositionProblems } from "../../testkit/documented-plugins.js";
-import { SystoleYaml } from "../config/systole-yaml/schema.js";
+import { systoleYamlSchema } from "../config/systole-yaml/schema.js";
 
 const PAGES = [
   "docs/fencing.md",
@@ -34,7 +34,7 @@ describe.runIf(hasPackages)("the documentation of fence devices", () => {
   const all = PAGES.flatMap((page) => examples(page).map((text, index) => ({ page, index, text })));
 
   it.each(all)("has a valid example $index in $page", async ({ text }) => {
-    const { plugins = [], fence = [] } = SystoleYaml.parse(parse(text));
+    const { plugins = [], fence = [] } = systoleYamlSchema().parse(parse(text));
     const services = [Clock, ClusterAccess, Confirmations, Logger, Network, Processes, SelfReset];
     const problems = await compositionProblems(plugins, [{ port: FenceDevice, names: fence }], services);
     expect(fence.length).toBeGreaterThan(0);

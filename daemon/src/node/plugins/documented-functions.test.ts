@@ -7,7 +7,7 @@ import { parse } from "yaml";
 import { compositionProblems } from "../../testkit/documented-plugins.js";
 import { makeHaDirectory, seedMachine } from "../../testkit/seed-files.js";
 import { loadConfig } from "../config/load-config.js";
-import { SystoleYaml } from "../config/systole-yaml/schema.js";
+import { systoleYamlSchema } from "../config/systole-yaml/schema.js";
 
 const PAGES = [
   "docs/functions.md",
@@ -29,7 +29,12 @@ describe("the documentation of functions", () => {
   const all = PAGES.flatMap((page) => examples(page).map((text, index) => ({ page, index, text })));
 
   it.each(all)("has a valid example $index in $page", async ({ text }) => {
-    const { plugins = [], fence = [], notifiers = [], resources = {} } = SystoleYaml.parse(parse(text));
+    const {
+      plugins = [],
+      fence = [],
+      notifiers = [],
+      resources = {},
+    } = systoleYamlSchema().parse(parse(text));
     const agents = Object.values(resources).flatMap(({ agent }) => agent ?? []);
     const required = [
       { port: FenceDevice, names: fence },

@@ -9,7 +9,7 @@ import { loadPlugin, loadPlugins } from "./load-plugins.js";
 /** The module of a plugin. It writes the file `ran`, which shows that its code was executed. */
 const code = (name: string) => `
 import { writeFileSync } from "node:fs";
-writeFileSync(new URL("../../plugins/ran", import.meta.url), "");
+writeFileSync(new URL("./ran", import.meta.url), "");
 export default { kind: "systole.plugin", sdk: "0.1.0", name: "${name}", runtimes: ["node"], register() {} };
 `;
 const COMPATIBLE = { "@systole/sdk": "^0.1.0" };

@@ -8,6 +8,7 @@ import {
   type ClusterModel,
   type PluginUse,
 } from "@systole/core";
+import { errorText } from "@systole/core/errors";
 import type { Plugin } from "@systole/core/ports";
 import { entryOf, locatePlugin, programDirectory, readManifest, SDK_PACKAGE } from "./locate-plugin.js";
 import { offerSdk } from "./own-sdk.js";
@@ -150,8 +151,7 @@ export async function loadPlugin(
       directory,
     };
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    return refuse(`the import of ${manifest.name} ${manifest.version} failed: ${reason}`);
+    return refuse(`the import of ${manifest.name} ${manifest.version} failed: ${errorText(error)}`);
   }
 }
 

@@ -3,6 +3,7 @@ import { existsSync, realpathSync } from "node:fs";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { PluginOrigin } from "@systole/core";
+import { errorText } from "@systole/core/errors";
 import { readConfigFile } from "../config/config-file.js";
 
 /** The directory for plugins of this machine. The environment variable `SYSTOLE_PLUGINS` replaces it. */
@@ -91,7 +92,7 @@ export function readManifest(directory: string): ReadManifest {
       },
     };
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = errorText(error);
     return { ok: false, missing: false, reason: `${path} is not JSON: ${reason}` };
   }
 }

@@ -13,9 +13,8 @@ import {
   type NodeView,
 } from "@systole/core/ports";
 import { MemoryAttributes } from "@systole/sdk";
+import { silent } from "../../kit/logger.js";
 
-/** Only the answers of agents are shown, not their log. */
-const silent: Logger = { debug() {}, info() {}, warn() {}, error() {}, child: () => silent };
 /** Without a cluster there are no status messages, and no address has a lease. */
 const still: Pulse = { onPulse: () => () => undefined };
 

@@ -2,6 +2,7 @@
 // Systole's own code ends the daemon, as does a plugin that fails again and again.
 import { dirname, sep } from "node:path";
 import { fileURLToPath } from "node:url";
+import { errorText } from "@systole/core/errors";
 import type { Logger } from "@systole/core/ports";
 import type { LoadedPlugin } from "./load-plugins.js";
 import { locatePlugin, programDirectory } from "./locate-plugin.js";
@@ -46,7 +47,7 @@ export class PluginGuard {
     const failures = this.failedAtMs.length;
     const { name } = plugin.plugin;
     const { packageName, version } = plugin;
-    const reason = thrown instanceof Error ? thrown.message : String(thrown);
+    const reason = errorText(thrown);
     const stack = thrown instanceof Error ? thrown.stack : undefined;
     this.log.error("plugin.failed", { plugin: name, packageName, version, reason, failures, stack });
     return failures <= GUARD_LIMITS.failures;

@@ -1,14 +1,14 @@
 // The problems that plugins and agents find in a configuration: wrong settings, unreadable secrets, and resources that cannot run on this machine.
 // Nothing is started.
-import { readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import {
-  agentsAlone,
   complaintsOf,
   isSameResource,
   specOf,
   type ClusterModel,
   type PluginUse,
+  checkCluster,
+  type PluginProblem,
 } from "@systole/core";
 import {
   FenceDevice,
@@ -16,14 +16,16 @@ import {
   type GroupMember,
   type ResourceAgent,
   type ResourceSpec,
+  type Plugin,
+  errorText,
 } from "@systole/core/ports";
 import { readSecret, type SecretPlaces, type SecretSource } from "@systole/sdk";
 import { readAuthority } from "@systole/sdk/functions/node";
-import { checkComposition } from "../compose.js";
+import { LOCAL_SECRETS } from "@systole/sdk/node";
 import { Problems, WHOLE_FILE, type Problem } from "../config/problem.js";
 import type { LoadedConfig } from "../config/read-config.js";
 import { loadPlugins } from "./load-plugins.js";
-import { loneServices } from "./lone-services.js";
+import { agentsOf } from "./lone-providers.js";
 
 /** What the plugins refuse in their part of the configuration. */
 export async function refusals(
@@ -208,18 +210,6 @@ function questionsOf(model: ClusterModel): Question[] {
   return [...questions.values()];
 }
 
-export async function agentsOf(
-  model: ClusterModel,
-  names: readonly string[],
-): Promise<ReadonlyMap<string, ResourceAgent>> {
-  const { loaded, model: named } = await loadPlugins(model);
-  const plugins = named.plugins.flatMap(({ use, with: config }) => {
-    const found = loaded.find(({ plugin }) => plugin.name === use);
-    return found === undefined ? [] : [{ plugin: found.plugin, with: config }];
-  });
-  return agentsAlone(names, plugins, "node", loneServices(model));
-}
-
 interface UnreadableSecret {
   readonly plugin: string;
   /** Where its configuration names the place of the secret. */
@@ -228,23 +218,15 @@ interface UnreadableSecret {
   readonly reason: string;
 }
 
-const HERE: SecretPlaces = {
-  env: process.env,
-  async read(path) {
-    const { mode } = await stat(path);
-    return { mode, text: await readFile(path, "utf8") };
-  },
-};
-
 export async function unreadableSecrets(
   plugins: readonly PluginUse[],
-  places: SecretPlaces = HERE,
+  places: SecretPlaces = LOCAL_SECRETS,
 ): Promise<readonly UnreadableSecret[]> {
   const found: UnreadableSecret[] = [];
   for (const { use: plugin, with: config } of plugins)
     for (const [path, source] of sourcesIn(config))
       await readSecret(source, places).catch((error: unknown) => {
-        found.push({ plugin, path, reason: error instanceof Error ? error.message : String(error) });
+        found.push({ plugin, path, reason: errorText(error) });
       });
   return found;
 }
@@ -257,7 +239,7 @@ export async function unusableAuthorities(
   for (const { use: plugin, with: config } of plugins)
     for (const [path, file] of authoritiesIn(config))
       await readAuthority(file).catch((error: unknown) => {
-        found.push({ plugin, path, reason: error instanceof Error ? error.message : String(error) });
+        found.push({ plugin, path, reason: errorText(error) });
       });
   return found;
 }
@@ -288,4 +270,37 @@ function sourcesIn(
   return entries.flatMap(([name, part]) =>
     sourcesIn(part, [...path, Array.isArray(value) ? Number(name) : name]),
   );
+}
+
+/** A reason why the plugins of a model cannot be composed. */
+type CompositionProblem = Pick<PluginProblem, "message" | "wanted"> &
+  Partial<Pick<PluginProblem, "plugin" | "path">>;
+
+/** Every problem of the plugins that the model names; nothing is started. `plugin` is the name in the configuration, which may be a path. */
+export async function checkComposition(model: ClusterModel): Promise<readonly CompositionProblem[]> {
+  const { loaded, problems, model: named } = await loadPlugins(model);
+  const plugins = loaded.map(({ plugin }) => plugin);
+  const repeated = named.plugins.filter((use) => isBuiltInAgain(use, named.plugins));
+  const checked = named.plugins.filter(isAmong(plugins)).filter((use) => !repeated.includes(use));
+  const found = await checkCluster({ ...named, plugins: checked }, plugins, "node");
+  const configuredName = (name: string): string =>
+    model.plugins[named.plugins.findIndex(({ use }) => use === name)]?.use ?? name;
+  return [
+    ...problems.map((message) => ({ message })),
+    ...repeated.map(({ use, from }) => ({
+      plugin: from?.specifier ?? use,
+      path: [],
+      message: `The plugin ${use} is loaded already, because this configuration needs it. Delete this entry.`,
+    })),
+    ...found.map((problem) => ({ ...problem, plugin: configuredName(problem.plugin) })),
+  ];
+}
+
+/** Whether systole.yaml names a built-in plugin that the rest of the configuration loads anyway. */
+function isBuiltInAgain({ use, from }: PluginUse, plugins: readonly PluginUse[]): boolean {
+  return from !== undefined && plugins.some((other) => other.use === use && other.from === undefined);
+}
+
+function isAmong(plugins: readonly Plugin[]): (use: ClusterModel["plugins"][number]) => boolean {
+  return ({ use }) => plugins.some((plugin) => plugin.name === use);
 }

@@ -10,6 +10,7 @@ import {
 import type { SealMode } from "@systole/core/ports";
 import type { GivenFile } from "../config/config-file.js";
 import type { EffectiveValue } from "../config/effective-values.js";
+import { withoutSettings } from "../config/feature-settings.js";
 import { Problems, WHOLE_FILE, type Position, type Problem } from "../config/problem.js";
 import type { GoodConfig, LoadedConfig, LoadOptions } from "../config/read-config.js";
 import type { UsableKeys } from "../config/signing-keys.js";
@@ -70,7 +71,7 @@ export interface Examined {
 export interface Change {
   readonly next: Running;
   readonly groups: readonly GroupChange[];
-  /** Changes of nodes, placement rules, alerts and `sync`, as a sentence. */
+  /** Changes of nodes, placement rules and the settings of features, as a sentence. */
   readonly rules?: string;
   /** Changes that need a restart. With any of them no other change is taken over either. */
   readonly needsRestart: readonly Problem[];
@@ -114,7 +115,10 @@ const KEYS: Readonly<Record<string, string>> = {
 
 /** What only a restarted daemon takes over, each with its line; empty: the running one can take over everything. */
 export function needsRestart(running: Before, next: GoodConfig): readonly Problem[] {
-  const all = obstaclesBetween(running.model, continued(next.model, running.model));
+  const all = obstaclesBetween(
+    withoutSettings(running.model),
+    withoutSettings(continued(next.model, running.model)),
+  );
   // Settings that plugins get besides their own part follow from the others.
   const causes = all.filter((one) => one.kind !== "fixed" || !isToldPlugin(one.part, next));
   const problems = (causes.length > 0 ? causes : all).map((one) => problemOf(one, running, next));
@@ -330,6 +334,3 @@ function mediaOf({ plugins }: ClusterModel): readonly Medium[] {
     | undefined;
   return part?.media ?? [];
 }
-
-/** The hidden command with which `examineBeside` starts this program. */
-export const EXAMINE_COMMAND = "examine-configuration";

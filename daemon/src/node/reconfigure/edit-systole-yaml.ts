@@ -1,10 +1,17 @@
-// Edits the text of a systole.yaml: takes over the groups, nodes and alerts that all nodes have agreed on, and adds or removes nodes. Comments stay.
+// Edits the text of a systole.yaml: takes over the groups, nodes and settings that all nodes have agreed on, and adds or removes nodes. Comments stay.
 import { isSameData } from "@systole/core";
 import { isMap, isNode, isPair, isScalar, isSeq, parseDocument, type Document } from "yaml";
+import { featureSettings } from "../config/feature-settings.js";
 
 /** Taken over from the agreed text as a whole. */
-const SHARED_KEYS = ["groups", "resources", "constraints", "defaults", "alerts", "sync"] as const;
-const AGREED_KEYS = ["nodes", ...SHARED_KEYS] as const;
+const sharedKeys = (): readonly string[] => [
+  "groups",
+  "resources",
+  "constraints",
+  "defaults",
+  ...featureSettings().map(({ key }) => key),
+];
+const agreedKeys = (): readonly string[] => ["nodes", ...sharedKeys()];
 
 interface AgreedFileInit {
   /** This node's name, lower-case. */
@@ -26,7 +33,7 @@ export function agreedFile({ self, own, agreed, before }: AgreedFileInit): strin
   const takesNodes = isInStep && namesIn(theirs).includes(self);
   const isOtherwise = !isSameData(restOf(mine), restOf(theirs));
   if (takesNodes && !isOtherwise) return agreed;
-  for (const key of SHARED_KEYS) copy(theirs, mine, [key]);
+  for (const key of sharedKeys()) copy(theirs, mine, [key]);
   if (takesNodes) copy(theirs, mine, ["nodes"]);
   else copySites(theirs, mine);
   return mine.toString({ lineWidth: 0 });
@@ -34,7 +41,7 @@ export function agreedFile({ self, own, agreed, before }: AgreedFileInit): strin
 
 /** Whether two files say the same of what nodes agree on, in whatever words. */
 export function isAgreedAlike(one: string, other: string): boolean {
-  return isSameData(partOf(one, AGREED_KEYS), partOf(other, AGREED_KEYS));
+  return isSameData(partOf(one, agreedKeys()), partOf(other, agreedKeys()));
 }
 
 function partOf(text: string, keys: readonly string[]): unknown {
@@ -46,9 +53,7 @@ function partOf(text: string, keys: readonly string[]): unknown {
 }
 
 function restOf(document: Document): unknown {
-  return Object.fromEntries(
-    Object.entries(jsonOf(document)).filter(([key]) => !AGREED_KEYS.some((agreed) => agreed === key)),
-  );
+  return Object.fromEntries(Object.entries(jsonOf(document)).filter(([key]) => !agreedKeys().includes(key)));
 }
 
 function jsonOf(document: Document): Readonly<Record<string, unknown>> {

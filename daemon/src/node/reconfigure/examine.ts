@@ -1,7 +1,6 @@
 // Examines another configuration for a running daemon: the checks of `systole check`, the keys, and what differs from the running one. Plain data
 // in, plain data out, because a process of its own does it.
 import { join } from "node:path";
-import { text } from "node:stream/consumers";
 import {
   firstOnes,
   isSameData,
@@ -11,10 +10,15 @@ import {
   undisturbed,
   type ClusterModel,
 } from "@systole/core";
-import { SystoleError, type GroupMember, type GroupSpec, type PlacementRules } from "@systole/core/ports";
-import { EXIT_CODES } from "../../kit/exit-codes.js";
-import type { Terminal } from "../../kit/terminal.js";
+import {
+  SystoleError,
+  type GroupMember,
+  type GroupSpec,
+  type PlacementRules,
+  errorText,
+} from "@systole/core/ports";
 import { ConfigFile, readConfigFile } from "../config/config-file.js";
+import { featureSettings } from "../config/feature-settings.js";
 import { thisMachine, type Machine } from "../config/local-machine.js";
 import { hasErrors, Problems, WHOLE_FILE, type Parsed, type Problem } from "../config/problem.js";
 import {
@@ -163,13 +167,6 @@ function changeTo(loaded: GoodConfig, running: Running, reloaded: readonly strin
   };
 }
 
-/** Runs in the process that `examineBeside` starts: reads the request from stdin, and prints the result. */
-export async function answerExamination({ out }: Terminal): Promise<number> {
-  const request = JSON.parse(await text(process.stdin)) as ExamineRequest;
-  out.write(`\n${JSON.stringify(await examine(request))}\n`);
-  return EXIT_CODES.ok;
-}
-
 /** From authkeys, or from where systole.yaml says when that is the whole configuration. */
 function readKeys(
   haDirectory: string,
@@ -195,7 +192,7 @@ function signingKeys(
       ? keysIn(systoleYaml, haDirectory, path)
       : readAuthKeys(join(haDirectory, "authkeys"), "daemon");
   } catch (error) {
-    return { refused: error instanceof Error ? error.message : String(error) };
+    return { refused: errorText(error) };
   }
 }
 
@@ -279,7 +276,7 @@ function changedGroups(
   ];
 }
 
-/** Changes of nodes, failback, placement rules, alerts and `sync`, as a sentence; undefined: none. */
+/** Changes of nodes, failback, placement rules and the settings of features, as a sentence; undefined: none. */
 function changedRules(before: ClusterModel, after: ClusterModel): string | undefined {
   const [one, other] = [before.placement, after.placement];
   const added = after.nodes.filter((name) => !before.nodes.includes(name));
@@ -294,8 +291,9 @@ function changedRules(before: ClusterModel, after: ClusterModel): string | undef
       ? []
       : ["weights, sites or attributes of nodes changed"]),
     ...(isSameData(before.requests, after.requests) ? [] : ["requests that monitor resources changed"]),
-    ...(isSameData(before.alerts, after.alerts) ? [] : ["alerts changed"]),
-    ...(isSameData(before.sync, after.sync) ? [] : ["sync changed"]),
+    ...featureSettings().flatMap(({ key }) =>
+      isSameData(Reflect.get(before, key), Reflect.get(after, key)) ? [] : [`${key} changed`],
+    ),
   ];
   return said.length === 0 ? undefined : said.join("; ");
 }

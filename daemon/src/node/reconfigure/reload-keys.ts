@@ -1,5 +1,5 @@
 // New keys for a running daemon: the keys that sign frames and the keys that seal them, as SIGHUP and `systole keys reload` read them again.
-import { SystoleError, type Logger } from "@systole/core/ports";
+import { SystoleError, type Logger, errorText } from "@systole/core/ports";
 import type { GoodConfig } from "../config/read-config.js";
 import { CRC_ADVICE } from "../config/security.js";
 import type { UsableKeys } from "../config/signing-keys.js";
@@ -64,7 +64,7 @@ export class KeyReload {
       const numbers = keys.map(({ index }) => index).join(", ");
       return { ok: true, reason: `this node signs frames with key ${sign}, and accepts ${numbers}` };
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = errorText(error);
       log.error("daemon.keys.kept", {
         reason,
         advice: "the daemon keeps the old keys; correct the new ones and run `systole keys reload`",

@@ -1,4 +1,5 @@
 // Handles SIGHUP, and the requests that concern the configuration of a running daemon, such as `systole plan`, `apply` and `reload`.
+import { errorText } from "@systole/core/errors";
 import type { Logger } from "@systole/core/ports";
 import type { GoodConfig } from "../config/read-config.js";
 import type { Answer, ClusterHandle, DaemonRequests } from "../control/cluster-handle.js";
@@ -30,7 +31,7 @@ export class Reloads {
       return keys?.ok === false ? { ok: false, reason: `${keys.reason}; ${groups.reason}` } : groups;
     } catch (error) {
       // The code for this is loaded only now, and fails if another version was installed since the daemon started.
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = errorText(error);
       this.log.error("daemon.configuration.kept", {
         reason,
         advice: "the daemon continues with its old configuration; restart it",

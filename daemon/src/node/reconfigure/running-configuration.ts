@@ -1,7 +1,9 @@
 // The configuration that this daemon uses, and its replacement while the daemon runs: completely, or not at all.
-import { open, readFile, rename, rm, stat } from "node:fs/promises";
+import { readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { type ClusterModel, firstOnes } from "@systole/core";
+import { errorText } from "@systole/core/errors";
+import { replaceFile } from "@systole/core/files";
 import type { Logger } from "@systole/core/ports";
 import { decode, type GivenFile } from "../config/config-file.js";
 import { errorsAmong, sentenceOf, type Problem } from "../config/problem.js";
@@ -78,7 +80,9 @@ export class RunningConfiguration {
     return this.inTurn(async () => {
       const before = this.running.systoleYamlText ?? "";
       const wasAsked = this.asked === text;
-      const examined = await this.consider(this.fileWith(text), { isForAll: true, wasAsked }).catch(reasonOf);
+      const examined = await this.consider(this.fileWith(text), { isForAll: true, wasAsked }).catch(
+        errorText,
+      );
       if (typeof examined === "string") return { ok: false, reason: examined, mayStillHappen: true };
       const answer = await this.goOn(handle, examined, text);
       if (!answer.ok) return answer;
@@ -101,7 +105,7 @@ export class RunningConfiguration {
 
   private inTurn(change: () => Promise<Answer>): Promise<Answer> {
     const done = this.last.then(change).catch((error: unknown) => {
-      const reason = reasonOf(error);
+      const reason = errorText(error);
       this.init.log.error("daemon.configuration.kept", { reason, advice: KEPT });
       return { ok: false, reason };
     });
@@ -136,7 +140,7 @@ export class RunningConfiguration {
     try {
       const former = file === undefined ? undefined : await replaceConfiguration(path, file, before);
       if (former !== undefined) log.info("daemon.configuration.written", { path, former });
-      await writeWhole(agreedPath(path), agreed);
+      await replaceFile(agreedPath(path), agreed, { mode: 0o600 });
     } catch (error) {
       log.warn("daemon.configuration.not-written", { path, error });
     }
@@ -166,10 +170,6 @@ export function nothingChanged({ problems }: Pick<Examined, "problems">): string
   return ["no group has changed", ...code].join("; ");
 }
 
-function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}
-
 const KEPT = "the daemon continues with its present configuration; correct the problem and try again";
 
 /** `web changed, print added`. */
@@ -192,28 +192,13 @@ export async function replaceConfiguration(
   const former = found === text ? before : found;
   if (former === text) return undefined;
   const aside = `${path}.former`;
-  const mode = (there?.mode ?? 0o644) & 0o777;
-  if (former !== "") await writeWhole(aside, former, mode);
-  if (found !== text) await writeWhole(path, text, mode);
+  const mode = (there?.mode ?? 0o600) & 0o777;
+  if (former !== "") await replaceFile(aside, former, { mode });
+  if (found !== text) await replaceFile(path, text, { mode });
   return aside;
 }
 
 /** Returns the path of the file with the text on which all nodes have agreed last. */
 export function agreedPath(path: string): string {
   return `${path}.agreed`;
-}
-
-/** Writes to another file and renames it, so that readers find either the old text or the new one. */
-async function writeWhole(path: string, text: string, mode = 0o644): Promise<void> {
-  const fresh = `${path}.new`;
-  // It exists if a daemon has ended while it was writing.
-  await rm(fresh, { force: true });
-  const file = await open(fresh, "wx", mode);
-  try {
-    await file.writeFile(text);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-  await rename(fresh, path);
 }

@@ -1,9 +1,9 @@
 /** Fuzz targets: nginx's configuration, its status page and patterns of included files. @packageDocumentation */
 import assert from "node:assert/strict";
-import { matchesSegment } from "../configuration.js";
+import { matchesSegment } from "@systole/sdk";
+import { parseStubStatus } from "../http-checks.js";
 import { listenText, parseListen } from "../listen.js";
 import { parseDirectives, type Directive } from "../nginx-syntax.js";
-import { parseStubStatus } from "../http-checks.js";
 
 const STATUS =
   "Active connections: 1 \nserver accepts handled requests\n 7 7 9 \nReading: 0 Writing: 1 Waiting: 0 \n";

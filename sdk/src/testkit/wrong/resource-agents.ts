@@ -42,6 +42,9 @@ class RightAgent implements ResourceAgent {
     if (!signal.aborted) this.service.promoted = false;
     return this.status(resource, signal);
   }
+  isSpoilt = false;
+  files = async (): Promise<readonly string[]> => ["/etc/lamp"];
+  test = async (): Promise<string | undefined> => (this.isSpoilt ? "line 1 is wrong" : undefined);
   canReload = async (): Promise<boolean> => true;
   reload = (resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> =>
     this.status(resource, signal);
@@ -248,6 +251,10 @@ class FractionalScore extends RightAgent {
   }
 }
 
+class AcceptsAnyFile extends RightAgent {
+  override test = async (): Promise<undefined> => undefined;
+}
+
 class StopsToReload extends RightAgent {
   override reload = (resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> =>
     this.stop(resource, signal);
@@ -276,6 +283,7 @@ function source(Made: new () => RightAgent): SubjectSource<ResourceAgentSubject>
         broken: spec("broken"),
         promotable: { ...spec("good"), promotable: { copies: 2, promoted: 1 } },
         reloaded: { ...spec("good"), parameters: { level: "2" } },
+        spoil: async () => ((agent.isSpoilt = true), "/etc/lamp"),
         crash: async () => void (agent.service = { running: false, promoted: false }),
         probe: async () => agent.service.running,
       };
@@ -339,7 +347,8 @@ export const resourceAgents: ContractTrial<ResourceAgentSubject> = {
       "promotion-score",
       "notify",
     ),
-    wrong("stops the resource to reload it", StopsToReload, "reload"),
+    wrong("stops the resource to reload it", StopsToReload, "reload", "reload-files"),
+    wrong("accepts invalid files", AcceptsAnyFile, "files"),
     wrong("reports this host as another one", FindsItself, "elsewhere"),
     wrong("serves after warm", ServesWhenWarm, "warm"),
     wrong("stops when it is to drain", DrainStops, "adopt-and-drain"),

@@ -3,7 +3,7 @@
 import { isIP } from "node:net";
 import { MAX_GROUPS, MAX_NODES, NODE_NAME } from "../../../node/config/cluster-settings.js";
 import { parseBoolean } from "../../../node/config/config-file.js";
-import { durationText } from "../../../node/config/timings.js";
+import { writtenDuration } from "../../../node/config/timings.js";
 import { addressKeys, Draft, unlessEmpty, type Surroundings } from "../draft.js";
 import {
   numberIn,
@@ -114,9 +114,9 @@ export function fromKeepalived(sources: readonly Source[], around: Surroundings)
   // VRRP gives up on a master after about 3.6 intervals.
   const deadMs = Math.max(500, Math.round(seconds * 36) * 100);
   draft.settings.timings = {
-    keepalive: durationText(Math.min(1000, deadMs / 10)),
-    deadtime: durationText(deadMs),
-    initdead: durationText(2 * deadMs),
+    keepalive: writtenDuration(Math.min(1000, deadMs / 10)),
+    deadtime: writtenDuration(deadMs),
+    initdead: writtenDuration(2 * deadMs),
   };
   const user = around.userExists("keepalived_script") ? ["keepalived_script"] : [];
   for (const group of groupsOf(root, instances))

@@ -1,7 +1,7 @@
 // Reads the values of a Pacemaker configuration: sets of attributes that inherit from each other, scores, times and roles.
 import { MUST_SCORE } from "@systole/core/ports";
 import { parseBoolean } from "../../../node/config/config-file.js";
-import { durationText } from "../../../node/config/timings.js";
+import { writtenDuration } from "../../../node/config/timings.js";
 import type { Statement } from "../statement.js";
 import { truthOf, type RuleSubject } from "./cib-rules.js";
 
@@ -85,7 +85,7 @@ const WEEK_MS = 604_800_000;
 export function parseTime(text: string): string | undefined {
   const [, amount, unit = ""] = /^(?:pt)?(\d+) ?([a-z]*)$/.exec(text.trim().toLowerCase()) ?? [];
   const ms = Number(amount) * (UNIT_MS.get(unit) ?? Number.NaN);
-  return ms <= WEEK_MS ? durationText(ms) : undefined;
+  return ms <= WEEK_MS ? writtenDuration(ms) : undefined;
 }
 
 export function parseTimeout(text: string): string | undefined {

@@ -2,7 +2,7 @@
 import { isIP } from "node:net";
 import { MAX_NODES } from "../../../node/config/cluster-settings.js";
 import { parseBoolean } from "../../../node/config/config-file.js";
-import { durationText } from "../../../node/config/timings.js";
+import { writtenDuration } from "../../../node/config/timings.js";
 import { addressKeys, unlessEmpty, type Draft, type Surroundings } from "../draft.js";
 import {
   linesOf,
@@ -87,9 +87,9 @@ export function addNodes(files: PacemakerFiles): NodeAttributes {
     (totem.get("token")?.as(numberIn(500, 600_000)) ?? 3000) + Math.max(0, nodes.size - 2) * perNodeMs,
   );
   draft.settings.timings = {
-    keepalive: durationText(Math.min(1000, Math.round(deadMs / 10))),
-    deadtime: durationText(deadMs),
-    initdead: durationText(Math.max(60_000, 2 * deadMs)),
+    keepalive: writtenDuration(Math.min(1000, Math.round(deadMs / 10))),
+    deadtime: writtenDuration(deadMs),
+    initdead: writtenDuration(Math.max(60_000, 2 * deadMs)),
   };
   return nodes;
 }

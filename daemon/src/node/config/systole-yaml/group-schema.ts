@@ -1,9 +1,8 @@
-// Schema of the groups in systole.yaml: `groups`, `constraints` between them, and their files in `sync`.
+// Schema of the groups in systole.yaml: `groups`, and `constraints` between them.
 import { MUST_SCORE } from "@systole/core/ports";
 import { z } from "zod";
 import { MAX_GROUPS, MAX_NODES, MAX_RESOURCES_OF_GROUP } from "../cluster-settings.js";
 import { MAX_CONDITION_CHARACTERS, parseCondition } from "./node-condition.js";
-import { MOST_ARGUMENTS, Parameter } from "./resource-schema.js";
 import { duration, LIST, mapping, MAPPING, NAME } from "./schema-parts.js";
 
 const MOST_SCORE = MUST_SCORE;
@@ -229,49 +228,5 @@ export const placementKeys = {
     .describe("Rules between groups: `[{ apart: [web, batch] }]`."),
 };
 
-const MAX_SYNCED_GROUPS = 16;
-const MAX_SYNCED_PATHS = 64;
-const PATH = "write an absolute path without `*`, such as `/etc/nginx`";
-const PATTERN = 'write a name such as `"*.log"`, or an absolute path';
-const COMMAND =
-  "write a list of the program's absolute path and its arguments, such as `[/usr/sbin/postfix, check]`";
-
-const Command = z
-  .array(Parameter, COMMAND)
-  .max(MOST_ARGUMENTS, `at most ${MOST_ARGUMENTS} arguments`)
-  .refine(([program]) => program?.startsWith("/") === true, COMMAND);
-
-const SyncedFiles = mapping({
-  paths: z
-    .array(z.string(PATH).regex(/^\/[^*]*$/, PATH), LIST)
-    .min(1, "name at least one file or directory")
-    .max(MAX_SYNCED_PATHS, `at most ${MAX_SYNCED_PATHS} paths; name their directory instead`)
-    .describe("Files, and directories with everything below them, e.g. `[/etc/nginx, /etc/letsencrypt]`."),
-  exclude: z
-    .array(z.string(PATTERN).regex(/^(?:\/.+|[^/]+\/?)$/, PATTERN), LIST)
-    .max(MAX_SYNCED_PATHS, `at most ${MAX_SYNCED_PATHS} patterns`)
-    .optional()
-    .describe(
-      'Names and absolute paths that each node keeps for itself, e.g. `["*.log", /etc/nginx/conf.d/local.conf]`.',
-    ),
-  copy: z
-    .enum(["auto", "manual"], "write auto or manual")
-    .optional()
-    .describe(
-      "When the serving node copies its files to the others. `auto`: after each change. `manual` (default): when an operator runs `systole sync`.",
-    ),
-  test: Command.optional().describe(
-    "Program that must accept new files before they are put in place, e.g. `[/usr/sbin/postfix, check]`. `nginx` and `haproxy` are always tested.",
-  ),
-  reload: Command.optional().describe(
-    "Program that runs on a node after its files were replaced, e.g. `[/usr/bin/systemctl, try-reload-or-restart, postfix]`. `nginx` and `haproxy` need none.",
-  ),
-});
-
-export const Sync = z
-  .record(z.string().min(1), SyncedFiles, "write a group and its files: `web: { paths: [/etc/nginx] }`")
-  .refine((all) => Object.keys(all).length <= MAX_SYNCED_GROUPS, `at most ${MAX_SYNCED_GROUPS} groups`);
-
-export type SyncYaml = z.infer<typeof Sync>;
 export type GroupYaml = z.infer<typeof Group>;
 export type ConstraintYaml = z.infer<typeof Constraint>;

@@ -5,10 +5,10 @@ import type { GivenMeaning, ResourceMeaning } from "../check-cluster.js";
 import type { WrittenGroup } from "../cluster-settings.js";
 import type { Word } from "../config-file.js";
 import type { Problems } from "../problem.js";
-import { looksLikeAddress, nativeAgent } from "../resolve-resource.js";
+import { looksLikeAddress, nativeAgent, SERVICE_AGENTS } from "../resolve-resource.js";
 import type { GroupYaml } from "./group-schema.js";
-import type { ResourceYaml } from "./resource-schema.js";
 import type { SystoleSettings } from "./parse-systole-yaml.js";
+import type { ResourceYaml } from "./resource-schema.js";
 import type { SystoleYaml } from "./schema.js";
 
 /** Each resource once, at the place where its group names it. A resource in no group is a group of its own. */
@@ -145,8 +145,7 @@ const MAX_INSTANCES = 1000;
 /** Agents whose programs, units or addresses exist only once on a node. */
 const ONCE_ON_A_NODE: ReadonlySet<string> = new Set([
   "ipaddr",
-  "nginx",
-  "haproxy",
+  ...SERVICE_AGENTS,
   "heartbeat",
   "lsb",
   "systemd",

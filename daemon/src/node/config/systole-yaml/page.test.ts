@@ -7,7 +7,7 @@ import { runCommandLine } from "../../../cli.js";
 import { recordingTerminal } from "../../../testkit/recording-terminal.js";
 import { makeWholeDirectory, seedMachine } from "../../../testkit/seed-files.js";
 import { loadConfig } from "../load-config.js";
-import { durationText, PRESETS, timesInOrder } from "../timings.js";
+import { writtenDuration, PRESETS, timesInOrder } from "../timings.js";
 import { parseSystoleYaml } from "./parse-systole-yaml.js";
 
 const PAGE = readFileSync(new URL("../../../../../docs/systole-yaml.md", import.meta.url), "utf8");
@@ -41,7 +41,7 @@ it("shows valid constraints", () => {
 
 it("has the right times and reasons in its table of presets", () => {
   for (const [name, preset] of Object.entries(PRESETS)) {
-    const times = timesInOrder(preset).map(durationText);
+    const times = timesInOrder(preset).map(writtenDuration);
     expect(PAGE).toContain(`| \`${name}\` | ${times.join(" | ")} | ${preset.reason} |\n`);
   }
 });

@@ -1,4 +1,5 @@
 // Parses systole.yaml: text in, checked settings and every problem with its place out. Pure, never throws.
+import { errorText } from "@systole/core/errors";
 import { didYouMean } from "@systole/sdk";
 import {
   isMap,
@@ -13,8 +14,9 @@ import {
   type YAMLMap,
 } from "yaml";
 import { z } from "zod";
+import { featureSettings } from "../feature-settings.js";
 import { Problems, type Problem, WHOLE_FILE, type Parsed, type Position } from "../problem.js";
-import { SystoleYaml } from "./schema.js";
+import { type SystoleYaml, systoleYamlSchema } from "./schema.js";
 
 type Path = readonly PropertyKey[];
 
@@ -140,7 +142,7 @@ function parseText(text: string, file: string): Parsed<SystoleFile> {
     return { value: { settings: {}, namesNodes, place }, problems: problems.found };
   }
   const { value, places } = read;
-  const checked = SystoleYaml.safeParse(value ?? {});
+  const checked = systoleYamlSchema().safeParse(value ?? {});
   if (!checked.success) reportIssues(checked.error.issues, value, places, problems);
   const settings = checked.success ? withParametersAsWritten(checked.data, places) : {};
   const namesNodes = typeof value === "object" && value !== null && Object.hasOwn(value, "nodes");
@@ -169,7 +171,7 @@ function readDocument(text: string, problems: Problems): ReadDocument | undefine
     return { value: document.toJS() as unknown, places };
   } catch (error) {
     // Too many aliases of aliases, or nested too deeply.
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = errorText(error);
     problems.error(
       { line: 1, column: 1 },
       "yaml.syntax",
@@ -299,10 +301,10 @@ function named(path: readonly PropertyKey[]): string {
   return text === "" ? "this file" : `\`${text}\``;
 }
 
-/** A secret that stands in the file by mistake is not repeated in the problem: a signing key, the URL of a webhook, a variable of an alert. */
+/** A secret that stands in the file by mistake is not repeated in the problem. */
 function isSecret([first, ...path]: readonly PropertyKey[]): boolean {
-  if (first === "alerts") return path.includes("webhook") || path.includes("with");
-  return first === "authentication" && path.includes("key");
+  if (first === "authentication") return path.includes("key");
+  return featureSettings().some((one) => one.key === first && one.isSecret?.(path) === true);
 }
 
 function valueAt(value: unknown, path: readonly PropertyKey[]): unknown {
@@ -327,7 +329,7 @@ function shown(value: unknown): string {
 
 /** Keys that the schema knows in the mapping at `path`; none where any key may stand. */
 function knownKeys(path: readonly PropertyKey[]): readonly string[] {
-  let at: z.core.$ZodType = SystoleYaml;
+  let at: z.core.$ZodType = systoleYamlSchema();
   for (const step of path) at = below(unwrapped(at), step);
   const here = unwrapped(at);
   return here instanceof z.ZodObject ? Object.keys(here.shape) : [];

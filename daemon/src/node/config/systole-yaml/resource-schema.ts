@@ -2,7 +2,16 @@
 import { hostAndPort, httpUrl, statusPattern } from "@systole/sdk/node";
 import { z } from "zod";
 import { codesText } from "./monitor-request.js";
-import { duration, LIST, mapping, MAPPING, NAME } from "./schema-parts.js";
+import {
+  duration,
+  LIST,
+  mapping,
+  MAPPING,
+  NAME,
+  PARAMETER,
+  Parameter,
+  MOST_ARGUMENTS,
+} from "./schema-parts.js";
 
 const ON_FAIL = ["restart", "move", "stop", "ignore", "fence"] as const;
 
@@ -90,8 +99,6 @@ export const rules = {
     ),
 };
 
-const PARAMETER = "write text, a number, true or false";
-export const Parameter = z.union([z.string(), z.number(), z.boolean()], PARAMETER).transform(String);
 const ParameterFile = mapping({
   file: z
     .string("write the path of a file")
@@ -103,7 +110,6 @@ const ParameterFile = mapping({
 const ParameterOrFile = z
   .union([z.string(), z.number(), z.boolean(), ParameterFile], `${PARAMETER}, or \`{ file: PATH }\``)
   .transform((value) => (typeof value === "object" ? value : String(value)));
-export const MOST_ARGUMENTS = 32;
 
 export const Resource = mapping({
   agent: z

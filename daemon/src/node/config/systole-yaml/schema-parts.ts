@@ -1,6 +1,7 @@
 // Building blocks of the schema of systole.yaml: mappings, lists of names, and durations. Each has a message that says what to write.
+import { parseDuration, DURATION } from "@systole/core/durations";
 import { z } from "zod";
-import { durationText } from "../timings.js";
+import { writtenDuration } from "../timings.js";
 
 export const LIST = "write a list: `[one, two]`, or one entry a line, each after a `-`";
 export const MAPPING = "write indented keys with values below it";
@@ -19,16 +20,9 @@ export function names(most: number) {
     .refine((list) => new Set(list).size === list.length, "a name is listed twice; remove one of the two");
 }
 
-const DURATION = /^(\d+(?:\.\d+)?)(ms|s|m|h)$/;
-const MS_PER_UNIT: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
 /** A week. A timer of Node.js overflows after 24 days. */
 const MAX_MS = 7 * 24 * 3_600_000;
 const ADVICE = "write a time with its unit, such as `500ms`, `2s` or `10m`";
-
-function millisecondsOf(text: string): number {
-  const [, amount, unit = ""] = DURATION.exec(text) ?? [];
-  return Math.round(Number(amount) * (MS_PER_UNIT[unit] ?? Number.NaN));
-}
 
 interface DurationBounds {
   readonly leastMs: number;
@@ -38,13 +32,19 @@ interface DurationBounds {
 
 /** A duration with its unit: `500ms`, `2s`, `10m`, `1h`. The parsed value is in whole milliseconds. */
 export function duration({ leastMs, zero }: DurationBounds) {
-  const least = durationText(leastMs);
+  const least = writtenDuration(leastMs);
   const instead = zero === undefined ? "" : `, or \`0s\` for ${zero}`;
   const isEnough = (ms: number) => ms >= leastMs || (ms === 0 && zero !== undefined);
   return z
     .string(ADVICE)
     .regex(DURATION, ADVICE)
-    .refine((text) => isEnough(millisecondsOf(text)), `write at least \`${least}\`${instead}`)
-    .refine((text) => millisecondsOf(text) <= MAX_MS, "write at most `168h`, which is a week")
-    .transform(millisecondsOf);
+    .refine((text) => isEnough(parseDuration(text)), `write at least \`${least}\`${instead}`)
+    .refine((text) => parseDuration(text) <= MAX_MS, "write at most `168h`, which is a week")
+    .transform(parseDuration);
 }
+
+export const PARAMETER = "write text, a number, true or false";
+
+export const Parameter = z.union([z.string(), z.number(), z.boolean()], PARAMETER).transform(String);
+
+export const MOST_ARGUMENTS = 32;

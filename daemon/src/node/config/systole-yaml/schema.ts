@@ -1,10 +1,11 @@
 // The schema of systole.yaml. The parser checks the file with it, and `systole config explain` and daemon/systole.schema.json are made from it.
 import { z } from "zod";
-import { Alerts } from "../../../features/alerts/schema.js";
+import { featureSettings } from "../feature-settings.js";
 import { Authentication, clusterKeys, Heartbeat, Media } from "./cluster-schema.js";
 import { Fencing } from "./fencing-schema.js";
-import { Failback, Health, placementKeys, Sync } from "./group-schema.js";
+import { Failback, Health, placementKeys } from "./group-schema.js";
 import { Resource, rules } from "./resource-schema.js";
+import * as parts from "./schema-parts.js";
 import { duration, LIST, mapping, MAPPING, NAME, names } from "./schema-parts.js";
 
 const LEASE = "write `auto`, `off`, or a time in whole seconds such as `2s`";
@@ -94,7 +95,7 @@ const PluginEntry = mapping({
   with: z.unknown().optional().describe("Configuration of the plugin, which checks it with its own schema."),
 });
 
-export const SystoleYaml = mapping({
+const OwnKeys = mapping({
   ...clusterKeys,
   media: Media.optional().describe(
     "Networks that carry the cluster's messages: `[{ unicast: { interface: eth0 } }]`. Use two that share no cable.",
@@ -136,9 +137,6 @@ export const SystoleYaml = mapping({
   notifiers: names(SYSTOLE_YAML_LIMITS.notifiers)
     .optional()
     .describe("Notifiers of plugins that report what happens in the cluster, e.g. `[pager]`."),
-  alerts: Alerts.optional().describe(
-    "Programs, webhooks and mail addresses that are told of events, e.g. `[{ mail: ops@example.com, on: [node, fencing] }]`. Alert agents of Pacemaker work unchanged.",
-  ),
   fence: names(SYSTOLE_YAML_LIMITS.fenceDevices)
     .optional()
     .describe(
@@ -189,22 +187,30 @@ export const SystoleYaml = mapping({
     .describe(
       "Agent, parameters and rules of single resources, by their names in `groups` or haresources, e.g. `nginx: { monitor: { every: 5s } }`.",
     ),
-  sync: Sync.optional().describe(
-    "Files that are kept equal on all nodes, by group, e.g. `web: { paths: [/etc/nginx], copy: auto }`.",
-  ),
   heartbeat: Heartbeat.optional().describe(
     "Settings that only matter beside nodes and programs of heartbeat.",
   ),
 });
 
 /** The values of the file. Times are in milliseconds. */
-export type SystoleYaml = z.infer<typeof SystoleYaml>;
+export type SystoleYaml = z.infer<typeof OwnKeys>;
+
+let whole: typeof OwnKeys | undefined;
+
+/** With the keys of the features. */
+export function systoleYamlSchema(): typeof OwnKeys {
+  return (whole ??= OwnKeys.extend(
+    Object.fromEntries(
+      featureSettings().map((one) => [one.key, one.schema({ ...parts, z }).optional()]),
+    ) as {},
+  ));
+}
 
 /** The JSON Schema with which editors complete and check the file. */
 export function systoleYamlJsonSchema(): Record<string, unknown> {
   return {
     $id: "urn:systole:schema:systole-yaml:1",
     title: "systole.yaml",
-    ...z.toJSONSchema(SystoleYaml, { io: "input" }),
+    ...z.toJSONSchema(systoleYamlSchema(), { io: "input" }),
   };
 }

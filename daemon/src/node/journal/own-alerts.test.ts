@@ -1,6 +1,6 @@
 // Tests which node of a cluster reports what: each event exactly once, as far as the nodes hear each other.
 import { expect, it } from "vitest";
-import type { JournalEntry } from "../../node/journal/journal-entry.js";
+import type { JournalEntry } from "./journal-entry.js";
 import { OwnAlerts } from "./own-alerts.js";
 
 const NODES = ["alpha", "bravo", "charlie"];

@@ -1,12 +1,13 @@
 // Tests that a queue delivers every alert, pauses after failures, and drops alerts that are too old or too many.
+import { DELIVERY_LIMITS, DeliveryQueue } from "@systole/core";
 import { RecordingLogger, VirtualClock } from "@systole/sdk/testkit";
-import { afterEach, beforeEach, expect, it } from "vitest";
-import type { JournalEntry } from "../../node/journal/journal-entry.js";
-import { ALERT_LIMITS, AlertQueue } from "./alert-queue.js";
+import { beforeEach, expect, it } from "vitest";
+
+type Queued = { name: string; seq: number; atWallMs: number };
 
 let clock: VirtualClock;
 let log: RecordingLogger;
-let queue: AlertQueue;
+let queue: DeliveryQueue<Queued>;
 /** Numbers of the alerts that the receiver was asked to accept. */
 let asked: number[];
 let accepts: (seq: number) => boolean;
@@ -16,24 +17,17 @@ beforeEach(() => {
   log = new RecordingLogger();
   asked = [];
   accepts = () => true;
-  queue = new AlertQueue({
-    clock,
-    log,
-    receiver: "pager",
-    changed: () => undefined,
-    send: async ({ seq }) => {
-      asked.push(seq);
-      return { ok: accepts(seq), answer: "exited with 1" };
-    },
-  });
+  const send = async ({ seq }: Queued) => {
+    asked.push(seq);
+    return { ok: accepts(seq), answer: "exited with 1" };
+  };
+  queue = new DeliveryQueue({ kind: "alert", name: "pager", send }, clock, log, () => undefined);
 });
 
-afterEach(() => queue.abandon());
+const numbers = () => queue.events.map(({ seq }) => seq);
 
-function add(...numbers: readonly number[]): void {
-  const time = new Date(clock.wallMs()).toISOString();
-  const rest = { time, node: "alpha", level: "info", name: "node.changed", fields: {} } as const;
-  for (const seq of numbers) queue.add({ seq, ...rest } satisfies JournalEntry);
+function add(...all: readonly number[]): void {
+  for (const seq of all) queue.add({ seq, name: "node.changed", atWallMs: clock.wallMs() });
 }
 
 /** Returns the numbers that were sent meanwhile. */
@@ -46,7 +40,7 @@ async function pass(ms: number): Promise<readonly number[]> {
 it("sends alerts in order, one at a time", async () => {
   add(1, 2, 3);
   expect(await pass(0)).toEqual([1, 2, 3]);
-  expect(queue.numbers).toEqual([]);
+  expect(numbers()).toEqual([]);
   expect(clock.pending).toBe(0);
 });
 
@@ -80,26 +74,25 @@ it("an alert that is always refused does not hold up others", async () => {
   expect(await pass(0)).toEqual([1, 2, 3]);
   add(4);
   expect((await pass(0))[0]).toBe(4);
-  expect(queue.numbers).toEqual([1]);
+  expect(numbers()).toEqual([1]);
 });
 
 it("gives up alerts that are older than a day, and the oldest of too many", async () => {
   accepts = () => false;
   add(1);
-  await pass(ALERT_LIMITS.ageMs + ALERT_LIMITS.longestPauseMs);
-  expect(queue.numbers).toEqual([]);
-  add(...Array.from({ length: ALERT_LIMITS.waiting + 1 }, (_, index) => index + 2));
-  expect(queue.numbers).toHaveLength(ALERT_LIMITS.waiting);
+  await pass(DELIVERY_LIMITS.ageMs + DELIVERY_LIMITS.longestPauseMs);
+  expect(numbers()).toEqual([]);
+  add(...Array.from({ length: DELIVERY_LIMITS.waiting + 1 }, (_, index) => index + 2));
+  expect(numbers()).toHaveLength(DELIVERY_LIMITS.waiting);
   expect(log.of("alert.dropped").map(({ fields }) => fields["number"])).toEqual([1, 2]);
 });
 
 it("sends the waiting alerts before it ends, and keeps refused ones for the next daemon", async () => {
   add(1, 2);
-  const closed = queue.close();
+  await queue.close();
   add(3);
-  await closed;
   expect(await pass(0)).toEqual([1, 2]);
-  expect(queue.numbers).toEqual([]);
+  expect(numbers()).toEqual([3]);
 });
 
 it("an attempt that fails is the last one before the end", async () => {
@@ -107,6 +100,6 @@ it("an attempt that fails is the last one before the end", async () => {
   add(1, 2);
   await queue.close();
   expect(await pass(10_000)).toEqual([1]);
-  expect(queue.numbers).toEqual([1, 2]);
+  expect(numbers()).toEqual([1, 2]);
   expect(clock.pending).toBe(0);
 });

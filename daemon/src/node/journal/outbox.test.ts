@@ -1,18 +1,23 @@
-// Tests that alerts survive every end of a daemon, with real journals on the disk.
+// Tests that alerts and the events for notifiers survive every end of a daemon, with real journals on the disk.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { AlertReceiver } from "@systole/core";
 import { NodeClock } from "@systole/core/node";
-import { MemoryProcesses, MemoryStore, RecordingLogger } from "@systole/sdk/testkit";
+import { MemoryStore, RecordingLogger } from "@systole/sdk/testkit";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { Journal } from "../../node/journal/journal.js";
-import { Alerts } from "./alerts.js";
+import { Journal } from "./journal.js";
+import { Outbox, type Receiver } from "./outbox.js";
 
-const PROGRAM = "/usr/local/lib/alert.sh";
-const receiver = (recipient: string, on: readonly string[] = ["resource"]): AlertReceiver => {
-  return { to: { kind: "program", program: PROGRAM, recipient, variables: {} }, on, timeoutMs: 5000 };
-};
+const receiver = (name: string, on = "resource."): Receiver => ({
+  kind: "alert",
+  name,
+  settings: name,
+  wants: (entry) => entry.name.startsWith(on),
+  async send({ fields }) {
+    if (isWorking) accepted.push(`${name} ${String(fields["resource"])}`);
+    return { ok: isWorking, answer: "" };
+  },
+});
 const PAGER = receiver("pager");
 const clock = new NodeClock();
 
@@ -23,7 +28,7 @@ let log: RecordingLogger;
 let accepted: string[];
 let isWorking: boolean;
 let journal: Journal;
-let alerts: Alerts;
+let alerts: Outbox;
 
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), "systole-alerts-"));
@@ -38,27 +43,20 @@ afterEach(async () => {
   rmSync(directory, { recursive: true });
 });
 
-function modelWith(...receivers: readonly AlertReceiver[]) {
-  return { nodes: ["alpha", "bravo"], groups: [], alerts: receivers };
-}
+const MODEL = { nodes: ["alpha", "bravo"], providers: { notifiers: ["chat"] } };
 
-function start(...receivers: readonly AlertReceiver[]): void {
-  const processes = new MemoryProcesses(clock).install(PROGRAM, ({ env = {} }) => {
-    if (isWorking) accepted.push(`${env["CRM_alert_recipient"]} ${env["CRM_alert_rsc"]}`);
-    return { exitCode: isWorking ? 0 : 1 };
-  });
+function start(...receivers: readonly Receiver[]): void {
   journal = new Journal({ directory, node: "alpha", clock, log });
   journal.logger.info("daemon.configured", { nodes: ["alpha", "bravo"], groups: [] });
-  alerts = new Alerts({
+  alerts = new Outbox({
     node: "alpha",
     recent: journal.recent,
     journalDirectory: directory,
     store,
     clock,
     log,
-    processes: () => processes,
   });
-  alerts.begin(modelWith(...receivers));
+  alerts.begin(MODEL, receivers);
 }
 
 function started(resource: string): void {
@@ -84,7 +82,7 @@ async function untilAccepted(count: number): Promise<readonly string[]> {
 }
 
 it("sends what happens to each receiver that wants it, also before the cluster has started", async () => {
-  start(PAGER, receiver("other", ["node"]), receiver("named", ["resource.started"]));
+  start(PAGER, receiver("other", "node."), receiver("named", "resource.started"));
   started("nginx");
   expect(await untilAccepted(2)).toEqual(["pager nginx", "named nginx"]);
 });
@@ -131,12 +129,12 @@ it("receivers can change while the daemon runs", async () => {
   start();
   started("one");
   await new Promise((resolve) => setTimeout(resolve, 20));
-  alerts.use(modelWith(PAGER));
+  alerts.use(MODEL, [PAGER]);
   started("two");
   expect(await untilAccepted(1)).toEqual(["pager two"]);
-  alerts.use(modelWith());
+  alerts.use(MODEL, []);
   started("three");
-  alerts.use(modelWith(PAGER));
+  alerts.use(MODEL, [PAGER]);
   started("four");
   expect(await untilAccepted(2)).toEqual(["pager two", "pager four"]);
 });
@@ -147,4 +145,23 @@ it("damaged state is reported, and new alerts are sent nevertheless", async () =
   started("one");
   expect(await untilAccepted(1)).toEqual(["pager one"]);
   expect(log.of("alert.state-unusable")).toHaveLength(1);
+});
+
+it("a notifier gets the events from before its start, and those that it has refused to the last daemon, in order", async () => {
+  const open = () => alerts.notifiers.open([{ ...receiver("chat"), kind: "notifier" } as never]);
+  start();
+  started("one");
+  open();
+  expect(await untilAccepted(1)).toEqual(["chat one"]);
+  isWorking = false;
+  started("two");
+  started("three");
+  await expect.poll(() => log.of("notifier.failed").length).toBe(1);
+  await alerts.notifiers.close();
+  started("after its stop");
+  await stop();
+  isWorking = true;
+  start();
+  open();
+  expect(await untilAccepted(4)).toEqual(["chat one", "chat two", "chat three", "chat after its stop"]);
 });

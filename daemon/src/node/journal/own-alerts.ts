@@ -1,6 +1,6 @@
 // Chooses the events for which this node sends alerts, so that the nodes of a cluster do not all report the same. Each node reports what happens on
 // it, and its own start. All nodes notice the loss of another one, and one of them reports it. Pure: the journal's entries in, those to report out.
-import { wallMsOf, type JournalEntry } from "../../node/journal/journal-entry.js";
+import { wallMsOf, type JournalEntry } from "./journal-entry.js";
 
 /** A node that is lost this soon after another one may not have reported it. */
 const TAKEN_OVER_MS = 60_000;

@@ -1,22 +1,35 @@
-// Sends alerts about the events in this node's journal to the receivers of `alerts`. A small file remembers which alerts were sent, so that a new daemon
-// goes on where the last one has ended, however it ended.
+// Tells receivers of alerts, and notifiers, of the events in this node's journal. A small file remembers what was sent, so that a new daemon goes on
+// where the last one has ended, however it ended.
 import { createHash } from "node:crypto";
-import type { AlertReceiver, ClusterModel } from "@systole/core";
-import type { Clock, Logger, Processes, Store } from "@systole/core/ports";
-import type { Journal } from "../../node/journal/journal.js";
-import type { JournalEntry } from "../../node/journal/journal-entry.js";
-import { readJournal } from "../../node/journal/read-journal.js";
-import { isChosen } from "./alert-events.js";
-import { ALERT_LIMITS, AlertQueue } from "./alert-queue.js";
+import { setImmediate } from "node:timers/promises";
+import {
+  type ClusterModel,
+  DeliveryQueue,
+  type NotifierQueue,
+  type QueuedEvent,
+  type Recipient,
+} from "@systole/core";
+import type { Clock, Logger, Store } from "@systole/core/ports";
+import { EVENT_NAMES } from "./event-names.js";
+import type { Journal } from "./journal.js";
+import { type JournalEntry, wallMsOf } from "./journal-entry.js";
 import { OwnAlerts, type KnownNodes } from "./own-alerts.js";
-import { prepareFor, receiverName, sendAlert } from "./send-alert.js";
+import { readJournal } from "./read-journal.js";
 
 /** The name of the small file in the state directory. */
 const STATE = "alerts";
+/** Receivers of alerts to which this node sends at the same time. */
+const AT_ONCE = 4;
 /** Entries of the last daemon that are read before the rest of this one gets its turn. */
 const ENTRIES_AT_ONCE = 50;
 
-interface AlertsInit {
+export interface Receiver extends Recipient<JournalEntry> {
+  /** What is configured for it, as JSON. The next daemon recognises the receiver by this. */
+  readonly settings: unknown;
+  wants(entry: JournalEntry): boolean;
+}
+
+interface OutboxInit {
   /** This node. */
   readonly node: string;
   readonly recent: Pick<Journal["recent"], "after" | "listen">;
@@ -24,8 +37,6 @@ interface AlertsInit {
   readonly store: Pick<Store, "read" | "write">;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Called when the first program is needed. */
-  readonly processes: () => Processes;
 }
 
 /** What the next daemon needs to know. */
@@ -37,18 +48,27 @@ interface Sent extends KnownNodes {
 }
 
 interface Line {
-  readonly receiver: AlertReceiver;
-  readonly queue: AlertQueue;
+  readonly receiver: Receiver;
+  readonly queue: DeliveryQueue<JournalEntry & QueuedEvent>;
 }
 
-type AlertedModel = Pick<ClusterModel, "nodes" | "groups" | "alerts">;
+type Nodes = Pick<ClusterModel, "nodes"> & {
+  readonly providers: Pick<ClusterModel["providers"], "notifiers">;
+};
 
-export class Alerts {
-  private readonly slots = new Slots(ALERT_LIMITS.atOnce);
-  private model: AlertedModel | undefined;
+export class Outbox {
+  private readonly slots = new Slots(AT_ONCE);
+  private giveNotifiers: NotifierQueue["open"] = () => undefined;
+  /** Their events wait until they have started. Empty: they never have. */
+  private readonly started = new Promise<readonly Recipient<QueuedEvent>[]>(
+    (resolve) => (this.giveNotifiers = resolve),
+  );
+  readonly notifiers: NotifierQueue = {
+    open: (all) => this.giveNotifiers(all),
+    close: () => this.flush("notifier"),
+  };
   private readonly own: OwnAlerts;
   private lines: ReadonlyMap<string, Line> = new Map();
-  private processes: Processes | undefined;
   private endListening = (): void => undefined;
   /** Entries that wait until those of the last daemon were looked at. */
   private arrived: JournalEntry[] | undefined = [];
@@ -59,12 +79,12 @@ export class Alerts {
   private saving: Promise<void> | undefined;
   private isClosed = false;
 
-  constructor(private readonly init: AlertsInit) {
+  constructor(private readonly init: OutboxInit) {
     this.own = new OwnAlerts(init.node);
   }
 
   /** Call it once, when the journal has begun. Returns at once. */
-  begin(model: AlertedModel): void {
+  begin(model: Nodes, receivers: readonly Receiver[]): void {
     const { recent } = this.init;
     const arrived = [...recent.after(0).entries];
     this.arrived = arrived;
@@ -72,18 +92,16 @@ export class Alerts {
       if (this.arrived === undefined) this.take(entry);
       else this.arrived.push(entry);
     });
-    this.model = model;
     this.own.nodes = model.nodes;
-    this.lines = this.linesOf(model);
+    this.lines = this.linesOf(model, receivers);
     this.beginning = this.takeOver((arrived[0]?.seq ?? 1) - 1);
   }
 
   /** Changes the receivers while the daemon runs. A new or changed one is told what happens from now on. */
-  use(model: AlertedModel): void {
-    this.model = model;
+  use(model: Nodes, receivers: readonly Receiver[]): void {
     this.own.nodes = model.nodes;
     const before = this.lines;
-    this.lines = this.linesOf(model);
+    this.lines = this.linesOf(model, receivers);
     const removed = [...before].filter(([id]) => !this.lines.has(id));
     for (const [, { queue }] of removed) void queue.close();
     this.changed();
@@ -94,41 +112,55 @@ export class Alerts {
     this.isClosed = true;
     this.endListening();
     await this.beginning;
-    const queues = [...this.lines.values()].map(({ queue }) => queue);
-    const { clock } = this.init;
-    const cancel = clock.wakeAt(clock.nowMs() + ALERT_LIMITS.farewellMs, () => {
-      for (const queue of queues) queue.abandon();
-    });
-    await Promise.all(queues.map((queue) => queue.close()));
-    cancel();
+    await Promise.all([this.flush("alert"), this.flush("notifier")]);
     this.changed();
     await this.saving;
   }
 
-  private linesOf({ alerts = [] }: AlertedModel): ReadonlyMap<string, Line> {
+  private async flush(kind: Receiver["kind"]): Promise<void> {
+    if (kind === "notifier") this.giveNotifiers([]);
+    const lines = [...this.lines.values()].filter(({ receiver }) => receiver.kind === kind);
+    await Promise.all(lines.map(({ queue }) => queue.close()));
+  }
+
+  private linesOf({ providers }: Nodes, receivers: readonly Receiver[]): ReadonlyMap<string, Line> {
+    const all = [...receivers, ...(providers.notifiers ?? []).map((name) => this.notifierNamed(name))];
     return new Map(
-      alerts.map((receiver) => {
-        const id = createHash("sha256").update(JSON.stringify(receiver)).digest("hex").slice(0, 16);
-        return [id, this.lines.get(id) ?? { receiver, queue: this.queueFor(receiver) }];
+      all.map((one) => {
+        const id = createHash("sha256").update(JSON.stringify(one.settings)).digest("hex").slice(0, 16);
+        return [id, this.lines.get(id) ?? this.lineOf(one)];
       }),
     );
   }
 
-  private queueFor(receiver: AlertReceiver): AlertQueue {
-    const { clock, log } = this.init;
-    prepareFor(receiver);
-    return new AlertQueue({
-      clock,
-      log,
-      receiver: receiverName(receiver),
-      changed: () => this.changed(),
-      send: (entry, signal) =>
-        this.slots.run(() => {
-          const processes = (this.processes ??= this.init.processes());
-          const { nodes = [], groups = [] } = this.model ?? {};
-          return sendAlert(receiver, entry, { processes, nodes, groups }, signal);
-        }),
-    });
+  private notifierNamed(name: string): Receiver {
+    const send: Receiver["send"] = async (entry, signal) =>
+      (await this.started).find((one) => one.name === name)?.send(queued(entry), signal) ?? {
+        ok: false,
+        answer: "it has not started",
+      };
+    return {
+      kind: "notifier",
+      name,
+      settings: name,
+      wants: (entry) => EVENT_NAMES.includes(entry.name),
+      send,
+    };
+  }
+
+  private lineOf(receiver: Receiver): Line {
+    const { kind, name } = receiver;
+    const send: Recipient<JournalEntry & QueuedEvent>["send"] = async ({ atWallMs: _, ...entry }, signal) => {
+      // The work that the event is about comes first.
+      await setImmediate();
+      return kind === "alert"
+        ? this.slots.run(() => receiver.send(entry, signal))
+        : receiver.send(entry, signal);
+    };
+    return {
+      receiver,
+      queue: new DeliveryQueue({ kind, name, send }, this.init.clock, this.init.log, () => this.changed()),
+    };
   }
 
   /** `lastSeq`: the last entry of the last daemon. */
@@ -160,17 +192,19 @@ export class Alerts {
       if (entry.seq > upTo) this.take(entry, (id) => waiting[id] !== undefined);
       else
         for (const [id, { queue }] of this.lines)
-          if (waiting[id]?.includes(entry.seq) === true) queue.add(entry);
+          if (waiting[id]?.includes(entry.seq) === true) queue.add(queued(entry));
       count += 1;
-      if (count % ENTRIES_AT_ONCE === 0) await new Promise((resolve) => setImmediate(resolve));
+      if (count % ENTRIES_AT_ONCE === 0) await setImmediate();
     }
   }
 
   /** `isTold`: whether a receiver is told of it. A new one is not told of the past. */
   private take(entry: JournalEntry, isTold: (id: string) => boolean = () => true): void {
-    for (const alert of this.own.next(entry))
-      for (const [id, { receiver, queue }] of this.lines)
-        if (isChosen(alert, receiver.on) && isTold(id)) queue.add(alert);
+    // One node reports what all nodes notice. Notifiers hear of everything on each node.
+    const alerts = this.own.next(entry);
+    for (const [id, { receiver, queue }] of this.lines)
+      for (const one of receiver.kind === "alert" ? alerts : [entry])
+        if (receiver.wants(one) && isTold(id)) queue.add(queued(one));
     this.upTo = entry.seq;
   }
 
@@ -191,7 +225,9 @@ export class Alerts {
   private async save(): Promise<void> {
     while (this.isChanged) {
       this.isChanged = false;
-      const waiting = Object.fromEntries([...this.lines].map(([id, { queue }]) => [id, queue.numbers]));
+      const waiting = Object.fromEntries(
+        [...this.lines].map(([id, { queue }]) => [id, queue.events.map(({ seq }) => seq)]),
+      );
       const sent: Sent = { upTo: this.upTo, waiting, ...this.own.known };
       try {
         await this.init.store.write(STATE, new TextEncoder().encode(JSON.stringify(sent)));
@@ -204,7 +240,11 @@ export class Alerts {
   }
 }
 
-/** Lets a few run at the same time, and the others wait for their turn. */
+function queued(entry: JournalEntry): JournalEntry & QueuedEvent {
+  return { ...entry, atWallMs: wallMsOf(entry) };
+}
+
+/** A semaphore: lets a few run at the same time, and the others wait for their turn. */
 class Slots {
   private readonly waiting: (() => void)[] = [];
 

@@ -1,0 +1,62 @@
+// Replaces a file atomically: readers find the old content or the new one. It is written as `PATH.new` and then renamed.
+import { renameSync, rmSync, writeFileSync } from "node:fs";
+import { open, rename, rm } from "node:fs/promises";
+import { dirname } from "node:path";
+
+export interface ReplaceOptions {
+  /** The mode of the new file, whatever the umask. */
+  readonly mode: number;
+  /** False: the file need not survive a power failure, and the disk is not waited for. */
+  readonly durable?: boolean;
+}
+
+/** By path: the latest replacement, after which the next one begins. */
+const underWay = new Map<string, Promise<void>>();
+
+/** Rejects with the file system's error. */
+export function replaceFile(
+  path: string,
+  content: string | Uint8Array,
+  options: ReplaceOptions,
+): Promise<void> {
+  const replace = async (): Promise<void> => {
+    await writeNewFile(`${path}.new`, content, options);
+    await rename(`${path}.new`, path);
+    if (options.durable !== false) await syncDirectory(dirname(path));
+  };
+  const done = (underWay.get(path)?.then(replace, replace) ?? replace()).finally(() => {
+    if (underWay.get(path) === done) underWay.delete(path);
+  });
+  underWay.set(path, done);
+  return done;
+}
+
+/** For a process that cannot wait. Not durable. */
+export function replaceFileSync(path: string, content: Uint8Array, mode: number): void {
+  rmSync(`${path}.new`, { force: true });
+  writeFileSync(`${path}.new`, content, { mode, flag: "wx" });
+  renameSync(`${path}.new`, path);
+}
+
+/** An existing file is removed: it was left by a crash, or is a link with which an attacker wants to redirect the write. */
+export async function writeNewFile(
+  path: string,
+  content: string | Uint8Array,
+  { mode, durable }: ReplaceOptions,
+): Promise<void> {
+  await rm(path, { force: true });
+  const file = await open(path, "wx", mode);
+  try {
+    await file.chmod(mode);
+    await file.writeFile(content);
+    if (durable !== false) await file.sync();
+  } finally {
+    await file.close();
+  }
+}
+
+/** Makes renames and removals in the directory survive a power failure. */
+export async function syncDirectory(path: string): Promise<void> {
+  const directory = await open(path, "r");
+  await directory.sync().finally(() => directory.close());
+}

@@ -1,0 +1,31 @@
+// The features of this program, in the order of `systole --help`. Every entry point imports this file first.
+import { agents } from "./features/agents/index.js";
+import { alerts } from "./features/alerts/index.js";
+import { apply } from "./features/apply/index.js";
+import { check } from "./features/check/index.js";
+import { compat } from "./features/compat/index.js";
+import { completion } from "./features/completion/index.js";
+import { config } from "./features/config/index.js";
+import { convert } from "./features/convert/index.js";
+import { doctor } from "./features/doctor/index.js";
+import { explain } from "./features/explain/index.js";
+import { fence } from "./features/fence/index.js";
+import { init } from "./features/init/index.js";
+import { jobs } from "./features/jobs/index.js";
+import { keys } from "./features/keys/index.js";
+import { operate } from "./features/operate/index.js";
+import { plugin } from "./features/plugin/index.js";
+import { report } from "./features/report/index.js";
+import { simulate } from "./features/simulate/index.js";
+import { status } from "./features/status/index.js";
+import { sync } from "./features/sync/index.js";
+import { web } from "./features/web/index.js";
+import { wire } from "./features/wire/index.js";
+import { witness } from "./features/witness/index.js";
+import { registerFeatures } from "./node/feature.js";
+
+// prettier-ignore
+registerFeatures([
+  init, convert, check, config, simulate, status, doctor, explain, report, apply, operate, sync,
+  jobs, fence, keys, alerts, web, witness, agents, plugin, wire, compat, completion,
+]);

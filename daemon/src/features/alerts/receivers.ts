@@ -1,0 +1,37 @@
+// The receivers of `alerts` in a running daemon.
+import type { ClusterModel } from "@systole/core";
+import type { Receiver } from "../../node/journal/outbox.js";
+import { isChosen } from "./alert-events.js";
+import type { AlertReceiver } from "./settings.js";
+import { withoutPath } from "./webhook-url.js";
+
+export function receivers(model: () => ClusterModel): readonly Receiver[] {
+  return (model().alerts ?? []).map((receiver) => {
+    // Loaded now, because an upgrade may replace the files while the daemon runs. The first alert reports a failure.
+    const sender = import("./send-alert.js").then(({ senderFor }) => senderFor(receiver, model));
+    sender.catch(() => undefined);
+    return {
+      kind: "alert",
+      name: receiverName(receiver),
+      settings: receiver,
+      wants: (entry) => isChosen(entry, receiver.on),
+      send: (entry, signal) =>
+        sender.then(
+          (send) => send(entry, signal),
+          (error: unknown) => ({ ok: false, answer: String(error) }),
+        ),
+    };
+  });
+}
+
+/** The receiver in logs and messages. Of a URL, whose path may be a secret, only the host. */
+export function receiverName({ to }: Pick<AlertReceiver, "to">): string {
+  switch (to.kind) {
+    case "program":
+      return to.recipient === undefined ? to.program : `${to.program} for ${withoutPath(to.recipient)}`;
+    case "mail":
+      return `mail to ${to.address}`;
+    case "webhook":
+      return `webhook ${typeof to.url === "string" ? withoutPath(to.url) : `in ${to.url.file}`}`;
+  }
+}

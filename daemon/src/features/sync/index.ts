@@ -1,0 +1,16 @@
+// Compares and copies the files of services.
+import type { Feature } from "../../node/feature.js";
+import { commands } from "./commands.js";
+import { settings } from "./settings.js";
+
+export const sync: Feature = {
+  name: "sync",
+  commands,
+  settings,
+  calls: { sync: async () => (await import("./sync-service.js")).syncService },
+  task: (context) =>
+    context.model().sync && import("./sync-service.js").then(({ syncTaskOf }) => syncTaskOf(context)),
+};
+
+export type { Comparison } from "./differing-files.js";
+export const loadComparison = () => import("./differing-files.js");

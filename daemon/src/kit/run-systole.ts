@@ -1,0 +1,58 @@
+// Runs the installed `systole` as a subprocess and reads its JSON, for work that would block this process or must use the newest code.
+import { json } from "node:stream/consumers";
+import { NodeProcesses } from "@systole/core/node";
+import type { ProcessRequest, ProcessResult } from "@systole/core/ports";
+import { posixSpawn } from "./posix-spawn.js";
+import type { Terminal } from "./terminal.js";
+import { PROGRAM } from "./version.js";
+
+interface SystoleRequest extends Pick<ProcessRequest, "timeoutMs" | "maxOutputBytes" | "cwd"> {
+  /** Is sent as JSON. */
+  readonly input?: unknown;
+  /** The command line that runs Node.js, if that needs a wrapper or options. */
+  readonly node?: readonly string[];
+  readonly signal?: AbortSignal;
+}
+
+export interface SystoleResult extends Omit<ProcessResult, "stdout"> {
+  /** Undefined: it has printed none. */
+  readonly document: unknown;
+}
+
+/** Throws `PROCESS_SPAWN_FAILED`. */
+export async function runSystole(args: readonly string[], request: SystoleRequest): Promise<SystoleResult> {
+  const {
+    input,
+    node: [command = process.execPath, ...first] = [],
+    signal = new AbortController().signal,
+    ...limits
+  } = request;
+  // The configuration may take keys from the environment.
+  const env = process.env as Record<string, string>;
+  const program = {
+    command,
+    args: [...first, PROGRAM, ...args],
+    env,
+    ...limits,
+    ...(input !== undefined && { input: JSON.stringify(input) }),
+  };
+  const { stdout, ...result } = await new NodeProcesses(posixSpawn()).run(program, signal);
+  return { ...result, document: documentIn(stdout) };
+}
+
+/** It begins at the last line that begins with a brace, because plugins may print something while they are loaded. */
+export function documentIn(stdout: string): unknown {
+  try {
+    return JSON.parse(stdout.slice(stdout.lastIndexOf("\n{") + 1));
+  } catch {
+    return undefined;
+  }
+}
+
+/** The other side, for hidden commands: reads the input, and prints the result. */
+export async function answerParent(
+  work: (input: never) => Promise<unknown>,
+  { out }: Terminal,
+): Promise<void> {
+  out.write(`\n${JSON.stringify(await work((await json(process.stdin)) as never))}\n`);
+}

@@ -1,0 +1,55 @@
+// The keys of systole.yaml that belong to features. Each has the same name in the model. All nodes agree on its value, which may change while they run.
+import type { ClusterModel } from "@systole/core";
+import type { z } from "zod";
+import type { WrittenGroup } from "./cluster-settings.js";
+import type { Machine } from "./local-machine.js";
+import type { Position, Problems } from "./problem.js";
+import type { SealingChoice } from "./security.js";
+import type * as parts from "./systole-yaml/schema-parts.js";
+
+/** Passed to a feature, because zod is loaded only if there is a systole.yaml. */
+export type SchemaParts = typeof parts & { readonly z: typeof z };
+
+export interface Settings<Written = unknown> {
+  readonly key: string;
+  schema(parts: SchemaParts): z.ZodType<Written>;
+  /** Whether the value at this path below the key may be a secret, which no message repeats. */
+  isSecret?(path: readonly PropertyKey[]): boolean;
+  /** Checks the value against the rest of the configuration, and against this machine. */
+  check(written: Written, surroundings: SettingsSurroundings, problems: Problems): void;
+  /** Must be JSON. */
+  toModel(written: Written): unknown;
+}
+
+export interface SettingsSurroundings {
+  /** Of a path below the key. */
+  readonly place: (...path: readonly PropertyKey[]) => Position;
+  readonly groups: readonly WrittenGroup[];
+  readonly haDirectory: string;
+  readonly sealing: SealingChoice;
+  readonly machine: Machine;
+}
+
+let registered: readonly Settings[] = [];
+
+export function registerSettings(all: readonly Settings[]): void {
+  registered = all;
+}
+
+export function featureSettings(): readonly Settings[] {
+  return registered;
+}
+
+/** The settings that a file or a model has, with their values. */
+export function settingsIn(values: object): readonly (readonly [Settings, unknown])[] {
+  return registered.flatMap((one) =>
+    one.key in values ? [[one, Reflect.get(values, one.key)] as const] : [],
+  );
+}
+
+/** The part of the model that the core reads. */
+export function withoutSettings(model: ClusterModel): ClusterModel {
+  const rest = { ...model };
+  for (const { key } of registered) Reflect.deleteProperty(rest, key);
+  return rest;
+}

@@ -1,0 +1,48 @@
+// What a feature of the daemon is. The node knows its features only by these descriptions, which features.ts registers.
+// Every command loads all descriptions, so they import the code that does the work only when it is needed.
+import type { ClusterModel } from "@systole/core";
+import type { Check } from "@systole/core/ports";
+import type { Commands } from "../kit/options.js";
+import { registerSettings, type Settings } from "./config/feature-settings.js";
+import type { LoadedConfig } from "./config/read-config.js";
+import type { Receiver } from "./journal/outbox.js";
+import type { NodeDirectories } from "./peers/node-subprocess.js";
+import type { DaemonHook, Services } from "./peers/service.js";
+import type { StatusDocument } from "./status/status-schema.js";
+
+export interface Feature {
+  readonly name: string;
+  /** Must come from commands.ts in the feature's folder, which the bundle of the daemon leaves out. */
+  readonly commands: Commands;
+  /** For `systole --help`: what a command line does, by that line. */
+  readonly examples?: Readonly<Record<string, string>>;
+  readonly settings?: Settings;
+  /** What commands and the daemons of other nodes can call on this node. */
+  readonly calls?: Services;
+  /** Starts the feature's work in the background of the daemon. */
+  readonly task?: DaemonHook;
+  /** Those who are told of the events in the journal. */
+  readonly receivers?: (model: () => ClusterModel) => readonly Receiver[];
+  /** What `systole doctor` examines on each node. */
+  readonly checks?: (node: ExaminedNode) => readonly Check[];
+}
+
+export interface ExaminedNode extends NodeDirectories {
+  /** The files as they are now, which may have errors. */
+  readonly config: LoadedConfig;
+  readonly status: StatusDocument;
+  /** Of the running daemon. */
+  readonly version: string;
+  readonly isRoot: boolean;
+}
+
+let registered: readonly Feature[] = [];
+
+export function registerFeatures(all: readonly Feature[]): void {
+  registered = all;
+  registerSettings(all.flatMap(({ settings }) => settings ?? []));
+}
+
+export function features(): readonly Feature[] {
+  return registered;
+}
