@@ -11,7 +11,7 @@
 // Invariants:
 // 1. An agent has one operation at a time, and notifications come before an operation that is due. A node delivers them in every phase but
 //    `running`, so two nodes never wait for each other.
-// 2. Only a running copy is notified. One that is starting delays nobody: it gets the `post` notifications after its start.
+// 2. Only a running copy is notified. One that is starting delays nobody: it gets the notifications after its start, all but `pre` `start`.
 // 3. Every wait has a time limit. An urgent stop, and a node that may not serve, wait for nothing, unless the copy has crashed.
 import {
   type AgentOrder,
@@ -322,7 +322,8 @@ export class Notifications {
       this.deliver({ notice: { ...notice, action: "demote", wasPromoted: false } });
     for (const local of this.locals.values()) {
       if (local.resource !== notice.resource || local.needs !== "notifications") continue;
-      const isKept = isStarting(local) ? notice.when === "post" : local.role !== undefined;
+      const isEarly = notice.when === "pre" && notice.action === "start";
+      const isKept = isStarting(local) ? !isEarly : local.role !== undefined;
       const answers = call !== undefined && !isStarting(local);
       if (isKept) local.inbox = [...local.inbox, { notice, ...(answers && { call }) }];
     }

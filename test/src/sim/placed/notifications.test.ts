@@ -93,7 +93,9 @@ describe("notifications", () => {
     cluster.until(() => cluster.holders("address").join() === "bravo", 1000, "bravo serves");
     db.untilServedBy("bravo");
     expect(db.asked.filter((one) => one.startsWith("charlie"))).toEqual([
+      "charlie pre-demote",
       "charlie post-demote",
+      "charlie pre-promote",
       "charlie post-promote",
       "charlie post-start",
     ]);
