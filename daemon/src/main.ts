@@ -2,7 +2,7 @@
 // The entry point: bin/systole imports it in a checkout, and the installed package runs it.
 import { runCommandLine } from "./cli.js";
 import { processTerminal } from "./kit/terminal.js";
-import { hurry } from "./node/host/priority.js";
+import { raisePriority } from "./node/host/priority.js";
 import { prepareV8 } from "./node/host/v8-settings.js";
 
 /** A finished command ends after this time, even if a socket or timer was left open. */
@@ -11,7 +11,7 @@ const LINGER_MS = 2000;
 async function main(): Promise<void> {
   const args = process.argv.slice(2);
   if (args[0] === "run") {
-    hurry();
+    raisePriority();
     prepareV8();
   }
   process.exitCode = await runCommandLine(args, processTerminal());

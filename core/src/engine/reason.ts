@@ -19,10 +19,10 @@ export function joined(text: string, first: Reason, ...others: readonly (Reason 
 }
 
 /** A sentence names at most so many groups. */
-const MOST_NAMED = 20;
+const MAX_NAMED = 20;
 
 /** The first items of a list in a sentence, and then the number of the others. */
 export function firstOnes(items: readonly string[]): readonly string[] {
-  const more = items.length - MOST_NAMED;
-  return more > 1 ? [...items.slice(0, MOST_NAMED), `and ${more} more`] : items;
+  const more = items.length - MAX_NAMED;
+  return more > 1 ? [...items.slice(0, MAX_NAMED), `and ${more} more`] : items;
 }

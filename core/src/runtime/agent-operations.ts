@@ -117,7 +117,7 @@ export class Operations {
     const result = await this.enqueue(order, queue, controller);
     this.outstanding[pace] -= 1;
     this.underWay.delete(id);
-    if (result.ok) this.tell(order, Math.round(this.init.clock.nowMs() - sinceMs));
+    if (result.ok) this.emit(order, Math.round(this.init.clock.nowMs() - sinceMs));
     this.init.report(id, result, this.outstanding[pace] > 0);
   }
 
@@ -126,7 +126,7 @@ export class Operations {
     return isAddress(this.resources.get(resource)) ? "address" : "service";
   }
 
-  private tell({ resource, action }: AgentOrder, tookMs: number): void {
+  private emit({ resource, action }: AgentOrder, tookMs: number): void {
     if (action !== "start" && action !== "stop") return;
     const name = action === "start" ? "resource.started" : "resource.stopped";
     // A resource can have another internal name since a change of the configuration. People know the configured one.

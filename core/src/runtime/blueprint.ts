@@ -44,7 +44,7 @@ export interface Blueprint {
 export async function blueprintOf(model: ClusterModel, plugins: readonly Plugin[]): Promise<Blueprint> {
   const { authenticator: signer, transports } = model.providers;
   if (signer === undefined) throw new SystoleError("CONFIG_INVALID", "a blueprint needs an authenticator");
-  const { composed } = await composeNode(withoutWorld(model), plugins, NOWHERE);
+  const { composed } = await composeNode(withoutInputOutput(model), plugins, INERT_HOST);
   const carriers = transports.map((name) => {
     const { medium, supports } = composed.get(Transport, name);
     return { medium, supports };
@@ -70,7 +70,7 @@ export async function blueprintOf(model: ClusterModel, plugins: readonly Plugin[
   return { carriers, engine, framing };
 }
 
-function withoutWorld(model: ClusterModel): ClusterModel {
+function withoutInputOutput(model: ClusterModel): ClusterModel {
   const {
     sealer: _sealer,
     companions: _companions,
@@ -95,15 +95,15 @@ const SILENT: Logger = {
   error: () => undefined,
   child: () => SILENT,
 };
-const STILL: Clock = { nowMs: () => 0, wallMs: () => 0, wakeAt: () => () => undefined };
+const FROZEN_CLOCK: Clock = { nowMs: () => 0, wallMs: () => 0, wakeAt: () => () => undefined };
 const EMPTY: Store = {
   read: async () => undefined,
   write: async () => undefined,
   remove: async () => undefined,
 };
-const NOWHERE: ClusterHost = {
+const INERT_HOST: ClusterHost = {
   runtime: "node",
-  clock: STILL,
+  clock: FROZEN_CLOCK,
   logger: SILENT,
   store: EMPTY,
   processes: { run: () => Promise.reject(new Error("a simulation runs no programs")) },

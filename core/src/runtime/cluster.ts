@@ -316,7 +316,7 @@ class RunningCluster implements Cluster {
       confirmations: services.confirmations,
       restored,
       nodes: () => otherNodes(this.engine.view(), model.self),
-      event: (event) => this.tell(event),
+      event: (event) => this.emit(event),
       report: (id, result, how) => this.driver.input({ kind: "fence.reported", id, result, how }),
     });
   }
@@ -359,9 +359,9 @@ class RunningCluster implements Cluster {
         if (isOwnStart(event, this.model.self)) this.host.observer?.active?.();
         if (event.name.startsWith("message.")) this.media.countRefused(event.name.slice("message.".length));
         this.fencingOthers.hear(event);
-        this.sift(event, (sifted) => this.tell(sifted));
+        this.sift(event, (sifted) => this.emit(sifted));
       },
-      happened: (happening) => this.services.access.tell(happening),
+      happened: (happening) => this.services.access.publish(happening),
       left: (clean) => void this.close(clean ? leftCleanly : leftStuck(this.engine.view().groups)),
       halt: (violations) => void this.halt(violations),
     });
@@ -384,9 +384,9 @@ class RunningCluster implements Cluster {
     if (sifted !== undefined) report(sifted);
   }
 
-  private tell(event: EngineEvent): void {
+  private emit(event: EngineEvent): void {
     this.record(event);
-    this.notifications.tell?.(event);
+    this.notifications.add?.(event);
   }
 
   private record(event: EngineEvent): void {

@@ -146,7 +146,7 @@ export class CompanionAccess implements ClusterAccess {
   }
 
   /** An exception of a listener is logged and has no other effect. */
-  tell(happening: ClusterHappening): void {
+  publish(happening: ClusterHappening): void {
     for (const listener of this.listeners) {
       try {
         listener(happening);

@@ -43,10 +43,10 @@ describe("notifications", () => {
         atOnce -= 1;
       },
     });
-    notifications.tell(event("node.changed"));
-    notifications.tell(event("message.stale", "debug"));
-    notifications.tell(event("group.start-failed", "warn"));
-    notifications.tell(event("resource.stop-failed", "error"));
+    notifications.add(event("node.changed"));
+    notifications.add(event("message.stale", "debug"));
+    notifications.add(event("group.start-failed", "warn"));
+    notifications.add(event("resource.stop-failed", "error"));
     await clock.until(notifications.close());
     expect(heard.map(({ name, severity }) => `${severity} ${name}`)).toEqual([
       "info node.changed",
@@ -68,7 +68,7 @@ describe("notifications", () => {
         throw new Error("no such host");
       },
     });
-    for (const name of ["refused", "good", "late"]) notifications.tell(event(name));
+    for (const name of ["refused", "good", "late"]) notifications.add(event(name));
     await clock.until(notifications.emptied());
     expect(heard).toEqual(["good"]);
     expect(log.of("notifier.dropped")).toHaveLength(5);
@@ -89,8 +89,8 @@ describe("notifications", () => {
           throw new TypeError("fetch failed", { cause: new Error("connect ECONNREFUSED 192.0.2.9:80") });
       },
     });
-    notifications.tell(event("one"));
-    notifications.tell(event("two"));
+    notifications.add(event("one"));
+    notifications.add(event("two"));
     await clock.until(notifications.emptied());
     expect(heard).toEqual(["one", "one", "one", "two"]);
     expect(log.of("notifier.failed")[0]).toMatchObject({
@@ -107,9 +107,9 @@ describe("notifications", () => {
         return heard.length > 1 ? Promise.resolve() : new Promise((resolve) => (release = resolve));
       },
     });
-    notifications.tell(event("event.0"));
+    notifications.add(event("event.0"));
     await Promise.resolve();
-    for (let count = 1; count < queue + 3; count += 1) notifications.tell(event(`event.${count}`));
+    for (let count = 1; count < queue + 3; count += 1) notifications.add(event(`event.${count}`));
     const later = deadlineMs + releaseMs + 1;
     await clock.until(new Promise((resolve) => void clock.wakeAt(later, () => resolve(0))));
     expect(heard).toEqual(["event.0"]);
@@ -123,19 +123,19 @@ describe("notifications", () => {
   it("keep a rare event when a flood of others fills the queue", async () => {
     const heard: string[] = [];
     const notifications = telling({ slow: async ({ name }) => void heard.push(name) });
-    for (const name of ["first", "node.changed"]) notifications.tell(event(name));
-    for (let count = 0; count < 1000; count += 1) notifications.tell(event("group.claimed"));
+    for (const name of ["first", "node.changed"]) notifications.add(event(name));
+    for (let count = 0; count < 1000; count += 1) notifications.add(event("group.claimed"));
     await clock.until(notifications.close());
     expect(heard.slice(0, 3)).toEqual(["first", "node.changed", "group.claimed"]);
   });
 
   it("delay the end of the node for a limited time only, and accept nothing afterwards", async () => {
     const notifications = telling({ hangs: () => new Promise(() => undefined) });
-    notifications.tell(event("one"));
-    notifications.tell(event("two"));
+    notifications.add(event("one"));
+    notifications.add(event("two"));
     await clock.until(notifications.close());
     expect(clock.nowMs()).toBeLessThanOrEqual(flushMs + releaseMs);
-    notifications.tell(event("three"));
+    notifications.add(event("three"));
     await clock.until(notifications.emptied());
   });
 });

@@ -20,7 +20,7 @@ export interface NotifierQueue {
   /** The notifiers have started. */
   open(notifiers: readonly Recipient<QueuedEvent>[]): void;
   /** Absent: the queue learns of events by itself. */
-  tell?(event: EngineEvent): void;
+  add?(event: EngineEvent): void;
   /** The notifiers are stopped when this resolves. */
   close(): Promise<void>;
 }
@@ -69,7 +69,7 @@ export class QueueInMemory implements NotifierQueue {
     );
   }
 
-  tell({ name, level, fields }: EngineEvent): void {
+  add({ name, level, fields }: EngineEvent): void {
     if (level === "debug") return;
     for (const queue of this.queues)
       queue.add({ name, level, fields, atWallMs: this.clock.wallMs(), node: this.node });

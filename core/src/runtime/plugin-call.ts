@@ -60,10 +60,10 @@ export function aborted(signal: AbortSignal): Promise<"aborted"> {
 
 async function endingWithin(clock: Clock, releaseMs: number, running: Promise<Ending>): Promise<Ending> {
   let cancel = (): void => undefined;
-  const patienceEnds = new Promise<Ending>((resolve) => {
+  const timeout = new Promise<Ending>((resolve) => {
     cancel = clock.wakeAt(clock.nowMs() + releaseMs, () => resolve({ kind: "hung" }));
   });
-  const ending = await Promise.race([running, patienceEnds]);
+  const ending = await Promise.race([running, timeout]);
   cancel();
   return ending;
 }

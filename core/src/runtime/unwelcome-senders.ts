@@ -6,7 +6,7 @@ const REPEAT_MS = 3_600_000;
 /** A sender that was silent for this long is reported again at once. */
 const SILENCE_MS = 120_000;
 /** Further senders count as one, because their addresses may be forged. */
-const MOST_SENDERS = 200;
+const MAX_SENDERS = 200;
 
 const OTHER_PORT = "if it belongs to another cluster, give that cluster another port";
 const ADVICE: Readonly<Record<string, string>> = {
@@ -60,7 +60,7 @@ export class UnwelcomeSenders {
     const known = senders.get(wanted);
     if (known !== undefined) return known;
     for (const [key, { seenAtMs }] of senders) if (nowMs - seenAtMs >= SILENCE_MS) senders.delete(key);
-    const key = senders.size < MOST_SENDERS ? wanted : "others";
+    const key = senders.size < MAX_SENDERS ? wanted : "others";
     const sender = senders.get(key) ?? { reportedAtMs: -Infinity, seenAtMs: nowMs, times: 0 };
     senders.set(key, sender);
     return sender;

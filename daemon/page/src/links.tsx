@@ -83,7 +83,7 @@ function Peers({ status, settings }: { status: StatusDocument; settings: Setting
 function Quorums({ status, configured }: { status: StatusDocument; configured: readonly string[] }): VNode {
   const { node, nodes, isolation, quorums = [] } = status;
   const members = membersOf(status);
-  const voices = [
+  const votes = [
     ...nodes
       .filter(({ kind }) => kind === "ping")
       .map(({ name, state }) => ({ name, kind: "ping node", answers: state === "ping", detail: "" })),
@@ -97,7 +97,7 @@ function Quorums({ status, configured }: { status: StatusDocument; configured: r
   return (
     <Section title="Witnesses, quorums and ping nodes">
       <p class="quiet">
-        These third voices decide which nodes may serve when the nodes do not hear each other.{" "}
+        These third votes decide which nodes may serve when the nodes do not hear each other.{" "}
         {members.filter(({ state }) => state === "active").length} of {members.length} nodes are active.
       </p>
       {isolation !== undefined && (
@@ -108,13 +108,13 @@ function Quorums({ status, configured }: { status: StatusDocument; configured: r
           {isolation.why}
         </p>
       )}
-      {voices.length === 0 ? (
+      {votes.length === 0 ? (
         <p>
           None is configured. <a href="#/what-if">What if</a> shows the effect of a cut between the nodes.
         </p>
       ) : (
         <Table heads={["Name", "Kind", "State"]}>
-          {voices.map(({ name, kind, answers, detail }) => (
+          {votes.map(({ name, kind, answers, detail }) => (
             <tr key={name}>
               <th scope="row">{name}</th>
               <td>{kind}</td>

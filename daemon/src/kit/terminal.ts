@@ -37,7 +37,7 @@ export function paint(output: Output, style: Style, text: string): string {
 const CONTROL = /[\u0000-\u001f\u007f-\u009f\u2028\u2029\u202a-\u202e\u2066-\u2069]/g;
 
 /** Replaces control characters in untrusted text (from peers, scripts, files), so that it cannot move the cursor. */
-export function harmless(text: string): string {
+export function sanitize(text: string): string {
   return text.replaceAll(CONTROL, "�");
 }
 
@@ -89,7 +89,7 @@ export function wrapped(text: string, first: string, indent: string, width: numb
 
 /** Wraps each line of `text` and replaces its control characters. Every resulting line begins with `indent` and ends with a newline. */
 export function wrappedText(text: string, indent: string): string {
-  const lines = text.split("\n").flatMap((paragraph) => wrapped(harmless(paragraph), indent, indent, WIDTH));
+  const lines = text.split("\n").flatMap((paragraph) => wrapped(sanitize(paragraph), indent, indent, WIDTH));
   return lines.map((line) => `${line.trimEnd()}\n`).join("");
 }
 
@@ -121,7 +121,7 @@ export interface Room {
 
 /** Formats rows and sentences as complete lines. `least` is the minimum width of each column, unless the terminal is too narrow. */
 export function tableText(lines: readonly (Row | Sentence)[], least: readonly number[], room: Room): string {
-  const rows = lines.flatMap((line) => ("cells" in line ? [line.cells.map(harmless)] : []));
+  const rows = lines.flatMap((line) => ("cells" in line ? [line.cells.map(sanitize)] : []));
   const widths = widthsOf(rows, least, room.columns);
   return lines
     .flatMap((line) => ("cells" in line ? rowText(line, widths, room) : sentenceLines(line, room)))
@@ -148,7 +148,7 @@ export function sentenceLines(
   { output, textColumns }: Pick<Room, "output" | "textColumns">,
 ): readonly string[] {
   const further = indent + " ".repeat(mark.length);
-  const lines = wrapped(harmless(text), indent + mark, further, textColumns);
+  const lines = wrapped(sanitize(text), indent + mark, further, textColumns);
   return style === undefined ? lines : lines.map((line) => paint(output, style, line));
 }
 
@@ -179,7 +179,7 @@ function rowText({ cells, style }: Row, widths: readonly number[], { output, gap
 
 /** Pads or shortens the text to exactly `width` columns. */
 export function fitted(text: string, width: number): string {
-  const safe = harmless(text);
+  const safe = sanitize(text);
   return safe.length > width ? `${safe.slice(0, Math.max(0, width - 1))}…` : safe.padEnd(width);
 }
 

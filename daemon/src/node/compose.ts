@@ -34,6 +34,7 @@ import {
   type LoadedPlugins,
 } from "./plugins/load-plugins.js";
 import { AskedChecks, type KeptPlace } from "./status/asked-checks.js";
+import type { ClusterStatus } from "./status/status-document.js";
 
 export interface ComposeOptions {
   /** Where generation, uuid and claims survive a restart, e.g. `/var/lib/systole`. May be missing yet. */
@@ -135,7 +136,7 @@ async function startCluster(
     ),
     processes: new NodeProcesses(posixSpawn()),
     randomBytes: (count) => randomBytes(count),
-    observer: watcher.beside(companions.observer),
+    observer: watcher.addedTo(companions.observer),
     self: new NodeSelf(),
     requestProblem,
     selfReset: companions.selfReset,
@@ -166,26 +167,7 @@ function handleOf(
   let leaving: Promise<unknown> | undefined;
   const done = endOf(cluster, companions);
   return {
-    status: () => {
-      const { node, nodes, problems, counters, operations, self: health, ...policy } = cluster.view();
-      const keys = cluster.keys();
-      const addressGuard = cluster.addressGuard();
-      return {
-        self: node,
-        nodes,
-        policy,
-        problems,
-        counters,
-        operations,
-        lateBeats: watcher.lateBeats,
-        unserved: watcher.unserved(),
-        disks: checks.disks,
-        quorums: checks.quorums,
-        ...(health !== undefined && { health }),
-        ...(keys !== undefined && { keys }),
-        ...(addressGuard !== undefined && { addressGuard }),
-      };
-    },
+    status: () => statusOf(cluster, watcher, checks),
     look: () => checks.look(),
     request: (request) => {
       if (request.kind === "stop") companions.leaving();
@@ -215,6 +197,18 @@ function handleOf(
     },
     done,
   };
+}
+
+function statusOf(cluster: Cluster, watcher: JournalWatcher, { disks, quorums }: AskedChecks): ClusterStatus {
+  const { node, nodes, problems, counters, operations, self: health, ...policy } = cluster.view();
+  const [keys, addressGuard] = [cluster.keys(), cluster.addressGuard()];
+  const observed = { lateBeats: watcher.lateBeats, unserved: watcher.unserved(), disks, quorums };
+  const optional = {
+    ...(health && { health }),
+    ...(keys && { keys }),
+    ...(addressGuard && { addressGuard }),
+  };
+  return { self: node, nodes, policy, problems, counters, operations, ...observed, ...optional };
 }
 
 async function endOf({ ended }: Cluster, companions: Companions): ClusterHandle["done"] {
@@ -258,7 +252,7 @@ export class Companions {
       fatal: (reason) => this.fail(reason),
     });
     const { keepaliveMs } = model.timings;
-    warnOfHaste(this.systemd?.watchdogMs, keepaliveMs, log);
+    warnOfShortDeadtime(this.systemd?.watchdogMs, keepaliveMs, log);
     this.observer = {
       pulsed: () => {
         this.watchdog?.feed();
@@ -320,7 +314,7 @@ export class Companions {
 }
 
 /** WatchdogSec must have room for at least two heartbeats. */
-function warnOfHaste(watchdogMs: number | undefined, keepaliveMs: number, log: Logger): void {
+function warnOfShortDeadtime(watchdogMs: number | undefined, keepaliveMs: number, log: Logger): void {
   if (watchdogMs === undefined || watchdogMs >= 2 * keepaliveMs) return;
   const advice = `set WatchdogSec to ${Math.ceil((4 * keepaliveMs) / 1000)} or more, or make keepalive shorter`;
   log.warn("systemd.watchdog-hasty", { watchdogMs, keepaliveMs, advice });

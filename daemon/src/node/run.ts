@@ -15,12 +15,12 @@ import type { Answer, ClusterHandle, DaemonRequests } from "./control/cluster-ha
 import { ControlSockets } from "./control/control-server.js";
 import { features } from "./feature.js";
 import { openLog, type LogOptions, type OpenLog } from "./host/log.js";
-import { keepHurrying } from "./host/priority.js";
+import { keepPriority } from "./host/priority.js";
 import { isSucceeded, replaceDaemon } from "./host/replace-daemon.js";
 import { Systemd } from "./host/systemd.js";
 import { adaptV8ToLoad } from "./host/v8-settings.js";
 import { GroupNames } from "./journal/group-names.js";
-import { Journal, keptBy } from "./journal/journal.js";
+import { Journal, teeToJournal } from "./journal/journal.js";
 import type { JournalEntry } from "./journal/journal-entry.js";
 import { Outbox, type Receiver } from "./journal/outbox.js";
 import { journalDirectory } from "./journal/read-journal.js";
@@ -28,7 +28,7 @@ import { DaemonServices } from "./peers/daemon-services.js";
 import type { LoadedPlugin } from "./plugins/load-plugins.js";
 import { PluginGuard } from "./plugins/plugin-guard.js";
 import { runningBy, type ExamineRequest } from "./reconfigure/configuration-change.js";
-import { examineBeside } from "./reconfigure/examine-subprocess.js";
+import { examineInSubprocess } from "./reconfigure/examine-subprocess.js";
 import { Reloads } from "./reconfigure/reload.js";
 import { RunningConfiguration } from "./reconfigure/running-configuration.js";
 import type { ClusterStatus } from "./status/status-document.js";
@@ -59,7 +59,7 @@ export interface RunParts {
 
 const PROCESS_PARTS: RunParts = {
   compose: (model, options) => {
-    keepHurrying(model.timings.deadMs, options.log);
+    keepPriority(model.timings.deadMs, options.log);
     adaptV8ToLoad(model.resources.length);
     return composeCluster(model, options);
   },
@@ -127,7 +127,7 @@ function openOutputs(
   const journal = new Journal({ directory, node: model.self, clock: new NodeClock(), log: opened.log });
   // The first entry, and one after each change of the configuration, has the resources of every group.
   journal.recent.listen((entry) => void names.learn(entry));
-  const log = keptBy(journal, opened.log);
+  const log = teeToJournal(journal, opened.log);
   const outbox = new Outbox({
     node: model.self,
     recent: journal.recent,
@@ -256,7 +256,7 @@ function reloadsOf(
     running: runningBy(loaded),
     examine:
       machine === undefined
-        ? examineBeside
+        ? examineInSubprocess
         : async (request) => (await import("./reconfigure/examine.js")).examine(request, machine),
     log,
     holds: (model) => {
@@ -284,7 +284,7 @@ function successionOf(handle: ClusterHandle, reloads: Reloads, journal: Journal)
   return {
     obstacle: () => reloads.obstacleToRestart(),
     depart: () => handle.depart(),
-    lastWord: () => journal.lastWord("daemon.replaced", {}),
+    writeFinalEntry: () => journal.writeFinalEntry("daemon.replaced", {}),
   };
 }
 
@@ -367,7 +367,7 @@ export async function run(
   const crashed = (error: Error) => {
     if (guard.survives(error)) return;
     opened.log.error("daemon.crashed", { error, stack: error.stack });
-    journal.lastWord("daemon.crashed", { reason: String(error) });
+    journal.writeFinalEntry("daemon.crashed", { reason: String(error) });
     process.stderr.write(`${error.stack ?? String(error)}\n`);
     process.exit(EXIT_CODES.software);
   };

@@ -19,7 +19,7 @@ import { readRecord, type Running, survey, type Survey, writeRecord, workerName 
 const LOOKS = 4;
 const LOOK_EVERY_MS = 100;
 /** An HAProxy that goes on serving is renewed only if a drain lasts this long, because a renewal resets its counters and the states of its servers. */
-const PATIENCE_MS = 3000;
+const LONG_DRAIN_MS = 3000;
 /** A configuration that is refused or not loaded is reported again after this time. */
 const REPORT_INTERVAL_MS = 60_000;
 const RUNNING: OperationResult = { ok: true, state: "running" };
@@ -104,7 +104,7 @@ export class HaproxyAgent implements ResourceAgent {
 
   drain(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     return this.#with(resource, signal, async (proxy) => {
-      if ((await readRecord(proxy))?.idle !== true) await pause(this.clock, PATIENCE_MS, signal);
+      if ((await readRecord(proxy))?.idle !== true) await pause(this.clock, LONG_DRAIN_MS, signal);
       // The drains of several addresses need only one renewal at a time.
       if (signal.aborted || this.#renewals.has(resource.name)) return RUNNING;
       const renewal = this.#with(resource, signal, (current) => this.#renew(current, signal));

@@ -39,7 +39,7 @@ describe("a contest for an address between two hosts", () => {
     expect(answers[0]).toBe(answerClaimAfterMs);
     for (const [index, atMs] of answers.slice(1).entries())
       expect(atMs - (answers[index] ?? 0)).toBeGreaterThanOrEqual(answerClaimEveryMs);
-    expect(verdicts.filter(({ tell }) => tell)).toHaveLength(50_000 / answerClaimEveryMs);
+    expect(verdicts.filter(({ report }) => report)).toHaveLength(50_000 / answerClaimEveryMs);
     expect(verdicts.at(-1)?.contest.claims).toBe(verdicts.length);
   });
 

@@ -22,7 +22,7 @@ const DEFAULT_DEAD_MS = 30_000;
 const SECOND_MS = 1000;
 
 /** The daemon ends a drain after 60 s, so this is the longest time that leaves it some seconds. */
-const MOST_DRAIN_MS = 50_000;
+const MAX_DRAIN_MS = 50_000;
 
 /** Accepts `undefined` and `{ leaseMs?, exactLease?, guardMs?, deadMs?, probe?, drainMs? }`. */
 export const AddressConfig: StandardSchema<AddressConfig> = {
@@ -54,7 +54,7 @@ export const AddressConfig: StandardSchema<AddressConfig> = {
       for (const [key, flag] of Object.entries({ probe, exactLease }))
         if (typeof flag !== "boolean") issues.push({ message: "must be true or false", path: [key] });
       if (drainMs !== undefined && !isDrain(drainMs))
-        issues.push({ message: `must be a number from 0 to ${MOST_DRAIN_MS}`, path: ["drainMs"] });
+        issues.push({ message: `must be a number from 0 to ${MAX_DRAIN_MS}`, path: ["drainMs"] });
       if (issues.length > 0 || !isPositive(deadMs) || typeof probe !== "boolean") return { issues };
       const lease = isPositive(leaseMs) ? { leaseMs, ...(exactLease === true && { exactLease }) } : {};
       const guard = isPositive(guardMs) ? { guardMs } : {};
@@ -65,7 +65,7 @@ export const AddressConfig: StandardSchema<AddressConfig> = {
 };
 
 function isDrain(value: unknown): value is number {
-  return typeof value === "number" && value >= 0 && value <= MOST_DRAIN_MS;
+  return typeof value === "number" && value >= 0 && value <= MAX_DRAIN_MS;
 }
 
 function isPositive(value: unknown): value is number {

@@ -48,14 +48,14 @@ export class ContestedAddress {
   }
 
   #claimed({ address, interface: name, mac }: AddressClaim): void {
-    const { contest, tell, answerAtMs, once } = judgeClaim(
+    const { contest, report, answerAtMs, once } = judgeClaim(
       this.#contest,
       this.#init.clock.nowMs(),
       this.#isAnswerDue,
     );
     this.#contest = contest;
     const { claims, answers } = contest;
-    if (tell) this.#init.log.warn("address.contested", { address, interface: name, mac, claims, answers });
+    if (report) this.#init.log.warn("address.contested", { address, interface: name, mac, claims, answers });
     if (answerAtMs !== undefined) this.#announceAt(answerAtMs, once);
   }
 
@@ -90,7 +90,7 @@ export class ContestedAddress {
 export interface Contest {
   readonly lastClaimMs: number;
   readonly claims: number;
-  readonly toldMs?: number;
+  readonly reportedMs?: number;
   readonly answers: number;
   /** When the address was last announced in answer to a claim, or will be. */
   readonly answerMs?: number;
@@ -99,7 +99,7 @@ export interface Contest {
 export interface ClaimVerdict {
   readonly contest: Contest;
   /** Whether to log an event: for the first claim, and then at most every `answerClaimEveryMs`. */
-  readonly tell: boolean;
+  readonly report: boolean;
   /** When to announce the address again, if this node still holds it then. */
   readonly answerAtMs?: number;
   /** Announce the address once instead of in a series. */
@@ -110,8 +110,8 @@ export interface ClaimVerdict {
 export function judgeClaim(before: Contest | undefined, nowMs: number, isAnswerDue: boolean): ClaimVerdict {
   const { contestOverMs, answerClaimAfterMs, answerClaimEveryMs, claimSeries } = ADDRESS_LIMITS;
   const known = before !== undefined && nowMs - before.lastClaimMs < contestOverMs ? before : undefined;
-  const { claims = 0, answers = 0, toldMs = -Infinity, answerMs = -Infinity } = known ?? {};
-  const tell = nowMs - toldMs >= answerClaimEveryMs;
+  const { claims = 0, answers = 0, reportedMs = -Infinity, answerMs = -Infinity } = known ?? {};
+  const report = nowMs - reportedMs >= answerClaimEveryMs;
   const answerAtMs = isAnswerDue
     ? undefined
     : Math.max(nowMs + answerClaimAfterMs, answerMs + answerClaimEveryMs);
@@ -119,11 +119,11 @@ export function judgeClaim(before: Contest | undefined, nowMs: number, isAnswerD
     contest: {
       lastClaimMs: nowMs,
       claims: claims + 1,
-      toldMs: tell ? nowMs : toldMs,
+      reportedMs: report ? nowMs : reportedMs,
       answers: answerAtMs === undefined ? answers : answers + 1,
       answerMs: answerAtMs ?? answerMs,
     },
-    tell,
+    report,
     ...(answerAtMs !== undefined && { answerAtMs, once: answers >= claimSeries }),
   };
 }

@@ -13,7 +13,7 @@ export interface OwnKeysInit {
   /** Called after this node's keys have changed. */
   readonly changed: (own: readonly SecretKey[]) => void;
   /** Announces the keys to the peers. */
-  readonly tell: () => void;
+  readonly announce: () => void;
 }
 
 /** This node's own keys, and the progress of a rotation. */
@@ -46,7 +46,7 @@ export class OwnKeys {
 
   /** Starts a rotation. Throws `KEYS_INVALID` if the new key cannot be written; nothing has changed then. */
   async rotate(): Promise<void> {
-    const { directory, log, ring, changed, tell } = this.init;
+    const { directory, log, ring, changed, announce } = this.init;
     const { self, own } = ring();
     const keys = [...own, SecretKey.generate()];
     await directory.writeSecret(self, keys);
@@ -58,7 +58,7 @@ export class OwnKeys {
     this.#activatedAtMs = undefined;
     changed(keys);
     log.info("key.added", { key: keys.at(-1)?.public.id });
-    tell();
+    announce();
     this.advance();
   }
 
@@ -74,11 +74,11 @@ export class OwnKeys {
   }
 
   #activate(): void {
-    const { clock, log, ring, tell } = this.init;
+    const { clock, log, ring, announce } = this.init;
     const nowMs = clock.nowMs();
     this.#activatedAtMs = nowMs;
     log.info("key.activated", { key: ring().own.at(-1)?.public.id });
-    tell();
+    announce();
     this.#cancel?.();
     this.#cancel = clock.wakeAt(nowMs + RETIRE_AFTER_MS, () => this.advance());
   }
@@ -86,7 +86,7 @@ export class OwnKeys {
   async #retire(): Promise<void> {
     if (this.#isWriting) return;
     this.#isWriting = true;
-    const { clock, directory, log, ring, changed, tell } = this.init;
+    const { clock, directory, log, ring, changed, announce } = this.init;
     const { self, own } = ring();
     const keys = own.slice(-1);
     try {
@@ -98,7 +98,7 @@ export class OwnKeys {
       this.#activatedAtMs = undefined;
       changed(keys);
       log.info("key.retired", { key: own[0]?.public.id });
-      tell();
+      announce();
     } catch (error) {
       // Both keys stay valid on all nodes, so the removal can be tried again later.
       log.error("key.retire-failed", { reason: String(error) });

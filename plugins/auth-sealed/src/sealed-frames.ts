@@ -84,7 +84,7 @@ export class SealedFrames implements Sealer, Startable {
       log,
       ring,
       changed: (own) => this.#use(this.#ring.withOwn(own)),
-      tell: () => this.#greeter.want(),
+      announce: () => this.#greeter.want(),
     });
     this.#peerKeys = new PeerKeys({
       directory: this.#directory,
@@ -189,8 +189,8 @@ export class SealedFrames implements Sealer, Startable {
       return { ok: true, reason: "frames are not sealed, because the mode is off" };
     await this.#begin();
     this.#ownKeys.advance();
-    const told = `keys of other nodes in use: ${this.#ring.peers.join(", ") || "none"}`;
-    if (mode === this.#mode) return { ok: true, reason: `${told}; the mode is ${mode}` };
+    const announced = `keys of other nodes in use: ${this.#ring.peers.join(", ") || "none"}`;
+    if (mode === this.#mode) return { ok: true, reason: `${announced}; the mode is ${mode}` };
     const obstacle = await obstacleTo(mode, {
       clock: this.#clock,
       from: this.#mode,
@@ -202,7 +202,7 @@ export class SealedFrames implements Sealer, Startable {
     const began = this.#mode === "off";
     this.#mode = mode;
     if (!began) this.#greeter.want();
-    return { ok: true, reason: `${told}; the mode is now ${mode}` };
+    return { ok: true, reason: `${announced}; the mode is now ${mode}` };
   }
 
   #openOf(node: string, sender: PublicKey, frame: FrameParts, link: string): Opening {

@@ -59,7 +59,7 @@ export class HostMirror implements KnownAddresses {
     this.#readEvents(this.#fd);
     if (this.#isStale) {
       // Changes during the listing are reported twice, which the state ignores.
-      this.#tell(this.#state.replace(listInterfaces(this.#rtnetlink), listAddresses(this.#rtnetlink)));
+      this.#notify(this.#state.replace(listInterfaces(this.#rtnetlink), listAddresses(this.#rtnetlink)));
       this.#isStale = false;
     }
     return this.#state;
@@ -85,7 +85,7 @@ export class HostMirror implements KnownAddresses {
   added({ ip, address, prefixLength, interface: name }: CheckedAddress): void {
     if (ip.family === 4) return;
     const held: HeldAddress = { address, family: 6, prefixLength, interface: name, owner: "systole" };
-    this.#tell(this.#state.address("added", held));
+    this.#notify(this.#state.address("added", held));
   }
 
   /** Reports later changes in order. Returns a function that ends this. */
@@ -146,7 +146,7 @@ export class HostMirror implements KnownAddresses {
       for (const message of decodeMessages(this.#buffer.subarray(0, received)))
         events.push(...this.#observe(message));
     }
-    this.#tell(events);
+    this.#notify(events);
   }
 
   #observe(message: NetlinkMessage): readonly LinkEvent[] {
@@ -167,7 +167,7 @@ export class HostMirror implements KnownAddresses {
   }
 
   /** Not during the call that has found the events, because a listener may read the tables itself. */
-  #tell(events: readonly LinkEvent[]): void {
+  #notify(events: readonly LinkEvent[]): void {
     if (events.length === 0) return;
     for (const watch of this.#watches) {
       queueMicrotask(() => {

@@ -1,9 +1,11 @@
-// The electorate: the nodes that have a vote, with their weights. It changes in two steps, in which all new members must agree, so that two sides
-// without a common node never both win, whatever each of them has heard. docs/partitions.md gives the reasons. `BallotStore` keeps this node's part
-// on disk.
+// The electorate: the nodes that have a vote, with their weights. It changes by joint consensus, as Raft's configuration does (Ongaro's thesis,
+// section 4.3). A new electorate is first open, and becomes settled when all its members have accepted it.
+//
+// Invariant: a side wins only with a majority in the settled electorate and in every open one. So two sides without a common node never both win,
+// whatever each has heard of a change. docs/partitions.md gives the reasons. `BallotStore` keeps this node's part on disk.
 import type { Clock, Logger, Store } from "@systole/sdk";
-import { MAX_OPEN } from "./majority-config.js";
 import { countVotes, sameVotes, type TieBreaker, type Votes } from "./majority.js";
+import { MAX_OPEN } from "./majority-config.js";
 import { parseBallot, textOf } from "./majority-messages.js";
 
 export interface Electorate {
@@ -104,8 +106,8 @@ interface BallotStoreInit {
 }
 
 /**
- * Stores this node's ballot on disk. Accepts no change while a node that the change leaves out may still use a grant: a grant of this node, or one
- * that an answer of this node has made possible.
+ * Stores this node's ballot on disk. A grant is a lease: a node may go on serving until it expires. So a change that leaves a node out is accepted
+ * only after every lease has expired that this node holds or has voted for.
  */
 export class BallotStore {
   readonly #init: BallotStoreInit;

@@ -43,7 +43,7 @@ export class HttpTransport implements Transport {
   readonly #init: HttpTransportInit;
   readonly #fetch: Fetch;
   #receiver: FrameReceiver | undefined;
-  #life: Life | undefined;
+  #running: Life | undefined;
   #waiting: Waiting[] = [];
   #calls = new Set<Promise<void>>();
   #cancelCall: (() => void) | undefined;
@@ -67,17 +67,17 @@ export class HttpTransport implements Transport {
 
   /** Throws `SECRET_UNREADABLE`. Succeeds even if the function cannot be reached. */
   async start(signal: AbortSignal): Promise<void> {
-    if (this.#life !== undefined) return;
+    if (this.#running !== undefined) return;
     const key = await this.#init.readKey();
     signal.throwIfAborted();
-    this.#life = { key, ends: new AbortController() };
+    this.#running = { key, ends: new AbortController() };
   }
 
   /** Sends the waiting frames, for at most `HTTP_LIMITS.lastCallsMs`. Never throws. */
   async stop(signal?: AbortSignal): Promise<void> {
-    const life = this.#life;
+    const life = this.#running;
     if (life === undefined) return;
-    this.#life = undefined;
+    this.#running = undefined;
     this.#cancelCall?.();
     this.#cancelCall = undefined;
     if (signal?.aborted !== true) {
@@ -95,7 +95,7 @@ export class HttpTransport implements Transport {
       return Promise.reject(tooLarge(frame.byteLength, this.medium));
     return new Promise((resolve, reject) => {
       const failed = (reason: string): void => reject(sendFailed(this.medium, reason));
-      if (this.#life === undefined) return failed("the medium is not started");
+      if (this.#running === undefined) return failed("the medium is not started");
       if (this.#waiting.length >= HTTP_LIMITS.waiting)
         this.#waiting.shift()?.failed("the function is too slow, so newer frames replaced this one");
       this.#waiting.push({ frame: frame.slice(), sent: resolve, failed });
@@ -109,7 +109,7 @@ export class HttpTransport implements Transport {
     const atMs = Math.max(clock.nowMs() + HTTP_LIMITS.gatherMs, this.#lastCallMs + link.everyMs);
     this.#cancelCall = clock.wakeAt(atMs, () => {
       this.#cancelCall = undefined;
-      if (this.#life !== undefined) this.#startCall(this.#life);
+      if (this.#running !== undefined) this.#startCall(this.#running);
     });
   }
 
@@ -118,7 +118,7 @@ export class HttpTransport implements Transport {
     const frames = this.#waiting.splice(0, fitting(this.#waiting.map(({ frame }) => frame)).length);
     const call: Promise<void> = this.#call(life, frames).finally(() => {
       this.#calls.delete(call);
-      if (this.#life === life && this.#waiting.length > 0) this.#callSoon();
+      if (this.#running === life && this.#waiting.length > 0) this.#callSoon();
     });
     this.#calls.add(call);
   }
@@ -137,7 +137,7 @@ export class HttpTransport implements Transport {
       return;
     }
     for (const { sent } of frames) sent();
-    if (this.#life !== life) return;
+    if (this.#running !== life) return;
     this.#deliver(answer);
   }
 

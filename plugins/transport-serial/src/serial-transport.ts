@@ -42,7 +42,7 @@ export class SerialTransport implements Transport {
   readonly #writer: PacedWriter;
   #receiver: FrameReceiver | undefined;
   /** Aborted by `stop`, and replaced by `start`. Work that began earlier ends because its own signal has aborted. */
-  #life: AbortController | undefined;
+  #running: AbortController | undefined;
   #device: SerialDevice | undefined;
   #openedAtMs = 0;
   #pauseMs: number;
@@ -64,17 +64,17 @@ export class SerialTransport implements Transport {
 
   /** Succeeds even if the device does not exist yet. Throws `TRANSPORT_START_FAILED` if the device cannot be opened. */
   async start(signal: AbortSignal): Promise<void> {
-    if (this.#life !== undefined) return;
-    const life = new AbortController();
-    this.#life = life;
+    if (this.#running !== undefined) return;
+    const running = new AbortController();
+    this.#running = running;
     try {
       signal.throwIfAborted();
-      await this.#connect(life.signal);
+      await this.#connect(running.signal);
       signal.throwIfAborted();
-      if (life.signal.aborted) throw new Error("it was stopped during the start");
+      if (running.signal.aborted) throw new Error("it was stopped during the start");
     } catch (error) {
       const isMissing = error instanceof SystoleError && error.code === "INTERFACE_NOT_FOUND";
-      if (isMissing && !signal.aborted && !life.signal.aborted) return this.#lost(life.signal, error);
+      if (isMissing && !signal.aborted && !running.signal.aborted) return this.#lost(running.signal, error);
       await this.stop(AbortSignal.abort());
       throw error instanceof SystoleError ? error : startFailed(this.#config, error);
     }
@@ -82,10 +82,10 @@ export class SerialTransport implements Transport {
 
   /** Waits until the queued frames are sent, for at most `STOP_DRAIN_MS`. Never throws. After this call no frame is delivered. */
   async stop(signal?: AbortSignal): Promise<void> {
-    const life = this.#life;
-    if (life === undefined) return;
-    this.#life = undefined;
-    life.abort();
+    const running = this.#running;
+    if (running === undefined) return;
+    this.#running = undefined;
+    running.abort();
     if (this.#device !== undefined && signal?.aborted !== true) {
       const drained = new AbortController();
       void this.#writer.idle().then(() => drained.abort());
@@ -107,7 +107,7 @@ export class SerialTransport implements Transport {
       );
     }
     try {
-      if (this.#life === undefined) throw new Error("the medium is not started");
+      if (this.#running === undefined) throw new Error("the medium is not started");
       // The receiver requests the piece again, and learns to ask for fewer.
       if (kind === "bulk" && this.#writer.queuedMs() > MAX_WAIT_OF_BULK_MS) return;
       await this.#writer.send(frame);
@@ -115,20 +115,20 @@ export class SerialTransport implements Transport {
       throw new SystoleError(
         "TRANSPORT_SEND_FAILED",
         `The frame was not sent on ${this.#config.name}: ${errorText(cause)}.`,
-        { retryable: this.#life !== undefined, details: { medium: this.#config.name }, cause },
+        { retryable: this.#running !== undefined, details: { medium: this.#config.name }, cause },
       );
     }
   }
 
-  async #connect(life: AbortSignal): Promise<void> {
+  async #connect(running: AbortSignal): Promise<void> {
     const collector = new FrameCollector();
     const device = await this.#open(this.#config, {
       bytes: (chunk) => {
-        for (const frame of collector.push(chunk)) if (!life.aborted) this.#deliver(frame);
+        for (const frame of collector.push(chunk)) if (!running.aborted) this.#deliver(frame);
       },
-      lost: (error) => this.#lost(life, error),
+      lost: (error) => this.#lost(running, error),
     });
-    if (life.aborted) {
+    if (running.aborted) {
       await device.close();
       return;
     }
@@ -139,24 +139,24 @@ export class SerialTransport implements Transport {
     this.#writer.send(LINE_END).catch(() => undefined);
   }
 
-  #lost(life: AbortSignal, error: Error): void {
+  #lost(running: AbortSignal, error: Error): void {
     this.#device = undefined;
     this.#writer.disconnect(error);
-    if (life.aborted) return;
+    if (running.aborted) return;
     // The pauses are reset only if the device has worked for a while. A device that fails at once keeps the longer pauses.
     if (performance.now() - this.#openedAtMs > this.#pauses.lastMs) this.#pauseMs = this.#pauses.firstMs;
     this.#report(error);
-    void this.#reopen(life);
+    void this.#reopen(running);
   }
 
-  async #reopen(life: AbortSignal): Promise<void> {
-    while (!life.aborted) {
-      await sleep(this.#pauseMs, undefined, { signal: life }).catch(() => undefined);
+  async #reopen(running: AbortSignal): Promise<void> {
+    while (!running.aborted) {
+      await sleep(this.#pauseMs, undefined, { signal: running }).catch(() => undefined);
       this.#pauseMs = Math.min(this.#pauseMs * 2, this.#pauses.lastMs);
-      if (life.aborted) return;
+      if (running.aborted) return;
       try {
-        await this.#connect(life);
-        if (!life.aborted) this.#log.info("medium.ready");
+        await this.#connect(running);
+        if (!running.aborted) this.#log.info("medium.ready");
         return;
       } catch (error) {
         this.#log.debug("medium.still_waiting", { reason: errorText(error) });

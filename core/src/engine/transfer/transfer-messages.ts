@@ -43,7 +43,7 @@ const ANNOUNCEMENT = "systole_long";
 export const VERSION_FIELD = "text";
 
 const INVALID: TransferMessage = { kind: "invalid" };
-const MOST_PIECES = Math.ceil((2 * TRANSFER_LIMITS.characters) / TRANSFER_LIMITS.pieceCharacters);
+const MAX_PIECES = Math.ceil((2 * TRANSFER_LIMITS.characters) / TRANSFER_LIMITS.pieceCharacters);
 
 export function pieceMessage(series: Series, { version, base, index, count, data }: Piece): Message {
   return textMessage({ t: PIECE, of: series, piece: hexList([version, base, index, count]), data });
@@ -72,7 +72,7 @@ export function readTransferMessage(message: Message): TransferMessage | undefin
   if (type === REQUEST)
     return { kind: "request", series, request: { version, base, turn: third, indexes: rest } };
   const [[count], data] = [rest, textField(message, "data") ?? ""];
-  if (count === undefined || count > MOST_PIECES || third >= Math.max(1, count)) return INVALID;
+  if (count === undefined || count > MAX_PIECES || third >= Math.max(1, count)) return INVALID;
   if (data.length > TRANSFER_LIMITS.pieceCharacters) return INVALID;
   return { kind: "piece", series, piece: { version, base, index: third, count, data } };
 }

@@ -87,11 +87,11 @@ export class Fencing {
     const { devices, clock, config } = this.init;
     const meant = level.flatMap((name) => devices.find((device) => device.name === name) ?? []);
     const run = await new LevelRun(meant, node, this.calls, clock).run(config.action);
-    for (const step of run.steps) this.tell(node, step);
+    for (const step of run.steps) this.reportStep(node, step);
     return run;
   }
 
-  private tell(node: string, { device, action, ok, verified, reason, tookMs }: FenceStep): void {
+  private reportStep(node: string, { device, action, ok, verified, reason, tookMs }: FenceStep): void {
     const fields = { node, device, action, tookMs, ...(reason !== undefined && { reason }) };
     if (!ok) this.init.event({ name: "fence.device-failed", level: "warn", fields });
     else if (verified || action === "on")

@@ -62,7 +62,7 @@ export class FunctionEffects {
     const fenceDevices = model.providers.fenceDevices ?? [];
     const config = model.fencing ?? fencingBy(fenceDevices, DEFAULT_FENCING_RULES);
     const devices = fenceDevices.map((name) => ({ name, device: composed.get(FenceDevice, name) }));
-    const event = (told: EngineEvent): void => this.tell(told);
+    const event = (told: EngineEvent): void => this.emit(told);
     const report = (begun: number, result: FenceResult, how: string): void =>
       this.report(begun, (id) => ({ kind: "fence.reported", id, result, how }));
     this.fencing = new Fencing({ self, clock, config, devices, event, report });
@@ -104,7 +104,7 @@ export class FunctionEffects {
       case "quorum.ask":
         return this.quorums.ask(this.begin("quorum", effect.id, life), effect.question);
       case "event":
-        return this.tell(effect.event);
+        return this.emit(effect.event);
       case "halt":
         this.init.host.logger.error("engine.invariant-failed", { violations: effect.violations });
         return this.work(stopAllResources(this.init.model, this.operations, this.init.host.logger));
@@ -121,10 +121,10 @@ export class FunctionEffects {
     }
   }
 
-  tell(event: EngineEvent): void {
+  emit(event: EngineEvent): void {
     this.ownEnd.hear(event);
     this.events.write(event);
-    this.notifications.tell(event);
+    this.notifications.add(event);
     if ((this.init.model.providers.notifiers ?? []).length > 0) this.work(this.notifications.emptied());
   }
 

@@ -77,7 +77,7 @@ export class FunctionNode {
     });
     this.media = mediaOf(model, composed, {
       received: (link, message) => this.heard.push({ kind: "frame.received", link, message }),
-      event: (event) => this.effects.tell(event),
+      event: (event) => this.effects.emit(event),
     });
   }
 

@@ -3,7 +3,7 @@ import type { AgentDescription, AgentParameter } from "@systole/core/ports";
 import { timeLimit } from "@systole/sdk";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import {
-  harmless,
+  sanitize,
   paint,
   WIDTH,
   wrappedText,
@@ -79,7 +79,7 @@ function inColumns(names: readonly string[], indent: string): string {
   const lines = Array.from({ length: rows }, (_, row) =>
     names
       .filter((_name, index) => index % rows === row)
-      .map((name) => harmless(name).padEnd(width))
+      .map((name) => sanitize(name).padEnd(width))
       .join("")
       .trimEnd(),
   );
@@ -103,7 +103,7 @@ export async function describeAgent(
   try {
     const lookup = await local.catalogues.get(agent)?.describe(args, timeLimit(DESCRIBE_TIMEOUT_MS));
     if (lookup?.ok !== true) {
-      terminal.err.write(`systole: ${harmless(lookup?.reason ?? `${agent} does not describe itself`)}\n`);
+      terminal.err.write(`systole: ${sanitize(lookup?.reason ?? `${agent} does not describe itself`)}\n`);
       return EXIT_CODES.error;
     }
     const { description } = lookup;
@@ -126,8 +126,8 @@ function named(name: string, options: DescribeOptions): { agent: AgentName; args
 
 function page(name: string, description: AgentDescription, out: Output): string {
   const { title, version, text, parameters, actions, refusal } = description;
-  const edition = version === undefined ? "" : `  ${paint(out, "dim", `version ${harmless(version)}`)}`;
-  const head = `${paint(out, "bold", harmless(name))}${edition}\n${wrappedText(title, "  ")}`;
+  const edition = version === undefined ? "" : `  ${paint(out, "dim", `version ${sanitize(version)}`)}`;
+  const head = `${paint(out, "bold", sanitize(name))}${edition}\n${wrappedText(title, "  ")}`;
   const warning = refusal === undefined ? "" : `\n${paint(out, "red", wrappedText(refusal, "  "))}`;
   const more = text === "" ? "" : `\n${wrappedText(text, "  ")}`;
   const table = parameters.length === 0 ? "  none\n" : parameters.map((one) => entry(one, out)).join("");
@@ -146,7 +146,7 @@ function entry(
     ...(required ? ["required"] : []),
     ...(fallback === undefined ? [] : [`default ${fallback}`]),
   ];
-  const head = `  ${paint(out, "cyan", harmless(name))}  ${paint(out, "dim", harmless(facts.join(", ")))}\n`;
+  const head = `  ${paint(out, "cyan", sanitize(name))}  ${paint(out, "dim", sanitize(facts.join(", ")))}\n`;
   // Often both texts are the same.
   const words = text.length > title.length ? text : title;
   return head + (words === "" ? "" : wrappedText(words, "      "));

@@ -4,7 +4,7 @@ import type { Clock, OperationResult, ResourceAgent, ResourceSpec, ResourceState
 import { timeLimit } from "@systole/sdk";
 import { contractFor, runContract, type CaseResult, type ResourceAgentSubject } from "@systole/sdk/testkit";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, paint, wrappedText, type Output, type Terminal, jsonText } from "../../kit/terminal.js";
+import { sanitize, paint, wrappedText, type Output, type Terminal, jsonText } from "../../kit/terminal.js";
 import { openLocalAgents, resourceOf, type LocalAgentsOptions } from "./compose-agents.js";
 
 type Verb = "start" | "stop" | "status" | "promote" | "demote";
@@ -153,7 +153,7 @@ export async function testAgent(
   try {
     const { name } = resource;
     const { resolvesTo } = resolution;
-    out.write(`${paint(out, "bold", harmless(name))}  ${harmless(resolvesTo)}\n`);
+    out.write(`${paint(out, "bold", sanitize(name))}  ${sanitize(resolvesTo)}\n`);
     const verdict = {
       resource: name,
       resolvesTo,
@@ -226,7 +226,7 @@ function caseRow({ id, name, outcome, reason }: CaseResult, out: Output): string
 function conclusion({ refused, problems, keepsItsPromises, steps }: Verdict, out: Output): string {
   const listed = problems.map((problem) => wrappedText(`- ${problem}`, "  ")).join("");
   if (refused !== undefined) {
-    return `${paint(out, "red", "Not tested")}: ${harmless(refused)}.\n${listed}`;
+    return `${paint(out, "red", "Not tested")}: ${sanitize(refused)}.\n${listed}`;
   }
   if (keepsItsPromises) return `${paint(out, "green", "The agent passes the test")}.\n`;
   const last = steps.at(-1);

@@ -5,7 +5,7 @@ import { timeLimit, type Processes, type ProcessRequest, errorText } from "@syst
 import { readParameters, readSecret, withoutSecrets } from "@systole/sdk";
 import { LOCAL_SECRETS } from "@systole/sdk/node";
 import { posixSpawn } from "../../kit/posix-spawn.js";
-import { harmless } from "../../kit/terminal.js";
+import { sanitize } from "../../kit/terminal.js";
 import { entrySentence } from "../../node/journal/entry-words.js";
 import type { JournalEntry } from "../../node/journal/journal-entry.js";
 import { pacemakerVariables, type AlertSurroundings } from "./pacemaker-variables.js";
@@ -95,7 +95,7 @@ async function post(
 }
 
 function mailOf(entry: JournalEntry, address: string): string {
-  const sentence = harmless(entrySentence(entry));
+  const sentence = sanitize(entrySentence(entry));
   // Other characters than ASCII would have to be encoded in a header.
   const subject = sentence.replaceAll(/[^ -~]/g, "?").slice(0, MAX_SUBJECT_CHARACTERS);
   const fields = Object.entries(entry.fields).map(([name, value]) => `${name}: ${JSON.stringify(value)}`);
@@ -112,7 +112,7 @@ function mailOf(entry: JournalEntry, address: string): string {
     `event: ${entry.name}`,
     `time: ${entry.time}`,
     `number: ${entry.node} ${entry.seq}`,
-    ...fields.map(harmless),
+    ...fields.map(sanitize),
     "",
   ].join("\n");
 }
@@ -124,6 +124,6 @@ function messageOf(error: unknown): string {
 
 /** The text in one line, of limited length. */
 function short(text: string): string {
-  const line = harmless(text.trim().replaceAll(/\s+/g, " "));
+  const line = sanitize(text.trim().replaceAll(/\s+/g, " "));
   return line.length > MAX_REASON_CHARACTERS ? `${line.slice(0, MAX_REASON_CHARACTERS)}…` : line;
 }

@@ -1,7 +1,7 @@
 // `systole alerts test`: sends a harmless alert to each receiver, and shows what it answers.
 import { NodeProcesses } from "@systole/core/node";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, paint, type Terminal } from "../../kit/terminal.js";
+import { sanitize, paint, type Terminal } from "../../kit/terminal.js";
 import type { Machine } from "../../node/config/local-machine.js";
 import { readConfig } from "../../node/config/read-config.js";
 import type { JournalEntry } from "../../node/journal/journal-entry.js";
@@ -44,7 +44,7 @@ export async function testAlerts(
   for (const receiver of alerts) {
     const { ok, answer } = await sendAlert(receiver, entry, { processes, nodes, groups }, signal);
     const verdict = ok ? paint(out, "green", "sent  ") : paint(out, "red", "failed");
-    out.write(`${verdict}  ${harmless(receiverName(receiver))}: ${answer}\n`);
+    out.write(`${verdict}  ${sanitize(receiverName(receiver))}: ${answer}\n`);
     isAccepted &&= ok;
   }
   return isAccepted ? EXIT_CODES.ok : EXIT_CODES.error;

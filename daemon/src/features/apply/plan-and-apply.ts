@@ -1,7 +1,7 @@
 // `systole plan` and `systole apply`: show what another configuration would start, stop and move; `apply` then has all nodes take it over.
 import { resolve } from "node:path";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, type Output, type Terminal, wideTable, jsonText } from "../../kit/terminal.js";
+import { sanitize, type Output, type Terminal, wideTable, jsonText } from "../../kit/terminal.js";
 import { readConfigFile, shownLine, splitLines, type GivenFile } from "../../node/config/config-file.js";
 import { PROBLEM_CODES, type Problem } from "../../node/config/problem.js";
 import { formatProblem, summary } from "../../node/config/problem-text.js";
@@ -26,7 +26,7 @@ export async function plan(
 ): Promise<number> {
   const planned = await askPlan(file, runDir);
   if ("refused" in planned) {
-    terminal.err.write(`systole plan: ${harmless(planned.refused)}\n`);
+    terminal.err.write(`systole plan: ${sanitize(planned.refused)}\n`);
     return planned.exitCode;
   }
   const text = json === true ? jsonText(planned) : planText(planned, terminal.out);
@@ -56,7 +56,7 @@ export async function apply(
 ): Promise<number> {
   const planned = await askPlan(file, options.runDir);
   if ("refused" in planned) {
-    terminal.err.write(`systole apply: ${harmless(planned.refused)}\n`);
+    terminal.err.write(`systole apply: ${sanitize(planned.refused)}\n`);
     return planned.exitCode;
   }
   const isPossible = planned.needsRestart.length === 0 && !hasErrors(planned);
@@ -100,7 +100,7 @@ export function planText(plan: PlanDocument, output: Output, isBegun = false): s
   const problems = plan.problems.map(asProblem);
   const told = problemsText(problems, output);
   if (problems.some(({ severity }) => severity === "error"))
-    return `${told}\n${harmless(file)} has ${summary(problems)}, so there is no plan.\n`;
+    return `${told}\n${sanitize(file)} has ${summary(problems)}, so there is no plan.\n`;
   const parts = [
     told,
     rowsText(plan, output),
@@ -114,7 +114,7 @@ function lastWord({ file, policy, steps, quiet, needsRestart }: PlanDocument): s
   if (needsRestart.length > 0)
     return "\nThese changes need a restart of the daemons. Until then, nothing of the file is applied.\n";
   if (steps.length + quiet.length === 0)
-    return `Nothing to do: the cluster already uses ${harmless(file)}.\n`;
+    return `Nothing to do: the cluster already uses ${sanitize(file)}.\n`;
   return policy === "placement"
     ? "\n`systole apply` applies this on every node.\n"
     : "\nTo apply this, copy the files to every node, and run `systole reload` on each.\n";

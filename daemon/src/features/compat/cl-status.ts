@@ -4,7 +4,7 @@ import { hostname } from "node:os";
 import { ApiClient } from "@systole/api-heartbeat/client";
 import { messageCodec } from "@systole/core";
 import { textField, type Message } from "@systole/core/ports";
-import { harmless, type Terminal } from "../../kit/terminal.js";
+import { sanitize, type Terminal } from "../../kit/terminal.js";
 
 interface OldOptions {
   /** Known options that were given, in order; those with a value are in `values`. */
@@ -59,7 +59,7 @@ interface Asking {
   /** Prints to stderr. */
   readonly grumble: (line: string) => void;
   /** Prints to stderr in the log format of the C program, with time, host and process. */
-  readonly complain: (text: string) => void;
+  readonly printError: (text: string) => void;
 }
 
 interface SubCommand {
@@ -77,8 +77,8 @@ const first = async (asking: Asking, request: string, fields: Record<string, str
   (await asking.client.ask(request, fields))[0];
 
 function refused(asking: Asking, what: string, reason: string): number {
-  asking.complain(what);
-  asking.complain(`REASON: ${reason}`);
+  asking.printError(what);
+  asking.printError(`REASON: ${reason}`);
   return OLD_EXIT.unknown;
 }
 
@@ -225,7 +225,7 @@ const SUB_COMMANDS: Readonly<Record<string, SubCommand>> = {
     run: async (asking) => {
       const name = asking.options.values["p"];
       if (name === undefined) {
-        asking.complain("parameter name required");
+        asking.printError("parameter name required");
         return OLD_EXIT.wrongUse;
       }
       const answer = await first(asking, "getparm", { pname: name });
@@ -289,7 +289,7 @@ interface ClStatusOptions {
 function lines(text: string): string {
   return text
     .split("\n")
-    .map((line) => line.split("\t").map(harmless).join("\t"))
+    .map((line) => line.split("\t").map(sanitize).join("\t"))
     .join("\n");
 }
 
@@ -307,14 +307,14 @@ export async function clStatus(
   const [name, ...rest] = args;
   const print = (line: string): void => terminal.out.write(`${lines(line)}\n`);
   const grumble = (line: string): void => terminal.err.write(`${lines(line)}\n`);
-  const complain = (text: string): void => terminal.err.write(logLine(harmless(text)));
+  const printError = (text: string): void => terminal.err.write(logLine(sanitize(text)));
   if (name === undefined || name === "-h") {
     terminal.out.write(CL_STATUS_USAGE);
     return OLD_EXIT.ok;
   }
   const command = Object.hasOwn(SUB_COMMANDS, name) ? SUB_COMMANDS[name] : undefined;
   if (command === undefined) {
-    complain(`${name}: invalid sub-command.`);
+    printError(`${name}: invalid sub-command.`);
     return OLD_EXIT.wrongUse;
   }
   const alarm = new AbortController();
@@ -322,18 +322,18 @@ export async function clStatus(
   const client = await ApiClient.signOn(socket, messageCodec, alarm.signal);
   try {
     if (client === undefined)
-      return alarm.signal.aborted ? OLD_EXIT.alarm : notSignedOn(name, print, complain);
+      return alarm.signal.aborted ? OLD_EXIT.alarm : notSignedOn(name, print, printError);
     const options = readOldOptions(name, rest, command.options);
     for (const complaint of options.complaints) grumble(complaint);
     if (options.complaints.length > 0 && name !== "hbstatus") {
-      complain("Error: getopt returnedcharacter ?.");
+      printError("Error: getopt returnedcharacter ?.");
       return OLD_EXIT.wrongUse;
     }
     if (options.parameters.length < (command.needs?.count ?? 0)) {
       grumble(command.needs?.complaint ?? "");
       return OLD_EXIT.wrongUse;
     }
-    const code = await command.run({ client, options, print, grumble, complain });
+    const code = await command.run({ client, options, print, grumble, printError });
     return alarm.signal.aborted ? OLD_EXIT.alarm : code;
   } finally {
     clearTimeout(timer);
@@ -341,11 +341,15 @@ export async function clStatus(
   }
 }
 
-function notSignedOn(name: string, print: (line: string) => void, complain: (text: string) => void): number {
+function notSignedOn(
+  name: string,
+  print: (line: string) => void,
+  printError: (text: string) => void,
+): number {
   if (name === "hbstatus") print("Heartbeat is stopped on this machine.");
   else {
-    complain("Cannot signon with heartbeat");
-    complain("REASON: hb_api_signon: Can't initiate connection to heartbeat");
+    printError("Cannot signon with heartbeat");
+    printError("REASON: hb_api_signon: Can't initiate connection to heartbeat");
   }
   return OLD_EXIT.normalFailure;
 }

@@ -3,7 +3,7 @@
 import type { GroupSet, NodeRequest } from "@systole/core/ports";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { DEFAULT_RUN_DIRECTORY } from "../../kit/options.js";
-import { harmless, type Terminal } from "../../kit/terminal.js";
+import { sanitize, type Terminal } from "../../kit/terminal.js";
 import { askDaemon } from "../../node/control/control-client.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
 
@@ -26,7 +26,7 @@ function isOldCommand(name: string): name is OldCommand {
 export async function compat(name: string, args: readonly string[], terminal: Terminal): Promise<number> {
   if (!isOldCommand(name)) {
     terminal.err.write(
-      `systole compat: there is no command ${harmless(name)}; the commands are ${OLD_COMMANDS.join(", ")}\n`,
+      `systole compat: there is no command ${sanitize(name)}; the commands are ${OLD_COMMANDS.join(", ")}\n`,
     );
     return EXIT_CODES.usage;
   }
@@ -81,7 +81,7 @@ export async function moveGroups(
   if (named === "--help") return moveUsage(name, terminal);
   const set = Object.hasOwn(SETS, named) ? SETS[named] : undefined;
   if (set === undefined) {
-    terminal.out.write(`${name}: wrong resources(${harmless(named)}).\n`);
+    terminal.out.write(`${name}: wrong resources(${sanitize(named)}).\n`);
     return moveUsage(name, terminal);
   }
   const command = name === "hb_standby" ? "standby" : "takeover";
@@ -91,7 +91,7 @@ export async function moveGroups(
     { timeoutMs: MOVE_TIMEOUT_MS + CLIENT_GRACE_MS },
   );
   if (answer.ok) return EXIT_CODES.ok;
-  terminal.err.write(`${name}: ${harmless(answer.reason)}\n`);
+  terminal.err.write(`${name}: ${sanitize(answer.reason)}\n`);
   return EXIT_CODES.error;
 }
 
@@ -146,7 +146,7 @@ export async function editNodes(
   }
   const reason = typeof edit === "string" ? edit : await refusalOf(edit, runDir);
   if (reason === undefined) return EXIT_CODES.ok;
-  terminal.err.write(`${name}: ${harmless(reason)}\n`);
+  terminal.err.write(`${name}: ${sanitize(reason)}\n`);
   return EXIT_CODES.error;
 }
 

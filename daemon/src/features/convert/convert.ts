@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { closeSync, existsSync, fchmodSync, mkdirSync, openSync, writeSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, paint, type Terminal } from "../../kit/terminal.js";
+import { sanitize, paint, type Terminal } from "../../kit/terminal.js";
 import { ConfigFile, shownLine, splitLines } from "../../node/config/config-file.js";
 import { parseHaCf } from "../../node/config/heartbeat-files/parse-ha-cf.js";
 import { parseHaResources } from "../../node/config/heartbeat-files/parse-haresources.js";
@@ -78,20 +78,20 @@ export async function convertFiles(
     return deliver({ files: hasKey ? files : [...files, key], notes }, options, terminal);
   } catch (error) {
     if (!(error instanceof Unreadable)) throw error;
-    terminal.err.write(`systole: not converted: ${harmless(error.message)}\n`);
+    terminal.err.write(`systole: not converted: ${sanitize(error.message)}\n`);
     return EXIT_CODES.notConfigured;
   }
 }
 
 function wrongUsage(message: string, { err }: Terminal): number {
-  err.write(`systole: ${harmless(message)}\n`);
+  err.write(`systole: ${sanitize(message)}\n`);
   return EXIT_CODES.usage;
 }
 
 function deliver({ files, notes }: Converted, options: ConvertOptions, terminal: Terminal): number {
   const code = options.out === undefined ? show(files, terminal) : write(files, options, terminal);
   for (const note of notes)
-    terminal.err.write(`${paint(terminal.err, "yellow", "note:")} ${harmless(note)}\n`);
+    terminal.err.write(`${paint(terminal.err, "yellow", "note:")} ${sanitize(note)}\n`);
   return code;
 }
 

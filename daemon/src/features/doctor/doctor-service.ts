@@ -1,6 +1,6 @@
 // The service `doctor`: examines this node for a command on any node, and tells its time.
 import * as v from "valibot";
-import { runBeside } from "../../node/peers/node-subprocess.js";
+import { runSubprocess } from "../../node/peers/node-subprocess.js";
 import type { Service } from "../../node/peers/service.js";
 
 const Input = v.object({ part: v.picklist(["clock", "examination"]) });
@@ -9,5 +9,5 @@ export const doctorService: Service<v.InferOutput<typeof Input>> = {
   input: Input,
   // An examination runs agents as root.
   forReaders: ({ part }) => part === "clock",
-  answer: ({ part }, context) => (part === "clock" ? Date.now() : runBeside("examine-node", {}, context)),
+  answer: ({ part }, context) => (part === "clock" ? Date.now() : runSubprocess("examine-node", {}, context)),
 };

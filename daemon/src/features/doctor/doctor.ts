@@ -3,7 +3,7 @@ import { SystoleError } from "@systole/core/errors";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { OneNode } from "../../kit/options.js";
 import {
-  harmless,
+  sanitize,
   paint,
   sentenceLines,
   widthOf,
@@ -21,7 +21,7 @@ import {
 } from "../../node/control/call-answers.js";
 import { ownStatus } from "../../node/control/control-client.js";
 import { askNodes, unlessDaemonIsDown } from "../../node/peers/ask-nodes.js";
-import { BESIDE_MS, type NodeDirectories } from "../../node/peers/node-subprocess.js";
+import { SUBPROCESS_TIMEOUT_MS, type NodeDirectories } from "../../node/peers/node-subprocess.js";
 import { checkCode } from "../../node/status/alerts.js";
 import { loadComparison } from "../sync/index.js";
 import { clockOffsets, compareNodes, fileFindings } from "./compare-nodes.js";
@@ -78,7 +78,7 @@ export async function clusterFindings(
   const nodes = only === undefined && parts.isRoot ? all : [only ?? status.node];
   const clocks = only === undefined ? await unlessDaemonIsDown(clockOffsets(runDir)) : [];
   const asked = await unlessDaemonIsDown(
-    askNodes(runDir, "doctor", { part: "examination" }, { nodes, timeoutMs: BESIDE_MS }),
+    askNodes(runDir, "doctor", { part: "examination" }, { nodes, timeoutMs: SUBPROCESS_TIMEOUT_MS }),
   );
   const answers = await Promise.all(
     nodes.map(async (node, at): Promise<NodeAnswer<Examination>> => {
@@ -124,7 +124,7 @@ export function findingsText(
   ];
   const sections = [undefined, ...examined].flatMap((node) => {
     const lines = findings.filter((finding) => finding.node === node).flatMap(linesOf);
-    const heading = node === undefined ? "In the cluster" : `On ${harmless(node)}`;
+    const heading = node === undefined ? "In the cluster" : `On ${sanitize(node)}`;
     return lines.length === 0 ? [] : ["", paint(output, "bold", heading), ...lines];
   });
   const head = sentenceLines(

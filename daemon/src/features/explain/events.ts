@@ -4,7 +4,7 @@ import { EXIT_CODES } from "../../kit/exit-codes.js";
 import {
   clockText,
   dayText,
-  harmless,
+  sanitize,
   paint,
   type Output,
   type Style,
@@ -138,7 +138,7 @@ class EventReader {
       ({ node }) => !previous?.unanswered.some((one) => one.node === node),
     );
     for (const text of [...unansweredSentences(lost), ...(previous === undefined ? found.warnings : [])])
-      this.warn(harmless(text));
+      this.warn(sanitize(text));
     this.previous = found;
   }
 
@@ -162,6 +162,6 @@ const STYLES: Readonly<Record<JournalEntry["level"], Style>> = { info: "dim", wa
 export function entryText(entry: JournalEntry, output: Output): string {
   const ms = wallMsOf(entry);
   const level = paint(output, STYLES[entry.level], entry.level.padEnd(5));
-  const said = harmless(entrySentence(entry));
-  return `${dayText(ms)} ${clockText(ms)} ${level} ${said} ${paint(output, "dim", `(${harmless(entry.name)})`)}`;
+  const said = sanitize(entrySentence(entry));
+  return `${dayText(ms)} ${clockText(ms)} ${level} ${said} ${paint(output, "dim", `(${sanitize(entry.name)})`)}`;
 }

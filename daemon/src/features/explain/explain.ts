@@ -4,7 +4,7 @@ import { EXIT_CODES } from "../../kit/exit-codes.js";
 import {
   clockText,
   dayText,
-  harmless,
+  sanitize,
   paint,
   widthOf,
   wrapped,
@@ -72,7 +72,7 @@ export async function explain(name: string, options: ExplainOptions, terminal: T
   if (explanation === undefined) {
     const known = knownNames(journals).join(", ");
     terminal.err.write(
-      `systole explain: there is no group, resource or node ${harmless(name)}; known names: ${harmless(known)}\n`,
+      `systole explain: there is no group, resource or node ${sanitize(name)}; known names: ${sanitize(known)}\n`,
     );
     return EXIT_CODES.error;
   }
@@ -122,7 +122,7 @@ type Gaps = Pick<ClusterJournals, "unanswered" | "warnings">;
 
 function endText(ended: EndedDaemon | undefined, output: Output): string {
   if (ended === undefined) return "";
-  const lines = wrapped(harmless(ended.says), "", "  ", widthOf(output));
+  const lines = wrapped(sanitize(ended.says), "", "  ", widthOf(output));
   return `${lines.map((line) => `${paint(output, "red", line)}\n`).join("")}\n`;
 }
 
@@ -204,7 +204,7 @@ export function explanationText(
   return [
     ...head,
     ...stories.flatMap((story) => storyLines(story, output, width)),
-    ...remarks(explanation, gaps).flatMap((text) => ["", ...wrapped(harmless(text), "", "", width)]),
+    ...remarks(explanation, gaps).flatMap((text) => ["", ...wrapped(sanitize(text), "", "", width)]),
   ]
     .map((line) => `${line}\n`)
     .join("");
@@ -222,7 +222,7 @@ function storyLines(story: Story, output: Output, width: number): readonly strin
   // Events that are noticed only later, such as the last status message of a node, are sorted by their own time.
   lines.push(...shown.toSorted((one, other) => one.ms - other.ms).flatMap((line) => line.lines));
   for (const { group, ms } of unserved) {
-    const outage = `${harmless(group)} was not served for ${secondsText(ms)}, as seen by ${seenBy}`;
+    const outage = `${sanitize(group)} was not served for ${secondsText(ms)}, as seen by ${seenBy}`;
     lines.push(...wrapped(outage, `${" ".repeat(CLOCK_WIDTH)}= `, " ".repeat(CLOCK_WIDTH + 2), width));
   }
   return lines;
@@ -248,7 +248,7 @@ function linesOf({ entry, cause }: Step, beganMs: number, width: number): readon
 function linesAt(ms: number, isFirst: boolean, text: string, width: number): TimedLines {
   const mark = isFirst ? "" : "→ ";
   const indent = " ".repeat(CLOCK_WIDTH + mark.length);
-  return { ms, lines: wrapped(harmless(text), `${clockText(ms)}  ${mark}`, indent, width) };
+  return { ms, lines: wrapped(sanitize(text), `${clockText(ms)}  ${mark}`, indent, width) };
 }
 
 function remarks({ seenBy, notAsked }: Explanation, gaps: Gaps | undefined): readonly string[] {

@@ -1,7 +1,7 @@
 // `systole fence …`: asks the daemon, and prints its answer as text or JSON.
 import { durationText } from "@systole/core/durations";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, paint, wrappedText, type Output, type Terminal, jsonText } from "../../kit/terminal.js";
+import { sanitize, paint, wrappedText, type Output, type Terminal, jsonText } from "../../kit/terminal.js";
 import type { FenceDocument } from "../../node/control/answer-schema.js";
 import { askDaemon } from "../../node/control/control-client.js";
 import type { FenceDocumentOf } from "../../node/control/fence-document.js";
@@ -31,7 +31,7 @@ export async function askFence(
   if (!answer.ok || answer.fence === undefined) {
     const command = question.command.replace("-", " ");
     terminal.err.write(
-      `systole ${command}: ${harmless(answer.reason ?? "the daemon sent an empty answer")}\n`,
+      `systole ${command}: ${sanitize(answer.reason ?? "the daemon sent an empty answer")}\n`,
     );
     return EXIT_CODES.error;
   }
@@ -50,7 +50,7 @@ export function fenceNode(
     terminal.err.write("systole fence: name a node, or ask for list, status, test, history or confirm\n");
     return EXIT_CODES.usage;
   }
-  const risk = `this ends ${harmless(node)} at once, with everything that runs there`;
+  const risk = `this ends ${sanitize(node)} at once, with everything that runs there`;
   return unsure(options, risk, terminal) ?? operate({ command: "fence", node }, options, terminal);
 }
 
@@ -60,7 +60,7 @@ export function confirmFence(
   options: OperateOptions & SureOptions,
   terminal: Terminal,
 ): Promise<number> | number {
-  const risk = `if ${harmless(node)} still runs, its groups will run twice; look at the machine first`;
+  const risk = `if ${sanitize(node)} still runs, its groups will run twice; look at the machine first`;
   return unsure(options, risk, terminal) ?? operate({ command: "fence-confirm", node }, options, terminal);
 }
 
@@ -88,8 +88,8 @@ function listTable({ devices, nodes, action }: FenceDocumentOf<"list">, output: 
   if (devices.length === 0) return "There is no fence device: a silent node is taken over unfenced.\n";
   const rows = devices.map(({ name, nodes: known, problem }) => {
     const said =
-      problem === undefined ? known.join(", ") || "no node" : paint(output, "red", harmless(problem));
-    return `  ${column(name)} ${problem === undefined ? harmless(said) : said}\n`;
+      problem === undefined ? known.join(", ") || "no node" : paint(output, "red", sanitize(problem));
+    return `  ${column(name)} ${problem === undefined ? sanitize(said) : said}\n`;
   });
   const plans = nodes.map(({ node, levels, delayMs }) => {
     const order = levels.map((level) => level.join(" and ")).join(", then ");
@@ -108,7 +108,7 @@ function statusTable({ cases, questions }: FenceDocumentOf<"status">, output: Ou
   if (cases.length === 0 && questions.length === 0) return "No node is to be fenced.\n";
   const open = cases.map(({ node, why, waitsFor }) =>
     [
-      `${paint(output, "bold", harmless(node))}\n`,
+      `${paint(output, "bold", sanitize(node))}\n`,
       wrappedText(why, "  "),
       wrappedText(`waits: ${waitsFor}`, "  "),
     ].join(""),
@@ -126,8 +126,8 @@ function testTable({ node, ok, devices }: FenceDocumentOf<"test">, output: Outpu
     return problem === undefined ? row : paint(output, "red", row);
   });
   const verdict = ok
-    ? paint(output, "green", `${harmless(node)} can be fenced.`)
-    : paint(output, "red", `${harmless(node)} could not be fenced.`);
+    ? paint(output, "green", `${sanitize(node)} can be fenced.`)
+    : paint(output, "red", `${sanitize(node)} could not be fenced.`);
   return `${rows.join("")}${verdict}\n`;
 }
 
@@ -136,12 +136,12 @@ function historyTable({ records }: FenceDocumentOf<"history">, output: Output): 
   return records
     .map(({ atWallMs, node, by, ok, how, why, tookMs }) => {
       const result = ok ? paint(output, "green", "fenced") : paint(output, "red", "failed");
-      const head = `${new Date(atWallMs).toISOString()} ${harmless(node)} ${result} by ${harmless(by)} in ${durationText(tookMs)}\n`;
+      const head = `${new Date(atWallMs).toISOString()} ${sanitize(node)} ${result} by ${sanitize(by)} in ${durationText(tookMs)}\n`;
       return [head, wrappedText(how, "  "), wrappedText(`why: ${why}`, "  ")].join("");
     })
     .join("");
 }
 
 function column(text: string): string {
-  return harmless(text).padEnd(18);
+  return sanitize(text).padEnd(18);
 }

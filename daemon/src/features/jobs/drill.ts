@@ -1,6 +1,6 @@
 // `systole drill`: starts or plans a drill, and shows reports. The nodes do the work, so this command may end at any time.
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, wrappedText, type Terminal } from "../../kit/terminal.js";
+import { sanitize, wrappedText, type Terminal } from "../../kit/terminal.js";
 import { askNodes } from "../../node/peers/ask-nodes.js";
 import type { DrillRequest } from "./drill-plan.js";
 import { momentText, reportOf, reportsTable, reportText } from "./drill-report.js";
@@ -79,7 +79,7 @@ async function follow(
     throw refusal("no drill is under way; `systole drill --list` shows earlier ones");
   const { order } = job;
   const out = json === true ? undefined : terminal.out;
-  out?.write(`${harmless(`drill of ${order.group} on ${order.owner}: ${order.fault}`)}\n`);
+  out?.write(`${sanitize(`drill of ${order.group} on ${order.owner}: ${order.fault}`)}\n`);
   if (job.state === "running") out?.write("It goes on, and undoes its fault, without this terminal.\n");
   const report = reportOf(await JobClient.at(runDir).follow(job, node, out), order);
   const hasPassed = report.result === "passed";
@@ -104,7 +104,7 @@ async function listOrCancel(
 ): Promise<number> {
   const all = await askNodes(runDir, "drill", { action: cancel ? "cancel" : "list" });
   for (const one of all)
-    if (!one.ok) err.write(`${harmless(`a drill may be planned on ${one.node}: ${one.reason}`)}\n`);
+    if (!one.ok) err.write(`${sanitize(`a drill may be planned on ${one.node}: ${one.reason}`)}\n`);
   const answers = all.flatMap((one) => (one.ok ? [{ ...(one.value as DrillAnswer), node: one.node }] : []));
   const reports = answers.flatMap((one) => one.reports ?? []);
   const plans = answers.flatMap(({ node, planned }) =>
@@ -122,7 +122,7 @@ async function listOrCancel(
     else if (!cancel) out.write("this node has no report of a drill\n");
     for (const { node, at, fault } of plans)
       out.write(
-        `${harmless(`${cancel ? "cancelled" : "planned"} on ${node}: ${fault} at ${momentText(at.getTime())}`)}\n`,
+        `${sanitize(`${cancel ? "cancelled" : "planned"} on ${node}: ${fault} at ${momentText(at.getTime())}`)}\n`,
       );
     if (plans.length === 0) out.write("no drill is planned\n");
   }

@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { SystoleError } from "@systole/core/errors";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { clockText, harmless, type Output } from "../../kit/terminal.js";
+import { clockText, sanitize, type Output } from "../../kit/terminal.js";
 import { checked, type NodeAnswer } from "../../node/control/call-answers.js";
 import { askNodes } from "../../node/peers/ask-nodes.js";
 import { busyText, halted, hasEnded, isNewer, JobAnswer, type Job, type JobRequest } from "./job.js";
@@ -110,7 +110,7 @@ export class JobClient {
 export function linesText({ lines }: Job, afterRevision = -1): string {
   return lines
     .filter(({ revision }) => revision > afterRevision)
-    .map(({ atMs, text }) => `${clockText(atMs).slice(0, 8)}  ${harmless(text)}\n`)
+    .map(({ atMs, text }) => `${clockText(atMs).slice(0, 8)}  ${sanitize(text)}\n`)
     .join("");
 }
 

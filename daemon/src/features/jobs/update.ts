@@ -1,7 +1,7 @@
 // `systole update`: starts, shows, continues and abandons an update. The nodes do the work, so this command may end at any time.
 import { setTimeout as sleep } from "node:timers/promises";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, wrappedText, type Terminal, jsonText } from "../../kit/terminal.js";
+import { sanitize, wrappedText, type Terminal, jsonText } from "../../kit/terminal.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { changed, hasEnded, JOB_LIMITS, type Job, type UpdateOrder } from "./job.js";
 import { JobClient, linesText, refusal } from "./job-client.js";
@@ -53,7 +53,7 @@ export async function update(
   }
   const { order } = job;
   out?.write(
-    `${harmless(`update of ${order.nodes.join(", ")}, started on ${job.by}: ${order.command.join(" ")}`)}\n`,
+    `${sanitize(`update of ${order.nodes.join(", ")}, started on ${job.by}: ${order.command.join(" ")}`)}\n`,
   );
   if (isNew)
     out?.write("It goes on without this terminal; `systole update --follow` shows it on any node.\n");
@@ -105,8 +105,8 @@ async function begin(
   for (let shown = ""; ; await sleep(WAIT_EVERY_MS)) {
     const begun = await JobClient.at(runDir).begin({ order, by, node: order.nodes[0] ?? by, ignore });
     if (typeof begun !== "string") return begun;
-    if (performance.now() >= untilMs) throw refusal(`nothing was changed: ${harmless(begun)}`);
-    if (begun !== shown) err.write(`waiting: ${harmless(begun)}\n`);
+    if (performance.now() >= untilMs) throw refusal(`nothing was changed: ${sanitize(begun)}`);
+    if (begun !== shown) err.write(`waiting: ${sanitize(begun)}\n`);
     shown = begun;
   }
 }
@@ -121,7 +121,7 @@ async function existing(jobs: JobClient, options: UpdateOptions): Promise<Job | 
       await jobs.write(changed(job, { state: "abandoned" }, `an operator on ${nodes[0]} abandons the update`))
     ).newest;
   if (job.state === "running") return job;
-  if (failures.length > 0) throw refusal(`every node must answer; ${harmless(failures.join("; "))}`);
+  if (failures.length > 0) throw refusal(`every node must answer; ${sanitize(failures.join("; "))}`);
   const ignore = [...new Set([...job.ignore, ...(options.ignore ?? [])])];
   const change = { state: "running", round: job.round + 1, problem: undefined, ignore } as const;
   return (await jobs.write(changed(job, change, `an operator on ${nodes[0]} continues the update`))).newest;
@@ -155,7 +155,7 @@ function documentOf(job: Job, order: UpdateOrder): object {
 function standingText(job: Job, order: UpdateOrder, { record }: StatusDocument): string {
   const { state, node, step } = job;
   const problem = job.problem === undefined || state === "abandoned" ? "" : wrappedText(job.problem, "  ");
-  if (state === "done") return `the update is done: ${harmless(order.nodes.join(", "))}\n`;
+  if (state === "done") return `the update is done: ${sanitize(order.nodes.join(", "))}\n`;
   if (state === "refused") return `the update did not begin, and nothing was changed:\n${problem}`;
   const { updated, waiting } = progressOf(job, order);
   const how = state === "running" ? "is" : state === "stopped" ? "has stopped" : "was abandoned";
@@ -171,5 +171,5 @@ function standingText(job: Job, order: UpdateOrder, { record }: StatusDocument):
       "`systole update --continue` repeats this step and goes on.",
       "`systole update --abandon` ends the update and frees the lock.",
     );
-  return `${harmless(`the update ${how} at ${node}, in the step "${step}"`)}\n${problem}${wrappedText(lines.join("\n"), "")}`;
+  return `${sanitize(`the update ${how} at ${node}, in the step "${step}"`)}\n${problem}${wrappedText(lines.join("\n"), "")}`;
 }

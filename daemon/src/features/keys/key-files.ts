@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { isNodeName, KeyDirectory, SecretKey } from "@systole/auth-sealed/keys";
 import { SystoleError } from "@systole/core/ports";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, type Terminal } from "../../kit/terminal.js";
+import { sanitize, type Terminal } from "../../kit/terminal.js";
 import { readConfigFile } from "../../node/config/config-file.js";
 import { thisMachine, type Machine } from "../../node/config/local-machine.js";
 import { selfName } from "../../node/config/read-config.js";
@@ -46,7 +46,7 @@ export async function newKey(
   const { name } = selfName(haDir, node, machine);
   if (!isNodeName(name)) {
     terminal.err.write(
-      `systole keys new: "${harmless(name)}" is not a valid node name; set one with --node\n`,
+      `systole keys new: "${sanitize(name)}" is not a valid node name; set one with --node\n`,
     );
     return EXIT_CODES.error;
   }
@@ -70,7 +70,7 @@ export async function newKey(
 export async function revokeKey(node: string, options: RevokeOptions, terminal: Terminal): Promise<number> {
   const name = node.toLowerCase();
   const refuse = (reason: string) => {
-    terminal.err.write(`systole keys revoke: ${harmless(reason)}\n`);
+    terminal.err.write(`systole keys revoke: ${sanitize(reason)}\n`);
     return EXIT_CODES.error;
   };
   const before = await ifRunning(options.runDir, { command: "keys" });

@@ -1,6 +1,6 @@
 // `systole keys status` and `systole keys rotate`: show which keys seal frames, and replace this node's key step by step.
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, paint, type Output, type Terminal, jsonText } from "../../kit/terminal.js";
+import { sanitize, paint, type Output, type Terminal, jsonText } from "../../kit/terminal.js";
 import type { KeyDocument } from "../../node/control/answer-schema.js";
 import { askDaemon, askReading } from "../../node/control/control-client.js";
 import type { OperateOptions } from "../../node/control/operate.js";
@@ -18,7 +18,7 @@ export async function keyStatus(options: KeyStatusOptions, terminal: Terminal): 
   const answer = await askReading(options.runDir, { command: "keys" }, { timeoutMs: TIMEOUT_MS });
   if (!answer.ok || answer.keys === undefined) {
     terminal.err.write(
-      `systole keys status: ${harmless(answer.reason ?? "the daemon sent an empty answer")}\n`,
+      `systole keys status: ${sanitize(answer.reason ?? "the daemon sent an empty answer")}\n`,
     );
     return EXIT_CODES.error;
   }
@@ -35,7 +35,7 @@ function formatKeys({ mode, own, peers, revoked }: KeyDocument, output: Output):
   const rows = peers.map((peer) => {
     const keys = peer.keys.join(", ") || "none: its NODE.pub is missing on this node";
     const sends = paint(output, SENDS[peer.sends], peer.sends.padEnd(8));
-    return `  ${harmless(peer.node).padEnd(width)}${sends} ${(peer.mode ?? "-").padEnd(13)} ${keys}\n`;
+    return `  ${sanitize(peer.node).padEnd(width)}${sends} ${(peer.mode ?? "-").padEnd(13)} ${keys}\n`;
   });
   const trusting = peers.flatMap(({ node, trusts }) =>
     trusts.map(
@@ -43,13 +43,13 @@ function formatKeys({ mode, own, peers, revoked }: KeyDocument, output: Output):
     ),
   );
   return [
-    `${paint(output, "bold", harmless(own.node))} is in mode ${mode}, with the key ${own.keys[0] ?? "-"}\n`,
+    `${paint(output, "bold", sanitize(own.node))} is in mode ${mode}, with the key ${own.keys[0] ?? "-"}\n`,
     ...(own.step === "steady" ? [] : [`  ${describeStep(own)}\n`]),
     "\n",
     `${paint(output, "bold", `  ${"NODE".padEnd(width)}${"SENDS".padEnd(8)} ${"MODE".padEnd(13)} KEYS`)}\n`,
     ...rows,
-    ...trusting.map((line) => paint(output, "red", harmless(line.trimEnd())) + "\n"),
-    ...revoked.map(({ node, key }) => `  revoked: ${key} of ${harmless(node)}\n`),
+    ...trusting.map((line) => paint(output, "red", sanitize(line.trimEnd())) + "\n"),
+    ...revoked.map(({ node, key }) => `  revoked: ${key} of ${sanitize(node)}\n`),
   ].join("");
 }
 
@@ -62,7 +62,7 @@ function describeStep({ step, keys, waitsFor }: KeyDocument["own"]): string {
     case "add":
       return waitsFor.length === 0
         ? `add: every node has ${other}`
-        : `add: the other nodes receive ${other}; waiting for ${harmless(waitsFor.join(", "))}`;
+        : `add: the other nodes receive ${other}; waiting for ${sanitize(waitsFor.join(", "))}`;
     case "activate":
       return `activate: ${sealing} is in use; ${other} still opens older messages`;
   }
@@ -77,7 +77,7 @@ export async function rotateKey(options: OperateOptions, terminal: Terminal): Pr
   const untilMs = performance.now() + options.timeout * 1000;
   const begun = await askDaemon(path, { command: "keys-rotate" }, { timeoutMs: ASK_TIMEOUT_MS });
   if (!begun.ok) {
-    terminal.err.write(`systole keys rotate: ${harmless(begun.reason)}\n`);
+    terminal.err.write(`systole keys rotate: ${sanitize(begun.reason)}\n`);
     return EXIT_CODES.error;
   }
   let shown = "";

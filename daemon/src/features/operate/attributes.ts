@@ -2,7 +2,7 @@
 import type { AttributeValues } from "@systole/core/ports";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { addOperation, runDir, type Commands } from "../../kit/options.js";
-import { harmless, tableText, widthOf, type Row, type Terminal, jsonText } from "../../kit/terminal.js";
+import { sanitize, tableText, widthOf, type Row, type Terminal, jsonText } from "../../kit/terminal.js";
 import { askReading } from "../../node/control/control-client.js";
 import { operate, type OperateOptions } from "../../node/control/operate.js";
 
@@ -44,7 +44,7 @@ export const addAttributeCommands: Commands = (program, terminal, done) => {
 async function list(options: ListOptions, { out, err }: Terminal): Promise<number> {
   const answer = await askReading(options.runDir, { command: "attributes" }, { timeoutMs: TIMEOUT_MS });
   if (!answer.ok || answer.attributes === undefined) {
-    err.write(`systole attributes: ${harmless(answer.reason ?? "the daemon's answer has no attributes")}\n`);
+    err.write(`systole attributes: ${sanitize(answer.reason ?? "the daemon's answer has no attributes")}\n`);
     return EXIT_CODES.error;
   }
   const { cluster, forever, reboot } = answer.attributes;

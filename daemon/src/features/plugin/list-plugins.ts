@@ -1,7 +1,7 @@
 // `systole plugin list`: shows the plugins that the configuration loads, with their versions, directories and providers.
 import { inspectComposition, type ClusterModel } from "@systole/core";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, paint, type Terminal, jsonText, wideTable } from "../../kit/terminal.js";
+import { sanitize, paint, type Terminal, jsonText, wideTable } from "../../kit/terminal.js";
 import { formatProblem, summary } from "../../node/config/problem-text.js";
 import { readConfig } from "../../node/config/read-config.js";
 import { loadPlugins, type LoadedPlugin } from "../../node/plugins/load-plugins.js";
@@ -43,7 +43,7 @@ export async function listPlugins(options: ListPluginsOptions, terminal: Termina
       cells: [name, version, sdk, runtimes.join(","), provides.join(" "), from],
     }));
     out.write(wideTable(HEAD, rows, out));
-    for (const problem of refused) terminal.err.write(`${paint(terminal.err, "red", harmless(problem))}\n`);
+    for (const problem of refused) terminal.err.write(`${paint(terminal.err, "red", sanitize(problem))}\n`);
   }
   return refused.length === 0 ? EXIT_CODES.ok : EXIT_CODES.notConfigured;
 }

@@ -17,7 +17,7 @@ import {
 import { SystoleError, type Plugin } from "@systole/sdk";
 import { hasContract, runSubjects, type PluginSubjects, type SubjectReport } from "@systole/sdk/testkit";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, paint, type Output, type Terminal, jsonText } from "../../kit/terminal.js";
+import { sanitize, paint, type Output, type Terminal, jsonText } from "../../kit/terminal.js";
 import { importDefault, importFile, loadPlugin } from "../../node/plugins/load-plugins.js";
 import { entryOf, isPath, readManifest } from "../../node/plugins/locate-plugin.js";
 
@@ -148,14 +148,14 @@ const MARKS = {
 function table(report: PluginReport, output: Output): string {
   const lines = [paint(output, "bold", `${report.package} ${report.version}, plugin ${report.plugin}`)];
   for (const { port, name, results } of report.providers) {
-    lines.push("", paint(output, "bold", `${port} ${harmless(name)}`));
+    lines.push("", paint(output, "bold", `${port} ${sanitize(name)}`));
     for (const { name: sentence, outcome, reason } of results) {
       const { style, mark } = MARKS[outcome];
-      const why = reason === undefined ? "" : paint(output, style, ` (${harmless(reason)})`);
+      const why = reason === undefined ? "" : paint(output, style, ` (${sanitize(reason)})`);
       lines.push(`  ${paint(output, style, mark)} ${sentence}${why}`);
     }
   }
-  for (const problem of report.problems) lines.push("", paint(output, "red", harmless(problem)));
+  for (const problem of report.problems) lines.push("", paint(output, "red", sanitize(problem)));
   const results = report.providers.flatMap((provider) => provider.results);
   const count = (wanted: string) => results.filter(({ outcome }) => outcome === wanted).length;
   const verdict = report.ok

@@ -1,6 +1,6 @@
 // The service `report`: collects this node's part of a report. Secrets are masked before anything leaves the node.
 import * as v from "valibot";
-import { runBeside } from "../../node/peers/node-subprocess.js";
+import { runSubprocess } from "../../node/peers/node-subprocess.js";
 import type { Service } from "../../node/peers/service.js";
 
 const Texts = v.optional(v.pipe(v.array(v.pipe(v.string(), v.minLength(1))), v.readonly()));
@@ -16,5 +16,5 @@ export type ReportQuestion = v.InferOutput<typeof ReportQuestion>;
 export const reportService: Service<ReportQuestion> = {
   input: ReportQuestion,
   forReaders: () => false,
-  answer: (question, context) => runBeside("collect-report", question, context),
+  answer: (question, context) => runSubprocess("collect-report", question, context),
 };

@@ -7,7 +7,7 @@ import { packTar } from "modern-tar";
 import * as v from "valibot";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { OneNode } from "../../kit/options.js";
-import { harmless, WIDTH, type Terminal, jsonText } from "../../kit/terminal.js";
+import { sanitize, WIDTH, type Terminal, jsonText } from "../../kit/terminal.js";
 import {
   checked,
   failure,
@@ -21,7 +21,7 @@ import { namesOf } from "../../node/journal/group-names.js";
 import { entryOf, wallMsOf, type JournalEntry } from "../../node/journal/journal-entry.js";
 import { inTime } from "../../node/journal/read-journal.js";
 import { askNode, fewAtOnce, unlessDaemonIsDown } from "../../node/peers/ask-nodes.js";
-import { BESIDE_MS, type NodeDirectories } from "../../node/peers/node-subprocess.js";
+import { SUBPROCESS_TIMEOUT_MS, type NodeDirectories } from "../../node/peers/node-subprocess.js";
 import { loadDoctor, type ClockOffset } from "../doctor/index.js";
 import { loadExplain } from "../explain/index.js";
 import { JOURNAL_FILE, nodeReport, PackedReport, PLAIN, type NodeReport } from "./node-report.js";
@@ -47,7 +47,7 @@ export async function report(
   { out, err }: Terminal,
 ): Promise<number> {
   const refuse = (reason: string, exitCode: number = EXIT_CODES.error): number => {
-    err.write(`systole report: ${harmless(reason)}\n`);
+    err.write(`systole report: ${sanitize(reason)}\n`);
     return exitCode;
   };
   const { to, from = (to ?? Date.now()) - DEFAULT_PERIOD_MS, mask, maskKey, directory = false } = options;
@@ -72,11 +72,11 @@ export async function report(
   }
   const nodes = parts.map(({ node }) => node);
   for (const text of unansweredSentences(unanswered))
-    err.write(`systole report: ${harmless(text)}; run \`systole report --local\` there\n`);
+    err.write(`systole report: ${sanitize(text)}; run \`systole report --local\` there\n`);
   out.write(
     options.json === true
       ? jsonText({ schemaVersion: 1, path, nodes, unanswered })
-      : `the report of ${harmless(nodes.join(", "))} is in ${path}\nkeys and passwords are masked, names and addresses are not; read it before you pass it on\n`,
+      : `the report of ${sanitize(nodes.join(", "))} is in ${path}\nkeys and passwords are masked, names and addresses are not; read it before you pass it on\n`,
   );
   return EXIT_CODES.ok;
 }
@@ -110,7 +110,9 @@ async function collect(
   return fewAtOnce(chosen(status.node, all), async (node): Promise<NodeAnswer<NodeReport>> => {
     if (characters > MAX_CHARACTERS) return { node, ...failure("too-large", "the report is full") };
     // This node's daemon is asked too, because it knows the secrets in its environment.
-    const asked = await unlessDaemonIsDown(askNode(options.runDir, node, "report", question, 2 * BESIDE_MS));
+    const asked = await unlessDaemonIsDown(
+      askNode(options.runDir, node, "report", question, 2 * SUBPROCESS_TIMEOUT_MS),
+    );
     const answer = checked(asked ?? { node, ...NOT_ASKED }, PackedReport);
     if (answer.ok) for (const text of Object.values(answer.value.files)) characters += text.length;
     return answer.ok || node !== status.node ? answer : { node, ok: true, value: await here() };
@@ -159,7 +161,7 @@ async function reportFiles(
   return new Map([
     [
       "summary.txt",
-      `${summary.map(harmless).join("\n")}\n${examinations.length === 0 ? "" : `\n${findingsText(found, PLAIN)}`}`,
+      `${summary.map(sanitize).join("\n")}\n${examinations.length === 0 ? "" : `\n${findingsText(found, PLAIN)}`}`,
     ],
     ["events.txt", entries.map((entry) => `${entryText(entry, PLAIN)}\n`).join("")],
     [

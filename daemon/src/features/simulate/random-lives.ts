@@ -57,8 +57,8 @@ export class RandomLives {
 
   constructor(private readonly setting: Setting) {}
 
-  /** Simulates one more cluster; `tell` gets each event. */
-  live(seed: number, tell?: (line: Happening) => void): void {
+  /** Simulates one more cluster; `report` gets each event. */
+  live(seed: number, report?: (line: Happening) => void): void {
     const seen: { outages?: Outages; narrator?: Narrator } = {};
     const { scene, stage } = this.setting;
     const random = new Random(seed);
@@ -70,19 +70,19 @@ export class RandomLives {
       stage: (_scene, lifeSeed) => stage(lifeSeed),
       observers: (cluster) => {
         seen.outages = new Outages(cluster);
-        if (tell !== undefined) seen.narrator = new Narrator(cluster);
+        if (report !== undefined) seen.narrator = new Narrator(cluster);
         return seen.narrator === undefined ? [seen.outages] : [seen.narrator, seen.outages];
       },
       befell: ({ nowMs }, fault) => {
         seen.outages?.moment(nowMs);
         const happenings = seen.narrator?.take() ?? [];
         // Immediate effects are listed after their cause.
-        for (const one of happenings) if (one.atMs < nowMs) tell?.(one);
-        tell?.({ atMs: nowMs, who: "", what: faultLine(fault) });
-        for (const one of happenings) if (one.atMs >= nowMs) tell?.(one);
+        for (const one of happenings) if (one.atMs < nowMs) report?.(one);
+        report?.({ atMs: nowMs, who: "", what: faultLine(fault) });
+        for (const one of happenings) if (one.atMs >= nowMs) report?.(one);
       },
     });
-    for (const one of seen.narrator?.take() ?? []) tell?.(one);
+    for (const one of seen.narrator?.take() ?? []) report?.(one);
     this.lives += 1;
     this.simulatedMs += simulatedMs;
     this.frames += frames;

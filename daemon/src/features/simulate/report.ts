@@ -1,7 +1,7 @@
 // Formats the results of `systole simulate` for the terminal.
 import { durationText } from "@systole/core/durations";
 import type { Happening } from "@systole/sim";
-import { harmless, paint, type Output } from "../../kit/terminal.js";
+import { sanitize, paint, type Output } from "../../kit/terminal.js";
 import type { Findings, WorstSpan } from "./random-lives.js";
 import type { Setting } from "./simulated-cluster.js";
 import type { Act, GroupEnd, WhatIf } from "./what-if.js";
@@ -10,8 +10,8 @@ const TIME_WIDTH = 9;
 
 export function formatLine({ atMs, who, what }: Happening, width: number, output: Output): string {
   const time = `${(atMs / 1000).toFixed(1)} s`.padStart(TIME_WIDTH);
-  const sentence = who === "" ? paint(output, "bold", harmless(what)) : harmless(what);
-  return `${time}  ${harmless(who).padEnd(width)}  ${sentence}\n`;
+  const sentence = who === "" ? paint(output, "bold", sanitize(what)) : sanitize(what);
+  return `${time}  ${sanitize(who).padEnd(width)}  ${sentence}\n`;
 }
 
 /** The width of the column with the names of nodes and groups. */
@@ -23,19 +23,19 @@ export function formatSetting({ scene, assumptions }: Setting, output: Output): 
   const { nodes, groups, keepaliveMs, deadMs } = scene;
   const groupsAndHomes = groups.map(({ key, home }) => `${key} (${home})`).join(", ");
   const lines = assumptions.map((assumption) => `  ${paint(output, "dim", `assumed: ${assumption}`)}\n`);
-  return `${nodes.join(", ")} with ${harmless(groupsAndHomes)}; keepalive ${keepaliveMs / 1000} s, deadtime ${deadMs / 1000} s\n${lines.join("")}\n`;
+  return `${nodes.join(", ")} with ${sanitize(groupsAndHomes)}; keepalive ${keepaliveMs / 1000} s, deadtime ${deadMs / 1000} s\n${lines.join("")}\n`;
 }
 
 function groupLine({ group, servedBy, why, unservedMs, twiceMs }: GroupEnd, output: Output): string {
   const where =
     servedBy.length === 0
       ? paint(output, "red", "no node")
-      : servedBy.map((name) => harmless(name)).join(" and ");
+      : servedBy.map((name) => sanitize(name)).join(" and ");
   const unserved = unservedMs === 0 ? "never unserved" : `not served for ${durationText(unservedMs)}`;
   const twice =
     twiceMs === 0 ? "" : `, ${paint(output, "red", `served by two nodes for ${durationText(twiceMs)}`)}`;
-  const reason = why === undefined || servedBy.length === 0 ? "" : ` (${harmless(why)})`;
-  return `  ${harmless(group)}  ${where}${reason}; ${unserved}${twice}\n`;
+  const reason = why === undefined || servedBy.length === 0 ? "" : ` (${sanitize(why)})`;
+  return `  ${sanitize(group)}  ${where}${reason}; ${unserved}${twice}\n`;
 }
 
 function formatAct({ title, lines, groups, settled, tookMs }: Act, width: number, output: Output): string {
@@ -54,7 +54,7 @@ export function formatWhatIf(
     return `${paint(output, "red", complaint)}, not within ${durationText(bootMs)}\n`;
   const width = widthOf(setting);
   const first = atFirst.map(
-    ({ group, servedBy }) => `${harmless(group)} on ${servedBy.join(" and ") || "no node"}`,
+    ({ group, servedBy }) => `${sanitize(group)} on ${servedBy.join(" and ") || "no node"}`,
   );
   const boot = `All nodes start together, and are stable after ${durationText(bootMs)}: ${first.join(", ")}.
 Times count from that moment.
@@ -70,7 +70,7 @@ interface SeedAdvice {
 
 function spanWords({ group, lastsMs, fromMs, toMs, seed }: WorstSpan, advice: SeedAdvice): string {
   const when = `from ${durationText(fromMs)} to ${durationText(toMs)} of life ${seed}`;
-  return `${harmless(group)} for ${durationText(lastsMs)}, ${when}\n    to repeat it: systole simulate --seed ${seed} --lives 1 --verbose${advice.options}\n`;
+  return `${sanitize(group)} for ${durationText(lastsMs)}, ${when}\n    to repeat it: systole simulate --seed ${seed} --lives 1 --verbose${advice.options}\n`;
 }
 
 export function formatFindings(
@@ -88,7 +88,7 @@ export function formatFindings(
       ? "Longest outage while a node could serve: none\n"
       : `Longest outage while a node could serve: ${spanWords(worstOutage, advice)}`;
   const broken = complaints.map(({ seed, atMs, check, what }) => {
-    return `  life ${seed}, ${durationText(atMs)}: ${harmless(what)} [${check}]\n`;
+    return `  life ${seed}, ${durationText(atMs)}: ${sanitize(what)} [${check}]\n`;
   });
   const promise =
     complaints.length === 0

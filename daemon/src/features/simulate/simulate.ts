@@ -50,11 +50,11 @@ export async function simulate(
   }
   const setting = settingOf(configuration.nodes, configuration.signs, options.agentsTake * 1000);
   return options.steps.length > 0
-    ? tellWhatIf(setting, options, terminal)
+    ? printWhatIf(setting, options, terminal)
     : liveAtRandom(setting, options, terminal, signal);
 }
 
-function tellWhatIf(setting: Setting, options: SimulateOptions, { out, err }: Terminal): number {
+function printWhatIf(setting: Setting, options: SimulateOptions, { out, err }: Terminal): number {
   const steps = inOrder(options.steps);
   const { nodes, ends = [] } = setting.scene;
   const excess = (["lives", "hours"] as const).find((name) => options[name] !== undefined);

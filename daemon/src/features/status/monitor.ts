@@ -3,7 +3,7 @@ import { durationText } from "@systole/core/durations";
 import { errorText } from "@systole/core/errors";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import {
-  harmless,
+  sanitize,
   paint,
   sentenceLines,
   widthOf,
@@ -65,7 +65,7 @@ async function currentLines(
   isStill: boolean,
 ): Promise<readonly string[]> {
   const width = widthOf(out);
-  const message = (text: string): readonly string[] => wrapped(harmless(text), "", "", width);
+  const message = (text: string): readonly string[] => wrapped(sanitize(text), "", "", width);
   try {
     const answer = await askReading(runDir, { command: "status" }, { timeoutMs: TIMEOUT_MS });
     if (answer.ok && answer.status !== undefined)
@@ -108,7 +108,7 @@ export function monitorLines(status: StatusDocument, view: MonitorView): readonl
   const room = { output, textColumns: width };
   return [
     ...headlineLines(status, output, width),
-    ...wrapped(harmless(status.why), "  ", "  ", width),
+    ...wrapped(sanitize(status.why), "  ", "  ", width),
     ...alertLines(alerts, view.isStill).flatMap((line) => sentenceLines(line, room)),
     "",
     heading(row(["  NODE", "STATE", "LINKS"], width)),
@@ -158,7 +158,7 @@ function groupLines(group: Group, hasHome: boolean, view: MonitorView): readonly
   return [
     row([`  ${group.key}`, group.state, place], width, output),
     ...resourceLines(group, isQuiet, view),
-    ...(isQuiet ? [] : wrapped(harmless(group.why), "    ", "    ", width)),
+    ...(isQuiet ? [] : wrapped(sanitize(group.why), "    ", "    ", width)),
   ];
 }
 
@@ -169,10 +169,10 @@ function copiedLines(group: CopiedGroup, view: MonitorView): readonly string[] {
   const troubled = copies.filter((copy) => copy.state !== "started" && copy.state !== "stopped");
   return [
     row([`  ${key}`, state, where], width, output),
-    ...(promoted === undefined ? [] : wrapped(harmless(promoted), "    ", "    ", width)),
+    ...(promoted === undefined ? [] : wrapped(sanitize(promoted), "    ", "    ", width)),
     ...troubled.flatMap((copy) => [
       row([`    on ${copy.home}`, copy.state], width, output),
-      ...wrapped(harmless(copy.why), "      ", "      ", width),
+      ...wrapped(sanitize(copy.why), "      ", "      ", width),
     ]),
   ];
 }

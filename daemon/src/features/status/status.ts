@@ -4,7 +4,7 @@ import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { OneNode } from "../../kit/options.js";
 import {
   fitted,
-  harmless,
+  sanitize,
   paint,
   sentenceLines,
   tableText,
@@ -39,7 +39,7 @@ export async function status(options: StatusOptions, terminal: Terminal): Promis
     ? clusterStatus(options.runDir)
     : nodeStatus(options.runDir, options.node));
   if (typeof answer === "string") {
-    terminal.err.write(`systole status: ${harmless(answer)}\n`);
+    terminal.err.write(`systole status: ${sanitize(answer)}\n`);
     return EXIT_CODES.error;
   }
   const found: StatusDocument = { ...answer, alerts: alertsIn(answer) };
@@ -124,7 +124,7 @@ function conditionOf({ stable, health, alerts = [], groups }: StatusDocument): {
 /** The first lines, without newlines, wrapped at `columns`. */
 export function headlineLines(status: StatusDocument, output: Output, columns: number): readonly string[] {
   const { text, style } = conditionOf(status);
-  const name = fitted(status.node, Math.min(harmless(status.node).length, Math.max(MIN_NAME, columns - 20)));
+  const name = fitted(status.node, Math.min(sanitize(status.node).length, Math.max(MIN_NAME, columns - 20)));
   const [first = "", ...others] = wrapped(`${name} ${text}`, "", "  ", columns);
   const behind = first.slice(name.length);
   return [
@@ -230,7 +230,7 @@ function ownCondition({
   coordinator,
   record,
 }: StatusDocument): readonly Sentence[] {
-  const ails = health === undefined ? [] : ailments(health);
+  const ails = health === undefined ? [] : loadWarnings(health);
   const said = (isolation?.quorum ?? []).map(({ name, answer, reason }) => {
     // An earlier grant may still be valid although the quorum does not answer now.
     const isSilent = quorums.some((one) => one.name === name && !one.answers);
@@ -255,7 +255,7 @@ function ownCondition({
   ];
 }
 
-function ailments(health: NonNullable<StatusDocument["health"]>): readonly string[] {
+function loadWarnings(health: NonNullable<StatusDocument["health"]>): readonly string[] {
   const { lateMs, suspendedMs = 0, stealShare = 0, cpuPressure = 0 } = health;
   const percent = (share: number): string => `${Math.round(share * 100)} %`;
   return [

@@ -4,7 +4,7 @@ import { EXIT_CODES } from "../../kit/exit-codes.js";
 import {
   clockText,
   dayText,
-  harmless,
+  sanitize,
   paint,
   type Output,
   type Terminal,
@@ -78,10 +78,10 @@ function printDifference(
   after: Shown[number] | undefined,
   out: Output,
 ): void {
-  out.write(`  ${paint(out, "bold", harmless(path))}: ${harmless(reason)}\n`);
+  out.write(`  ${paint(out, "bold", sanitize(path))}: ${sanitize(reason)}\n`);
   for (const line of before && after ? changedLines(before, after) : []) {
     const style = line.startsWith("-") ? "red" : line.startsWith("+") ? "green" : "dim";
-    out.write(`    ${paint(out, style, harmless(line.replaceAll("\t", "    ")))}\n`);
+    out.write(`    ${paint(out, style, sanitize(line.replaceAll("\t", "    ")))}\n`);
   }
 }
 
@@ -144,7 +144,7 @@ async function printVersions(
 }
 
 function print(output: Output, text: string): void {
-  output.write(`${text.split("\n").map(harmless).join("\n  ")}\n`);
+  output.write(`${text.split("\n").map(sanitize).join("\n  ")}\n`);
 }
 
 function printJson(output: Output, document: unknown): void {

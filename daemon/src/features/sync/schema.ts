@@ -9,10 +9,10 @@ const PATTERN = 'write a name such as `"*.log"`, or an absolute path';
 const COMMAND =
   "write a list of the program's absolute path and its arguments, such as `[/usr/sbin/postfix, check]`";
 
-export function syncSchema({ z, mapping, LIST, MOST_ARGUMENTS, Parameter }: SchemaParts) {
+export function syncSchema({ z, mapping, LIST, MAX_ARGUMENTS, Parameter }: SchemaParts) {
   const Command = z
     .array(Parameter, COMMAND)
-    .max(MOST_ARGUMENTS, `at most ${MOST_ARGUMENTS} arguments`)
+    .max(MAX_ARGUMENTS, `at most ${MAX_ARGUMENTS} arguments`)
     .refine(([program]) => program?.startsWith("/") === true, COMMAND);
 
   const SyncedFiles = mapping({

@@ -67,7 +67,7 @@ class SyncTask implements DaemonTask {
 
   reconfigured(): void {
     for (const { group } of this.context.model().sync ?? [])
-      if (!this.timers.has(group)) this.lookAfter(group, 0);
+      if (!this.timers.has(group)) this.scheduleScan(group, 0);
   }
 
   async stop(): Promise<void> {
@@ -94,18 +94,18 @@ class SyncTask implements DaemonTask {
     return serviceOf(this.context.model(), group, this.agentOf);
   }
 
-  private lookAfter(group: string, pauseMs: number): void {
+  private scheduleScan(group: string, pauseMs: number): void {
     if (this.stopping.signal.aborted) return;
     const look = async (): Promise<void> => {
       const rule = this.context.model().sync?.find((one) => one.group === group);
       if (rule === undefined) return void this.timers.delete(group);
       const sync = await this.syncOf(group);
       await sync.watch();
-      this.lookAfter(group, LOOK_PAUSE_MS + PAUSE_PER_FILE_MS * sync.seen.length);
+      this.scheduleScan(group, LOOK_PAUSE_MS + PAUSE_PER_FILE_MS * sync.seen.length);
     };
     const failed = (error: unknown): void => {
       this.context.log.warn("sync.failed", { group, reason: errorText(error) });
-      this.lookAfter(group, RETRY_MS);
+      this.scheduleScan(group, RETRY_MS);
     };
     this.timers.set(group, setTimeout(() => void look().catch(failed), pauseMs).unref());
   }

@@ -116,9 +116,9 @@ export class ClusterWatch {
     return () => void this.#listeners.delete(listener);
   }
 
-  /** Follows the daemon's events until `signal` aborts, also over restarts of the daemon. `complain` is called when a daemon refuses. */
-  async follow(signal: AbortSignal, complain: (reason: string) => void): Promise<void> {
-    let complaint = "";
+  /** Follows the daemon's events until `signal` aborts, also over restarts of the daemon. `logError` is called when a daemon refuses. */
+  async follow(signal: AbortSignal, logError: (reason: string) => void): Promise<void> {
+    let lastError = "";
     while (!signal.aborted) {
       // The entries before the first one tell where the groups are.
       const afterSeq = this.lastSeq;
@@ -130,8 +130,8 @@ export class ClusterWatch {
         });
       } catch (error) {
         const reason = errorText(error);
-        if (reason !== complaint) complain(reason);
-        complaint = reason;
+        if (reason !== lastError) logError(reason);
+        lastError = reason;
       }
       await pause(AGAIN_MS, signal);
     }

@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import * as v from "valibot";
 import { parseMoment } from "../../kit/options.js";
 import { runSystole } from "../../kit/run-systole.js";
-import { harmless } from "../../kit/terminal.js";
+import { sanitize } from "../../kit/terminal.js";
 import { unansweredSentences } from "../../node/control/call-answers.js";
 import { entrySentence } from "../../node/journal/entry-words.js";
 import type { JournalEntry } from "../../node/journal/journal-entry.js";
@@ -48,9 +48,9 @@ export interface StoryList extends Sources {
   }[];
 }
 
-export function toldOf(entry: JournalEntry): Told {
+export function shownEventOf(entry: JournalEntry): Told {
   const { seq, time, level } = entry;
-  return { seq, time, level, text: harmless(entrySentence(entry)) };
+  return { seq, time, level, text: sanitize(entrySentence(entry)) };
 }
 
 /** Reads the journals of all nodes for one question at a time, because they can be large. */
@@ -73,7 +73,7 @@ export class Journals {
     return {
       seenBy: Object.keys(found.afterSeq),
       missing: gapsOf(found, leftOut),
-      events: latest.map(toldOf),
+      events: latest.map(shownEventOf),
     };
   }
 
@@ -91,7 +91,7 @@ export class Journals {
     const stories = found.stories.slice(-MAX_STORIES).map(({ began, unserved, steps, leftOut = 0 }) => ({
       beganMs: Date.parse(began),
       unservedMs: Math.max(0, ...unserved.map(({ ms }) => ms)),
-      steps: steps.map(toldOf),
+      steps: steps.map(shownEventOf),
       leftOut,
     }));
     const leftOut = (found.storiesLeftOut ?? 0) + found.stories.length - stories.length;

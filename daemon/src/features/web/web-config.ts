@@ -126,13 +126,13 @@ const LOOK_MS = 1000;
 /** The configuration, read again when the file or one of its certificates has changed. A file with errors leaves the last one in force. */
 export class WebConfigFile {
   #current: WebConfig;
-  #complaint = "";
+  #lastError = "";
   #lookedMs = performance.now();
 
   /** Without a file, everybody may ask over HTTP. Throws `CONFIG_INVALID`. */
   constructor(
     private readonly file: string | undefined,
-    private readonly complain: (reason: string) => void,
+    private readonly logError: (reason: string) => void,
   ) {
     this.#current = file === undefined ? NO_CONFIG : readWebConfig(file);
   }
@@ -155,12 +155,12 @@ export class WebConfigFile {
           `${this.file} asks clients for something else than before; restart this program to use it`,
         );
       this.#current = found;
-      this.#complaint = "";
+      this.#lastError = "";
       changed?.(found);
     } catch (error) {
       const reason = errorText(error);
-      if (reason !== this.#complaint) this.complain(reason);
-      this.#complaint = reason;
+      if (reason !== this.#lastError) this.logError(reason);
+      this.#lastError = reason;
     }
     return this.#current;
   }

@@ -12,7 +12,7 @@ import { groupNames, nodeMetrics } from "./metrics.js";
 import { pacemakerMetrics } from "./pacemaker-metrics.js";
 import type { PageApi } from "./page-api.js";
 import { pageFile, startPage } from "./page-files.js";
-import { toldOf } from "./page-stories.js";
+import { shownEventOf } from "./page-stories.js";
 import { Passwords } from "./passwords.js";
 import type { WebConfig, WebConfigFile } from "./web-config.js";
 
@@ -244,7 +244,7 @@ export class WebServer {
     const end = this.init.watch.listen(
       (entry) => {
         send(`id: ${entry.seq}\ndata: ${JSON.stringify(entry)}`);
-        send(`event: told\ndata: ${JSON.stringify(toldOf(entry))}`);
+        send(`event: told\ndata: ${JSON.stringify(shownEventOf(entry))}`);
       },
       afterSeqOf(request, this.init.watch),
     );

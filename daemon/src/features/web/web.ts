@@ -2,7 +2,7 @@
 import { isIP } from "node:net";
 import { errorText, errnoOf } from "@systole/core/errors";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, type Terminal } from "../../kit/terminal.js";
+import { sanitize, type Terminal } from "../../kit/terminal.js";
 import { ClusterWatch } from "./cluster-watch.js";
 import { PageApi } from "./page-api.js";
 import { admitsEverybody, WebConfigFile, type WebConfig } from "./web-config.js";
@@ -20,7 +20,7 @@ const PLACE = /^(?:\[([0-9a-fA-F:.]+)\]|([^:\s]*)):(\d{1,5})$/;
 
 /** Serves until `signal` aborts. Returns the exit code. */
 export async function web(options: WebOptions, { out, err }: Terminal, signal: AbortSignal): Promise<number> {
-  const say = (sentence: string): void => err.write(`systole web: ${harmless(sentence)}\n`);
+  const say = (sentence: string): void => err.write(`systole web: ${sanitize(sentence)}\n`);
   const [, address6, address4, port] = PLACE.exec(options.listen) ?? [];
   const address = address6 ?? address4;
   if (address === undefined || Number(port) > 65_535) {

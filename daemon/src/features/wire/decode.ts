@@ -21,7 +21,7 @@ import {
   errorText,
 } from "@systole/core/ports";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, type Terminal } from "../../kit/terminal.js";
+import { sanitize, type Terminal } from "../../kit/terminal.js";
 import { readAuthKeys, type UsableKeys } from "../../node/config/signing-keys.js";
 
 export interface DecodeOptions {
@@ -48,7 +48,7 @@ export function decode(payloads: readonly string[], options: DecodeOptions, term
   for (const file of payloads) {
     const bytes = readPayload(file);
     if (typeof bytes === "string") {
-      terminal.err.write(`systole wire decode: ${harmless(file)} cannot be read: ${bytes}\n`);
+      terminal.err.write(`systole wire decode: ${sanitize(file)} cannot be read: ${bytes}\n`);
       good = false;
       continue;
     }

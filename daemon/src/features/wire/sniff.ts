@@ -4,7 +4,7 @@ import type { Readable } from "node:stream";
 import { FragmentJoiner, isFragment } from "@systole/core/message";
 import { SystoleError, textField } from "@systole/core/ports";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, type Terminal } from "../../kit/terminal.js";
+import { sanitize, type Terminal } from "../../kit/terminal.js";
 import { readAuthKeys } from "../../node/config/signing-keys.js";
 import { Datagrams, PcapStream, type Datagram } from "./captured-packets.js";
 import { innermost, jsonLine, readFrame, WireKeys } from "./decode.js";
@@ -27,7 +27,7 @@ export interface SniffParts {
 type Capture = ChildProcessByStdio<null, Readable, Readable>;
 
 const INTERFACE_NAME = /^[A-Za-z0-9_.@:][A-Za-z0-9_.@:-]{0,14}$/;
-const MAX_COMPLAINT_CHARACTERS = 2000;
+const MAX_ERROR_CHARACTERS = 2000;
 
 const PROCESS_PARTS: SniffParts = {
   prefix: [],
@@ -72,16 +72,16 @@ export async function sniff(
     capture.kill("SIGTERM");
   };
   const endListening = parts.onStop(stop);
-  let complaint = "";
+  let errorOutput = "";
   capture.stderr.setEncoding("utf8").on("data", (text: string) => {
-    complaint = (complaint + text).slice(-MAX_COMPLAINT_CHARACTERS);
+    errorOutput = (errorOutput + text).slice(-MAX_ERROR_CHARACTERS);
   });
   const failure = readCapture(capture, name, options, keys, terminal, stop);
   const code = await ended(capture);
   endListening();
   if (failure.error !== undefined) throw failure.error;
   if (stopped || code === 0) return EXIT_CODES.ok;
-  return explain(name, code, complaint, terminal);
+  return explain(name, code, errorOutput, terminal);
 }
 
 /** Prints until `stop` is called. What goes wrong is kept for when tcpdump has ended. */
@@ -138,16 +138,16 @@ function ended(capture: Capture): Promise<number | undefined> {
   });
 }
 
-function explain(name: string, code: number | undefined, complaint: string, terminal: Terminal): number {
-  if (/permission|not permitted/i.test(complaint)) {
+function explain(name: string, code: number | undefined, errorOutput: string, terminal: Terminal): number {
+  if (/permission|not permitted/i.test(errorOutput)) {
     terminal.err.write("systole wire sniff: capturing needs root; run it with sudo.\n");
     return EXIT_CODES.insufficientPrivileges;
   }
-  if (/no such device/i.test(complaint)) throw notFound(name);
+  if (/no such device/i.test(errorOutput)) throw notFound(name);
   const reason =
-    complaint.trim() === "" && code === undefined
+    errorOutput.trim() === "" && code === undefined
       ? "tcpdump cannot be started; install the package tcpdump"
-      : `tcpdump ended: ${harmless(complaint.trim().split("\n").at(-1) ?? "")}`;
+      : `tcpdump ended: ${sanitize(errorOutput.trim().split("\n").at(-1) ?? "")}`;
   terminal.err.write(`systole wire sniff: ${reason}\n`);
   return EXIT_CODES.error;
 }
@@ -155,7 +155,7 @@ function explain(name: string, code: number | undefined, complaint: string, term
 function notFound(name: string): SystoleError {
   return new SystoleError(
     "INTERFACE_NOT_FOUND",
-    `There is no interface ${harmless(name).slice(0, 40)}; \`ip link\` lists them.`,
+    `There is no interface ${sanitize(name).slice(0, 40)}; \`ip link\` lists them.`,
   );
 }
 
@@ -217,6 +217,6 @@ function saidIn(payload: Uint8Array): string {
 }
 
 function short(text: string): string {
-  const safe = harmless(text);
+  const safe = sanitize(text);
   return safe.length <= MAX_VALUE_CHARACTERS ? safe : `${safe.slice(0, MAX_VALUE_CHARACTERS)}…`;
 }

@@ -7,7 +7,7 @@ import { LOCAL_SECRETS } from "@systole/sdk/node";
 import { clusterKey, keysFrom, witness, type WitnessEvent } from "@systole/witness";
 import { LeaseFiles } from "@systole/witness/node";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, type Terminal } from "../../kit/terminal.js";
+import { sanitize, type Terminal } from "../../kit/terminal.js";
 
 export interface WitnessKeyOptions {
   readonly secretFile?: string;
@@ -133,7 +133,7 @@ export function witnessLines(
     if (logged.size >= MAX_REMEMBERED) logged.clear();
     logged.set(event.cluster, { line, atMs: nowMs() });
     const output = event.kind === "answered" ? terminal.out : terminal.err;
-    output.write(`${event.cluster}: ${harmless(line)}\n`);
+    output.write(`${event.cluster}: ${sanitize(line)}\n`);
   };
 }
 

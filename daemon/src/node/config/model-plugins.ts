@@ -160,7 +160,15 @@ const API_DEFAULTS: Readonly<Record<string, string>> = {
   uuidfrom: "file",
 };
 /** Directives without a default. heartbeat returns a value only if ha.cf has them. */
-const API_TOLD = ["debugfile", "logfacility", "logfile", "use_logd", "watchdog", "coreroot", "normalpoll"];
+const API_PARAMETERS = [
+  "debugfile",
+  "logfacility",
+  "logfile",
+  "use_logd",
+  "watchdog",
+  "coreroot",
+  "normalpoll",
+];
 /** The version of heartbeat that client programs show. */
 const API_VERSION = "3.0.6 (systole)";
 
@@ -201,7 +209,7 @@ function apiParameters(
     initdead: `${timings.initialDeadMs}ms`,
     deadping: `${timings.pingDeadMs}ms`,
   };
-  const written = [...Object.keys(computed), ...API_TOLD].flatMap((name) => {
+  const written = [...Object.keys(computed), ...API_PARAMETERS].flatMap((name) => {
     const value = environment[name];
     return value === undefined ? [] : [[name, value] as const];
   });

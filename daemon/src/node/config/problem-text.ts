@@ -1,5 +1,5 @@
 // Problems of the configuration for the terminal: place, message, and the source line with a caret below it.
-import { harmless, paint, type Output } from "../../kit/terminal.js";
+import { sanitize, paint, type Output } from "../../kit/terminal.js";
 import type { Problem } from "./problem.js";
 import type { LoadedConfig } from "./read-config.js";
 
@@ -14,7 +14,7 @@ function excerpt(problem: Problem, source: string, output: Output): string {
   const caret = `^${"~".repeat(Math.max(0, word.length - 1))}`;
   const safe = source
     .split("\t")
-    .map((part) => harmless(part))
+    .map((part) => sanitize(part))
     .join("\t");
   return `    ${safe}\n    ${before}${paint(output, "green", caret)}\n`;
 }
@@ -24,7 +24,7 @@ const MAX_EXCERPT = 200;
 
 export function formatProblem(problem: Problem, sources: LoadedConfig["sources"], output: Output): string {
   const severity = paint(output, problem.severity === "error" ? "red" : "yellow", `${problem.severity}:`);
-  const head = `${paint(output, "bold", harmless(place(problem)))}: ${severity} ${harmless(problem.message)}`;
+  const head = `${paint(output, "bold", sanitize(place(problem)))}: ${severity} ${sanitize(problem.message)}`;
   const source = sources.get(problem.file)?.[problem.line - 1];
   const code = paint(output, "dim", `[${problem.code}]`);
   const shown = source !== undefined && source.length <= MAX_EXCERPT ? excerpt(problem, source, output) : "";

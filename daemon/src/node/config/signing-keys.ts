@@ -230,7 +230,7 @@ export function keysOf(
   const read: AuthKey[] = [];
   for (const { id, method, key, path } of entries(authentication)) {
     const at = place("authentication", ...path);
-    if (method === "crc") tellCrc(at, problems);
+    if (method === "crc") reportCrc(at, problems);
     const text = key === undefined ? undefined : secretOf(key, places, at, problems);
     if (key === undefined || text !== undefined)
       read.push({ index: id, method, ...(text !== undefined && { key: text }) });
@@ -246,7 +246,7 @@ function missing(isSealed: boolean, place: SystoleSettings["place"], problems: P
   return NO_KEYS;
 }
 
-function tellCrc(at: Position, problems: Problems): void {
+function reportCrc(at: Position, problems: Problems): void {
   const message =
     "crc stops no attacker, because everybody on the network can forge it; write sha1 and a key";
   problems.warning(at, "authkeys.crc", message);

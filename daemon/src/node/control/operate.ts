@@ -1,7 +1,7 @@
 // Commands that request an operation from the running daemon, such as `systole standby`. Each returns when the operation is done.
 import { durationText } from "@systole/core/durations";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, widthOf, type Output, type Terminal } from "../../kit/terminal.js";
+import { sanitize, widthOf, type Output, type Terminal } from "../../kit/terminal.js";
 import type { StatusDocument } from "../status/status-schema.js";
 import type { ControlResponse } from "./answer-schema.js";
 import { askOperating, askReading } from "./control-client.js";
@@ -49,9 +49,9 @@ export async function operate(
   if (options.json === true) {
     const tookMs = Math.round(performance.now() - beganMs);
     terminal.out.write(`${JSON.stringify({ ok: answer.ok, reason, tookMs })}\n`);
-  } else if (answer.ok) terminal.out.write(`${harmless(reason)}\n`);
+  } else if (answer.ok) terminal.out.write(`${sanitize(reason)}\n`);
   if (answer.ok) return EXIT_CODES.ok;
-  terminal.err.write(`systole ${typed(request)}: ${harmless(reason)}\n`);
+  terminal.err.write(`systole ${typed(request)}: ${sanitize(reason)}\n`);
   return answer.code === "timeout" ? EXIT_CODES.timeout : EXIT_CODES.error;
 }
 
@@ -77,7 +77,7 @@ function showProgress(runDir: string, output: Output): () => void {
   const update = async (): Promise<void> => {
     const answer = await askReading(runDir, { command: "status" }, { timeoutMs: TIMEOUT_MS });
     if (hasEnded || !answer.ok || answer.status === undefined) return;
-    const text = harmless(progressText(answer.status)).slice(0, widthOf(output) - 1);
+    const text = sanitize(progressText(answer.status)).slice(0, widthOf(output) - 1);
     output.write(`${CLEAR_LINE}${text}`);
     isShown = true;
   };

@@ -9,7 +9,7 @@ import { controlSocketPath } from "./run-directory.js";
 const START_MS = 30_000;
 const ANSWER_MS = 5000;
 const NEXT_TRY_MS = 100;
-const MOST_NAMED = 5;
+const MAX_NAMED = 5;
 
 type StatusAnswer = ControlResponse & { readonly ok: true; readonly status: StatusDocument };
 
@@ -63,9 +63,9 @@ function resultOf({ status, ...answer }: StatusAnswer, ran: readonly string[]): 
   const running = runningHere(status);
   const stopped = ran.filter((name) => !running.some(({ key }) => key === name));
   if (stopped.length > 0) {
-    const more = stopped.length > MOST_NAMED ? ` and ${stopped.length - MOST_NAMED} more` : "";
+    const more = stopped.length > MAX_NAMED ? ` and ${stopped.length - MAX_NAMED} more` : "";
     return refusal(
-      `${runs}, but ${stopped.slice(0, MOST_NAMED).join(", ")}${more} did not keep running on this node; \`systole events\` shows why`,
+      `${runs}, but ${stopped.slice(0, MAX_NAMED).join(", ")}${more} did not keep running on this node; \`systole events\` shows why`,
     );
   }
   const isChecked = running.every(({ resources }) => resources.every(({ state }) => state !== "unknown"));

@@ -4,7 +4,7 @@ import { fstatSync, realpathSync } from "node:fs";
 import { dirname } from "node:path";
 import { facilityNumber } from "@systole/api-heartbeat/syslog-facility";
 import { loadKoffi } from "../../kit/koffi.js";
-import { harmless } from "../../kit/terminal.js";
+import { sanitize } from "../../kit/terminal.js";
 import { entryWords } from "../journal/entry-words.js";
 import type { JournalEntry } from "../journal/journal-entry.js";
 import { openDatagramSocket, type DatagramSocket } from "./datagram-socket.js";
@@ -104,7 +104,7 @@ function entryOf({ time, msg: name, fields }: LogRecord, node: string): JournalE
 /** What `systole events` shows, without time and level. */
 function sentenceOf(entry: JournalEntry): string {
   const words = entryWords(entry);
-  return harmless(`${entry.node} ${words}${words.includes(entry.name) ? "" : ` (${entry.name})`}`);
+  return sanitize(`${entry.node} ${words}${words.includes(entry.name) ? "" : ` (${entry.name})`}`);
 }
 
 /** `silentMs` becomes SYSTOLE_SILENT_MS. Fields without a value are left out, and so is one that is named `event`. */

@@ -280,7 +280,7 @@ export function openLog(choice: LoggingChoice, options: LogOptions = {}): OpenLo
   let isClosing = false;
   const facility = choice.logFacility;
   const stderr = new StderrLog(options, facility);
-  const complain = (sink: string) => (reason: string) => {
+  const reportError = (sink: string) => (reason: string) => {
     const fields = { sink, reason };
     stderr.write({ level: 50, time: new Date().toISOString(), msg: "log.sink.failed", fields });
   };
@@ -289,7 +289,7 @@ export function openLog(choice: LoggingChoice, options: LogOptions = {}): OpenLo
   const files: LogFile[] = [];
   const addFile = (level: pino.Level, path: string | undefined) => {
     if (path === undefined) return;
-    const file = new LogFile(path, complain(path));
+    const file = new LogFile(path, reportError(path));
     files.push(file);
     streams.push(entry(level, (record) => file.write(textOf(record))));
   };
@@ -298,7 +298,7 @@ export function openLog(choice: LoggingChoice, options: LogOptions = {}): OpenLo
   const command = options.syslogCommand ?? "logger";
   const syslog =
     facility && !stderr.servesSyslog
-      ? new SyslogSink({ facility, command, onFailure: complain("syslog") })
+      ? new SyslogSink({ facility, command, onFailure: reportError("syslog") })
       : undefined;
   if (syslog) streams.push(entry("info", (record) => syslog.write(record.level, formatLogRecord(record))));
 

@@ -1,6 +1,6 @@
 import type { Logger } from "@systole/core/ports";
 import { expect, it } from "vitest";
-import { keepHurrying } from "./priority.js";
+import { keepPriority } from "./priority.js";
 
 it.each([
   [100, true, ["real-time", "daemon.real-time"]],
@@ -10,7 +10,7 @@ it.each([
   const seen: string[] = [];
   const note = (event: string): void => void seen.push(event);
   const log: Logger = { debug: note, info: note, warn: note, error: note, child: () => log };
-  keepHurrying(deadMs, log, (policy) => {
+  keepPriority(deadMs, log, (policy) => {
     seen.push(policy);
     return isPermitted;
   });

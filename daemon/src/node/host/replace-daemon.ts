@@ -14,7 +14,7 @@ interface Replacement {
   readonly obstacle: () => Promise<string | undefined>;
   readonly depart: () => Promise<Answer>;
   /** Writes the last entry of the journal. */
-  readonly lastWord: () => void;
+  readonly writeFinalEntry: () => void;
   /** The environment with which this process was started. */
   readonly environment: Readonly<Record<string, string | undefined>>;
 }
@@ -29,7 +29,7 @@ export async function replaceDaemon(init: Replacement): Promise<Answer> {
   const answer = await init.depart();
   if (!answer.ok) return answer;
   setTimeout(() => {
-    init.lastWord();
+    init.writeFinalEntry();
     execute(init.environment);
     // The address guard removes the addresses in time.
     process.exit(EXIT_CODES.software);
@@ -39,13 +39,13 @@ export async function replaceDaemon(init: Replacement): Promise<Answer> {
 
 /** Whether this process may end at once, because systemd is about to start the next daemon: `systemctl restart`. Otherwise the groups must stop. */
 export async function isSucceeded(
-  { obstacle, depart, lastWord }: Omit<Replacement, "environment">,
+  { obstacle, depart, writeFinalEntry }: Omit<Replacement, "environment">,
   log: Logger,
 ): Promise<boolean> {
   if (!(await isRestartJob())) return false;
   const reason = await obstacle().catch((error: unknown) => String(error));
   const answer = reason === undefined ? await depart() : { ok: false, reason };
-  if (answer.ok) lastWord();
+  if (answer.ok) writeFinalEntry();
   else log.warn("daemon.not-succeeded", { reason: answer.reason });
   return answer.ok;
 }

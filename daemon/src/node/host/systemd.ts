@@ -15,9 +15,9 @@ const EXTENSION_MS = 10_000;
 
 export class Systemd {
   private fedAtMs = Number.NEGATIVE_INFINITY;
-  private toldAtMs = Number.NEGATIVE_INFINITY;
+  private notifiedAtMs = Number.NEGATIVE_INFINITY;
   private extendedAtMs = Number.NEGATIVE_INFINITY;
-  private told = "";
+  private notify = "";
   private failed = false;
   private stoppingSaid = false;
 
@@ -72,12 +72,12 @@ export class Systemd {
       this.fedAtMs = nowMs;
       this.send("WATCHDOG=1");
     }
-    if (nowMs < this.toldAtMs + STATUS_PAUSE_MS) return;
-    this.toldAtMs = nowMs;
+    if (nowMs < this.notifiedAtMs + STATUS_PAUSE_MS) return;
+    this.notifiedAtMs = nowMs;
     // One line is one variable.
     const text = status().replaceAll("\n", " ");
-    if (text === this.told) return;
-    this.told = text;
+    if (text === this.notify) return;
+    this.notify = text;
     this.send(`STATUS=${text}`);
   }
 

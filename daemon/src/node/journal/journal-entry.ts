@@ -3,7 +3,7 @@ import type { EngineEvent } from "@systole/core/ports";
 
 /** docs/limits.md says what happens when one is reached. */
 export const JOURNAL_LIMITS = {
-  /** A file that is this long is put aside. */
+  /** A file is rotated at this size. */
   fileBytes: 2 * 1024 * 1024,
   /** Files, the current one included. */
   files: 5,
@@ -16,9 +16,9 @@ export const JOURNAL_LIMITS = {
   /** Entries in memory for clients that follow events. */
   recent: 1000,
   /** How long the end of the daemon waits for the disk. */
-  farewellMs: 2000,
-  /** How often a disk that fails is complained of. */
-  complaintMs: 60_000,
+  flushMs: 2000,
+  /** How often a failure of the disk is logged. */
+  failureLogEveryMs: 60_000,
 } as const;
 
 export interface JournalEntry {

@@ -15,14 +15,14 @@ export class JournalWatcher {
   /** By node: heartbeats that came late. */
   readonly lateBeats = new Map<string, LateBeats>();
   private readonly unservedGroups = new UnservedGroups();
-  private readonly listeners: { readonly name: string; readonly told: () => void }[] = [];
+  private readonly listeners: { readonly name: string; readonly listener: () => void }[] = [];
   private cluster: Pick<Cluster, "view"> | undefined;
   private lastGroups: readonly GroupView[] | undefined;
   private resources = 0;
   private timer: NodeJS.Timeout | undefined;
 
   constructor(
-    private readonly journal: Pick<Journal, "tell"> | undefined,
+    private readonly journal: Pick<Journal, "record"> | undefined,
     private readonly clock: Pick<Clock, "nowMs">,
   ) {}
 
@@ -31,9 +31,9 @@ export class JournalWatcher {
     return this.unservedGroups.forMs(this.clock.nowMs());
   }
 
-  /** `told` is called after each event of that name, in a later turn of the event loop. */
-  on(name: string, told: () => void): void {
-    this.listeners.push({ name, told });
+  /** `listener` is called after each event of that name, in a later turn of the event loop. */
+  on(name: string, listener: () => void): void {
+    this.listeners.push({ name, listener });
   }
 
   watch(cluster: Pick<Cluster, "view">): void {
@@ -41,7 +41,7 @@ export class JournalWatcher {
   }
 
   /** Adds this observer to another one. */
-  beside(observer: ClusterObserver): ClusterObserver {
+  addedTo(observer: ClusterObserver): ClusterObserver {
     return {
       ...observer,
       pulsed: () => {
@@ -51,8 +51,8 @@ export class JournalWatcher {
       happened: (event) => {
         observer.happened?.(event);
         if (event.name === "node.late") this.countLate(event.fields);
-        this.journal?.tell(event);
-        for (const { name, told } of this.listeners) if (name === event.name) setImmediate(told);
+        this.journal?.record(event);
+        for (const { name, listener } of this.listeners) if (name === event.name) setImmediate(listener);
         if (MOVES.test(event.name)) this.look();
       },
     };
@@ -78,7 +78,8 @@ export class JournalWatcher {
     this.lastGroups = groups;
     this.resources = groups.reduce((sum, { resources }) => sum + resources.length, 0);
     this.unservedGroups.look(groups, this.clock.nowMs());
-    if (this.journal !== undefined) for (const event of this.groups.changes(groups)) this.journal.tell(event);
+    if (this.journal !== undefined)
+      for (const event of this.groups.changes(groups)) this.journal.record(event);
   }
 }
 

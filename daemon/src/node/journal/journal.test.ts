@@ -16,7 +16,7 @@ import { NodeClock } from "@systole/core/node";
 import type { EngineEvent } from "@systole/core/ports";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { recordingLogger } from "../../testkit/fake-cluster.js";
-import { Journal, keptBy } from "./journal.js";
+import { Journal, teeToJournal } from "./journal.js";
 import { JOURNAL_LIMITS } from "./journal-entry.js";
 import { howItEnded, readJournal } from "./read-journal.js";
 
@@ -35,13 +35,13 @@ const written = () => [...readJournal(directory)].map(({ seq, name }) => `${seq}
 
 it("keeps engine events and log lines in order and over restarts, but no debug events", async () => {
   const first = opened();
-  first.tell(event("node.changed", { node: "bravo" }, "warn"));
-  first.tell(event("message.duplicate", {}, "debug"));
-  keptBy(first, log).info("operator.requested", { kind: "standby" });
+  first.record(event("node.changed", { node: "bravo" }, "warn"));
+  first.record(event("message.duplicate", {}, "debug"));
+  teeToJournal(first, log).info("operator.requested", { kind: "standby" });
   await first.close();
-  first.tell(event("too.late"));
+  first.record(event("too.late"));
   const second = opened();
-  second.tell(event("group.claimed"));
+  second.record(event("group.claimed"));
   await second.close();
   expect(written()).toEqual(["1 node.changed", "2 operator.requested", "3 group.claimed"]);
   expect([...readJournal(directory)][0]).toMatchObject({
@@ -53,11 +53,11 @@ it("keeps engine events and log lines in order and over restarts, but no debug e
 
 it("skips an incomplete line, and reads the lines after it", async () => {
   const first = opened();
-  for (const name of ["one", "two", "three"]) first.tell(event(name));
+  for (const name of ["one", "two", "three"]) first.record(event(name));
   await first.close();
   truncateSync(current(), statSync(current()).size - 9);
   const second = opened();
-  second.tell(event("four"));
+  second.record(event("four"));
   await second.close();
   expect(written()).toEqual(["1 one", "2 two", "3 four"]);
 });
@@ -85,7 +85,7 @@ it("starts a new file when one is full, and deletes the oldest beyond the limit"
   for (let first = 0; first < count; first += batch) {
     const journal = opened();
     for (let at = first; at < Math.min(count, first + batch); at += 1)
-      journal.tell(event(`big.${at}`, fields));
+      journal.record(event(`big.${at}`, fields));
     await journal.close();
   }
   expect(readdirSync(directory)).toHaveLength(JOURNAL_LIMITS.files);
@@ -98,8 +98,8 @@ it("starts a new file when one is full, and deletes the oldest beyond the limit"
 
 it("limits the entries of one name, and drops the fields of an entry that is too long", async () => {
   const journal = opened();
-  for (let at = 0; at < JOURNAL_LIMITS.perName + 50; at += 1) journal.tell(event("frame.refused"));
-  journal.tell(event("long", { text: "x".repeat(JOURNAL_LIMITS.entryBytes) }));
+  for (let at = 0; at < JOURNAL_LIMITS.perName + 50; at += 1) journal.record(event("frame.refused"));
+  journal.record(event("long", { text: "x".repeat(JOURNAL_LIMITS.entryBytes) }));
   await journal.close();
   const entries = [...readJournal(directory)];
   expect(entries.filter(({ name }) => name === "frame.refused")).toHaveLength(JOURNAL_LIMITS.perName);
@@ -110,12 +110,12 @@ it("counts entries that cannot be written, logs the failure once, and continues 
   const path = join(directory, "state");
   writeFileSync(path, "a file where a directory should be");
   const journal = opened(path);
-  journal.tell(event("lost"));
-  journal.tell(event("lost"));
+  journal.record(event("lost"));
+  journal.record(event("lost"));
   // Only the first failure is logged, so nothing public shows that the second write has failed too.
   await journal["writing"];
   rmSync(path);
-  journal.tell(event("kept"));
+  journal.record(event("kept"));
   await journal.close();
   const entries = [...readJournal(path)];
   expect(entries.map(({ name }) => name)).toEqual(["kept", "journal.dropped"]);
@@ -127,7 +127,7 @@ it("never waits for the disk, and limits the entries in memory", async () => {
   const journal = opened();
   const fields = { text: "x".repeat(1000) };
   const count = Math.ceil((3 * JOURNAL_LIMITS.waitingBytes) / 1000);
-  for (let at = 0; at < count; at += 1) journal.tell(event(`flood.${at}`, fields));
+  for (let at = 0; at < count; at += 1) journal.record(event(`flood.${at}`, fields));
   await journal.close();
   const entries = [...readJournal(directory)];
   const dropped = entries.find(({ name }) => name === "journal.dropped")?.fields["entries"];
@@ -165,9 +165,9 @@ describe("the end of the previous process", () => {
 
   it("is logged by a crashing daemon, together with entries that wait for the disk", async () => {
     const journal = opened();
-    journal.tell(event("group.claimed"));
-    journal.tell(event("group.seen"));
-    journal.lastWord("daemon.crashed", { reason: "x is not a function" });
+    journal.record(event("group.claimed"));
+    journal.record(event("group.seen"));
+    journal.writeFinalEntry("daemon.crashed", { reason: "x is not a function" });
     expect(entries().at(-1)).toEqual({ name: "daemon.crashed", reason: "x is not a function" });
     await journal.close();
     expect(
@@ -183,7 +183,7 @@ describe("the end of the previous process", () => {
 it("writes nothing before the first entry, because the directory may belong to another daemon", async () => {
   const path = join(directory, "state");
   const journal = opened(path);
-  journal.lastWord("daemon.crashed", {});
+  journal.writeFinalEntry("daemon.crashed", {});
   await journal.close();
   expect(existsSync(path)).toBe(false);
 });

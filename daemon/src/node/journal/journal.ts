@@ -32,7 +32,7 @@ export class Journal {
   private waitingBytes = 0;
   private writing: Promise<void> | undefined;
   private dropped = 0;
-  private complainedAtMs = Number.NEGATIVE_INFINITY;
+  private failureLoggedAtMs = Number.NEGATIVE_INFINITY;
   private isClosed = false;
 
   /** Does not touch the disk before the first entry, which continues the numbers of the existing journal. */
@@ -45,7 +45,7 @@ export class Journal {
   }
 
   /** Returns at once, and never throws. Too many events of one name are dropped and counted. */
-  tell(event: EngineEvent): void {
+  record(event: EngineEvent): void {
     this.bounded.write(event);
   }
 
@@ -54,12 +54,12 @@ export class Journal {
    * the directory.
    */
   begin(): void {
-    const event = unendedLife(this.init);
+    const event = uncleanShutdown(this.init);
     if (event !== undefined) this.add(event);
   }
 
   /** Writes a last entry synchronously, for a process that is about to exit. Never throws. */
-  lastWord(name: string, fields: LogFields): void {
+  writeFinalEntry(name: string, fields: LogFields): void {
     if (this.isClosed || this.seq === undefined) return;
     this.isClosed = true;
     const line = lineOf(this.next({ level: "error", name, fields }), JOURNAL_LIMITS.entryBytes);
@@ -79,11 +79,11 @@ export class Journal {
     this.recent.close();
     const { clock } = this.init;
     let cancel = (): void => undefined;
-    const patienceEnds = new Promise<void>((resolve) => {
-      cancel = clock.wakeAt(clock.nowMs() + JOURNAL_LIMITS.farewellMs, resolve);
+    const timeout = new Promise<void>((resolve) => {
+      cancel = clock.wakeAt(clock.nowMs() + JOURNAL_LIMITS.flushMs, resolve);
     });
     const written = (this.writing ?? Promise.resolve()).then(() => this.file.close());
-    await Promise.race([written, patienceEnds]);
+    await Promise.race([written, timeout]);
     cancel();
   }
 
@@ -118,30 +118,30 @@ export class Journal {
       this.waitingBytes = 0;
       try {
         await this.file.append(lines.join(""));
-        this.tellDropped();
+        this.recordDropped();
       } catch (error) {
         this.dropped += lines.length;
-        this.complain(error);
+        this.logFailure(error);
       }
     }
   }
 
-  private tellDropped(): void {
+  private recordDropped(): void {
     const { dropped } = this;
     if (dropped === 0) return;
     this.dropped = 0;
     this.add({ level: "warn", name: "journal.dropped", fields: { entries: dropped } });
   }
 
-  private complain(error: unknown): void {
+  private logFailure(error: unknown): void {
     const nowMs = this.init.clock.nowMs();
-    if (nowMs - this.complainedAtMs < JOURNAL_LIMITS.complaintMs) return;
-    this.complainedAtMs = nowMs;
+    if (nowMs - this.failureLoggedAtMs < JOURNAL_LIMITS.failureLogEveryMs) return;
+    this.failureLoggedAtMs = nowMs;
     this.init.log.error("journal.write-failed", { reason: String(error), dropped: this.dropped });
   }
 }
 
-function unendedLife({ directory, clock, log }: JournalInit): EngineEvent | undefined {
+function uncleanShutdown({ directory, clock, log }: JournalInit): EngineEvent | undefined {
   try {
     return howItEnded(lastEntries(directory), clock.wallMs() - uptime() * 1000);
   } catch (error) {
@@ -161,7 +161,7 @@ function lastSeq({ directory, log }: JournalInit): number {
 }
 
 /** A log whose lines the journal keeps as well. */
-export function keptBy(journal: Journal, log: Logger): Logger {
+export function teeToJournal(journal: Journal, log: Logger): Logger {
   const at = (level: EngineEvent["level"]) => (name: string, fields?: LogFields) => {
     log[level](name, fields);
     journal.logger[level](name, fields);
@@ -171,7 +171,7 @@ export function keptBy(journal: Journal, log: Logger): Logger {
     info: at("info"),
     warn: at("warn"),
     error: at("error"),
-    child: (fields) => keptBy(journal, log.child(fields)),
+    child: (fields) => teeToJournal(journal, log.child(fields)),
   };
 }
 
@@ -193,7 +193,7 @@ class AppendedFile {
     const length = Buffer.byteLength(text);
     let handle = (this.handle ??= await this.openAtEnd());
     if (this.bytes > 0 && this.bytes + length > this.maxBytes) {
-      await this.putAside();
+      await this.rotate();
       handle = this.handle = await this.openAtEnd();
     }
     try {
@@ -223,7 +223,7 @@ class AppendedFile {
     return handle;
   }
 
-  private async putAside(): Promise<void> {
+  private async rotate(): Promise<void> {
     await this.close();
     for (let age = this.paths.length - 1; age > 0; age -= 1) {
       const [from = "", to = ""] = [this.paths[age - 1], this.paths[age]];

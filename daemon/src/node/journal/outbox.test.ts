@@ -60,7 +60,7 @@ function start(...receivers: readonly Receiver[]): void {
 }
 
 function started(resource: string): void {
-  journal.tell({ name: "resource.started", level: "info", fields: { resource, tookMs: 1 } });
+  journal.record({ name: "resource.started", level: "info", fields: { resource, tookMs: 1 } });
 }
 
 async function stop(): Promise<void> {

@@ -150,7 +150,8 @@ export class Outbox {
 
   private lineOf(receiver: Receiver): Line {
     const { kind, name } = receiver;
-    const send: Recipient<JournalEntry & QueuedEvent>["send"] = async ({ atWallMs: _, ...entry }, signal) => {
+    const send: Recipient<JournalEntry & QueuedEvent>["send"] = async (event, signal) => {
+      const { atWallMs: _atWallMs, ...entry } = event;
       // The work that the event is about comes first.
       await setImmediate();
       return kind === "alert"

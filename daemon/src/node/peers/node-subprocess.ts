@@ -2,7 +2,7 @@
 import { runSystole } from "../../kit/run-systole.js";
 import { MAX_BODY_BYTES, type ServiceContext } from "./service.js";
 
-export const BESIDE_MS = 120_000;
+export const SUBPROCESS_TIMEOUT_MS = 120_000;
 const MAX_PROCESSES = 4;
 
 /** The directories of a node, as the options of a command have them. */
@@ -15,7 +15,7 @@ export interface NodeDirectories {
 let processes = 0;
 
 /** Runs a hidden command, which reads `input` and the daemon's directories as JSON, and prints JSON. Throws when it fails. */
-export async function runBeside(
+export async function runSubprocess(
   command: string,
   input: object,
   { directories, signal }: ServiceContext,
@@ -29,13 +29,13 @@ export async function runBeside(
   };
   const run = runSystole([command], {
     input: { ...input, ...places },
-    timeoutMs: BESIDE_MS,
+    timeoutMs: SUBPROCESS_TIMEOUT_MS,
     maxOutputBytes: MAX_BODY_BYTES,
     signal,
   });
   processes += 1;
   const { exitCode, document, stderr, timedOut } = await run.finally(() => (processes -= 1));
-  if (timedOut) throw new Error(`it was not examined within ${BESIDE_MS / 1000} s`);
+  if (timedOut) throw new Error(`it was not examined within ${SUBPROCESS_TIMEOUT_MS / 1000} s`);
   if (exitCode !== 0)
     throw new Error(stderr.trim().slice(-1000) || "the process that examines it was killed");
   return document;

@@ -16,7 +16,7 @@ import { MemoryAttributes } from "@systole/sdk";
 import { silent } from "../../kit/logger.js";
 
 /** Without a cluster there are no status messages, and no address has a lease. */
-const still: Pulse = { onPulse: () => () => undefined };
+const NO_PULSE: Pulse = { onPulse: () => () => undefined };
 
 /** Without a model the cluster has one node, and attributes. */
 export function loneServices(model?: ClusterModel): readonly HostService[] {
@@ -47,7 +47,7 @@ export function loneServices(model?: ClusterModel): readonly HostService[] {
     hostService(Logger, silent),
     hostService(NodeProblems, { report: () => undefined }),
     hostService(Processes, new NodeProcesses()),
-    hostService(Pulse, still),
+    hostService(Pulse, NO_PULSE),
   ];
 }
 

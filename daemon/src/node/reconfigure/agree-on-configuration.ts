@@ -57,7 +57,7 @@ function readCheckWord(message: Message): CheckWord | undefined {
   }
 }
 
-function toldProblems(problems: readonly string[]): string[] {
+function problemTexts(problems: readonly string[]): string[] {
   return problems.slice(0, MAX_PROBLEMS).map((problem) => problem.slice(0, MAX_SENTENCE));
 }
 
@@ -206,7 +206,7 @@ export class JointCheck {
       if (word?.say === "check")
         void this.answer(word.ask, from, word.text).then((problems) =>
           access.send(
-            checkMessage({ say: "checked", ask: word.ask, problems: toldProblems(problems) }),
+            checkMessage({ say: "checked", ask: word.ask, problems: problemTexts(problems) }),
             from,
           ),
         );

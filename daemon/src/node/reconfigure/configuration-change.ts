@@ -120,7 +120,7 @@ export function needsRestart(running: Before, next: GoodConfig): readonly Proble
     withoutSettings(continued(next.model, running.model)),
   );
   // Settings that plugins get besides their own part follow from the others.
-  const causes = all.filter((one) => one.kind !== "fixed" || !isToldPlugin(one.part, next));
+  const causes = all.filter((one) => one.kind !== "fixed" || !isPassedToPlugin(one.part, next));
   const problems = (causes.length > 0 ? causes : all).map((one) => problemOf(one, running, next));
   return [...new Map(problems.map((problem) => [problem.message, problem])).values()];
 }
@@ -161,7 +161,7 @@ export function obstaclesInCluster(
 const BESIDE_HEARTBEAT =
   "a node runs heartbeat, whose protocol does not support changes of running groups and nodes; restart one daemon after the other";
 
-function isToldPlugin(part: string, next: GoodConfig): boolean {
+function isPassedToPlugin(part: string, next: GoodConfig): boolean {
   const plugin = pluginOf(part);
   return plugin !== undefined && next.pluginPlace(plugin, []) === undefined;
 }
@@ -250,7 +250,7 @@ function problem({ settingsPath }: GoodConfig, from: string | undefined, message
 }
 
 /** Keys and the mode of sealing are read again by themselves, and scripts find the variables that the daemon has started with. */
-const TOLD_OTHERWISE: ReadonlySet<string> = new Set([
+const DERIVED_SETTINGS: ReadonlySet<string> = new Set([
   "auth-classic",
   "auth-sealed",
   "agent-lsb",
@@ -283,8 +283,8 @@ export function continued(next: ClusterModel, running: ClusterModel): ClusterMod
   const plugins = next.plugins.map((use) => {
     const before = running.plugins.find((one) => one.use === use.use);
     const stays =
-      TOLD_OTHERWISE.has(use.use) ||
-      (use.use === API && tellsAlike(use, before, keeps)) ||
+      DERIVED_SETTINGS.has(use.use) ||
+      (use.use === API && passesSameSettings(use, before, keeps)) ||
       (use.use === UDP && keeps);
     return before !== undefined && stays ? before : use;
   });
@@ -293,7 +293,7 @@ export function continued(next: ClusterModel, running: ClusterModel): ClusterMod
 }
 
 /** heartbeat's programs keep the order of nodes, `auto_failback` and media with which the daemon has started. */
-function tellsAlike(use: PluginUse, before: PluginUse | undefined, keepsMedia: boolean): boolean {
+function passesSameSettings(use: PluginUse, before: PluginUse | undefined, keepsMedia: boolean): boolean {
   if (before === undefined) return false;
   const [one, other] = [use, before].map((part) => {
     const { nodes: _nodes, parameters, heardOver, ...rest } = part.with as ApiPart;

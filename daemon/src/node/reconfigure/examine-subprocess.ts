@@ -10,7 +10,7 @@ const CHARACTERS_PER_SECOND = 200_000;
 const MAX_EXAMINED_BYTES = 128 * 1024 * 1024;
 
 /** Throws `CONFIG_INVALID` if the process fails, with the end of its stderr as the reason. */
-export async function examineBeside(request: ExamineRequest): Promise<Examined> {
+export async function examineInSubprocess(request: ExamineRequest): Promise<Examined> {
   const timeoutMs = EXAMINE_MS + 1000 * Math.floor(JSON.stringify(request).length / CHARACTERS_PER_SECOND);
   const options = { input: request, cwd: process.cwd(), timeoutMs, maxOutputBytes: MAX_EXAMINED_BYTES };
   const { exitCode, document, stderr, timedOut } = await runSystole(["examine-configuration"], options).catch(

@@ -87,7 +87,7 @@ export class RunningConfiguration {
       const answer = await this.goOn(handle, examined, text);
       if (!answer.ok) return answer;
       await this.write(text, changesSomething(examined.change) ? examined.file : undefined, before);
-      if (examined.hasUnagreed === true) this.tellUnagreed();
+      if (examined.hasUnagreed === true) this.logUnagreed();
       return answer;
     });
   }
@@ -146,7 +146,7 @@ export class RunningConfiguration {
     }
   }
 
-  private tellUnagreed(): void {
+  private logUnagreed(): void {
     const { path } = this;
     const agreed = agreedPath(path);
     const advice = `the nodes use the configuration in ${agreed}; \`systole apply\` applies the changes on every node`;
@@ -191,11 +191,11 @@ export async function replaceConfiguration(
   const found = there?.isFile() === true ? decode(await readFile(path)).text : "";
   const former = found === text ? before : found;
   if (former === text) return undefined;
-  const aside = `${path}.former`;
+  const backup = `${path}.former`;
   const mode = (there?.mode ?? 0o600) & 0o777;
-  if (former !== "") await replaceFile(aside, former, { mode });
+  if (former !== "") await replaceFile(backup, former, { mode });
   if (found !== text) await replaceFile(path, text, { mode });
-  return aside;
+  return backup;
 }
 
 /** Returns the path of the file with the text on which all nodes have agreed last. */

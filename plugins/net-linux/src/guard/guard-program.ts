@@ -24,7 +24,7 @@ import {
 
 /** A low real-time priority: above all ordinary processes, but below the kernel's own threads. */
 const REAL_TIME_PRIORITY = 5;
-const MOST_URGENT_NICE = -20;
+const LOWEST_NICE = -20;
 /** With this value the kernel never kills the guard to free memory. The guard needs little memory, and is needed most when memory is short. */
 const NEVER_ENDED_FOR_MEMORY = "-1000";
 
@@ -39,8 +39,8 @@ function becomeUrgent(loaded: LibcLoad): string {
   }
   if (loaded.ok && loaded.libc.becomeRealTime(REAL_TIME_PRIORITY) >= 0) return "real-time";
   try {
-    setPriority(MOST_URGENT_NICE);
-    return `nice ${MOST_URGENT_NICE}`;
+    setPriority(LOWEST_NICE);
+    return `nice ${LOWEST_NICE}`;
   } catch {
     return "ordinary";
   }
@@ -84,7 +84,7 @@ class Guard {
       const order = parseOrder(line);
       if (order !== undefined) this.#duty.hear(order, monotonicMs());
     }
-    tell({ kind: "read" });
+    sendReport({ kind: "read" });
     this.#look();
   }
 
@@ -123,7 +123,7 @@ class Guard {
       // The daemon may respond again before the next attempt. Nothing more is removed then.
       if (again) return this.#lookAt(monotonicMs() + GUARD_LIMITS.removalPauseMs);
       this.#duty.settle(silence);
-      tell({ kind: "removed", addresses, silentMs: Math.round(silentMs), failures });
+      sendReport({ kind: "removed", addresses, silentMs: Math.round(silentMs), failures });
       return this.#look();
     });
   }
@@ -143,7 +143,7 @@ class Guard {
     const { held } = this.#duty;
     if (held.length === 0) process.exit(0);
     if (!this.#duty.expectsSuccessor) return void this.#endFor(held);
-    void this.#extendLeases(held).catch((error: unknown) => complain(String(error)));
+    void this.#extendLeases(held).catch((error: unknown) => sendError(String(error)));
     this.#await(held);
   }
 
@@ -190,9 +190,9 @@ class Guard {
       ", ",
     );
     if (failures.length === 0)
-      complain(`the daemon has ended without removing its addresses, so the guard removed ${names}`);
+      sendError(`the daemon has ended without removing its addresses, so the guard removed ${names}`);
     else
-      complain(
+      sendError(
         `the daemon has ended, and the guard could not remove its addresses; remove them with \`ip address del\`: ${failures.join("; ")}`,
       );
     process.exit(failures.length === 0 ? 0 : 1);
@@ -207,7 +207,7 @@ async function forgetHandovers(held: readonly GuardedAddress[]): Promise<void> {
   const addresses = held.filter(({ hasRules }) => hasRules === true).map(({ address }) => address);
   if (addresses.length === 0) return;
   const { forgetRules } = await import("../handover-tables.js");
-  await forgetRules(addresses).catch((error: unknown) => complain(String(error)));
+  await forgetRules(addresses).catch((error: unknown) => sendError(String(error)));
 }
 
 function isInterfaceMissing(error: unknown): boolean {
@@ -221,11 +221,11 @@ async function openAddresses(backend: NetLinuxConfig["backend"], libc: LibcLoad)
   return openBackEnd({ backend }, silent).addresses;
 }
 
-function tell(report: GuardReport): void {
+function sendReport(report: GuardReport): void {
   write(STDOUT, reportLine(report));
 }
 
-function complain(sentence: string): void {
+function sendError(sentence: string): void {
   write(STDERR, `systole guard: ${sentence}\n`);
 }
 
@@ -243,7 +243,7 @@ for (const name of IGNORED_SIGNALS) process.on(name, () => undefined);
 process.title = GUARD_TITLE;
 const libc = loadLibc();
 const addresses = await openAddresses(backend as NetLinuxConfig["backend"], libc);
-tell({ kind: "ready", priority: becomeUrgent(libc) });
+sendReport({ kind: "ready", priority: becomeUrgent(libc) });
 const guard = new Guard(Number(after), addresses);
 process.on(RELIEF_SIGNAL, () => guard.relieved());
 guard.start();

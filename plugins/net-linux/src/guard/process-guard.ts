@@ -91,8 +91,8 @@ export class ProcessGuard implements AddressGuard {
       setImmediate(() => (watching.isFed = false));
     }
     const silentMs = this.#lastBeatMs - watching.heardMs;
-    const patienceMs = watching.ready ? GUARD_LIMITS.unansweredMs : GUARD_LIMITS.startMs;
-    const isStuck = watching.unanswered >= GUARD_LIMITS.unanswered && silentMs >= patienceMs;
+    const timeoutMs = watching.ready ? GUARD_LIMITS.unansweredMs : GUARD_LIMITS.startMs;
+    const isStuck = watching.unanswered >= GUARD_LIMITS.unanswered && silentMs >= timeoutMs;
     const { pid, stdin } = watching.child;
     if (!isStuck && (stdin?.writableLength ?? 0) < GUARD_LIMITS.backlogBytes) return;
     this.#log.error("guard.stands-still", { pid, silentMs: Math.round(silentMs) });

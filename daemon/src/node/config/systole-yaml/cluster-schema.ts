@@ -23,7 +23,7 @@ import { duration, LIST, mapping, MAPPING } from "./schema-parts.js";
 // `authentication`. The keys are in other files.
 
 const KEY_METHODS = ["sha1", "md5", "crc"] as const;
-const MOST_ID = 15;
+const MAX_ID = 15;
 
 const SECRET =
   "other users can read this file, so it must not contain a key; write where the key is: `{ file: cluster.key }`, `{ env: VARIABLE }` or `{ credential: NAME }`";
@@ -57,7 +57,7 @@ const SigningKey = mapping({
   id: z
     .int("write a whole number")
     .min(0, "write 0 or more")
-    .max(MOST_ID, `write at most ${MOST_ID}`)
+    .max(MAX_ID, `write at most ${MAX_ID}`)
     .describe("Number of the key, the same on all nodes, e.g. `1`."),
   method: keyMethod,
   key: keyPlace,
@@ -73,7 +73,7 @@ export const Authentication = mapping({
   keys: z
     .array(SigningKey.refine(needsKey, KEY_RULE), LIST)
     .min(1, "write at least one key")
-    .max(MOST_ID + 1, `at most ${MOST_ID + 1} keys`)
+    .max(MAX_ID + 1, `at most ${MAX_ID + 1} keys`)
     .optional()
     .describe(
       "Several keys, instead of `method` and `key`, while the key is being changed. Each has an `id`. Messages with any of them are accepted; `sign` selects the one that signs.",
@@ -214,7 +214,7 @@ const Ping = z.union(
 );
 
 const MEDIUM_KINDS = ["unicast", "broadcast", "multicast", "serial", "mqtt", "ping"] as const;
-const ONE = `write one of ${MEDIUM_KINDS.join(", ")} after each \`-\``;
+const MEDIUM_ADVICE = `write one of ${MEDIUM_KINDS.join(", ")} after each \`-\``;
 
 const Medium = z
   .strictObject(
@@ -230,31 +230,31 @@ const Medium = z
         "Host that shows whether this node reaches the network, e.g. `192.0.2.1`. It carries no messages.",
       ),
     },
-    ONE,
+    MEDIUM_ADVICE,
   )
-  .refine((medium) => Object.values(medium).filter((one) => one !== undefined).length === 1, ONE);
+  .refine((medium) => Object.values(medium).filter((one) => one !== undefined).length === 1, MEDIUM_ADVICE);
 
 export const Media = z.array(Medium, LIST).max(2 * MAX_MEDIA, `at most ${2 * MAX_MEDIA} media`);
 export type MediumYaml = z.infer<typeof Medium>;
 
 // `cluster`, `preset`, `nodes`, `timings`, `watchdog` and `logging`.
 
-const MOST_ADDRESSES = 8;
-const MOST_ATTRIBUTES = 32;
-const MOST_WEIGHT = 1000;
+const MAX_ADDRESSES = 8;
+const MAX_ATTRIBUTES = 32;
+const MAX_WEIGHT = 1000;
 
 const ADDRESS = "write an IP address, such as `192.0.2.11`";
 const Address = z.string(ADDRESS).refine((text) => isIP(text) !== 0, ADDRESS);
 const PATH = "write a full path, which begins with `/`";
 const FullPath = z.string(PATH).startsWith("/", PATH);
-const WORD = "write text";
+const TEXT_ADVICE = "write text";
 
 const Node = mapping({
   address: Address.optional().describe("Address to which `unicast` sends, e.g. `192.0.2.11`."),
   addresses: z
     .array(Address, LIST)
     .min(1, "write at least one address")
-    .max(MOST_ADDRESSES, `at most ${MOST_ADDRESSES} addresses`)
+    .max(MAX_ADDRESSES, `at most ${MAX_ADDRESSES} addresses`)
     .optional()
     .describe(
       "Addresses in several networks, e.g. `[192.0.2.11, 198.51.100.11]`. The first `unicast` in `media` sends to the first address of each node, the second to the second.",
@@ -262,19 +262,19 @@ const Node = mapping({
   weight: z
     .int("write a whole number")
     .min(0, "write 0 for no vote, or more")
-    .max(MOST_WEIGHT, `write at most ${MOST_WEIGHT}`)
+    .max(MAX_WEIGHT, `write at most ${MAX_WEIGHT}`)
     .optional()
     .describe("Votes of the node for `quorum-majority`, e.g. `2`."),
   site: z
-    .string(WORD)
-    .min(1, WORD)
+    .string(TEXT_ADVICE)
+    .min(1, TEXT_ADVICE)
     .optional()
     .describe("Site of the node, e.g. `north`. Placement rules with `by: site` use it."),
   attributes: z
-    .record(z.string(), z.string(WORD), MAPPING)
+    .record(z.string(), z.string(TEXT_ADVICE), MAPPING)
     .refine(
-      (all) => Object.keys(all).length <= MOST_ATTRIBUTES,
-      `at most ${MOST_ATTRIBUTES} attributes of a node`,
+      (all) => Object.keys(all).length <= MAX_ATTRIBUTES,
+      `at most ${MAX_ATTRIBUTES} attributes of a node`,
     )
     .optional()
     .describe("Attributes that placement rules with `by` use, e.g. `{ disk: ssd }`."),
@@ -356,12 +356,12 @@ export type NodesYaml = z.infer<typeof Nodes>;
 
 // `heartbeat`: settings that only matter beside nodes and programs of heartbeat.
 
-const MOST_PROGRAMS = 64;
-const MOST_ACCESS = 256;
-const MOST_STONITH = 64;
-const MOST_ENVIRONMENT = 256;
+const MAX_PROGRAMS = 64;
+const MAX_ACCESS_RULES = 256;
+const MAX_STONITH_LINES = 64;
+const MAX_VARIABLES = 256;
 
-const TRUTH = "write true or false";
+const BOOLEAN_ADVICE = "write true or false";
 const PROGRAM = "write the full path of the program with its arguments, such as `/usr/local/sbin/watch -v`";
 const ACCOUNT = "write a name";
 const accounts = z.array(z.string(ACCOUNT).min(1, ACCOUNT), LIST).max(64, "at most 64 names");
@@ -373,7 +373,7 @@ const Client = mapping({
     .regex(/^\/[^\n\r]*$/, PROGRAM)
     .describe("Full path of the program with its arguments. A shell runs it."),
   failfast: z
-    .boolean(TRUTH)
+    .boolean(BOOLEAN_ADVICE)
     .optional()
     .describe(
       "Whether the daemon stops when the program fails. Default `false`: the program is started again.",
@@ -438,7 +438,7 @@ export const Heartbeat = mapping({
     .optional()
     .describe("Nodes that may join without being named in `nodes`: `none` (default), `other` or `any`."),
   "traditional-compression": z
-    .boolean(TRUTH)
+    .boolean(BOOLEAN_ADVICE)
     .optional()
     .describe("Whether whole messages are compressed (`true`), or only single fields. Default `false`."),
   "compression-threshold": z
@@ -448,11 +448,11 @@ export const Heartbeat = mapping({
     .optional()
     .describe("Size in KiB from which a message is compressed. Default `2`."),
   "log-bad-packets": z
-    .boolean(TRUTH)
+    .boolean(BOOLEAN_ADVICE)
     .optional()
     .describe("Whether refused frames are logged; they are always counted. Default `true`."),
   ipfail: z
-    .boolean(TRUTH)
+    .boolean(BOOLEAN_ADVICE)
     .optional()
     .describe("Whether groups move to the node that reaches more ping nodes. Default `false`."),
   environment: z
@@ -461,19 +461,19 @@ export const Heartbeat = mapping({
       z.string("write text, in quotes if it is a number"),
       MAPPING,
     )
-    .refine((all) => Object.keys(all).length <= MOST_ENVIRONMENT, `at most ${MOST_ENVIRONMENT} variables`)
+    .refine((all) => Object.keys(all).length <= MAX_VARIABLES, `at most ${MAX_VARIABLES} variables`)
     .optional()
     .describe("Environment variables for scripts. Each name is prefixed with `HA_`."),
   respawn: z
     .array(Client, LIST)
-    .max(MOST_PROGRAMS, `at most ${MOST_PROGRAMS} programs`)
+    .max(MAX_PROGRAMS, `at most ${MAX_PROGRAMS} programs`)
     .optional()
     .describe(
       "Programs that the daemon starts, and restarts when they end: `[{ user: hacluster, command: /usr/local/sbin/watch }]`.",
     ),
   apiauth: z
     .record(z.string(), Access, MAPPING)
-    .refine((all) => Object.keys(all).length <= MOST_ACCESS, `at most ${MOST_ACCESS} clients`)
+    .refine((all) => Object.keys(all).length <= MAX_ACCESS_RULES, `at most ${MAX_ACCESS_RULES} clients`)
     .optional()
     .describe(
       "Users and groups that may use the client API, by client name: `{ ping: { groups: [haclient] } }`.",
@@ -486,7 +486,7 @@ export const Heartbeat = mapping({
       ),
       LIST,
     )
-    .max(MOST_STONITH, `at most ${MOST_STONITH} devices`)
+    .max(MAX_STONITH_LINES, `at most ${MAX_STONITH_LINES} devices`)
     .optional()
     .describe(
       "Fence devices of ha.cf. A node uses the last one that applies to it. docs/fencing.md describes other devices.",

@@ -5,7 +5,7 @@ import { MAX_GROUPS, MAX_NODES, MAX_RESOURCES_OF_GROUP } from "../cluster-settin
 import { MAX_CONDITION_CHARACTERS, parseCondition } from "./node-condition.js";
 import { duration, LIST, mapping, MAPPING, NAME } from "./schema-parts.js";
 
-const MOST_SCORE = MUST_SCORE;
+const MAX_SCORE = MUST_SCORE;
 const MAX_CONSTRAINTS = 2000;
 const MAX_RULES = 100;
 /** Limit of the nodes on which a group runs, and of its copies on each node. */
@@ -17,10 +17,10 @@ const Names = z
   .max(MAX_NODES, `at most ${MAX_NODES} nodes`)
   .refine((list) => new Set(list).size === list.length, "a name is listed twice; remove one of the two");
 
-const SCORE = `write a whole number from -${MOST_SCORE} to ${MOST_SCORE}`;
-const Score = z.int(SCORE).min(-MOST_SCORE, SCORE).max(MOST_SCORE, SCORE);
-const WORTH = `write a whole number from 1 to ${MOST_SCORE}, or remove the key if the constraint must hold`;
-const STICKINESS = `write a whole number from 0 to ${MOST_SCORE}`;
+const SCORE = `write a whole number from -${MAX_SCORE} to ${MAX_SCORE}`;
+const Score = z.int(SCORE).min(-MAX_SCORE, SCORE).max(MAX_SCORE, SCORE);
+const WORTH = `write a whole number from 1 to ${MAX_SCORE}, or remove the key if the constraint must hold`;
+const STICKINESS = `write a whole number from 0 to ${MAX_SCORE}`;
 const COUNT = `write a whole number from 1 to ${MAX_COPIES}`;
 const Count = z.int(COUNT).min(1, COUNT).max(MAX_COPIES, COUNT);
 
@@ -102,7 +102,7 @@ const Promotable = mapping({
 });
 
 const HEALTH = `${SCORE}, or \`never\``;
-const HealthScore = z.union([Score, z.literal("never").transform(() => -MOST_SCORE)], HEALTH).optional();
+const HealthScore = z.union([Score, z.literal("never").transform(() => -MAX_SCORE)], HEALTH).optional();
 
 export const Health = mapping({
   red: HealthScore.describe("Score of an attribute that is `red`. Default `never`."),
@@ -135,7 +135,7 @@ const Group = mapping({
   stickiness: z
     .int(STICKINESS)
     .min(0, STICKINESS)
-    .max(MOST_SCORE, STICKINESS)
+    .max(MAX_SCORE, STICKINESS)
     .optional()
     .describe(
       "Score for staying on the present node, for each resource of the group, e.g. `100`. Default `1`.",
@@ -157,7 +157,7 @@ const Pair = z.tuple(
 const score = z
   .int(WORTH)
   .min(1, WORTH)
-  .max(MOST_SCORE, WORTH)
+  .max(MAX_SCORE, WORTH)
   .optional()
   .describe(
     "Weight of the constraint against other scores, e.g. `100`. Without it, the constraint must hold.",

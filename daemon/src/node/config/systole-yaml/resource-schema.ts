@@ -10,7 +10,7 @@ import {
   NAME,
   PARAMETER,
   Parameter,
-  MOST_ARGUMENTS,
+  MAX_ARGUMENTS,
 } from "./schema-parts.js";
 
 const ON_FAIL = ["restart", "move", "stop", "ignore", "fence"] as const;
@@ -121,7 +121,7 @@ export const Resource = mapping({
     ),
   arguments: z
     .array(Parameter, LIST)
-    .max(MOST_ARGUMENTS, `at most ${MOST_ARGUMENTS} arguments`)
+    .max(MAX_ARGUMENTS, `at most ${MAX_ARGUMENTS} arguments`)
     .optional()
     .describe(
       "Arguments for an agent that has no named parameters, in this order, e.g. `[r0]`. For `ipaddr`, the address: `[192.0.2.10/24/eth0]`.",

@@ -47,4 +47,4 @@ export const PARAMETER = "write text, a number, true or false";
 
 export const Parameter = z.union([z.string(), z.number(), z.boolean()], PARAMETER).transform(String);
 
-export const MOST_ARGUMENTS = 32;
+export const MAX_ARGUMENTS = 32;

@@ -44,7 +44,7 @@ export function settingsOf(
   const read = mediaOf(media, { self, nodes, place, problems });
   const clusterName = located(settings.cluster, "cluster");
   if (read.media.length + read.serialPorts.length + read.brokers.length + transports.length === 0)
-    tellNoMedium(place, problems);
+    reportNoMedium(place, problems);
   checkClusterName({ writtenIn: "systole.yaml", brokers: read.brokers, clusterName }, problems);
   return {
     writtenIn: "systole.yaml",
@@ -79,7 +79,7 @@ export function settingsOf(
   };
 }
 
-function tellNoMedium(place: Place, problems: Problems): void {
+function reportNoMedium(place: Place, problems: Problems): void {
   // A medium without addresses has been reported already, and explains why there is none.
   if (problems.found.some(({ code }) => code === "medium.incomplete")) return;
   const message =
@@ -216,7 +216,7 @@ function addUnicast(
     const target = addressesOf(node)[network];
     if (target !== undefined)
       addMedium({ ...common, address: target, node: name.toLowerCase() }, draft, around);
-    else tellNoAddress(name, network, at, around);
+    else reportNoAddress(name, network, at, around);
   }
 }
 
@@ -224,7 +224,7 @@ function addressesOf({ address, addresses = [] }: NodesYaml[string]): readonly s
   return address === undefined ? addresses : [address, ...addresses];
 }
 
-function tellNoAddress(
+function reportNoAddress(
   name: string,
   network: number,
   at: Position,
