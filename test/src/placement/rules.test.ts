@@ -150,6 +150,37 @@ describe("a promotion", () => {
     expect(where("db", { ...situation, promotion: [...promotion, "disk bravo 1"] })).toBe(nodes);
   });
 
+  it.each([
+    ["together", undefined, "bravo"],
+    ["together", 100, "bravo"],
+    ["apart", undefined, "alpha"],
+  ] as const)(
+    "that is %s (score %s) with a group does not move it back when the ratings are lost",
+    (kind, score, rated) => {
+      const situation = {
+        nodes: { alpha: "online", bravo: "online" },
+        groups: {
+          disk: { prefer: { alpha: 50 } },
+          db: { promotable: { promoted: 1, prefer: { [rated]: 60 } } },
+        },
+        constraints: [{ kind, names: ["disk", "db"], forPromotion: true, ...(score && { score }) }],
+      } as const;
+      expect(where("disk", { ...situation, runs: ["disk alpha"], promotion: [`db ${rated} 1`] })).toBe(
+        "bravo",
+      );
+      expect(where("disk", { ...situation, runs: ["disk bravo"] })).toBe("bravo");
+    },
+  );
+
+  it("does not draw a group to a copy that would have to leave", () => {
+    const constraints = [
+      { kind: "together", names: ["disk", "db"], forPromotion: true },
+      { kind: "apart", names: ["disk", "db"] },
+    ] as const;
+    const situation = { groups: { disk: {}, db: promotable }, constraints, promotion: ["db bravo 1"] };
+    expect(where("disk", { ...situation, runs: ["disk alpha", "db bravo"] })).toBe("alpha");
+  });
+
   it("must not wait for a group that waits for it", () => {
     const refusals = (role: object): number => {
       const constraints = [after("db", "ip", { forPromotion: true }), after("ip", "db", role)];
@@ -173,6 +204,18 @@ describe("a constraint", () => {
   it("with a score keeps no copy from running", () => {
     const constraints = [{ kind: "apart", names: ["a", "b"], score: 50 }] as const;
     expect(where("b", { groups: { a: {}, b: { clone: {} } }, constraints })).toBe("alpha bravo charlie");
+  });
+
+  it.each([
+    [{}, "alpha bravo charlie"],
+    [{ max: 2 }, "bravo charlie"],
+  ])("takes no copy from a clone %j where its followers cannot run", (clone, nodes) => {
+    const groups = { a: { clone, prefer: { bravo: 10 } }, b: { never: ["alpha", "bravo"] }, c: {} };
+    const constraints = [
+      { kind: "together", names: ["a", "b"] },
+      { kind: "apart", names: ["a", "c"], score: 5 },
+    ] as const;
+    expect(where("a", { groups, constraints })).toBe(nodes);
   });
 
   it("with a clone leaves the choice to a mandatory preference", () => {

@@ -8,6 +8,7 @@ import {
   isStrictlyApart,
   isUsable,
   withFollowers,
+  worthOf,
 } from "./colocation.js";
 import {
   compareScores,
@@ -59,11 +60,14 @@ export class Allocation {
     this.followers = {
       situation,
       of: (group) => bonds.first.get(group) ?? [],
-      ownScores: ({ names: [, name], forPromotion = false }) => {
-        const group = this.groupNamed(name);
-        const own = forPromotion ? promotionWishes(group, situation) : this.locationOf(group).scores;
+      ownScores: (followed) => {
+        const { names, forPromotion = false } = followed;
+        const group = this.groupNamed(names[1]);
+        const own = forPromotion
+          ? promotionWishes(group, followed, situation)
+          : this.locationOf(group).scores;
         // A group that must be with several others draws the later ones to those that are placed.
-        const musts = (this.bondsTo.get(name) ?? []).filter(
+        const musts = (this.bondsTo.get(group.name) ?? []).filter(
           (bond) => bond.kind === "together" && isMust(bond),
         );
         return musts.length < 2 ? own : excluding(own, this.bound(own, musts, forPromotion));
@@ -95,7 +99,8 @@ export class Allocation {
     const held = heldBack(group, situation);
     const location = this.locationOf(group);
     const room = roomOf(group, situation);
-    let scores = this.scoresOf(group, location, bonds);
+    const hasChoice = !isClone(group) || (group.clone?.max ?? Infinity) < situation.nodes.length;
+    let scores = this.scoresOf(group, location, bonds, hasChoice);
     const count = held === undefined ? Math.min(room.count, frozenCount(group, situation)) - kept.length : 0;
     const wanted = {
       count,
@@ -107,16 +112,16 @@ export class Allocation {
     };
     let nodes = chooseNodes({ ...wanted, scores }, situation);
     if (nodes.length === 0 && count > 0 && this.isExhaustedSomewhere(group)) {
-      scores = this.scoresOf(group, locationOf(group, situation, true), bonds);
+      scores = this.scoresOf(group, locationOf(group, situation, true), bonds, hasChoice);
       nodes = chooseNodes({ ...wanted, scores }, situation);
     }
-    if (isClone(group) && nodes.length < count && !bonds.every(isMust)) {
-      // A constraint with a score decides where copies run, but not how many.
+    if (isClone(group) && nodes.length < count && (hasChoice || !bonds.every(isMust))) {
+      // Followers, and constraints with a score, decide where copies run, but not how many.
       const taken = countBy([...kept.map(({ node }) => node), ...nodes]);
       const rest = {
         count: count - nodes.length,
         taken,
-        scores: this.scoresOf(group, location, bonds.filter(isMust)),
+        scores: this.scoresOf(group, location, bonds.filter(isMust), false),
       };
       nodes = [...nodes, ...chooseNodes({ ...wanted, ...rest }, situation)];
     }
@@ -126,7 +131,8 @@ export class Allocation {
         ? { ...NO_PROMOTION, promoted: promotedAndLeftAlone(slots) }
         : promotedAmong(group, slots, situation, (own) => {
             const bound = this.bound(own, bonds, true);
-            return { bound, wished: withFollowers(bound, group.name, this.followers, "promoted") };
+            const heeded = this.followers.of(group.name).filter(({ role }) => role !== undefined);
+            return { bound, wished: withFollowers(bound, heeded, this.followers) };
           });
     return { group, slots, promotion, scores, held, room: room.count };
   }
@@ -143,7 +149,13 @@ export class Allocation {
     return sum;
   }
 
-  private scoresOf(group: PlacementGroup, { scores }: Location, bonds: readonly Bond[]): Scores {
+  /** A clone that has no choice of nodes gives up a copy only for a follower that must be apart from it. */
+  private scoresOf(
+    group: PlacementGroup,
+    { scores }: Location,
+    bonds: readonly Bond[],
+    hasChoice: boolean,
+  ): Scores {
     let sum = this.bound(scores, bonds, false);
     // A group that is left alone cannot make way.
     for (const bond of this.followers.of(group.name)) {
@@ -153,13 +165,11 @@ export class Allocation {
       const nodes = kept.map(({ node }) => node);
       sum = boundTo(sum, { ...bond, names: [second, first] }, nodes, this.situation);
     }
-    // A clone with a copy for every node has no choice to make, and keeps its copies where the groups that run with it cannot run.
-    const isEverywhere = isClone(group) && (group.clone?.max ?? Infinity) >= this.situation.nodes.length;
-    const isOnlyFollowed = this.followers
+    if (!isClone(group) && isForced(sum, this.situation)) return sum;
+    const heeded = this.followers
       .of(group.name)
-      .every(({ kind, role }) => kind === "together" || role !== undefined);
-    const hasNoChoice = isClone(group) ? isEverywhere && isOnlyFollowed : isForced(sum, this.situation);
-    return hasNoChoice ? sum : withFollowers(sum, group.name, this.followers);
+      .filter((bond) => bond.role === undefined && (hasChoice || worthOf(bond) <= -MUST_SCORE));
+    return withFollowers(sum, heeded, this.followers);
   }
 
   private locationOf(group: PlacementGroup): Location {
@@ -435,13 +445,33 @@ function ownScore(group: PlacementGroup, node: string, situation: Situation): No
 }
 
 /** Where a promotion that follows another group can be. The size of the agent's score does not count, because it changes with the role. */
-function promotionWishes(group: PlacementGroup, situation: Situation): Scores {
+function promotionWishes(group: PlacementGroup, bond: Bond, situation: Situation): Scores {
+  const isRated = situation.state.promotion.some((one) => one.group === group.name);
+  const isRepelled = situation
+    .bondsOf(group.name)
+    .some(({ kind, names, forPromotion }) => kind === "apart" && !forPromotion && names[0] === bond.names[0]);
+  if (!isRated || (isRepelled && bond.kind === "together")) return keepingInPlace(bond, situation);
   const scoreOn = (node: string): NodeScore =>
     plus(
       promotionScoreOf(group, node, situation),
       fitness(group, node, situation) === undefined ? -MUST_SCORE : 0,
     );
   return new Map(situation.nodes.map(({ name }) => [name, scoreOn(name)]));
+}
+
+/**
+ * Scores of the second group that keep the first one where it runs. Its move may restart the copies or drive one away, and their ratings are lost
+ * with them. If it moved again for that reason, it would never come to rest.
+ */
+function keepingInPlace({ kind, names: [first], role }: Bond, situation: Situation): Scores {
+  const held = situation
+    .runningOf(first)
+    .filter((one) => role === undefined || (one.role === "promoted") === (role === "promoted"));
+  const isWished = (name: string): boolean =>
+    held.some(({ node }) => node === name) === (kind === "together");
+  return new Map(
+    situation.nodes.map(({ name }) => [name, plus(NO_SCORE, isWished(name) ? MUST_SCORE - 1 : 0)]),
+  );
 }
 
 /** The promotion score that the agent reports for a node. Undefined: there is none, or the node is not suitable. */

@@ -47,19 +47,14 @@ export interface Followers {
   readonly isDecided: (group: string) => boolean;
 }
 
-/** Adds the preferences of all groups that are bound to this one, either to its promoted role or to any instance. */
-export function withFollowers(
-  scores: Scores,
-  group: string,
-  followers: Followers,
-  role: "any" | "promoted" = "any",
-): Scores {
+/** Adds to the scores of the first group of these constraints the preferences of their second groups, and of all that are bound to those. */
+export function withFollowers(scores: Scores, bonds: readonly Bond[], followers: Followers): Scores {
   let sum = scores;
-  for (const one of followers.of(group)) {
-    if (followers.isDecided(one.names[1]) || (one.role === undefined) !== (role === "any")) continue;
+  for (const one of bonds) {
+    if (followers.isDecided(one.names[1])) continue;
     // Where a group wants an unpromoted instance, it does not want the promoted one.
     const factor = (one.role === "unpromoted" ? -1 : 1) * (worthOf(one) / MUST_SCORE);
-    sum = withWishesOf(one, sum, factor, followers, new Set([group]));
+    sum = withWishesOf(one, sum, factor, followers, new Set([one.names[0]]));
   }
   return sum;
 }
