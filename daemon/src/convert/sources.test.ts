@@ -1,6 +1,6 @@
 // Tests the conversion of files of keepalived and Pacemaker: the result, the comments on everything else, and the refusals.
 import { readFileSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { parse } from "yaml";
 import { convertTexts, COROSYNC, KEEPALIVED, PACEMAKER } from "../testkit/foreign-files.js";
@@ -107,6 +107,18 @@ describe("keepalived.conf", () => {
     expect(/TODO: ([\w ]+)/.exec(files[0]?.text ?? "")?.[1]).toBe(advice);
   });
 
+  it("looks for the script of an included file beside the main file", () => {
+    const included = {
+      path: "conf.d/web.conf",
+      text: weighted("").replace("true", "/etc/keepalived/check.sh"),
+    };
+    const script = { path: resolve("check.sh"), text: "pkill keepalived" };
+    const { files } = convertTexts(["global_defs {\n}\ninclude conf.d/web.conf"], {
+      filesMatching: (pattern) => [included, script].filter(({ path }) => resolve(path) === pattern),
+    });
+    expect(files[0]?.text).toContain("This script stops keepalived");
+  });
+
   it("makes one group of a sync group, and tracks its interfaces", () => {
     const text = `vrrp_sync_group all { group { web inner } }\n${instance("")}${instance("", "inner", "2001:db8::1/64 dev eth1")}`;
     expect(resultOf(text)).toMatchObject({
@@ -142,7 +154,10 @@ describe("Pacemaker's configuration", () => {
         { start: "web", after: "data", role: "promoted" },
       ],
     });
-    expect(converted.match(/TODO: [\w ]+/g)).toEqual(["TODO: There is no quorum"]);
+    expect(converted.match(/TODO: [\w ]+/g)).toEqual([
+      "TODO: In Systole this outweighs a score below 0",
+      "TODO: There is no quorum",
+    ]);
   });
 
   it.each([

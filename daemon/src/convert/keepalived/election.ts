@@ -10,7 +10,7 @@ export interface Election {
   readonly priorities: ReadonlyMap<string, number>;
   /** Nodes whose file does not have the instance. */
   readonly never: readonly string[];
-  /** That of the node with the highest priority, which alone has a reason to preempt while all checks pass. */
+  /** The failback of the node with the highest priority: no other has a reason to preempt while all checks pass. */
   readonly failback: string | undefined;
   readonly delaySeconds: number | undefined;
   /** The `nopreempt` of that node, if another node does preempt. */

@@ -29,7 +29,8 @@ export function withIncluded(main: Source, around: Surroundings): readonly Line[
       const line = { ...written, text: `${condition}${written.text.trim()}` };
       const [found, prefix = ""] = /^(@\S+\s+)?include[a-z]?\s/.exec(line.text) ?? [];
       const [pattern] = found === undefined ? [] : wordsOf({ ...line, text: line.text.slice(found.length) });
-      const included = pattern === undefined ? [] : around.filesMatching(pathOf(pattern, source, main));
+      const included =
+        pattern === undefined ? [] : around.filesMatching(pathOf(pattern, source.path, main.path));
       if (included.length === 0) lines.push(line);
       files += included.length;
       if (files > MAX_INCLUDED || lines.length > MAX_LINES)
@@ -45,16 +46,15 @@ export function withIncluded(main: Source, around: Surroundings): readonly Line[
 }
 
 /** The copy of another node's directory must include its own files, not those of this machine. */
-function pathOf(pattern: string, source: Source, main: Source): string {
-  if (!pattern.startsWith(USUAL_DIRECTORY)) return resolve(dirname(source.path), pattern);
-  return resolve(dirname(main.path), pattern.slice(USUAL_DIRECTORY.length));
+function pathOf(pattern: string, includer: string, main: string): string {
+  if (!pattern.startsWith(USUAL_DIRECTORY)) return resolve(dirname(includer), pattern);
+  return resolve(dirname(main), pattern.slice(USUAL_DIRECTORY.length));
 }
 
-/** The text of a script that the statement names. Undefined: it cannot be read here. */
-export function scriptText(path: string, { at }: Statement, around: Surroundings): string | undefined {
-  const source = { path: at.path, text: "" };
+/** The text of a script that the configuration names. Undefined: it cannot be read here. */
+export function scriptText(path: string, root: Statement, around: Surroundings): string | undefined {
   try {
-    return around.filesMatching(pathOf(path, source, source))[0]?.text;
+    return around.filesMatching(pathOf(path, root.at.path, root.at.path))[0]?.text;
   } catch (error) {
     if (error instanceof Unreadable) return undefined;
     throw error;

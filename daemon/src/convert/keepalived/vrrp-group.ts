@@ -223,23 +223,31 @@ function stopsKeepalived(script = ""): boolean {
   );
 }
 
-/** Reports a script that stops keepalived. Returns false if its file cannot be read here. */
+/** Reports a script that stops keepalived, and a check that might, because its file cannot be read here. */
 function reportControl(
   command: string,
   line: Statement | undefined,
-  { draft, around }: GroupContext,
-): boolean {
-  if (line === undefined) return true;
+  { root, draft, around }: GroupContext,
+): void {
   const paths = command
     .split(/\s+/)
     .filter((word) => /^\/(?!(usr\/)?s?bin\/[^.]*$|dev\/)[\w./-]+$/.test(word));
-  const texts = paths.map((path) => scriptText(path, line, around));
+  const texts = paths.map((path) => scriptText(path, root, around));
   if ([command, ...texts].some((text) => stopsKeepalived(text)))
     draft.todo(
       "This script stops keepalived, which moves nothing under Systole. A check must exit with 1 instead; any other script can run `systole standby`.",
       line,
     );
-  return !command.startsWith(paths[0] ?? " ") || texts[0] !== undefined;
+  else if (
+    line?.key === "script" &&
+    paths[0] !== undefined &&
+    command.startsWith(paths[0]) &&
+    texts[0] === undefined
+  )
+    draft.todo(
+      "This script could not be read here. If it stops keepalived to force a failover, let it exit with 1 instead.",
+      line,
+    );
 }
 
 /** The parameters of each check, by its name. */
@@ -315,11 +323,7 @@ function weightOf(line: Statement | undefined): Mapping {
 function scriptCheck(script: Statement, context: GroupContext): Mapping {
   const [program = "", ...words] = script.one("script")?.takeWords() ?? [];
   const written = [program, ...words.map(quoted)].join(" ");
-  if (!reportControl(written, script.one("script"), context))
-    context.draft.todo(
-      "This script could not be read here. If it stops keepalived to force a failover, let it exit with 1 instead.",
-      script.one("script"),
-    );
+  reportControl(written, script.one("script"), context);
   // Only bash knows /dev/tcp.
   const command = /^<\s*\/dev\/(tcp|udp)\//.test(written) ? `bash -c ${quoted(written)}` : written;
   const account = script.one("user")?.takeWords() ?? [];

@@ -4,7 +4,7 @@ import { parseBoolean } from "../../config/config-file.js";
 import { Unreadable, type Statement } from "../statement.js";
 import { UNDEFINED_RESOURCE } from "./cib-locations.js";
 import { type CibResources, countIn, type Target } from "./cib-resources.js";
-import { parseScore, roleOf } from "./cib-values.js";
+import { parseScore, roleOf, type NodeAttributes } from "./cib-values.js";
 import type { PacemakerFiles } from "./corosync.js";
 
 /** A constraint of Systole, between resources that are not yet divided into groups. */
@@ -67,6 +67,7 @@ export class Constraints {
   constructor(
     private readonly files: PacemakerFiles,
     private readonly resources: CibResources,
+    private readonly nodes: NodeAttributes,
   ) {
     const { cib } = files;
     for (const element of cib.all("rsc_ticket")) this.ticket(element);
@@ -238,8 +239,21 @@ export class Constraints {
     const [first, second] = this.targetsOf(element, pair, needs) ?? [];
     const attribute = element.value("node-attribute");
     if (first === undefined || second === undefined) return;
+    const by = attribute === "#uname" || attribute === "#id" ? undefined : attribute;
+    if (by !== undefined && ![...this.nodes.values()].every((own) => own.has(by))) {
+      this.files.draft.todo(
+        "Some nodes lack this attribute. For Pacemaker they are all alike, but for Systole such a node is like no node, not even itself. Give each node a value.",
+        element,
+      );
+      if (score === -MUST_SCORE)
+        this.resources.forbid(
+          second,
+          following === "promoted",
+          `nodes without ${by} would not keep it apart from ${first.family.id}`,
+        );
+    }
     const isUnpromoted = second.family.isPromotable && following === "unpromoted";
-    // The place of an unpromoted copy is decided by promoting the copy elsewhere. Only a stopped copy is certain not to be unpromoted.
+    // To have an unpromoted copy on a node is to have the promotion elsewhere. But where none may be, no copy may run: each starts unpromoted.
     const isInverted = isUnpromoted && score > -MUST_SCORE;
     const forPromotion = isInverted || (second.family.isPromotable && following === "promoted");
     const worth = isInverted ? -score : score;
@@ -249,16 +263,16 @@ export class Constraints {
       first,
       second,
       score: Math.abs(worth) === MUST_SCORE ? undefined : Math.abs(worth),
-      by: attribute === "#uname" || attribute === "#id" ? undefined : attribute,
+      by,
       role:
         first.family.isPromotable && (leading === "promoted" || leading === "unpromoted")
           ? leading
           : undefined,
       forPromotion,
     });
-    // The copy on the node is unpromoted until its promotion has succeeded.
-    const order = { element, kind: "start-after", score: 1, role: "promoted" } as const;
     if (score > -MUST_SCORE) return;
+    // What must avoid an unpromoted copy waits until the copy on its node is promoted.
+    const order = { element, kind: "start-after", score: 1, role: "promoted" } as const;
     if (isUnpromoted) this.relations.push({ ...order, first: second, second: first });
     else if (leading === "unpromoted" && first.family.isPromotable)
       this.relations.push({ ...order, first, second, forPromotion });
@@ -286,7 +300,7 @@ export class Constraints {
         "This became an order for groups that stop or start anyway: the stop of one does not stop the other. If one needs the other, delete the `score`.",
         element,
       );
-    if (kind === "serialize" || (!isSymmetrical && !isReversed))
+    if (isMust && !isSymmetrical)
       draft.todo(
         "In Systole this order also holds in reverse: the later group stops before the first one. If it must keep running, give the constraint a `score`.",
         element,

@@ -11,6 +11,9 @@ const WITHOUT_PLUG = /^fence_(ipmilan|ilo(?!_moonshot)|idrac|imm|drac$|redfish|a
 /** Parameters that Pacemaker reads itself. */
 const OF_PACEMAKER = /^(pcmk_|(action|priority|provides|stonith-timeout)$)/;
 
+export const NO_WATCHDOG =
+  "A watchdog does not count as fencing. Set `watchdog: /dev/watchdog`, and use a fence device or a witness.";
+
 function isFencingEnabled({ properties }: PacemakerFiles): boolean {
   return (properties.flag("stonith-enabled") ?? properties.flag("fencing-enabled")) !== false;
 }
@@ -19,9 +22,7 @@ function isFencingEnabled({ properties }: PacemakerFiles): boolean {
 export function disableUnfenced(files: PacemakerFiles, resources: CibResources): void {
   const { properties } = files;
   const watchdog = properties.get("stonith-watchdog-timeout", "fencing-watchdog-timeout");
-  watchdog?.report(
-    "A watchdog does not count as fencing. Set `watchdog: /dev/watchdog`, and use a fence device or a witness.",
-  );
+  watchdog?.report(NO_WATCHDOG);
   const hasMeans =
     resources.devices.length > 0 || (watchdog !== undefined && parseTime(watchdog.first) !== "0s");
   if (!isFencingEnabled(files) || hasMeans || properties.sets.length === 0) return;

@@ -51,6 +51,7 @@ export class Groups {
     const { files, resources } = this.init;
     const { draft } = files;
     for (const family of resources.families) this.disableHomeless(family);
+    for (const relation of this.relations) this.disableApartWithin(relation);
     const { parts, links } = this.settled();
     for (const part of parts) {
       draft.groups.set(part.name, { resources: part.members.map(idOf), ...this.keysOf(part) });
@@ -58,6 +59,7 @@ export class Groups {
         draft.resources.set(idOf(member), resourceKeys(member, part.family.isPromotable, files));
     }
     for (const relation of this.relations) this.reportWithinPart(relation, parts);
+    this.reportCompeting(links);
     draft.constraints = withoutRepetitions(links).map(constraintKeys);
     draft.disable(
       new Map(parts.flatMap(({ name, disabled }) => (disabled === undefined ? [] : [[name, disabled]]))),
@@ -93,6 +95,17 @@ export class Groups {
       for (const node of locations.excludedNodes(member)) excluded.add(node);
       if (excluded.size === nodes.length) resources.disable([member], "no node may run it");
     }
+  }
+
+  /** Of two members that share a node and must be apart, the later one cannot run. */
+  private disableApartWithin({ kind, score, first, second }: Relation): void {
+    const { family } = first;
+    if (kind !== "apart" || score !== undefined || second.family !== family || !family.isCollocated) return;
+    const [earlier, later] = family.members.filter(
+      (one) => one === first.members[0] || one === second.members[0],
+    );
+    if (earlier !== undefined && later !== undefined)
+      this.init.resources.disable([later], `it must be apart from ${idOf(earlier)}, which is in its group`);
   }
 
   private disableDependants(): void {
@@ -230,6 +243,40 @@ export class Groups {
         "These resources are in one group, so this was left out. If they must be apart, divide the group.",
         element,
       );
+  }
+
+  /** Reports the colocations whose outcome depends on details of Pacemaker's arithmetic that Systole does not share. */
+  private reportCompeting(links: readonly Link[]): void {
+    const { files, locations } = this.init;
+    const all = links.filter(
+      ({ first, terms }) => terms.kind !== "start-after" && first.disabled === undefined,
+    );
+    const ends = all.flatMap(({ first, second, relation }) =>
+      relation === undefined ? [] : [first, second],
+    );
+    for (const { first, second, terms, relation } of all) {
+      if (relation === undefined) continue;
+      const { prefer, never, rules } = locations.preferencesOf(second.members, false);
+      const isShared = [first, second].some((part) => ends.indexOf(part) !== ends.lastIndexOf(part));
+      const hasClone = [first, second].some(({ family }) => family.clone !== undefined);
+      if (second.disabled !== undefined) {
+        if ((prefer ?? never ?? rules) !== undefined)
+          files.draft.todo(
+            "Pacemaker places a group with regard to a stopped one that is bound to it, but a disabled group counts for nothing. Check `prefer` of the group that runs.",
+            relation.element,
+          );
+      } else if (terms.kind === "apart" || terms.score !== undefined) {
+        if (isShared || hasClone)
+          files.draft.todo(
+            "This competes with another colocation, or concerns a clone. Pacemaker weighs that differently, so groups may get other nodes, or none. Compare `systole simulate` with `crm_mon`.",
+            relation.element,
+          );
+      } else if ([...(prefer?.values() ?? [])].some((score) => score < 0))
+        files.draft.todo(
+          "In Systole this outweighs a score below 0, and in Pacemaker it does not. If the group must not run on such a node, write `never`.",
+          relation.element,
+        );
+    }
   }
 
   private keysOf({ family, members }: Part): Mapping {

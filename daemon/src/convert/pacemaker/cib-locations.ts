@@ -31,7 +31,9 @@ type Location = Scoring & {
 };
 
 export interface Preferences extends Mapping {
+  readonly prefer: ReadonlyMap<string, number> | undefined;
   readonly never: readonly string[] | undefined;
+  readonly rules: readonly Mapping[] | undefined;
 }
 
 export class Locations {

@@ -30,7 +30,7 @@ export class Attributes {
     let isPartial = false;
     const applying = sets.filter((set) => {
       const rule = set.peek("rule");
-      // pcs prints a rule as words.
+      // The text forms have a rule as words.
       const truth = rule === undefined || (rule.words.length > 0 ? undefined : truthOf(rule, subject));
       if (truth === false) set.takeWhole();
       else if (truth === true) rule?.takeWhole();

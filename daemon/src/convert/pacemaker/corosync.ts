@@ -18,6 +18,9 @@ import { Attributes, type NodeAttributes } from "./cib-values.js";
 
 const LINKS = [0, 1, 2, 3, 4, 5, 6, 7];
 
+export const AGENT_STATE =
+  'An agent keeps its state here, such as which copy has the newest data. It was left out, because it may be out of date by the time Systole starts. Before you stop Pacemaker, read "Replicated databases" in docs/migrate-pacemaker.md.';
+
 export function parseCorosync(source: Source): Statement {
   const lines = linesOf(source).map((line) => ({
     ...line,
@@ -35,10 +38,10 @@ export interface PacemakerFiles {
   readonly draft: Draft;
 }
 
-/** Adds nodes, media and timings. */
-export function addNodes(files: PacemakerFiles): NodeAttributes {
+/** Adds nodes, media and timings. `isState`: the attribute belongs to an agent, which could never delete it from the configuration. */
+export function addNodes(files: PacemakerFiles, isState: (attribute: string) => boolean): NodeAttributes {
   const { cib, corosync, around, draft } = files;
-  const nodes = nodesOfCib(cib);
+  const nodes = nodesOfCib(cib, isState);
   for (const { name } of around.nodes) nodes.set(name, nodes.get(name) ?? new Map());
   const listed = nodeList(files, [...nodes.keys()]);
   for (const name of listed.keys()) nodes.set(name, nodes.get(name) ?? new Map());
@@ -94,7 +97,10 @@ export function addNodes(files: PacemakerFiles): NodeAttributes {
   return nodes;
 }
 
-function nodesOfCib(cib: Statement): Map<string, ReadonlyMap<string, string>> {
+function nodesOfCib(
+  cib: Statement,
+  isState: (attribute: string) => boolean,
+): Map<string, ReadonlyMap<string, string>> {
   const nodes = new Map<string, ReadonlyMap<string, string>>();
   for (const node of cib.all("node")) {
     if (!["member", "normal"].includes(node.value("type") ?? "member")) {
@@ -113,7 +119,10 @@ function nodesOfCib(cib: Statement): Map<string, ReadonlyMap<string, string>> {
           ?.report(
             `This node will run groups. To prevent that, run \`systole node ${state} ${name}\` after the start.`,
           );
-    const pairs = new Map([...(nodes.get(name) ?? []), ...attributes.pairs((key) => !states.includes(key))]);
+    for (const pair of attributes.sets.flatMap(({ children }) => children))
+      if (isState(pair.key)) pair.report(AGENT_STATE);
+    const fixed = attributes.pairs((key) => !states.includes(key) && !isState(key));
+    const pairs = new Map([...(nodes.get(name) ?? []), ...fixed]);
     const id = node.value("id");
     nodes.set(name, id === undefined ? pairs : pairs.set("#id", id));
   }

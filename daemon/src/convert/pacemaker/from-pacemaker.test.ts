@@ -51,6 +51,18 @@ describe("a resource that cannot run safely is disabled, and so are the resource
       "b: a and b must be together",
     ],
     ["order x inf: a b\norder y inf: b a", "c", "that is a circle"],
+    ["group g a b c\ncolocation x -inf: a b", "a", "b: it must be apart from a"],
+    [
+      "node alpha attributes rack=1\ncolocation x -inf: b a node-attribute=rack",
+      "a c",
+      "b: nodes without rack",
+    ],
+    ["rsc_ticket x site: a b loss-policy=stop", "c", "b: it needs a ticket"],
+    [
+      "primitive d Dummy params 2: rule #uname eq alpha state=1 params 1: state=2",
+      "a b c",
+      "d: some of its parameters",
+    ],
   ])("%j", (lines, running, why) => {
     const { groups = {}, text } = crm(lines);
     expect(
@@ -181,6 +193,47 @@ it("keeps a resource on the nodes of its exclusive constraints, and reads the sc
     { never: ["bravo"] },
     [{ together: ["b", "a"], score: 5 }],
   ]);
+});
+
+it.each([
+  ["  resource 'a' depends on ticket 't'", "  resource pattern '^b' avoids node 'alpha' with score INFINITY"],
+  [
+    "  a loss-policy=stop ticket=t (id:x)",
+    "  Resource pattern: ^b\n    Disabled on: alpha (score:-INFINITY)",
+  ],
+  [
+    "  Resource Sets:\n    set a setoptions ticket=t",
+    "  Resource: b\n    Disabled on: alpha (score:-INFINITY)",
+  ],
+])("reads tickets and bans in the text of pcs: %j", (ticket, ban) => {
+  const resources = ["a", "b"].map((id) => ` Resource: ${id} (class=ocf provider=heartbeat type=Dummy)\n`);
+  const { groups } = converted(
+    `Resources:\n${resources.join("")}Location Constraints:\n${ban}\nTicket Constraints:\n${ticket}\n`,
+  );
+  expect(groups).toEqual({ b: expect.objectContaining({ never: ["alpha"] }) });
+});
+
+it("leaves the state of agents out of the attributes of nodes, and quotes it", () => {
+  const result = crm(
+    "ms m a\nnode alpha attributes master-a=1001 master-a:0=5 a-data-status=LATEST master-site=yes",
+  );
+  expect(result).toHaveProperty("nodes.alpha.attributes", { "master-site": "yes" });
+  expect(result.text).toMatch(/TODO: An agent keeps its state.*\n.*master-a 1001\n.*:0 5\n.*LATEST/);
+});
+
+it.each([
+  ["colocation x -inf: b a", undefined],
+  ["colocation x inf: b a\ncolocation y inf: c a\nlocation z b 5: alpha", undefined],
+  ["colocation x -inf: b a\ncolocation y inf: c b", "This competes with another colocation"],
+  ["clone k a\ncolocation x 5: b k", "This competes with another colocation"],
+  ["colocation x inf: b a\nlocation y b -5: alpha", "In Systole this outweighs a score below 0"],
+  [
+    "group g b meta target-role=Stopped\ncolocation x inf: g a\nlocation y g 5: alpha",
+    "Pacemaker places a group with regard to a stopped one that is bound to it",
+  ],
+  ["order x 0: a b symmetrical=false", undefined],
+])("says whether Pacemaker may decide %j otherwise", (lines, advice) => {
+  expect(/TODO: ([\w ]+).*\n#   file1:\d+: rsc_/.exec(crm(lines).text)?.[1]).toBe(advice);
 });
 
 it("follows references, and applies defaults to the resources that their rule names", () => {

@@ -4,12 +4,12 @@ import { parseBoolean } from "../../config/config-file.js";
 import { Draft, unlessEmpty, type Mapping, type Surroundings } from "../draft.js";
 import { Unreadable, type AdviceTable, type Statement } from "../statement.js";
 import { Constraints } from "./cib-constraints.js";
-import { addFencing, disableUnfenced, withSecretFiles } from "./cib-fencing.js";
+import { addFencing, disableUnfenced, NO_WATCHDOG, withSecretFiles } from "./cib-fencing.js";
 import { Groups } from "./cib-groups.js";
 import { Locations } from "./cib-locations.js";
 import { CibResources } from "./cib-resources.js";
 import { Attributes, parseScore, parseTimeout } from "./cib-values.js";
-import { addNodes, addQuorum, type PacemakerFiles } from "./corosync.js";
+import { addNodes, addQuorum, AGENT_STATE, type PacemakerFiles } from "./corosync.js";
 
 const ADVICE: AdviceTable = [
   [
@@ -18,12 +18,7 @@ const ADVICE: AdviceTable = [
       text: "Systole has no bundles. Run the container as a systemd unit, or with ocf:heartbeat:podman, in a clone.",
     },
   ],
-  [
-    /ticket/i,
-    {
-      text: "Systole has no tickets. Use one cluster for all sites, with a witness (docs/witness.md).",
-    },
-  ],
+  [/_REPL_INFO$/, { text: AGENT_STATE }],
   [
     /^utilization|^placement-strategy$|^priority$/i,
     {
@@ -87,12 +82,7 @@ const ADVICE: AdviceTable = [
     },
   ],
   [/^OCF_CHECK_LEVEL$|^depth$/, { text: "Write OCF_CHECK_LEVEL under `parameters` of the resource." }],
-  [
-    /watchdog/,
-    {
-      text: "A watchdog does not count as fencing. Set `watchdog: /dev/watchdog`, and use a fence device or a witness.",
-    },
-  ],
+  [/watchdog/, { text: NO_WATCHDOG }],
   [
     /^provides$/,
     { text: "Systole does not unfence nodes. Run the agent's action `on` before the daemon starts." },
@@ -163,10 +153,10 @@ export function fromPacemaker(cib: Statement, corosync: Statement, around: Surro
     "cluster-name",
   );
   draft.settings.cluster = name?.as((text) => /^[\w.-]{1,64}$/.exec(text)?.[0]);
-  const nodes = addNodes(files);
   const resources = new CibResources(files);
+  const nodes = addNodes(files, (attribute) => isAgentState(attribute, resources));
   const locations = new Locations(files, resources, nodes);
-  const { relations } = new Constraints(files, resources);
+  const { relations } = new Constraints(files, resources, nodes);
   disableUnfenced(files, resources);
   const strategy = properties.get("node-health-strategy")?.first;
   new Groups({
@@ -195,6 +185,14 @@ export function fromPacemaker(cib: Statement, corosync: Statement, around: Surro
   return draft;
 }
 
+/** Whether an agent keeps its state in this permanent attribute of a node: a promotion score, or the state of pgsql, RabbitMQ or Db2. */
+function isAgentState(attribute: string, resources: CibResources): boolean {
+  const [, scored, replica] = /^master-(.+?)(?::\d+)?$|^(.+)-data-status$/.exec(attribute) ?? [];
+  return (
+    resources.targetOf(scored ?? replica ?? "") !== undefined || /^(rmq-node-attr-|db2hadr_)/.test(attribute)
+  );
+}
+
 function healthOf(strategy: string | undefined, properties: Attributes): Mapping | undefined {
   const scores = ["red", "yellow", "green", "base"].map((name) => {
     const score = properties.get(`node-health-${name}`)?.as(parseScore);
@@ -214,7 +212,10 @@ function addAlert(alert: Statement, files: PacemakerFiles): void {
   });
 }
 
-/** Also opens the sets that were not read, so that each of their values gets its own advice. A clone is notified if its agent can be, whatever `notify` says. */
+/**
+ * Marks the settings as read that say what Systole does anyway, and `notify`, because every agent that can be notified is. Also marks sets of
+ * attributes, so that each of their values gets its own advice.
+ */
 function takeAgreeing(parent: Statement): void {
   for (const child of parent.children) {
     const usual = AS_IN_SYSTOLE.get(child.key);

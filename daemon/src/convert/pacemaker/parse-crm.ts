@@ -26,6 +26,7 @@ const ELEMENTS: ReadonlyMap<
   ["colocation", ["rsc_colocation", relation]],
   ["collocation", ["rsc_colocation", relation]],
   ["order", ["rsc_order", relation]],
+  ["rsc_ticket", ["rsc_ticket", ticket]],
   ["alert", ["alert", alert]],
 ]);
 const SETS: ReadonlyMap<string, string> = new Map([
@@ -41,7 +42,7 @@ const SETS: ReadonlyMap<string, string> = new Map([
 export function parseCrm(source: Source): Statement {
   const root = rootOf(source);
   for (const line of commandsOf(source)) {
-    const singles = /^(order|col)/.test(line.text) ? "()[]" : "";
+    const singles = /^(order|col|rsc_ticket)/.test(line.text) ? "()[]" : "";
     const [command = "", ...words] = line.text.startsWith("xml ")
       ? line.text.split(/\s+/, 3)
       : wordsOf(line, { singles });
@@ -77,11 +78,14 @@ function commandsOf(source: Source): readonly Line[] {
   return commands;
 }
 
-/** An id or a score with a colon may come first. */
+/** An id or a score with a colon may come first. A rule keeps all later words, so that its set is reported. */
 function addSet(set: Statement, words: readonly string[]): void {
   const [label] = /^[^=]*:$/.exec(words[0] ?? "") ?? [];
   if (label !== undefined && /^\d+:$/.test(label)) set.set({ score: label.slice(0, -1) });
-  addPairs(set, words.slice(label === undefined ? 0 : 1));
+  const rest = words.slice(label === undefined ? 0 : 1);
+  const at = rest.indexOf("rule");
+  if (at >= 0) set.add("rule", rest.splice(at).slice(1));
+  addPairs(set, rest);
 }
 
 /** Adds `params`, `meta`, `op` and the like. Returns the words before them. */
@@ -172,6 +176,10 @@ function relation(element: Statement, all: readonly string[]): void {
     element.set({ [key]: name, [`${key}-${suffix}`]: detail });
   }
   return undefined;
+}
+
+function ticket(element: Statement, [name = "", ...words]: readonly string[]): void {
+  addResourceSets(element.set({ ticket: name.replace(/:$/, "") }), words, "role");
 }
 
 /** A set ends at a bracket, and where the role or action changes. */

@@ -22,6 +22,7 @@ interface Outline extends Line {
   readonly below: Outline[];
 }
 
+type Values = Readonly<Record<string, string>>;
 type Reader = (parent: Statement, line: Outline) => unknown;
 
 /** Readers of the lines below each heading. */
@@ -35,6 +36,7 @@ const SECTIONS: readonly (readonly [RegExp, Reader])[] = [
   [/^Location (Set )?Constraints$/, location],
   [/^Order(ing)? (Set )?Constraints$/, (root, line) => relation(root, line, "rsc_order")],
   [/^Colocation (Set )?Constraints$/, (root, line) => relation(root, line, "rsc_colocation")],
+  [/^Ticket (Set )?Constraints$/, (root, line) => relation(root, line, "rsc_ticket")],
   [/^Alerts$/, alert],
   [
     /^Resources Defaults$/,
@@ -182,30 +184,39 @@ function constraintWords(
 }
 
 function location(root: Statement, line: Outline): void {
-  if (line.label === "Resource") return oldLocations(root, line.rest, line.below);
-  const [, rsc, verb, node, score] =
-    /^resource '([^']+)'(?: (prefers|avoids) node '([^']+)' with score (\S+))?$/.exec(
+  const target = (name: string, isPattern: boolean): Values => ({
+    [isPattern ? "rsc-pattern" : "rsc"]: name,
+  });
+  if (/^Resource( pattern)?$/.test(line.label))
+    return oldLocations(root, target(line.rest, line.label !== "Resource"), line.below);
+  const [, pattern, rsc, verb, node, score] =
+    /^resource (pattern )?'([^']+)'(?: (prefers|avoids) node '([^']+)' with score (\S+))?$/.exec(
       line.text.replace(/^[A-Z][a-z]+ /, ""),
     ) ?? [];
   if (rsc === undefined) return relation(root, line, "rsc_location");
   const role = /^[A-Z][a-z]+/.exec(line.text)?.[0];
   const element = root
     .add("rsc_location", [], line)
-    .set({ rsc, role, node, score: verb === "avoids" ? `-${score?.replace("-", "")}` : score });
+    .set({
+      ...target(rsc, pattern !== undefined),
+      role,
+      node,
+      score: verb === "avoids" ? `-${score?.replace("-", "")}` : score,
+    });
   return rules(element, line.below);
 }
 
-function oldLocations(root: Statement, rsc: string, lines: readonly Outline[]): void {
+function oldLocations(root: Statement, target: Values, lines: readonly Outline[]): void {
   for (const line of lines) {
     const { words, options } = constraintWords({ ...line, below: [] }, line.rest);
     if (!/^(Enabled on|Disabled on|Node|Constraint)$/.test(line.label)) unknown(root, line);
-    else if (line.rest === "") oldLocations(root, rsc, line.below);
+    else if (line.rest === "") oldLocations(root, target, line.below);
     else
       rules(
         addPairs(
           root
             .add("rsc_location", [], line)
-            .set({ rsc, node: line.label === "Constraint" ? undefined : words.join(" ") }),
+            .set({ ...target, node: line.label === "Constraint" ? undefined : words.join(" ") }),
           options,
         ),
         line.below,
@@ -227,7 +238,12 @@ function rules(parent: Statement, lines: readonly Outline[]): void {
 function relation(root: Statement, line: Outline, key: string): void {
   if (line.label === "Resource Sets") return oldSets(root, line, key);
   if (line.label === "Set Constraint") return newSets(root.add(key, [], line), line);
-  const { words, options } = constraintWords(line);
+  const { words, options } = constraintWords(line, line.text.replace(" depends on ticket ", " ticket="));
+  if (key === "rsc_ticket")
+    return void addPairs(root.add(key, [], line), options).set({
+      rsc: words.at(-1),
+      "rsc-role": words.at(-2),
+    });
   const isOrder = key === "rsc_order";
   const at = words.indexOf(isOrder ? "then" : "with");
   const sides = [words.slice(0, at), words.slice(at + 1)];
