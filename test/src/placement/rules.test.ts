@@ -150,35 +150,34 @@ describe("a promotion", () => {
     expect(where("db", { ...situation, promotion: [...promotion, "disk bravo 1"] })).toBe(nodes);
   });
 
-  it.each([
-    ["together", undefined, "bravo"],
-    ["together", 100, "bravo"],
-    ["apart", undefined, "alpha"],
-  ] as const)(
-    "that is %s (score %s) with a group does not move it back when the ratings are lost",
-    (kind, score, rated) => {
-      const situation = {
-        nodes: { alpha: "online", bravo: "online" },
-        groups: {
-          disk: { prefer: { alpha: 50 } },
-          db: { promotable: { promoted: 1, prefer: { [rated]: 60 } } },
-        },
-        constraints: [{ kind, names: ["disk", "db"], forPromotion: true, ...(score && { score }) }],
-      } as const;
-      expect(where("disk", { ...situation, runs: ["disk alpha"], promotion: [`db ${rated} 1`] })).toBe(
-        "bravo",
-      );
-      expect(where("disk", { ...situation, runs: ["disk bravo"] })).toBe("bravo");
+  it.each([[[]], [["db alpha 1"]], [["db bravo 1"]], [promotion]])(
+    "draws the group that it is bound to where it may be, whatever the ratings are: %j",
+    (ratings) => {
+      const groups = {
+        disk: { prefer: { alpha: 50 } },
+        db: { promotable: { promoted: 1, prefer: { bravo: 90, charlie: 70 } } },
+      };
+      const constraints = [{ kind: "together", names: ["disk", "db"], forPromotion: true }] as const;
+      const situation = { groups, constraints, promotion: ratings };
+      expect(where("disk", situation)).toBe("bravo");
+      expect(where("disk", { ...situation, failures: ["db bravo 100"] })).toBe("charlie");
     },
   );
 
-  it("does not draw a group to a copy that would have to leave", () => {
-    const constraints = [
-      { kind: "together", names: ["disk", "db"], forPromotion: true },
-      { kind: "apart", names: ["disk", "db"] },
-    ] as const;
-    const situation = { groups: { disk: {}, db: promotable }, constraints, promotion: ["db bravo 1"] };
-    expect(where("disk", { ...situation, runs: ["disk alpha", "db bravo"] })).toBe("alpha");
+  it.each([["storage"], ["mount"]])("is not ended by a move of %s that only spreads the load", (first) => {
+    const situation = {
+      nodes: { alpha: "online", bravo: "online" },
+      groups: { db: promotable, ip: {}, mount: { stickiness: 0 }, storage: { stickiness: 0 } },
+      constraints: [...bound, { kind: "together", names: ["storage", "mount"] }, after("db", first)],
+      runs: ["db:0 alpha promoted", "db:1 bravo", "ip alpha", "mount alpha", "storage alpha"],
+    } as const;
+    expect(placed({ ...situation, promotion }).actions).toEqual([]);
+  });
+
+  it("that is bound to a clone leaves the choice to a mandatory preference", () => {
+    const groups = { ping: { clone: {} }, db: { ...promotable, prefer: { charlie: MUST_SCORE } } };
+    const constraints = [{ kind: "together", names: ["ping", "db"], forPromotion: true }] as const;
+    expect(where("db", { groups, constraints, promotion })).toBe("alpha bravo charlie*");
   });
 
   it("must not wait for a group that waits for it", () => {

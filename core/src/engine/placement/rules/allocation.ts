@@ -13,16 +13,16 @@ import {
 import {
   compareScores,
   exhaustedOn,
+  favouringMusts,
   keptDown,
   type Location,
   locationOf,
   NO_SCORE,
   type NodeScore,
-  plus,
   promotionScoreOf,
   type Scores,
 } from "./node-scores.js";
-import { isMust } from "./dependencies.js";
+import { beneathRoles, isMust } from "./dependencies.js";
 import { slotsInRole } from "./needs.js";
 import { STANDINGS } from "./outcome.js";
 import { isClone, beyondReach, compareNames, type RunningInstance, type Situation } from "./situation.js";
@@ -52,22 +52,22 @@ export class Allocation {
   /** Constraints by the name of their second group. */
   private readonly bondsTo: ReadonlyMap<string, readonly Bond[]>;
   private readonly groups: ReadonlyMap<string, PlacementGroup>;
+  private readonly beneathRoles: ReadonlySet<string>;
 
   constructor(private readonly situation: Situation) {
     const bonds = { first: bondsBy(0, situation), second: bondsBy(1, situation) };
     this.bondsTo = bonds.second;
     this.groups = new Map(situation.groups.map((group) => [group.name, group]));
+    this.beneathRoles = beneathRoles([...situation.bonds, ...situation.starts]);
     this.followers = {
       situation,
       of: (group) => bonds.first.get(group) ?? [],
-      ownScores: (followed) => {
-        const { names, forPromotion = false } = followed;
-        const group = this.groupNamed(names[1]);
-        const own = forPromotion
-          ? promotionWishes(group, followed, situation)
-          : this.locationOf(group).scores;
+      ownScores: ({ names: [, name], forPromotion = false }) => {
+        const group = this.groupNamed(name);
+        const location = this.locationOf(group);
+        const own = forPromotion ? promotionWishes(group, location, situation) : location.scores;
         // A group that must be with several others draws the later ones to those that are placed.
-        const musts = (this.bondsTo.get(group.name) ?? []).filter(
+        const musts = (this.bondsTo.get(name) ?? []).filter(
           (bond) => bond.kind === "together" && isMust(bond),
         );
         return musts.length < 2 ? own : excluding(own, this.bound(own, musts, forPromotion));
@@ -109,6 +109,7 @@ export class Allocation {
       current: new Set(running.map(({ node }) => node)),
       load: this.load,
       weight: group.resources.length,
+      staysDespiteLoad: this.beneathRoles.has(group.name),
     };
     let nodes = chooseNodes({ ...wanted, scores }, situation);
     if (nodes.length === 0 && count > 0 && this.isExhaustedSomewhere(group)) {
@@ -130,7 +131,8 @@ export class Allocation {
       group.promotable === undefined || held !== undefined
         ? { ...NO_PROMOTION, promoted: promotedAndLeftAlone(slots) }
         : promotedAmong(group, slots, situation, (own) => {
-            const bound = this.bound(own, bonds, true);
+            const isBound = bonds.some(({ forPromotion }) => forPromotion);
+            const bound = isBound ? this.bound(favouringMusts(own), bonds, true) : own;
             const heeded = this.followers.of(group.name).filter(({ role }) => role !== undefined);
             return { bound, wished: withFollowers(bound, heeded, this.followers) };
           });
@@ -299,6 +301,8 @@ interface Wanted {
   readonly load: ReadonlyMap<string, number>;
   /** Number of resources of one instance. */
   readonly weight: number;
+  /** Its move would end a promotion, which changes the load again, so it could move for ever. */
+  readonly staysDespiteLoad: boolean;
 }
 
 /** At most `count` nodes, fewer if there is no room. */
@@ -327,14 +331,13 @@ function chooseNodes(wanted: Wanted, situation: Situation): readonly string[] {
 function compareNodes(
   one: string,
   other: string,
-  { scores, current }: Wanted,
+  { scores, current, staysDespiteLoad }: Wanted,
   load: ReadonlyMap<string, number>,
 ): number {
   const score = compareScores(scoreOf(scores, one), scoreOf(scores, other));
-  if (score !== 0) return score;
   const free = (load.get(one) ?? 0) - (load.get(other) ?? 0);
-  if (free !== 0) return free;
-  return Number(current.has(other)) - Number(current.has(one)) || compareNames(one, other);
+  const stays = Number(current.has(other)) - Number(current.has(one));
+  return score || (staysDespiteLoad ? stays || free : free || stays) || compareNames(one, other);
 }
 
 function scoreOf(scores: Scores, node: string): NodeScore {
@@ -444,34 +447,13 @@ function ownScore(group: PlacementGroup, node: string, situation: Situation): No
   return promotionScoreOf(group, node, situation, fitness(group, node, situation));
 }
 
-/** Where a promotion that follows another group can be. The size of the agent's score does not count, because it changes with the role. */
-function promotionWishes(group: PlacementGroup, bond: Bond, situation: Situation): Scores {
-  const isRated = situation.state.promotion.some((one) => one.group === group.name);
-  const isRepelled = situation
-    .bondsOf(group.name)
-    .some(({ kind, names, forPromotion }) => kind === "apart" && !forPromotion && names[0] === bond.names[0]);
-  if (!isRated || (isRepelled && bond.kind === "together")) return keepingInPlace(bond, situation);
-  const scoreOn = (node: string): NodeScore =>
-    plus(
-      promotionScoreOf(group, node, situation),
-      fitness(group, node, situation) === undefined ? -MUST_SCORE : 0,
-    );
-  return new Map(situation.nodes.map(({ name }) => [name, scoreOn(name)]));
-}
-
 /**
- * Scores of the second group that keep the first one where it runs. Its move may restart the copies or drive one away, and their ratings are lost
- * with them. If it moved again for that reason, it would never come to rest.
+ * Where a promotion that follows another group can be. The agent's ratings do not count: they are lost when the move of that group restarts or
+ * displaces the copies, so it would move again, and for ever.
  */
-function keepingInPlace({ kind, names: [first], role }: Bond, situation: Situation): Scores {
-  const held = situation
-    .runningOf(first)
-    .filter((one) => role === undefined || (one.role === "promoted") === (role === "promoted"));
-  const isWished = (name: string): boolean =>
-    held.some(({ node }) => node === name) === (kind === "together");
-  return new Map(
-    situation.nodes.map(({ name }) => [name, plus(NO_SCORE, isWished(name) ? MUST_SCORE - 1 : 0)]),
-  );
+function promotionWishes(group: PlacementGroup, { scores }: Location, situation: Situation): Scores {
+  const wishes = situation.nodes.map(({ name }) => [name, promotionScoreOf(group, name, situation)] as const);
+  return excluding(new Map(wishes), scores);
 }
 
 /** The promotion score that the agent reports for a node. Undefined: there is none, or the node is not suitable. */

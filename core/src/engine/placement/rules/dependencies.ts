@@ -78,6 +78,17 @@ export function disabledAmong(
   return found;
 }
 
+/** The promotable groups whose roles others depend on, and the groups whose move can restart or displace their copies. */
+export function beneathRoles(constraints: readonly PlacementConstraint[]): ReadonlySet<string> {
+  const found = new Set(constraints.flatMap((one) => (one.role === undefined ? [] : [namesIn(one)[0]])));
+  const binding = constraints.filter(
+    (one) => !one.forPromotion && (one.kind !== "start-after" || isMust(one)),
+  );
+  const bySecond = indexOf(binding, (one) => [namesIn(one)[1]]);
+  for (const name of found) for (const one of bySecond(name)) found.add(namesIn(one)[0]);
+  return found;
+}
+
 /** Says that the first group of a constraint is missing: `db, which is not promoted`. */
 export function lackText(one: PlacementConstraint): string {
   const [first] = namesIn(one);

@@ -41,10 +41,15 @@ export function locationOf(group: PlacementGroup, situation: Situation, lastReso
     const score = scores.get(node);
     if (score !== undefined) scores.set(node, plus(score, stayingIn(group, situation, lastResort)));
   }
-  // A mandatory `together` makes all nodes with a copy of a clone mandatory. A node that is so by itself must still win among them.
+  return { scores: favouringMusts(scores), againAtMs };
+}
+
+/** A mandatory `together` makes all nodes with a copy of a clone mandatory. A node that is so by itself must still win among them. */
+export function favouringMusts(scores: Scores): Scores {
+  const favoured = new Map(scores);
   for (const [node, own] of scores)
-    if (own.score >= MUST_SCORE) scores.set(node, { ...own, rest: own.rest + MUST_SCORE / 2 });
-  return { scores, againAtMs };
+    if (own.score >= MUST_SCORE) favoured.set(node, { ...own, rest: own.rest + MUST_SCORE / 2 });
+  return favoured;
 }
 
 /** The copy on the node is promoted, and too few others could be. Its failures then do not stop it, although other copies run. */
