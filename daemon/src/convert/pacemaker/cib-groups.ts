@@ -38,6 +38,13 @@ export interface GroupsInit {
 /** Each round resolves all contradictions that are known, which may reveal further ones. */
 const MAX_ROUNDS = 20;
 
+const STOPPED_FOLLOWER =
+  "Pacemaker places a group with regard to a stopped one that is bound to it, but a disabled group counts for nothing. Check `prefer` of the group that runs.";
+const OUTWEIGHED =
+  "In Systole this outweighs a score below 0, and in Pacemaker it does not. If the group must not run on such a node, write `never`.";
+const COMPETING =
+  "This competes with another colocation or a score below 0, or concerns a clone. Pacemaker weighs that differently, so groups may get other nodes, or none. Compare `systole simulate` with `crm_mon`.";
+
 export class Groups {
   private readonly relations: Set<Relation>;
   /** Members with which a new part begins. */
@@ -249,33 +256,21 @@ export class Groups {
   private reportCompeting(links: readonly Link[]): void {
     const { files, locations } = this.init;
     const all = links.filter(
-      ({ first, terms }) => terms.kind !== "start-after" && first.disabled === undefined,
+      ({ first, relation }) =>
+        relation !== undefined && relation.kind !== "start-after" && first.disabled === undefined,
     );
-    const ends = all.flatMap(({ first, second, relation }) =>
-      relation === undefined ? [] : [first, second],
-    );
+    const ends = all.flatMap(({ first, second }) => [first, second]);
+    const isContested = (part: Part): boolean =>
+      part.family.clone !== undefined || ends.indexOf(part) !== ends.lastIndexOf(part);
     for (const { first, second, terms, relation } of all) {
-      if (relation === undefined) continue;
+      const report = (text: string): void => files.draft.todo(text, relation?.element);
       const { prefer, never, rules } = locations.preferencesOf(second.members, false);
-      const isShared = [first, second].some((part) => ends.indexOf(part) !== ends.lastIndexOf(part));
-      const hasClone = [first, second].some(({ family }) => family.clone !== undefined);
+      const avoids = [...(prefer?.values() ?? [])].some((score) => score < 0);
       if (second.disabled !== undefined) {
-        if ((prefer ?? never ?? rules) !== undefined)
-          files.draft.todo(
-            "Pacemaker places a group with regard to a stopped one that is bound to it, but a disabled group counts for nothing. Check `prefer` of the group that runs.",
-            relation.element,
-          );
-      } else if (terms.kind === "apart" || terms.score !== undefined) {
-        if (isShared || hasClone)
-          files.draft.todo(
-            "This competes with another colocation, or concerns a clone. Pacemaker weighs that differently, so groups may get other nodes, or none. Compare `systole simulate` with `crm_mon`.",
-            relation.element,
-          );
-      } else if ([...(prefer?.values() ?? [])].some((score) => score < 0))
-        files.draft.todo(
-          "In Systole this outweighs a score below 0, and in Pacemaker it does not. If the group must not run on such a node, write `never`.",
-          relation.element,
-        );
+        if ((prefer ?? never ?? rules) !== undefined) report(STOPPED_FOLLOWER);
+      } else if (terms.kind === "together" && terms.score === undefined) {
+        if (avoids) report(OUTWEIGHED);
+      } else if (avoids || isContested(first) || isContested(second)) report(COMPETING);
     }
   }
 

@@ -224,8 +224,11 @@ it("leaves the state of agents out of the attributes of nodes, and quotes it", (
 it.each([
   ["colocation x -inf: b a", undefined],
   ["colocation x inf: b a\ncolocation y inf: c a\nlocation z b 5: alpha", undefined],
-  ["colocation x -inf: b a\ncolocation y inf: c b", "This competes with another colocation"],
-  ["clone k a\ncolocation x 5: b k", "This competes with another colocation"],
+  [
+    "colocation x -inf: b a\ncolocation y inf: c b",
+    "This competes with another colocation or a score below 0",
+  ],
+  ["clone k a\ncolocation x 5: b k", "This competes with another colocation or a score below 0"],
   ["colocation x inf: b a\nlocation y b -5: alpha", "In Systole this outweighs a score below 0"],
   [
     "group g b meta target-role=Stopped\ncolocation x inf: g a\nlocation y g 5: alpha",

@@ -195,14 +195,12 @@ function location(root: Statement, line: Outline): void {
     ) ?? [];
   if (rsc === undefined) return relation(root, line, "rsc_location");
   const role = /^[A-Z][a-z]+/.exec(line.text)?.[0];
-  const element = root
-    .add("rsc_location", [], line)
-    .set({
-      ...target(rsc, pattern !== undefined),
-      role,
-      node,
-      score: verb === "avoids" ? `-${score?.replace("-", "")}` : score,
-    });
+  const element = root.add("rsc_location", [], line).set({
+    ...target(rsc, pattern !== undefined),
+    role,
+    node,
+    score: verb === "avoids" ? `-${score?.replace("-", "")}` : score,
+  });
   return rules(element, line.below);
 }
 
