@@ -38,6 +38,13 @@ export interface GroupsInit {
 /** Each round resolves all contradictions that are known, which may reveal further ones. */
 const MAX_ROUNDS = 20;
 
+const STOPPED_FOLLOWER =
+  "Pacemaker places a group with regard to a stopped one that is bound to it, but a disabled group counts for nothing. Check `prefer` of the group that runs.";
+const OUTWEIGHED =
+  "In Systole this outweighs a score below 0, and in Pacemaker it does not. If the group must not run on such a node, write `never`.";
+const COMPETING =
+  "This competes with another colocation or a score below 0, or concerns a clone. Pacemaker weighs that differently, so groups may get other nodes, or none. Compare `systole simulate` with `crm_mon`.";
+
 export class Groups {
   private readonly relations: Set<Relation>;
   /** Members with which a new part begins. */
@@ -51,6 +58,7 @@ export class Groups {
     const { files, resources } = this.init;
     const { draft } = files;
     for (const family of resources.families) this.disableHomeless(family);
+    for (const relation of this.relations) this.disableApartWithin(relation);
     const { parts, links } = this.settled();
     for (const part of parts) {
       draft.groups.set(part.name, { resources: part.members.map(idOf), ...this.keysOf(part) });
@@ -58,6 +66,7 @@ export class Groups {
         draft.resources.set(idOf(member), resourceKeys(member, part.family.isPromotable, files));
     }
     for (const relation of this.relations) this.reportWithinPart(relation, parts);
+    this.reportCompeting(links);
     draft.constraints = withoutRepetitions(links).map(constraintKeys);
     draft.disable(
       new Map(parts.flatMap(({ name, disabled }) => (disabled === undefined ? [] : [[name, disabled]]))),
@@ -93,6 +102,17 @@ export class Groups {
       for (const node of locations.excludedNodes(member)) excluded.add(node);
       if (excluded.size === nodes.length) resources.disable([member], "no node may run it");
     }
+  }
+
+  /** Of two members that share a node and must be apart, the later one cannot run. */
+  private disableApartWithin({ kind, score, first, second }: Relation): void {
+    const { family } = first;
+    if (kind !== "apart" || score !== undefined || second.family !== family || !family.isCollocated) return;
+    const [earlier, later] = family.members.filter(
+      (one) => one === first.members[0] || one === second.members[0],
+    );
+    if (earlier !== undefined && later !== undefined)
+      this.init.resources.disable([later], `it must be apart from ${idOf(earlier)}, which is in its group`);
   }
 
   private disableDependants(): void {
@@ -230,6 +250,28 @@ export class Groups {
         "These resources are in one group, so this was left out. If they must be apart, divide the group.",
         element,
       );
+  }
+
+  /** Reports the colocations whose outcome depends on details of Pacemaker's arithmetic that Systole does not share. */
+  private reportCompeting(links: readonly Link[]): void {
+    const { files, locations } = this.init;
+    const all = links.filter(
+      ({ first, relation }) =>
+        relation !== undefined && relation.kind !== "start-after" && first.disabled === undefined,
+    );
+    const ends = all.flatMap(({ first, second }) => [first, second]);
+    const isContested = (part: Part): boolean =>
+      part.family.clone !== undefined || ends.indexOf(part) !== ends.lastIndexOf(part);
+    for (const { first, second, terms, relation } of all) {
+      const report = (text: string): void => files.draft.todo(text, relation?.element);
+      const { prefer, never, rules } = locations.preferencesOf(second.members, false);
+      const avoids = [...(prefer?.values() ?? [])].some((score) => score < 0);
+      if (second.disabled !== undefined) {
+        if ((prefer ?? never ?? rules) !== undefined) report(STOPPED_FOLLOWER);
+      } else if (terms.kind === "together" && terms.score === undefined) {
+        if (avoids) report(OUTWEIGHED);
+      } else if (avoids || isContested(first) || isContested(second)) report(COMPETING);
+    }
   }
 
   private keysOf({ family, members }: Part): Mapping {

@@ -8,20 +8,21 @@ import {
   isStrictlyApart,
   isUsable,
   withFollowers,
+  worthOf,
 } from "./colocation.js";
 import {
   compareScores,
   exhaustedOn,
+  favouringMusts,
   keptDown,
   type Location,
   locationOf,
   NO_SCORE,
   type NodeScore,
-  plus,
   promotionScoreOf,
   type Scores,
 } from "./node-scores.js";
-import { isMust } from "./dependencies.js";
+import { beneathRoles, isMust } from "./dependencies.js";
 import { slotsInRole } from "./needs.js";
 import { STANDINGS } from "./outcome.js";
 import { isClone, beyondReach, compareNames, type RunningInstance, type Situation } from "./situation.js";
@@ -51,17 +52,20 @@ export class Allocation {
   /** Constraints by the name of their second group. */
   private readonly bondsTo: ReadonlyMap<string, readonly Bond[]>;
   private readonly groups: ReadonlyMap<string, PlacementGroup>;
+  private readonly beneathRoles: ReadonlySet<string>;
 
   constructor(private readonly situation: Situation) {
     const bonds = { first: bondsBy(0, situation), second: bondsBy(1, situation) };
     this.bondsTo = bonds.second;
     this.groups = new Map(situation.groups.map((group) => [group.name, group]));
+    this.beneathRoles = beneathRoles([...situation.bonds, ...situation.starts]);
     this.followers = {
       situation,
       of: (group) => bonds.first.get(group) ?? [],
       ownScores: ({ names: [, name], forPromotion = false }) => {
         const group = this.groupNamed(name);
-        const own = forPromotion ? promotionWishes(group, situation) : this.locationOf(group).scores;
+        const location = this.locationOf(group);
+        const own = forPromotion ? promotionWishes(group, location, situation) : location.scores;
         // A group that must be with several others draws the later ones to those that are placed.
         const musts = (this.bondsTo.get(name) ?? []).filter(
           (bond) => bond.kind === "together" && isMust(bond),
@@ -95,7 +99,8 @@ export class Allocation {
     const held = heldBack(group, situation);
     const location = this.locationOf(group);
     const room = roomOf(group, situation);
-    let scores = this.scoresOf(group, location, bonds);
+    const hasChoice = !isClone(group) || (group.clone?.max ?? Infinity) < situation.nodes.length;
+    let scores = this.scoresOf(group, location, bonds, hasChoice);
     const count = held === undefined ? Math.min(room.count, frozenCount(group, situation)) - kept.length : 0;
     const wanted = {
       count,
@@ -104,19 +109,20 @@ export class Allocation {
       current: new Set(running.map(({ node }) => node)),
       load: this.load,
       weight: group.resources.length,
+      staysDespiteLoad: this.beneathRoles.has(group.name),
     };
     let nodes = chooseNodes({ ...wanted, scores }, situation);
     if (nodes.length === 0 && count > 0 && this.isExhaustedSomewhere(group)) {
-      scores = this.scoresOf(group, locationOf(group, situation, true), bonds);
+      scores = this.scoresOf(group, locationOf(group, situation, true), bonds, hasChoice);
       nodes = chooseNodes({ ...wanted, scores }, situation);
     }
-    if (isClone(group) && nodes.length < count && !bonds.every(isMust)) {
-      // A constraint with a score decides where copies run, but not how many.
+    if (isClone(group) && nodes.length < count && (hasChoice || !bonds.every(isMust))) {
+      // Followers, and constraints with a score, decide where copies run, but not how many.
       const taken = countBy([...kept.map(({ node }) => node), ...nodes]);
       const rest = {
         count: count - nodes.length,
         taken,
-        scores: this.scoresOf(group, location, bonds.filter(isMust)),
+        scores: this.scoresOf(group, location, bonds.filter(isMust), false),
       };
       nodes = [...nodes, ...chooseNodes({ ...wanted, ...rest }, situation)];
     }
@@ -125,8 +131,10 @@ export class Allocation {
       group.promotable === undefined || held !== undefined
         ? { ...NO_PROMOTION, promoted: promotedAndLeftAlone(slots) }
         : promotedAmong(group, slots, situation, (own) => {
-            const bound = this.bound(own, bonds, true);
-            return { bound, wished: withFollowers(bound, group.name, this.followers, "promoted") };
+            const isBound = bonds.some(({ forPromotion }) => forPromotion);
+            const bound = isBound ? this.bound(favouringMusts(own), bonds, true) : own;
+            const heeded = this.followers.of(group.name).filter(({ role }) => role !== undefined);
+            return { bound, wished: withFollowers(bound, heeded, this.followers) };
           });
     return { group, slots, promotion, scores, held, room: room.count };
   }
@@ -143,7 +151,13 @@ export class Allocation {
     return sum;
   }
 
-  private scoresOf(group: PlacementGroup, { scores }: Location, bonds: readonly Bond[]): Scores {
+  /** A clone that has no choice of nodes gives up a copy only for a follower that must be apart from it. */
+  private scoresOf(
+    group: PlacementGroup,
+    { scores }: Location,
+    bonds: readonly Bond[],
+    hasChoice: boolean,
+  ): Scores {
     let sum = this.bound(scores, bonds, false);
     // A group that is left alone cannot make way.
     for (const bond of this.followers.of(group.name)) {
@@ -153,13 +167,11 @@ export class Allocation {
       const nodes = kept.map(({ node }) => node);
       sum = boundTo(sum, { ...bond, names: [second, first] }, nodes, this.situation);
     }
-    // A clone with a copy for every node has no choice to make, and keeps its copies where the groups that run with it cannot run.
-    const isEverywhere = isClone(group) && (group.clone?.max ?? Infinity) >= this.situation.nodes.length;
-    const isOnlyFollowed = this.followers
+    if (!isClone(group) && isForced(sum, this.situation)) return sum;
+    const heeded = this.followers
       .of(group.name)
-      .every(({ kind, role }) => kind === "together" || role !== undefined);
-    const hasNoChoice = isClone(group) ? isEverywhere && isOnlyFollowed : isForced(sum, this.situation);
-    return hasNoChoice ? sum : withFollowers(sum, group.name, this.followers);
+      .filter((bond) => bond.role === undefined && (hasChoice || worthOf(bond) <= -MUST_SCORE));
+    return withFollowers(sum, heeded, this.followers);
   }
 
   private locationOf(group: PlacementGroup): Location {
@@ -289,6 +301,8 @@ interface Wanted {
   readonly load: ReadonlyMap<string, number>;
   /** Number of resources of one instance. */
   readonly weight: number;
+  /** Its move would end a promotion, which changes the load again, so it could move for ever. */
+  readonly staysDespiteLoad: boolean;
 }
 
 /** At most `count` nodes, fewer if there is no room. */
@@ -317,14 +331,13 @@ function chooseNodes(wanted: Wanted, situation: Situation): readonly string[] {
 function compareNodes(
   one: string,
   other: string,
-  { scores, current }: Wanted,
+  { scores, current, staysDespiteLoad }: Wanted,
   load: ReadonlyMap<string, number>,
 ): number {
   const score = compareScores(scoreOf(scores, one), scoreOf(scores, other));
-  if (score !== 0) return score;
   const free = (load.get(one) ?? 0) - (load.get(other) ?? 0);
-  if (free !== 0) return free;
-  return Number(current.has(other)) - Number(current.has(one)) || compareNames(one, other);
+  const stays = Number(current.has(other)) - Number(current.has(one));
+  return score || (staysDespiteLoad ? stays || free : free || stays) || compareNames(one, other);
 }
 
 function scoreOf(scores: Scores, node: string): NodeScore {
@@ -434,14 +447,13 @@ function ownScore(group: PlacementGroup, node: string, situation: Situation): No
   return promotionScoreOf(group, node, situation, fitness(group, node, situation));
 }
 
-/** Where a promotion that follows another group can be. The size of the agent's score does not count, because it changes with the role. */
-function promotionWishes(group: PlacementGroup, situation: Situation): Scores {
-  const scoreOn = (node: string): NodeScore =>
-    plus(
-      promotionScoreOf(group, node, situation),
-      fitness(group, node, situation) === undefined ? -MUST_SCORE : 0,
-    );
-  return new Map(situation.nodes.map(({ name }) => [name, scoreOn(name)]));
+/**
+ * Where a promotion that follows another group can be. The agent's ratings do not count: they are lost when the move of that group restarts or
+ * displaces the copies, so it would move again, and for ever.
+ */
+function promotionWishes(group: PlacementGroup, { scores }: Location, situation: Situation): Scores {
+  const wishes = situation.nodes.map(({ name }) => [name, promotionScoreOf(group, name, situation)] as const);
+  return excluding(new Map(wishes), scores);
 }
 
 /** The promotion score that the agent reports for a node. Undefined: there is none, or the node is not suitable. */
