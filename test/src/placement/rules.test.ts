@@ -150,6 +150,36 @@ describe("a promotion", () => {
     expect(where("db", { ...situation, promotion: [...promotion, "disk bravo 1"] })).toBe(nodes);
   });
 
+  it.each([[[]], [["db alpha 1"]], [["db bravo 1"]], [promotion]])(
+    "draws the group that it is bound to where it may be, whatever the ratings are: %j",
+    (ratings) => {
+      const groups = {
+        disk: { prefer: { alpha: 50 } },
+        db: { promotable: { promoted: 1, prefer: { bravo: 90, charlie: 70 } } },
+      };
+      const constraints = [{ kind: "together", names: ["disk", "db"], forPromotion: true }] as const;
+      const situation = { groups, constraints, promotion: ratings };
+      expect(where("disk", situation)).toBe("bravo");
+      expect(where("disk", { ...situation, failures: ["db bravo 100"] })).toBe("charlie");
+    },
+  );
+
+  it.each([["storage"], ["mount"]])("is not ended by a move of %s that only spreads the load", (first) => {
+    const situation = {
+      nodes: { alpha: "online", bravo: "online" },
+      groups: { db: promotable, ip: {}, mount: { stickiness: 0 }, storage: { stickiness: 0 } },
+      constraints: [...bound, { kind: "together", names: ["storage", "mount"] }, after("db", first)],
+      runs: ["db:0 alpha promoted", "db:1 bravo", "ip alpha", "mount alpha", "storage alpha"],
+    } as const;
+    expect(placed({ ...situation, promotion }).actions).toEqual([]);
+  });
+
+  it("that is bound to a clone leaves the choice to a mandatory preference", () => {
+    const groups = { ping: { clone: {} }, db: { ...promotable, prefer: { charlie: MUST_SCORE } } };
+    const constraints = [{ kind: "together", names: ["ping", "db"], forPromotion: true }] as const;
+    expect(where("db", { groups, constraints, promotion })).toBe("alpha bravo charlie*");
+  });
+
   it("must not wait for a group that waits for it", () => {
     const refusals = (role: object): number => {
       const constraints = [after("db", "ip", { forPromotion: true }), after("ip", "db", role)];
@@ -173,6 +203,18 @@ describe("a constraint", () => {
   it("with a score keeps no copy from running", () => {
     const constraints = [{ kind: "apart", names: ["a", "b"], score: 50 }] as const;
     expect(where("b", { groups: { a: {}, b: { clone: {} } }, constraints })).toBe("alpha bravo charlie");
+  });
+
+  it.each([
+    [{}, "alpha bravo charlie"],
+    [{ max: 2 }, "bravo charlie"],
+  ])("takes no copy from a clone %j where its followers cannot run", (clone, nodes) => {
+    const groups = { a: { clone, prefer: { bravo: 10 } }, b: { never: ["alpha", "bravo"] }, c: {} };
+    const constraints = [
+      { kind: "together", names: ["a", "b"] },
+      { kind: "apart", names: ["a", "c"], score: 5 },
+    ] as const;
+    expect(where("a", { groups, constraints })).toBe(nodes);
   });
 
   it("with a clone leaves the choice to a mandatory preference", () => {
