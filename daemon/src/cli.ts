@@ -31,7 +31,7 @@ Exit codes: 0 done · 1 not done, the reason is on stderr · 2 plan: something t
 `;
 }
 
-const nodeCommands: Commands = (program, terminal, done) => {
+const nodeCommands: Commands = (program, terminal) => {
   program
     .command("run")
     .description("run the daemon in the foreground")
@@ -41,18 +41,14 @@ const nodeCommands: Commands = (program, terminal, done) => {
     .addOption(ownName())
     .addOption(insecure())
     .option("--no-client-api", "do not serve heartbeat's client programs, so that another daemon here can")
-    .action(async (options: RunOptions) => {
-      const { run } = await import("./daemon.js");
-      done(await run(options, terminal));
-    });
+    .action(async (options: RunOptions) => (await import("./daemon.js")).run(options, terminal));
   program
     .command("reap")
     .description("remove the cluster addresses that a dead daemon has left on this machine")
     .addOption(runDir())
-    .action(async (options: ReapOptions) => {
-      const { reap } = await import("./node/host/leftover-addresses.js");
-      done(await reap(options, terminal));
-    });
+    .action(async (options: ReapOptions) =>
+      (await import("./node/host/leftover-addresses.js")).reap(options, terminal),
+    );
   program.command("examine-configuration", { hidden: true }).action(async () => {
     const { examine } = await import("./node/reconfigure/examine.js");
     await (await import("./kit/run-systole.js")).answerParent(examine, terminal);
@@ -61,7 +57,13 @@ const nodeCommands: Commands = (program, terminal, done) => {
 
 /** The declared commands. `done` receives the exit code. `first`: the first word of the command line; the daemon starts earlier without all others. */
 export function makeProgram(terminal: Terminal, done: (exitCode: number) => void, first?: string): Command {
-  const program = new Command("systole")
+  class WithExitCode extends Command {
+    override createCommand = (name?: string): Command => new WithExitCode(name);
+    override action(run: (...args: never[]) => unknown): this {
+      return super.action(async (...args: never[]) => done(Number((await run(...args)) ?? EXIT_CODES.ok)));
+    }
+  }
+  const program = new WithExitCode("systole")
     .description("Keeps addresses and services running on one of several machines.")
     .version(daemonVersion(), "--version", "print the version")
     .helpOption("-h, --help", "show help")
@@ -74,8 +76,8 @@ export function makeProgram(terminal: Terminal, done: (exitCode: number) => void
       getOutHasColors: () => terminal.out.hasColours,
       getErrHasColors: () => terminal.err.hasColours,
     });
-  nodeCommands(program, terminal, done);
-  if (first !== "run") for (const { commands } of features()) commands(program, terminal, done);
+  nodeCommands(program, terminal);
+  if (first !== "run") for (const { commands } of features()) commands(program, terminal);
   return program;
 }
 

@@ -48,3 +48,8 @@ export interface MessageCodec {
 }
 
 export const MessageCodec: Token<MessageCodec> = token<MessageCodec>("message-codec", 1);
+
+/** Not for secrets, because its time depends on the first difference. */
+export function sameBytes(left: Uint8Array, right: Uint8Array): boolean {
+  return left.length === right.length && left.every((byte, index) => byte === right[index]);
+}

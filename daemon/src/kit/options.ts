@@ -21,8 +21,14 @@ export function parseSeconds(text: string, most: number): number {
 
 export const DEFAULT_HA_DIRECTORY = "/etc/ha.d";
 
-/** Declares commands below `program`. `done` receives the exit code of the one that has run. */
-export type Commands = (program: Command, terminal: Terminal, done: (exitCode: number) => void) => void;
+/** Declares commands below `program`. Their actions resolve to the exit code. */
+export type Commands = (program: Command, terminal: Terminal) => void;
+
+declare module "commander" {
+  interface Command {
+    action(run: (...args: never[]) => Promise<number | void>): this;
+  }
+}
 
 export const haDir = (description = "directory of the configuration files"): Option =>
   new Option("--ha-dir <dir>", description).default(DEFAULT_HA_DIRECTORY);

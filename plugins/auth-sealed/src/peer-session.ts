@@ -1,7 +1,7 @@
 // What this node knows about each peer besides its keys: which run of the peer is alive, which of its frames were opened, how it sends, and whether a
 // change of mode would cut it off.
 import { randomBytes } from "node:crypto";
-import type { Clock, OpenedMessage, SealMode } from "@systole/sdk";
+import { type Clock, type OpenedMessage, type SealMode, sameBytes } from "@systole/sdk";
 import { CHALLENGE_BYTES, type Notice } from "./frame-cipher.js";
 import { ANSWER_MS, HEARD_MS, MAX_CANDIDATES, MAX_HELD, REPLAY_WINDOW } from "./sealed-limits.js";
 
@@ -115,11 +115,6 @@ export class PeerSession {
     this.#candidates = [...this.#candidates, fresh].slice(-MAX_CANDIDATES);
     return fresh;
   }
-}
-
-/** Not for secrets: the time that it takes depends on the contents. */
-function sameBytes(one: Uint8Array, other: Uint8Array): boolean {
-  return one.length === other.length && one.every((byte, index) => byte === other[index]);
 }
 
 const NEVER = Number.NEGATIVE_INFINITY;

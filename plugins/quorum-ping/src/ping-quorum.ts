@@ -11,6 +11,7 @@ import {
   type QuorumQuestion,
   type Startable,
   errorText,
+  sameBytes,
 } from "@systole/sdk";
 import * as v from "valibot";
 
@@ -138,8 +139,4 @@ export class PingQuorum implements Quorum, Startable {
 
 function familyOf(address: string): IpFamily {
   return address.includes(":") ? 6 : 4;
-}
-
-function sameBytes(left: Uint8Array, right: Uint8Array): boolean {
-  return left.length === right.length && left.every((byte, index) => byte === right[index]);
 }

@@ -11,6 +11,7 @@ import {
   SystoleError,
   type Transport,
   errorText,
+  sameBytes,
 } from "@systole/sdk";
 import * as v from "valibot";
 import { HostTarget, type Resolve } from "./host-target.js";
@@ -254,10 +255,6 @@ export class EchoWindow {
     sent.answeredBy.add(host);
     return repeated ? "repeated" : "answer";
   }
-}
-
-function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.byteLength === b.byteLength && a.every((byte, index) => byte === b[index]);
 }
 
 /** Pause after a failure to open a socket. */

@@ -1,5 +1,11 @@
 // The contract of transports: frames arrive complete and unchanged, and nothing arrives before `start` or after `stop`.
-import { type ErrorCode, type FrameReceiver, SystoleError, type Transport } from "@systole/core/ports";
+import {
+  type ErrorCode,
+  type FrameReceiver,
+  SystoleError,
+  type Transport,
+  sameBytes,
+} from "@systole/core/ports";
 import { caseApplies, type ContractCase } from "./contract.js";
 
 /** Returns the cases that apply to a subject. */
@@ -204,10 +210,6 @@ const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout
 
 function check(condition: boolean, complaint: string): asserts condition {
   if (!condition) throw new Error(complaint);
-}
-
-function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.byteLength === b.byteLength && a.every((byte, index) => byte === b[index]);
 }
 
 /** Keeps copies of the received frames. `onFrame` may throw, to test how a transport reacts to that. */

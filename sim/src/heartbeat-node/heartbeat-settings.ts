@@ -27,11 +27,6 @@ export interface HeartbeatInit {
   readonly restored?: unknown;
 }
 
-/** The saved state. In heartbeat it is the file `hb_generation`. */
-export interface SavedGeneration {
-  readonly generation: number;
-}
-
 /** Returns the generation of the first daemon: higher than the saved one. */
 export function firstGeneration(init: HeartbeatInit): number {
   const { restored } = init;

@@ -1,9 +1,9 @@
 // Sends and receives messages as heartbeat does: control fields, acknowledgements, requests for missing messages, and the refusal of messages that a
 // node sent before its last restart.
-import { binaryField, type Field, type Message, textField } from "@systole/core/ports";
+import { binaryField, type Field, type Message, textField, sameBytes } from "@systole/core/ports";
+import { declareDead } from "./group-ownership.js";
 import { type Daemon, isLeaving, type Peer, emitEvent } from "./heartbeat-process.js";
 import { HEARTBEAT_LIMITS } from "./heartbeat-settings.js";
-import { declareDead } from "./group-ownership.js";
 
 const UNKNOWN_UUID = new Uint8Array(16);
 const LOAD = "0.00 0.00 0.00 1/100 1";
@@ -155,10 +155,6 @@ function senderOf(daemon: Daemon, message: Message): Peer | undefined {
   const peer = known ?? nodeNamed(daemon, textField(message, "src"));
   if (peer !== undefined && uuid !== undefined && peer !== daemon.own) peer.uuid = uuid;
   return peer;
-}
-
-function sameBytes(left: Uint8Array, right: Uint8Array): boolean {
-  return left.length === right.length && left.every((byte, index) => byte === right[index]);
 }
 
 function isForMe(daemon: Daemon, message: Message): boolean {

@@ -1,9 +1,9 @@
 // Identifies the sender and the receiver of a message. Nodes are identified by name; two nodes with the same uuid are reported, because that is
 // usually the result of a copied disk.
-import { binaryField, type MembershipInit, type Message, textField } from "../../ports/index.js";
-import type { NodeRecord, Roster } from "./roster.js";
-import { type Outbox, sameBytes } from "./outbox.js";
+import { binaryField, type MembershipInit, type Message, textField, sameBytes } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
+import type { Outbox } from "./outbox.js";
+import type { NodeRecord, Roster } from "./roster.js";
 
 const UUID_BYTES = 16;
 

@@ -212,7 +212,3 @@ export function stamped(message: Message, stamp: Stamp): Message {
 export function isUnsequenced(type: string): boolean {
   return type.startsWith("NS_");
 }
-
-export function sameBytes(left: Uint8Array, right: Uint8Array): boolean {
-  return left.length === right.length && left.every((byte, index) => byte === right[index]);
-}

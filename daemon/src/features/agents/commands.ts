@@ -21,7 +21,7 @@ Write an agent as in haresources. Its parameters follow "::", or are arguments o
 `;
 
 /** Adds `agents list`, `agents describe` and `agents test`; `done` receives the exit code. */
-export const commands: Commands = (program, terminal, done) => {
+export const commands: Commands = (program, terminal) => {
   const agents = program
     .command("agents")
     .description("list, describe and test the resource agents of this machine")
@@ -33,20 +33,18 @@ export const commands: Commands = (program, terminal, done) => {
     .addArgument(new Argument("[class]", "list only this class").choices([...AGENT_CLASSES.keys()]))
     .addOption(haDir("directory of heartbeat's resource.d"))
     .option("--json", "print JSON")
-    .action(async (wanted: string | undefined, options: ListOptions) => {
-      const { listAgents } = await import("./show-agents.js");
-      done(await listAgents(wanted, options, terminal));
-    });
+    .action(async (wanted: string | undefined, options: ListOptions) =>
+      (await import("./show-agents.js")).listAgents(wanted, options, terminal),
+    );
   agents
     .command("describe")
     .description("show the parameters of an agent with their defaults, and its actions")
     .argument("<agent>", "e.g. ocf:heartbeat:Filesystem, nginx, lsb:ssh")
     .addOption(haDir("directory of heartbeat's resource.d"))
     .option("--json", "print JSON")
-    .action(async (name: string, options: DescribeOptions) => {
-      const { describeAgent } = await import("./show-agents.js");
-      done(await describeAgent(name, options, terminal));
-    });
+    .action(async (name: string, options: DescribeOptions) =>
+      (await import("./show-agents.js")).describeAgent(name, options, terminal),
+    );
   agents
     .command("test")
     .description("start and stop a resource on this machine, and check that its agent answers correctly")
@@ -63,6 +61,6 @@ export const commands: Commands = (program, terminal, done) => {
     .option("--json", "print JSON")
     .action(async (name: string, parameters: readonly string[], options: TestAgentOptions) => {
       const { testAgent } = await import("./test-agent.js");
-      done(await untilInterrupted((signal) => testAgent([name, ...parameters], options, terminal, signal)));
+      return untilInterrupted((signal) => testAgent([name, ...parameters], options, terminal, signal));
     });
 };

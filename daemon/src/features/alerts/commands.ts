@@ -11,7 +11,7 @@ Examples:
   systole config explain alerts    show the keys
 `;
 
-export const commands: Commands = (program, terminal, done) => {
+export const commands: Commands = (program, terminal) => {
   program
     .command("alerts")
     .description("try the programs, webhooks and mail addresses that are told of events")
@@ -23,6 +23,6 @@ export const commands: Commands = (program, terminal, done) => {
     .addOption(ownName())
     .action(async (options: TestAlertsOptions) => {
       const { testAlerts } = await import("./test-alerts.js");
-      done(await untilInterrupted((signal) => testAlerts(options, terminal, signal)));
+      return untilInterrupted((signal) => testAlerts(options, terminal, signal));
     });
 };

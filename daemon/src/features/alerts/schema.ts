@@ -1,5 +1,4 @@
 // Schema of `alerts` in systole.yaml.
-import { nearestWord } from "@systole/sdk";
 import type { z } from "zod";
 import type { SchemaParts } from "../../node/config/feature-settings.js";
 import { EVENT_NAMES } from "../../node/journal/event-names.js";
@@ -19,7 +18,7 @@ const EVENTS = [...ALERT_KINDS, ...EVENT_NAMES];
 const VARIABLE = "write text, a number, true, false, or `{ file: /path }` for a secret";
 
 /** Names what was probably meant. */
-function eventAdvice(word: unknown): string {
+function eventAdvice(word: unknown, { nearestWord }: SchemaParts): string {
   const nearest = typeof word === "string" ? nearestWord(word, EVENTS) : undefined;
   const known = `write ${ALERT_KINDS.join(", ")}, or the name of an event from docs/events.md`;
   return nearest === undefined ? known : `did you mean "${nearest}"?`;
@@ -80,7 +79,9 @@ export function alertsSchema(parts: SchemaParts) {
     ...receiverKeys(parts),
     on: z
       .array(
-        z.string().refine((word) => EVENTS.includes(word), { error: ({ input }) => eventAdvice(input) }),
+        z
+          .string()
+          .refine((word) => EVENTS.includes(word), { error: ({ input }) => eventAdvice(input, parts) }),
         LIST,
       )
       .min(1, "name at least one event, or delete the key")

@@ -8,7 +8,7 @@ Exit codes: 0 nothing to do · 2 something to do · 6 the file has errors · 1 r
   102 no daemon answers
 `;
 
-export const commands: Commands = (program, terminal, done) => {
+export const commands: Commands = (program, terminal) => {
   program
     .command("plan")
     .description("show what a changed configuration would start, stop and move; changes nothing")
@@ -16,10 +16,9 @@ export const commands: Commands = (program, terminal, done) => {
     .option("--json", "print JSON")
     .addOption(runDir())
     .addHelpText("after", PLAN_HELP)
-    .action(async (file: string | undefined, options: PlanOptions) => {
-      const { plan } = await import("./plan-and-apply.js");
-      done(await plan(file, options, terminal));
-    });
+    .action(async (file: string | undefined, options: PlanOptions) =>
+      (await import("./plan-and-apply.js")).plan(file, options, terminal),
+    );
   program
     .command("apply")
     .description("apply a changed configuration on every node; if one node refuses it, none applies it")
@@ -27,17 +26,14 @@ export const commands: Commands = (program, terminal, done) => {
     .addOption(runDir())
     .addOption(timeout())
     .addOption(jsonAnswer())
-    .action(async (file: string | undefined, options: OperateOptions) => {
-      const { apply } = await import("./plan-and-apply.js");
-      done(await apply(file, options, terminal));
-    });
+    .action(async (file: string | undefined, options: OperateOptions) =>
+      (await import("./plan-and-apply.js")).apply(file, options, terminal),
+    );
   program
     .command("reload")
     .description("read this node's configuration files again and apply them, as SIGHUP does")
     .addOption(runDir())
     .addOption(timeout())
     .addOption(jsonAnswer())
-    .action(async (options: OperateOptions) => {
-      done(await operate({ command: "reload" }, options, terminal));
-    });
+    .action((options: OperateOptions) => operate({ command: "reload" }, options, terminal));
 };

@@ -2,7 +2,7 @@
 import type { Commands } from "../../kit/options.js";
 
 /** heartbeat's commands parse their arguments themselves. */
-export const commands: Commands = (program, terminal, done) => {
+export const commands: Commands = (program, terminal) => {
   program
     .enablePositionalOptions()
     .command("compat")
@@ -12,8 +12,7 @@ export const commands: Commands = (program, terminal, done) => {
     .helpOption(false)
     .allowUnknownOption()
     .passThroughOptions()
-    .action(async (name: string, args: readonly string[]) => {
-      const { compat } = await import("./old-commands.js");
-      done(await compat(name, args, terminal));
-    });
+    .action(async (name: string, args: readonly string[]) =>
+      (await import("./old-commands.js")).compat(name, args, terminal),
+    );
 };

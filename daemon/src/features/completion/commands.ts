@@ -16,15 +16,14 @@ Examples:
 export const SHELLS = ["bash", "zsh", "fish"] as const;
 export type Shell = (typeof SHELLS)[number];
 
-export const commands: Commands = (program, terminal, done) => {
+export const commands: Commands = (program, terminal) => {
   program
     .command("completion")
     .description("print the script that lets Tab complete systole commands in a shell")
     .addArgument(new Argument("<shell>", "the shell to complete in").choices(SHELLS))
     .addOption(new Option("--line <text>", "print the completions of this command line").hideHelp())
     .addHelpText("after", COMPLETION_HELP)
-    .action(async (shell: Shell, options: CompletionOptions) => {
-      const { completion } = await import("./completion.js");
-      done(await completion(shell, options, program, terminal));
-    });
+    .action(async (shell: Shell, options: CompletionOptions) =>
+      (await import("./completion.js")).completion(shell, options, program, terminal),
+    );
 };

@@ -10,7 +10,7 @@ Examples:
   systole config show                       show the values in effect, and where each comes from
 `;
 
-export const commands: Commands = (program, terminal, done) => {
+export const commands: Commands = (program, terminal) => {
   const config = program
     .command("config")
     .description("explain keys of systole.yaml, and show the values in effect on this node")
@@ -21,18 +21,14 @@ export const commands: Commands = (program, terminal, done) => {
     .description("show what a key of systole.yaml means")
     .argument("[key]", "path of the key, such as timings.deadtime; every key unless given", "")
     .option("--json", "print JSON")
-    .action(async (key: string, options: { readonly json?: boolean }) => {
-      const { explainKey } = await import("./explain-key.js");
-      done(explainKey(key, options.json === true, terminal));
-    });
+    .action(async (key: string, options: { readonly json?: boolean }) =>
+      (await import("./explain-key.js")).explainKey(key, options.json === true, terminal),
+    );
   config
     .command("show")
     .description("show the values in effect on this node, and where each comes from")
     .addOption(haDir())
     .addOption(ownName())
     .option("--json", "print JSON")
-    .action(async (options: ShowOptions) => {
-      const { showConfig } = await import("./show-config.js");
-      done(await showConfig(options, terminal));
-    });
+    .action(async (options: ShowOptions) => (await import("./show-config.js")).showConfig(options, terminal));
 };

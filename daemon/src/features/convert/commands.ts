@@ -2,7 +2,7 @@
 import { type Commands, haDir } from "../../kit/options.js";
 import type { ConvertOptions } from "./convert.js";
 
-export const commands: Commands = (program, terminal, done) => {
+export const commands: Commands = (program, terminal) => {
   program
     .command("convert")
     .usage("[options]\n       systole convert [options] <files...>")
@@ -23,6 +23,6 @@ export const commands: Commands = (program, terminal, done) => {
     .option("--force", "replace existing files")
     .action(async (files: string[], options: ConvertOptions) => {
       const { convert, convertFiles } = await import("./convert.js");
-      done(files.length === 0 ? convert(options, terminal) : await convertFiles(files, options, terminal));
+      return files.length === 0 ? convert(options, terminal) : await convertFiles(files, options, terminal);
     });
 };

@@ -18,7 +18,7 @@ docs/troubleshooting.md is the guide.
 const onlyJournal = () => oneNode("read only the journal of this node of the cluster");
 const since = () => moment("--since <time>", "begin at a time, or so long ago, e.g. 1h");
 
-export const commands: Commands = (program, terminal, done) => {
+export const commands: Commands = (program, terminal) => {
   program
     .command("explain")
     .description(
@@ -33,10 +33,9 @@ export const commands: Commands = (program, terminal, done) => {
     .addOption(stateDir())
     .addOption(runDir())
     .addHelpText("after", EXPLAIN_HELP)
-    .action(async (name: string, options: ExplainOptions) => {
-      const { explain } = await import("./explain.js");
-      done(await explain(name, options, terminal));
-    });
+    .action(async (name: string, options: ExplainOptions) =>
+      (await import("./explain.js")).explain(name, options, terminal),
+    );
   program
     .command("events")
     .description("show the events of all nodes; with --follow also new ones")
@@ -48,6 +47,6 @@ export const commands: Commands = (program, terminal, done) => {
     .addOption(runDir())
     .action(async (options: EventsOptions) => {
       const { events } = await import("./events.js");
-      done(await untilInterrupted((signal) => events(options, terminal, signal), STOP_OR_HANGUP));
+      return untilInterrupted((signal) => events(options, terminal, signal), STOP_OR_HANGUP);
     });
 };

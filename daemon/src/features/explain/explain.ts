@@ -25,12 +25,7 @@ import {
   lastSignOf,
   readJournal,
 } from "../../node/journal/read-journal.js";
-import {
-  clusterJournals,
-  journalsFor,
-  type ClusterJournals,
-  type JournalOptions,
-} from "../../node/peers/cluster-journals.js";
+import { journalsFor, type ClusterJournals, type JournalOptions } from "../../node/peers/cluster-journals.js";
 import { WITHIN_MS } from "./causes.js";
 import { explain as explanationOf, knownNames, type Explanation, type Question } from "./explanation.js";
 import type { Step, Story } from "./stories.js";
@@ -87,17 +82,6 @@ export async function explain(name: string, options: ExplainOptions, terminal: T
 }
 
 export type ExplainDocument = ReturnType<typeof documentOf>;
-
-/** The document of `systole explain --json`, also for users of the readers' socket. Undefined: no journal has the name. Throws as `askNodes` does. */
-export async function clusterExplanation(
-  runDirectory: string,
-  question: Question,
-  nodes?: readonly string[],
-): Promise<ExplainDocument | undefined> {
-  const cluster = await enoughFor(question, (part) => clusterJournals(runDirectory, { ...part, nodes }));
-  const explanation = explanationOf(cluster.journals, question);
-  return explanation && documentOf(explanation, undefined, cluster);
-}
 
 const END_CHARACTERS = 256 * 1024;
 

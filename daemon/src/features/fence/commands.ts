@@ -17,7 +17,7 @@ docs/fencing.md is the guide.
 `;
 
 /** Adds `fence`, with `list`, `status`, `test`, `history` and `confirm`; `done` receives the exit code. */
-export const commands: Commands = (program, terminal, done) => {
+export const commands: Commands = (program, terminal) => {
   const fence = program
     .command("fence")
     .description("fence a node now; show, test and confirm fencing")
@@ -27,20 +27,22 @@ export const commands: Commands = (program, terminal, done) => {
     .addOption(runDir())
     .addOption(timeout())
     .addHelpText("after", AFTER_HELP)
-    .action(async (node: string | undefined, options: OperateOptions & SureOptions) => {
-      const { fenceNode } = await import("./ask-fence.js");
-      done(await fenceNode(node, options, terminal));
-    });
+    .action(async (node: string | undefined, options: OperateOptions & SureOptions) =>
+      (await import("./ask-fence.js")).fenceNode(node, options, terminal),
+    );
   const question = (name: "list" | "status" | "history", description: string) =>
     fence
       .command(name)
       .description(description)
       .option("--json", "print JSON")
       .addOption(runDir())
-      .action(async (_options: AskFenceOptions, command: Command) => {
-        const { askFence } = await import("./ask-fence.js");
-        done(await askFence({ command: `fence-${name}` }, command.optsWithGlobals(), terminal));
-      });
+      .action(async (_options: AskFenceOptions, command: Command) =>
+        (await import("./ask-fence.js")).askFence(
+          { command: `fence-${name}` },
+          command.optsWithGlobals(),
+          terminal,
+        ),
+      );
   question("list", "show the devices, the nodes that each can fence, and the order of attempts");
   question("status", "show the nodes that must be fenced, and what each fence waits for");
   question("history", "show past fences, with the reason and the result of each");
@@ -50,10 +52,13 @@ export const commands: Commands = (program, terminal, done) => {
     .argument("<node>", "as `systole status` shows it")
     .option("--json", "print JSON")
     .addOption(runDir())
-    .action(async (node: string, _options: AskFenceOptions, command: Command) => {
-      const { askFence } = await import("./ask-fence.js");
-      done(await askFence({ command: "fence-test", node }, command.optsWithGlobals(), terminal));
-    });
+    .action(async (node: string, _options: AskFenceOptions, command: Command) =>
+      (await import("./ask-fence.js")).askFence(
+        { command: "fence-test", node },
+        command.optsWithGlobals(),
+        terminal,
+      ),
+    );
   fence
     .command("confirm")
     .description("confirm that a node is off, so that its groups can start on other nodes")
@@ -61,8 +66,7 @@ export const commands: Commands = (program, terminal, done) => {
     .option("--yes", "required: you have made sure that the node is off")
     .addOption(runDir())
     .addOption(timeout())
-    .action(async (node: string, _options: OperateOptions & SureOptions, command: Command) => {
-      const { confirmFence } = await import("./ask-fence.js");
-      done(await confirmFence(node, command.optsWithGlobals(), terminal));
-    });
+    .action(async (node: string, _options: OperateOptions & SureOptions, command: Command) =>
+      (await import("./ask-fence.js")).confirmFence(node, command.optsWithGlobals(), terminal),
+    );
 };

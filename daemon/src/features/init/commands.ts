@@ -11,7 +11,7 @@ Examples without questions:
 
 const collect = (value: string, earlier: readonly string[] = []): readonly string[] => [...earlier, value];
 
-export const commands: Commands = (program, terminal, done) => {
+export const commands: Commands = (program, terminal) => {
   program
     .command("init")
     .description("write a first systole.yaml and its key; asks for what the options leave open")
@@ -37,8 +37,5 @@ export const commands: Commands = (program, terminal, done) => {
     .option("--yes", "ask no questions; fail if an answer is missing")
     .option("--force", "replace an existing systole.yaml; an existing key is kept")
     .addHelpText("after", INIT_HELP)
-    .action(async (options: InitOptions) => {
-      const { init } = await import("./init.js");
-      done(await init(options, terminal));
-    });
+    .action(async (options: InitOptions) => (await import("./init.js")).init(options, terminal));
 };

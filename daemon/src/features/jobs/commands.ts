@@ -22,7 +22,7 @@ const ACTIONS = {
   abandon: "end it where it is, and free the lock",
 } as const;
 
-export const commands: Commands = (program, terminal, done) => {
+export const commands: Commands = (program, terminal) => {
   const actions = Object.keys(ACTIONS);
   const ofNew = [
     new Option("--reboot <when>", "whether each node reboots after the command")
@@ -57,16 +57,16 @@ export const commands: Commands = (program, terminal, done) => {
       if (words.length > 0 && self.parent?.args.includes("--") !== true)
         self.error("error: write -- before the command; to see an update, use --status");
       const { update } = await import("./update.js");
-      done(await update(words, options, terminal));
+      return update(words, options, terminal);
     });
-  addDrillCommands(program, terminal, done);
+  addDrillCommands(program, terminal);
   program
     .command("job-worker", { hidden: true })
     .requiredOption("--node <name>", "name of this node")
     .requiredOption("--ha-dir <dir>", "directory of the configuration files")
     .addOption(stateDir())
     .addOption(runDir())
-    .action(async (place: Place) => done(await work(place)));
+    .action(async (place: Place) => work(place));
 };
 
 async function work(place: Place): Promise<number> {

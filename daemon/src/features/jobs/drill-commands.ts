@@ -43,7 +43,7 @@ function parseUrl(text: string): string {
   );
 }
 
-export const addDrillCommands: Commands = (program, terminal, done) => {
+export const addDrillCommands: Commands = (program, terminal) => {
   const exclusive = [
     new Option("--kill-daemon", "kill the daemon of the node that runs the group"),
     new Option("--cut-link", "drop all network traffic of that node"),
@@ -72,6 +72,6 @@ export const addDrillCommands: Commands = (program, terminal, done) => {
     .addHelpText("after", AFTER_HELP)
     .action(async (group: string | undefined, options: DrillOptions) => {
       const { drill } = await import("./drill.js");
-      done(await drill(group, options, terminal));
+      return drill(group, options, terminal);
     });
 };

@@ -23,7 +23,7 @@ docs/security.md is the guide.
 haDir("directory of systole.yaml, with the keys below it");
 
 /** Adds `keys new`, `rotate`, `reload`, `revoke` and `status`; `done` receives the exit code. */
-export const commands: Commands = (program, terminal, done) => {
+export const commands: Commands = (program, terminal) => {
   const keys = program
     .command("keys")
     .description("manage the keys that seal the messages between nodes")
@@ -35,27 +35,21 @@ export const commands: Commands = (program, terminal, done) => {
     .addOption(haDir("directory of systole.yaml, with the keys below it"))
     .addOption(ownName())
     .option("--replace", "replace an existing key, e.g. after the other nodes have revoked it")
-    .action(async (options: NewKeyOptions) => {
-      const { newKey } = await import("./key-files.js");
-      done(await newKey(options, terminal));
-    });
+    .action(async (options: NewKeyOptions) => (await import("./key-files.js")).newKey(options, terminal));
   keys
     .command("rotate")
     .description("replace this node's key on all nodes, and show each step")
     .addOption(runDir())
     .addOption(timeout())
-    .action(async (options: OperateOptions) => {
-      const { rotateKey } = await import("./key-status.js");
-      done(await rotateKey(options, terminal));
-    });
+    .action(async (options: OperateOptions) =>
+      (await import("./key-status.js")).rotateKey(options, terminal),
+    );
   keys
     .command("reload")
     .description("read the keys and the mode again")
     .addOption(runDir())
     .addOption(timeout())
-    .action(async (options: OperateOptions) => {
-      done(await operate({ command: "keys-reload" }, options, terminal));
-    });
+    .action((options: OperateOptions) => operate({ command: "keys-reload" }, options, terminal));
   keys
     .command("revoke")
     .description("never accept the present keys of a node again")
@@ -63,17 +57,15 @@ export const commands: Commands = (program, terminal, done) => {
     .addOption(haDir("directory of systole.yaml, with the keys below it"))
     .addOption(runDir())
     .option("--force", "revoke the key even if messages with it still arrive")
-    .action(async (name: string, options: RevokeOptions) => {
-      const { revokeKey } = await import("./key-files.js");
-      done(await revokeKey(name, options, terminal));
-    });
+    .action(async (name: string, options: RevokeOptions) =>
+      (await import("./key-files.js")).revokeKey(name, options, terminal),
+    );
   keys
     .command("status")
     .description("show the keys, the mode of each node, and the progress of a rotation")
     .option("--json", "print JSON")
     .addOption(runDir())
-    .action(async (options: KeyStatusOptions) => {
-      const { keyStatus } = await import("./key-status.js");
-      done(await keyStatus(options, terminal));
-    });
+    .action(async (options: KeyStatusOptions) =>
+      (await import("./key-status.js")).keyStatus(options, terminal),
+    );
 };

@@ -15,7 +15,7 @@ interface ListOptions {
   readonly json?: boolean;
 }
 
-export const addAttributeCommands: Commands = (program, terminal, done) => {
+export const addAttributeCommands: Commands = (program, terminal) => {
   const attributes = program
     .command("attributes")
     .description(
@@ -27,18 +27,18 @@ export const addAttributeCommands: Commands = (program, terminal, done) => {
     .description("show the attributes of the cluster and of each node, as this node knows them")
     .option("--json", "print JSON: cluster, and forever and reboot by node")
     .addOption(runDir())
-    .action(async (options: ListOptions) => done(await list(options, terminal)));
+    .action(async (options: ListOptions) => list(options, terminal));
   addOperation(attributes, "set", "set an attribute of the cluster, which agents read")
     .argument("<name>", "name of the attribute")
     .argument("<value>", "its new value")
-    .action(async (name: string, value: string, options: OperateOptions) => {
-      done(await operate({ command: "cluster-attribute", name, value }, options, terminal));
-    });
+    .action((name: string, value: string, options: OperateOptions) =>
+      operate({ command: "cluster-attribute", name, value }, options, terminal),
+    );
   addOperation(attributes, "delete", "delete an attribute of the cluster")
     .argument("<name>", "name of the attribute")
-    .action(async (name: string, options: OperateOptions) => {
-      done(await operate({ command: "cluster-attribute", name }, options, terminal));
-    });
+    .action((name: string, options: OperateOptions) =>
+      operate({ command: "cluster-attribute", name }, options, terminal),
+    );
 };
 
 async function list(options: ListOptions, { out, err }: Terminal): Promise<number> {

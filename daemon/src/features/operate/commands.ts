@@ -17,51 +17,47 @@ const groupSet = () =>
     .choices(["all", "local", "foreign"])
     .default("all");
 
-export const commands: Commands = (program, terminal, done) => {
+export const commands: Commands = (program, terminal) => {
   const operation = (name: string, description: string) => addOperation(program, name, description);
   operation("standby", "move groups from this node to other nodes")
     .addArgument(groupSet())
-    .action(async (set: GroupSet, options: OperateOptions) => {
-      done(await operate({ command: "standby", set }, options, terminal));
-    });
+    .action((set: GroupSet, options: OperateOptions) =>
+      operate({ command: "standby", set }, options, terminal),
+    );
   operation("takeover", "move groups from other nodes to this node")
     .addArgument(groupSet())
-    .action(async (set: GroupSet, options: OperateOptions) => {
-      done(await operate({ command: "takeover", set }, options, terminal));
-    });
+    .action((set: GroupSet, options: OperateOptions) =>
+      operate({ command: "takeover", set }, options, terminal),
+    );
   operation("move", "move one group to a node; without a node, to the next that can run it")
     .argument("<group-or-resource>", "as `systole status` shows it, or one of its resources")
     .argument("[node]", "the node to run it on")
     .addOption(lasting())
-    .action(async (group: string, node: string | undefined, options: OperateOptions & Lasting) => {
-      done(await operate({ command: "move", group, to: node, forMs: options.for }, options, terminal));
-    });
-  addRecordCommands(program, terminal, done);
+    .action((group: string, node: string | undefined, options: OperateOptions & Lasting) =>
+      operate({ command: "move", group, to: node, forMs: options.for }, options, terminal),
+    );
+  addRecordCommands(program, terminal);
   operation("restart", "restart a resource where it runs, and the resources that start after it")
     .argument("<resource-or-group>", "as `systole status` shows it; a group restarts all its resources")
     .addOption(oneNode("restart it on this node; for a group with copies"))
-    .action(async (name: string, options: OperateOptions & OneNode) => {
-      done(await operate({ command: "restart", name, node: options.node }, options, terminal));
-    });
+    .action((name: string, options: OperateOptions & OneNode) =>
+      operate({ command: "restart", name, node: options.node }, options, terminal),
+    );
   operation(
     "restart-daemon",
     "replace the daemon, e.g. after an upgrade, while its groups keep running",
-  ).action(async (options: OperateOptions) => {
-    done(await operate({ command: "restart-daemon" }, options, terminal));
-  });
+  ).action((options: OperateOptions) => operate({ command: "restart-daemon" }, options, terminal));
   operation("cleanup", "clear failures on every node, and start what stayed stopped because of them")
     .argument("[group-or-resource]", "as `systole status` shows it; without it, every group")
     .addOption(oneNode("clear only the failures on this node"))
-    .action(async (name: string | undefined, options: OperateOptions & OneNode) => {
-      done(await operate({ command: "cleanup", name, node: options.node }, options, terminal));
-    });
+    .action((name: string | undefined, options: OperateOptions & OneNode) =>
+      operate({ command: "cleanup", name, node: options.node }, options, terminal),
+    );
   operation("stop", "stop the daemon after it has handed over or stopped its groups").action(
-    async (options: OperateOptions) => {
-      done(await operate({ command: "stop" }, options, terminal));
-    },
+    (options: OperateOptions) => operate({ command: "stop" }, options, terminal),
   );
-  addNodeCommands(program, terminal, done);
-  addAttributeCommands(program, terminal, done);
+  addNodeCommands(program, terminal);
+  addAttributeCommands(program, terminal);
 };
 
 type BanOptions = OperateOptions & { readonly promotion?: boolean };
@@ -71,7 +67,7 @@ const SWITCHES = {
   enable: "let a disabled group run again, and the groups that need it",
 } as const;
 
-const addRecordCommands: Commands = (program, terminal, done) => {
+const addRecordCommands: Commands = (program, terminal) => {
   addOperation(program, "ban", "keep a group off a node; without a node, off the one where it runs")
     .argument("<group-or-resource>", "as `systole status` shows it, or one of its resources")
     .argument("[node]", "the node that must not run it")
@@ -79,7 +75,7 @@ const addRecordCommands: Commands = (program, terminal, done) => {
     .addOption(lasting())
     .action(async (group: string, node: string | undefined, options: BanOptions & Lasting) => {
       const command = options.promotion === true ? "ban-promotion" : "ban";
-      done(await operate({ command, group, node, forMs: options.for }, options, terminal));
+      return operate({ command, group, node, forMs: options.for }, options, terminal);
     });
   addOperation(program, "unban", "end one ban, and keep the other moves and bans of the group")
     .argument("<group-or-resource>", "as `systole status` shows it, or one of its resources")
@@ -87,19 +83,17 @@ const addRecordCommands: Commands = (program, terminal, done) => {
     .option("--promotion", "end the ban on the promotion")
     .action(async (group: string, node: string, options: BanOptions) => {
       const command = options.promotion === true ? "unban-promotion" : "unban";
-      done(await operate({ command, group, node }, options, terminal));
+      return operate({ command, group, node }, options, terminal);
     });
   for (const command of ["disable", "enable"] as const)
     addOperation(program, command, SWITCHES[command])
       .argument("<group-or-resource>", "as `systole status` shows it, or one of its resources")
-      .action(async (group: string, options: OperateOptions) => {
-        done(await operate({ command, group }, options, terminal));
-      });
+      .action((group: string, options: OperateOptions) => operate({ command, group }, options, terminal));
   addOperation(program, "clear", "remove the placement that `move` and `ban` set for a group, or for all")
     .argument("[group-or-resource]", "as `systole status` shows it; without it, everything")
-    .action(async (group: string | undefined, options: OperateOptions) => {
-      done(await operate({ command: "clear", group }, options, terminal));
-    });
+    .action((group: string | undefined, options: OperateOptions) =>
+      operate({ command: "clear", group }, options, terminal),
+    );
   addOperation(
     program,
     "maintenance",
@@ -107,9 +101,9 @@ const addRecordCommands: Commands = (program, terminal, done) => {
   )
     .addArgument(new Argument("<switch>", "whether maintenance is on").choices(["on", "off"]))
     .argument("[group-or-resource]", "as `systole status` shows it; without it, the whole cluster")
-    .action(async (word: "on" | "off", group: string | undefined, options: OperateOptions) => {
-      done(await operate({ command: "maintenance", on: word === "on", group }, options, terminal));
-    });
+    .action((word: "on" | "off", group: string | undefined, options: OperateOptions) =>
+      operate({ command: "maintenance", on: word === "on", group }, options, terminal),
+    );
 };
 
 const NODE_HELP = `
@@ -155,13 +149,13 @@ function namesAndAddresses(nodes: readonly string[]): {
 }
 
 /** Adds `node add`, `delete`, `standby`, `online`, `maintenance`, `attribute`, `weight` and `site`; `done` receives the exit code. */
-const addNodeCommands: Commands = (program, terminal, done) => {
+const addNodeCommands: Commands = (program, terminal) => {
   const edit = async (
     request: NodeRequest,
     options: OperateOptions,
     more: { readonly addresses?: Addresses; readonly stop?: boolean } = {},
   ): Promise<void> => {
-    done(await operate({ command: "node", edit: request, ...more }, options, terminal));
+    return operate({ command: "node", edit: request, ...more }, options, terminal);
   };
   const node = program
     .command("node")
@@ -182,7 +176,7 @@ const addNodeCommands: Commands = (program, terminal, done) => {
     .action((nodes: readonly string[], options: OperateOptions) =>
       edit({ kind: "delete", nodes }, options, { stop: true }),
     );
-  addModeCommands(node, terminal, done);
+  addModeCommands(node, terminal);
   command("weight", "set the weight that heartbeat clients read; quorum votes are set in systole.yaml")
     .argument("<node>", "as `systole status` shows it")
     .argument("<weight>", "a whole number; 100 is what every node has at first", parseWeight)
@@ -204,13 +198,13 @@ const MODES = {
 } as const;
 
 /** Adds the subcommands of `node` for modes and attributes. */
-const addModeCommands: Commands = (node, terminal, done) => {
+const addModeCommands: Commands = (node, terminal) => {
   for (const mode of ["standby", "online", "maintenance"] as const)
     addOperation(node, mode, MODES[mode])
       .argument("[node]", "as `systole status` shows it; without it, this node")
-      .action(async (name: string | undefined, options: OperateOptions) => {
-        done(await operate({ command: "node-mode", mode, node: name }, options, terminal));
-      });
+      .action((name: string | undefined, options: OperateOptions) =>
+        operate({ command: "node-mode", mode, node: name }, options, terminal),
+      );
   addOperation(
     node,
     "attribute",
@@ -231,7 +225,7 @@ const addModeCommands: Commands = (node, terminal, done) => {
         options: OperateOptions & { untilReboot?: boolean },
       ) => {
         const command = options.untilReboot === true ? "node-attribute-until-reboot" : "node-attribute";
-        done(await operate({ command, node: name, name: attribute, value }, options, terminal));
+        return operate({ command, node: name, name: attribute, value }, options, terminal);
       },
     );
 };

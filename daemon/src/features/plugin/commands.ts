@@ -8,7 +8,7 @@ import { PLUGIN_KINDS } from "./plugin-kinds.js";
 import type { TestPluginOptions } from "./test-plugin.js";
 
 /** Adds `plugin new`, `plugin test` and `plugin list`; `done` receives the exit code. */
-export const commands: Commands = (program, terminal, done) => {
+export const commands: Commands = (program, terminal) => {
   const plugin = program
     .command("plugin")
     .description("create a plugin, test it, and list the plugins in use")
@@ -23,18 +23,16 @@ export const commands: Commands = (program, terminal, done) => {
     )
     .argument("<name>", "lower-case words joined by -, e.g. queue-depth")
     .option("--directory <dir>", "directory to write to; unless given, one with the package's name")
-    .action(async (kind: string, name: string, options: NewPluginOptions) => {
-      const { newPlugin } = await import("./new-plugin.js");
-      done(newPlugin(kind, name, options, terminal));
-    });
+    .action(async (kind: string, name: string, options: NewPluginOptions) =>
+      (await import("./new-plugin.js")).newPlugin(kind, name, options, terminal),
+    );
   plugin
     .command("link")
     .description("link the SDK of this program into a plugin's package, for its compiler and its tests")
     .argument("[path]", "directory of the package", ".")
-    .action(async (path: string) => {
-      const { linkPlugin } = await import("../../node/plugins/own-sdk.js");
-      done(linkPlugin(path, terminal));
-    });
+    .action(async (path: string) =>
+      (await import("../../node/plugins/own-sdk.js")).linkPlugin(path, terminal),
+    );
   plugin
     .command("dev")
     .description(
@@ -43,30 +41,28 @@ export const commands: Commands = (program, terminal, done) => {
     .argument("[path]", "directory of the package", ".")
     .action(async (path: string) => {
       const { developPlugin } = await import("./develop-plugin.js");
-      done(await untilInterrupted((signal) => developPlugin(path, terminal, signal)));
+      return untilInterrupted((signal) => developPlugin(path, terminal, signal));
     });
-  addCommandsForPackages(plugin, terminal, done);
+  addCommandsForPackages(plugin, terminal);
 };
 
 /** Those that work on the package of a plugin, or on the configuration. */
-const addCommandsForPackages: Commands = (plugin, terminal, done) => {
+const addCommandsForPackages: Commands = (plugin, terminal) => {
   plugin
     .command("test")
     .description("run the contract tests of every port that a built package provides")
     .argument("<path>", "directory of the package")
     .option("--json", "print JSON")
-    .action(async (path: string, options: TestPluginOptions) => {
-      const { testPlugin } = await import("./test-plugin.js");
-      done(await testPlugin(path, options, terminal));
-    });
+    .action(async (path: string, options: TestPluginOptions) =>
+      (await import("./test-plugin.js")).testPlugin(path, options, terminal),
+    );
   plugin
     .command("list")
     .description("show the plugins that the configuration loads, their directories, and what they provide")
     .addOption(haDir())
     .addOption(ownName())
     .option("--json", "print JSON")
-    .action(async (options: ListPluginsOptions) => {
-      const { listPlugins } = await import("./list-plugins.js");
-      done(await listPlugins(options, terminal));
-    });
+    .action(async (options: ListPluginsOptions) =>
+      (await import("./list-plugins.js")).listPlugins(options, terminal),
+    );
 };

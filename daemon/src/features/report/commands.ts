@@ -25,7 +25,7 @@ function addPattern(text: string, earlier?: readonly string[]): readonly string[
   }
 }
 
-export const commands: Commands = (program, terminal, done) => {
+export const commands: Commands = (program, terminal) => {
   program
     .command("report")
     .description(
@@ -49,10 +49,9 @@ export const commands: Commands = (program, terminal, done) => {
     .addOption(stateDir())
     .addOption(runDir())
     .addHelpText("after", AFTER_HELP)
-    .action(async (file: string | undefined, options: ReportOptions) => {
-      const { report } = await import("./report.js");
-      done(await report(file, options, terminal));
-    });
+    .action(async (file: string | undefined, options: ReportOptions) =>
+      (await import("./report.js")).report(file, options, terminal),
+    );
   program.command("collect-report", { hidden: true }).action(async () => {
     const { nodeReport, packReport } = await import("./node-report.js");
     const { answerParent } = await import("../../kit/run-systole.js");

@@ -77,7 +77,7 @@ function stepOptions(steps: Step[]): readonly Option[] {
 }
 
 /** Adds `simulate`; `done` receives the exit code. */
-export const commands: Commands = (program, terminal, done) => {
+export const commands: Commands = (program, terminal) => {
   const steps: Step[] = [];
   const simulate = program
     .command("simulate")
@@ -120,6 +120,6 @@ export const commands: Commands = (program, terminal, done) => {
     .addHelpText("after", AFTER_HELP)
     .action(async (options: Omit<SimulateOptions, "steps">) => {
       const { simulate: run } = await import("./simulate.js");
-      done(await untilInterrupted((signal) => run({ ...options, steps }, terminal, signal)));
+      return untilInterrupted((signal) => run({ ...options, steps }, terminal, signal));
     });
 };

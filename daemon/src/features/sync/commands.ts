@@ -24,7 +24,7 @@ function parseVersion(text: string): number {
   throw new InvalidArgumentError("Write a number that --versions lists.");
 }
 
-export const commands: Commands = (program, terminal, done) => {
+export const commands: Commands = (program, terminal) => {
   program
     .command("diff")
     .description("show how the files of a group differ between the nodes")
@@ -32,10 +32,9 @@ export const commands: Commands = (program, terminal, done) => {
     .option("--json", "print JSON, without contents of files")
     .addOption(runDir())
     .addHelpText("after", DIFF_HELP)
-    .action(async (group: string | undefined, options: DiffOptions) => {
-      const { diff } = await import("./diff-and-sync.js");
-      done(await diff(group, options, terminal));
-    });
+    .action(async (group: string | undefined, options: DiffOptions) =>
+      (await import("./diff-and-sync.js")).diff(group, options, terminal),
+    );
   program
     .command("sync")
     .description("test the files of a group, and copy them from the serving node to the others")
@@ -51,10 +50,9 @@ export const commands: Commands = (program, terminal, done) => {
     .addOption(runDir())
     .addOption(timeout())
     .addHelpText("after", SYNC_HELP)
-    .action(async (group: string, options: SyncOptions) => {
-      const { sync } = await import("./diff-and-sync.js");
-      done(await sync(group, options, terminal));
-    });
+    .action(async (group: string, options: SyncOptions) =>
+      (await import("./diff-and-sync.js")).sync(group, options, terminal),
+    );
   // The daemon runs this command in a mount namespace.
   program.command("test-new-files", { hidden: true }).action(async () => {
     const { runTrial } = await import("./service-test.js");

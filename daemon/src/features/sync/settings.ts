@@ -1,6 +1,5 @@
 // Turns `sync` of systole.yaml into the rules of the model, and checks it against the rest of the configuration.
 import { resolve } from "node:path";
-import { didYouMean } from "@systole/sdk";
 import type { Settings, SettingsSurroundings } from "../../node/config/feature-settings.js";
 import type { Problems } from "../../node/config/problem.js";
 import { syncSchema, type SyncYaml } from "./schema.js";
@@ -61,17 +60,14 @@ function syncRules(sync: SyncYaml): readonly SyncRule[] {
 
 function checkSync(
   sync: SyncYaml,
-  { place, groups, haDirectory, sealing, machine }: SettingsSurroundings,
+  { place, groupProblem, haDirectory, sealing, machine }: SettingsSurroundings,
   problems: Problems,
 ): void {
-  const keys = groups.map(({ key, resources }) => key ?? resources[0]?.text ?? "");
   const own = [haDirectory, resolve(haDirectory, sealing.directory), ...OF_ONE_MACHINE];
   const earlier: string[] = [];
   for (const [group, files] of Object.entries(sync)) {
-    if (!keys.includes(group)) {
-      const advice = didYouMean(group, keys) || `; write one of: ${keys.join(", ")}`;
-      problems.error(place(group), "yaml.group-unknown", `there is no group "${group}"${advice}`);
-    }
+    const unknown = groupProblem(group);
+    if (unknown !== undefined) problems.error(place(group), "yaml.group-unknown", unknown);
     const paths = files.paths.map((path) => resolve(path));
     for (const [position, path] of paths.entries()) {
       const message = pathProblem(path, own, earlier) ?? certbotProblem(path, paths);

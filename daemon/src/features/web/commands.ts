@@ -13,7 +13,7 @@ Examples:
 docs/monitoring.md lists the addresses and the metrics.
 `;
 
-export const commands: Commands = (program, terminal, done) => {
+export const commands: Commands = (program, terminal) => {
   program
     .command("web")
     .description("serve a page for browsers, health checks and metrics over HTTP")
@@ -28,6 +28,6 @@ export const commands: Commands = (program, terminal, done) => {
     .addHelpText("after", HELP)
     .action(async (options: WebOptions) => {
       const { web } = await import("./web.js");
-      done(await untilInterrupted((signal) => web(options, terminal, signal)));
+      return untilInterrupted((signal) => web(options, terminal, signal));
     });
 };

@@ -17,7 +17,7 @@ const authkeys = () =>
   new Option("--authkeys <file>", "file with the keys that verify signatures; without it, none is verified");
 
 /** Adds `wire decode` and `wire sniff`; `done` receives the exit code. */
-export const commands: Commands = (program, terminal, done) => {
+export const commands: Commands = (program, terminal) => {
   const wire = program.command("wire").description("show the messages of a cluster").helpCommand(false);
   wire
     .command("decode")
@@ -25,10 +25,9 @@ export const commands: Commands = (program, terminal, done) => {
     .argument("<payload...>", "files with one captured UDP payload each; - reads stdin")
     .addOption(authkeys())
     .option("--reencode", "also encode and sign each message again, and print whether the bytes are the same")
-    .action(async (payloads: readonly string[], options: DecodeOptions) => {
-      const { decode } = await import("./decode.js");
-      done(decode(payloads, options, terminal));
-    });
+    .action(async (payloads: readonly string[], options: DecodeOptions) =>
+      (await import("./decode.js")).decode(payloads, options, terminal),
+    );
   wire
     .command("sniff")
     .description("print the messages on an interface until Ctrl-C; needs root and tcpdump")
@@ -45,8 +44,7 @@ export const commands: Commands = (program, terminal, done) => {
       ),
     )
     .option("--json", "print lines of JSON, as `decode` does")
-    .action(async (name: string, options: SniffOptions) => {
-      const { sniff } = await import("./sniff.js");
-      done(await sniff(name, options, terminal));
-    });
+    .action(async (name: string, options: SniffOptions) =>
+      (await import("./sniff.js")).sniff(name, options, terminal),
+    );
 };

@@ -21,7 +21,7 @@ docs/witness.md is the guide. It also shows how to run the witness as a function
 const secretFile = () =>
   new Option("--secret-file <file>", "file with the secret, if it is not in SYSTOLE_WITNESS_SECRET");
 
-export const commands: Commands = (program, terminal, done) => {
+export const commands: Commands = (program, terminal) => {
   const witness = program
     .command("witness")
     .description("run a witness: it decides which of two nodes may serve when they cannot hear each other")
@@ -37,17 +37,13 @@ export const commands: Commands = (program, terminal, done) => {
     .option("--tls-cert <file>", "certificate with its chain, in PEM")
     .option("--tls-key <file>", "key of the certificate, in PEM")
     .addHelpText("after", WITNESS_HELP)
-    .action(async (options: WitnessOptions) => {
-      const { runWitness } = await import("./witness.js");
-      done(await runWitness(options, terminal));
-    });
+    .action(async (options: WitnessOptions) => (await import("./witness.js")).runWitness(options, terminal));
   witness
     .command("key")
     .description("print the key that the nodes of a cluster need")
     .argument("<cluster>", "the name that quorum-witness has on every node: letters, digits, _ . and -")
     .addOption(secretFile())
-    .action(async (cluster: string, _options: WitnessKeyOptions, command: Command) => {
-      const { printKey } = await import("./witness.js");
-      done(await printKey(cluster, command.optsWithGlobals(), terminal));
-    });
+    .action(async (cluster: string, _options: WitnessKeyOptions, command: Command) =>
+      (await import("./witness.js")).printKey(cluster, command.optsWithGlobals(), terminal),
+    );
 };

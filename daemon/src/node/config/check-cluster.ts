@@ -233,3 +233,11 @@ export function checkResources(
   }
   return { resolutions, table };
 }
+
+/** Undefined: there is such a group. */
+export function groupProblem(name: string, groups: readonly WrittenGroup[]): string | undefined {
+  const keys = groups.map(({ key, resources }) => key ?? resources[0]?.text ?? "");
+  return keys.includes(name)
+    ? undefined
+    : `there is no group "${name}"${didYouMean(name, keys) || `; write one of: ${keys.join(", ")}`}`;
+}

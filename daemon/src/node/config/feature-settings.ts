@@ -1,7 +1,6 @@
 // The keys of systole.yaml that belong to features. Each has the same name in the model. All nodes agree on its value, which may change while they run.
 import type { ClusterModel } from "@systole/core";
 import type { z } from "zod";
-import type { WrittenGroup } from "./cluster-settings.js";
 import type { Machine } from "./local-machine.js";
 import type { Position, Problems } from "./problem.js";
 import type { SealingChoice } from "./security.js";
@@ -24,7 +23,8 @@ export interface Settings<Written = unknown> {
 export interface SettingsSurroundings {
   /** Of a path below the key. */
   readonly place: (...path: readonly PropertyKey[]) => Position;
-  readonly groups: readonly WrittenGroup[];
+  /** Undefined: there is such a group. */
+  readonly groupProblem: (name: string) => string | undefined;
   readonly haDirectory: string;
   readonly sealing: SealingChoice;
   readonly machine: Machine;

@@ -13,6 +13,7 @@ import {
   checkSettings,
   type ResolvedResource,
   type SelfName,
+  groupProblem,
 } from "./check-cluster.js";
 import { memberNames, type ClusterSettings, type WrittenGroup } from "./cluster-settings.js";
 import { ConfigFile, readConfigFile, shownLine, splitLines, type GivenFile } from "./config-file.js";
@@ -288,7 +289,11 @@ function checked(reading: Reading, written: Written): LoadedConfig {
     checkReaders(systoleYaml, machine, found);
     for (const [one, value] of settingsIn(settings)) {
       const place = (...path: readonly PropertyKey[]): Position => systoleYaml.place(one.key, ...path);
-      one.check(value, { place, groups, haDirectory, sealing, machine }, found);
+      one.check(
+        value,
+        { place, groupProblem: (name) => groupProblem(name, groups), haDirectory, sealing, machine },
+        found,
+      );
     }
   });
   settingsFile.check((found) => checkAutoJoin(cluster, groups.length, found));

@@ -3,6 +3,8 @@ import { parseDuration, DURATION } from "@systole/core/durations";
 import { z } from "zod";
 import { writtenDuration } from "../timings.js";
 
+export { nearestWord } from "@systole/sdk";
+
 export const LIST = "write a list: `[one, two]`, or one entry a line, each after a `-`";
 export const MAPPING = "write indented keys with values below it";
 export const NAME = "write the name that the plugin's documentation gives";
