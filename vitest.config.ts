@@ -19,7 +19,7 @@ const besideTheCode = ["{core,sdk,witness,sim,daemon}/src", "plugins/*/src"];
 const simulated = [
   "{sim/src,test/src/sim,test/src/scenarios}/**/*.test.ts",
   "daemon/src/features/simulate/simulate.test.ts",
-  "daemon/src/explain/{explain,explanation}.test.ts",
+  "daemon/src/features/explain/{explain,explanation}.test.ts",
 ];
 
 const inOneProcess = {

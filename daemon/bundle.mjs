@@ -47,6 +47,7 @@ const PROGRAMS = [
     name: "main",
     entry: "daemon/dist/main.js",
     groups: [
+      { name: "commands", tags: ["$initial"], priority: 4 },
       { name: "ports", test: /\/core\/dist\/ports\//, priority: 3 },
       { name: "sdk", test: /\/sdk\/dist\/[^/]+$/, priority: 2 },
       { name: "core", test: /\/core\/dist\/(engine|runtime|message|di)\//, priority: 1 },

@@ -12,6 +12,7 @@ const entries = [
   { name: "@systole/sdk", file: `${root}sdk/src/index.ts` },
   { name: "@systole/sdk/functions", file: `${root}sdk/src/functions/index.ts` },
   { name: "@systole/sdk/functions/node", file: `${root}sdk/src/functions/node.ts` },
+  { name: "@systole/sdk/functions/settings", file: `${root}sdk/src/functions/settings.ts` },
   { name: "@systole/sdk/http", file: `${root}sdk/src/http/index.ts` },
   { name: "@systole/sdk/node", file: `${root}sdk/src/node/index.ts` },
   { name: "@systole/sdk/testkit", file: `${root}sdk/src/testkit/index.ts` },
@@ -23,7 +24,10 @@ function compile() {
   const { options } = ts.convertCompilerOptionsFromJson(config.compilerOptions, root);
   const program = ts.createProgram(
     // The ports are listed by path, because the compiler emits no declarations for files that it finds in node_modules.
-    [`${root}core/src/ports/index.ts`, `${root}core/src/http/index.ts`, ...entries.map(({ file }) => file)],
+    [
+      ...["ports/index", "http/index", "host/replace-file"].map((name) => `${root}core/src/${name}.ts`),
+      ...entries.map(({ file }) => file),
+    ],
     {
       ...options,
       composite: false,

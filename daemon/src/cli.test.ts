@@ -1,7 +1,7 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi, onTestFinished } from "vitest";
 import { runCommandLine } from "./cli.js";
 import { daemonVersion } from "./kit/version.js";
 import { recordingTerminal } from "./testkit/recording-terminal.js";
@@ -23,6 +23,21 @@ async function line(...args: string[]) {
 describe("the command line", () => {
   it("prints its version", async () => {
     expect(await line("--version")).toEqual({ exitCode: 0, out: `${daemonVersion()}\n`, err: "" });
+  });
+
+  it("runs the program systole-NAME for another command, but never for one of its own", async () => {
+    const script = `#!/bin/sh\nprintf '%s|' "$@" >${directory}/arguments; exit 7\n`;
+    for (const name of ["hello", "status"])
+      writeFileSync(join(directory, `systole-${name}`), script, { mode: 0o755 });
+    vi.stubEnv("PATH", `/nonexistent:${directory}`);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    expect((await line("hello", "--help", "two words")).exitCode).toBe(7);
+    expect(readFileSync(join(directory, "arguments"), "utf8")).toBe("--help|two words|");
+    expect((await line("status", "--run-dir", directory)).exitCode).toBe(102);
+    expect(await line("helo")).toMatchObject({
+      exitCode: 64,
+      err: expect.stringContaining("unknown command"),
+    });
   });
 
   it("shows its help, and that of a command", async () => {

@@ -92,6 +92,7 @@ describe.runIf(existsSync(BINARY))("HAProxy", () => {
         agent,
         resource,
         broken: { name: "broken", args: [join(directory, "missing.cfg")], parameters: {} },
+        spoil: () => writeFile(config, "nonsense\n").then(() => config),
         crash: () => signalAll("SIGKILL"),
         probe: async () => (await page()) === "one",
       }),

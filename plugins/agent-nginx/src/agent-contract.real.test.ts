@@ -23,6 +23,11 @@ async function runContractCase(
     agent: fixture.agent,
     resource: fixture.resource(parameters),
     broken: { name: "broken", args: [broken], parameters },
+    async spoil() {
+      const [file = ""] = fixture.resource(parameters).args;
+      await writeFile(file, "events {} nonsense;");
+      return file;
+    },
     crash: async () => void (await fixture.orphanWorkers()),
     probe: async () => (await page(fixture.site.port)) === "hello\n",
   });

@@ -1,5 +1,5 @@
 // Tests `systole doctor`: each kind of finding, its texts, and the exit codes.
-import { chmodSync, readFileSync } from "node:fs";
+import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -68,6 +68,43 @@ describe("systole doctor", () => {
     may count as expired
     → start a time service, such as chrony or systemd-timesyncd
 `);
+  });
+
+  it("runs the checks of plugins, and shows one that fails or answers nonsense", async () => {
+    const found = {
+      level: "degraded",
+      name: "queue-full",
+      about: [],
+      text: "it is full",
+      matters: "m",
+      advice: "a",
+    };
+    const answers = {
+      queue: JSON.stringify([found]),
+      throws: 'Promise.reject(new Error("no socket"))',
+      odd: "[1]",
+    };
+    const provides = Object.entries(answers).map(
+      ([name, answer]) =>
+        `host.provide(CHECK, "${name}", { inject: [], create: () => ({ examine: async () => ${answer} }) });`,
+    );
+    const manifest = {
+      name: "checks",
+      type: "module",
+      exports: "./main.js",
+      peerDependencies: { "@systole/sdk": "^1.0.0" },
+    };
+    const code = `const CHECK = { id: Symbol.for("systole.port.check@1"), port: "check", contract: 1 };
+export default { kind: "systole.plugin", sdk: "1.0.0", name: "checks", runtimes: ["node"], register(host) { ${provides.join("")} } };`;
+    writeFileSync(join(files.path, "package.json"), JSON.stringify(manifest));
+    writeFileSync(join(files.path, "main.js"), code);
+    writeFileSync(join(files.path, "systole.yaml"), "plugins: [{ use: ./ }]\n");
+    const { findings } = await examined({ isRoot: true });
+    expect(findings.filter(({ name }) => name !== "resource-unfit")).toMatchObject([
+      found,
+      { name: "check-failed", text: "the check throws has failed: no socket" },
+      { name: "check-failed", about: ["odd"] },
+    ]);
   });
 
   it("includes the alerts of the status, and their exit code", async () => {

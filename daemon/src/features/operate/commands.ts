@@ -148,15 +148,13 @@ function namesAndAddresses(nodes: readonly string[]): {
   };
 }
 
-/** Adds `node add`, `delete`, `standby`, `online`, `maintenance`, `attribute`, `weight` and `site`; `done` receives the exit code. */
+/** Adds `node add`, `delete`, `standby`, `online`, `maintenance`, `attribute`, `weight` and `site`. */
 const addNodeCommands: Commands = (program, terminal) => {
   const edit = async (
     request: NodeRequest,
     options: OperateOptions,
     more: { readonly addresses?: Addresses; readonly stop?: boolean } = {},
-  ): Promise<void> => {
-    return operate({ command: "node", edit: request, ...more }, options, terminal);
-  };
+  ): Promise<number> => operate({ command: "node", edit: request, ...more }, options, terminal);
   const node = program
     .command("node")
     .description(
