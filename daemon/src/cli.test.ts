@@ -72,7 +72,7 @@ describe("the command line", () => {
     [["standby", "all", "local"], "too many arguments"],
     [["status", "--jsno"], "unknown option"],
     [["stop", "--timeout", "0"], "Write seconds"],
-    [["stop", "--timeout", "1h"], "Write seconds"],
+    [["stop", "--timeout", "2h"], "Write seconds"],
     [["run", "--ha-dir"], "argument missing"],
     [["node", "add"], "missing required argument"],
     [["node", "weight", "third", "heavy"], "Write a whole number"],

@@ -1,7 +1,8 @@
 // Replaces a file atomically: readers find the old content or the new one. It is written as `PATH.new` and then renamed.
 import { renameSync, rmSync, writeFileSync } from "node:fs";
-import { open, rename, rm } from "node:fs/promises";
+import { open, rename, unlink } from "node:fs/promises";
 import { dirname } from "node:path";
+import { errnoOf } from "../ports/errors.js";
 
 export interface ReplaceOptions {
   /** The mode of the new file, whatever the umask. */
@@ -44,7 +45,9 @@ export async function writeNewFile(
   content: string | Uint8Array,
   { mode, durable }: ReplaceOptions,
 ): Promise<void> {
-  await rm(path, { force: true });
+  await unlink(path).catch((cause: unknown) =>
+    errnoOf(cause) === "ENOENT" ? undefined : Promise.reject(cause),
+  );
   const file = await open(path, "wx", mode);
   try {
     await file.chmod(mode);

@@ -1,4 +1,5 @@
 // Checks the plugins in examples of the documentation with the plugins themselves.
+import "../features.js";
 import { inspectComposition, type RequiredPort } from "@systole/core";
 import { Clock, ClusterAccess, Logger, Quorum, Store, type Token } from "@systole/core/ports";
 import { parse } from "yaml";

@@ -1,4 +1,5 @@
 /** Fuzz targets of the daemon: configuration files, saved state, the control socket, and captured packets. @packageDocumentation */
+import "../features.js";
 import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { sealFrame } from "@systole/core/message";

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
+import { judgeLoss } from "./address-keeper.js";
 import { ADDRESS_LIMITS, AddressConfig } from "./address-timing.js";
 import { judgeClaim, type ClaimVerdict, type Contest } from "./contested-address.js";
-import { judgeLoss } from "./address-keeper.js";
 
 describe("an address that another program removes", () => {
   it("is restored a limited number of times, and then given up", () => {
@@ -46,7 +46,7 @@ describe("a contest for an address between two hosts", () => {
   it("ends after a long silence, and the next claim begins a new one", () => {
     const last = claims(100, 50_000).at(-1);
     const later = judgeClaim(last?.contest, (last?.atMs ?? 0) + contestOverMs, false);
-    expect(later).toMatchObject({ tell: true, contest: { claims: 1, answers: 1 } });
+    expect(later).toMatchObject({ report: true, contest: { claims: 1, answers: 1 } });
   });
 });
 

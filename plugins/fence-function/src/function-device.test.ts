@@ -4,9 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { NodeClock } from "@systole/core/node";
 import { Clock, FenceDevice } from "@systole/sdk";
+import type { ServeOptions } from "@systole/sdk/functions";
 import { contractFor, runContract, service, TestHost } from "@systole/sdk/testkit";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { ServeOptions } from "@systole/sdk/functions";
 import plugin from "./index.js";
 import { KEY, openCloud, type Cloud } from "./testing/cloud.js";
 
@@ -81,7 +81,7 @@ describe("a call", () => {
     expect(await host.get(FenceDevice, "cloud").execute("reset", "one", live())).toEqual({ ok: true });
     expect(answers).toBe(2);
     expect(cloud.machines.done).toEqual(["reset one"]);
-    expect(host.log.of("fence.call-repeated")).toMatchObject([
+    expect(host.log.of("function.call-repeated")).toMatchObject([
       { fields: { attempts: 1, reason: "it answers with HTTP 503" } },
     ]);
   });

@@ -1,4 +1,5 @@
 // Tests `systole config explain`.
+import "../../features.js";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { runCommandLine } from "../../cli.js";

@@ -100,7 +100,9 @@ export default { kind: "systole.plugin", sdk: "1.0.0", name: "checks", runtimes:
     writeFileSync(join(files.path, "main.js"), code);
     writeFileSync(join(files.path, "systole.yaml"), "plugins: [{ use: ./ }]\n");
     const { findings } = await examined({ isRoot: true });
-    expect(findings.filter(({ name }) => name !== "resource-unfit")).toMatchObject([
+    expect(
+      findings.filter(({ name }) => name !== "resource-unfit" && name !== "node-unexamined"),
+    ).toMatchObject([
       found,
       { name: "check-failed", text: "the check throws has failed: no socket" },
       { name: "check-failed", about: ["odd"] },

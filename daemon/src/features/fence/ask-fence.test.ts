@@ -32,7 +32,7 @@ describe("systole fence list", () => {
   left               the list of its nodes took longer than 10000 ms
 
   NODE               HOW
-  cluster1           reset by rack, then left and right; after 3.0 s
+  cluster1           reset by rack, then left and right; after 3 s
 `);
   });
 

@@ -177,7 +177,7 @@ describe("the status", () => {
         attributes: { alpha: { disk: "ssd" } },
       }),
     ).toEqual([
-      "web is moved to alpha for 90 min; `systole clear web` ends that",
+      "web is moved to alpha for 1 h 30 min; `systole clear web` ends that",
       "db is banned from alpha; `systole clear db` ends that",
       "nodes have attributes; `systole attributes list` shows them",
     ]);

@@ -1,4 +1,5 @@
 // Tests how the shared configuration is merged into the systole.yaml of a node, and how that file is replaced.
+import "../../features.js";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

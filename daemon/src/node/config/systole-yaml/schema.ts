@@ -195,15 +195,10 @@ const OwnKeys = mapping({
 /** The values of the file. Times are in milliseconds. */
 export type SystoleYaml = z.infer<typeof OwnKeys>;
 
-let whole: typeof OwnKeys | undefined;
-
 /** With the keys of the features. */
 export function systoleYamlSchema(): typeof OwnKeys {
-  return (whole ??= OwnKeys.extend(
-    Object.fromEntries(
-      featureSettings().map((one) => [one.key, one.schema({ ...parts, z }).optional()]),
-    ) as {},
-  ));
+  const keys = featureSettings().map((one) => [one.key, one.schema({ ...parts, z }).optional()]);
+  return OwnKeys.extend(Object.fromEntries(keys) as {});
 }
 
 /** The JSON Schema with which editors complete and check the file. */
