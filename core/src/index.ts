@@ -29,7 +29,7 @@ export * from "./runtime/cluster-model.js";
 export { DELIVERY_LIMITS, DeliveryQueue, type Delivered, type Recipient } from "./runtime/delivery-queue.js";
 export type { NotifierQueue, QueuedEvent } from "./runtime/notifications.js";
 export { createCluster, type Cluster, type ClusterEnd } from "./runtime/cluster.js";
-export { checkCluster, composeAlone, composePlugins } from "./runtime/compose-node.js";
+export { agentsAlone, checkCluster, composeAlone, composePlugins } from "./runtime/compose-node.js";
 export type { ComposedPlugins } from "./runtime/compose-plugins.js";
 export {
   hostService,

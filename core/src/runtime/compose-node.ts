@@ -17,6 +17,7 @@ import {
   type Plugin,
   type RuntimeName,
   type Token,
+  ResourceAgent,
 } from "../ports/index.js";
 import { checkPlugins, inspectComposition, type Declaration } from "./check-plugins.js";
 import type { ClusterModel, PluginUse } from "./cluster-model.js";
@@ -26,7 +27,7 @@ import {
   type ComposedPlugins,
   type LifecycleDeadlines,
 } from "./compose-plugins.js";
-import type { Composition, HostService, PluginProblem } from "./composition.js";
+import type { Composition, HostService, PluginProblem, PluginEntry } from "./composition.js";
 import { ConfirmationDesk } from "./fencing/node-fencing.js";
 import { composition, compositionOf, missingPlugins } from "./node-parts.js";
 import {
@@ -127,6 +128,24 @@ export async function composeAlone(
   return new Map(
     declarations.flatMap(({ token, name }) => (token.id === port.id ? [[name, () => compose(name)]] : [])),
   );
+}
+
+/** Creates agents without a cluster, to answer questions about resources. An agent that cannot be created is left out. Starts nothing. */
+export async function agentsAlone(
+  names: readonly string[],
+  plugins: readonly PluginEntry[],
+  runtime: RuntimeName,
+  hostServices: readonly HostService[],
+): Promise<ReadonlyMap<string, ResourceAgent>> {
+  const providers = await composeAlone(ResourceAgent, { plugins, runtime, hostServices });
+  const agents = new Map<string, ResourceAgent>();
+  for (const name of names) {
+    const composed = await providers
+      .get(name)?.()
+      .catch(() => undefined);
+    if (composed !== undefined) agents.set(name, composed.get(ResourceAgent, name));
+  }
+  return agents;
 }
 
 /**

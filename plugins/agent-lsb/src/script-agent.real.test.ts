@@ -74,9 +74,15 @@ describe.each([
     });
     // Scripts cannot announce, warm up, find the group on other nodes, or promote.
     const needs = [contractCase.needs ?? []].flat();
-    const isUnsupported = ["announce", "warm", "handover", "elsewhere", "promotable", "reloaded"].some(
-      (need) => needs.includes(need),
-    );
+    const isUnsupported = [
+      "announce",
+      "warm",
+      "handover",
+      "elsewhere",
+      "promotable",
+      "reloaded",
+      "spoil",
+    ].some((need) => needs.includes(need));
     expect(result).toMatchObject({ outcome: isUnsupported ? "not-applicable" : "passed" });
   });
 });

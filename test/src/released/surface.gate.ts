@@ -30,3 +30,9 @@ it("tells a lost type from a further form of a value", () => {
   ];
   expect(lost(new Set(released), new Set(today))).toEqual(["yaml b type string|number"]);
 });
+
+it("tells a lost unit from a further one", () => {
+  const released = ['yaml a pattern "^(1)(s|m)$"', 'yaml b pattern "^(1)(s|m)$"'];
+  const today = ['yaml a pattern "^(1)(s|m|d)$"', 'yaml b pattern "^(1)(s|min)$"'];
+  expect(lost(new Set(released), new Set(today))).toEqual(released.slice(1));
+});

@@ -173,11 +173,20 @@ const UPPER_BOUNDS = ["maximum", "maxLength", "maxItems"];
 const LOWER_BOUNDS = ["minimum", "minLength", "minItems"];
 
 /**
- * What the released surface has and today's lacks, and what today's asks for and the released one did not. A wider bound or type of a key is no loss.
+ * What the released surface has and today's lacks, and what today's asks for and the released one did not. A wider bound, pattern or type of a key is no loss.
  */
 export function lost(released: ReadonlySet<string>, today: ReadonlySet<string>): readonly string[] {
   const lines = [...today];
   const isWider = (line: string): boolean => {
+    // A pattern whose last group has further alternatives.
+    const [, head, units] = /^(yaml .* pattern .*\()([\w|]+)\)\$"$/.exec(line) ?? [];
+    if (head !== undefined) {
+      const now = lines
+        .find((one) => one.startsWith(head))
+        ?.slice(head.length, -')$"'.length)
+        .split("|");
+      return units?.split("|").every((unit) => now?.includes(unit)) === true;
+    }
     const [, typed] = /^(yaml .*) type \S+$/.exec(line) ?? [];
     if (typed !== undefined)
       return typesOf(typed, [line]).every((type) => typesOf(typed, lines).includes(type));
