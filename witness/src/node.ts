@@ -2,6 +2,7 @@
 import { link, mkdir, open, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
+import { Mutex } from "@systole/sdk";
 import { replaceFile } from "@systole/sdk/node";
 import { type LeaseClock, type LeaseStore, processClock, type StoredLease } from "./leases.js";
 
@@ -13,8 +14,7 @@ const CONFIRM_MS = 50;
 export class LeaseFiles implements LeaseStore {
   readonly clock: LeaseClock = processClock();
   readonly #directory: string;
-  /** By cluster: the latest write, after which the next one begins. */
-  readonly #writes = new Map<string, Promise<unknown>>();
+  readonly #writes = new Mutex();
 
   private constructor(directory: string) {
     this.#directory = directory;
@@ -29,7 +29,7 @@ export class LeaseFiles implements LeaseStore {
 
   /** Waits for running writes. After that, another process may use the directory. */
   async close(): Promise<void> {
-    await Promise.allSettled(this.#writes.values());
+    await this.#writes.idle();
     await rm(join(this.#directory, LOCK), { force: true });
   }
 
@@ -39,14 +39,7 @@ export class LeaseFiles implements LeaseStore {
   }
 
   async write(cluster: string, text: string, over: string | undefined): Promise<boolean> {
-    const before = this.#writes.get(cluster) ?? Promise.resolve();
-    const work = before.catch(() => undefined).then(() => this.#replace(cluster, text, over));
-    this.#writes.set(cluster, work);
-    try {
-      return await work;
-    } finally {
-      if (this.#writes.get(cluster) === work) this.#writes.delete(cluster);
-    }
+    return this.#writes.run(() => this.#replace(cluster, text, over), cluster);
   }
 
   async #replace(cluster: string, text: string, over: string | undefined): Promise<boolean> {

@@ -19,6 +19,7 @@ import {
   type Processes,
   type RuntimeName,
   type Store,
+  waitFor,
 } from "../ports/index.js";
 import { createFunctionNode, type FunctionNode } from "../runtime/function/function-node.js";
 import type { StateCell } from "../runtime/function/function-state.js";
@@ -70,7 +71,7 @@ export function clusterFunction(init: ClusterFunctionInit): ClusterFunction {
     const stays = (): boolean => clock.nowMs() < untilMs && (longer || one.busy);
     while (stays()) {
       const nextMs = Math.min(one.dueInMs(), untilMs - clock.nowMs());
-      await within(clock, nextMs, longer ? never : one.settled());
+      await waitFor(longer ? never : one.settled(), { limitMs: nextMs, clock });
       if (one.dueInMs() <= 0) await one.wake();
     }
   };
@@ -139,14 +140,6 @@ async function make(init: ClusterFunctionInit, clock: Clock): Promise<FunctionNo
       randomBytes: (count) => crypto.getRandomValues(new Uint8Array(count)),
     },
     ...(init.wakeIn !== undefined && { wakeIn: init.wakeIn }),
-  });
-}
-
-/** Resolves when `first` does, or after `limitMs`. */
-function within(clock: Clock, limitMs: number, first: Promise<void>): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const cancel = clock.wakeAt(clock.nowMs() + limitMs, resolve);
-    first.then(resolve, reject).finally(cancel);
   });
 }
 

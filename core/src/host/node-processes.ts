@@ -12,6 +12,7 @@ import {
   type ProcessResult,
   errorText,
   errnoOf,
+  waitFor,
 } from "../ports/index.js";
 
 const SEARCH_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -78,7 +79,8 @@ export class NodeProcesses implements Processes {
     try {
       const exited = exitOf(child);
       const leftMs = startedAt + request.timeoutMs - performance.now();
-      const timedOut = (await firstOf(exited, leftMs, signal)) === "overdue";
+      const limit = leftMs <= MAX_TIMER_MS && { limitMs: Math.max(0, leftMs) };
+      const timedOut = (await waitFor(exited, { ...limit, signal })) === undefined;
       const graceMs = request.killGraceMs ?? DEFAULT_KILL_GRACE_MS;
       const [exitCode, endedBy] = timedOut ? await endGroup(child, exited, graceMs) : await exited;
       await drained(stdout, stderr);
@@ -139,24 +141,6 @@ function spawnFailed(request: Pick<ProcessRequest, "command" | "cwd">, cause: un
       details: { command: request.command, errno, cwd: request.cwd ?? "/" },
     },
   );
-}
-
-/** Waits for the exit, the timeout or the abort, and removes all timers and listeners. */
-async function firstOf(exited: Promise<Exit>, timeoutMs: number, signal: AbortSignal) {
-  let timer: NodeJS.Timeout | undefined;
-  let overdue = (): void => {};
-  const limit = new Promise<"overdue">((resolve) => {
-    overdue = () => resolve("overdue");
-    if (timeoutMs <= MAX_TIMER_MS) timer = setTimeout(overdue, Math.max(0, timeoutMs));
-    signal.addEventListener("abort", overdue, { once: true });
-    if (signal.aborted) overdue();
-  });
-  try {
-    return await Promise.race([exited.then(() => "exited" as const), limit]);
-  } finally {
-    clearTimeout(timer);
-    signal.removeEventListener("abort", overdue);
-  }
 }
 
 /**

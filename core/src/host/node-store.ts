@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { mkdir, open, rename, rm, type FileHandle } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { SystoleError, type Store, errorText, errnoOf } from "../ports/index.js";
+import { SystoleError, type Store, errorText, errnoOf, Mutex } from "../ports/index.js";
 import { syncDirectory, writeNewFile } from "./replace-file.js";
 
 /** The format of a file with its version. A file of a later version is never overwritten. */
@@ -11,7 +11,6 @@ const FORMAT = "systole-store-";
 const VERSION = 1;
 const NAME = /^[a-z0-9-]+$/;
 const MAX_NAME_LENGTH = 100;
-/** Far more than any generation, uuid or set of epochs needs. */
 /** The cluster record holds a configuration file of up to 10 MiB. */
 const MAX_VALUE_BYTES = 32 * 1024 * 1024;
 const MAX_HEADER_BYTES = 128;
@@ -43,7 +42,7 @@ type Content =
 export class FileStore implements Store {
   readonly #directory: string;
   readonly #onDamage: (path: string) => void;
-  readonly #queues = new Map<string, Promise<unknown>>();
+  readonly #mutex = new Mutex();
 
   constructor(directory: string, onDamage: (path: string) => void = () => undefined) {
     this.#directory = directory;
@@ -99,17 +98,7 @@ export class FileStore implements Store {
       );
     }
     const path = join(this.#directory, name);
-    const before = this.#queues.get(name) ?? Promise.resolve();
-    const turn = before
-      .then(() => work(path))
-      .catch((cause: unknown) => Promise.reject(failure(path, cause)));
-    const settled = turn.catch(() => undefined);
-    this.#queues.set(name, settled);
-    try {
-      return await turn;
-    } finally {
-      if (this.#queues.get(name) === settled) this.#queues.delete(name);
-    }
+    return this.#mutex.run(() => work(path), name).catch((cause) => Promise.reject(failure(path, cause)));
   }
 }
 

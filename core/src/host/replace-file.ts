@@ -2,6 +2,7 @@
 import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { open, rename, unlink } from "node:fs/promises";
 import { dirname } from "node:path";
+import { Mutex } from "../ports/concurrency.js";
 import { errnoOf } from "../ports/errors.js";
 
 export interface ReplaceOptions {
@@ -11,8 +12,8 @@ export interface ReplaceOptions {
   readonly durable?: boolean;
 }
 
-/** By path: the latest replacement, after which the next one begins. */
-const underWay = new Map<string, Promise<void>>();
+/** Replacements of one path share `PATH.new`, so they run one at a time. */
+const replacements = new Mutex();
 
 /** Rejects with the file system's error. */
 export function replaceFile(
@@ -20,16 +21,11 @@ export function replaceFile(
   content: string | Uint8Array,
   options: ReplaceOptions,
 ): Promise<void> {
-  const replace = async (): Promise<void> => {
+  return replacements.run(async () => {
     await writeNewFile(`${path}.new`, content, options);
     await rename(`${path}.new`, path);
     if (options.durable !== false) await syncDirectory(dirname(path));
-  };
-  const done = (underWay.get(path)?.then(replace, replace) ?? replace()).finally(() => {
-    if (underWay.get(path) === done) underWay.delete(path);
-  });
-  underWay.set(path, done);
-  return done;
+  }, path);
 }
 
 /** For a process that cannot wait. Not durable. */

@@ -4,6 +4,7 @@ export * from "./attributes.js";
 export * from "./check.js";
 export * from "./cluster-record.js";
 export * from "./companion.js";
+export * from "./concurrency.js";
 export * from "./durations.js";
 export * from "./errors.js";
 export * from "./fencing.js";

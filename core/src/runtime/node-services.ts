@@ -22,6 +22,7 @@ import {
   type RecordChange,
   type RuntimeName,
   type SelfObserved,
+  waitFor,
 } from "../ports/index.js";
 import { hostService, type HostService } from "./composition.js";
 import type { Answer, Driver } from "./engine-driver.js";
@@ -106,16 +107,11 @@ export function pluginServices(
 function attributesOf(access: ClusterAccess): Attributes {
   return {
     view: () => access.view().attributes ?? NO_ATTRIBUTES,
-    write: (change, signal) =>
-      new Promise((resolve) => {
-        const giveUp = (): void => resolve({ ok: false, reason: `${change.name} was not written in time` });
-        if (signal.aborted) return giveUp();
-        signal.addEventListener("abort", giveUp);
-        void access
-          .request({ kind: "record", change: recordChangeOf(change), recordOnly: true })
-          .then(resolve)
-          .finally(() => signal.removeEventListener("abort", giveUp));
-      }),
+    write: async (change, signal) => {
+      const request = { kind: "record", change: recordChangeOf(change), recordOnly: true } as const;
+      const answer = signal.aborted ? undefined : await waitFor(access.request(request), { signal });
+      return answer ?? { ok: false, reason: `${change.name} was not written in time` };
+    },
   };
 }
 

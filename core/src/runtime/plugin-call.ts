@@ -1,6 +1,12 @@
 // Calls to plugins: with a time limit and a signal, because a plugin may hang, and with a check of the answer's type.
 import { isObject } from "../engine/record/read-record.js";
-import type { Clock, FenceResult, OperationResult, QuorumAnswer } from "../ports/index.js";
+import {
+  type Clock,
+  type FenceResult,
+  type OperationResult,
+  type QuorumAnswer,
+  waitFor,
+} from "../ports/index.js";
 
 /** How the call itself ended. `hung`: it did not, even after its signal had aborted. */
 export type Ending =
@@ -35,7 +41,7 @@ export async function boundedCall(
   const first = await Promise.race([running, aborted(signal)]);
   cancelDeadline();
   if (first !== "aborted") return first;
-  const ending = await endingWithin(clock, bounds.releaseMs, running);
+  const ending = (await waitFor(running, { limitMs: bounds.releaseMs, clock })) ?? { kind: "hung" };
   return { kind: deadline.signal.aborted ? "timeout" : "aborted", ending };
 }
 
@@ -56,16 +62,6 @@ export function aborted(signal: AbortSignal): Promise<"aborted"> {
     if (signal.aborted) resolve("aborted");
     else signal.addEventListener("abort", () => resolve("aborted"), { once: true });
   });
-}
-
-async function endingWithin(clock: Clock, releaseMs: number, running: Promise<Ending>): Promise<Ending> {
-  let cancel = (): void => undefined;
-  const timeout = new Promise<Ending>((resolve) => {
-    cancel = clock.wakeAt(clock.nowMs() + releaseMs, () => resolve({ kind: "hung" }));
-  });
-  const ending = await Promise.race([running, timeout]);
-  cancel();
-  return ending;
 }
 
 const SHOWN_CHARACTERS = 100;

@@ -6,6 +6,7 @@ import {
   type PlacementRules,
   type PolicyView,
   errorText,
+  waitFor,
 } from "../ports/index.js";
 import type { Target } from "./agent-operations.js";
 import { noAnswer } from "./plugin-call.js";
@@ -84,10 +85,6 @@ export async function complaintsOf(
   ...within: readonly AbortSignal[]
 ): Promise<readonly string[] | undefined> {
   const signal = timeLimit(ANSWER_WITHIN_MS, ...within);
-  const late = new Promise<undefined>((resolve) => {
-    if (signal.aborted) resolve(undefined);
-    signal.addEventListener("abort", () => resolve(undefined), { once: true });
-  });
   const asked = async (): Promise<readonly string[]> => {
     try {
       const answer: unknown = await agent.validate(spec, signal);
@@ -97,5 +94,5 @@ export async function complaintsOf(
       return [errorText(error)];
     }
   };
-  return Promise.race([asked(), late]);
+  return waitFor(asked(), { signal });
 }

@@ -8,6 +8,7 @@ import { constants } from "node:os";
 import { join } from "node:path";
 import { getSystemErrorName, promisify } from "node:util";
 import type { Leader, ProgramStart } from "@systole/core/node";
+import { Semaphore } from "@systole/core/ports";
 import { loadKoffi, type Koffi } from "./koffi.js";
 
 type Call = (...args: unknown[]) => number;
@@ -24,8 +25,8 @@ const WNOHANG = 1;
 
 const SIGNAL_NAMES = new Map(Object.entries(constants.signals).map(([name, number]) => [number, name]));
 
-/** Programs that are being started at the same time. One whose file is on a disk that hangs keeps its thread. */
-const AT_ONCE = 8;
+/** Limits the programs that are being started at the same time. One whose file is on a disk that hangs keeps its thread. */
+const starts = new Semaphore(8);
 
 let loaded: CLibrary | undefined;
 
@@ -33,7 +34,7 @@ let loaded: CLibrary | undefined;
 export function posixSpawn(): ((start: ProgramStart) => Promise<Leader>) | undefined {
   try {
     const library = (loaded ??= new CLibrary(loadKoffi()));
-    return (start) => library.inTurn(() => startProgram(library, start));
+    return (start) => starts.run(() => startProgram(library, start));
   } catch {
     return undefined;
   }
@@ -52,8 +53,6 @@ class CLibrary {
   private readonly pipe2: Call;
   private readonly closeFile: Call;
   private readonly waitpid: Call;
-  private starting = 0;
-  private readonly waiting: (() => void)[] = [];
 
   constructor(koffi: Koffi) {
     const library = koffi.load("libc.so.6");
@@ -81,18 +80,6 @@ class CLibrary {
     const flags = SETSIGDEF | SETSIGMASK | SETSID;
     call("int posix_spawnattr_setflags(void *attributes, int16_t flags)")(this.attributes, flags);
     process.on("SIGCHLD", () => this.collectEnded());
-  }
-
-  async inTurn<Result>(start: () => Promise<Result>): Promise<Result> {
-    if (this.starting < AT_ONCE) this.starting += 1;
-    else await new Promise<void>((resolve) => this.waiting.push(resolve));
-    try {
-      return await start();
-    } finally {
-      const next = this.waiting.shift();
-      if (next === undefined) this.starting -= 1;
-      else next();
-    }
   }
 
   /** Creates a pipe whose ends are closed in other programs. Throws an error with the code of the system. */

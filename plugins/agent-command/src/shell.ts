@@ -1,7 +1,7 @@
 // Runs the operator's shell commands, and records which resources are started, because commands alone cannot tell.
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Logger, OperationResult, Processes, ResourceSpec } from "@systole/sdk";
+import { type Logger, type OperationResult, type Processes, type ResourceSpec, waitFor } from "@systole/sdk";
 
 export type Failure = Extract<OperationResult, { ok: false }>;
 
@@ -51,9 +51,7 @@ export class Shell {
       if (failure !== undefined)
         this.log.warn("command.notification-failed", { resource: name, parameter, reason: failure.reason });
     };
-    let timer: NodeJS.Timeout | undefined;
-    await Promise.race([run(), new Promise((resolve) => (timer = setTimeout(resolve, NOTIFY_WAIT_MS)))]);
-    clearTimeout(timer);
+    await waitFor(run(), { limitMs: NOTIFY_WAIT_MS });
   }
 }
 

@@ -1,7 +1,15 @@
 // The agent `track`: runs health checks on every node, and reports their result as the promotion score. Groups that are bound to the promoted copy
 // therefore run on the healthiest node, and never move to a node whose checks fail.
 import { existsSync } from "node:fs";
-import type { Clock, Logger, NetworkLinks, OperationResult, ResourceAgent, ResourceSpec } from "@systole/sdk";
+import {
+  type Clock,
+  type Logger,
+  type NetworkLinks,
+  type OperationResult,
+  type ResourceAgent,
+  type ResourceSpec,
+  waitFor,
+} from "@systole/sdk";
 import { hostAndPort, httpUrl, requestProblem, statusPattern } from "@systole/sdk/node";
 import * as v from "valibot";
 import { ABORTED, type Shell, type StateFiles } from "./shell.js";
@@ -243,11 +251,7 @@ export class TrackAgent implements ResourceAgent {
         underWay.delete(name),
       );
       underWay.add(name);
-      let cancel = (): void => undefined;
-      const waited = new Promise<void>(
-        (resolve) => (cancel = clock.wakeAt(clock.nowMs() + CHECK_WAIT_MS, resolve)),
-      );
-      await Promise.race([running, waited]).finally(cancel);
+      await waitFor(running, { limitMs: CHECK_WAIT_MS, clock });
     }
     return health.get(name)?.passes === true;
   }

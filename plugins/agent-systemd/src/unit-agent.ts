@@ -12,6 +12,7 @@ import {
   type ResourceAgent,
   type ResourceSpec,
   timeLimit,
+  pause,
 } from "@systole/sdk";
 import { type Answered, type Systemctl, unitName, type UnitState } from "./systemctl.js";
 
@@ -78,7 +79,7 @@ export class UnitAgent implements ResourceAgent {
     if (!order.ran) return order.answer;
     let after = await this.#settled(unit, signal);
     for (let checks = 1; checks < SURVIVOR_CHECKS && after.ok && hasSurvivors(after.value); checks += 1) {
-      await this.#pause(signal);
+      await pause(this.#clock, POLL_INTERVAL_MS, signal);
       after = await this.#settled(unit, signal);
     }
     if (!after.ok) return after.answer;
@@ -114,7 +115,7 @@ export class UnitAgent implements ResourceAgent {
     for (;;) {
       const shown = await this.#systemctl.show(unit, signal);
       if (!shown.ok || !isChanging(shown.value)) return shown;
-      await this.#pause(signal);
+      await pause(this.#clock, POLL_INTERVAL_MS, signal);
       if (signal.aborted)
         return { ok: false, answer: failed("timeout", `${unit} was still ${shown.value.active}`) };
     }
@@ -126,19 +127,6 @@ export class UnitAgent implements ResourceAgent {
     if (!cancellation.ran)
       this.#log.error("systemd.start-not-withdrawn", { unit, reason: cancellation.answer.reason });
     return answer;
-  }
-
-  #pause(signal: AbortSignal): Promise<void> {
-    return new Promise((resolve) => {
-      const done = (): void => {
-        cancel();
-        signal.removeEventListener("abort", done);
-        resolve();
-      };
-      const cancel = this.#clock.wakeAt(this.#clock.nowMs() + POLL_INTERVAL_MS, done);
-      signal.addEventListener("abort", done, { once: true });
-      if (signal.aborted) done();
-    });
   }
 }
 

@@ -2,7 +2,7 @@
 // The daemon has no services at that time, so this file starts processes and reads files by itself.
 import { execFile } from "node:child_process";
 import { readdir, stat } from "node:fs/promises";
-import { didYouMean, nearestWord, errorText } from "@systole/sdk";
+import { didYouMean, nearestWord, errorText, Semaphore } from "@systole/sdk";
 import * as v from "valibot";
 import {
   canList,
@@ -104,14 +104,9 @@ async function describeAgents(
   directory: string,
   agents: readonly string[],
 ): Promise<ReadonlyMap<string, Described>> {
-  const described = new Map<string, Described>();
-  const waiting = agents.filter((agent) => UNSUITED[agent] === undefined);
-  const work = async (): Promise<void> => {
-    for (let agent = waiting.pop(); agent !== undefined; agent = waiting.pop())
-      described.set(agent, await describeAgent(directory, agent));
-  };
-  await Promise.all(Array.from({ length: DESCRIBED_AT_ONCE }, work));
-  return described;
+  const usable = agents.filter((agent) => UNSUITED[agent] === undefined);
+  const describe = async (agent: string) => [agent, await describeAgent(directory, agent)] as const;
+  return new Map(await new Semaphore(DESCRIBED_AT_ONCE).map(usable, describe));
 }
 
 async function describeAgent(directory: string, agent: string): Promise<Described> {

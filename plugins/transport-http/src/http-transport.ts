@@ -1,6 +1,13 @@
 // A medium to a node that is a cloud function. A function receives only what it is called with, so frames are sent in a signed call, and the answer
 // has the frames that wait in the function. Each status message of this node causes a call.
-import { type Clock, type FrameReceiver, SystoleError, timeLimit, type Transport } from "@systole/sdk";
+import {
+  type Clock,
+  type FrameReceiver,
+  SystoleError,
+  timeLimit,
+  type Transport,
+  waitFor,
+} from "@systole/sdk";
 import { fetchTrusting } from "@systole/sdk/functions/node";
 import {
   type Attempt,
@@ -82,7 +89,11 @@ export class HttpTransport implements Transport {
     this.#cancelCall = undefined;
     if (signal?.aborted !== true) {
       while (this.#waiting.length > 0 && this.#calls.size < HTTP_LIMITS.calls) this.#startCall(life);
-      await this.#waitForCalls(signal);
+      await waitFor(Promise.all(this.#calls), {
+        limitMs: HTTP_LIMITS.lastCallsMs,
+        clock: this.#init.clock,
+        signal,
+      });
     }
     life.ends.abort(new Error("the medium was stopped"));
     await Promise.all(this.#calls);
@@ -169,20 +180,6 @@ export class HttpTransport implements Transport {
     this.#received = { life, upTo: Math.max(receivedUpTo, upTo) };
     const newFrames = frames.filter((_, index) => first + index > receivedUpTo);
     for (const frame of newFrames.toReversed()) this.#receiver?.frame(frame, this.#init.link.url);
-  }
-
-  #waitForCalls(signal: AbortSignal | undefined): Promise<void> {
-    const { clock } = this.#init;
-    return new Promise((resolve) => {
-      const end = (): void => {
-        cancel();
-        signal?.removeEventListener("abort", end);
-        resolve();
-      };
-      const cancel = clock.wakeAt(clock.nowMs() + HTTP_LIMITS.lastCallsMs, end);
-      signal?.addEventListener("abort", end, { once: true });
-      void Promise.all(this.#calls).then(end);
-    });
   }
 }
 

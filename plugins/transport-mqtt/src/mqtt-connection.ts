@@ -1,6 +1,6 @@
 // One connection to a broker, from the first attempt to its end. It publishes frames within the broker's limits, classifies received messages, and
 // explains why the connection ended. The mqtt package must neither queue nor reconnect here, because `MqttTransport` does that.
-import { errorText } from "@systole/sdk";
+import { errorText, waitFor } from "@systole/sdk";
 import type { IClientOptions, IConnackPacket, MqttClient } from "mqtt";
 import type { BrokerAddress, Topics } from "./broker-names.js";
 import {
@@ -130,18 +130,11 @@ export class Connection {
 
   /** Disconnects in order, so that the broker does not publish the will. Resolves when the connection is closed. Never rejects. */
   async close(): Promise<void> {
-    let timer: NodeJS.Timeout | undefined;
-    const timedOut = new Promise<void>((resolve) => {
-      timer = setTimeout(() => {
-        this.client.stream.destroy();
-        resolve();
-      }, STOP_WAIT_MS);
-    });
     this.hasEnded = true;
     // Without an accepted connection there is nothing to disconnect from.
     this.client.end(!this.client.connected, {}, () => undefined);
-    await Promise.race([this.closed, timedOut]);
-    clearTimeout(timer);
+    const closed = this.closed.then(() => true);
+    if ((await waitFor(closed, { limitMs: STOP_WAIT_MS })) === undefined) this.client.stream.destroy();
     this.publisher.rejectAll("the medium was stopped");
   }
 

@@ -11,6 +11,7 @@ import {
   timeLimit,
   type Transport,
   errorText,
+  waitFor,
 } from "@systole/sdk";
 import type { IClientOptions, MqttClient } from "mqtt";
 import type { Broker } from "./broker-config.js";
@@ -152,13 +153,7 @@ export class MqttTransport implements Transport {
   /** Waits until the broker has accepted the first connection, for a limited time. */
   private async waitForConnection(opened: Promise<void>, signal: AbortSignal): Promise<void> {
     const { clock, startWaitMs = START_WAIT_MS } = this.init;
-    let stopWaiting: () => void = () => undefined;
-    const timedOut = new Promise<void>((resolve) => (stopWaiting = resolve));
-    const cancel = clock.wakeAt(clock.nowMs() + startWaitMs, stopWaiting);
-    signal.addEventListener("abort", stopWaiting, { once: true });
-    await Promise.race([opened, timedOut]);
-    cancel();
-    signal.removeEventListener("abort", stopWaiting);
+    await waitFor(opened, { limitMs: startWaitMs, clock, signal });
   }
 
   /** Checks whether the broker delivers this node's frames. Resolves to `carried`, or to the reason why not. Never rejects. */

@@ -12,6 +12,7 @@ import {
   type Transport,
   errorText,
   sameBytes,
+  waitFor,
 } from "@systole/sdk";
 import * as v from "valibot";
 import { HostTarget, type Resolve } from "./host-target.js";
@@ -161,12 +162,7 @@ export class PingTransport implements Transport {
   async #locateHosts(signal: AbortSignal): Promise<void> {
     const nowMs = this.#clock.nowMs();
     const located = Promise.all(this.#hosts.map((host) => host.locate(nowMs)));
-    const timeLimit = new AbortController();
-    const ended = AbortSignal.any([signal, timeLimit.signal]);
-    const timer = setTimeout(() => timeLimit.abort(), NAMES_AT_START_MS);
-    const stopWaiting = new Promise<void>((resolve) => ended.addEventListener("abort", () => resolve()));
-    await Promise.race([located, stopWaiting]);
-    clearTimeout(timer);
+    await waitFor(located, { limitMs: NAMES_AT_START_MS, signal });
     signal.throwIfAborted();
   }
 

@@ -7,6 +7,7 @@ import {
   type Transport,
   errorText,
   errnoOf,
+  waitFor,
 } from "@systole/sdk";
 import { type InterfaceUser, InterfaceFollower, type RetryPauses } from "./interface-follower.js";
 import type { Medium } from "./media-config.js";
@@ -94,7 +95,8 @@ export class UdpTransport implements Transport {
     this.#running = { reader, writer };
     try {
       signal.throwIfAborted();
-      await untilAborted(this.#shared.follower(this.medium).join(this.#part), signal);
+      await waitFor(this.#shared.follower(this.medium).join(this.#part), { signal });
+      signal.throwIfAborted();
       if (this.#running?.writer !== writer) throw new Error("the medium was stopped while it was starting");
       if (this.#condition.kind === "failed") throw this.#condition.cause;
       this.#started = true;
@@ -244,19 +246,6 @@ function startFailed(medium: Medium, cause: unknown): SystoleError {
     `Medium ${medium.name} cannot use port ${medium.port} on interface ${medium.interface}: ${errorText(cause)}.`,
     { details: { medium: medium.name, interface: medium.interface, port: medium.port }, cause },
   );
-}
-
-async function untilAborted(work: Promise<void>, signal: AbortSignal): Promise<void> {
-  let abort: (() => void) | undefined;
-  const aborted = new Promise<never>((_, reject) => {
-    abort = () => reject(signal.reason instanceof Error ? signal.reason : new Error("aborted"));
-    signal.addEventListener("abort", abort, { once: true });
-  });
-  try {
-    await Promise.race([work, aborted]);
-  } finally {
-    if (abort !== undefined) signal.removeEventListener("abort", abort);
-  }
 }
 
 const RETRY_PAUSES: RetryPauses = { firstMs: 250, lastMs: 10_000 };

@@ -21,6 +21,7 @@ import {
   timeLimit,
   type Token,
   errorText,
+  waitFor,
 } from "@systole/core/ports";
 import { RealClock } from "../real-clock.js";
 import { FUNCTION_PURPOSE, MAX_CLUSTERS, isReadOnly, parseFunctionCall } from "./function-protocol.js";
@@ -256,12 +257,7 @@ async function inTurn<Value>(
   signal: AbortSignal,
   work: () => Promise<Value>,
 ): Promise<Value> {
-  if (before !== undefined) {
-    const aborted = new Promise<void>((resolve) =>
-      signal.addEventListener("abort", () => resolve(), { once: true }),
-    );
-    await Promise.race([before, aborted]);
-  }
+  if (before !== undefined) await waitFor(before, { signal });
   if (signal.aborted) throw new LateCall();
   return work();
 }

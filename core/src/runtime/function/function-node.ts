@@ -2,7 +2,7 @@
 // the state, and only then carries out the effects. If another instance has saved first, the call starts again with that state.
 import { PlainTable } from "../../di/container.js";
 import { type ClusterView, type EngineInput } from "../../engine/index.js";
-import { SystoleError, Transport, type FrameReceiver, type Plugin } from "../../ports/index.js";
+import { SystoleError, Transport, type FrameReceiver, type Plugin, Mutex } from "../../ports/index.js";
 import type { ClusterModel } from "../cluster-model.js";
 import { composeInto, type ComposedPlugins } from "../compose-plugins.js";
 import { hostService } from "../composition.js";
@@ -60,7 +60,7 @@ export class FunctionNode {
   private lastOutgoing: Outgoing | undefined;
   private dueAtMs = Number.POSITIVE_INFINITY;
   /** Runs the turns of this instance one after the other. */
-  private line: Promise<unknown> = Promise.resolve();
+  private readonly turns = new Mutex();
 
   constructor(
     private readonly init: FunctionNodeInit,
@@ -132,9 +132,7 @@ export class FunctionNode {
   }
 
   private turn(inputs: readonly EngineInput[], ofLife: number | undefined): Promise<Outgoing> {
-    const next = this.line.then(() => this.saved(inputs, ofLife));
-    this.line = next.catch(() => undefined);
-    return next;
+    return this.turns.run(() => this.saved(inputs, ofLife));
   }
 
   /** Loads the state, steps the engine, saves, and carries out the effects. A turn that cannot be saved has no effects. */

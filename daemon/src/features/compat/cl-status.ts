@@ -3,7 +3,7 @@
 import { hostname } from "node:os";
 import { ApiClient } from "@systole/api-heartbeat/client";
 import { messageCodec } from "@systole/core";
-import { textField, type Message } from "@systole/core/ports";
+import { textField, type Message, waitFor } from "@systole/core/ports";
 import { sanitize, type Terminal } from "../../kit/terminal.js";
 
 interface OldOptions {
@@ -143,10 +143,7 @@ async function clientStatus(asking: Asking): Promise<number> {
   const [node = "", cn = "", limit] = asking.options.parameters;
   const failed = `Cannot get heartbeat client ${cn}'s status`;
   const timeoutMs = Number(limit ?? DEFAULT_CLIENT_TIMEOUT_MS) || DEFAULT_CLIENT_TIMEOUT_MS;
-  let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<undefined>((resolve) => (timer = setTimeout(() => resolve(undefined), timeoutMs)));
-  const answer = await Promise.race([first(asking, "clientstatus", { node, cn }), late]);
-  clearTimeout(timer);
+  const answer = await waitFor(first(asking, "clientstatus", { node, cn }), { limitMs: timeoutMs });
   const state = answer === undefined ? undefined : textField(answer, "cs");
   if (state === undefined) return refused(asking, failed, "No timely response.");
   asking.print(state);

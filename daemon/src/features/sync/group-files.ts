@@ -1,5 +1,5 @@
 // The files of one group on this node: makes a version of them, replaces them by a peer's version or a kept one, and undoes an interrupted change.
-import type { Logger } from "@systole/core/ports";
+import { type Logger, Mutex } from "@systole/core/ports";
 import { certificateProblem } from "./certificates.js";
 import {
   changesBetween,
@@ -50,7 +50,7 @@ export class GroupFiles {
   /** The service has failed to load the files that are in place. */
   needsReload = false;
   private readonly scanner = new Scanner();
-  private last: Promise<unknown> = Promise.resolve();
+  private readonly changes = new Mutex();
 
   constructor(private readonly init: GroupFilesInit) {
     this.store = init.store;
@@ -69,7 +69,7 @@ export class GroupFiles {
 
   /** Resolves when the changes that are under way have ended. */
   async idle(): Promise<void> {
-    await this.last;
+    await this.changes.idle();
   }
 
   /** Whether the files have changed since this node's version. Without a version of these paths there is nothing to compare with. */
@@ -261,13 +261,11 @@ export class GroupFiles {
   }
 
   private inTurn<Result>(service: Service, change: () => Promise<Result>): Promise<Result> {
-    const done = this.last.then(async () => {
+    return this.changes.run(async () => {
       this.init.signal.throwIfAborted();
       await this.undo(service, true);
       return change().finally(() => this.undo(service, false));
     });
-    this.last = done.catch(() => undefined);
-    return done;
   }
 }
 

@@ -1,5 +1,6 @@
 // Events and explanations of all nodes, as the sentences that the page shows.
 import { resolve } from "node:path";
+import { Mutex } from "@systole/core/ports";
 import * as v from "valibot";
 import { parseMoment } from "../../kit/options.js";
 import { runSystole } from "../../kit/run-systole.js";
@@ -55,7 +56,7 @@ export function shownEventOf(entry: JournalEntry): Told {
 
 /** Reads the journals of all nodes for one question at a time, because they can be large. */
 export class Journals {
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #reads = new Mutex();
 
   /** `signal` aborts when the server ends. */
   constructor(
@@ -65,7 +66,7 @@ export class Journals {
 
   async events({ since }: v.InferOutput<typeof Period>): Promise<EventList> {
     const sinceMs = parseMoment(since, Date.now());
-    const found = await this.#inTurn(() => clusterJournals(this.runDirectory, { sinceMs }));
+    const found = await this.#reads.run(() => clusterJournals(this.runDirectory, { sinceMs }));
     const latest = [...inTime(found.journals.map((journal) => journal.slice(-MAX_EVENTS)))].slice(
       -MAX_EVENTS,
     );
@@ -82,7 +83,7 @@ export class Journals {
     const period = since === undefined ? [] : [`--since=${since}`];
     const args = ["explain", "--json", `--run-dir=${resolve(this.runDirectory)}`, ...period, "--", name];
     const limits = { timeoutMs: EXPLAIN_MS, maxOutputBytes: MAX_EXPLANATION_BYTES, signal: this.signal };
-    const { exitCode, document, stderr } = await this.#inTurn(() => runSystole(args, limits));
+    const { exitCode, document, stderr } = await this.#reads.run(() => runSystole(args, limits));
     if (exitCode !== 0)
       throw new Error(
         stderr.trim() || "the journals were not read in time; run `systole explain` in a terminal",
@@ -96,12 +97,6 @@ export class Journals {
     }));
     const leftOut = (found.storiesLeftOut ?? 0) + found.stories.length - stories.length;
     return { seenBy: found.seenBy, missing: gapsOf(found, leftOut), stories };
-  }
-
-  #inTurn<Value>(read: () => Promise<Value>): Promise<Value> {
-    const result = this.#last.then(read);
-    this.#last = result.then(() => undefined).catch(() => undefined);
-    return result;
   }
 }
 

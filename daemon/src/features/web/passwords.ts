@@ -1,5 +1,6 @@
 // Checks the passwords of HTTP's basic authentication against bcrypt hashes.
 import { createHash } from "node:crypto";
+import { Mutex } from "@systole/core/ports";
 import { compare } from "bcryptjs";
 
 /** Checks that wait for their turn, because each takes about a tenth of a second. Further requests are refused. */
@@ -13,7 +14,7 @@ export type Admission = { readonly user: string } | "refused" | "busy";
 export class Passwords {
   /** Digests of credentials that were right, with the hash that they matched. */
   readonly #right = new Map<string, string>();
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #checks = new Mutex();
   #waiting = 0;
 
   /** `header`: what the client has sent as `Authorization`. */
@@ -35,8 +36,6 @@ export class Passwords {
 
   #inTurn(check: () => Promise<boolean>): Promise<boolean> {
     this.#waiting += 1;
-    const result = this.#last.then(check).finally(() => (this.#waiting -= 1));
-    this.#last = result.catch(() => undefined);
-    return result;
+    return this.#checks.run(check).finally(() => (this.#waiting -= 1));
   }
 }

@@ -1,6 +1,6 @@
 // The server of the control socket: answers questions and performs operations. Sockets for groups of users accept fewer requests.
 import { createServer, type Server, type Socket } from "node:net";
-import type { KeyReport, Logger } from "@systole/core/ports";
+import { type KeyReport, type Logger, waitFor } from "@systole/core/ports";
 import { timeLimit } from "@systole/sdk";
 import type { RecentEntries } from "../journal/journal.js";
 import { statusDocument } from "../status/status-document.js";
@@ -60,16 +60,6 @@ function unknownPeer(handle: ClusterHandle): string {
   return `this node has no peer of that name; its peers are: ${others.join(", ") || "none"}`;
 }
 
-/** Resolves as soon as `signal` aborts, even if `value` ignores the signal. */
-function orAborted<Value>(value: Promise<Value>, signal: AbortSignal): Promise<Value | "aborted"> {
-  return new Promise((resolve, reject) => {
-    const abort = () => resolve("aborted");
-    if (signal.aborted) abort();
-    signal.addEventListener("abort", abort, { once: true });
-    value.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
-  });
-}
-
 export class ControlServer {
   private readonly server: Server;
   private readonly connections = new Set<Connection>();
@@ -106,7 +96,7 @@ export class ControlServer {
     this.release = undefined;
     const closed = new Promise<void>((resolve) => this.server.close(() => resolve()));
     const grace = timeLimit(CLOSE_GRACE_MS);
-    await orAborted(Promise.allSettled(this.underWay), grace);
+    await waitFor(Promise.allSettled(this.underWay), { signal: grace });
     this.closing.abort();
     await Promise.allSettled(this.underWay);
     // Answers are written one turn of the event loop later.
@@ -218,8 +208,8 @@ export class ControlServer {
     const timeout = timeLimit(timeoutMs);
     const signal = AbortSignal.any([timeout, this.closing.signal]);
     log.info("operator.requested", fields);
-    const answer = await orAborted(perform(attached, operation, signal), signal);
-    if (answer !== "aborted" && answer.ok) {
+    const answer = await waitFor(perform(attached, operation, signal), { signal });
+    if (answer?.ok === true) {
       log.info("operator.done", { ...fields, reason: answer.reason });
       return answer;
     }
@@ -228,8 +218,8 @@ export class ControlServer {
     return refusal;
   }
 
-  private refusal(answer: Answer | "aborted", timeoutMs: number): { code: FailureCode; reason: string } {
-    if (answer !== "aborted")
+  private refusal(answer: Answer | undefined, timeoutMs: number): { code: FailureCode; reason: string } {
+    if (answer !== undefined)
       return { code: answer.mayStillHappen === true ? "timeout" : "refused", reason: answer.reason };
     if (this.closing.signal.aborted) return { code: "stopping", reason: "the daemon is stopping" };
     const reason = `not done within ${timeoutMs / 1000} s; it may still take effect, see \`systole status\``;

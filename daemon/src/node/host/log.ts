@@ -5,7 +5,7 @@ import { stat } from "node:fs/promises";
 import { setTimeout as pause } from "node:timers/promises";
 import { promisify } from "node:util";
 import { errorText } from "@systole/core/errors";
-import type { Logger } from "@systole/core/ports";
+import { type Logger, waitFor } from "@systole/core/ports";
 import pino from "pino";
 import { type WriteLine, loggerOf } from "../../kit/logger.js";
 import type { LoggingChoice } from "../config/read-config.js";
@@ -111,17 +111,10 @@ const LOG_FILE_MODE = 0o640;
 const CLOSE_AFTER_MS = 1000;
 
 /** Resolves when everything is written and the descriptor is closed, or after a second. */
-function closeDestination(stream: Destination): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(resolve, CLOSE_AFTER_MS);
-    const finish = () => {
-      clearTimeout(timer);
-      resolve();
-    };
-    stream.once("close", finish);
-    stream.once("error", finish);
-    stream.end();
-  });
+async function closeDestination(stream: Destination): Promise<void> {
+  const closed = new Promise((resolve) => stream.once("close", resolve).once("error", resolve));
+  stream.end();
+  await waitFor(closed, { limitMs: CLOSE_AFTER_MS });
 }
 
 /**

@@ -6,7 +6,7 @@ import { uptime } from "node:os";
 import { dirname } from "node:path";
 import { EventLog } from "@systole/core";
 import { errnoOf } from "@systole/core/errors";
-import type { Clock, EngineEvent, LogFields, Logger } from "@systole/core/ports";
+import { type Clock, type EngineEvent, type LogFields, type Logger, waitFor } from "@systole/core/ports";
 import { loggerOf } from "../../kit/logger.js";
 import { JOURNAL_LIMITS, lineOf, type JournalEntry } from "./journal-entry.js";
 import { howItEnded, journalFiles, lastEntries } from "./read-journal.js";
@@ -77,14 +77,8 @@ export class Journal {
   async close(): Promise<void> {
     this.isClosed = true;
     this.recent.close();
-    const { clock } = this.init;
-    let cancel = (): void => undefined;
-    const timeout = new Promise<void>((resolve) => {
-      cancel = clock.wakeAt(clock.nowMs() + JOURNAL_LIMITS.flushMs, resolve);
-    });
     const written = (this.writing ?? Promise.resolve()).then(() => this.file.close());
-    await Promise.race([written, timeout]);
-    cancel();
+    await waitFor(written, { limitMs: JOURNAL_LIMITS.flushMs, clock: this.init.clock });
   }
 
   private add({ level, name, fields }: EngineEvent): void {

@@ -9,7 +9,7 @@ import {
   type QueuedEvent,
   type Recipient,
 } from "@systole/core";
-import type { Clock, Logger, Store } from "@systole/core/ports";
+import { type Clock, type Logger, type Store, Semaphore } from "@systole/core/ports";
 import { EVENT_NAMES } from "./event-names.js";
 import type { Journal } from "./journal.js";
 import { type JournalEntry, wallMsOf } from "./journal-entry.js";
@@ -57,7 +57,7 @@ type Nodes = Pick<ClusterModel, "nodes"> & {
 };
 
 export class Outbox {
-  private readonly slots = new Slots(AT_ONCE);
+  private readonly slots = new Semaphore(AT_ONCE);
   private giveNotifiers: NotifierQueue["open"] = () => undefined;
   /** Their events wait until they have started. Empty: they never have. */
   private readonly started = new Promise<readonly Recipient<QueuedEvent>[]>(
@@ -243,23 +243,4 @@ export class Outbox {
 
 function queued(entry: JournalEntry): JournalEntry & QueuedEvent {
   return { ...entry, atWallMs: wallMsOf(entry) };
-}
-
-/** A semaphore: lets a few run at the same time, and the others wait for their turn. */
-class Slots {
-  private readonly waiting: (() => void)[] = [];
-
-  constructor(private free: number) {}
-
-  async run<Value>(work: () => Promise<Value>): Promise<Value> {
-    if (this.free > 0) this.free -= 1;
-    else await new Promise<void>((resolve) => this.waiting.push(resolve));
-    try {
-      return await work();
-    } finally {
-      const next = this.waiting.shift();
-      if (next === undefined) this.free += 1;
-      else next();
-    }
-  }
 }

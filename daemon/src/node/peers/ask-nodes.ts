@@ -1,5 +1,6 @@
 // How a command calls a service on the nodes of the cluster, through the daemon of this machine.
 import { SystoleError } from "@systole/core/errors";
+import { Semaphore } from "@systole/core/ports";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { failure, type NodeAnswer } from "../control/call-answers.js";
 import { askReading } from "../control/control-client.js";
@@ -62,15 +63,9 @@ export async function unlessDaemonIsDown<Value>(asked: Promise<Value>): Promise<
 }
 
 /** Maps with four requests under way at most, because the control socket takes few connections. */
-export async function fewAtOnce<Item, Value>(
+export function fewAtOnce<Item, Value>(
   items: readonly Item[],
   ask: (item: Item) => Promise<Value>,
 ): Promise<Value[]> {
-  const values: Value[] = [];
-  const waiting = items.entries();
-  const work = async (): Promise<void> => {
-    for (const [at, item] of waiting) values[at] = await ask(item);
-  };
-  await Promise.all(Array.from({ length: 4 }, work));
-  return values;
+  return new Semaphore(4).map(items, ask);
 }

@@ -9,7 +9,7 @@ import {
   type PluginUse,
 } from "@systole/core";
 import { errorText } from "@systole/core/errors";
-import type { Plugin } from "@systole/core/ports";
+import { type Plugin, waitFor } from "@systole/core/ports";
 import { entryOf, locatePlugin, programDirectory, readManifest, SDK_PACKAGE } from "./locate-plugin.js";
 import { offerSdk } from "./own-sdk.js";
 
@@ -172,16 +172,9 @@ export function importFile(path: string): Promise<unknown> {
 
 /** Returns the default export of a module. Rejects if the module throws, or is not loaded within the time limit. */
 export async function importDefault(load: () => Promise<unknown>, timeoutMs: number): Promise<unknown> {
-  let timer: ReturnType<typeof setTimeout> | undefined;
-  const timeout = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`it took longer than ${timeoutMs} ms`)), timeoutMs);
-  });
-  try {
-    const module = await Promise.race([load(), timeout]);
-    return (module as { readonly default?: unknown }).default;
-  } finally {
-    clearTimeout(timer);
-  }
+  const module = await waitFor(load(), { limitMs: timeoutMs });
+  if (module === undefined) throw new Error(`it took longer than ${timeoutMs} ms`);
+  return (module as { readonly default?: unknown }).default;
 }
 
 // Version ranges, in the forms that are usual for peer dependencies.

@@ -18,6 +18,7 @@ import {
   type ResourceSpec,
   type Plugin,
   errorText,
+  Semaphore,
 } from "@systole/core/ports";
 import { readSecret, type SecretPlaces, type SecretSource } from "@systole/sdk";
 import { readAuthority } from "@systole/sdk/functions/node";
@@ -166,15 +167,10 @@ export async function agentRefusals(
   const questions = questionsOf(model);
   const agents = await agentsOf(model, [...new Set(questions.map(({ member }) => member.agent))]);
   const everything = timeLimit(withinMs);
-  const waiting = questions.entries();
-  const answers: (readonly AgentRefusal[])[] = [];
-  const askAll = async (): Promise<void> => {
-    for (const [position, question] of waiting) {
-      const agent = agents.get(question.member.agent);
-      answers[position] = agent === undefined ? [] : await refusalsOf(agent, question, everything);
-    }
-  };
-  await Promise.all(Array.from({ length: AT_ONCE }, askAll));
+  const answers = await new Semaphore(AT_ONCE).map(questions, async (question) => {
+    const agent = agents.get(question.member.agent);
+    return agent === undefined ? [] : refusalsOf(agent, question, everything);
+  });
   return answers.flat();
 }
 

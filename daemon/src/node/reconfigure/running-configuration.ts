@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { type ClusterModel, firstOnes } from "@systole/core";
 import { errorText } from "@systole/core/errors";
 import { replaceFile } from "@systole/core/files";
-import type { Logger } from "@systole/core/ports";
+import { type Logger, Mutex } from "@systole/core/ports";
 import { decode, type GivenFile } from "../config/config-file.js";
 import { errorsAmong, sentenceOf, type Problem } from "../config/problem.js";
 import type { Answer, ClusterHandle } from "../control/cluster-handle.js";
@@ -31,8 +31,7 @@ export class RunningConfiguration {
   private running: Running;
   /** The last configuration that another node asked this one to check. */
   private asked: string | undefined;
-  /** Changes run one after the other. */
-  private last: Promise<unknown> = Promise.resolve();
+  private readonly changes = new Mutex();
 
   constructor(private readonly init: RunningConfigurationInit) {
     this.running = init.running;
@@ -104,13 +103,11 @@ export class RunningConfiguration {
   }
 
   private inTurn(change: () => Promise<Answer>): Promise<Answer> {
-    const done = this.last.then(change).catch((error: unknown) => {
+    return this.changes.run(change).catch((error: unknown) => {
       const reason = errorText(error);
       this.init.log.error("daemon.configuration.kept", { reason, advice: KEPT });
       return { ok: false, reason };
     });
-    this.last = done;
-    return done;
   }
 
   private async goOn(handle: ClusterHandle, examined: Examined, agreed?: string): Promise<Answer> {
