@@ -1,5 +1,6 @@
 // The questions of nodes to a witness and its answers, which are the bodies of signed calls. The name of the key in a call is the name of the
 // cluster.
+import { isRecord, parsedJson } from "@systole/sdk";
 
 /** Maximum length of a question. */
 const MAX_QUESTION_CHARACTERS = 1024;
@@ -107,14 +108,8 @@ export function parseAnswer(body: string): Answer | undefined {
 }
 
 function fieldsOf(body: string): Fields | undefined {
-  try {
-    const value: unknown = JSON.parse(body);
-    return typeof value === "object" && value !== null && !Array.isArray(value)
-      ? (value as Fields)
-      : undefined;
-  } catch {
-    return undefined;
-  }
+  const value = parsedJson(body);
+  return isRecord(value) ? value : undefined;
 }
 
 /** Control characters are not allowed, because names appear in logs. */

@@ -1,5 +1,6 @@
 // Exchanges frames with a node in a function by signed calls: a call brings frames, and the answer returns those that wait for the caller. The
 // function numbers its frames and the caller says which ones it has, so a repeated or replayed call loses none.
+import { parsedJson } from "../ports/index.js";
 import { MAX_BODY_BYTES } from "./call-format.js";
 
 /** The purpose in the signature, so that the call is valid for nothing else. */
@@ -70,11 +71,7 @@ export function fitting(frames: readonly Uint8Array[]): readonly Uint8Array[] {
 }
 
 function objectIn(body: string): Readonly<Record<string, unknown>> {
-  try {
-    return (JSON.parse(body) ?? {}) as Readonly<Record<string, unknown>>;
-  } catch {
-    return {};
-  }
+  return (parsedJson(body) ?? {}) as Readonly<Record<string, unknown>>;
 }
 
 function isNumber(value: unknown): value is number {

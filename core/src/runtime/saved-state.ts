@@ -1,5 +1,5 @@
 // The state that a node keeps on its disk: the state of its engine and of fencing, its generation and its uuid.
-import { SystoleError, type Clock, type Logger, type Store } from "../ports/index.js";
+import { SystoleError, type Clock, type Logger, type Store, parsedJson } from "../ports/index.js";
 
 /** Interval at which a failed write is repeated, because a full disk may have space again. */
 const WRITE_AGAIN_MS = 10_000;
@@ -14,20 +14,12 @@ const VERSION = 1;
 export async function readState(store: Store, name: StateName): Promise<unknown> {
   const bytes = await store.read(name);
   if (bytes === undefined) return undefined;
-  const state = jsonIn(bytes);
+  const state = parsedJson(new TextDecoder().decode(bytes));
   if (typeof state !== "object" || state === null)
     throw unreadable(name, "is damaged", "restore it if you have a copy");
   if ("version" in state && typeof state.version === "number" && state.version > VERSION)
     throw unreadable(name, "was written by a later version of Systole", "install that version again");
   return state;
-}
-
-function jsonIn(bytes: Uint8Array): unknown {
-  try {
-    return JSON.parse(new TextDecoder().decode(bytes));
-  } catch {
-    return undefined;
-  }
 }
 
 function unreadable(name: StateName, why: string, remedy: string): SystoleError {

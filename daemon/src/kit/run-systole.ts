@@ -1,7 +1,7 @@
 // Runs the installed `systole` as a subprocess and reads its JSON, for work that would block this process or must use the newest code.
 import { json } from "node:stream/consumers";
 import { NodeProcesses } from "@systole/core/node";
-import type { ProcessRequest, ProcessResult } from "@systole/core/ports";
+import { type ProcessRequest, type ProcessResult, parsedJson } from "@systole/core/ports";
 import { posixSpawn } from "./posix-spawn.js";
 import type { Terminal } from "./terminal.js";
 import { PROGRAM } from "./version.js";
@@ -42,11 +42,7 @@ export async function runSystole(args: readonly string[], request: SystoleReques
 
 /** It begins at the last line that begins with a brace, because plugins may print something while they are loaded. */
 export function documentIn(stdout: string): unknown {
-  try {
-    return JSON.parse(stdout.slice(stdout.lastIndexOf("\n{") + 1));
-  } catch {
-    return undefined;
-  }
+  return parsedJson(stdout.slice(stdout.lastIndexOf("\n{") + 1));
 }
 
 /** The other side, for hidden commands: reads the input, and prints the result. */

@@ -10,6 +10,7 @@ import {
   type NodeView,
   textField,
   textMessage,
+  sameBytes,
 } from "@systole/sdk";
 import { LIMITS } from "./api-config.js";
 
@@ -148,15 +149,11 @@ function uuidByName(request: string, message: Message, facts: Facts): Message {
 function nameByUuid(request: string, message: Message, { situation }: Facts): Message {
   const wanted = binaryField(message, "queryuuid");
   const node = situation.nodes.find(
-    ({ uuid }) => wanted !== undefined && uuid !== undefined && equalBytes(uuid, wanted),
+    ({ uuid }) => wanted !== undefined && uuid !== undefined && sameBytes(uuid, wanted),
   );
   return node === undefined
     ? badRequest(request, NO_NODE_NAMED)
     : success(request, text("queryname", node.name));
-}
-
-function equalBytes(left: Uint8Array, right: Uint8Array): boolean {
-  return left.length === right.length && left.every((byte, index) => byte === right[index]);
 }
 
 interface QueriesInit {

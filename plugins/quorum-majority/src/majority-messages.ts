@@ -1,5 +1,5 @@
 // The messages between the majorities of different nodes: their format, and questions to several nodes. Invalid messages are ignored.
-import { type Clock, type ClusterAccess, textField, textMessage } from "@systole/sdk";
+import { type Clock, type ClusterAccess, textField, textMessage, isRecord, parsedJson } from "@systole/sdk";
 import type { Attempt, Ballot, Electorate } from "./electorate.js";
 import { MAX_NAMES, MAX_OPEN, MAX_WEIGHT, MAX_MESSAGE_CHARACTERS } from "./majority-config.js";
 
@@ -64,12 +64,8 @@ export function parseBallot(text: string): Ballot | undefined {
 
 function fieldsOf(text: string): Fields | undefined {
   if (text.length > MAX_MESSAGE_CHARACTERS) return undefined;
-  try {
-    const value: unknown = JSON.parse(text);
-    return isRecord(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
+  const value = parsedJson(text);
+  return isRecord(value) ? value : undefined;
 }
 
 function ballotOf(value: unknown): Ballot | undefined {
@@ -111,10 +107,6 @@ function isName(value: unknown): value is string {
 
 function isDuration(value: unknown): value is number {
   return typeof value === "number" && value >= 0 && value <= MAX_BELIEVED_MS;
-}
-
-function isRecord(value: unknown): value is Fields {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 const TYPE = "quorum-majority";

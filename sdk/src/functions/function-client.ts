@@ -1,8 +1,8 @@
 // Calls a function from a node. Repeats a call with the same id until it is answered, adapts to the function's clock, and checks the answer.
 import { MIN_KEY_CHARACTERS, repeatCall, type Fetch } from "@systole/core/http";
-import { type Clock, errorText } from "@systole/core/ports";
+import { type Clock, errorText, parsedJson } from "@systole/core/ports";
 import { readSecret, type SecretPlaces, type SecretSource } from "../secrets.js";
-import { FUNCTION_PURPOSE, type FunctionCall, parsedJson } from "./function-protocol.js";
+import { FUNCTION_PURPOSE, type FunctionCall } from "./function-protocol.js";
 
 export interface FunctionClientInit {
   readonly url: string;

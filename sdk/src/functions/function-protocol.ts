@@ -1,12 +1,14 @@
 // The calls of nodes to a function and its answers, with the checks of both. Calls and answers with an unexpected structure are rejected.
-import type {
-  AgentLookup,
-  ClusterEvent,
-  FenceAction,
-  FenceResult,
-  OperationResult,
-  ResourceAction,
-  ResourceSpec,
+import {
+  type AgentLookup,
+  type ClusterEvent,
+  type FenceAction,
+  type FenceResult,
+  type OperationResult,
+  type ResourceAction,
+  type ResourceSpec,
+  isRecord,
+  parsedJson,
 } from "@systole/core/ports";
 
 /** Default time limit for one attempt of a call. */
@@ -44,7 +46,7 @@ function isListOf(check: Check): Check {
 
 function isRecordOf(check: Check): Check {
   return (value) => {
-    if (!isPlain(value)) return false;
+    if (!isRecord(value)) return false;
     const values = Object.values(value);
     return values.length <= MAX_ENTRIES && values.every((one) => check(one));
   };
@@ -56,7 +58,7 @@ function isObjectOf(
   optional: Readonly<Record<string, Check>> = {},
 ): Check {
   return (value) =>
-    isPlain(value) &&
+    isRecord(value) &&
     Object.keys(required).every((key) => Object.hasOwn(value, key)) &&
     Object.entries(value).every(([key, one]) => {
       const check = Object.hasOwn(required, key)
@@ -66,19 +68,6 @@ function isObjectOf(
           : undefined;
       return check?.(one) === true;
     });
-}
-
-/** Undefined when `text` is not valid JSON. */
-export function parsedJson(text: string): unknown {
-  try {
-    return JSON.parse(text) as unknown;
-  } catch {
-    return undefined;
-  }
-}
-
-function isPlain(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 /** The purpose in the signature of these calls, so that a call is valid for nothing else. */

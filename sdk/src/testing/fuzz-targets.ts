@@ -1,5 +1,6 @@
 /** Fuzz targets for functions: calls of nodes, and answers of functions. @packageDocumentation */
 import assert from "node:assert/strict";
+import { parsedJson } from "@systole/core/ports";
 import {
   asFenceResult,
   asLookup,
@@ -9,7 +10,6 @@ import {
   asProblems,
   asTold,
   isReadOnly,
-  parsedJson,
   parseFunctionCall,
 } from "../functions/function-protocol.js";
 

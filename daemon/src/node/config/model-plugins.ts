@@ -1,6 +1,6 @@
 // Lists the plugins of the model with their configurations: those that the cluster's settings need, and those under `plugins` in systole.yaml.
 import { OPERATION_TIMEOUT_MS, type PluginUse } from "@systole/core";
-import type { MembershipTimings } from "@systole/core/ports";
+import { type MembershipTimings, isRecord } from "@systole/core/ports";
 import type { ModelParts } from "./build-model.js";
 import { DEFAULT_UDP_PORT, mediumTarget, type ClusterSettings, type Medium } from "./cluster-settings.js";
 import { fenceDevices, ownFenceDevices, stonithPlugin } from "./fencing-config.js";
@@ -247,9 +247,9 @@ function joinBrokers(
 ): readonly PluginUse[] {
   const ofMedia = needed.find(({ use }) => use === MQTT);
   const ofPlugins = named.find(({ use }) => use === MQTT);
-  if (ofPlugins === undefined || !isMapping(ofPlugins.with)) return [...needed, ...named];
+  if (ofPlugins === undefined || !isRecord(ofPlugins.with)) return [...needed, ...named];
   const given = ofPlugins.with;
-  const brokers = isMapping(ofMedia?.with) ? listIn(ofMedia.with["brokers"]) : [];
+  const brokers = isRecord(ofMedia?.with) ? listIn(ofMedia.with["brokers"]) : [];
   const joined: PluginUse = {
     ...ofPlugins,
     with: {
@@ -262,10 +262,6 @@ function joinBrokers(
     ...needed.filter((entry) => entry !== ofMedia),
     ...named.map((entry) => (entry === ofPlugins ? joined : entry)),
   ];
-}
-
-function isMapping(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function listIn(value: unknown): readonly unknown[] {

@@ -1,4 +1,5 @@
 // The control protocol: requests and answers are JSON objects, one a line. Schemas and limits of the requests.
+import { parsedJson } from "@systole/core/ports";
 import * as v from "valibot";
 import { isEntry, type JournalEntry } from "../journal/journal-entry.js";
 import type { FailureCode } from "./answer-schema.js";
@@ -285,12 +286,8 @@ const COMMANDS = ControlRequest.options.map(({ entries }) => entries.command.lit
 
 /** Parses an untrusted line. Never throws. */
 export function parseRequest(line: string): ParsedRequest {
-  let json: unknown;
-  try {
-    json = JSON.parse(line);
-  } catch {
-    return { ok: false, code: "bad-request", reason: "the request is not valid JSON" };
-  }
+  const json = parsedJson(line);
+  if (json === undefined) return { ok: false, code: "bad-request", reason: "the request is not valid JSON" };
   const parsed = v.safeParse(ControlRequest, json);
   if (parsed.success) return { ok: true, request: parsed.output };
   const command = typeof json === "object" && json !== null && "command" in json ? json.command : undefined;

@@ -1,5 +1,5 @@
 // One entry of the journal as a line of JSON, and the limits of the journal.
-import type { EngineEvent } from "@systole/core/ports";
+import { type EngineEvent, parsedJson } from "@systole/core/ports";
 
 /** docs/limits.md says what happens when one is reached. */
 export const JOURNAL_LIMITS = {
@@ -65,14 +65,10 @@ export function isEntry(value: unknown): value is JournalEntry {
 /** The entry of a line; undefined when the line is torn or invalid. Unknown fields are dropped. */
 export function entryOf(line: string): JournalEntry | undefined {
   if (line === "") return undefined;
-  try {
-    const value: unknown = JSON.parse(line);
-    if (!isEntry(value)) return undefined;
-    const { seq, time, node, level, name, fields } = value;
-    return { seq, time, node, level, name, fields };
-  } catch {
-    return undefined;
-  }
+  const value = parsedJson(line);
+  if (!isEntry(value)) return undefined;
+  const { seq, time, node, level, name, fields } = value;
+  return { seq, time, node, level, name, fields };
 }
 
 /** The event of the engine that the entry was made from. */

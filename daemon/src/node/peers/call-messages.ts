@@ -6,7 +6,7 @@
 //   close
 import { promisify } from "node:util";
 import { deflate, inflate } from "node:zlib";
-import { textField, textMessage, type Message } from "@systole/core/ports";
+import { textField, textMessage, type Message, parsedJson } from "@systole/core/ports";
 import * as v from "valibot";
 import { CALL_MESSAGE, MAX_BODY_BYTES } from "./service.js";
 
@@ -54,11 +54,8 @@ export function writeCallMessage(message: CallMessage): Message {
 
 /** Undefined: the message is invalid. Never throws. */
 export function readCallMessage(message: Message): CallMessage | undefined {
-  try {
-    return v.parse(CallMessage, JSON.parse(textField(message, "call") ?? ""));
-  } catch {
-    return undefined;
-  }
+  const parsed = v.safeParse(CallMessage, parsedJson(textField(message, "call") ?? ""));
+  return parsed.success ? parsed.output : undefined;
 }
 
 export function pieceOf(

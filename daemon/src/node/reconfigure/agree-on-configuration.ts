@@ -3,7 +3,7 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { asciiJson, firstOnes, tooLongFor } from "@systole/core";
-import { textField, textMessage, type Logger, type Message } from "@systole/core/ports";
+import { textField, textMessage, type Logger, type Message, parsedJson } from "@systole/core/ports";
 import { timeLimit } from "@systole/sdk";
 import * as v from "valibot";
 import type { GivenFile } from "../config/config-file.js";
@@ -49,12 +49,8 @@ function checkMessage(word: CheckWord): Message {
 /** Undefined: another message, or an invalid one. */
 function readCheckWord(message: Message): CheckWord | undefined {
   if (textField(message, "t") !== TYPE) return undefined;
-  try {
-    const parsed = v.safeParse(Word, JSON.parse(textField(message, "word") ?? ""));
-    return parsed.success ? parsed.output : undefined;
-  } catch {
-    return undefined;
-  }
+  const parsed = v.safeParse(Word, parsedJson(textField(message, "word") ?? ""));
+  return parsed.success ? parsed.output : undefined;
 }
 
 function problemTexts(problems: readonly string[]): string[] {
