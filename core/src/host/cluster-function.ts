@@ -14,12 +14,12 @@ import {
 import {
   SystoleError,
   type Clock,
-  type LogFields,
   type Logger,
   type Processes,
   type RuntimeName,
   type Store,
   waitFor,
+  loggerOf,
 } from "../ports/index.js";
 import { createFunctionNode, type FunctionNode } from "../runtime/function/function-node.js";
 import type { StateCell } from "../runtime/function/function-state.js";
@@ -124,8 +124,7 @@ async function answerTo(call: FramesCall, node: FunctionNode, finish: () => Prom
 }
 
 async function make(init: ClusterFunctionInit, clock: Clock): Promise<FunctionNode> {
-  // oxlint-disable-next-line no-console -- functions log to the console
-  const logger = init.logger ?? new LineLogger((line) => console.log(line));
+  const logger = init.logger ?? consoleLogger;
   return await createFunctionNode({
     model: functionModel(init),
     plugins: init.plugins.map(({ plugin }) => plugin),
@@ -144,35 +143,11 @@ async function make(init: ClusterFunctionInit, clock: Clock): Promise<FunctionNo
 }
 
 /** Writes each event as a line of JSON, which all providers of functions collect. */
-class LineLogger implements Logger {
-  constructor(
-    private readonly write: (line: string) => void,
-    private readonly common: LogFields = {},
-  ) {}
-
-  /** Dropped, because providers charge for the size of the log. */
-  debug(): void {}
-
-  info(event: string, fields?: LogFields): void {
-    this.line("info", event, fields);
-  }
-
-  warn(event: string, fields?: LogFields): void {
-    this.line("warn", event, fields);
-  }
-
-  error(event: string, fields?: LogFields): void {
-    this.line("error", event, fields);
-  }
-
-  child(fields: LogFields): Logger {
-    return new LineLogger(this.write, { ...this.common, ...fields });
-  }
-
-  private line(level: string, event: string, fields: LogFields = {}): void {
-    this.write(JSON.stringify({ level, event, ...this.common, ...fields }));
-  }
-}
+const consoleLogger: Logger = loggerOf((level, event, fields) => {
+  // Debug lines are dropped, because providers charge for the size of the log.
+  // oxlint-disable-next-line no-console -- the console is the only log of a function
+  if (level !== "debug") console.log(JSON.stringify({ level, event, ...fields }));
+});
 
 /** Keeps values only as long as this instance lives. Permanent state is in the node's cell. */
 export class InstanceStore implements Store {

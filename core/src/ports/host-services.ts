@@ -50,6 +50,25 @@ export interface Logger {
 
 export const Logger: Token<Logger> = token<Logger>("logger", 1);
 
+export type WriteLine = (
+  level: "debug" | "info" | "warn" | "error",
+  event: string,
+  fields: LogFields,
+) => void;
+
+/** Makes a logger from one function that writes. `bound` is added to the fields of every entry. */
+export function loggerOf(write: WriteLine, bound: LogFields = {}): Logger {
+  const at = (level: Parameters<WriteLine>[0]) => (event: string, fields?: LogFields) =>
+    write(level, event, { ...bound, ...fields });
+  return {
+    debug: at("debug"),
+    info: at("info"),
+    warn: at("warn"),
+    error: at("error"),
+    child: (fields) => loggerOf(write, { ...bound, ...fields }),
+  };
+}
+
 /**
  * Stores small values that must survive a restart, such as generation, uuid and epochs. Names are `[a-z0-9-]+`. Throws `STORE_FAILED`, which is
  * retryable where a retry can help.

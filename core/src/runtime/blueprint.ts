@@ -8,6 +8,7 @@ import {
   type Logger,
   type Plugin,
   type Store,
+  loggerOf,
 } from "../ports/index.js";
 import type { ClusterModel } from "./cluster-model.js";
 import { composeNode } from "./compose-node.js";
@@ -88,13 +89,7 @@ function bytesOf(seed: number): Uint8Array {
 }
 
 /** Services that are never used, because the plugins are created but not started. */
-const SILENT: Logger = {
-  debug: () => undefined,
-  info: () => undefined,
-  warn: () => undefined,
-  error: () => undefined,
-  child: () => SILENT,
-};
+const SILENT: Logger = loggerOf(() => undefined);
 const FROZEN_CLOCK: Clock = { nowMs: () => 0, wallMs: () => 0, wakeAt: () => () => undefined };
 const EMPTY: Store = {
   read: async () => undefined,

@@ -13,7 +13,6 @@ import {
 } from "@systole/core/http";
 import {
   Clock,
-  type LogFields,
   Logger,
   type Plugin,
   type RuntimeName,
@@ -22,6 +21,7 @@ import {
   type Token,
   errorText,
   waitFor,
+  loggerOf,
 } from "@systole/core/ports";
 import { RealClock } from "../real-clock.js";
 import { FUNCTION_PURPOSE, MAX_CLUSTERS, isReadOnly, parseFunctionCall } from "./function-protocol.js";
@@ -79,7 +79,6 @@ class PluginServer {
   readonly #nowMs: () => number;
   /** By cluster, in the order in which the clusters first called. */
   readonly #services = new Map<string, Promise<FunctionServices>>();
-  readonly #log = new ConsoleLogger();
   readonly #oneAtATime = new OneAtATime();
   #calls: AnsweredCalls | undefined;
 
@@ -140,7 +139,7 @@ class PluginServer {
       return await work();
     } catch (cause) {
       if (!(cause instanceof RefusedCall) && !(cause instanceof LateCall))
-        this.#log.error("function.failed", {
+        consoleLogger.error("function.failed", {
           plugin: this.plugin.name,
           cluster,
           reason: errorText(cause),
@@ -207,7 +206,7 @@ async function pluginServices(
   config: unknown,
   given: readonly Service[],
 ): Promise<FunctionServices> {
-  const all = [...given, service(Clock, new RealClock()), service(Logger, new ConsoleLogger())];
+  const all = [...given, service(Clock, new RealClock()), service(Logger, consoleLogger)];
   const provided = new ProvidedServices(all, "which a function does not have: pass it to serve, as services");
   register(plugin, provided, await validConfig(plugin, config));
   const started = new Map<object, Promise<void>>();
@@ -279,33 +278,10 @@ function processEnvironment(): Readonly<Record<string, string | undefined>> {
   return (globalThis as PlatformGlobals).process?.env ?? {};
 }
 
-type Level = "info" | "warn" | "error";
-
 /** Logs lines of JSON to the console, which all platforms collect. */
-class ConsoleLogger implements Logger {
-  constructor(private readonly fields: LogFields = {}) {}
-
-  /** Functions have no option that enables debug messages. */
-  debug(): void {}
-
-  info(event: string, fields?: LogFields): void {
-    this.write("info", event, fields);
-  }
-
-  warn(event: string, fields?: LogFields): void {
-    this.write("warn", event, fields);
-  }
-
-  error(event: string, fields?: LogFields): void {
-    this.write("error", event, fields);
-  }
-
-  child(fields: LogFields): ConsoleLogger {
-    return new ConsoleLogger({ ...this.fields, ...fields });
-  }
-
-  private write(level: Level, event: string, fields: LogFields = {}): void {
-    // oxlint-disable-next-line no-console -- the console is the only log of a function
-    console[level](JSON.stringify({ level, event, ...this.fields, ...fields }));
-  }
-}
+const consoleLogger: Logger = loggerOf((level, event, fields) => {
+  // Functions have no option that enables debug messages.
+  if (level === "debug") return;
+  // oxlint-disable-next-line no-console -- the console is the only log of a function
+  console[level](JSON.stringify({ level, event, ...fields }));
+});

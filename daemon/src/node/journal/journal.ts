@@ -6,8 +6,14 @@ import { uptime } from "node:os";
 import { dirname } from "node:path";
 import { EventLog } from "@systole/core";
 import { errnoOf } from "@systole/core/errors";
-import { type Clock, type EngineEvent, type LogFields, type Logger, waitFor } from "@systole/core/ports";
-import { loggerOf } from "../../kit/logger.js";
+import {
+  type Clock,
+  type EngineEvent,
+  type LogFields,
+  type Logger,
+  waitFor,
+  loggerOf,
+} from "@systole/core/ports";
 import { JOURNAL_LIMITS, lineOf, type JournalEntry } from "./journal-entry.js";
 import { howItEnded, journalFiles, lastEntries } from "./read-journal.js";
 

@@ -1,9 +1,8 @@
 // Tests `systole apply`: a configuration that all nodes share, through the cluster record and the files of each node.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { EMPTY_RECORD } from "@systole/core/ports";
+import { EMPTY_RECORD, loggerOf } from "@systole/core/ports";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { loggerOf } from "../../kit/logger.js";
 import { FakeCluster, sampleStatus } from "../../testkit/fake-cluster.js";
 import { makeWholeDirectory, runningIn, type HaDirectory } from "../../testkit/seed-files.js";
 import { Agreement } from "./agree-on-configuration.js";

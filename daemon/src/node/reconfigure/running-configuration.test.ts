@@ -1,6 +1,6 @@
 // Tests which changes of the configuration a running daemon applies, and what they restart.
+import { loggerOf } from "@systole/core/ports";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { loggerOf } from "../../kit/logger.js";
 import { FakeCluster } from "../../testkit/fake-cluster.js";
 import { makeWholeDirectory, runningIn, type HaDirectory } from "../../testkit/seed-files.js";
 import type { RunningConfiguration } from "./running-configuration.js";
