@@ -9,7 +9,7 @@ import { daemonVersion } from "../kit/version.js";
 import { composeCluster, type ComposeOptions } from "./compose.js";
 import type { Machine } from "./config/local-machine.js";
 import { CLIENT_API } from "./config/model-plugins.js";
-import { formatProblem, summary } from "./config/problem-text.js";
+import { refuseConfiguration } from "./config/problem-text.js";
 import { isGood, readConfig, type GoodConfig, type LoadedConfig } from "./config/read-config.js";
 import type { Answer, ClusterHandle, DaemonRequests } from "./control/cluster-handle.js";
 import { ControlSockets } from "./control/control-server.js";
@@ -346,19 +346,9 @@ export async function run(
   terminal: Terminal,
   parts: RunParts = PROCESS_PARTS,
 ): Promise<number> {
-  const loaded = await readConfig({
-    ...loadOptions(options),
-    ...(parts.machine && { machine: parts.machine }),
-  });
-  if (!isGood(loaded)) {
-    for (const problem of loaded.problems) {
-      terminal.err.write(formatProblem(problem, loaded.sources, terminal.err));
-    }
-    terminal.err.write(
-      `systole: the daemon was not started, because the configuration has ${summary(loaded.problems)}.\n`,
-    );
-    return EXIT_CODES.notConfigured;
-  }
+  const loaded = await readConfig({ ...loadOptions(options), machine: parts.machine });
+  if (!isGood(loaded))
+    return refuseConfiguration(loaded, terminal.err, "the daemon was not started, because ");
   const outputs = openOutputs(loaded, options, parts);
   const { opened, journal } = outputs;
   const before = openResources();

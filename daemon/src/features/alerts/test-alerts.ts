@@ -21,11 +21,7 @@ export async function testAlerts(
   signal: AbortSignal,
   machine?: Machine,
 ): Promise<number> {
-  const { model } = await readConfig({
-    haDirectory: haDir,
-    ...(node !== undefined && { node }),
-    ...(machine !== undefined && { machine }),
-  });
+  const { model } = await readConfig({ haDirectory: haDir, node, machine });
   if (model === undefined) {
     err.write("systole alerts test: the configuration has errors; `systole check` shows them\n");
     return EXIT_CODES.notConfigured;

@@ -56,12 +56,8 @@ function moveTable(moves: readonly PlannedMove[], output: Output): string {
 
 /** Resolves to the exit code: 0 without errors, even with warnings; 6 with errors. */
 export async function check(options: CheckOptions, terminal: Terminal, machine?: Machine): Promise<number> {
-  const loaded = await readConfig({
-    haDirectory: options.haDir,
-    ...(options.node !== undefined && { node: options.node }),
-    ...(options.insecure === true && { insecure: true }),
-    ...(machine && { machine }),
-  });
+  const { haDir, node, insecure } = options;
+  const loaded = await readConfig({ haDirectory: haDir, node, insecure, machine });
   const { resources, sources } = loaded;
   const isHere = machine === undefined && options.node === undefined;
   const problems = [
@@ -89,7 +85,7 @@ export async function check(options: CheckOptions, terminal: Terminal, machine?:
     if (problems.length > 0) out.write("\n");
     out.write(resourceTable(loaded, out) + moveTable(moves, out));
     const verdict = ok ? paint(out, "green", "good") : paint(out, "red", "not good");
-    out.write(`The configuration in ${options.haDir} is ${verdict}: ${summary(problems)}.\n`);
+    out.write(`The configuration in ${haDir} is ${verdict}: ${summary(problems)}.\n`);
   }
   return ok ? EXIT_CODES.ok : EXIT_CODES.notConfigured;
 }

@@ -2,7 +2,7 @@
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { type Terminal, wideTable, jsonText, type Row } from "../../kit/terminal.js";
 import type { Machine } from "../../node/config/local-machine.js";
-import { formatProblem, summary } from "../../node/config/problem-text.js";
+import { refuseConfiguration } from "../../node/config/problem-text.js";
 import { readConfig } from "../../node/config/read-config.js";
 
 export interface ShowOptions {
@@ -17,16 +17,9 @@ export async function showConfig(
   { out, err }: Terminal,
   machine?: Machine,
 ): Promise<number> {
-  const { effective, problems, sources } = await readConfig({
-    haDirectory: options.haDir,
-    ...(options.node !== undefined && { node: options.node }),
-    ...(machine !== undefined && { machine }),
-  });
-  if (effective === undefined) {
-    for (const problem of problems) err.write(formatProblem(problem, sources, err));
-    err.write(`systole: the configuration has ${summary(problems)}.\n`);
-    return EXIT_CODES.notConfigured;
-  }
+  const loaded = await readConfig({ haDirectory: options.haDir, node: options.node, machine });
+  const { effective } = loaded;
+  if (effective === undefined) return refuseConfiguration(loaded, err);
   if (options.json === true) {
     out.write(jsonText({ values: effective }));
     return EXIT_CODES.ok;

@@ -9,7 +9,7 @@ import { parseHaCf } from "../../node/config/heartbeat-files/parse-ha-cf.js";
 import { parseHaResources } from "../../node/config/heartbeat-files/parse-haresources.js";
 import { thisMachine, type Machine } from "../../node/config/local-machine.js";
 import { hasErrors, type Problem } from "../../node/config/problem.js";
-import { formatProblem, summary } from "../../node/config/problem-text.js";
+import { refuseConfiguration } from "../../node/config/problem-text.js";
 import { selfName } from "../../node/config/read-config.js";
 import { parseAuthKeys } from "../../node/config/signing-keys.js";
 import { parseSystoleYaml } from "../../node/config/systole-yaml/parse-systole-yaml.js";
@@ -48,9 +48,7 @@ export function convert(
   const outcome = options.toHeartbeat === true ? backwards(haDirectory, name) : forwards(haDirectory, name);
   if (!outcome.ok) {
     const sources = new Map(outcome.files.map(({ path, text }) => [path, splitLines(text).map(shownLine)]));
-    for (const problem of outcome.problems) terminal.err.write(formatProblem(problem, sources, terminal.err));
-    terminal.err.write(`systole: not converted, the configuration has ${summary(outcome.problems)}.\n`);
-    return EXIT_CODES.notConfigured;
+    return refuseConfiguration({ problems: outcome.problems, sources }, terminal.err, "not converted, ");
   }
   return deliver(outcome.converted, options, terminal);
 }

@@ -63,7 +63,7 @@ export async function examineNode(
     // The running daemon has accepted the method crc, if the files have it.
     insecure: true,
     node: status.node,
-    ...(parts.machine && { machine: parts.machine }),
+    machine: parts.machine,
   });
   const { isRoot } = parts;
   const node = { haDir, stateDir, runDir, config: loaded, status, version, isRoot };

@@ -2,7 +2,7 @@
 import { inspectComposition, type ClusterModel } from "@systole/core";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { sanitize, paint, type Terminal, jsonText, wideTable } from "../../kit/terminal.js";
-import { formatProblem, summary } from "../../node/config/problem-text.js";
+import { refuseConfiguration } from "../../node/config/problem-text.js";
 import { readConfig } from "../../node/config/read-config.js";
 import { loadPlugins, type LoadedPlugin } from "../../node/plugins/load-plugins.js";
 
@@ -24,15 +24,9 @@ interface ListedPlugin {
 
 /** Resolves to the exit code: 6 if the configuration has errors, or a plugin cannot be loaded. */
 export async function listPlugins(options: ListPluginsOptions, terminal: Terminal): Promise<number> {
-  const { model, problems, sources } = await readConfig({
-    haDirectory: options.haDir,
-    ...(options.node !== undefined && { node: options.node }),
-  });
-  if (model === undefined) {
-    for (const problem of problems) terminal.err.write(formatProblem(problem, sources, terminal.err));
-    terminal.err.write(`systole: the configuration has ${summary(problems)}.\n`);
-    return EXIT_CODES.notConfigured;
-  }
+  const config = await readConfig({ haDirectory: options.haDir, node: options.node });
+  const { model } = config;
+  if (model === undefined) return refuseConfiguration(config, terminal.err);
   const { loaded, problems: refused, model: renamed } = await loadPlugins(model);
   const listed = await describe(loaded, renamed);
   const { out } = terminal;

@@ -49,11 +49,7 @@ export async function nodeReport(request: Request): Promise<NodeReport> {
   const last = lastEntries(journalDirectory(stateDir)).at(-1);
   const { status } = (await unlessDaemonIsDown(ownStatus(runDir))) ?? {};
   const node = status?.node ?? last?.node;
-  const loaded = await readConfig({
-    haDirectory: haDir,
-    insecure: true,
-    ...(node !== undefined && { node }),
-  });
+  const loaded = await readConfig({ haDirectory: haDir, insecure: true, node });
   const { nodes = [], groups = [], self = os.hostname().toLowerCase() } = loaded.draft ?? {};
   const masks = new Masks(haDir, request, [...nodes, ...groups.map(({ key }) => key)]);
   const files = Object.fromEntries(

@@ -9,7 +9,7 @@ import { composeBlueprint } from "../../node/compose.js";
 import { loadConfig } from "../../node/config/load-config.js";
 import type { Machine } from "../../node/config/local-machine.js";
 import { hasErrors, Problems, WHOLE_FILE, type Problem } from "../../node/config/problem.js";
-import { formatProblem, summary } from "../../node/config/problem-text.js";
+import { refuseConfiguration } from "../../node/config/problem-text.js";
 import type { LoadedConfig } from "../../node/config/read-config.js";
 import { refusals } from "../../node/plugins/plugin-problems.js";
 import { RandomLives, type Findings } from "./random-lives.js";
@@ -42,12 +42,7 @@ export async function simulate(
   machine?: Machine,
 ): Promise<number> {
   const configuration = await readConfiguration(options, machine);
-  if (!configuration.ok) {
-    const { problems, sources } = configuration;
-    for (const problem of problems) terminal.err.write(formatProblem(problem, sources, terminal.err));
-    terminal.err.write(`systole: nothing is simulated, the configuration has ${summary(problems)}.\n`);
-    return EXIT_CODES.notConfigured;
-  }
+  if (!configuration.ok) return refuseConfiguration(configuration, terminal.err, "nothing is simulated, ");
   const setting = settingOf(configuration.nodes, configuration.signs, options.agentsTake * 1000);
   return options.steps.length > 0
     ? printWhatIf(setting, options, terminal)
@@ -196,13 +191,7 @@ export async function readConfiguration(
   machine: Machine | undefined,
 ): Promise<Configuration> {
   const load = (node: string | undefined, isElsewhere: boolean): LoadedConfig =>
-    loadConfig({
-      haDirectory: options.haDir,
-      isElsewhere,
-      ...(node !== undefined && { node }),
-      ...(options.insecure === true && { insecure: true }),
-      ...(machine !== undefined && { machine }),
-    });
+    loadConfig({ haDirectory: options.haDir, insecure: options.insecure, isElsewhere, node, machine });
   const own = load(options.node, false);
   const { model, sources } = own;
   const problems = [...own.problems, ...(await refusals(own, options.haDir)), ...nothingToDo(own)];

@@ -1,4 +1,5 @@
 // Problems of the configuration for the terminal: place, message, and the source line with a caret below it.
+import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { sanitize, paint, type Output } from "../../kit/terminal.js";
 import type { Problem } from "./problem.js";
 import type { LoadedConfig } from "./read-config.js";
@@ -39,4 +40,15 @@ function count(number: number, word: string): string {
 export function summary(problems: readonly Problem[]): string {
   const errors = problems.filter((problem) => problem.severity === "error").length;
   return `${count(errors, "error")}, ${count(problems.length - errors, "warning")}`;
+}
+
+/** Prints the problems and a summary that begins with `consequence`. Returns the exit code. */
+export function refuseConfiguration(
+  { problems, sources }: Pick<LoadedConfig, "problems" | "sources">,
+  err: Output,
+  consequence = "",
+): number {
+  for (const problem of problems) err.write(formatProblem(problem, sources, err));
+  err.write(`systole: ${consequence}the configuration has ${summary(problems)}.\n`);
+  return EXIT_CODES.notConfigured;
 }

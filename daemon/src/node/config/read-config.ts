@@ -54,12 +54,12 @@ export interface LoadOptions {
   /** For example `/etc/ha.d`. */
   readonly haDirectory: string;
   /** This node's name. Default: the one in `nodeinfo`, or that of `uname -n`. */
-  readonly node?: string;
+  readonly node?: string | undefined;
   /** Allows keys with the method crc to sign, as `--insecure` does. */
-  readonly insecure?: boolean;
+  readonly insecure?: boolean | undefined;
   /** The configuration is read for another node, whose secret key is not on this machine. */
   readonly isElsewhere?: boolean;
-  readonly machine?: Machine;
+  readonly machine?: Machine | undefined;
   /** Replaces the systole.yaml of the directory. */
   readonly systoleYaml?: GivenFile;
   /** Environment variables, which may contain secrets. Default: those of this process. */
