@@ -3,7 +3,7 @@
 //
 // Invariant: a side wins only with a majority in the settled electorate and in every open one. So two sides without a common node never both win,
 // whatever each has heard of a change. docs/partitions.md gives the reasons. `BallotStore` keeps this node's part on disk.
-import type { Clock, Logger, Store } from "@systole/sdk";
+import { type Clock, type Logger, type Store, Mutex } from "@systole/sdk";
 import { countVotes, sameVotes, type TieBreaker, type Votes } from "./majority.js";
 import { MAX_OPEN } from "./majority-config.js";
 import { parseBallot, textOf } from "./majority-messages.js";
@@ -117,7 +117,7 @@ export class BallotStore {
   readonly #answeredUntilMs = new Map<string, number>();
   /** Grants that this node may still use, each with the nodes that had answered. */
   #grants: { readonly untilMs: number; readonly by: ReadonlySet<string> }[] = [];
-  #saved: Promise<unknown> = Promise.resolve();
+  readonly #writes = new Mutex();
 
   constructor(init: BallotStoreInit) {
     this.#init = init;
@@ -171,7 +171,7 @@ export class BallotStore {
 
   /** Resolves when everything is written. */
   async close(): Promise<void> {
-    await this.#saved;
+    await this.#writes.idle();
   }
 
   #isTooEarly(votes: Votes, believedForMs: number): boolean {
@@ -189,14 +189,10 @@ export class BallotStore {
 
   /** Writes the ballot after all earlier writes, so that the newest one remains. */
   #save(): Promise<boolean> {
-    const earlier = this.#saved;
-    const writing = this.#writeAfter(earlier);
-    this.#saved = writing;
-    return writing;
+    return this.#writes.run(() => this.#write());
   }
 
-  async #writeAfter(earlier: Promise<unknown>): Promise<boolean> {
-    await earlier;
+  async #write(): Promise<boolean> {
     try {
       await this.#init.store.write(NAME, new TextEncoder().encode(textOf(this.#ballot)));
       return true;

@@ -22,6 +22,7 @@ import {
   errorText,
   waitFor,
   loggerOf,
+  Mutex,
 } from "@systole/core/ports";
 import { RealClock } from "../real-clock.js";
 import { FUNCTION_PURPOSE, MAX_CLUSTERS, isReadOnly, parseFunctionCall } from "./function-protocol.js";
@@ -231,34 +232,19 @@ async function pluginServices(
 
 /** Runs operations on the same resource one after the other. Each node does this for its own operations, but two nodes may call at the same time. */
 class OneAtATime {
-  /** By key: a promise that settles when all work so far has ended. */
-  readonly #ended = new Map<string, Promise<unknown>>();
+  readonly #mutex = new Mutex();
 
   /** Throws `LateCall` when the signal aborts before the work has begun. */
-  run<Value>(key: string, signal: AbortSignal, work: () => Promise<Value>): Promise<Value> {
-    const before = this.#ended.get(key);
-    const turn = inTurn(before, signal, work);
-    // If this work is cancelled while it waits, the next work must still wait for the previous one.
-    const ended = Promise.allSettled([before, turn]);
-    this.#ended.set(key, ended);
-    void this.#forget(key, ended);
-    return turn;
+  async run<Value>(key: string, signal: AbortSignal, work: () => Promise<Value>): Promise<Value> {
+    let running: Promise<Value> | undefined;
+    const turn = this.#mutex.run(async () => {
+      if (!signal.aborted) running = work();
+      await running;
+    }, key);
+    await waitFor(turn, { signal });
+    if (running === undefined) throw new LateCall();
+    return running;
   }
-
-  async #forget(key: string, ended: Promise<unknown>): Promise<void> {
-    await ended;
-    if (this.#ended.get(key) === ended) this.#ended.delete(key);
-  }
-}
-
-async function inTurn<Value>(
-  before: Promise<unknown> | undefined,
-  signal: AbortSignal,
-  work: () => Promise<Value>,
-): Promise<Value> {
-  if (before !== undefined) await waitFor(before, { signal });
-  if (signal.aborted) throw new LateCall();
-  return work();
 }
 
 interface PlatformGlobals {

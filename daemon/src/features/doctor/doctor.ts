@@ -1,6 +1,5 @@
 // `systole doctor`: shows what will go wrong at the next failover, why that matters, and what to do about it, before a node fails.
 import { SystoleError } from "@systole/core/errors";
-import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { OneNode } from "../../kit/options.js";
 import {
   sanitize,
@@ -92,9 +91,7 @@ export async function clusterFindings(
   const examinations = answers.flatMap((answer) => (answer.ok ? answer.value : []));
   const unanswered = unansweredAmong(answers);
   if (examinations.length === 0)
-    throw new SystoleError("CONTROL_REFUSED", unansweredSentences(unanswered).join(), {
-      details: { exitCode: EXIT_CODES.error },
-    });
+    throw new SystoleError("CONTROL_REFUSED", unansweredSentences(unanswered).join());
   const examined = examinations.map(({ node }) => node);
   const files =
     examined.length > 1 ? await (await loadComparison()).differingFiles(runDir, options.compare) : [];

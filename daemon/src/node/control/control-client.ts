@@ -177,7 +177,5 @@ const STATUS_MS = 5000;
 export async function ownStatus(runDirectory: string): Promise<{ status: StatusDocument; version: string }> {
   const answer = await askReading(runDirectory, { command: "status", look: true }, { timeoutMs: STATUS_MS });
   if (answer.ok && answer.status !== undefined) return { status: answer.status, version: answer.version };
-  throw new SystoleError("CONTROL_REFUSED", answer.reason ?? "the daemon's answer has no status", {
-    details: { exitCode: EXIT_CODES.error },
-  });
+  throw new SystoleError("CONTROL_REFUSED", answer.reason ?? "the daemon's answer has no status");
 }

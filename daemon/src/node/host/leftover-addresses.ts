@@ -10,9 +10,9 @@ import {
   SystoleError,
   type HeldAddress,
   errorText,
-  loggerOf,
 } from "@systole/core/ports";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { silent } from "../../kit/logger.js";
 import type { Terminal } from "../../kit/terminal.js";
 import { probeSocket } from "../control/control-client.js";
 import { controlSocketPath } from "../control/run-directory.js";
@@ -135,11 +135,9 @@ export async function reap(
     );
     return EXIT_CODES.alreadyRunning;
   }
-  const { removed, left } = await network(
-    loggerOf(() => undefined),
-    async (host) =>
-      // The guard removes them in time, unless a new daemon adopts them before.
-      host.guard?.outlives?.() === true ? { removed: [], left: [] } : await removeLeftovers(host),
+  const { removed, left } = await network(silent, async (host) =>
+    // The guard removes them in time, unless a new daemon adopts them before.
+    host.guard?.outlives?.() === true ? { removed: [], left: [] } : await removeLeftovers(host),
   );
   for (const { address, prefixLength, interface: name } of removed)
     terminal.out.write(`removed ${address}/${prefixLength} from ${name}\n`);

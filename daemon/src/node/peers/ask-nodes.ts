@@ -30,7 +30,7 @@ export async function askNodes(
   if (!response.ok) {
     const older = "the daemon of this machine is older than this command; restart it";
     const message = response.code === "unknown-command" ? older : response.reason;
-    throw new SystoleError("CONTROL_REFUSED", message, { details: { exitCode: EXIT_CODES.error } });
+    throw new SystoleError("CONTROL_REFUSED", message);
   }
   const { answers = [] } = response;
   const [first] = answers;

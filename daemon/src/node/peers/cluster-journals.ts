@@ -1,6 +1,5 @@
 // Fetches the journals of all nodes through the daemon of this machine. Users of the readers' socket may do so too.
 import { SystoleError } from "@systole/core/errors";
-import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { DEFAULT_STATE_DIRECTORY, type OneNode, DEFAULT_RUN_DIRECTORY } from "../../kit/options.js";
 import { pause } from "../../kit/until-interrupted.js";
 import {
@@ -137,9 +136,7 @@ export async function journalsFor(
   if (found !== undefined && found.journals.length > 0) return found;
   if (node === undefined) return undefined;
   if (found !== undefined)
-    throw new SystoleError("CONTROL_REFUSED", unansweredSentences(found.unanswered).join(), {
-      details: { exitCode: EXIT_CODES.error },
-    });
+    throw new SystoleError("CONTROL_REFUSED", unansweredSentences(found.unanswered).join());
   if (lastEntries(journalDirectory(stateDir)).at(-1)?.node === node) return undefined;
   throw new SystoleError(
     "CONTROL_UNREACHABLE",

@@ -11,9 +11,9 @@ import {
   Processes,
   Pulse,
   type NodeView,
-  loggerOf,
 } from "@systole/core/ports";
 import { MemoryAttributes } from "@systole/sdk";
+import { silent } from "../../kit/logger.js";
 
 /** Without a cluster there are no status messages, and no address has a lease. */
 const NO_PULSE: Pulse = { onPulse: () => () => undefined };
@@ -44,10 +44,7 @@ export function loneServices(model?: ClusterModel): readonly HostService[] {
     hostService(Attributes, attributes),
     hostService(Clock, new NodeClock()),
     hostService(ClusterAccess, cluster),
-    hostService(
-      Logger,
-      loggerOf(() => undefined),
-    ),
+    hostService(Logger, silent),
     hostService(NodeProblems, { report: () => undefined }),
     hostService(Processes, new NodeProcesses()),
     hostService(Pulse, NO_PULSE),
