@@ -4,6 +4,7 @@ import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { BlockList, isIP, isIPv6 } from "node:net";
 import { availableParallelism, hostname, networkInterfaces } from "node:os";
+import { orUndefined } from "../../kit/or-undefined.js";
 import type { ClusterSettings, Medium } from "./cluster-settings.js";
 import type { Problems } from "./problem.js";
 
@@ -67,11 +68,7 @@ function isAsPackaged(path: string): boolean {
 }
 
 function namesIn(directory: string): readonly string[] {
-  try {
-    return readdirSync(directory).toSorted();
-  } catch {
-    return [];
-  }
+  return orUndefined(() => readdirSync(directory).toSorted()) ?? [];
 }
 
 /** `systemd-analyze unit-paths`, without what belongs to one session. */
@@ -116,19 +113,13 @@ function groupId(name: string): number | undefined {
 }
 
 function isVirtual(): boolean {
-  try {
-    return /^flags\s*:.*\bhypervisor\b/mu.test(readFileSync("/proc/cpuinfo", "utf8"));
-  } catch {
-    return false;
-  }
+  return (
+    orUndefined(() => /^flags\s*:.*\bhypervisor\b/mu.test(readFileSync("/proc/cpuinfo", "utf8"))) ?? false
+  );
 }
 
 function isDevice(path: string): boolean {
-  try {
-    return statSync(path).isCharacterDevice();
-  } catch {
-    return false;
-  }
+  return orUndefined(() => statSync(path).isCharacterDevice()) ?? false;
 }
 
 function hasInterface(name: string): boolean {

@@ -3,6 +3,7 @@
 import { basename, join, resolve } from "node:path";
 import type { ClusterModel } from "@systole/core";
 import type { MembershipTimings } from "@systole/core/ports";
+import { orUndefined } from "../../kit/or-undefined.js";
 import { addressSafety, type AddressSafety } from "./address-safety.js";
 import { buildModel } from "./build-model.js";
 import {
@@ -331,7 +332,8 @@ function loadedFrom(
   const files = [...new Set([settingsFile, keysFile, resourcesFile, systoleYamlFile])];
   const problems = files.flatMap((file) => file.problems());
   const isGood = !hasErrors(problems);
-  const draft = isGood ? make() : orNothing(make);
+  // Parts with errors may make it impossible to build the model.
+  const draft = isGood ? make() : orUndefined(make);
   const model = isGood ? draft : undefined;
   const { logFile, debugFile, logFacility, debugLevel } = cluster;
   const shown = {
@@ -354,15 +356,6 @@ function loadedFrom(
     systoleYamlText: textOf(systoleYamlFile),
     sources: sourcesOf(files.filter((file) => file !== keysFile || file === systoleYamlFile)),
   };
-}
-
-/** Returns undefined if the model cannot be built, because its parts have errors. */
-function orNothing<Value>(make: () => Value): Value | undefined {
-  try {
-    return make();
-  } catch {
-    return undefined;
-  }
 }
 
 /** The result for a systole.yaml that is the whole configuration and has no valid `nodes`. Reports no problems that follow from that. */

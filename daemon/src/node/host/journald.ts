@@ -4,6 +4,7 @@ import { fstatSync, realpathSync } from "node:fs";
 import { dirname } from "node:path";
 import { facilityNumber } from "@systole/api-heartbeat/syslog-facility";
 import { loadKoffi } from "../../kit/koffi.js";
+import { orUndefined } from "../../kit/or-undefined.js";
 import { sanitize } from "../../kit/terminal.js";
 import { entryWords } from "../journal/entry-words.js";
 import type { JournalEntry } from "../journal/journal-entry.js";
@@ -87,11 +88,7 @@ function identityOf(descriptor: number): string | undefined {
 
 /** /dev/log is usually a link to a socket of journald, which is in the same directory as the one for fields. */
 function isBeside(syslogSocket: string, socket: string): boolean {
-  try {
-    return dirname(realpathSync(syslogSocket)) === dirname(realpathSync(socket));
-  } catch {
-    return false;
-  }
+  return orUndefined(() => dirname(realpathSync(syslogSocket)) === dirname(realpathSync(socket))) ?? false;
 }
 
 /** Of a field; journald ignores fields with longer names. */

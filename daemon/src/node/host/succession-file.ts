@@ -6,6 +6,7 @@ import { join } from "node:path";
 import type { ClusterModel, Succession } from "@systole/core";
 import { replaceFileSync } from "@systole/core/files";
 import { writtenName } from "@systole/core/ports";
+import { orUndefined } from "../../kit/or-undefined.js";
 import { guardTime } from "../config/address-safety.js";
 
 type Left = NonNullable<Parameters<Succession["leave"]>[0]>;
@@ -87,11 +88,7 @@ export class SuccessionFile implements Succession {
   }
 
   private read(): Kept | undefined {
-    try {
-      return JSON.parse(readFileSync(this.path, "utf8")) as Kept;
-    } catch {
-      return undefined;
-    }
+    return orUndefined(() => JSON.parse(readFileSync(this.path, "utf8")) as Kept);
   }
 }
 
@@ -127,11 +124,7 @@ function withHaproxyAsScript(model: ClusterModel): ClusterModel {
 }
 
 function bootId(): string {
-  try {
-    return readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
-  } catch {
-    return "";
-  }
+  return orUndefined(() => readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim()) ?? "";
 }
 
 /** The kernel's monotonic clock, which all processes of a machine share. */

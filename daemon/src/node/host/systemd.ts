@@ -4,6 +4,7 @@ import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import type { Logger } from "@systole/core/ports";
 import { loadKoffi } from "../../kit/koffi.js";
+import { orUndefined } from "../../kit/or-undefined.js";
 import { openDatagramSocket } from "./datagram-socket.js";
 
 type Environment = Record<string, string | undefined>;
@@ -119,11 +120,7 @@ const PROGRAM_TIMEOUT_MS = 5000;
  * takes some milliseconds longer.
  */
 export function openNotifySocket(path: string, load = loadKoffi): NotifySocket {
-  try {
-    return openDatagramSocket(path, load());
-  } catch {
-    return byProgram(path);
-  }
+  return orUndefined(() => openDatagramSocket(path, load())) ?? byProgram(path);
 }
 
 function byProgram(path: string): NotifySocket {

@@ -4,6 +4,7 @@ import { closeSync, constants, fstatSync, openSync, readFileSync, writeSync } fr
 import { basename } from "node:path";
 import type { WatchdogUse } from "@systole/core";
 import type { Logger } from "@systole/core/ports";
+import { orUndefined } from "../../kit/or-undefined.js";
 
 const KEEP_ALIVE = Uint8Array.of(0);
 /** Tells the driver that the following close is intended: it disarms the device. */
@@ -100,10 +101,6 @@ function setByWdctl({ device, timeoutSeconds }: WatchdogUse): string | undefined
 /** In seconds; undefined where the kernel does not say. */
 function ownTimeout(device: string): number | undefined {
   const name = basename(device) === "watchdog" ? "watchdog0" : basename(device);
-  try {
-    const seconds = Number(readFileSync(`/sys/class/watchdog/${name}/timeout`, "utf8"));
-    return seconds > 0 ? seconds : undefined;
-  } catch {
-    return undefined;
-  }
+  const seconds = Number(orUndefined(() => readFileSync(`/sys/class/watchdog/${name}/timeout`, "utf8")));
+  return seconds > 0 ? seconds : undefined;
 }

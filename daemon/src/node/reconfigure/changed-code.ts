@@ -2,6 +2,7 @@
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import type { PluginUse } from "@systole/core";
+import { orUndefined } from "../../kit/or-undefined.js";
 import { builtInPlugin } from "../plugins/load-plugins.js";
 import { locatePlugin } from "../plugins/locate-plugin.js";
 
@@ -34,9 +35,5 @@ function changedSince(directory: string, sinceMs: number): boolean {
 }
 
 function entriesOf(directory: string) {
-  try {
-    return readdirSync(directory, { withFileTypes: true });
-  } catch {
-    return [];
-  }
+  return orUndefined(() => readdirSync(directory, { withFileTypes: true })) ?? [];
 }
