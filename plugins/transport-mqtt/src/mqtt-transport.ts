@@ -104,7 +104,8 @@ export class MqttTransport implements Transport {
     this.session = session;
     const opened = new Promise<void>((resolve) => (this.firstOpened = resolve));
     await this.connect(session);
-    await this.waitForConnection(opened, signal);
+    const { clock, startWaitMs = START_WAIT_MS } = this.init;
+    await waitFor(opened, { limitMs: startWaitMs, clock, signal });
     if (signal.aborted) {
       await this.stop();
       signal.throwIfAborted();
@@ -148,12 +149,6 @@ export class MqttTransport implements Transport {
         },
       );
     }
-  }
-
-  /** Waits until the broker has accepted the first connection, for a limited time. */
-  private async waitForConnection(opened: Promise<void>, signal: AbortSignal): Promise<void> {
-    const { clock, startWaitMs = START_WAIT_MS } = this.init;
-    await waitFor(opened, { limitMs: startWaitMs, clock, signal });
   }
 
   /** Checks whether the broker delivers this node's frames. Resolves to `carried`, or to the reason why not. Never rejects. */

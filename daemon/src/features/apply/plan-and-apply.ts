@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { sanitize, type Output, type Terminal, wideTable, jsonText } from "../../kit/terminal.js";
 import { readConfigFile, shownLine, splitLines, type GivenFile } from "../../node/config/config-file.js";
-import { PROBLEM_CODES, type Problem } from "../../node/config/problem.js";
+import { PROBLEM_CODES, type Problem, hasErrors } from "../../node/config/problem.js";
 import { formatProblem, summary } from "../../node/config/problem-text.js";
 import type { PlanDocument, PlanStep } from "../../node/control/answer-schema.js";
 import { askDaemon } from "../../node/control/control-client.js";
@@ -59,10 +59,10 @@ export async function apply(
     terminal.err.write(`systole apply: ${sanitize(planned.refused)}\n`);
     return planned.exitCode;
   }
-  const isPossible = planned.needsRestart.length === 0 && !hasErrors(planned);
+  const isPossible = planned.needsRestart.length === 0 && !hasErrors(planned.problems);
   if (options.json !== true) terminal.out.write(planText(planned, terminal.out, isPossible));
   if (!isPossible && options.json !== true)
-    return hasErrors(planned) ? EXIT_CODES.notConfigured : EXIT_CODES.error;
+    return hasErrors(planned.problems) ? EXIT_CODES.notConfigured : EXIT_CODES.error;
   const given = file === undefined ? undefined : givenFile(file);
   const systoleYaml = typeof given === "object" ? { systoleYaml: given } : {};
   return operate({ command: "apply", ...systoleYaml }, options, terminal);
@@ -76,12 +76,8 @@ function givenFile(file: string): GivenFile | string {
 }
 
 function exitCodeOfPlan({ problems, needsRestart, steps, quiet }: PlanDocument): number {
-  if (hasErrors({ problems })) return EXIT_CODES.notConfigured;
+  if (hasErrors(problems)) return EXIT_CODES.notConfigured;
   return needsRestart.length + steps.length + quiet.length === 0 ? EXIT_CODES.ok : EXIT_CODES.changes;
-}
-
-function hasErrors({ problems }: Pick<PlanDocument, "problems">): boolean {
-  return problems.some(({ severity }) => severity === "error");
 }
 
 const COLOURS = {

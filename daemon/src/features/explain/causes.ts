@@ -1,5 +1,6 @@
 // Finds the cause of a journal entry: a table says which entries may cause which others, and the nearest that fits counts.
 import type { GroupCause } from "@systole/core/ports";
+import { RECORD_COMMANDS } from "../../node/control/protocol.js";
 import { wallMsOf, type JournalEntry } from "../../node/journal/journal-entry.js";
 import { hasCause, isAbout } from "./entry-reason.js";
 
@@ -94,23 +95,9 @@ const ANOTHER_CONFIGURATION: Rules = {
 };
 
 /** Commands of the control socket that change the cluster record. */
-const RECORDED_COMMANDS = [
-  "apply",
-  "move",
-  "ban",
-  "ban-promotion",
-  "unban",
-  "unban-promotion",
-  "disable",
-  "enable",
-  "clear",
-  "maintenance",
-  "node-mode",
-  "node-attribute",
-  "cluster-attribute",
-  "standby",
-  "takeover",
-];
+const RECORDED_COMMANDS = [...RECORD_COMMANDS, "apply", "move", "standby", "takeover"].filter(
+  (command) => command !== "node-attribute-until-reboot",
+);
 
 const RULES: Readonly<Record<string, Rules>> = {
   "node.changed": {

@@ -3,6 +3,7 @@ import { readFileSync, statSync } from "node:fs";
 import { isIP } from "node:net";
 import { join, resolve } from "node:path";
 import { parse, stringify } from "yaml";
+import { orUndefined } from "../../kit/or-undefined.js";
 
 const MASK = "***";
 const MAX_FILE_BYTES = 10 * 1024 * 1024;
@@ -190,12 +191,7 @@ function escaped(text: string): string {
 
 /** Undefined: it is missing, unreadable, too long, or no regular file. */
 function textOf(path: string, maxBytes: number): string | undefined {
-  try {
-    const stats = statSync(path);
-    return stats.isFile() && stats.size <= maxBytes
-      ? readFileSync(path, "utf8").replace(/^\uFEFF/, "")
-      : undefined;
-  } catch {
-    return undefined;
-  }
+  const stats = orUndefined(() => statSync(path));
+  if (stats?.isFile() !== true || stats.size > maxBytes) return undefined;
+  return orUndefined(() => readFileSync(path, "utf8"))?.replace(/^\uFEFF/, "");
 }

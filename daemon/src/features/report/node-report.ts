@@ -5,6 +5,7 @@ import { gunzipSync, gzipSync } from "node:zlib";
 import { errorText } from "@systole/core/errors";
 import { NodeProcesses } from "@systole/core/node";
 import * as v from "valibot";
+import { orUndefined } from "../../kit/or-undefined.js";
 import { jsonText } from "../../kit/terminal.js";
 import { daemonVersion } from "../../kit/version.js";
 import { sentenceOf } from "../../node/config/problem.js";
@@ -197,13 +198,8 @@ export function packReport(report: NodeReport, maxBytes = MAX_PACKED_BYTES): str
 export const PackedReport = v.pipe(
   v.string(),
   v.transform((packed): unknown => {
-    try {
-      return JSON.parse(
-        gunzipSync(Buffer.from(packed, "base64"), { maxOutputLength: MAX_PART_BYTES }).toString(),
-      );
-    } catch {
-      return undefined;
-    }
+    const bytes = Buffer.from(packed, "base64");
+    return orUndefined(() => JSON.parse(gunzipSync(bytes, { maxOutputLength: MAX_PART_BYTES }).toString()));
   }),
   NodeReport,
 );

@@ -50,12 +50,8 @@ export function interfaceNames(procNetDev: string): ReadonlySet<string> {
 }
 
 function isExecutableFile(path: string): boolean {
-  try {
-    const file = statSync(path);
-    return file.isFile() && (file.mode & 0o111) !== 0;
-  } catch {
-    return false;
-  }
+  const file = orUndefined(() => statSync(path));
+  return file?.isFile() === true && (file.mode & 0o111) !== 0;
 }
 
 function isAsPackaged(path: string): boolean {
@@ -113,9 +109,7 @@ function groupId(name: string): number | undefined {
 }
 
 function isVirtual(): boolean {
-  return (
-    orUndefined(() => /^flags\s*:.*\bhypervisor\b/mu.test(readFileSync("/proc/cpuinfo", "utf8"))) ?? false
-  );
+  return /^flags\s*:.*\bhypervisor\b/mu.test(orUndefined(() => readFileSync("/proc/cpuinfo", "utf8")) ?? "");
 }
 
 function isDevice(path: string): boolean {

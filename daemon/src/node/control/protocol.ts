@@ -90,6 +90,7 @@ const RECORD_OPERATIONS = [
   }),
   v.object({ command: v.literal("cluster-attribute"), name: Name, value: attributeValue, timeoutMs }),
 ] as const;
+export const RECORD_COMMANDS: readonly string[] = RECORD_OPERATIONS.map((one) => one.entries.command.literal);
 const RecordOperation = v.variant("command", RECORD_OPERATIONS);
 export type RecordOperation = v.InferOutput<typeof RecordOperation>;
 
@@ -279,7 +280,7 @@ export function isFenceQuestion(request: { readonly command: string }): request 
 }
 
 export function isRecordOperation(operation: { readonly command: string }): operation is RecordOperation {
-  return RECORD_OPERATIONS.some(({ entries }) => entries.command.literal === operation.command);
+  return RECORD_COMMANDS.includes(operation.command);
 }
 
 const COMMANDS = ControlRequest.options.map(({ entries }) => entries.command.literal);

@@ -6,6 +6,7 @@ import { createRequire } from "node:module";
 import { dirname, join, resolve } from "node:path";
 import { Script } from "node:vm";
 import { replaceFileSync } from "@systole/core/files";
+import { orUndefined } from "../../kit/or-undefined.js";
 
 const DIRECTORY = "/var/cache/systole";
 /** Others may read the directory, but not write to it: the daemon runs what it finds there. */
@@ -84,11 +85,7 @@ export class CachedCode {
   }
 
   #read(name: string): Buffer | undefined {
-    try {
-      return isOwn(this.directory) ? readFileSync(join(this.directory, name)) : undefined;
-    } catch {
-      return undefined;
-    }
+    return orUndefined(() => (isOwn(this.directory) ? readFileSync(join(this.directory, name)) : undefined));
   }
 }
 

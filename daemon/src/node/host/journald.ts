@@ -78,12 +78,8 @@ export function openJournald(
 
 /** As in `JOURNAL_STREAM`. */
 function identityOf(descriptor: number): string | undefined {
-  try {
-    const { dev, ino } = fstatSync(descriptor, { bigint: true });
-    return `${dev}:${ino}`;
-  } catch {
-    return undefined;
-  }
+  const file = orUndefined(() => fstatSync(descriptor, { bigint: true }));
+  return file && `${file.dev}:${file.ino}`;
 }
 
 /** /dev/log is usually a link to a socket of journald, which is in the same directory as the one for fields. */
