@@ -2,7 +2,6 @@
 import { SystoleError, type ErrorCode } from "@systole/core/errors";
 
 export const EXIT_CODES = {
-  /** The command succeeded. */
   ok: 0,
   /** The command failed; the reason is on stderr. */
   error: 1,

@@ -39,11 +39,9 @@ export const ownName = (): Option =>
 export const insecure = (): Option =>
   new Option("--insecure", "accept method crc in authkeys, which protects against no attacker");
 
-/** The directory of the daemon's control socket. */
 export const runDir = () =>
   new Option("--run-dir <dir>", "directory of the control socket").default(DEFAULT_RUN_DIRECTORY);
 
-/** The directory of the journal. */
 export const stateDir = () =>
   new Option("--state-dir <dir>", "directory where the daemon keeps its state and journal").default(
     DEFAULT_STATE_DIRECTORY,

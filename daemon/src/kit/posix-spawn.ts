@@ -1,5 +1,5 @@
-// Starts programs with `posix_spawn` of the C library, in a thread of the pool. Starting a program blocks the caller until the program has had a
-// processor and its file was read, and the `fork` of Node.js also copies the memory map of the daemon.
+// Starts programs with `posix_spawn` of the C library, in a thread of the pool. Spawning blocks the caller until the child has been scheduled and its
+// executable loaded, and the `fork` of Node.js also copies the daemon's page tables.
 import { EventEmitter } from "node:events";
 import { constants as files } from "node:fs";
 import { access, stat } from "node:fs/promises";
@@ -82,7 +82,7 @@ class CLibrary {
     process.on("SIGCHLD", () => this.collectEnded());
   }
 
-  /** Creates a pipe whose ends are closed in other programs. Throws an error with the code of the system. */
+  /** Creates a pipe with close-on-exec on both ends. Throws an error with the system's code. */
   pipe(): readonly [read: number, write: number] {
     const ends = new Int32Array(2);
     if (this.pipe2(ends, CLOSE_ON_EXEC) < 0) throw systemError(constants.errno.EMFILE, "pipe2");
@@ -93,7 +93,7 @@ class CLibrary {
     this.closeFile(descriptor);
   }
 
-  /** Reads the exit status of programs that have ended. */
+  /** Reaps the programs that have exited. */
   collectEnded(): void {
     const status = new Int32Array(1);
     for (const [pid, program] of this.running) {

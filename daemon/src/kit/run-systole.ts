@@ -15,7 +15,7 @@ interface SystoleRequest extends Pick<ProcessRequest, "timeoutMs" | "maxOutputBy
 }
 
 export interface SystoleResult extends Omit<ProcessResult, "stdout"> {
-  /** Undefined: it has printed none. */
+  /** The JSON that it printed. Undefined: none. */
   readonly document: unknown;
 }
 
@@ -40,12 +40,12 @@ export async function runSystole(args: readonly string[], request: SystoleReques
   return { ...result, document: documentIn(stdout) };
 }
 
-/** It begins at the last line that begins with a brace, because plugins may print something while they are loaded. */
+/** The document begins at the last line that begins with a brace, because plugins may print something while they are loaded. */
 export function documentIn(stdout: string): unknown {
   return parsedJson(stdout.slice(stdout.lastIndexOf("\n{") + 1));
 }
 
-/** The other side, for hidden commands: reads the input, and prints the result. */
+/** The subprocess's side, for hidden commands: reads the input, and prints the result. */
 export async function answerParent(
   work: (input: never) => Promise<unknown>,
   { out }: Terminal,

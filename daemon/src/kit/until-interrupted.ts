@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 const STOP_SIGNALS = ["SIGINT", "SIGTERM"] as const;
-/** With the signal that a closed terminal sends. */
+/** Includes SIGHUP, which a closed terminal sends. */
 export const STOP_OR_HANGUP = [...STOP_SIGNALS, "SIGHUP"] as const;
 
 /** Aborts the signal of `work` at Ctrl-C and SIGTERM, or at other `signals`. */

@@ -44,7 +44,7 @@ export interface ComposeOptions {
   /** Where a heartbeat on this machine kept its generation, uuid and list of nodes, e.g. `/var/lib/heartbeat`. May be missing. */
   readonly heartbeatDirectory: string;
   readonly log: Logger;
-  /** Aborts when the daemon is told to stop before it has started: give up and release what was opened. */
+  /** Aborts when the daemon must stop before its start is complete: give up, and release what was opened. */
   readonly signal: AbortSignal;
   /** Files of the log. */
   readonly logFiles: readonly string[];
@@ -52,7 +52,7 @@ export interface ComposeOptions {
   readonly systemd?: Systemd | undefined;
   /** Absent: events are not kept. */
   readonly journal?: Journal;
-  /** Absent: notifiers are told from a queue in memory. */
+  /** Absent: events for notifiers are queued in memory. */
   readonly notifications?: NotifierQueue;
   /** Called with the loaded plugins before any of them starts. */
   readonly loaded?: (plugins: readonly LoadedPlugin[]) => void;
@@ -227,7 +227,7 @@ function exitCodeOfEnd(kind: ClusterEnd["kind"]): number {
   }
 }
 
-/** The watchdog, the programs of ha.cf and the messages to systemd, bound to the life of the node. */
+/** The watchdog, the programs of ha.cf and the notifications to systemd. They start and end with the node. */
 export class Companions {
   readonly observer: ClusterObserver;
   private readonly supervisor: ClientSupervisor;

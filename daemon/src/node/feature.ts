@@ -21,7 +21,7 @@ export interface Feature {
   readonly calls?: Services;
   /** Starts the feature's work in the background of the daemon. */
   readonly task?: DaemonHook;
-  /** Those who are told of the events in the journal. */
+  /** The receivers of the journal's events. */
   readonly receivers?: (model: () => ClusterModel) => readonly Receiver[];
   /** What `systole doctor` examines on each node. */
   readonly checks?: (node: ExaminedNode) => readonly Check[];
@@ -31,7 +31,7 @@ export interface ExaminedNode extends NodeDirectories {
   /** The files as they are now, which may have errors. */
   readonly config: LoadedConfig;
   readonly status: StatusDocument;
-  /** Of the running daemon. */
+  /** The version of the running daemon. */
   readonly version: string;
   readonly isRoot: boolean;
 }

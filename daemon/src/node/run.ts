@@ -103,7 +103,7 @@ interface EventOutputs {
   readonly opened: OpenLog;
   /** Only the daemon that holds the control socket writes to it. */
   readonly journal: Journal;
-  /** Sends on what the journal records. */
+  /** Delivers the journal's events to their receivers. */
   readonly outbox: Outbox;
   /** The configuration in effect. */
   model: ClusterModel;
@@ -219,7 +219,7 @@ function stoppedEarly(log: Logger): number {
   return EXIT_CODES.ok;
 }
 
-/** Called while this daemon still holds the socket, because the next one goes on with the alerts that are left. */
+/** Called while this daemon still holds the socket, because the next daemon resumes the pending alerts. */
 async function closeOutputs({ outbox, journal }: EventOutputs): Promise<void> {
   await outbox.close();
   await journal.close();
@@ -279,7 +279,7 @@ async function stopCluster(
   await handle.stop().catch((error: unknown) => log.error("daemon.stop.failed", { error }));
 }
 
-/** What the end of this daemon in favour of another one needs. */
+/** What this daemon needs to hand over to its successor. */
 function successionOf(handle: ClusterHandle, reloads: Reloads, journal: Journal) {
   return {
     obstacle: () => reloads.obstacleToRestart(),

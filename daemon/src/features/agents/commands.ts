@@ -20,7 +20,6 @@ Examples:
 Write an agent as in haresources. Its parameters follow "::", or are arguments of their own.
 `;
 
-/** Adds `agents list`, `agents describe` and `agents test`; `done` receives the exit code. */
 export const commands: Commands = (program, terminal) => {
   const agents = program
     .command("agents")

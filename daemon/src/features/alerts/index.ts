@@ -1,4 +1,4 @@
-// Tells programs, webhooks and mail addresses of events.
+// Sends events to programs, webhooks and mail addresses.
 import type { Feature } from "../../node/feature.js";
 import { commands } from "./commands.js";
 import { receivers } from "./receivers.js";

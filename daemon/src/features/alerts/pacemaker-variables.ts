@@ -4,13 +4,13 @@ import { entrySentence } from "../../node/journal/entry-words.js";
 import { wallMsOf, type JournalEntry } from "../../node/journal/journal-entry.js";
 import { kindOf, TEST_EVENT } from "./alert-events.js";
 
-/** The Pacemaker whose variables these are. Agents look whether the variable is there, and some compare it. */
+/** The version of Pacemaker whose variables these are. Agents test whether this variable is set, and some compare it. */
 const PACEMAKER_VERSION = "3.0.0";
 /** What Pacemaker's fencer calls the message with the result of a fence. */
 const FENCING_TASK = "st_notify_fence";
 /** Results of an operation, in numbers of Pacemaker. */
 const STATUS = { done: 0, timeout: 2, error: 4 } as const;
-/** Of a resource without `monitor`. */
+/** The monitor interval of a resource without `monitor`. */
 const DEFAULT_MONITOR_MS = 10_000;
 
 type Variables = Readonly<Record<string, string | number>>;
@@ -43,7 +43,7 @@ export function pacemakerVariables(
 
 function ofKind(entry: JournalEntry, surroundings: AlertSurroundings): Variables {
   const { name, fields, node } = entry;
-  // Every agent knows this kind, and what it says is true.
+  // A test is sent as a node alert: every agent handles that kind, and its content is true.
   if (name === TEST_EVENT) return nodeVariables(node, true, surroundings);
   const kind = kindOf(entry);
   const sentence = entrySentence(entry);
@@ -57,7 +57,7 @@ function ofKind(entry: JournalEntry, surroundings: AlertSurroundings): Variables
     case "resource":
       return { kind, ...operationOf(entry, surroundings) };
     default:
-      // An agent shows the name and the value of an attribute, so every other event goes as one.
+      // Every other event is sent as an attribute alert, because agents show its name and value.
       return { kind: "attribute", attribute_name: name, attribute_value: sentence };
   }
 }

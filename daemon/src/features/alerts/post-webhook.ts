@@ -5,7 +5,7 @@ import { postOver } from "@systole/sdk/functions/node";
 
 const MAX_ANSWER_BYTES = 65_536;
 
-/** Rejects when there is no answer. Redirections are answers. */
+/** Rejects when there is no response. Redirects are not followed. */
 export function postWebhook(url: URL, body: string, signal: AbortSignal): Promise<Response> {
   // Without keepAlive the connection ends with the answer.
   const agent = url.protocol === "https:" ? new SecureAgent() : new Agent();

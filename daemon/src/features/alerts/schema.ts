@@ -24,7 +24,7 @@ function eventAdvice(word: unknown, { nearestWord }: SchemaParts): string {
   return nearest === undefined ? known : `did you mean "${nearest}"?`;
 }
 
-/** The keys that say who is told. */
+/** The keys that name the receiver. */
 function receiverKeys({ z, mapping, LIST, MAPPING }: SchemaParts) {
   const File = mapping({
     file: z

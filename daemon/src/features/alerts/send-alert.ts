@@ -88,7 +88,7 @@ async function post(
   const url = new URL(text);
   const { postWebhook } = await loadWebhooks();
   const response = await postWebhook(url, JSON.stringify(entry), signal);
-  // Servers like to repeat the path, which may be a secret.
+  // Servers often echo the path, which may be a secret.
   const path = `${url.pathname}${url.search}`;
   const said = short(withoutSecrets(await response.text(), path === "/" ? [] : [path]));
   return { ok: response.ok, answer: `answered ${response.status}${said === "" ? "" : `: ${said}`}` };

@@ -8,14 +8,14 @@ import { type AlertsYaml, alertsSchema } from "./schema.js";
 /** Text in the configuration, or in a file because it is secret. */
 type TextOrFile = string | { readonly file: string };
 
-/** A program, URL or mail address that the daemon tells of events (`alerts`). */
+/** A program, URL or mail address to which the daemon sends events (`alerts`). */
 export interface AlertReceiver {
   readonly to:
     | {
         readonly kind: "program";
         /** Absolute path. */
         readonly program: string;
-        /** In the words of the program: an address, a file. Absent: it needs none. */
+        /** Its meaning depends on the program: an address, a file. Absent: it needs none. */
         readonly recipient?: string;
         /** Further environment variables of the program. */
         readonly variables: Readonly<Record<string, TextOrFile>>;
@@ -46,7 +46,7 @@ export const settings: Settings<AlertsYaml> = {
 /** As in Pacemaker. */
 const DEFAULT_TIMEOUT_MS = 30_000;
 
-/** Every mail server has this program, for mail that is sent from its machine. */
+/** The standard interface for local mail, which every mail transfer agent provides. */
 export const SENDMAIL = "/usr/sbin/sendmail";
 
 /** One receiver for each recipient. */

@@ -15,7 +15,7 @@ export interface PlanOptions {
   readonly json?: boolean;
 }
 
-/** Every plugin may be loaded for it. */
+/** Long, because a plan may have to load every plugin. */
 const TIMEOUT_MS = 60_000;
 
 /** Resolves to the exit code: 0 when there is nothing to do. */

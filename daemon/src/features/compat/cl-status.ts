@@ -11,7 +11,7 @@ interface OldOptions {
   readonly letters: readonly string[];
   readonly values: Readonly<Record<string, string>>;
   readonly parameters: readonly string[];
-  /** What the C library would have printed, one line each. */
+  /** The error messages of getopt, one line each. */
   readonly complaints: readonly string[];
 }
 

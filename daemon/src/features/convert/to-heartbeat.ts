@@ -244,7 +244,7 @@ function lines(all: readonly string[]): string {
 
 // Placement rules, which haresources cannot express.
 
-/** Rules without which groups would run on other nodes: they prevent the conversion. */
+/** Refuses the conversion if leaving out a rule would make groups run on other nodes. */
 function refusePlacement({ settings, place }: SystoleSettings, problems: Problems): void {
   const needs = placementNeeds(settings).filter(([key]) => key !== "nodes");
   for (const path of needs) {

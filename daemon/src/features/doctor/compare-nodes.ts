@@ -1,4 +1,4 @@
-// What will hurt at the next failover and shows only when nodes are compared: clocks, versions, files, and nodes that could not be examined.
+// Finds risks for the next failover by comparing the nodes: clocks, versions, files, and nodes that could not be examined.
 import type { Unanswered } from "../../node/control/call-answers.js";
 import { askNodes } from "../../node/peers/ask-nodes.js";
 import { CLOCKS_APART_MS } from "../../node/peers/cluster-journals.js";

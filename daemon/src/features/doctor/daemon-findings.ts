@@ -1,4 +1,4 @@
-// What the daemon knows that will hurt at the next failover: the alerts of its status.
+// Turns the alerts of the daemon's status into findings about the next failover.
 import type { Finding as Found } from "@systole/core/ports";
 import type { Alert } from "../../node/status/status-schema.js";
 

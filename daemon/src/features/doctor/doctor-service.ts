@@ -1,4 +1,4 @@
-// The service `doctor`: examines this node for a command on any node, and tells its time.
+// The service `doctor`: examines this node for a command on any node, and reports its clock.
 import * as v from "valibot";
 import { runSubprocess } from "../../node/peers/node-subprocess.js";
 import type { Service } from "../../node/peers/service.js";

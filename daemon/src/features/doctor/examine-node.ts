@@ -38,7 +38,7 @@ export const Examination = v.object({
 });
 export type Examination = v.InferOutput<typeof Examination>;
 
-/** What tests replace. */
+/** Tests replace these. */
 export interface DoctorParts {
   readonly machine?: Machine;
   readonly isRoot: boolean;

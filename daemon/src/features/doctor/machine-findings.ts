@@ -1,5 +1,4 @@
-// What this machine shows without its daemon, and what will hurt at the next failover: resources that cannot run here, little space, and a clock that
-// no server sets.
+// Findings about this machine that need no daemon: resources that cannot run here, little disk space, and a clock that is not synchronised.
 import { stat, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { ClusterModel } from "@systole/core";
@@ -65,7 +64,7 @@ function isReady(
   return runsHere || group.resources.slice(0, position).every(({ agent }) => agent === "ipaddr");
 }
 
-/** A disk with less space is reported: what a large disk needs, or the share of a small one. */
+/** A disk is reported when its free space is below both this size and this share. */
 const ENOUGH = { bytes: 256 * 1024 * 1024, share: 0.05 } as const;
 
 interface Space {
@@ -124,7 +123,7 @@ const TIME_ERROR = 5;
 /** More than `struct timex` has on any machine. All zero: the call only reads. */
 const TIMEX_BYTES = 512;
 
-/** Whether the kernel's clock follows a time server. Undefined: unknown, because koffi does not load or the kernel does not tell. */
+/** Whether the kernel's clock is synchronised to a time server. Undefined: unknown, because koffi does not load or the system call fails. */
 export function isClockSynchronised(load = loadKoffi): boolean | undefined {
   try {
     const adjtimex = load().load("libc.so.6").func("int adjtimex(uint8_t *timex)") as (

@@ -1,4 +1,4 @@
-// Tells from the journals what has happened, and why.
+// Explains from the journals what has happened, and why.
 import type { Feature } from "../../node/feature.js";
 import { commands } from "./commands.js";
 

@@ -16,7 +16,6 @@ Examples:
 docs/fencing.md is the guide.
 `;
 
-/** Adds `fence`, with `list`, `status`, `test`, `history` and `confirm`; `done` receives the exit code. */
 export const commands: Commands = (program, terminal) => {
   const fence = program
     .command("fence")

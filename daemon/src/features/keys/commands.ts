@@ -22,7 +22,6 @@ docs/security.md is the guide.
 
 haDir("directory of systole.yaml, with the keys below it");
 
-/** Adds `keys new`, `rotate`, `reload`, `revoke` and `status`; `done` receives the exit code. */
 export const commands: Commands = (program, terminal) => {
   const keys = program
     .command("keys")

@@ -1,4 +1,4 @@
-// `systole keys new` and `systole keys revoke`: change the key files of this node, and tell the running daemon.
+// `systole keys new` and `systole keys revoke`: change the key files of this node, and notify the running daemon.
 import { join } from "node:path";
 import { isNodeName, KeyDirectory, SecretKey } from "@systole/auth-sealed/keys";
 import { SystoleError } from "@systole/core/ports";

@@ -7,7 +7,6 @@ import type { NewPluginOptions } from "./new-plugin.js";
 import { PLUGIN_KINDS } from "./plugin-kinds.js";
 import type { TestPluginOptions } from "./test-plugin.js";
 
-/** Adds `plugin new`, `plugin test` and `plugin list`; `done` receives the exit code. */
 export const commands: Commands = (program, terminal) => {
   const plugin = program
     .command("plugin")
@@ -46,7 +45,7 @@ export const commands: Commands = (program, terminal) => {
   addCommandsForPackages(plugin, terminal);
 };
 
-/** Those that work on the package of a plugin, or on the configuration. */
+/** The subcommands that work on the package of a plugin, or on the configuration. */
 const addCommandsForPackages: Commands = (plugin, terminal) => {
   plugin
     .command("test")

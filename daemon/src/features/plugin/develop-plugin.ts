@@ -13,7 +13,7 @@ import { providersOf, subjectsOf, type Provided } from "./test-plugin.js";
 
 /** The directory for the configuration of the cluster, relative to the package. */
 const CONFIGURATION = "dev";
-/** Editors write a file in several steps. */
+/** Debounces changes, because editors write a file in several steps. */
 const QUIET_MS = 150;
 const STOP_MS = 15_000;
 
@@ -22,7 +22,7 @@ export async function developPlugin(path: string, terminal: Terminal, signal: Ab
   const directory = packageAt(path);
   linkSdk(directory);
   const sandbox = new Sandbox(directory, terminal);
-  // npm passes Ctrl-C on, so that it arrives twice. The second one must not cut the end short.
+  // npm forwards Ctrl-C, so it arrives twice. The second signal must not interrupt the shutdown.
   const endOnce = (): void => undefined;
   process.on("SIGINT", endOnce);
   const changes = new Changes(directory);
@@ -105,7 +105,7 @@ class Sandbox {
     this.configuration = join(directory, CONFIGURATION, "systole.yaml");
   }
 
-  /** Builds the plugin and starts the daemon again. The old one goes on when the build fails. */
+  /** Builds the plugin and restarts the daemon. The old daemon keeps running if the build fails. */
   async renew(): Promise<void> {
     if (!(await this.build())) return;
     await this.daemon?.stop();
@@ -178,7 +178,7 @@ class Running {
   private readonly child: ChildProcess;
 
   constructor(command: string, args: readonly string[], cwd: string) {
-    // In a process group of its own, because Ctrl-C reaches the whole group of the terminal, and the daemon would hear of its end twice.
+    // In a process group of its own: Ctrl-C signals the terminal's whole foreground group, so the daemon would be signalled twice.
     this.child = spawn(command, args, { cwd, detached: true, stdio: ["ignore", "inherit", "inherit"] });
     this.ended = new Promise((done) => {
       this.child.on("error", () => done(EXIT_CODES.error));

@@ -21,9 +21,9 @@ import { Masks } from "./masks.js";
 import type { ReportQuestion } from "./report-service.js";
 
 const MIB = 1024 * 1024;
-/** Of one log or one program's output. */
+/** Limit for one log, or the output of one program. */
 const MAX_TEXT_BYTES = 4 * MIB;
-/** Of the part of one node on its way through the daemons: compressed, and not. */
+/** Limits for one node's part while the daemons transfer it: compressed, and uncompressed. */
 const MAX_PACKED_BYTES = 2 * MIB;
 const MAX_PART_BYTES = 64 * MIB;
 const PROGRAM_MS = 10_000;

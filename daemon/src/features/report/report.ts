@@ -36,7 +36,7 @@ export interface ReportOptions extends NodeDirectories, OneNode, Partial<ReportQ
 const DEFAULT_PERIOD_MS = 72 * 3_600_000;
 /** Groups in moves.txt, those that changed last. */
 const MAX_EXPLAINED = 20;
-/** Of the parts of all nodes together, which are in memory at once. */
+/** Limit for the parts of all nodes together, which are in memory at once. */
 const MAX_CHARACTERS = 256 * 1024 * 1024;
 const NOT_ASKED = failure("unsupported", "no daemon on this machine can ask other nodes");
 

@@ -76,7 +76,6 @@ function stepOptions(steps: Step[]): readonly Option[] {
   );
 }
 
-/** Adds `simulate`; `done` receives the exit code. */
 export const commands: Commands = (program, terminal) => {
   const steps: Step[] = [];
   const simulate = program

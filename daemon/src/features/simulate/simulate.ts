@@ -34,7 +34,7 @@ const SEEDS = SIMULATE_LIMITS.seed + 1;
 /** Requested faults always happen to the same cluster. */
 const WHAT_IF_SEED = 1;
 
-/** Resolves to the exit code: 0, or 1 when something did not hold that the configuration promises. `signal` ends random lives. */
+/** Resolves to the exit code: 0, or 1 when a guarantee of the configuration was violated. `signal` ends random lives. */
 export async function simulate(
   options: SimulateOptions,
   terminal: Terminal,
@@ -95,7 +95,7 @@ async function liveAtRandom(
     if (isTold) out.write(`Life ${seed}\n`);
     lives.live(seed, isTold ? (line) => out.write(formatLine(line, width, out)) : undefined);
     progress.show(lives.findings());
-    // So that Ctrl-C is heard.
+    // Yields to the event loop, so that Ctrl-C is handled.
     await new Promise((resolve) => setImmediate(resolve));
   }
   progress.clear();

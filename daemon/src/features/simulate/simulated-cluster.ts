@@ -16,7 +16,7 @@ import type { ConfiguredNode } from "./simulate.js";
 export interface Setting {
   /** The cluster as random lives need it. */
   readonly scene: Scene;
-  /** A cluster that has not been started; the same seed, the same cluster. */
+  /** Returns a cluster that has not been started. The same seed gives the same cluster. */
   readonly stage: (seed: number) => Stage;
   /** Assumptions of the simulation, as sentences. */
   readonly assumptions: readonly string[];
@@ -100,7 +100,7 @@ function stageOf(nodes: readonly ConfiguredNode[], seed: number, agentsTakeMs: n
   return { cluster, witness };
 }
 
-/** The plugin's own defaults, where the configuration says nothing. */
+/** The plugin's defaults. */
 const WITNESS_MS = { ttlMs: 10_000, marginMs: 1000, askMs: 10_000 };
 
 function witnessOf(model: ClusterModel): SimulatedWitness {

@@ -3,13 +3,13 @@
 export const SIMULATE_LIMITS = {
   lives: 10_000_000,
   hours: 10_000_000,
-  /** Of one start or stop. */
+  /** The duration of one start or stop. */
   agentsTakeSeconds: 3600,
-  /** Behind `@`: a day. */
+  /** The latest time after `@`: a day. */
   atSeconds: 86_400,
-  /** Of 32 bits. */
+  /** A seed has 32 bits. */
   seed: 4_294_967_295,
-  /** Things done to a cluster by name. */
+  /** Faults on one command line. */
   steps: 32,
   /** Broken promises that are shown. */
   complaints: 20,
@@ -26,7 +26,7 @@ export type Deed = (typeof DEEDS)[number];
 
 export interface Step {
   readonly deed: Deed;
-  /** One; of a cut both ends. */
+  /** One node; for a cut, both ends. */
   readonly names: readonly string[];
   /** Since the cluster was stable. Absent: at the moment of the step before, the first one at 0. */
   readonly atSeconds?: number;

@@ -7,7 +7,7 @@ export interface GroupEnd {
   readonly group: string;
   /** Nodes that run the whole group and can be reached. */
   readonly servedBy: readonly string[];
-  /** As the nodes say. */
+  /** The reason that the nodes report. */
   readonly why: string | undefined;
   readonly unservedMs: number;
   readonly twiceMs: number;
@@ -57,7 +57,7 @@ class Play {
   private readonly outages: Outages;
   private readonly narrator: Narrator;
   private startMs = 0;
-  /** When something was last different. */
+  /** The time of the last change. */
   private changedMs = 0;
   private readonly quietMs: number;
   private readonly limitMs: number;

@@ -13,7 +13,7 @@ const ASK_MS = 30_000;
 export interface FileDifference {
   readonly node: string;
   readonly path: string;
-  /** `missing` and `extra` are said of `node`. */
+  /** `missing` and `extra` describe the file on `node`. */
   readonly kind: "missing" | "extra" | "type" | "content" | "link" | "permissions";
   /** Written to follow the path and a colon. */
   readonly reason: string;

@@ -20,7 +20,7 @@ import {
 } from "./sync-calls.js";
 import { includes, scopeDigest, type Version } from "./version-store.js";
 
-/** Counted in calls of `watch`: the longest pause between two comparisons with the peers, and how long files may keep changing without a warning. */
+/** Both count calls of `watch`: the longest interval between two comparisons with the peers, and how long files may keep changing without a warning. */
 const MAX_IDLE_LOOKS = 30;
 const MAX_RESTLESS_LOOKS = 30;
 
@@ -41,10 +41,10 @@ export class GroupSync {
   readonly files: GroupFiles;
   /** The files have equalled this node's version since it began to serve, so any change is a new one, and no leftover or old backup. */
   private wasInStep = false;
-  /** The files at the last look. */
+  /** The files at the last scan. */
   seen: FileList = [];
   private restlessLooks = 0;
-  /** The situation of the last automatic copy, and when it is repeated. */
+  /** The situation of the last automatic copy. A failed copy is retried with exponential backoff. */
   private last = { situation: "", pauseLooks: 0, looksLeft: 0 };
 
   constructor(private readonly init: GroupSyncInit) {
@@ -65,7 +65,7 @@ export class GroupSync {
       await this.round("auto", await this.files.list(service));
     } catch (error) {
       this.report(errorText(error));
-      // The next look must clear a problem that has gone.
+      // The next scan must clear a problem that has gone.
       if (this.last.pauseLooks === 0) this.last.situation = "";
     } finally {
       this.wasInStep &&= serves;
@@ -192,7 +192,7 @@ export class GroupSync {
     return "its files are the source";
   }
 
-  /** Throws for changes that only an operator may have copied. */
+  /** Throws for changes that may be copied only at an operator's request. */
   private async expectIntended(service: Service, files: FileList): Promise<void> {
     if (!this.files.isEdited(service, files)) return;
     const { self } = this.init;

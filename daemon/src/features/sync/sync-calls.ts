@@ -54,7 +54,7 @@ export const Question = v.variant("ask", [
 ]);
 export type Question = v.InferOutput<typeof Question>;
 
-/** Why files are copied. `choice`: an operator has chosen the node whose files count. */
+/** Why files are copied. `choice`: an operator has chosen the node whose files win. */
 export type Cause = Extract<Question, { ask: "take" }>["cause"];
 
 /** `source`: the node that serves the group. `nodes`: those that need its files; none if neither `sync` nor its agents name any. */

@@ -25,10 +25,10 @@ import { isWithin, overlaps } from "./settings.js";
 import { Question, type Groups, type Shown } from "./sync-calls.js";
 import { VersionStore } from "./version-store.js";
 
-/** The pause between two looks at a group's files grows with their number, so that looking takes a small share of a processor. */
+/** The pause between two scans of a group's files grows with their number, so that scanning takes a small share of a processor. */
 const LOOK_PAUSE_MS = 1000;
 const PAUSE_PER_FILE_MS = 2;
-/** After the kept versions could not be opened. */
+/** The pause before another attempt to open the version store. */
 const RETRY_MS = 60_000;
 
 const tasks = new WeakMap<DaemonContext["handle"], SyncTask>();

@@ -1,4 +1,4 @@
-// Keeps versions of a group's files in the state directory: each content once under its digest, and a record of which version is in place.
+// A content-addressed store for the versions of a group's files, in the state directory, with a record of which version is in place.
 import { createHash, randomBytes } from "node:crypto";
 import { mkdir, open, readdir, readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -53,13 +53,13 @@ const StoreRecord = v.object({
   version: v.optional(Version),
   /** The fingerprint of the files on disk right after `version` was made or put in place. */
   placed: v.optional(Digest),
-  /** Set while files are being replaced: the snapshot to go back to. */
+  /** Set while files are being replaced, as an undo log: the snapshot to roll back to. */
   undo: v.optional(Digest),
   kept: v.array(Kept),
 });
 type StoreRecord = v.InferOutput<typeof StoreRecord>;
 
-/** Whether `one` is `other`, or was made with knowledge of it. */
+/** Compares version vectors: whether `one` is `other` or descends from it. */
 export function includes(one: Version | undefined, other: Version | undefined): boolean {
   return Object.entries(other?.counts ?? {}).every(([id, count]) => (one?.counts[id] ?? 0) >= count);
 }
@@ -68,7 +68,7 @@ export function scopeDigest({ paths, exclude }: Scope): string {
   return digestOf(JSON.stringify([paths, exclude]));
 }
 
-/** Changes must not run at the same time. */
+/** Not safe for concurrent changes; the caller serialises them. */
 export class VersionStore {
   private constructor(
     readonly contents: string,

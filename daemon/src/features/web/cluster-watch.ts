@@ -13,14 +13,14 @@ import type { PageQuestion, Settings } from "./page-questions.js";
 
 /** A daemon that does not answer for so long counts as not working. */
 const ANSWER_MS = 2000;
-/** So long an answer serves further questions, so that many load balancers cost the daemon no more than one. */
+/** An answer is cached for this long, so that many load balancers cost the daemon no more than one. */
 const FRESH_MS = 200;
 /** The pause before the next attempt while no daemon answers. */
 const AGAIN_MS = 1000;
-/** Each question for the fence devices calls all of them. */
+/** The list of fence devices is cached, because making it calls every device. */
 const DEVICES_EVERY_MS = 60_000;
 const DEVICES_ANSWER_MS = 30_000;
-/** Entries that a browser can have again after it was disconnected. */
+/** Entries that are kept for replay to a browser that reconnects. */
 const MAX_RECENT = 1000;
 
 export interface Seen {
@@ -37,7 +37,7 @@ export class ClusterWatch {
   readonly #startedMs = Date.now();
   readonly #listeners = new Set<Listener>();
   #recent: readonly JournalEntry[] = [];
-  /** By whether peers were asked too. */
+  /** Cached answers, by whether peers were asked too. */
   readonly #asked = new Map<boolean, { readonly answer: Promise<Seen>; readonly atMs: number }>();
   #devices: Devices | undefined;
   #devicesListed: Promise<void> | undefined;
@@ -109,7 +109,7 @@ export class ClusterWatch {
     return this.#recent.at(-1)?.seq ?? 0;
   }
 
-  /** Calls `listener` for each event, at first for those after `afterSeq` that are still known. Returns a function that ends that. */
+  /** Calls `listener` for each event, beginning with those after `afterSeq` that are still in memory. Returns a function that unsubscribes. */
   listen(listener: Listener, afterSeq = Number.POSITIVE_INFINITY): () => void {
     for (const entry of this.#recent) if (entry.seq > afterSeq) listener(entry);
     this.#listeners.add(listener);
@@ -120,7 +120,7 @@ export class ClusterWatch {
   async follow(signal: AbortSignal, logError: (reason: string) => void): Promise<void> {
     let lastError = "";
     while (!signal.aborted) {
-      // The entries before the first one tell where the groups are.
+      // Earlier entries are replayed too, because they show where the groups are.
       const afterSeq = this.lastSeq;
       try {
         await followEvents(this.runDirectory, {

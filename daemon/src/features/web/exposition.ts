@@ -20,7 +20,6 @@ export interface Family {
   readonly samples: readonly Sample[];
 }
 
-/** 1 for true, 0 for false. */
 export function flag(value: boolean): number {
   return value ? 1 : 0;
 }

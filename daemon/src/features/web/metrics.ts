@@ -1,4 +1,4 @@
-// The metrics of a node, from its status. Each node tells what it sees itself, so a dead node is missing.
+// The metrics of a node, from its status. Each node exports only its own view, so a dead node exports nothing.
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import type { Seen } from "./cluster-watch.js";
 import { flag, type Family, type Sample } from "./exposition.js";

@@ -37,7 +37,7 @@ export class MoveCounters {
     failover: noDurations(),
   };
 
-  /** `counts`: false for an entry from before this process, which only tells where a group is. */
+  /** `counts`: false for an entry from before this process started, which only updates where a group is. */
   take(entry: JournalEntry, counts: boolean): void {
     const { node, name, fields } = entry;
     const outages = this.#spans.endedBy(entry);

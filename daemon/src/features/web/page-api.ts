@@ -150,8 +150,8 @@ export class PageApi {
 }
 
 /**
- * A browser adds the user's password to requests that any page makes it send, but names the source of the request. Without TLS it sends only
- * `Origin`. Other programs send neither header.
+ * Protects against cross-site request forgery: a browser adds the user's password to requests from any page, but names their origin. Without TLS it
+ * sends only `Origin`. Other programs send neither header.
  */
 function isFromOtherSite({ headers: { "sec-fetch-site": site, origin, host } }: IncomingMessage): boolean {
   if (site !== undefined) return site !== "same-origin" && site !== "none";
@@ -160,7 +160,7 @@ function isFromOtherSite({ headers: { "sec-fetch-site": site, origin, host } }: 
 
 async function bodyOf(request: IncomingMessage): Promise<unknown> {
   const { "content-type": type = "", "content-length": length } = request.headers;
-  // A form cannot send this type, and a script of another site needs a permission that this server never gives.
+  // A form cannot send this type, and a script of another site would need a CORS permission that this server never gives.
   if (!/^application\/json(;|$)/i.test(type)) throw new Refusal(415, "send the request as application/json");
   if (length === undefined || Number(length) > MAX_BODY_BYTES)
     throw new Refusal(413, `send at most ${MAX_BODY_BYTES} bytes, with Content-Length`);

@@ -41,7 +41,7 @@ export function pageFile(path: string): PageFile | undefined {
   return { type, body: readFileSync(place(), "utf8").replace(/\n\/\/# sourceMappingURL=.*\n?$/, "\n") };
 }
 
-/** The page itself, and the policy with which the browser runs nothing else than its own scripts. */
+/** The start page, and a Content-Security-Policy that allows only its own scripts. */
 export function startPage(): PageFile & { readonly policy: string } {
   const body = readFileSync(own("index.html"), "utf8");
   const [, importMap = ""] = /<script type="importmap">([^]*?)<\/script>/.exec(body) ?? [];

@@ -120,7 +120,7 @@ export function admitsEverybody({ users, verifiesClients }: WebConfig): boolean 
   return users.size === 0 && !verifiesClients;
 }
 
-/** How often the file is looked at, at most. */
+/** The file is checked for changes at most this often. */
 const LOOK_MS = 1000;
 
 /** The configuration, read again when the file or one of its certificates has changed. A file with errors leaves the last one in force. */

@@ -27,14 +27,14 @@ const LIMITS = {
 const MAX_CONNECTIONS = 512;
 /** Clients that may follow the events at the same time. */
 const MAX_STREAMS = 64;
-/** A proxy closes a connection on which nothing comes for about a minute. */
+/** The interval of keep-alives, because proxies close a connection that is idle for about a minute. */
 const SIGN_OF_LIFE_MS = 15_000;
-/** What may wait for a client that reads slowly; then its connection is closed. */
+/** Bytes that may be buffered for a slow client; beyond that its connection is closed. */
 const MAX_WAITING_BYTES = 1024 * 1024;
 
 const JSON_TYPE = "application/json; charset=utf-8";
 const TEXT_TYPE = "text/plain; charset=utf-8";
-/** Nothing here is for a browser to run, to show in a frame, or to keep. */
+/** Forbids browsers to run, frame or cache a response. */
 const HEADERS = {
   "cache-control": "no-store",
   "content-security-policy": "default-src 'none'; frame-ancestors 'none'",

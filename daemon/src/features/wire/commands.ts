@@ -16,7 +16,6 @@ function wholeNumber(text: string, most: number): number {
 const authkeys = () =>
   new Option("--authkeys <file>", "file with the keys that verify signatures; without it, none is verified");
 
-/** Adds `wire decode` and `wire sniff`; `done` receives the exit code. */
 export const commands: Commands = (program, terminal) => {
   const wire = program.command("wire").description("show the messages of a cluster").helpCommand(false);
   wire

@@ -34,8 +34,8 @@ const STDIN = "-";
 const STDIN_DESCRIPTOR = 0;
 
 /**
- * One line a payload, in the order given. Returns 0 when all are frames, verified when there are keys, and the same when
- * encoded again if that was asked; else 1. Throws a `SystoleError` when the keys cannot be used.
+ * Prints one line for each payload, in order. Returns 0 if every payload is a frame, verifies (if there are keys), and is encoded to the same bytes
+ * again (if that was asked); otherwise 1. Throws a `SystoleError` when the keys cannot be used.
  */
 export function decode(payloads: readonly string[], options: DecodeOptions, terminal: Terminal): number {
   const keys =
@@ -59,7 +59,7 @@ export function decode(payloads: readonly string[], options: DecodeOptions, term
   return good ? EXIT_CODES.ok : EXIT_CODES.error;
 }
 
-/** At most one byte more than a frame can have: that is enough to see that it is too large. A text says why not. */
+/** Reads at most one byte more than a frame can have, which is enough to detect one that is too large. A string is the reason for a failure. */
 function readPayload(file: string): Uint8Array | string {
   let descriptor: number | undefined;
   try {
@@ -89,9 +89,9 @@ interface FrameReading {
   /** Decoded, encoded and signed again, it has the same bytes. */
   readonly same?: boolean;
   readonly fields: readonly FieldJson[];
-  /** The same fields with everything compressed opened; only when something is. */
+  /** The same fields, decompressed. Absent if nothing is compressed. */
   readonly expanded?: readonly FieldJson[];
-  /** Why what is compressed does not open. */
+  /** Why decompression failed. */
   readonly expandedReason?: string;
 }
 
@@ -134,7 +134,7 @@ function isSealed(bytes: Uint8Array): boolean {
   return claimsSealed(withoutArmour(bytes) ?? bytes);
 }
 
-/** The message that a receiver would work with: out of its wrapper, every field opened; undefined when that fails. */
+/** The message as a receiver would use it: unwrapped and decompressed. Undefined if that fails. */
 export function innermost(bytes: Uint8Array): Message | undefined {
   const decoded = decodeFrame(bytes);
   const unwrapped = decoded.ok ? unwrapPayload(decoded.message) : decoded;

@@ -16,7 +16,7 @@ export interface SniffOptions {
   readonly json?: boolean;
 }
 
-/** What tests replace. */
+/** Tests replace these. */
 export interface SniffParts {
   /** Put before tcpdump's own command line. */
   readonly prefix: readonly string[];
@@ -40,12 +40,12 @@ const PROCESS_PARTS: SniffParts = {
 };
 
 /**
- * At once and unbuffered. In that mode every packet takes a slot of the kernel's buffer as large as the longest packet that
- * is asked for, so both are named: the fragments of a large message come in a burst.
+ * Immediate mode, unbuffered. In that mode each packet takes a slot as large as the snapshot length in the kernel's buffer, so both sizes are set:
+ * the fragments of a large message arrive in a burst.
  */
 const CAPTURE_OPTIONS = ["-n", "-U", "--immediate-mode", "-s", "65600", "-B", "32768"];
 
-/** The port, and what follows the first fragment of a datagram: it has no port. */
+/** Matches the port, and also later IP fragments, which have no UDP header. */
 function filterOf(port: number): string {
   return `udp port ${port} or (ip proto 17 and ip[6:2] & 0x1fff != 0)`;
 }
@@ -84,7 +84,7 @@ export async function sniff(
   return explain(name, code, errorOutput, terminal);
 }
 
-/** Prints until `stop` is called. What goes wrong is kept for when tcpdump has ended. */
+/** Prints until `stop` is called. Errors are reported after tcpdump has ended. */
 function readCapture(
   capture: Capture,
   name: string,

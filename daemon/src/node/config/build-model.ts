@@ -26,7 +26,6 @@ import type { ResourceYaml } from "./systole-yaml/resource-schema.js";
 import type { SystoleYaml } from "./systole-yaml/schema.js";
 
 export interface ModelParts {
-  /** This node. */
   readonly self: string;
   readonly cluster: ClusterSettings;
   readonly timings: MembershipTimings;
@@ -47,7 +46,7 @@ const REQUEST_TIMEOUT_MS = 120_000;
 /** heartbeat gives a watchdog the dead time and a little more, in whole seconds. */
 const WATCHDOG_MARGIN_MS = 10;
 
-/** heartbeat's access rules where the configuration says nothing else. */
+/** heartbeat's default access rules. */
 export const DEFAULT_CLIENT_ACCESS: readonly ClientAccess[] = [
   { name: "ipfail", users: ["hacluster"], groups: [] },
   { name: "ccm", users: ["hacluster"], groups: [] },

@@ -7,7 +7,6 @@ import { WHOLE_FILE, type Problems } from "./problem.js";
 import { resolveResource, type Resolution, type ResourceLookup } from "./resolve-resource.js";
 import type { SystoleSettings } from "./systole-yaml/parse-systole-yaml.js";
 
-/** This node's name. */
 export interface SelfName {
   readonly name: string;
   /** Where the name is from: part of the problem when there is no such node. */
@@ -161,7 +160,7 @@ function checkResolved(
   }
 }
 
-/** Reported already: twice in one group, or the name of two resources. */
+/** Whether it is a duplicate that was reported already: twice in one group, or the name of two resources. */
 function isRepeated(word: Word, { key, resources }: WrittenGroup): boolean {
   const first = resources.find(({ text }) => text === word.text);
   return first !== word || (key === undefined && word === resources[0]);

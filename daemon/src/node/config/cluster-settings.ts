@@ -1,5 +1,5 @@
-// What a configuration says of the cluster, each value with its line. ha.cf and systole.yaml are both read into this; the checks and the
-// model are made from it, whichever file it is from.
+// The settings of the cluster, each value with its line. Both ha.cf and systole.yaml are parsed into this form, from which the checks and the model
+// are made.
 import { isIP, isIPv4, isIPv6 } from "node:net";
 import type { ClientAccess, ClientProgram } from "@systole/core";
 import { nameInGroup, type Failback } from "@systole/core/ports";
@@ -67,7 +67,7 @@ export interface PingNode {
 export type TimeName = "keepalive" | "deadtime" | "warntime" | "initdead" | "deadping";
 
 export interface ClusterSettings {
-  /** The file that the settings are from: problems advise what to write there. */
+  /** The file that the settings are from, so that advice can use its syntax. */
   readonly writtenIn: "ha.cf" | "systole.yaml";
   /** Lower-case, in the order of the file, each once. */
   readonly nodes: readonly Located<string>[];
@@ -207,7 +207,7 @@ export function uniqueBrokerName(host: string, brokers: readonly Broker[]): stri
   return name;
 }
 
-/** The cluster's name is judged only where it is used: in the topics of brokers. */
+/** The cluster's name is validated only where it is used: in the topics of brokers. */
 export function checkClusterName(
   { writtenIn, brokers, clusterName }: Pick<ClusterSettings, "writtenIn" | "brokers" | "clusterName">,
   problems: Problems,

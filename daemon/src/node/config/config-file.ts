@@ -6,7 +6,7 @@ import { errorText, errnoOf } from "@systole/core/errors";
 import { Problems, WHOLE_FILE, type Position, type Problem } from "./problem.js";
 
 type FileText =
-  /** `utf8`: it is Unicode, and not a guess. */
+  /** `utf8`: the file is valid Unicode, so its encoding was not guessed. */
   | { readonly ok: true; readonly text: string; readonly utf8: boolean; readonly mode: number }
   | { readonly ok: false; readonly missing: boolean; readonly reason: string };
 
@@ -24,7 +24,7 @@ export function decode(bytes: Buffer): { text: string; utf8: boolean } {
   return { text: bytes.toString(utf8 ? "utf8" : "latin1"), utf8 };
 }
 
-/** By its byte order mark; without one by the NUL beside the first character, which is ASCII in every such file. */
+/** Detects UTF-16 by its byte order mark, or else by the NUL byte of the first character, which is always ASCII. */
 function utf16Of([first, second]: Buffer): "utf-16le" | "utf-16be" | undefined {
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return "utf-16le";
   return (first === 0xfe && second === 0xff) || (first === 0 && second !== 0 && second !== undefined)
@@ -115,7 +115,7 @@ export class ConfigFile {
   }
 }
 
-/** A piece of a line, where it stands. */
+/** A word of a line, with its position. */
 export interface Word extends Position {
   readonly text: string;
 }
@@ -186,7 +186,7 @@ const WRITTEN_SECRET = /(?<=\b(?:key|[\w-]*(?:pass|secret|token)[\w-]*)["']?\s*[
 /** A longer line is replaced by stars completely, without a search. */
 const MAX_SHOWN = 1000;
 
-/** The line as it may be shown beside a problem: passwords and the like are stars. It is as long as before, so that places in it stay. */
+/** Masks passwords and similar values with stars, for display beside a problem. The length is preserved, so that columns stay valid. */
 export function shownLine(line: string): string {
   if (line.length > MAX_SHOWN) return "*".repeat(line.length);
   return [USER_IN_URL, WRITTEN_SECRET].reduce(

@@ -1,4 +1,4 @@
-// Lists what holds on this node, and where each value is from: a line of a file, a preset, a default. Without secrets. Pure.
+// Lists the values in effect on this node, and where each is from: a line of a file, a preset, a default. Without secrets. Pure.
 import type { ClusterModel } from "@systole/core";
 import { mediumTarget, type ClusterSettings, type TimeName, type WrittenGroup } from "./cluster-settings.js";
 import type { Position } from "./problem.js";
@@ -161,7 +161,7 @@ function providerValues({ model, systoleYaml }: EffectiveParts): readonly Effect
   });
 }
 
-/** A policy may be there because a line needs it. */
+/** The origin of a key that the file does not set. The policy may be implied by another line. */
 function unsaid(key: string, { settings, place }: SystoleSettings): string {
   const [first] = key === "policy" ? placementNeeds(settings) : [];
   return first === undefined ? "default" : `needed by systole.yaml:${place(...first).line}`;

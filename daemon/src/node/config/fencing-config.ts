@@ -206,7 +206,6 @@ function isUnguided(
 // Checks of systole.yaml.
 
 interface FencingSurroundings {
-  /** This node. */
   readonly self: string;
   readonly cluster: Pick<ClusterSettings, "nodes" | "pings" | "stonith">;
   readonly isExecutableFile: (path: string) => boolean;

@@ -1,4 +1,4 @@
-// This machine as the configuration needs it: interfaces, accounts, programs, units. Tests replace it.
+// What the configuration needs to know about this machine: interfaces, accounts, programs, units. Tests replace it.
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
@@ -13,7 +13,7 @@ export interface Machine {
   hostname(): string;
   /** Of this network namespace; interfaces that are down or without address count too. */
   interfaceExists(name: string): boolean;
-  /** The first name of an interface, from any of its alternative names. */
+  /** Resolves an alternative name of an interface to its primary name. */
   interfaceCalled(name: string): string;
   /** The IPv4 address of a host, as `getent` knows it. */
   addressOf(host: string): string | undefined;
@@ -22,9 +22,9 @@ export interface Machine {
   /** A character device, as serial ports are. */
   isDevice(path: string): boolean;
   isExecutableFile(path: string): boolean;
-  /** Whether a file in /etc is as a package of Debian has installed it. */
+  /** Whether a file in /etc is unchanged since a Debian package installed it. */
   isAsPackaged(path: string): boolean;
-  /** Whether a hypervisor runs this machine, as far as its processors tell. */
+  /** Whether this is a virtual machine, according to the CPU flags. */
   isVirtual(): boolean;
   processors(): number;
   /** Whether this machine knows a user or a group of that name or number. */
@@ -187,10 +187,7 @@ export function thisMachine(): Machine {
   };
 }
 
-/**
- * The same settings in the words of this machine: an interface that is written by one of its alternative names gets its first one, and a peer that is
- * written by its host name gets its address.
- */
+/** Resolves names on this machine: the alternative name of an interface to its primary name, and the host name of a peer to its address. */
 export function withNamesOfHere<Settings extends Pick<ClusterSettings, "media">>(
   settings: Settings,
   machine: Machine,

@@ -31,7 +31,6 @@ export const WHOLE_FILE: Position = { line: 0, column: 0 };
 /** Problems that are kept of one file: a binary file would have thousands. */
 const MAX_PROBLEMS = 200;
 
-/** Collects the problems of one file. */
 export class Problems {
   readonly found: Problem[] = [];
   private readonly file: string;

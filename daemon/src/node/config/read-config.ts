@@ -176,7 +176,6 @@ export function readBeside(
 interface Written {
   readonly cluster: ClusterSettings;
   readonly groups: readonly WrittenGroup[];
-  /** Default times. */
   readonly times: TimeDefaults;
   /** The file to which problems of each part are reported. If systole.yaml is the whole configuration, all three are the same. */
   readonly settingsFile: ConfigFile;

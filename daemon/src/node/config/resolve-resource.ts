@@ -18,7 +18,7 @@ export interface ResourceLookup {
   readonly unitDirectories: readonly string[];
   isExecutableFile(path: string): boolean;
   isAsPackaged(path: string): boolean;
-  /** The first name of the interface that has this one too. */
+  /** Resolves an alternative name of an interface to its primary name. */
   interfaceCalled(name: string): string;
   /** Names in a directory; none when it cannot be read. */
   namesIn(directory: string): readonly string[];
@@ -69,7 +69,7 @@ const NATIVE_AGENTS: ReadonlyMap<string, NativeAgent> = new Map<string, NativeAg
   ...SERVICE_AGENTS.map((name) => [name, name] as const),
 ]);
 
-/** Looked through in this order when a name says no class. */
+/** Searched in this order when a name has no class. */
 const CLASSES = ["native", "heartbeat", "lsb"] as const;
 /** Found only with their class before the name: otherwise they would hide scripts of the same name. */
 const NAMED_CLASSES = ["ocf", "systemd"] as const;
@@ -327,7 +327,7 @@ function invalidAddress(message: string): AddressResource {
   return { ok: false, message };
 }
 
-/** Whether this is an address by its looks, so that no script name has to be given. */
+/** Whether the text has the form of an address, so that it needs no script name. */
 export function looksLikeAddress(text: string): boolean {
   if (/^\d+\.\d+\.\d+\.\d+/.test(text)) return true;
   const [head = ""] = text.split("/");

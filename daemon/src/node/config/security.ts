@@ -1,4 +1,4 @@
-// Whether this node may speak on the network as its files say: keys that are there and safe, and no crc by accident.
+// Checks that this node can communicate securely: its keys exist and are protected, and crc is not used by accident.
 import { join } from "node:path";
 import { KeyDirectory } from "@systole/auth-sealed/keys";
 import { SystoleError, type SealMode } from "@systole/core/ports";
@@ -97,7 +97,7 @@ export interface SecurityChoice {
 }
 
 interface SecurityCircumstances {
-  /** On the command line. */
+  /** Whether `--insecure` was given. */
   readonly saidInsecure: boolean;
   readonly settings: SystoleSettings;
   readonly hasSystoleYaml: boolean;

@@ -4,7 +4,6 @@ import type { ClusterSettings } from "./cluster-settings.js";
 import type { Machine } from "./local-machine.js";
 import { WHOLE_FILE, type Problems } from "./problem.js";
 
-/** Default times. */
 export interface TimeDefaults {
   readonly keepaliveMs: number;
   readonly deadMs: number;

@@ -1,4 +1,4 @@
-// What a call to the daemon of a node results in.
+// The result of a call to the daemon of a node.
 import * as v from "valibot";
 
 /** Why a call has no answer. After `lost` and `timeout` the service may have run; it never runs twice for one call. */

@@ -43,7 +43,7 @@ export interface ClusterHandle {
   editNodes(request: NodeRequest): Promise<Answer>;
   /** Returns the actions that these rules would cause, and changes nothing. Undefined: the policy places no groups by rules. */
   preview(placement: PlacementRules): readonly PlannedAction[] | undefined;
-  /** Returns what a request would cause now, and changes nothing. Undefined: the policy cannot tell. */
+  /** Returns what a request would cause now, and changes nothing. Undefined: the policy cannot predict it. */
   planRequest(request: OperatorRequest): RequestPlan | undefined;
   /**
    * Replaces the groups, resources and placement rules. Throws a `SystoleError`, and changes nothing, when it cannot.
@@ -93,7 +93,7 @@ export interface NodeEdit {
   readonly stop?: undefined | boolean;
 }
 
-/** What needs the daemons of the other nodes. */
+/** The operations that need the daemons of the other nodes. */
 export interface PeerAccess {
   request(question: CallQuestion, isReader: boolean): Promise<readonly NodeAnswer[]>;
   /** Adds what the peers report to the status of this node. */

@@ -143,7 +143,7 @@ export function followEvents(
     missed = 0;
     for (const entry of entries) take(entry);
     if (left === 0) return;
-    // The number belongs after the entries that still wait.
+    // The count of dropped entries is sent after the entries that are still queued.
     if (isFull) missed = left;
     else send({ missed: left });
   };

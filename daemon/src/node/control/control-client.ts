@@ -14,7 +14,7 @@ import { controlSocketPath, operatorSocketPath, readerSocketPath } from "./run-d
 export const MAX_RESPONSE_BYTES = 8 * 1024 * 1024;
 const PROBE_MS = 2000;
 
-/** How every answer begins that is not a refusal. */
+/** The prefix of every successful answer. */
 const DONE = '{"ok":true,';
 
 type Refusal = Extract<ControlResponse, { ok: false }>;

@@ -25,7 +25,7 @@ export function policyRequest(
       return { kind: operation.command, set: operation.set };
     case "node-mode": {
       const { mode, node = self } = operation;
-      // For this node, these two work with every policy, even with those that keep no record.
+      // For this node, standby and online work with every policy, even one that keeps no record.
       if (node === self && mode === "standby") return { kind: "standby", set: "all" };
       if (node === self && mode === "online") return { kind: "takeover", set: "local" };
       return { kind: "record", change: { kind: "mode", node, mode } };

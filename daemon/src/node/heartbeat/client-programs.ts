@@ -6,15 +6,15 @@ import { promisify } from "node:util";
 import type { ClientProgram } from "@systole/core";
 import type { Clock, Logger } from "@systole/core/ports";
 
-// When a program that has ended is started again.
+// The rules for restarting a program that has exited.
 
-/** A run shorter than this is a short one. */
+/** A program that exits sooner than this has had a short run. */
 const SHORT_RUN_MS = 30_000;
 /** Pause before the next start after a short run. */
 const SHORT_RUN_PAUSE_MS = 1000;
-/** More short runs in a row than this, and the program stays down. */
+/** After more consecutive short runs than this, the program is not restarted. */
 export const MAX_SHORT_RUNS = 10;
-/** A program that exits with this wants to stay down. */
+/** A program that exits with this code is not restarted. */
 const DONE_EXIT_CODE = 100;
 
 /** How a program ended: by its exit code, or by a signal. */
@@ -175,14 +175,14 @@ export class ClientSupervisor {
 
 const SEARCH_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 const LOOKUP_TIMEOUT_MS = 5000;
-/** Becomes another user with all its groups, and then the program itself. */
+/** Switches to another user and its groups, and then executes the program. */
 const SETPRIV = "/usr/bin/setpriv";
 
 interface ClientProcess {
   readonly pid: number;
   /** Resolves when the program itself has ended. */
   readonly exited: Promise<ClientExit>;
-  /** To the whole process group; one that is gone already is no error. */
+  /** Signals the whole process group. It is no error if the group has exited. */
   signal(name: "SIGTERM" | "SIGKILL"): void;
 }
 

@@ -107,7 +107,7 @@ export class HeartbeatState implements Store {
     }
   }
 
-  /** The whole file, or none of it. */
+  /** Replaces the file atomically. */
   private async replace(name: string, text: string): Promise<void> {
     const path = join(this.directory, name);
     if (this.unread.has(name)) return;

@@ -1,5 +1,5 @@
-// Loads the bundled daemon together with the machine's compiled code for it, which an earlier daemon has kept. Compiling takes almost half of the time
-// until a daemon sends its first message.
+// Loads the bundled daemon with V8's code cache, which an earlier daemon has saved. Without it, compiling takes almost half of the time until a
+// daemon sends its first message.
 import { createHash } from "node:crypto";
 import { lstatSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -11,7 +11,7 @@ import { orUndefined } from "../../kit/or-undefined.js";
 const DIRECTORY = "/var/cache/systole";
 /** Others may read the directory, but not write to it: the daemon runs what it finds there. */
 const WRITABLE_BY_OTHERS = 0o022;
-/** Modules that are loaded later are compiled without the directory: a running daemon must not wait for its disk. */
+/** Modules that are loaded after this time bypass the cache, because a running daemon must not block on the disk. */
 const START_MS = 3000;
 
 type Require = (name: string) => unknown;
@@ -50,7 +50,7 @@ export class CachedCode {
     return module.exports;
   }
 
-  /** Keeps the compiled code for the next start, unless it is there already. Never throws: the next daemon then starts more slowly. */
+  /** Saves the code cache for the next start, unless it exists. Never throws: after a failure the next daemon only starts more slowly. */
   keep(): void {
     if ([...this.#scripts.values()].every(({ isKept }) => isKept)) return;
     try {

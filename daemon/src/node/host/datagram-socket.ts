@@ -1,8 +1,8 @@
-// Sends datagrams to a socket of the Unix family, by koffi and the C library, because Node.js has no such sockets.
+// Sends datagrams to a Unix domain socket through koffi and the C library, because Node.js does not support such sockets.
 import type { Koffi } from "../../kit/koffi.js";
 
 export interface DatagramSocket {
-  /** Returns what went wrong, as a sentence, or undefined. Never waits. */
+  /** Returns the error as a sentence, or undefined. Never blocks. */
   send(message: string | Uint8Array): string | undefined;
   close(): void;
 }

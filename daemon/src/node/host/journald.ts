@@ -21,7 +21,6 @@ export const JOURNALD_LIMITS = {
 } as const;
 
 export interface JournaldOptions {
-  /** This node. */
   readonly node: string;
   /** `JOURNAL_STREAM`: device and inode of the stream that systemd has connected to its journal. */
   readonly stream: string | undefined;
@@ -37,7 +36,7 @@ export interface JournaldOptions {
 export interface Journald {
   /** True: this replaces syslog, because journald receives what is sent there, and would keep each line twice. */
   readonly servesSyslog: boolean;
-  /** Returns false when journald did not take the record. Never waits. */
+  /** Returns false when journald did not accept the record. Never blocks. */
   write(record: LogRecord): boolean;
   close(): void;
 }
@@ -63,7 +62,7 @@ export function openJournald(
     write: (record) => {
       const entry = options.named(entryOf(record, options.node));
       const fields = {
-        // Rules of a syslog server may search for the text of a line, so it stays as it was there.
+        // Rules of a syslog server may match the text of a line, so the message keeps the format that syslog would get.
         MESSAGE: servesSyslog ? formatLogRecord(record) : sentenceOf(entry),
         PRIORITY: String(SEVERITY.get(record.level) ?? 6),
         SYSLOG_IDENTIFIER: "systole",
@@ -87,7 +86,7 @@ function isBeside(syslogSocket: string, socket: string): boolean {
   return orUndefined(() => dirname(realpathSync(syslogSocket)) === dirname(realpathSync(socket))) ?? false;
 }
 
-/** Of a field; journald ignores fields with longer names. */
+/** The longest name of a field; journald ignores fields with longer names. */
 const LONGEST_NAME = 64;
 
 function entryOf({ time, msg: name, fields }: LogRecord, node: string): JournalEntry {

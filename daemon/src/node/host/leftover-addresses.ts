@@ -31,7 +31,7 @@ async function removeLeftovers(network: Network): Promise<Cleared> {
   const removed: HeldAddress[] = [];
   const left: { held: HeldAddress; reason: string }[] = [];
   const own = (await network.addresses.list()).filter(({ owner }) => owner === "systole");
-  // Side by side, so that the network can remove them in one batch.
+  // Concurrently, so that the network plugin can remove them in one batch.
   await Promise.all(
     own.map(async (held) => {
       try {
@@ -67,7 +67,7 @@ async function removeHandovers({ addresses, handover }: Network): Promise<void> 
   }
 }
 
-/** The network of this machine, without a cluster around it, for as long as `use` takes. */
+/** Opens the network plugin without a cluster, and closes it when `use` has finished. */
 async function withNetwork<Result>(log: Logger, use: (network: Network) => Promise<Result>): Promise<Result> {
   const loaded = await loadPlugin({ use: NETWORK_PLUGIN });
   if ("problem" in loaded) throw new SystoleError("PLUGIN_MISSING", loaded.problem);
@@ -117,7 +117,7 @@ export interface ReapOptions {
   readonly runDir: string;
 }
 
-/** What tests replace. */
+/** Tests replace it. */
 type WithNetwork = <Result>(log: Logger, use: (network: Network) => Promise<Result>) => Promise<Result>;
 
 /** Resolves to the exit code. Removes nothing while a daemon runs. */

@@ -104,7 +104,7 @@ class SyslogSink {
 
 type Destination = ReturnType<typeof pino.destination>;
 
-/** Most bytes that wait for a slow disk or terminal; what comes on top is dropped. */
+/** Limit of the bytes that are buffered for a slow disk or terminal; further lines are dropped. */
 const MAX_WAITING_BYTES = 1024 * 1024;
 const LOG_FILE_MODE = 0o640;
 const CLOSE_AFTER_MS = 1000;
@@ -117,8 +117,8 @@ async function closeDestination(stream: Destination): Promise<void> {
 }
 
 /**
- * A log file that survives rotation and a full disk. It follows its name: when that leads to another file, or writing failed, it is opened again by
- * `follow`. Nothing here waits for the disk in the daemon's thread.
+ * A log file that survives rotation and a full disk: `follow` reopens it when its path names another file, or a write has failed. No method blocks
+ * the daemon's thread on the disk.
  */
 class LogFile {
   private current: { readonly stream: Destination; readonly descriptor: number } | undefined;
@@ -202,7 +202,6 @@ class LogFile {
 const ROTATION_CHECK_MS = 10_000;
 const STDERR = 2;
 
-/** A log that is open. */
 export interface OpenLog {
   readonly log: Logger;
   /** Opens the files again after they were moved. The daemon notices that itself within ten seconds. */
@@ -214,7 +213,7 @@ export interface OpenLog {
 export interface LogOptions {
   /** Descriptor of the console; closed with the log unless it is 2. */
   readonly consoleDescriptor?: number;
-  /** The program that takes lines to syslog. */
+  /** The program that sends lines to syslog. */
   readonly syslogCommand?: string;
   /** Absent: the console gets text, also where it leads to the journal of systemd. */
   readonly journald?: JournaldOptions;
@@ -234,7 +233,7 @@ function textOf(record: LogRecord): string {
   return `${record.time} ${formatLogRecord(record)}\n`;
 }
 
-/** Takes every line to stderr. If that leads to the journal of systemd, lines go there with their fields, and only to stderr if journald fails. */
+/** Writes every line to stderr. If stderr is connected to systemd's journal, lines go to journald with their fields, and to stderr only if that fails. */
 class StderrLog {
   private isClosing = false;
   private readonly stream: Destination;

@@ -1,5 +1,5 @@
-// The priority of the daemon's threads, so that it sends and judges status messages in time on a busy machine. Programs that the daemon starts run
-// with ordinary priority.
+// Raises the scheduling priority of the daemon's threads, so that it sends and processes status messages in time on a busy machine. Programs that the
+// daemon starts run with ordinary priority.
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { setPriority } from "node:os";
 import type { Logger } from "@systole/core/ports";
@@ -10,7 +10,7 @@ type Policy = "ordinary" | "real-time";
 const NICE = -15;
 /** With a shorter deadtime the daemon needs real-time priority. */
 const REAL_TIME_BELOW_MS = 500;
-/** Below the address guard, which must be able to end the addresses of a daemon that does not stop computing. */
+/** Lower than that of the address guard, which must be able to remove the addresses of a daemon in a busy loop. */
 const REAL_TIME_PRIORITY = 3;
 const SCHED_OTHER = 0;
 const SCHED_RR = 2;
@@ -53,8 +53,8 @@ function raiseSessionPriority(): void {
 }
 
 /**
- * The kernel lets a real-time thread that never waits have 95 % of a processor. The other threads collect garbage and start programs for this one, so
- * they go before ordinary programs too.
+ * The kernel limits a real-time thread that never sleeps to 95 % of a processor. The other threads collect garbage and start programs for this one,
+ * so they get a higher priority than ordinary programs too.
  */
 function scheduleThreads(policy: Policy): boolean {
   try {

@@ -10,7 +10,7 @@ import { isRestartJob } from "./systemd.js";
 const ANSWER_MS = 20;
 
 interface Replacement {
-  /** Why the new daemon could not go on. Undefined: it can. */
+  /** Returns why the new daemon could not take over. Undefined: it can. */
   readonly obstacle: () => Promise<string | undefined>;
   readonly depart: () => Promise<Answer>;
   /** Writes the last entry of the journal. */
@@ -66,7 +66,7 @@ function loadExecute(): Execute | undefined {
         value === undefined ? [] : [`${name}=${value}`],
       );
       const words = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
-      // Node.js has marked these to be closed. The log goes there.
+      // Node.js has set close-on-exec on these, but the new daemon logs to them.
       for (const descriptor of STANDARD_DESCRIPTORS) fcntl(descriptor, F_SETFD, 0);
       execve(process.execPath, [...words, null], [...variables, null]);
     };

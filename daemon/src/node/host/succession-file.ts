@@ -1,5 +1,5 @@
-// The file in the run directory through which a new daemon goes on where the last one has ended. It is written with every status message, so it belongs
-// on a file system in memory, as /run is.
+// The file in the run directory from which a new daemon resumes the state of its predecessor. It is written with every status message, so it belongs
+// on a tmpfs such as /run.
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -31,7 +31,7 @@ export class SuccessionFile implements Succession {
   private readonly boot = bootId();
   private groups: string;
   private isThere = true;
-  /** What the file has after its head, and the length of that head with its padding. */
+  /** The policy's state as last written, and the length of the padded head before it. */
   private written: { readonly policy: unknown; readonly headBytes: number } | undefined;
 
   constructor(directory: string, model: ClusterModel) {

@@ -1,5 +1,5 @@
-// Tells systemd the state of the daemon: ready, reloading, stopping, and a sign of progress at each pulse of the engine. When the engine stands still
-// the signs end, and systemd's watchdog ends the daemon.
+// Reports the daemon's state to systemd (sd_notify): ready, reloading, stopping, and a watchdog keep-alive at each pulse of the engine. When the
+// engine hangs, the keep-alives cease and systemd kills the daemon.
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import type { Logger } from "@systole/core/ports";
@@ -11,7 +11,7 @@ type Environment = Record<string, string | undefined>;
 
 /** Pause between two messages about the state. */
 const STATUS_PAUSE_MS = 1000;
-/** A stop that makes progress gets this much time beyond the next pulse, again and again. */
+/** While a stop makes progress, its timeout is extended repeatedly to this long after the next pulse. */
 const EXTENSION_MS = 10_000;
 
 export class Systemd {
@@ -24,7 +24,7 @@ export class Systemd {
 
   constructor(
     private readonly socket: NotifySocket,
-    /** WatchdogSec; undefined: systemd does not watch. */
+    /** WatchdogSec; undefined: systemd's watchdog is off. */
     readonly watchdogMs: number | undefined,
     private readonly log: Logger,
   ) {}
@@ -108,7 +108,7 @@ export function isRestartJob(): Promise<boolean> {
 }
 
 export interface NotifySocket {
-  /** Lines of `NAME=value`. Returns what went wrong, as a sentence, or undefined. Never waits. */
+  /** Sends lines of `NAME=value`. Returns the error as a sentence, or undefined. Never blocks. */
   send(text: string): string | undefined;
   close(): void;
 }

@@ -16,7 +16,7 @@ const COLLECT_ALONE = "--no-parallel-scavenge --no-incremental-marking-task";
 /** The daemon is busy if it has worked for this share of an interval. */
 const BUSY_SHARE = 0.15;
 const INTERVAL_MS = 1000;
-/** With so many it counts as busy all the time: a takeover is over before an interval has ended. */
+/** A daemon with this many resources always counts as busy, because a takeover is over before an interval has ended. */
 const MANY_RESOURCES = 100;
 
 function setFlags(flags: string): void {

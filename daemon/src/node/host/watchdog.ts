@@ -7,7 +7,7 @@ import type { Logger } from "@systole/core/ports";
 import { orUndefined } from "../../kit/or-undefined.js";
 
 const KEEP_ALIVE = Uint8Array.of(0);
-/** Tells the driver that the following close is intended: it disarms the device. */
+/** The "magic close" character: after it, closing the device disarms it. */
 const MAGIC_CLOSE = new TextEncoder().encode("V");
 /** Opens a path without its device; Node has no constant for it. */
 const O_PATH = 0o10000000;
@@ -53,7 +53,7 @@ export class Watchdog {
     if (!this.starved) this.write(KEEP_ALIVE);
   }
 
-  /** No pulse feeds it any more. Returns how soon the device resets the machine, in ms; undefined without a device. */
+  /** Stops feeding the device for good. Returns how soon it resets the machine, in ms; undefined without a device. */
   stopFeeding(reason: string): number | undefined {
     if (this.descriptor === undefined) return undefined;
     const { device, timeoutSeconds } = this;
@@ -98,7 +98,7 @@ function setByWdctl({ device, timeoutSeconds }: WatchdogUse): string | undefined
   return `wdctl could not set it (${why}); its own timeout counts${own === undefined ? "" : `: ${own} s`}`;
 }
 
-/** In seconds; undefined where the kernel does not say. */
+/** The device's current timeout in seconds; undefined if sysfs does not report it. */
 function ownTimeout(device: string): number | undefined {
   const name = basename(device) === "watchdog" ? "watchdog0" : basename(device);
   const seconds = Number(orUndefined(() => readFileSync(`/sys/class/watchdog/${name}/timeout`, "utf8")));

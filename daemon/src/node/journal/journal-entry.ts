@@ -7,26 +7,26 @@ export const JOURNAL_LIMITS = {
   fileBytes: 2 * 1024 * 1024,
   /** Files, the current one included. */
   files: 5,
-  /** A longer entry is kept without its fields. One names all groups and their resources. */
+  /** A longer entry is written without its fields. The limit is high because one entry lists all groups and their resources. */
   entryBytes: 256 * 1024,
-  /** What may wait for a slow disk; beyond it entries are dropped and counted. */
+  /** Bytes that may be buffered for a slow disk; further entries are dropped and counted. */
   waitingBytes: 1024 * 1024,
   /** Entries of one name in ten seconds. */
   perName: 100,
   /** Entries in memory for clients that follow events. */
   recent: 1000,
-  /** How long the end of the daemon waits for the disk. */
+  /** Time limit for flushing the journal when the daemon ends. */
   flushMs: 2000,
   /** How often a failure of the disk is logged. */
   failureLogEveryMs: 60_000,
 } as const;
 
 export interface JournalEntry {
-  /** Order on its node, also over restarts. */
+  /** The sequence number on its node. It continues across restarts. */
   readonly seq: number;
   /** Wall time, UTC. */
   readonly time: string;
-  /** Whose journal it is. */
+  /** The node that wrote the entry. */
   readonly node: string;
   readonly level: Exclude<EngineEvent["level"], "debug">;
   readonly name: string;
@@ -35,7 +35,7 @@ export interface JournalEntry {
 
 const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/;
 
-/** The entry as a line, with its end. One that is too long goes without its fields. */
+/** The entry as a line with its newline. The fields are omitted if it would be too long. */
 export function lineOf(entry: JournalEntry, maxBytes: number): string {
   const line = `${JSON.stringify(entry)}\n`;
   if (Buffer.byteLength(line) <= maxBytes) return line;

@@ -1,5 +1,5 @@
-// The journal of a node: appends what the engine reports and operators request to files that survive restarts. It never blocks the engine: what the
-// disk does not take in time is dropped and counted.
+// The journal of a node: appends the engine's events and operators' requests to files that survive restarts. It never blocks the engine: when the
+// disk is too slow, entries are dropped and counted.
 import { appendFileSync } from "node:fs";
 import { mkdir, open, rename, type FileHandle } from "node:fs/promises";
 import { uptime } from "node:os";
@@ -19,10 +19,9 @@ import { howItEnded, journalFiles, lastEntries } from "./read-journal.js";
 
 interface JournalInit {
   readonly directory: string;
-  /** This node. */
   readonly node: string;
   readonly clock: Clock;
-  /** Gets errors of the disk, at a bounded rate. */
+  /** Receives errors of the file system, at a limited rate. */
   readonly log: Logger;
 }
 
@@ -75,7 +74,7 @@ export class Journal {
       // A write that is under way may have left half a line.
       appendFileSync(path, `\n${lines.join("")}`);
     } catch {
-      // The log has it.
+      // The entry is in the log too.
     }
   }
 
@@ -150,7 +149,7 @@ function uncleanShutdown({ directory, clock, log }: JournalInit): EngineEvent | 
   }
 }
 
-/** A journal that cannot be read is begun anew. */
+/** If the journal cannot be read, numbering starts again. */
 function lastSeq({ directory, log }: JournalInit): number {
   try {
     return lastEntries(directory).at(-1)?.seq ?? 0;
@@ -160,7 +159,7 @@ function lastSeq({ directory, log }: JournalInit): number {
   }
 }
 
-/** A log whose lines the journal keeps as well. */
+/** Returns a logger that writes to both the log and the journal. */
 export function teeToJournal(journal: Journal, log: Logger): Logger {
   const at = (level: EngineEvent["level"]) => (name: string, fields?: LogFields) => {
     log[level](name, fields);
@@ -175,20 +174,20 @@ export function teeToJournal(journal: Journal, log: Logger): Logger {
   };
 }
 
-/** A file that is put aside when it is long enough. One write at a time; the caller waits for it. */
+/** An append-only file that is rotated at a maximum size. The caller must await each write before the next. */
 class AppendedFile {
   private handle: FileHandle | undefined;
   private bytes = 0;
   /** The file ends with half a line, because a write has failed. The next one begins on a new line. */
   private torn = false;
 
-  /** `paths`: the file, and where it and its predecessors are put aside, one after the other. */
+  /** `paths`: the current file, followed by the rotated ones from newest to oldest. */
   constructor(
     private readonly paths: readonly string[],
     private readonly maxBytes: number,
   ) {}
 
-  /** Throws what the disk says; then nothing, or a torn line, was written. */
+  /** Throws the file system's error. Nothing, or a partial line, has then been written. */
   async append(text: string): Promise<void> {
     const length = Buffer.byteLength(text);
     let handle = (this.handle ??= await this.openAtEnd());
@@ -236,7 +235,7 @@ class AppendedFile {
   }
 }
 
-/** Must not throw, and takes no time. */
+/** Must not throw or block. */
 type Listener = (entry: JournalEntry) => void;
 
 /** The newest entries in memory, for clients that follow events. */
@@ -258,7 +257,7 @@ export class RecentEntries {
     return { entries, missed: first === undefined ? 0 : first.seq - seq - 1 };
   }
 
-  /** Returns a function that ends it. */
+  /** Returns a function that unsubscribes. */
   listen(listener: Listener): () => void {
     this.listeners.add(listener);
     return () => void this.listeners.delete(listener);

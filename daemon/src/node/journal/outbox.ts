@@ -1,5 +1,5 @@
-// Tells receivers of alerts, and notifiers, of the events in this node's journal. A small file remembers what was sent, so that a new daemon goes on
-// where the last one has ended, however it ended.
+// Delivers the events in this node's journal to receivers of alerts and to notifiers. This is the outbox pattern: the journal is the durable queue,
+// and a checkpoint records what was sent, so that a new daemon resumes there even after a crash. Delivery is at least once.
 import { createHash } from "node:crypto";
 import { setImmediate } from "node:timers/promises";
 import {
@@ -16,11 +16,11 @@ import { type JournalEntry, wallMsOf } from "./journal-entry.js";
 import { OwnAlerts, type KnownNodes } from "./own-alerts.js";
 import { readJournal } from "./read-journal.js";
 
-/** The name of the small file in the state directory. */
+/** The name of the checkpoint in the state directory. */
 const STATE = "alerts";
 /** Receivers of alerts to which this node sends at the same time. */
 const AT_ONCE = 4;
-/** Entries of the last daemon that are read before the rest of this one gets its turn. */
+/** While the previous daemon's entries are replayed, the event loop gets a turn after this many. */
 const ENTRIES_AT_ONCE = 50;
 
 export interface Receiver extends Recipient<JournalEntry> {
@@ -30,7 +30,6 @@ export interface Receiver extends Recipient<JournalEntry> {
 }
 
 interface OutboxInit {
-  /** This node. */
   readonly node: string;
   readonly recent: Pick<Journal["recent"], "after" | "listen">;
   readonly journalDirectory: string;
@@ -39,9 +38,9 @@ interface OutboxInit {
   readonly log: Logger;
 }
 
-/** What the next daemon needs to know. */
+/** The checkpoint from which the next daemon resumes. */
 interface Sent extends KnownNodes {
-  /** The number of the last entry that was looked at. */
+  /** The sequence number of the last entry that was processed. */
   readonly upTo: number;
   /** The numbers of the alerts that still wait, by receiver. */
   readonly waiting: Readonly<Record<string, readonly number[]>>;
@@ -59,7 +58,7 @@ type Nodes = Pick<ClusterModel, "nodes"> & {
 export class Outbox {
   private readonly slots = new Semaphore(AT_ONCE);
   private giveNotifiers: NotifierQueue["open"] = () => undefined;
-  /** Their events wait until they have started. Empty: they never have. */
+  /** Resolves to the notifiers when they have started; their events wait until then. Empty: they never started. */
   private readonly started = new Promise<readonly Recipient<QueuedEvent>[]>(
     (resolve) => (this.giveNotifiers = resolve),
   );
@@ -70,7 +69,7 @@ export class Outbox {
   private readonly own: OwnAlerts;
   private lines: ReadonlyMap<string, Line> = new Map();
   private endListening = (): void => undefined;
-  /** Entries that wait until those of the last daemon were looked at. */
+  /** New entries, which are held back until those of the previous daemon have been replayed. */
   private arrived: JournalEntry[] | undefined = [];
   private upTo = 0;
   private beginning: Promise<void> | undefined;
@@ -97,7 +96,7 @@ export class Outbox {
     this.beginning = this.takeOver((arrived[0]?.seq ?? 1) - 1);
   }
 
-  /** Changes the receivers while the daemon runs. A new or changed one is told what happens from now on. */
+  /** Changes the receivers while the daemon runs. A new or changed one receives only later events. */
   use(model: Nodes, receivers: readonly Receiver[]): void {
     this.own.nodes = model.nodes;
     const before = this.lines;
@@ -107,7 +106,7 @@ export class Outbox {
     this.changed();
   }
 
-  /** Waits a moment for what is being sent, and writes down what is left. */
+  /** Waits briefly for deliveries in progress, and saves the checkpoint. */
   async close(): Promise<void> {
     this.isClosed = true;
     this.endListening();
@@ -173,7 +172,7 @@ export class Outbox {
       const advice = "alerts of the last daemon that were not sent are lost";
       this.init.log.warn("alert.state-unusable", { reason: String(error), advice });
     }
-    // The next daemon looks at the remaining entries.
+    // The next daemon processes the remaining entries.
     if (this.isClosed) return;
     for (let entry = this.arrived?.shift(); entry !== undefined; entry = this.arrived?.shift())
       this.take(entry);
@@ -181,7 +180,7 @@ export class Outbox {
     this.changed();
   }
 
-  /** Goes on where the last daemon has ended: with alerts that still wait, and with entries that it did not look at. */
+  /** Resumes from the checkpoint: queues the alerts that were pending, and the entries that the previous daemon had not processed. */
   private async resume(sent: Sent, lastSeq: number): Promise<void> {
     const { upTo, waiting } = sent;
     this.own.known = sent;
@@ -199,7 +198,7 @@ export class Outbox {
     }
   }
 
-  /** `isTold`: whether a receiver is told of it. A new one is not told of the past. */
+  /** `isEligible` selects receivers by id, so that a new one gets no past events. */
   private take(entry: JournalEntry, isTold: (id: string) => boolean = () => true): void {
     // One node reports what all nodes notice. Notifiers hear of everything on each node.
     const alerts = this.own.next(entry);

@@ -2,7 +2,7 @@
 // it, and its own start. All nodes notice the loss of another one, and one of them reports it. Pure: the journal's entries in, those to report out.
 import { wallMsOf, type JournalEntry } from "./journal-entry.js";
 
-/** A node that is lost this soon after another one may not have reported it. */
+/** A node that is lost this soon after another node may not have reported that node's loss. */
 const TAKEN_OVER_MS = 60_000;
 
 interface LeftToOther {
@@ -10,7 +10,7 @@ interface LeftToOther {
   readonly reporter: string;
 }
 
-/** What the next daemon of this node needs to know, because it may go on without a new start of the node. */
+/** The state that is saved for the next daemon, which may take over without a restart of the node. */
 export interface KnownNodes {
   /** Nodes that are heard, this one included. */
   readonly living: readonly string[];
@@ -61,7 +61,7 @@ export class OwnAlerts {
     this.reportedLost = without(this.reportedLost, node);
     this.leftToOthers = this.leftToOthers.filter((one) => one.entry.fields["node"] !== node);
     if (to !== "active") return [entry];
-    // A new daemon goes on with the groups of the last one: nothing has happened to the node.
+    // A new daemon has adopted the groups of the previous one, so the node's state has not changed.
     if (node === this.self) return reason === "continued" ? [] : [entry];
     // It has not restarted, so it does not know that it was missing.
     return from === "dead" && wasReported ? [entry] : [];

@@ -7,12 +7,12 @@ import { entryOf, JOURNAL_LIMITS, wallMsOf, type JournalEntry } from "./journal-
 const PIECE_BYTES = 256 * 1024;
 const NEW_LINE = 10;
 const LAST_ENTRIES = 16;
-/** So many fit into it, however long they are. */
+/** Enough for `LAST_ENTRIES` entries of the maximum size. */
 const END_BYTES = LAST_ENTRIES * JOURNAL_LIMITS.entryBytes;
 
 /**
- * In their order; nothing where there is no journal. `mayMatter`: other lines are passed over, which is quick. Throws `STORE_FAILED` when
- * this user may not read it.
+ * Yields the entries in order; none if there is no journal. Lines that do not match `prefilter` are skipped without parsing. Throws `STORE_FAILED`
+ * when this user may not read the journal.
  */
 export function* readJournal(directory: string, mayMatter?: RegExp): Generator<JournalEntry> {
   const files = opened(directory);
@@ -74,7 +74,7 @@ export function lastEntries(directory: string): readonly JournalEntry[] {
   } finally {
     for (const { file } of files) closeSync(file);
   }
-  // The last entry of a crashed daemon may stand before an earlier one.
+  // The final entry of a crashed daemon may have been written before an earlier one.
   return last.toSorted((one, other) => one.seq - other.seq);
 }
 
@@ -84,7 +84,7 @@ interface OpenFile {
   readonly inode: number;
 }
 
-/** The newest first: a file that is renamed meanwhile is then found twice instead of never. */
+/** Opens the newest file first, so that a file that is rotated meanwhile is found twice instead of being missed. */
 function opened(directory: string): readonly OpenFile[] {
   const files: OpenFile[] = [];
   for (const path of journalFiles(directory)) {
@@ -103,7 +103,7 @@ function opened(directory: string): readonly OpenFile[] {
   return files;
 }
 
-/** Without their ends; the last one may be torn. */
+/** Yields lines without their newlines; the last one may be partial. */
 function* linesOf(file: number, path: string): Generator<string> {
   const piece = Buffer.alloc(PIECE_BYTES);
   let begun: Buffer = Buffer.alloc(0);
@@ -120,7 +120,7 @@ function* linesOf(file: number, path: string): Generator<string> {
   yield begun.toString();
 }
 
-/** `position`: absent, where the last piece has ended. */
+/** Without `position`, reads from the current file offset. */
 function readPiece(file: number, piece: Buffer, path: string, position?: number): number {
   try {
     return readSync(file, piece, { position: position ?? null });
@@ -143,14 +143,14 @@ export function journalDirectory(stateDirectory: string): string {
   return join(stateDirectory, "journal");
 }
 
-/** The current file and those that were put aside, the newest first. */
+/** The current file and the rotated ones, the newest first. */
 export function journalFiles(directory: string): readonly string[] {
   return Array.from({ length: JOURNAL_LIMITS.files }, (_, age) =>
     join(directory, age === 0 ? "journal.jsonl" : `journal.${age}.jsonl`),
   );
 }
 
-// How a daemon has ended: one that was killed cannot say so itself.
+// Finds out how the previous daemon ended, because one that was killed could not record it.
 
 /** Entries with which a daemon ends. */
 const ENDS: ReadonlySet<string> = new Set([
@@ -167,7 +167,7 @@ const SAYS_NOTHING: ReadonlySet<string> = new Set([
   "log.suppressed",
 ]);
 
-/** The last sign of a daemon that has not said how it ended; undefined: it has, or there was none. */
+/** The last entry of a daemon that did not record its end. Undefined: it recorded it, or there was no daemon. */
 export function lastSignOf(entries: readonly JournalEntry[]): JournalEntry | undefined {
   const last = entries.findLast(({ name }) => !SAYS_NOTHING.has(name));
   return last === undefined || ENDS.has(last.name) ? undefined : last;

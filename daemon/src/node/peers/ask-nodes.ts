@@ -62,7 +62,7 @@ export async function unlessDaemonIsDown<Value>(asked: Promise<Value>): Promise<
   }
 }
 
-/** Maps with four requests under way at most, because the control socket takes few connections. */
+/** Maps with at most four concurrent requests, because the control socket accepts few connections. */
 export function fewAtOnce<Item, Value>(
   items: readonly Item[],
   ask: (item: Item) => Promise<Value>,

@@ -1,4 +1,5 @@
-// The messages of a call between two daemons. The caller sends one request at a time, and repeats it until the reply arrives:
+// The messages of a call between two daemons. The protocol is stop-and-wait: the caller has one request outstanding, and retransmits it until the
+// reply arrives. The called node acts on each `turn` at most once.
 //
 //   open → ready     the called node draws a ticket that all further requests must have, so a recorded call cannot be replayed
 //   put  → taken     one piece of the input; the last piece starts the service

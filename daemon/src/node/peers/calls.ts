@@ -24,7 +24,7 @@ const SERVICES: Services = {
   operate: () => Promise.resolve(operateService),
 };
 
-/** Requests of readers that may be under way, so that they leave room for those of root. */
+/** Limit of the concurrent requests of readers, which leaves room for those of root. */
 const MAX_READER_REQUESTS = 16;
 /** The answers of all nodes to one request must fit into a line of the control socket. */
 const MAX_ANSWERS_BYTES = 1.75 * MAX_BODY_BYTES;

@@ -14,7 +14,7 @@ import { inTime, journalDirectory, lastEntries } from "../journal/read-journal.j
 import { askNode, askNodes, fewAtOnce, unlessDaemonIsDown } from "./ask-nodes.js";
 import { JournalPage } from "./journal-service.js";
 
-/** Of all journals together; each node has an equal share. */
+/** Limit for all journals together; each node has an equal share. */
 const MAX_CHARACTERS = 64 * 1024 * 1024;
 const POLL_MS = 500;
 /** Clocks that differ by more put the events of two nodes into a wrong order. */
@@ -25,7 +25,7 @@ export interface JournalQuery {
   readonly nodes?: readonly string[] | undefined;
   /** Milliseconds since 1970. Default: the whole journal. */
   readonly sinceMs?: number | undefined;
-  /** Of the end of each journal. Default: as many as fit into the memory that all share. */
+  /** How much of the end of each journal to fetch. Default: the node's share of `MAX_CHARACTERS`. */
   readonly characters?: number;
   /** By node: only later entries are wanted, whatever `sinceMs` says. */
   readonly afterSeq?: Readonly<Record<string, number>>;
@@ -40,7 +40,7 @@ interface NodeJournal {
 export interface ClusterJournals {
   /** Of the nodes that have answered, this node first. */
   readonly journals: readonly (readonly JournalEntry[])[];
-  /** The `afterSeq` with which the next query goes on. */
+  /** The `afterSeq` for the next query. */
   readonly afterSeq: Readonly<Record<string, number>>;
   readonly unanswered: readonly Unanswered[];
   /** No journal was cut after this time; 0: none was cut. */
@@ -120,7 +120,7 @@ export interface JournalOptions extends OneNode {
   readonly stateDir: string;
 }
 
-/** Another state directory without another run directory is a copy, which has nothing to do with the daemon of this machine. */
+/** With another state directory but the default run directory, the journal is a copy that does not belong to this machine's daemon. */
 export function isOfDaemon({ runDir, stateDir }: JournalOptions): boolean {
   return stateDir === DEFAULT_STATE_DIRECTORY || runDir !== DEFAULT_RUN_DIRECTORY;
 }

@@ -15,7 +15,7 @@ import {
   type Services,
 } from "./service.js";
 
-/** A feature, as far as it works in the running daemon. */
+/** The parts of a feature that run in the daemon. */
 interface Part {
   readonly name: string;
   readonly calls?: Services;

@@ -69,7 +69,7 @@ export class IncomingCalls {
     else this.send({ kind: "ready", call: id, ticket: call.ticket }, from);
   }
 
-  /** A call that was only opened gives way, because its `open` may be a replay. */
+  /** At the limit, evicts a call that was opened but not used, because its `open` may be a replay. */
   private makeRoom(): boolean {
     const calls = [...this.calls.values()];
     const heldBytes = calls.reduce((sum, call) => sum + (call.answer?.length ?? call.receivedBytes), 0);

@@ -11,7 +11,7 @@ const PAGE_BYTES = 256 * 1024;
 const NEW_LINE = 10;
 
 const Count = v.pipe(v.number(), v.integer(), v.minValue(0));
-/** A file is named by its inode, which stays when the file is put aside. */
+/** A file is identified by its inode, which rotation does not change. */
 const Place = v.object({ inode: Count, at: Count });
 type Place = v.InferOutput<typeof Place>;
 
@@ -26,7 +26,7 @@ export const JournalPage = v.object({
   lines: v.string(),
   /** Absent: there is nothing before this page that the caller lacks. */
   begins: v.optional(Place),
-  /** Of the newest entry of the daemon. */
+  /** The sequence number of the daemon's newest entry. */
   lastSeq: Count,
   nowMs: v.number(),
 });

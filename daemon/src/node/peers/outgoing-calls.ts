@@ -14,12 +14,12 @@ import {
 } from "./call-messages.js";
 import { TOO_LARGE } from "./service.js";
 
-/** Between two large pieces of all calls of this node: at most 1 MB a second. */
+/** Pause between two large pieces, across all calls of this node. It limits the rate to 1 MB a second. */
 const PIECE_PAUSE_MS = 8;
-/** A request is repeated after this time, which doubles up to the longest. */
+/** Retransmission with exponential backoff: the interval begins at this value and doubles up to the longest. */
 const FIRST_REPEAT_MS = 100;
 const LONGEST_REPEAT_MS = 2000;
-/** An older Systole ignores calls, and nothing else tells it from this one. */
+/** Time limit for the reply to `open`. An older Systole ignores calls, and can be recognised only by this timeout. */
 const OPEN_MS = 2000;
 
 const SILENT = failure("silent", "the node runs an older Systole, or has just failed");

@@ -53,7 +53,7 @@ export interface Service<Input = unknown> {
   answer(input: Input, context: ServiceContext): unknown;
 }
 
-/** Work that goes on in the daemon between calls. */
+/** A background task of the daemon. */
 export interface DaemonTask {
   /** `model()` has changed. */
   reconfigured?(): void;

@@ -7,7 +7,7 @@ import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { Terminal } from "../../kit/terminal.js";
 import { locatePlugin, programDirectory, readManifest, SDK_PACKAGE, withParents } from "./locate-plugin.js";
 
-/** `systole plugin link`: links the SDK into the package of a plugin. Says nothing when that is done already. Returns the exit code. */
+/** `systole plugin link`: links the SDK into the package of a plugin. Prints nothing if the link exists. Returns the exit code. */
 export function linkPlugin(path: string, { out }: Terminal): number {
   const directory = packageAt(path);
   if (linkSdk(directory)) out.write(`linked ${SDK_PACKAGE} to the one of this Systole\n`);

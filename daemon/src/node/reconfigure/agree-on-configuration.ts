@@ -1,5 +1,5 @@
-// `systole apply`: all living nodes check another systole.yaml, and when all of them can run with it, it becomes part of the cluster record.
-// Each node then follows the record, also one that was away.
+// `systole apply`, in two phases as in two-phase commit: every living node checks the new systole.yaml and reserves itself for it, and only if all
+// accept is it committed to the cluster record. Each node then applies what the record has, also one that was away.
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { asciiJson, firstOnes, tooLongFor } from "@systole/core";
@@ -12,11 +12,11 @@ import type { Answer, ClusterHandle } from "../control/cluster-handle.js";
 import { obstaclesInCluster, type Change, type Examined } from "./configuration-change.js";
 import type { RunningConfiguration } from "./running-configuration.js";
 
-/** Every node examines the configuration, with all plugins that it names, within this time; one that does not has not agreed. */
+/** Time limit for a node to examine the configuration with all its plugins. A timeout counts as a refusal. */
 const CHECK_MS = 30_000;
 /** A node gets one more second for so many characters, which must travel to it. */
 const CHARACTERS_PER_SECOND = 100_000;
-/** How long a node stays reserved for one configuration when no `done` comes. */
+/** A node's reservation for one configuration expires after this time if no `done` arrives. */
 const PROMISE_MS = 180_000;
 
 /** How often a node begins to check the agreed configuration if no check finishes, and the pause between two attempts. */
@@ -89,7 +89,7 @@ export class Agreement {
     return handle.status().policy.record !== undefined && configuration.isWhole;
   }
 
-  /** Resolves when every living node runs by it, or with why nothing was changed anywhere. */
+  /** Resolves when every living node has applied it, or with the reason why no node was changed. */
   async apply(systoleYaml: GivenFile | undefined, signal: AbortSignal): Promise<Answer> {
     if (this.init.handle.status().policy.record === undefined) return { ok: false, reason: NO_RECORD };
     return this.agreeOn(await this.init.configuration.consider(systoleYaml), signal);
@@ -179,8 +179,8 @@ interface Open {
 }
 
 /**
- * Has every living node check a configuration on its own machine. The coordinator is asked first, and checks one at a time: of two operators who
- * apply at once, one succeeds and the other is refused.
+ * The prepare phase: every living node checks a configuration on its own machine. The coordinator is asked first and holds one reservation at a time,
+ * so of two operators who apply at once, one succeeds and the other is refused.
  */
 export class JointCheck {
   private promised: Promised | undefined;

@@ -45,13 +45,13 @@ export interface ExamineRequest {
 
 /** Keys, which the daemon takes over even when other parts of the configuration have errors. */
 export interface KeysRead {
-  /** Those that sign. */
+  /** The signing keys. */
   readonly signing: UsableKeys | Refused;
   readonly sealing: { readonly mode: SealMode } | Refused;
 }
 
 interface Refused {
-  /** Why they cannot be used, without a word of a key. */
+  /** Why they cannot be used. Never quotes a key. */
   readonly refused: string;
 }
 
@@ -113,7 +113,7 @@ const KEYS: Readonly<Record<string, string>> = {
   "plugins.transport-mqtt": "media.mqtt",
 };
 
-/** What only a restarted daemon takes over, each with its line; empty: the running one can take over everything. */
+/** The changes that need a restart of the daemon, each with its line. Empty: the running daemon can apply everything. */
 export function needsRestart(running: Before, next: GoodConfig): readonly Problem[] {
   const all = obstaclesBetween(
     withoutSettings(running.model),
@@ -199,7 +199,7 @@ function fixedProblem(part: string, running: Before, next: GoodConfig): Problem 
   return { ...problem(next, undefined, message), ...(at ?? writtenAt(next, key)) };
 }
 
-/** Of ha.cf only what stands in a value's origin is known. */
+/** For ha.cf, the only known position is the line in the origin of the effective value. */
 function writtenAt(next: GoodConfig, key: string): Position {
   return next.settingsPath.endsWith("ha.cf") ? WHOLE_FILE : next.keyPlace(...key.split("."));
 }
@@ -304,8 +304,8 @@ function passesSameSettings(use: PluginUse, before: PluginUse | undefined, keeps
 }
 
 /**
- * Frames reach a node that has no `unicast` of its own yet at the address from which it speaks, as long as there is one on the same interface
- * and port. What was sent to a node that is gone is sent into the void until the next start.
+ * A node without a `unicast` of its own still gets frames, at its source address, if there is a `unicast` on the same interface and port. Frames to a
+ * removed node are sent, and lost, until the next start.
  */
 function keepsMedia(next: ClusterModel, running: ClusterModel): boolean {
   const [after, before] = [mediaOf(next), mediaOf(running)];

@@ -19,11 +19,11 @@ interface AgreedFileInit {
   /** The configuration by which this node runs. */
   readonly own: string;
   readonly agreed: string;
-  /** What was agreed on when `own` was last in step with it. Undefined: not known. */
+  /** The agreed text to which `own` was last synchronised. Undefined: not known. */
   readonly before: string | undefined;
 }
 
-/** What this node's file says once it follows the agreement. */
+/** Returns this node's file with the agreed settings merged into it. */
 export function agreedFile({ self, own, agreed, before }: AgreedFileInit): string {
   const [mine, theirs] = [parseDocument(own), parseDocument(agreed)];
   // A node that was added to the files of all nodes, with a restart of each daemon, is not in the agreed text; then the own list stays.
@@ -39,7 +39,7 @@ export function agreedFile({ self, own, agreed, before }: AgreedFileInit): strin
   return mine.toString({ lineWidth: 0 });
 }
 
-/** Whether two files say the same of what nodes agree on, in whatever words. */
+/** Whether two files have the same values for the settings that nodes agree on, however they are written. */
 export function isAgreedAlike(one: string, other: string): boolean {
   return isSameData(partOf(one, agreedKeys()), partOf(other, agreedKeys()));
 }
@@ -77,7 +77,7 @@ function copySites(from: Document, to: Document): void {
   }
 }
 
-/** Remarks stay where they are. */
+/** Comments are preserved. */
 function copy(from: Document, to: Document, path: readonly string[]): void {
   if (!from.hasIn(path)) return void to.deleteIn(path);
   const above = path.slice(0, -1);
@@ -107,7 +107,7 @@ export function withListedNodes(text: string, { add = {}, delete: gone = [] }: L
   return document.toString({ lineWidth: 0 });
 }
 
-/** As a line of its own behind the last node, so that no other line changes. */
+/** Appends the node on a line of its own, so that no other line changes. */
 function withNode(text: string, name: string, [address, ...others]: readonly string[]): string {
   const document = parseDocument(text);
   const nodes = document.get("nodes");
@@ -135,7 +135,7 @@ function flowText(value: Readonly<Record<string, string | readonly string[]>>): 
   return entries.length === 0 ? "{}" : `{ ${entries.join(", ")} }`;
 }
 
-/** Colons of IPv6 mean something in YAML. */
+/** The colons of an IPv6 address need quotes in YAML. */
 function quoted(address: string): string {
   return address.includes(":") ? JSON.stringify(address) : address;
 }

@@ -228,7 +228,7 @@ function withErrors(path: string): { readonly refused: string } {
 
 export interface GroupChange {
   readonly group: string;
-  /** What it was called before. Absent: the same. */
+  /** The group's previous name. Absent: it is unchanged. */
   readonly before?: string;
   readonly kind: "added" | "removed" | "changed";
   /** Resources that are stopped on its node, and then those that are started, each in order. */
@@ -238,7 +238,7 @@ export interface GroupChange {
   readonly why: string;
 }
 
-/** In the order of the new configuration, what is gone at the end. Groups that are the same are left out. */
+/** In the order of the new configuration, with removed groups last. Unchanged groups are left out. */
 function changedGroups(
   running: ClusterModel,
   after: ClusterModel,
@@ -298,7 +298,7 @@ function changedRules(before: ClusterModel, after: ClusterModel): string | undef
   return said.length === 0 ? undefined : said.join("; ");
 }
 
-/** Of the nodes that `model` has too. */
+/** Only the rules for nodes that `model` has too. */
 function rulesOf(
   placement: PlacementRules | undefined,
   { nodes }: ClusterModel,
@@ -362,7 +362,7 @@ function differenceOf(
     : `${changed.join(", ")} of ${name} changed`;
 }
 
-/** Changes of a group that stop nothing; undefined: none. */
+/** Describes the changes of a group that stop no resource; undefined: none. */
 function quietly(
   group: GroupSpec,
   origin: GroupSpec,

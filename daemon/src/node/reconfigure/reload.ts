@@ -56,7 +56,7 @@ export class Reloads {
     return () => keys.acceptsCrc;
   }
 
-  /** Why a new daemon with the present files could not go on with the groups that run. Undefined: it could. */
+  /** Why a new daemon with the present files could not adopt the running groups. Undefined: it could. */
   async obstacleToRestart(): Promise<string | undefined> {
     const { change } = await this.configuration.consider();
     if (change === undefined)

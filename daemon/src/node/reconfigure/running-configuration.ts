@@ -41,7 +41,6 @@ export class RunningConfiguration {
     return this.running.model;
   }
 
-  /** Path of this node's systole.yaml. */
   get path(): string {
     return join(this.init.options.haDirectory, "systole.yaml");
   }

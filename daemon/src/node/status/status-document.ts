@@ -154,7 +154,6 @@ export interface FrameCounters {
 
 /** The data from which the status document is made. */
 export interface ClusterStatus {
-  /** This node. */
   readonly self: string;
   readonly nodes: readonly NodeView[];
   readonly policy: PolicyView;

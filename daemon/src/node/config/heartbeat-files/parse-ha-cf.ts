@@ -385,7 +385,7 @@ export const IGNORED_DIRECTIVES: Readonly<Record<string, string>> = {
   use_apphbd: "Systole has no application heartbeat daemon",
 };
 
-/** Values that ask for what happens anyway, lower-case. */
+/** Values that only ask for what Systole does anyway, in lower case. */
 const SILENT_VALUES: Readonly<Record<string, readonly string[]>> = {
   syslogmsgfmt: ["true", "on", "yes", "y", "1"],
   use_apphbd: ["false", "off", "no", "n", "0"],

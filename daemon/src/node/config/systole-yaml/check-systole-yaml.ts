@@ -53,7 +53,7 @@ function checkPluginsOnce({ settings, place }: SystoleSettings, problems: Proble
   }
 }
 
-/** Keys for which heartbeat's three files have words of their own. */
+/** Keys whose settings belong in heartbeat's three files when those are used. */
 export const HEARTBEAT_KEYS = [
   "cluster",
   "preset",
@@ -136,7 +136,7 @@ function compareTimings(
   }
 }
 
-/** Where heartbeat's files say what `key` says. */
+/** The line of heartbeat's files that has the same setting as `key`. */
 function lineOfOther(
   key: keyof SystoleYaml,
   haCf: ClusterSettings,

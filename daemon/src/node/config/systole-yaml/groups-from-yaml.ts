@@ -151,7 +151,7 @@ const ONCE_ON_A_NODE: ReadonlySet<string> = new Set([
   "systemd",
 ]);
 
-/** Of groups with copies: what may run on many nodes at once, and more than once on one, is not everything that may run once. */
+/** Checks groups with copies: not every resource may run on several nodes at once, or several times on one node. */
 export function checkInstances(
   file: SystoleSettings,
   groups: readonly WrittenGroup[],

@@ -1,4 +1,4 @@
-// The request by which a resource is monitored. Apart from the schema, which a configuration without systole.yaml does not load.
+// The request by which a resource is monitored. It is separate from the schema, which is loaded only if there is a systole.yaml.
 import type { ServiceRequest } from "@systole/core/ports";
 
 type Codes = string | number | readonly (string | number)[];
@@ -14,7 +14,6 @@ export function codesText(codes: Codes): string {
   return String(codes).replaceAll(" ", "");
 }
 
-/** The request by which a resource is monitored, if there is one. */
 export function requestOf(monitor: MonitorYaml = {}): ServiceRequest | undefined {
   const { http, tcp, "expect-status": codes, "expect-body": expectBody } = monitor;
   if (http === undefined) return tcp === undefined ? undefined : { tcp };

@@ -20,11 +20,11 @@ import { type SystoleYaml, systoleYamlSchema } from "./schema.js";
 
 type Path = readonly PropertyKey[];
 
-/** Knows where in a YAML text a value or a key stands. */
+/** Finds the position of a key or value in a YAML text. */
 class YamlPlaces {
   /** Offsets at which lines begin. The library's own count misses those of keys over several lines. */
   private readonly starts: readonly number[];
-  /** Of each mapping that was asked for, by key: the library looks at one pair after the other. */
+  /** An index by key for each mapping that was used, because the library searches linearly. */
   private readonly pairs = new Map<YAMLMap, ReadonlyMap<string, Pair>>();
 
   constructor(
@@ -39,7 +39,7 @@ class YamlPlaces {
     ];
   }
 
-  /** Of the value at `path`; of the nearest thing around it when there is none. */
+  /** The position of the value at `path`, or of its nearest ancestor if it is missing. */
   ofValue(path: Path): Position {
     for (let length = path.length; length >= 0; length -= 1) {
       const node = this.node(path.slice(0, length));
@@ -48,7 +48,7 @@ class YamlPlaces {
     return { line: 1, column: 1 };
   }
 
-  /** Of the key itself, the last step of `path`. */
+  /** The position of the last key of `path`. */
   ofKey(path: Path): Position {
     const parent = this.node(path.slice(0, -1));
     const name = path.at(-1);
@@ -99,13 +99,13 @@ class YamlPlaces {
 export interface SystoleSettings {
   /** Empty when the file has errors. */
   readonly settings: SystoleYaml;
-  /** Of a key, by its path, for checks that need more than this file. */
+  /** Returns the position of a key, for checks that need more than this file. */
   readonly place: (...path: readonly PropertyKey[]) => Position;
 }
 
-/** The same of a file that may be the whole configuration. */
+/** The settings of a file that may be the whole configuration. */
 export interface SystoleFile extends SystoleSettings {
-  /** The key `nodes` is there, right or wrong. */
+  /** The key `nodes` is present, even if it is invalid. */
   readonly namesNodes: boolean;
 }
 
@@ -161,7 +161,7 @@ function readDocument(text: string, problems: Problems): ReadDocument | undefine
     const document: Document = parseDocument(text, {
       prettyErrors: false,
       stringKeys: true,
-      // The library compares each key with each one before it.
+      // The library's check for duplicate keys takes quadratic time.
       uniqueKeys: false,
     });
     const places = new YamlPlaces(document, text);
@@ -199,7 +199,7 @@ function hasRepeatedKey(document: Document, places: YamlPlaces, problems: Proble
   return isRepeated;
 }
 
-/** Words of the YAML library, as this program speaks. */
+/** Rewrites a message of the YAML library in the style of Systole's own. */
 function sentence(message: string): string {
   return `this is not valid YAML: ${message.charAt(0).toLowerCase()}${message.slice(1)}; correct the line, and indent it with spaces, not tabs`;
 }

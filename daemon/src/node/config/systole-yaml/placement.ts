@@ -192,7 +192,7 @@ function resourceOf(name: string, written: string, { defaults, resources }: Syst
   return { name, ...(Object.keys(rules).length > 0 && { rules }) };
 }
 
-/** This file's default is to stay. */
+/** In systole.yaml the default is no failback. */
 function failbackOf(failback: FailbackYaml = "manual"): NonNullable<PlacementGroup["failback"]> {
   return failback === "legacy" ? "auto" : failback;
 }
