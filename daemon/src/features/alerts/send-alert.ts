@@ -65,10 +65,10 @@ async function runProgram(
   signal: AbortSignal,
 ): Promise<Delivered> {
   const { exitCode, signal: endedBy, stdout, stderr, timedOut } = await processes.run(request, signal);
-  const said = short(`${stdout}\n${stderr}`);
-  const after = said === "" ? "" : `: ${said}`;
+  const output = short(`${stdout}\n${stderr}`);
+  const after = output === "" ? "" : `: ${output}`;
   if (timedOut) return { ok: false, answer: `did not end within ${request.timeoutMs / 1000} s${after}` };
-  if (exitCode === 0) return { ok: true, answer: said === "" ? "exited with 0" : said };
+  if (exitCode === 0) return { ok: true, answer: output === "" ? "exited with 0" : output };
   return {
     ok: false,
     answer: `${endedBy === null ? `exited with ${exitCode}` : `was ended by ${endedBy}`}${after}`,
@@ -90,8 +90,8 @@ async function post(
   const response = await postWebhook(url, JSON.stringify(entry), signal);
   // Servers often echo the path, which may be a secret.
   const path = `${url.pathname}${url.search}`;
-  const said = short(withoutSecrets(await response.text(), path === "/" ? [] : [path]));
-  return { ok: response.ok, answer: `answered ${response.status}${said === "" ? "" : `: ${said}`}` };
+  const output = short(withoutSecrets(await response.text(), path === "/" ? [] : [path]));
+  return { ok: response.ok, answer: `answered ${response.status}${output === "" ? "" : `: ${output}`}` };
 }
 
 function mailOf(entry: JournalEntry, address: string): string {

@@ -94,11 +94,11 @@ const COLOURS = {
 export function planText(plan: PlanDocument, output: Output, isBegun = false): string {
   const { file, needsRestart } = plan;
   const problems = plan.problems.map(asProblem);
-  const told = problemsText(problems, output);
+  const problemLines = problemsText(problems, output);
   if (problems.some(({ severity }) => severity === "error"))
-    return `${told}\n${sanitize(file)} has ${summary(problems)}, so there is no plan.\n`;
+    return `${problemLines}\n${sanitize(file)} has ${summary(problems)}, so there is no plan.\n`;
   const parts = [
-    told,
+    problemLines,
     rowsText(plan, output),
     needsRestart.length === 0 ? "" : `\n${problemsText(needsRestart.map(asProblem), output)}`,
     isBegun ? "" : lastWord(plan),

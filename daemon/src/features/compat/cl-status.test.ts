@@ -7,12 +7,12 @@ it("accepts options before and after parameters", () => {
     letters: ["m", "v"],
     values: { p: "other" },
     parameters: ["a", "b", "-z"],
-    complaints: [],
+    errors: [],
   });
 });
 
 it("reports invalid options with the messages of the C library", () => {
-  expect(readOldOptions("x", ["-q", "-p"], "mp:").complaints).toEqual([
+  expect(readOldOptions("x", ["-q", "-p"], "mp:").errors).toEqual([
     "x: invalid option -- 'q'",
     "x: option requires an argument -- 'p'",
   ]);

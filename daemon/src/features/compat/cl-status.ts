@@ -12,7 +12,7 @@ interface OldOptions {
   readonly values: Readonly<Record<string, string>>;
   readonly parameters: readonly string[];
   /** The error messages of getopt, one line each. */
-  readonly complaints: readonly string[];
+  readonly errors: readonly string[];
 }
 
 /**
@@ -23,7 +23,7 @@ export function readOldOptions(program: string, args: readonly string[], known: 
   const letters: string[] = [];
   const values: Record<string, string> = {};
   const parameters: string[] = [];
-  const complaints: string[] = [];
+  const errors: string[] = [];
   const rest = [...args];
   for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
     if (word === "--") {
@@ -37,17 +37,17 @@ export function readOldOptions(program: string, args: readonly string[], known: 
     for (let at = 1; at < word.length; at += 1) {
       const letter = word.charAt(at);
       const place = letter === ":" ? -1 : known.indexOf(letter);
-      if (place < 0) complaints.push(`${program}: invalid option -- '${letter}'`);
+      if (place < 0) errors.push(`${program}: invalid option -- '${letter}'`);
       else if (known[place + 1] !== ":") letters.push(letter);
       else {
         const value = at + 1 < word.length ? word.slice(at + 1) : rest.shift();
-        if (value === undefined) complaints.push(`${program}: option requires an argument -- '${letter}'`);
+        if (value === undefined) errors.push(`${program}: option requires an argument -- '${letter}'`);
         else values[letter] = value;
         break;
       }
     }
   }
-  return { letters, values, parameters, complaints };
+  return { letters, values, parameters, errors };
 }
 
 const OLD_EXIT = { ok: 0, normalFailure: 1, wrongUse: 11, alarm: 12, unknown: 13 } as const;
@@ -57,7 +57,7 @@ interface Asking {
   readonly options: OldOptions;
   readonly print: (line: string) => void;
   /** Prints to stderr. */
-  readonly grumble: (line: string) => void;
+  readonly printStderr: (line: string) => void;
   /** Prints to stderr in the log format of the C program, with time, host and process. */
   readonly printError: (text: string) => void;
 }
@@ -96,7 +96,7 @@ function nodeProperty(
       const [node = ""] = asking.options.parameters;
       const answer = await first(asking, request, { node });
       if (!ok(answer) || answer === undefined) {
-        asking.grumble(unknownNode);
+        asking.printStderr(unknownNode);
         return OLD_EXIT.wrongUse;
       }
       const value = textField(answer, field) ?? "";
@@ -303,7 +303,7 @@ export async function clStatus(
 ): Promise<number> {
   const [name, ...rest] = args;
   const print = (line: string): void => terminal.out.write(`${lines(line)}\n`);
-  const grumble = (line: string): void => terminal.err.write(`${lines(line)}\n`);
+  const printStderr = (line: string): void => terminal.err.write(`${lines(line)}\n`);
   const printError = (text: string): void => terminal.err.write(logLine(sanitize(text)));
   if (name === undefined || name === "-h") {
     terminal.out.write(CL_STATUS_USAGE);
@@ -321,16 +321,16 @@ export async function clStatus(
     if (client === undefined)
       return alarm.signal.aborted ? OLD_EXIT.alarm : notSignedOn(name, print, printError);
     const options = readOldOptions(name, rest, command.options);
-    for (const complaint of options.complaints) grumble(complaint);
-    if (options.complaints.length > 0 && name !== "hbstatus") {
+    for (const complaint of options.errors) printStderr(complaint);
+    if (options.errors.length > 0 && name !== "hbstatus") {
       printError("Error: getopt returnedcharacter ?.");
       return OLD_EXIT.wrongUse;
     }
     if (options.parameters.length < (command.needs?.count ?? 0)) {
-      grumble(command.needs?.complaint ?? "");
+      printStderr(command.needs?.complaint ?? "");
       return OLD_EXIT.wrongUse;
     }
-    const code = await command.run({ client, options, print, grumble, printError });
+    const code = await command.run({ client, options, print, printStderr, printError });
     return alarm.signal.aborted ? OLD_EXIT.alarm : code;
   } finally {
     clearTimeout(timer);

@@ -236,15 +236,15 @@ function lastActs(stories: readonly OpenStory[]): readonly OpenStory[] {
 function lastOf(stories: readonly OpenStory[]): readonly OpenStory[] {
   const last = stories.findLast(({ moves }) => moves);
   const done = stories.findLast(({ acts }) => acts);
-  const told =
+  const main =
     last !== undefined &&
     done !== undefined &&
     done.endedMs + (done.node === last.node ? 0 : ECHO_MS) >= last.beganMs
       ? done
       : (last ?? stories.at(-1));
-  if (told === undefined) return [];
+  if (main === undefined) return [];
   const meanwhile = lastActs(stories).filter(
-    ({ node, endedMs }) => node !== told.node && endedMs >= told.faultMs,
+    ({ node, endedMs }) => node !== main.node && endedMs >= main.faultMs,
   );
-  return [...meanwhile, told].toSorted((one, other) => one.beganMs - other.beganMs);
+  return [...meanwhile, main].toSorted((one, other) => one.beganMs - other.beganMs);
 }

@@ -51,7 +51,7 @@ export function fenceNode(
     return EXIT_CODES.usage;
   }
   const risk = `this ends ${sanitize(node)} at once, with everything that runs there`;
-  return unsure(options, risk, terminal) ?? operate({ command: "fence", node }, options, terminal);
+  return refuseWithoutYes(options, risk, terminal) ?? operate({ command: "fence", node }, options, terminal);
 }
 
 /** Confirms by hand that a node is off. */
@@ -61,11 +61,14 @@ export function confirmFence(
   terminal: Terminal,
 ): Promise<number> | number {
   const risk = `if ${sanitize(node)} still runs, its groups will run twice; look at the machine first`;
-  return unsure(options, risk, terminal) ?? operate({ command: "fence-confirm", node }, options, terminal);
+  return (
+    refuseWithoutYes(options, risk, terminal) ??
+    operate({ command: "fence-confirm", node }, options, terminal)
+  );
 }
 
 /** Refuses a command without `--yes` and returns the exit code. Undefined: the command may run. */
-function unsure({ yes }: SureOptions, risk: string, terminal: Terminal): number | undefined {
+function refuseWithoutYes({ yes }: SureOptions, risk: string, terminal: Terminal): number | undefined {
   if (yes === true) return undefined;
   terminal.err.write(`systole fence: ${risk}. Add --yes to do it.\n`);
   return EXIT_CODES.usage;

@@ -38,7 +38,7 @@ export interface Findings {
 }
 
 /** Never used: frames are signed as the configuration says. */
-const NOBODYS: Authenticator = {
+const UNUSED_AUTHENTICATOR: Authenticator = {
   supports: { keyed: false },
   sign: () => "",
   verify: () => ({ ok: false, reason: "mismatch" }),
@@ -66,7 +66,7 @@ export class RandomLives {
       scene,
       schedule: randomSchedule(random, scene),
       seed: random.seed(),
-      authenticator: NOBODYS,
+      authenticator: UNUSED_AUTHENTICATOR,
       stage: (_scene, lifeSeed) => stage(lifeSeed),
       observers: (cluster) => {
         seen.outages = new Outages(cluster);

@@ -85,15 +85,15 @@ async function liveAtRandom(
   const progress = new Progress(err, wanted, wantedMs);
   if (options.json !== true) out.write(`${formatSetting(setting, out)}Seeds from ${first}.\n`);
   const width = widthOf(setting);
-  const isTold = options.verbose === true && options.json !== true;
+  const isVerbose = options.verbose === true && options.json !== true;
   for (
     let count = 0;
     count < wanted && lives.findings().simulatedMs < wantedMs && !signal.aborted;
     count += 1
   ) {
     const seed = (first + count) % SEEDS;
-    if (isTold) out.write(`Life ${seed}\n`);
-    lives.live(seed, isTold ? (line) => out.write(formatLine(line, width, out)) : undefined);
+    if (isVerbose) out.write(`Life ${seed}\n`);
+    lives.live(seed, isVerbose ? (line) => out.write(formatLine(line, width, out)) : undefined);
     progress.show(lives.findings());
     // Yields to the event loop, so that Ctrl-C is handled.
     await new Promise((resolve) => setImmediate(resolve));

@@ -41,7 +41,7 @@ export function settingOf(
     ),
     operationMs: agentsTakeMs,
     ends: [...pingNodes.map(({ name }) => name), ...quorumsOf(model).filter((name) => name !== MAJORITY)],
-    patienceMs: patienceOf(model),
+    patienceMs: recoveryLimitOf(model),
   };
   return {
     scene,
@@ -104,10 +104,10 @@ function stageOf(nodes: readonly ConfiguredNode[], seed: number, agentsTakeMs: n
 const WITNESS_MS = { ttlMs: 10_000, marginMs: 1000, askMs: 10_000 };
 
 function witnessOf(model: ClusterModel): SimulatedWitness {
-  const told = configOf(model, "quorum-witness");
+  const config = configOf(model, "quorum-witness");
   return new SimulatedWitness({
-    ttlMs: numberIn(told, "ttlMs") ?? WITNESS_MS.ttlMs,
-    marginMs: numberIn(told, "marginMs") ?? WITNESS_MS.marginMs,
+    ttlMs: numberIn(config, "ttlMs") ?? WITNESS_MS.ttlMs,
+    marginMs: numberIn(config, "marginMs") ?? WITNESS_MS.marginMs,
     patienceMs: Math.min(WITNESS_MS.askMs, model.timings.deadMs),
     name: WITNESS,
   });
@@ -115,8 +115,8 @@ function witnessOf(model: ClusterModel): SimulatedWitness {
 
 /** How long after the last heartbeat addresses are removed, by the guard process or by the kernel. */
 function guardOf(model: ClusterModel): number | undefined {
-  const told = configOf(model, "agent-ipaddr");
-  return numberIn(told, "guardMs") ?? numberIn(told, "leaseMs");
+  const config = configOf(model, "agent-ipaddr");
+  return numberIn(config, "guardMs") ?? numberIn(config, "leaseMs");
 }
 
 function configOf(model: ClusterModel, plugin: string): unknown {
@@ -130,7 +130,7 @@ function numberIn(config: unknown, name: string): number | undefined {
 }
 
 /** The longest time that this configuration may need to recover: a start after a long silence, an agent that hangs, fencing. */
-function patienceOf({
+function recoveryLimitOf({
   timings,
   operationTimeoutMs,
   requestTimeoutMs,
@@ -149,7 +149,7 @@ function assumptionsOf(model: ClusterModel, signs: boolean, agentsTakeMs: number
   const devices = devicesOf(model);
   const known = new Set([MAJORITY, WITNESS, "ping"]);
   const others = quorumsOf(model).filter((name) => !known.has(name));
-  const told = configOf(model, "agent-ipaddr");
+  const config = configOf(model, "agent-ipaddr");
   return [
     `every start and every stop of a resource takes ${agentsTakeMs / 1000} s; --agents-take sets another time`,
     ...(model.placement?.groups.some(
@@ -162,7 +162,7 @@ function assumptionsOf(model: ClusterModel, signs: boolean, agentsTakeMs: number
       ? [`${devices.join(", ")}: simulated as one switch that works, within 0.2 s`]
       : []),
     ...(others.length > 0 ? [`${others.join(", ")}: grants every node that reaches it`] : []),
-    ...(guardOf(model) === undefined && told !== undefined
+    ...(guardOf(model) === undefined && config !== undefined
       ? [
           "the addresses of a dead daemon stay on its node, because it has neither a guard nor a lease (docs/addresses.md)",
         ]

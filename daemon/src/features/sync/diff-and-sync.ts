@@ -13,7 +13,7 @@ import {
 import type { OperateOptions } from "../../node/control/operate.js";
 import { differingFiles, SyncClient, type Comparison, type FileDifference } from "./differing-files.js";
 import { refusal } from "./file-list.js";
-import { MAX_SHOWN_FILES, namedReason, Results, Shown, State, valueOf } from "./sync-calls.js";
+import { MAX_SHOWN_FILES, namedReason, Results, FileContents, State, valueOf } from "./sync-calls.js";
 
 const MAX_CHANGED_LINES = 1000;
 
@@ -53,8 +53,8 @@ async function printComparison(comparison: Comparison, client: SyncClient, out: 
       .filter(({ kind }) => kind === "content")
       .map(({ path }) => path)
       .slice(0, MAX_SHOWN_FILES);
-    const shownBy = async (name: string): Promise<Shown> => {
-      const answer = await client.ask(name, { ask: "show", group, paths }, Shown);
+    const shownBy = async (name: string): Promise<FileContents> => {
+      const answer = await client.ask(name, { ask: "show", group, paths }, FileContents);
       return answer.ok ? answer.value : paths.map(() => ({ withheld: namedReason(answer) }));
     };
     const [before, after] = await Promise.all([shownBy(reference), shownBy(node)]);
@@ -74,8 +74,8 @@ async function printComparison(comparison: Comparison, client: SyncClient, out: 
 
 function printDifference(
   { path, reason }: FileDifference,
-  before: Shown[number] | undefined,
-  after: Shown[number] | undefined,
+  before: FileContents[number] | undefined,
+  after: FileContents[number] | undefined,
   out: Output,
 ): void {
   out.write(`  ${paint(out, "bold", sanitize(path))}: ${sanitize(reason)}\n`);
@@ -85,7 +85,7 @@ function printDifference(
   }
 }
 
-function changedLines(before: Shown[number], after: Shown[number]): readonly string[] {
+function changedLines(before: FileContents[number], after: FileContents[number]): readonly string[] {
   if ("withheld" in before) return [`not shown: ${before.withheld}`];
   if ("withheld" in after) return [`not shown: ${after.withheld}`];
   if (before.text === after.text) return ["the certificates are the same; the rest is not shown"];
@@ -101,11 +101,11 @@ export async function sync(group: string, options: SyncOptions, { out, err }: Te
   const client = await SyncClient.open(options.runDir);
   const { source } = client.group(group);
   if (options.versions === true) return printVersions(group, options, client, out);
-  const chosen = from ?? (restore === undefined ? undefined : client.self);
-  const node = chosen ?? source;
+  const namedSource = from ?? (restore === undefined ? undefined : client.self);
+  const node = namedSource ?? source;
   if (node === undefined)
     throw refusal(`no node serves ${group}; choose the node whose files count with --from NODE`);
-  const cause = chosen === undefined ? "request" : "choice";
+  const cause = namedSource === undefined ? "request" : "choice";
   const answer = await client.ask(
     node,
     { ask: "send", group, cause, restore },

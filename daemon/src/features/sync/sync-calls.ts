@@ -65,8 +65,10 @@ export type Groups = v.InferOutput<typeof Groups>;
 
 /** `problem`: why the node's last copy has failed. */
 export const Listing = v.object({ files: v.optional(FileList), problem: v.optional(v.string()) });
-export const Shown = v.array(v.union([v.object({ text: v.string() }), v.object({ withheld: v.string() })]));
-export type Shown = v.InferOutput<typeof Shown>;
+export const FileContents = v.array(
+  v.union([v.object({ text: v.string() }), v.object({ withheld: v.string() })]),
+);
+export type FileContents = v.InferOutput<typeof FileContents>;
 export const State = v.object({
   version: v.optional(Version),
   kept: v.array(Kept),

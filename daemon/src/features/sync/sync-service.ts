@@ -22,11 +22,11 @@ import { GroupFiles } from "./group-files.js";
 import { GroupSync } from "./group-sync.js";
 import { serviceOf, ServicePrograms, type Service, type AgentOf } from "./service-test.js";
 import { isWithin, overlaps } from "./settings.js";
-import { Question, type Groups, type Shown } from "./sync-calls.js";
+import { Question, type Groups, type FileContents } from "./sync-calls.js";
 import { VersionStore } from "./version-store.js";
 
 /** The pause between two scans of a group's files grows with their number, so that scanning takes a small share of a processor. */
-const LOOK_PAUSE_MS = 1000;
+const SCAN_PAUSE_MS = 1000;
 const PAUSE_PER_FILE_MS = 2;
 /** The pause before another attempt to open the version store. */
 const RETRY_MS = 60_000;
@@ -101,7 +101,7 @@ class SyncTask implements DaemonTask {
       if (rule === undefined) return void this.timers.delete(group);
       const sync = await this.syncOf(group);
       await sync.watch();
-      this.scheduleScan(group, LOOK_PAUSE_MS + PAUSE_PER_FILE_MS * sync.seen.length);
+      this.scheduleScan(group, SCAN_PAUSE_MS + PAUSE_PER_FILE_MS * sync.seen.length);
     };
     const failed = (error: unknown): void => {
       this.context.log.warn("sync.failed", { group, reason: errorText(error) });
@@ -184,7 +184,7 @@ class SyncTask implements DaemonTask {
   }
 
   /** Only files of the group are shown, and only with the content that was listed with their mode. */
-  private async show(group: string, paths: readonly string[], signal: AbortSignal): Promise<Shown> {
+  private async show(group: string, paths: readonly string[], signal: AbortSignal): Promise<FileContents> {
     if (!this.context.isSealed())
       return paths.map(() => ({ withheld: "frames are not sealed (docs/security.md)" }));
     const files = byPath(await this.list(group, signal));

@@ -160,7 +160,7 @@ function notFound(name: string): SystoleError {
 }
 
 /** Fields that are left out: they are in every message, or long and of no use to a reader. */
-const DULL = new Set(["t", "seq", "src", "auth", "hg", "ld", "protocol", "ts", "ttl"]);
+const OMITTED_FIELDS = new Set(["t", "seq", "src", "auth", "hg", "ld", "protocol", "ts", "ttl"]);
 const MAX_VALUE_CHARACTERS = 60;
 const MAX_FIELDS = 12;
 
@@ -208,7 +208,7 @@ function saidIn(payload: Uint8Array): string {
     return value === undefined ? [] : [`${name}=${short(value)}`];
   });
   const others = message.fields.flatMap((field) => {
-    if (DULL.has(field.name) || field.name.endsWith("uuid")) return [];
+    if (OMITTED_FIELDS.has(field.name) || field.name.endsWith("uuid")) return [];
     return [field.type === "string" ? `${field.name}=${short(field.value)}` : `${field.name}:${field.type}`];
   });
   const more = others.length > MAX_FIELDS ? [`(${others.length - MAX_FIELDS} more)`] : [];

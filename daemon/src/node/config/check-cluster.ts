@@ -139,7 +139,7 @@ function checkResolved(
   word: Word,
   resolution: ResourceMeaning,
   addresses: Map<string, Word>,
-  isTold: boolean,
+  isReported: boolean,
   machine: Machine,
   problems: Problems,
 ): void {
@@ -154,7 +154,7 @@ function checkResolved(
   const earlier = addresses.get(resolution.address);
   if (earlier === undefined) {
     addresses.set(resolution.address, word);
-  } else if (!isTold || earlier.text !== word.text) {
+  } else if (!isReported || earlier.text !== word.text) {
     const message = `the address ${resolution.address} is already in line ${earlier.line}; delete one of the two`;
     problems.error(word, "haresources.address-repeated", message);
   }

@@ -156,13 +156,14 @@ function providerValues({ model, systoleYaml }: EffectiveParts): readonly Effect
   ];
   return rows.flatMap(([key, value]) => {
     if (value === undefined) return [];
-    const from = settings[key] === undefined ? unsaid(key, systoleYaml) : `systole.yaml:${place(key).line}`;
+    const from =
+      settings[key] === undefined ? impliedOrigin(key, systoleYaml) : `systole.yaml:${place(key).line}`;
     return [{ key: key === "security" ? "security.mode" : key, value, from }];
   });
 }
 
 /** The origin of a key that the file does not set. The policy may be implied by another line. */
-function unsaid(key: string, { settings, place }: SystoleSettings): string {
+function impliedOrigin(key: string, { settings, place }: SystoleSettings): string {
   const [first] = key === "policy" ? placementNeeds(settings) : [];
   return first === undefined ? "default" : `needed by systole.yaml:${place(...first).line}`;
 }

@@ -265,7 +265,7 @@ function checked(reading: Reading, written: Written): LoadedConfig {
     return times;
   });
   const security = securityChoice({
-    saidInsecure: options.insecure === true,
+    hasInsecureOption: options.insecure === true,
     settings: systoleYaml,
     hasSystoleYaml: systoleYamlFile.file.ok,
     hasNetwork: cluster.media.length + cluster.brokers.length + (settings.transports ?? []).length > 0,

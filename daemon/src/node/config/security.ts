@@ -98,7 +98,7 @@ export interface SecurityChoice {
 
 interface SecurityCircumstances {
   /** Whether `--insecure` was given. */
-  readonly saidInsecure: boolean;
+  readonly hasInsecureOption: boolean;
   readonly settings: SystoleSettings;
   readonly hasSystoleYaml: boolean;
   /** A serial line reaches only one other node. */
@@ -119,8 +119,8 @@ export function securityChoice(circumstances: SecurityCircumstances): SecurityCh
 
 /** crc is allowed by option or setting, on serial lines, and for a cluster that is taken over from heartbeat with its three files. */
 function allowsCrc(circumstances: SecurityCircumstances): boolean {
-  const { saidInsecure, settings, hasSystoleYaml, hasNetwork, machine } = circumstances;
-  if (saidInsecure || settings.settings.security?.insecure === true || !hasNetwork) return true;
+  const { hasInsecureOption, settings, hasSystoleYaml, hasNetwork, machine } = circumstances;
+  if (hasInsecureOption || settings.settings.security?.insecure === true || !hasNetwork) return true;
   return !hasSystoleYaml && machine.namesIn(machine.heartbeatDirectory).includes(HEARTBEAT_TRACE);
 }
 

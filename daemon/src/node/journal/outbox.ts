@@ -199,12 +199,12 @@ export class Outbox {
   }
 
   /** `isEligible` selects receivers by id, so that a new one gets no past events. */
-  private take(entry: JournalEntry, isTold: (id: string) => boolean = () => true): void {
+  private take(entry: JournalEntry, isEligible: (id: string) => boolean = () => true): void {
     // One node reports what all nodes notice. Notifiers hear of everything on each node.
     const alerts = this.own.next(entry);
     for (const [id, { receiver, queue }] of this.lines)
       for (const one of receiver.kind === "alert" ? alerts : [entry])
-        if (receiver.wants(one) && isTold(id)) queue.add(queued(one));
+        if (receiver.wants(one) && isEligible(id)) queue.add(queued(one));
     this.upTo = entry.seq;
   }
 

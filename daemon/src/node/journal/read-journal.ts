@@ -14,12 +14,12 @@ const END_BYTES = LAST_ENTRIES * JOURNAL_LIMITS.entryBytes;
  * Yields the entries in order; none if there is no journal. Lines that do not match `prefilter` are skipped without parsing. Throws `STORE_FAILED`
  * when this user may not read the journal.
  */
-export function* readJournal(directory: string, mayMatter?: RegExp): Generator<JournalEntry> {
+export function* readJournal(directory: string, prefilter?: RegExp): Generator<JournalEntry> {
   const files = opened(directory);
   try {
     for (const { file, path } of files.toReversed())
       for (const line of linesOf(file, path)) {
-        if (mayMatter?.test(line) === false) continue;
+        if (prefilter?.test(line) === false) continue;
         const entry = entryOf(line);
         if (entry !== undefined) yield entry;
       }

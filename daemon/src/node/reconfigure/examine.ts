@@ -82,8 +82,10 @@ async function examineFiles(request: ExamineRequest, machine: Machine | undefine
   const found = await examined({ options, running, systoleYaml: { path, text } }, machine, wasAsked !== true);
   if (hasUnagreed || !there.ok) return { ...found, hasUnagreed };
   // Keys in the file may be newer than the running ones. A file that means the same stays as its author wrote it.
-  const isSo = isAgreedAlike(there.text, text);
-  const file = isSo ? there.text : agreedFile({ self: running.model.self, own: there.text, agreed, before });
+  const isUpToDate = isAgreedAlike(there.text, text);
+  const file = isUpToDate
+    ? there.text
+    : agreedFile({ self: running.model.self, own: there.text, agreed, before });
   return { ...found, file };
 }
 
@@ -329,7 +331,7 @@ function changeOf(
     ].join("; ");
     return [{ group: group.key, ...named, kind: "changed", stops, starts, why: why || "its order changed" }];
   }
-  const why = quietly(group, origin, before, after);
+  const why = changesWithoutRestart(group, origin, before, after);
   return why === undefined
     ? undefined
     : [{ group: group.key, ...named, kind: "changed", stops: [], starts: [], why }];
@@ -363,7 +365,7 @@ function differenceOf(
 }
 
 /** Describes the changes of a group that stop no resource; undefined: none. */
-function quietly(
+function changesWithoutRestart(
   group: GroupSpec,
   origin: GroupSpec,
   before: ClusterModel,
