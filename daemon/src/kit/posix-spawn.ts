@@ -1,5 +1,5 @@
-// Starts programs with `posix_spawn` of the C library, in a thread of the pool. Starting a program blocks the caller until the program has had a
-// processor and its file was read, and the `fork` of Node.js also copies the memory map of the daemon.
+// Starts programs with `posix_spawn` of the C library, in a thread of the pool. Spawning blocks the caller until the child has been scheduled and its
+// executable loaded, and the `fork` of Node.js also copies the daemon's page tables.
 import { EventEmitter } from "node:events";
 import { constants as files } from "node:fs";
 import { access, stat } from "node:fs/promises";
@@ -8,6 +8,7 @@ import { constants } from "node:os";
 import { join } from "node:path";
 import { getSystemErrorName, promisify } from "node:util";
 import type { Leader, ProgramStart } from "@systole/core/node";
+import { Semaphore } from "@systole/core/ports";
 import { loadKoffi, type Koffi } from "./koffi.js";
 
 type Call = (...args: unknown[]) => number;
@@ -24,8 +25,8 @@ const WNOHANG = 1;
 
 const SIGNAL_NAMES = new Map(Object.entries(constants.signals).map(([name, number]) => [number, name]));
 
-/** Programs that are being started at the same time. One whose file is on a disk that hangs keeps its thread. */
-const AT_ONCE = 8;
+/** Limits the programs that are being started at the same time. One whose file is on a disk that hangs keeps its thread. */
+const starts = new Semaphore(8);
 
 let loaded: CLibrary | undefined;
 
@@ -33,7 +34,7 @@ let loaded: CLibrary | undefined;
 export function posixSpawn(): ((start: ProgramStart) => Promise<Leader>) | undefined {
   try {
     const library = (loaded ??= new CLibrary(loadKoffi()));
-    return (start) => library.inTurn(() => startProgram(library, start));
+    return (start) => starts.run(() => startProgram(library, start));
   } catch {
     return undefined;
   }
@@ -52,8 +53,6 @@ class CLibrary {
   private readonly pipe2: Call;
   private readonly closeFile: Call;
   private readonly waitpid: Call;
-  private starting = 0;
-  private readonly waiting: (() => void)[] = [];
 
   constructor(koffi: Koffi) {
     const library = koffi.load("libc.so.6");
@@ -83,19 +82,7 @@ class CLibrary {
     process.on("SIGCHLD", () => this.collectEnded());
   }
 
-  async inTurn<Result>(start: () => Promise<Result>): Promise<Result> {
-    if (this.starting < AT_ONCE) this.starting += 1;
-    else await new Promise<void>((resolve) => this.waiting.push(resolve));
-    try {
-      return await start();
-    } finally {
-      const next = this.waiting.shift();
-      if (next === undefined) this.starting -= 1;
-      else next();
-    }
-  }
-
-  /** Creates a pipe whose ends are closed in other programs. Throws an error with the code of the system. */
+  /** Creates a pipe with close-on-exec on both ends. Throws an error with the system's code. */
   pipe(): readonly [read: number, write: number] {
     const ends = new Int32Array(2);
     if (this.pipe2(ends, CLOSE_ON_EXEC) < 0) throw systemError(constants.errno.EMFILE, "pipe2");
@@ -106,7 +93,7 @@ class CLibrary {
     this.closeFile(descriptor);
   }
 
-  /** Reads the exit status of programs that have ended. */
+  /** Reaps the programs that have exited. */
   collectEnded(): void {
     const status = new Int32Array(1);
     for (const [pid, program] of this.running) {

@@ -9,7 +9,7 @@ import { daemonVersion } from "../kit/version.js";
 import { composeCluster, type ComposeOptions } from "./compose.js";
 import type { Machine } from "./config/local-machine.js";
 import { CLIENT_API } from "./config/model-plugins.js";
-import { formatProblem, summary } from "./config/problem-text.js";
+import { refuseConfiguration } from "./config/problem-text.js";
 import { isGood, readConfig, type GoodConfig, type LoadedConfig } from "./config/read-config.js";
 import type { Answer, ClusterHandle, DaemonRequests } from "./control/cluster-handle.js";
 import { ControlSockets } from "./control/control-server.js";
@@ -103,7 +103,7 @@ interface EventOutputs {
   readonly opened: OpenLog;
   /** Only the daemon that holds the control socket writes to it. */
   readonly journal: Journal;
-  /** Sends on what the journal records. */
+  /** Delivers the journal's events to their receivers. */
   readonly outbox: Outbox;
   /** The configuration in effect. */
   model: ClusterModel;
@@ -219,7 +219,7 @@ function stoppedEarly(log: Logger): number {
   return EXIT_CODES.ok;
 }
 
-/** Called while this daemon still holds the socket, because the next one goes on with the alerts that are left. */
+/** Called while this daemon still holds the socket, because the next daemon resumes the pending alerts. */
 async function closeOutputs({ outbox, journal }: EventOutputs): Promise<void> {
   await outbox.close();
   await journal.close();
@@ -279,7 +279,7 @@ async function stopCluster(
   await handle.stop().catch((error: unknown) => log.error("daemon.stop.failed", { error }));
 }
 
-/** What the end of this daemon in favour of another one needs. */
+/** What this daemon needs to hand over to its successor. */
 function successionOf(handle: ClusterHandle, reloads: Reloads, journal: Journal) {
   return {
     obstacle: () => reloads.obstacleToRestart(),
@@ -346,19 +346,9 @@ export async function run(
   terminal: Terminal,
   parts: RunParts = PROCESS_PARTS,
 ): Promise<number> {
-  const loaded = await readConfig({
-    ...loadOptions(options),
-    ...(parts.machine && { machine: parts.machine }),
-  });
-  if (!isGood(loaded)) {
-    for (const problem of loaded.problems) {
-      terminal.err.write(formatProblem(problem, loaded.sources, terminal.err));
-    }
-    terminal.err.write(
-      `systole: the daemon was not started, because the configuration has ${summary(loaded.problems)}.\n`,
-    );
-    return EXIT_CODES.notConfigured;
-  }
+  const loaded = await readConfig({ ...loadOptions(options), machine: parts.machine });
+  if (!isGood(loaded))
+    return refuseConfiguration(loaded, terminal.err, "the daemon was not started, because ");
   const outputs = openOutputs(loaded, options, parts);
   const { opened, journal } = outputs;
   const before = openResources();

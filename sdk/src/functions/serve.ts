@@ -13,7 +13,6 @@ import {
 } from "@systole/core/http";
 import {
   Clock,
-  type LogFields,
   Logger,
   type Plugin,
   type RuntimeName,
@@ -21,6 +20,9 @@ import {
   timeLimit,
   type Token,
   errorText,
+  waitFor,
+  loggerOf,
+  Mutex,
 } from "@systole/core/ports";
 import { RealClock } from "../real-clock.js";
 import { FUNCTION_PURPOSE, MAX_CLUSTERS, isReadOnly, parseFunctionCall } from "./function-protocol.js";
@@ -78,7 +80,6 @@ class PluginServer {
   readonly #nowMs: () => number;
   /** By cluster, in the order in which the clusters first called. */
   readonly #services = new Map<string, Promise<FunctionServices>>();
-  readonly #log = new ConsoleLogger();
   readonly #oneAtATime = new OneAtATime();
   #calls: AnsweredCalls | undefined;
 
@@ -139,7 +140,7 @@ class PluginServer {
       return await work();
     } catch (cause) {
       if (!(cause instanceof RefusedCall) && !(cause instanceof LateCall))
-        this.#log.error("function.failed", {
+        consoleLogger.error("function.failed", {
           plugin: this.plugin.name,
           cluster,
           reason: errorText(cause),
@@ -206,7 +207,7 @@ async function pluginServices(
   config: unknown,
   given: readonly Service[],
 ): Promise<FunctionServices> {
-  const all = [...given, service(Clock, new RealClock()), service(Logger, new ConsoleLogger())];
+  const all = [...given, service(Clock, new RealClock()), service(Logger, consoleLogger)];
   const provided = new ProvidedServices(all, "which a function does not have: pass it to serve, as services");
   register(plugin, provided, await validConfig(plugin, config));
   const started = new Map<object, Promise<void>>();
@@ -231,39 +232,19 @@ async function pluginServices(
 
 /** Runs operations on the same resource one after the other. Each node does this for its own operations, but two nodes may call at the same time. */
 class OneAtATime {
-  /** By key: a promise that settles when all work so far has ended. */
-  readonly #ended = new Map<string, Promise<unknown>>();
+  readonly #mutex = new Mutex();
 
   /** Throws `LateCall` when the signal aborts before the work has begun. */
-  run<Value>(key: string, signal: AbortSignal, work: () => Promise<Value>): Promise<Value> {
-    const before = this.#ended.get(key);
-    const turn = inTurn(before, signal, work);
-    // If this work is cancelled while it waits, the next work must still wait for the previous one.
-    const ended = Promise.allSettled([before, turn]);
-    this.#ended.set(key, ended);
-    void this.#forget(key, ended);
-    return turn;
+  async run<Value>(key: string, signal: AbortSignal, work: () => Promise<Value>): Promise<Value> {
+    let running: Promise<Value> | undefined;
+    const turn = this.#mutex.run(async () => {
+      if (!signal.aborted) running = work();
+      await running;
+    }, key);
+    await waitFor(turn, { signal });
+    if (running === undefined) throw new LateCall();
+    return running;
   }
-
-  async #forget(key: string, ended: Promise<unknown>): Promise<void> {
-    await ended;
-    if (this.#ended.get(key) === ended) this.#ended.delete(key);
-  }
-}
-
-async function inTurn<Value>(
-  before: Promise<unknown> | undefined,
-  signal: AbortSignal,
-  work: () => Promise<Value>,
-): Promise<Value> {
-  if (before !== undefined) {
-    const aborted = new Promise<void>((resolve) =>
-      signal.addEventListener("abort", () => resolve(), { once: true }),
-    );
-    await Promise.race([before, aborted]);
-  }
-  if (signal.aborted) throw new LateCall();
-  return work();
 }
 
 interface PlatformGlobals {
@@ -283,33 +264,10 @@ function processEnvironment(): Readonly<Record<string, string | undefined>> {
   return (globalThis as PlatformGlobals).process?.env ?? {};
 }
 
-type Level = "info" | "warn" | "error";
-
 /** Logs lines of JSON to the console, which all platforms collect. */
-class ConsoleLogger implements Logger {
-  constructor(private readonly fields: LogFields = {}) {}
-
-  /** Functions have no option that enables debug messages. */
-  debug(): void {}
-
-  info(event: string, fields?: LogFields): void {
-    this.write("info", event, fields);
-  }
-
-  warn(event: string, fields?: LogFields): void {
-    this.write("warn", event, fields);
-  }
-
-  error(event: string, fields?: LogFields): void {
-    this.write("error", event, fields);
-  }
-
-  child(fields: LogFields): ConsoleLogger {
-    return new ConsoleLogger({ ...this.fields, ...fields });
-  }
-
-  private write(level: Level, event: string, fields: LogFields = {}): void {
-    // oxlint-disable-next-line no-console -- the console is the only log of a function
-    console[level](JSON.stringify({ level, event, ...this.fields, ...fields }));
-  }
-}
+const consoleLogger: Logger = loggerOf((level, event, fields) => {
+  // Functions have no option that enables debug messages.
+  if (level === "debug") return;
+  // oxlint-disable-next-line no-console -- the console is the only log of a function
+  console[level](JSON.stringify({ level, event, ...fields }));
+});

@@ -5,6 +5,7 @@ import { gunzipSync, gzipSync } from "node:zlib";
 import { errorText } from "@systole/core/errors";
 import { NodeProcesses } from "@systole/core/node";
 import * as v from "valibot";
+import { orUndefined } from "../../kit/or-undefined.js";
 import { jsonText } from "../../kit/terminal.js";
 import { daemonVersion } from "../../kit/version.js";
 import { sentenceOf } from "../../node/config/problem.js";
@@ -20,9 +21,9 @@ import { Masks } from "./masks.js";
 import type { ReportQuestion } from "./report-service.js";
 
 const MIB = 1024 * 1024;
-/** Of one log or one program's output. */
+/** Limit for one log, or the output of one program. */
 const MAX_TEXT_BYTES = 4 * MIB;
-/** Of the part of one node on its way through the daemons: compressed, and not. */
+/** Limits for one node's part while the daemons transfer it: compressed, and uncompressed. */
 const MAX_PACKED_BYTES = 2 * MIB;
 const MAX_PART_BYTES = 64 * MIB;
 const PROGRAM_MS = 10_000;
@@ -49,11 +50,7 @@ export async function nodeReport(request: Request): Promise<NodeReport> {
   const last = lastEntries(journalDirectory(stateDir)).at(-1);
   const { status } = (await unlessDaemonIsDown(ownStatus(runDir))) ?? {};
   const node = status?.node ?? last?.node;
-  const loaded = await readConfig({
-    haDirectory: haDir,
-    insecure: true,
-    ...(node !== undefined && { node }),
-  });
+  const loaded = await readConfig({ haDirectory: haDir, insecure: true, node });
   const { nodes = [], groups = [], self = os.hostname().toLowerCase() } = loaded.draft ?? {};
   const masks = new Masks(haDir, request, [...nodes, ...groups.map(({ key }) => key)]);
   const files = Object.fromEntries(
@@ -201,13 +198,8 @@ export function packReport(report: NodeReport, maxBytes = MAX_PACKED_BYTES): str
 export const PackedReport = v.pipe(
   v.string(),
   v.transform((packed): unknown => {
-    try {
-      return JSON.parse(
-        gunzipSync(Buffer.from(packed, "base64"), { maxOutputLength: MAX_PART_BYTES }).toString(),
-      );
-    } catch {
-      return undefined;
-    }
+    const bytes = Buffer.from(packed, "base64");
+    return orUndefined(() => JSON.parse(gunzipSync(bytes, { maxOutputLength: MAX_PART_BYTES }).toString()));
   }),
   NodeReport,
 );

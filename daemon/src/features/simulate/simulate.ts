@@ -9,7 +9,7 @@ import { composeBlueprint } from "../../node/compose.js";
 import { loadConfig } from "../../node/config/load-config.js";
 import type { Machine } from "../../node/config/local-machine.js";
 import { hasErrors, Problems, WHOLE_FILE, type Problem } from "../../node/config/problem.js";
-import { formatProblem, summary } from "../../node/config/problem-text.js";
+import { refuseConfiguration } from "../../node/config/problem-text.js";
 import type { LoadedConfig } from "../../node/config/read-config.js";
 import { refusals } from "../../node/plugins/plugin-problems.js";
 import { RandomLives, type Findings } from "./random-lives.js";
@@ -34,7 +34,7 @@ const SEEDS = SIMULATE_LIMITS.seed + 1;
 /** Requested faults always happen to the same cluster. */
 const WHAT_IF_SEED = 1;
 
-/** Resolves to the exit code: 0, or 1 when something did not hold that the configuration promises. `signal` ends random lives. */
+/** Resolves to the exit code: 0, or 1 when a guarantee of the configuration was violated. `signal` ends random lives. */
 export async function simulate(
   options: SimulateOptions,
   terminal: Terminal,
@@ -42,12 +42,7 @@ export async function simulate(
   machine?: Machine,
 ): Promise<number> {
   const configuration = await readConfiguration(options, machine);
-  if (!configuration.ok) {
-    const { problems, sources } = configuration;
-    for (const problem of problems) terminal.err.write(formatProblem(problem, sources, terminal.err));
-    terminal.err.write(`systole: nothing is simulated, the configuration has ${summary(problems)}.\n`);
-    return EXIT_CODES.notConfigured;
-  }
+  if (!configuration.ok) return refuseConfiguration(configuration, terminal.err, "nothing is simulated, ");
   const setting = settingOf(configuration.nodes, configuration.signs, options.agentsTake * 1000);
   return options.steps.length > 0
     ? printWhatIf(setting, options, terminal)
@@ -90,17 +85,17 @@ async function liveAtRandom(
   const progress = new Progress(err, wanted, wantedMs);
   if (options.json !== true) out.write(`${formatSetting(setting, out)}Seeds from ${first}.\n`);
   const width = widthOf(setting);
-  const isTold = options.verbose === true && options.json !== true;
+  const isVerbose = options.verbose === true && options.json !== true;
   for (
     let count = 0;
     count < wanted && lives.findings().simulatedMs < wantedMs && !signal.aborted;
     count += 1
   ) {
     const seed = (first + count) % SEEDS;
-    if (isTold) out.write(`Life ${seed}\n`);
-    lives.live(seed, isTold ? (line) => out.write(formatLine(line, width, out)) : undefined);
+    if (isVerbose) out.write(`Life ${seed}\n`);
+    lives.live(seed, isVerbose ? (line) => out.write(formatLine(line, width, out)) : undefined);
     progress.show(lives.findings());
-    // So that Ctrl-C is heard.
+    // Yields to the event loop, so that Ctrl-C is handled.
     await new Promise((resolve) => setImmediate(resolve));
   }
   progress.clear();
@@ -196,13 +191,7 @@ export async function readConfiguration(
   machine: Machine | undefined,
 ): Promise<Configuration> {
   const load = (node: string | undefined, isElsewhere: boolean): LoadedConfig =>
-    loadConfig({
-      haDirectory: options.haDir,
-      isElsewhere,
-      ...(node !== undefined && { node }),
-      ...(options.insecure === true && { insecure: true }),
-      ...(machine !== undefined && { machine }),
-    });
+    loadConfig({ haDirectory: options.haDir, insecure: options.insecure, isElsewhere, node, machine });
   const own = load(options.node, false);
   const { model, sources } = own;
   const problems = [...own.problems, ...(await refusals(own, options.haDir)), ...nothingToDo(own)];

@@ -54,7 +54,7 @@ export const Question = v.variant("ask", [
 ]);
 export type Question = v.InferOutput<typeof Question>;
 
-/** Why files are copied. `choice`: an operator has chosen the node whose files count. */
+/** Why files are copied. `choice`: an operator has chosen the node whose files win. */
 export type Cause = Extract<Question, { ask: "take" }>["cause"];
 
 /** `source`: the node that serves the group. `nodes`: those that need its files; none if neither `sync` nor its agents name any. */
@@ -65,8 +65,10 @@ export type Groups = v.InferOutput<typeof Groups>;
 
 /** `problem`: why the node's last copy has failed. */
 export const Listing = v.object({ files: v.optional(FileList), problem: v.optional(v.string()) });
-export const Shown = v.array(v.union([v.object({ text: v.string() }), v.object({ withheld: v.string() })]));
-export type Shown = v.InferOutput<typeof Shown>;
+export const FileContents = v.array(
+  v.union([v.object({ text: v.string() }), v.object({ withheld: v.string() })]),
+);
+export type FileContents = v.InferOutput<typeof FileContents>;
 export const State = v.object({
   version: v.optional(Version),
   kept: v.array(Kept),

@@ -7,7 +7,6 @@ import { WHOLE_FILE, type Problems } from "./problem.js";
 import { resolveResource, type Resolution, type ResourceLookup } from "./resolve-resource.js";
 import type { SystoleSettings } from "./systole-yaml/parse-systole-yaml.js";
 
-/** This node's name. */
 export interface SelfName {
   readonly name: string;
   /** Where the name is from: part of the problem when there is no such node. */
@@ -140,7 +139,7 @@ function checkResolved(
   word: Word,
   resolution: ResourceMeaning,
   addresses: Map<string, Word>,
-  isTold: boolean,
+  isReported: boolean,
   machine: Machine,
   problems: Problems,
 ): void {
@@ -155,13 +154,13 @@ function checkResolved(
   const earlier = addresses.get(resolution.address);
   if (earlier === undefined) {
     addresses.set(resolution.address, word);
-  } else if (!isTold || earlier.text !== word.text) {
+  } else if (!isReported || earlier.text !== word.text) {
     const message = `the address ${resolution.address} is already in line ${earlier.line}; delete one of the two`;
     problems.error(word, "haresources.address-repeated", message);
   }
 }
 
-/** Reported already: twice in one group, or the name of two resources. */
+/** Whether it is a duplicate that was reported already: twice in one group, or the name of two resources. */
 function isRepeated(word: Word, { key, resources }: WrittenGroup): boolean {
   const first = resources.find(({ text }) => text === word.text);
   return first !== word || (key === undefined && word === resources[0]);

@@ -3,6 +3,7 @@
 import { basename, join, resolve } from "node:path";
 import type { ClusterModel } from "@systole/core";
 import type { MembershipTimings } from "@systole/core/ports";
+import { orUndefined } from "../../kit/or-undefined.js";
 import { addressSafety, type AddressSafety } from "./address-safety.js";
 import { buildModel } from "./build-model.js";
 import {
@@ -54,12 +55,12 @@ export interface LoadOptions {
   /** For example `/etc/ha.d`. */
   readonly haDirectory: string;
   /** This node's name. Default: the one in `nodeinfo`, or that of `uname -n`. */
-  readonly node?: string;
+  readonly node?: string | undefined;
   /** Allows keys with the method crc to sign, as `--insecure` does. */
-  readonly insecure?: boolean;
+  readonly insecure?: boolean | undefined;
   /** The configuration is read for another node, whose secret key is not on this machine. */
   readonly isElsewhere?: boolean;
-  readonly machine?: Machine;
+  readonly machine?: Machine | undefined;
   /** Replaces the systole.yaml of the directory. */
   readonly systoleYaml?: GivenFile;
   /** Environment variables, which may contain secrets. Default: those of this process. */
@@ -175,7 +176,6 @@ export function readBeside(
 interface Written {
   readonly cluster: ClusterSettings;
   readonly groups: readonly WrittenGroup[];
-  /** Default times. */
   readonly times: TimeDefaults;
   /** The file to which problems of each part are reported. If systole.yaml is the whole configuration, all three are the same. */
   readonly settingsFile: ConfigFile;
@@ -265,7 +265,7 @@ function checked(reading: Reading, written: Written): LoadedConfig {
     return times;
   });
   const security = securityChoice({
-    saidInsecure: options.insecure === true,
+    hasInsecureOption: options.insecure === true,
     settings: systoleYaml,
     hasSystoleYaml: systoleYamlFile.file.ok,
     hasNetwork: cluster.media.length + cluster.brokers.length + (settings.transports ?? []).length > 0,
@@ -331,7 +331,8 @@ function loadedFrom(
   const files = [...new Set([settingsFile, keysFile, resourcesFile, systoleYamlFile])];
   const problems = files.flatMap((file) => file.problems());
   const isGood = !hasErrors(problems);
-  const draft = isGood ? make() : orNothing(make);
+  // Parts with errors may make it impossible to build the model.
+  const draft = isGood ? make() : orUndefined(make);
   const model = isGood ? draft : undefined;
   const { logFile, debugFile, logFacility, debugLevel } = cluster;
   const shown = {
@@ -354,15 +355,6 @@ function loadedFrom(
     systoleYamlText: textOf(systoleYamlFile),
     sources: sourcesOf(files.filter((file) => file !== keysFile || file === systoleYamlFile)),
   };
-}
-
-/** Returns undefined if the model cannot be built, because its parts have errors. */
-function orNothing<Value>(make: () => Value): Value | undefined {
-  try {
-    return make();
-  } catch {
-    return undefined;
-  }
 }
 
 /** The result for a systole.yaml that is the whole configuration and has no valid `nodes`. Reports no problems that follow from that. */

@@ -1,4 +1,4 @@
-// Whether this node may speak on the network as its files say: keys that are there and safe, and no crc by accident.
+// Checks that this node can communicate securely: its keys exist and are protected, and crc is not used by accident.
 import { join } from "node:path";
 import { KeyDirectory } from "@systole/auth-sealed/keys";
 import { SystoleError, type SealMode } from "@systole/core/ports";
@@ -97,8 +97,8 @@ export interface SecurityChoice {
 }
 
 interface SecurityCircumstances {
-  /** On the command line. */
-  readonly saidInsecure: boolean;
+  /** Whether `--insecure` was given. */
+  readonly hasInsecureOption: boolean;
   readonly settings: SystoleSettings;
   readonly hasSystoleYaml: boolean;
   /** A serial line reaches only one other node. */
@@ -119,8 +119,8 @@ export function securityChoice(circumstances: SecurityCircumstances): SecurityCh
 
 /** crc is allowed by option or setting, on serial lines, and for a cluster that is taken over from heartbeat with its three files. */
 function allowsCrc(circumstances: SecurityCircumstances): boolean {
-  const { saidInsecure, settings, hasSystoleYaml, hasNetwork, machine } = circumstances;
-  if (saidInsecure || settings.settings.security?.insecure === true || !hasNetwork) return true;
+  const { hasInsecureOption, settings, hasSystoleYaml, hasNetwork, machine } = circumstances;
+  if (hasInsecureOption || settings.settings.security?.insecure === true || !hasNetwork) return true;
   return !hasSystoleYaml && machine.namesIn(machine.heartbeatDirectory).includes(HEARTBEAT_TRACE);
 }
 

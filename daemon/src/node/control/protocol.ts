@@ -1,4 +1,5 @@
 // The control protocol: requests and answers are JSON objects, one a line. Schemas and limits of the requests.
+import { parsedJson } from "@systole/core/ports";
 import * as v from "valibot";
 import { isEntry, type JournalEntry } from "../journal/journal-entry.js";
 import type { FailureCode } from "./answer-schema.js";
@@ -89,6 +90,7 @@ const RECORD_OPERATIONS = [
   }),
   v.object({ command: v.literal("cluster-attribute"), name: Name, value: attributeValue, timeoutMs }),
 ] as const;
+export const RECORD_COMMANDS: readonly string[] = RECORD_OPERATIONS.map((one) => one.entries.command.literal);
 const RecordOperation = v.variant("command", RECORD_OPERATIONS);
 export type RecordOperation = v.InferOutput<typeof RecordOperation>;
 
@@ -278,19 +280,15 @@ export function isFenceQuestion(request: { readonly command: string }): request 
 }
 
 export function isRecordOperation(operation: { readonly command: string }): operation is RecordOperation {
-  return RECORD_OPERATIONS.some(({ entries }) => entries.command.literal === operation.command);
+  return RECORD_COMMANDS.includes(operation.command);
 }
 
 const COMMANDS = ControlRequest.options.map(({ entries }) => entries.command.literal);
 
 /** Parses an untrusted line. Never throws. */
 export function parseRequest(line: string): ParsedRequest {
-  let json: unknown;
-  try {
-    json = JSON.parse(line);
-  } catch {
-    return { ok: false, code: "bad-request", reason: "the request is not valid JSON" };
-  }
+  const json = parsedJson(line);
+  if (json === undefined) return { ok: false, code: "bad-request", reason: "the request is not valid JSON" };
   const parsed = v.safeParse(ControlRequest, json);
   if (parsed.success) return { ok: true, request: parsed.output };
   const command = typeof json === "object" && json !== null && "command" in json ? json.command : undefined;

@@ -1,11 +1,12 @@
-// The file in the run directory through which a new daemon goes on where the last one has ended. It is written with every status message, so it belongs
-// on a file system in memory, as /run is.
+// The file in the run directory from which a new daemon resumes the state of its predecessor. It is written with every status message, so it belongs
+// on a tmpfs such as /run.
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ClusterModel, Succession } from "@systole/core";
 import { replaceFileSync } from "@systole/core/files";
 import { writtenName } from "@systole/core/ports";
+import { orUndefined } from "../../kit/or-undefined.js";
 import { guardTime } from "../config/address-safety.js";
 
 type Left = NonNullable<Parameters<Succession["leave"]>[0]>;
@@ -30,7 +31,7 @@ export class SuccessionFile implements Succession {
   private readonly boot = bootId();
   private groups: string;
   private isThere = true;
-  /** What the file has after its head, and the length of that head with its padding. */
+  /** The policy's state as last written, and the length of the padded head before it. */
   private written: { readonly policy: unknown; readonly headBytes: number } | undefined;
 
   constructor(directory: string, model: ClusterModel) {
@@ -87,11 +88,7 @@ export class SuccessionFile implements Succession {
   }
 
   private read(): Kept | undefined {
-    try {
-      return JSON.parse(readFileSync(this.path, "utf8")) as Kept;
-    } catch {
-      return undefined;
-    }
+    return orUndefined(() => JSON.parse(readFileSync(this.path, "utf8")) as Kept);
   }
 }
 
@@ -127,11 +124,7 @@ function withHaproxyAsScript(model: ClusterModel): ClusterModel {
 }
 
 function bootId(): string {
-  try {
-    return readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
-  } catch {
-    return "";
-  }
+  return orUndefined(() => readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim()) ?? "";
 }
 
 /** The kernel's monotonic clock, which all processes of a machine share. */

@@ -1,5 +1,6 @@
 // How a command calls a service on the nodes of the cluster, through the daemon of this machine.
 import { SystoleError } from "@systole/core/errors";
+import { Semaphore } from "@systole/core/ports";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { failure, type NodeAnswer } from "../control/call-answers.js";
 import { askReading } from "../control/control-client.js";
@@ -29,7 +30,7 @@ export async function askNodes(
   if (!response.ok) {
     const older = "the daemon of this machine is older than this command; restart it";
     const message = response.code === "unknown-command" ? older : response.reason;
-    throw new SystoleError("CONTROL_REFUSED", message, { details: { exitCode: EXIT_CODES.error } });
+    throw new SystoleError("CONTROL_REFUSED", message);
   }
   const { answers = [] } = response;
   const [first] = answers;
@@ -61,16 +62,10 @@ export async function unlessDaemonIsDown<Value>(asked: Promise<Value>): Promise<
   }
 }
 
-/** Maps with four requests under way at most, because the control socket takes few connections. */
-export async function fewAtOnce<Item, Value>(
+/** Maps with at most four concurrent requests, because the control socket accepts few connections. */
+export function fewAtOnce<Item, Value>(
   items: readonly Item[],
   ask: (item: Item) => Promise<Value>,
 ): Promise<Value[]> {
-  const values: Value[] = [];
-  const waiting = items.entries();
-  const work = async (): Promise<void> => {
-    for (const [at, item] of waiting) values[at] = await ask(item);
-  };
-  await Promise.all(Array.from({ length: 4 }, work));
-  return values;
+  return new Semaphore(4).map(items, ask);
 }

@@ -1,4 +1,5 @@
-// The messages of a call between two daemons. The caller sends one request at a time, and repeats it until the reply arrives:
+// The messages of a call between two daemons. The protocol is stop-and-wait: the caller has one request outstanding, and retransmits it until the
+// reply arrives. The called node acts on each `turn` at most once.
 //
 //   open → ready     the called node draws a ticket that all further requests must have, so a recorded call cannot be replayed
 //   put  → taken     one piece of the input; the last piece starts the service
@@ -6,7 +7,7 @@
 //   close
 import { promisify } from "node:util";
 import { deflate, inflate } from "node:zlib";
-import { textField, textMessage, type Message } from "@systole/core/ports";
+import { textField, textMessage, type Message, parsedJson } from "@systole/core/ports";
 import * as v from "valibot";
 import { CALL_MESSAGE, MAX_BODY_BYTES } from "./service.js";
 
@@ -54,11 +55,8 @@ export function writeCallMessage(message: CallMessage): Message {
 
 /** Undefined: the message is invalid. Never throws. */
 export function readCallMessage(message: Message): CallMessage | undefined {
-  try {
-    return v.parse(CallMessage, JSON.parse(textField(message, "call") ?? ""));
-  } catch {
-    return undefined;
-  }
+  const parsed = v.safeParse(CallMessage, parsedJson(textField(message, "call") ?? ""));
+  return parsed.success ? parsed.output : undefined;
 }
 
 export function pieceOf(

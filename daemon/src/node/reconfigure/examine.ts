@@ -82,8 +82,10 @@ async function examineFiles(request: ExamineRequest, machine: Machine | undefine
   const found = await examined({ options, running, systoleYaml: { path, text } }, machine, wasAsked !== true);
   if (hasUnagreed || !there.ok) return { ...found, hasUnagreed };
   // Keys in the file may be newer than the running ones. A file that means the same stays as its author wrote it.
-  const isSo = isAgreedAlike(there.text, text);
-  const file = isSo ? there.text : agreedFile({ self: running.model.self, own: there.text, agreed, before });
+  const isUpToDate = isAgreedAlike(there.text, text);
+  const file = isUpToDate
+    ? there.text
+    : agreedFile({ self: running.model.self, own: there.text, agreed, before });
   return { ...found, file };
 }
 
@@ -228,7 +230,7 @@ function withErrors(path: string): { readonly refused: string } {
 
 export interface GroupChange {
   readonly group: string;
-  /** What it was called before. Absent: the same. */
+  /** The group's previous name. Absent: it is unchanged. */
   readonly before?: string;
   readonly kind: "added" | "removed" | "changed";
   /** Resources that are stopped on its node, and then those that are started, each in order. */
@@ -238,7 +240,7 @@ export interface GroupChange {
   readonly why: string;
 }
 
-/** In the order of the new configuration, what is gone at the end. Groups that are the same are left out. */
+/** In the order of the new configuration, with removed groups last. Unchanged groups are left out. */
 function changedGroups(
   running: ClusterModel,
   after: ClusterModel,
@@ -298,7 +300,7 @@ function changedRules(before: ClusterModel, after: ClusterModel): string | undef
   return said.length === 0 ? undefined : said.join("; ");
 }
 
-/** Of the nodes that `model` has too. */
+/** Only the rules for nodes that `model` has too. */
 function rulesOf(
   placement: PlacementRules | undefined,
   { nodes }: ClusterModel,
@@ -329,7 +331,7 @@ function changeOf(
     ].join("; ");
     return [{ group: group.key, ...named, kind: "changed", stops, starts, why: why || "its order changed" }];
   }
-  const why = quietly(group, origin, before, after);
+  const why = changesWithoutRestart(group, origin, before, after);
   return why === undefined
     ? undefined
     : [{ group: group.key, ...named, kind: "changed", stops: [], starts: [], why }];
@@ -362,8 +364,8 @@ function differenceOf(
     : `${changed.join(", ")} of ${name} changed`;
 }
 
-/** Changes of a group that stop nothing; undefined: none. */
-function quietly(
+/** Describes the changes of a group that stop no resource; undefined: none. */
+function changesWithoutRestart(
   group: GroupSpec,
   origin: GroupSpec,
   before: ClusterModel,
