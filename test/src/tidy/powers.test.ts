@@ -27,8 +27,7 @@ describe("the published code", () => {
   it("starts programs only in these files, each with a list of arguments", () => {
     expect(files(/from "node:child_process"/)).toEqual([
       "core/src/host/node-processes.ts",
-      "daemon/src/features/jobs/faults.ts",
-      "daemon/src/features/jobs/update-turn.ts",
+      "daemon/src/features/jobs/linux-machine.ts",
       "daemon/src/features/jobs/worker-process.ts",
       "daemon/src/features/plugin/develop-plugin.ts",
       "daemon/src/features/wire/sniff.ts",

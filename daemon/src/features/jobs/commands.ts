@@ -1,18 +1,33 @@
-// Declares `systole update`, and the hidden command of the worker that daemons start for updates and drills.
-import { Option, type Command } from "commander";
-import { runDir, stateDir, type Commands } from "../../kit/options.js";
-import { addDrillCommands } from "./drill-commands.js";
-import { spanOption, ignoreOption, MINUTE_MS, parseNames } from "./job-options.js";
+// Declares `systole update`, `systole drill`, and the hidden command of their worker.
+import { InvalidArgumentError, Option, type Command } from "commander";
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { parseMoment, parseSpan, runDir, stateDir, type Commands } from "../../kit/options.js";
+import type { DrillOptions } from "./drill.js";
 import type { UpdateOptions } from "./update.js";
 import type { Place } from "./worker-process.js";
 
-const AFTER_HELP = `
+const MINUTE_MS = 60_000;
+const DAY_MINUTES = 24 * 60;
+const MAX_FAULT_MINUTES = 10;
+const MAX_URL_LENGTH = 2000;
+const MAX_AHEAD_MS = 366 * 86_400_000;
+
+const UPDATE_HELP = `
 Each node hands its groups over, runs the command as root, reboots if needed, passes \`systole doctor\`, and takes its groups back.
 The update stops at the first problem. docs/update.md is the guide.
 
 Examples:
   systole update -- sh -c 'apt-get update && apt-get -y upgrade'
   systole update --reboot always -- true      reboot one node after the other
+`;
+
+const DRILL_HELP = `
+Without a fault, the group moves to another node and back. The three faults interrupt real users. docs/drill.md is the guide.
+
+Examples:
+  systole drill web
+  systole drill web --cut-link --at 03:00 --max-gap 5s
+  systole drill db --stop-service --url tcp://192.0.2.10:5432
 `;
 
 const ACTIONS = {
@@ -23,6 +38,24 @@ const ACTIONS = {
 } as const;
 
 export const commands: Commands = (program, terminal, done) => {
+  addUpdate(program, terminal, done);
+  addDrill(program, terminal, done);
+  program
+    .command("job-worker", { hidden: true })
+    .requiredOption("--node <name>", "name of this node")
+    .requiredOption("--ha-dir <dir>", "directory of the configuration files")
+    .addOption(stateDir())
+    .addOption(runDir())
+    .action(async (place: Place) => {
+      // Loaded now, because the operator's command may replace the files of this program before a daemon of another version answers.
+      await import("../../node/control/answer-schema.js");
+      const { linuxMachine } = await import("./linux-machine.js");
+      await (await import("./job-steps.js")).performJob(linuxMachine(place));
+      done(EXIT_CODES.ok);
+    });
+};
+
+const addUpdate: Commands = (program, terminal, done) => {
   const actions = Object.keys(ACTIONS);
   const ofNew = [
     new Option("--reboot <when>", "whether each node reboots after the command")
@@ -51,7 +84,7 @@ export const commands: Commands = (program, terminal, done) => {
     .addOption(ignoreOption())
     .addOption(runDir())
     .option("--json", "print only the result, as JSON")
-    .addHelpText("after", AFTER_HELP)
+    .addHelpText("after", UPDATE_HELP)
     .action(async (words: readonly string[], options: UpdateOptions, self: Command) => {
       // Otherwise `systole update status` would take a node out of service to run a program of that name.
       if (words.length > 0 && self.parent?.args.includes("--") !== true)
@@ -59,22 +92,83 @@ export const commands: Commands = (program, terminal, done) => {
       const { update } = await import("./update.js");
       done(await update(words, options, terminal));
     });
-  addDrillCommands(program, terminal, done);
-  program
-    .command("job-worker", { hidden: true })
-    .requiredOption("--node <name>", "name of this node")
-    .requiredOption("--ha-dir <dir>", "directory of the configuration files")
-    .addOption(stateDir())
-    .addOption(runDir())
-    .action(async (place: Place) => done(await work(place)));
 };
 
-async function work(place: Place): Promise<number> {
-  const { runWorker } = await import("./worker.js");
-  return runWorker(place, async (worker) => {
-    const { order } = worker.job;
-    if (order.kind === "update") await new (await import("./update-turn.js")).UpdateTurn(worker, order).run();
-    else if (order.owner === place.node) await (await import("./faults.js")).causeFault(worker, order);
-    else await (await import("./observer.js")).observe(worker, order);
+const addDrill: Commands = (program, terminal, done) => {
+  const exclusive = [
+    new Option("--kill-daemon", "kill the daemon of the node that runs the group"),
+    new Option("--cut-link", "drop all network traffic of that node"),
+    new Option("--stop-service", "stop the named resource, or the last service of the group"),
+    new Option("--list", "show the reports of earlier drills, and planned drills"),
+    new Option("--follow", "show the drill that is under way"),
+    new Option("--cancel", "remove planned drills"),
+  ];
+  const command = program
+    .command("drill")
+    .description("try a failover for real, measure the gap that users see, and undo it")
+    .argument("[group]", "a group or one of its resources; needed if there are several groups");
+  for (const option of exclusive)
+    command.addOption(
+      option.conflicts(exclusive.filter((other) => other !== option).map((other) => other.attributeName())),
+    );
+  command
+    .option("--at <time>", "begin later, e.g. 03:00 or 30m", (text) => parseFuture(text, Date.now()))
+    .addOption(spanOption("--for <time>", "how long the fault lasts", MAX_FAULT_MINUTES))
+    .option("--url <url>", "what the client requests; the group's address unless given", parseUrl)
+    .option("--from <node>", "the node that runs the client")
+    .addOption(spanOption("--max-gap <time>", "the drill fails if the gap is longer"))
+    .addOption(ignoreOption())
+    .addOption(runDir())
+    .option("--json", "print only the result, as JSON")
+    .addHelpText("after", DRILL_HELP)
+    .action(async (group: string | undefined, options: DrillOptions) => {
+      const { drill } = await import("./drill.js");
+      done(await drill(group, options, terminal));
+    });
+};
+
+/** An option whose value is a duration, in milliseconds. */
+function spanOption(flags: string, description: string, mostMinutes = DAY_MINUTES): Option {
+  return new Option(flags, description).argParser((text) => {
+    const ms = parseSpan(text);
+    if (ms > mostMinutes * MINUTE_MS) throw new InvalidArgumentError(`Write at most ${mostMinutes}m.`);
+    return ms;
   });
+}
+
+const ignoreOption = (): Option =>
+  new Option("--ignore <findings>", "go on in spite of these findings, e.g. disk-nearly-full").argParser(
+    parseNames,
+  );
+
+function parseNames(text: string, earlier: readonly string[] = []): readonly string[] {
+  const names = text.toLowerCase().match(/[^\s,]+/g);
+  if (names === null) throw new InvalidArgumentError("Write names with commas between them.");
+  return [...earlier, ...names];
+}
+
+/** Like `parseMoment`, for a time after `nowMs`. */
+export function parseFuture(text: string, nowMs: number): number {
+  try {
+    const moment = new Date(/^[\d.]+[a-z]+$/.test(text) ? nowMs + parseSpan(text) : parseMoment(text, nowMs));
+    if (/^\d\d?:/.test(text)) moment.setDate(moment.getDate() + 1);
+    const aheadMs = moment.getTime() - nowMs;
+    // A day without a time would mean midnight in UTC.
+    if (aheadMs > 0 && aheadMs <= MAX_AHEAD_MS && /[:a-z]/.test(text)) return moment.getTime();
+  } catch {
+    // The message of `parseMoment` is about times in the past.
+  }
+  throw new InvalidArgumentError(
+    "Write a time within the next year: `03:00`, `YYYY-MM-DD 03:00`, or a delay such as `30m`.",
+  );
+}
+
+function parseUrl(text: string): string {
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  const isUsable =
+    url !== undefined && (url.protocol === "tcp:" ? url.port !== "" : /^https?:$/.test(url.protocol));
+  if (isUsable && url.href.length <= MAX_URL_LENGTH) return url.href;
+  throw new InvalidArgumentError(
+    `Write http://HOST/PATH, https://HOST/PATH or tcp://HOST:PORT, in at most ${MAX_URL_LENGTH} characters.`,
+  );
 }

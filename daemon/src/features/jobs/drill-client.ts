@@ -4,10 +4,9 @@ import { get as getHttp } from "node:http";
 import { get as getHttps } from "node:https";
 import { connect } from "node:net";
 import { networkInterfaces } from "node:os";
-import { errorText } from "@systole/core/errors";
+import { errnoOf, errorText } from "@systole/core/errors";
 import { timeLimit } from "@systole/sdk";
-import type { Gap, Measured } from "./job.js";
-import { refusal } from "./job-client.js";
+import { refusal, type Gap, type Measured } from "./job.js";
 
 const REQUEST_EVERY_MS = 20;
 /** TCP repeats a lost first packet after this time, so a later answer would hide a loss. */
@@ -49,9 +48,8 @@ export class DrillClient {
         await request(url, address);
         return new DrillClient(url, address);
       } catch (error) {
-        problems.push(
-          `${publicText(url)}: ${error instanceof Error && error.name === "AbortError" ? "no answer within 1 s" : errorText(error)}`,
-        );
+        const reason = errnoOf(error) === "ABORT_ERR" ? "no answer within 1 s" : errorText(error);
+        problems.push(`${publicText(url)}: ${reason}`);
       }
     }
     throw refusal(

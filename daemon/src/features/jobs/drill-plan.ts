@@ -5,10 +5,8 @@ import type { GroupMember, GroupSpec } from "@systole/core/ports";
 import * as v from "valibot";
 import { SERVICE_AGENTS } from "../../node/config/resolve-resource.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import { Fault, type DrillOrder } from "./job.js";
-import { refusal } from "./job-client.js";
-import { nodesIn, ownersIn } from "./local-daemon.js";
-import { requireNone, type Obstacle } from "./safety-checks.js";
+import { Fault, refusal, type DrillOrder } from "./job.js";
+import { nodesIn, ownersIn, requireNone, type Obstacle } from "./machine.js";
 
 export const DrillRequest = v.object({
   fault: Fault,
@@ -24,7 +22,7 @@ export type DrillRequest = v.InferOutput<typeof DrillRequest>;
 
 /** Parts of the default duration of a fault. */
 const TIMES_MS = { move: 3000, takeover: 10_000, fencing: 60_000, recovery: 60_000 } as const;
-/** Agents whose resources do no harm when they run on two nodes of which only one is reached. */
+/** Agents whose resources may run on two nodes at once, while users reach only one. */
 const STATELESS: ReadonlySet<string> = new Set(["ipaddr", ...SERVICE_AGENTS]);
 
 /** Throws the reason why there can be no such drill. */

@@ -1,16 +1,10 @@
 // Reports of drills: one JSON file each in the state directory of every node, and their text for people.
-import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdir, readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { errorText } from "@systole/core/errors";
+import { replaceFile } from "@systole/core/files";
 import * as v from "valibot";
-import {
-  clockText,
-  dayText,
-  tableText,
-  WIDTH,
-  wrappedText,
-  type Output,
-  jsonText,
-} from "../../kit/terminal.js";
+import { clockText, dayText, jsonText, wideTable, wrappedText, type Output } from "../../kit/terminal.js";
 import type { DaemonContext } from "../../node/peers/service.js";
 import { Fault, Measured, type DrillOrder, type Gap, type Job } from "./job.js";
 
@@ -41,20 +35,18 @@ export function reportOf(job: Job, { fault, group, owner, observer }: DrillOrder
 }
 
 /** Logs the result, writes the report, and removes the oldest. Never rejects. */
-export async function keepReport(
-  report: DrillReport,
-  { log, directories }: Pick<DaemonContext, "log" | "directories">,
-): Promise<void> {
+export async function keepReport(report: DrillReport, { log, directories }: DaemonContext): Promise<void> {
   const { result, fault, group, problem, measured } = report;
   if (result === "passed") log.info("drill.passed", { group, fault, gapMs: measured?.fault.gapMs });
   else log.warn("drill.failed", { group, fault, result, reason: problem?.split("\n")[0] });
   const directory = join(directories.state, "drills");
   try {
     await mkdir(directory, { recursive: true });
-    await writeFile(join(directory, `${report.beganAt.replaceAll(":", "")}.json`), jsonText(report));
+    const name = `${report.beganAt.replaceAll(":", "")}.json`;
+    await replaceFile(join(directory, name), jsonText(report), { mode: 0o644 });
     for (const path of (await reportPaths(directories.state)).slice(0, -MAX_REPORTS)) await rm(path);
   } catch (error) {
-    log.error("daemon.service.failed", { service: "drill", reason: String(error) });
+    log.error("daemon.service.failed", { service: "drill", reason: errorText(error) });
   }
 }
 
@@ -80,6 +72,7 @@ export function momentText(ms: number): string {
   return `${dayText(ms)} ${clockText(ms).slice(0, 8)}`;
 }
 
+/** Finer than `durationText`, because gaps are compared with each other and with --max-gap. */
 export function gapText(ms: number): string {
   return ms < 1000 ? `${ms} ms` : `${(ms / 1000).toFixed(2)} s`;
 }
@@ -106,19 +99,9 @@ export function reportText({ result, problem, measured, observer }: DrillReport)
 }
 
 export function reportsTable(reports: readonly DrillReport[], output: Output): string {
-  const rows = reports.map(({ beganAt, group = "", fault, result, measured }) => ({
-    cells: [
-      momentText(Date.parse(beganAt)),
-      fault,
-      result,
-      measured === undefined ? "-" : gapText(measured.fault.gapMs),
-      group,
-    ],
-  }));
-  const room = { output, columns: output.columns?.() ?? Number.POSITIVE_INFINITY, textColumns: WIDTH };
-  return tableText(
-    [{ cells: ["BEGAN", "FAULT", "RESULT", "GAP", "GROUP"] }, ...rows],
-    [20, 13, 8, 8, 5],
-    room,
-  );
+  const rows = reports.map(({ beganAt, group = "", fault, result, measured }) => {
+    const gap = measured === undefined ? "-" : gapText(measured.fault.gapMs);
+    return { cells: [momentText(Date.parse(beganAt)), fault, result, gap, group] };
+  });
+  return wideTable(["BEGAN", "FAULT", "RESULT", "GAP", "GROUP"], rows, output);
 }

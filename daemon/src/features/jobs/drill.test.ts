@@ -4,7 +4,7 @@ import { runCommandLine } from "../../cli.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { recordingTerminal } from "../../testkit/recording-terminal.js";
 import { measure, type Attempt } from "./drill-client.js";
-import { parseFuture } from "./drill-commands.js";
+import { parseFuture } from "./commands.js";
 import { planDrill, type DrillRequest } from "./drill-plan.js";
 
 describe("the measurement of a drill", () => {

@@ -1,13 +1,13 @@
 // `systole drill`: starts or plans a drill, and shows reports. The nodes do the work, so this command may end at any time.
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { harmless, wrappedText, type Terminal } from "../../kit/terminal.js";
-import { askNodes } from "../../node/peers/ask-nodes.js";
+import { harmless, jsonText, wrappedText, type Terminal } from "../../kit/terminal.js";
+import { ownStatus } from "../../node/control/control-client.js";
+import { askNode, askNodes } from "../../node/peers/ask-nodes.js";
 import type { DrillRequest } from "./drill-plan.js";
 import { momentText, reportOf, reportsTable, reportText } from "./drill-report.js";
-import type { DrillAnswer, DrillInput } from "./drill-service.js";
-import type { Job } from "./job.js";
-import { JobClient, refusal } from "./job-client.js";
-import { LocalDaemon } from "./local-daemon.js";
+import type { DrillAnswer, DrillInput } from "./drill-scheduler.js";
+import { refusal, type Job } from "./job.js";
+import { askThrough, JobClient } from "./job-client.js";
 
 const EARLIER_SHOWN = 5;
 const START_MS = 60_000;
@@ -38,23 +38,23 @@ export async function drill(
 ): Promise<number> {
   if (options.list === true || options.cancel === true) return listOrCancel(options, terminal);
   const { runDir, at: atMs } = options;
-  const { node } = await new LocalDaemon(runDir).status();
+  const { node } = (await ownStatus(runDir)).status;
   if (options.follow === true)
-    return follow((await JobClient.at(runDir).read()).newest, node, options, terminal);
+    return follow((await new JobClient(askThrough(runDir)).read()).newest, node, options, terminal);
   const request = requestOf(name, options);
   const input: DrillInput =
     atMs === undefined ? { action: "start", request } : { action: "plan", planned: { request, atMs } };
-  const [answer] = await askNodes(runDir, "drill", input, { nodes: [node], timeoutMs: START_MS });
-  if (answer?.ok !== true) {
-    const problem = answer?.reason ?? "the daemon sent an empty answer";
-    if (options.json === true) terminal.out.write(jsonText({ result: "refused", problem }));
+  const answer = await askNode(runDir, node, "drill", input, START_MS);
+  if (!answer.ok) {
+    const problem = answer.reason;
+    if (options.json === true) terminal.out.write(documentText({ result: "refused", problem }));
     terminal.err.write(`the drill was refused, and nothing was changed:\n${wrappedText(problem, "  ")}`);
     return EXIT_CODES.error;
   }
   if (atMs === undefined) return follow((answer.value as DrillAnswer).job, node, options, terminal);
   const text = `${node} starts the drill at ${momentText(atMs)}, if it is safe then.\n\`systole drill --list\` shows the result; \`systole drill --cancel\` removes the plan.\n`;
   terminal.out.write(
-    options.json === true ? jsonText({ result: "planned", node, at: new Date(atMs) }) : text,
+    options.json === true ? documentText({ result: "planned", node, at: new Date(atMs) }) : text,
   );
   return EXIT_CODES.ok;
 }
@@ -65,8 +65,8 @@ function requestOf(name: string | undefined, options: DrillOptions): DrillReques
   return { fault, name, url, from, ignore, faultMs: options.for, maxGapMs: options.maxGap };
 }
 
-function jsonText(document: object): string {
-  return `${JSON.stringify({ schemaVersion: 1, ...document }, undefined, 2)}\n`;
+function documentText(document: object): string {
+  return jsonText({ schemaVersion: 1, ...document });
 }
 
 async function follow(
@@ -81,13 +81,13 @@ async function follow(
   const out = json === true ? undefined : terminal.out;
   out?.write(`${harmless(`drill of ${order.group} on ${order.owner}: ${order.fault}`)}\n`);
   if (job.state === "running") out?.write("It goes on, and undoes its fault, without this terminal.\n");
-  const report = reportOf(await JobClient.at(runDir).follow(job, node, out), order);
+  const report = reportOf(await new JobClient(askThrough(runDir)).follow(job, node, out), order);
   const hasPassed = report.result === "passed";
-  if (out === undefined) terminal.out.write(jsonText(report));
+  if (out === undefined) terminal.out.write(documentText(report));
   else {
     (hasPassed ? out : terminal.err).write(reportText(report));
-    const [own] = await askNodes(runDir, "drill", { action: "list" }, { nodes: [node] });
-    const { reports = [] } = own?.ok === true ? (own.value as DrillAnswer) : {};
+    const own = await askNode(runDir, node, "drill", { action: "list" });
+    const { reports = [] } = own.ok ? (own.value as DrillAnswer) : {};
     const earlier = reports.filter(
       ({ id, group, measured }) => id !== report.id && group === order.group && measured !== undefined,
     );
@@ -112,7 +112,7 @@ async function listOrCancel(
       ? []
       : [{ node, at: new Date(planned.atMs), fault: planned.request.fault, group: planned.request.name }],
   );
-  if (json === true) out.write(jsonText(cancel ? { cancelled: plans } : { reports, planned: plans }));
+  if (json === true) out.write(documentText(cancel ? { cancelled: plans } : { reports, planned: plans }));
   else {
     const last = reports.at(-1);
     if (last !== undefined)

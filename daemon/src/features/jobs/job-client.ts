@@ -1,19 +1,30 @@
 // How commands and workers reach the copies of the job: read the newest, take the lock, write a change, and follow the progress.
 import { randomUUID } from "node:crypto";
-import { setTimeout as sleep } from "node:timers/promises";
-import { SystoleError } from "@systole/core/errors";
+import { NodeClock } from "@systole/core/node";
+import { pause, type Clock } from "@systole/core/ports";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { clockText, harmless, type Output } from "../../kit/terminal.js";
 import { checked, type NodeAnswer } from "../../node/control/call-answers.js";
 import { askNodes } from "../../node/peers/ask-nodes.js";
-import { busyText, halted, hasEnded, isNewer, JobAnswer, type Job, type JobRequest } from "./job.js";
+import {
+  busyText,
+  halted,
+  hasEnded,
+  isNewer,
+  JobAnswer,
+  refusal,
+  STEP_MS,
+  type Job,
+  type JobRequest,
+} from "./job.js";
 
-/** Time limit of a step that neither runs the operator's command nor reboots. Longer than all its own limits together. */
-export const STEP_MS = 20 * 60_000;
 const FOLLOW_EVERY_MS = 400;
 
 /** Without `nodes`: all of them. */
-type Ask = (request: JobRequest, nodes?: readonly string[]) => Promise<readonly NodeAnswer<JobAnswer>[]>;
+export type Ask = (
+  request: JobRequest,
+  nodes?: readonly string[],
+) => Promise<readonly NodeAnswer<JobAnswer>[]>;
 
 interface Copies {
   readonly newest: Job | undefined;
@@ -22,19 +33,19 @@ interface Copies {
   readonly failures: readonly string[];
 }
 
-/** An error that a command shows as it is. */
-export function refusal(message: string, exitCode: number = EXIT_CODES.error): SystoleError {
-  return new SystoleError("CONTROL_REFUSED", message, { details: { exitCode } });
+export function askThrough(runDir: string): Ask {
+  return async (request, nodes) =>
+    (await askNodes(runDir, "update", request, { nodes })).map((answer) => checked(answer, JobAnswer));
 }
 
 export class JobClient {
-  constructor(private readonly ask: Ask) {}
+  constructor(
+    private readonly ask: Ask,
+    readonly clock: Clock = new NodeClock(),
+  ) {}
 
-  static at(runDir: string): JobClient {
-    return new JobClient(async (request, nodes) => {
-      const answers = await askNodes(runDir, "update", request, { nodes });
-      return answers.map((answer) => checked(answer, JobAnswer));
-    });
+  pause(forMs: number): Promise<void> {
+    return pause(this.clock, forMs, new AbortController().signal);
   }
 
   /** Also gives the newest copy to nodes that have missed it. */
@@ -61,7 +72,7 @@ export class JobClient {
     const { newest, nodes, failures } = await this.read();
     if (newest !== undefined && !hasEnded(newest)) return busyText(newest);
     if (failures.length > 0) return `every node must answer; ${failures.join("; ")}`;
-    const identity = { id: randomUUID(), number: (newest?.number ?? 0) + 1, beganAtMs: Date.now() };
+    const identity = { id: randomUUID(), number: (newest?.number ?? 0) + 1, beganAtMs: this.clock.wallMs() };
     const job: Job = {
       ...start,
       ...identity,
@@ -73,7 +84,7 @@ export class JobClient {
       lines: [],
     };
     try {
-      // In the same order for every operator, so that one of two gets all nodes.
+      // Lock ordering: of two operators, one gets all nodes.
       for (const node of nodes.toSorted()) {
         const [answer] = await this.ask({ action: "reserve", job }, [node]);
         if (answer?.ok !== true) throw refusal(`nothing was changed: ${node}: ${answer?.reason}`);
@@ -90,15 +101,15 @@ export class JobClient {
 
   /** Prints the lines of the job until it no longer runs, and returns it. The daemon of this node, `self`, may be away for a step. */
   async follow(first: Job, self: string, output: Output | undefined, afterRevision = -1): Promise<Job> {
-    let [job, shown, heardAtMs] = [first, afterRevision, performance.now()];
+    let [job, shown, heardAtMs] = [first, afterRevision, this.clock.nowMs()];
     for (;;) {
       output?.write(linesText(job, shown));
       shown = job.revision;
       if (job.state !== "running") return job;
-      await sleep(FOLLOW_EVERY_MS);
+      await this.pause(FOLLOW_EVERY_MS);
       const copy = await this.copyOn(self, job.id);
-      if (copy?.id === job.id) [job, heardAtMs] = [copy, performance.now()];
-      else if (performance.now() - heardAtMs > job.withinMs)
+      if (copy?.id === job.id) [job, heardAtMs] = [copy, this.clock.nowMs()];
+      else if (this.clock.nowMs() - heardAtMs > job.withinMs)
         throw refusal(
           `the daemon of this node does not answer; run \`systole ${job.order.kind} --follow\` on another node`,
           EXIT_CODES.disconnected,

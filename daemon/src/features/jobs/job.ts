@@ -1,6 +1,17 @@
 // A job is an update or a drill. Every node keeps a copy of the latest one, and a job that has not ended is the lock of the cluster.
+//
+//   state      lock  meaning                           next
+//   running    held  one node performs one step        any other
+//   stopped    held  an update waits for an operator   running, in a new round; abandoned
+//   refused    free  the first check has failed, and nothing was changed
+//   done, failed (a drill), abandoned (an update): the job has ended, and the lock is free
+import { SystoleError } from "@systole/core/errors";
+import type { Store } from "@systole/core/ports";
 import * as v from "valibot";
+import { EXIT_CODES } from "../../kit/exit-codes.js";
 
+/** Time limit of a step that neither runs the operator's command nor reboots. Longer than all its own limits together. */
+export const STEP_MS = 20 * 60_000;
 /** A job must fit into one request of the control socket. */
 export const JOB_LIMITS = { lines: 50, lineLength: 300, problemLength: 3000, commandLength: 4000 } as const;
 
@@ -64,9 +75,8 @@ export const Job = v.looseObject({
   order: v.variant("kind", [UpdateOrder, DrillOrder]),
   /** Names of findings that do not stop the job. */
   ignore: Texts,
-  /** `stopped`: an update waits for an operator. `refused`: nothing was changed. */
   state: v.picklist(["running", "stopped", "done", "failed", "refused", "abandoned"]),
-  /** The node whose turn it is, its step, and the time after which the daemons stop waiting for the next step. */
+  /** The node whose turn it is, its step, and the time limit of that step. */
   node: Text,
   step: Text,
   withinMs: Count,
@@ -94,7 +104,7 @@ export function hasEnded({ state }: Job): boolean {
   return state !== "running" && state !== "stopped";
 }
 
-/** An end or a stop counts more than any progress that a node has made without knowing of it. */
+/** The order of copies. An end or a stop outranks any progress that a node has made without knowing of it. */
 export function isNewer(job: Job, than: Job | undefined): boolean {
   if (than === undefined) return true;
   const ranks: readonly ((one: Job) => number)[] = [
@@ -107,11 +117,10 @@ export function isNewer(job: Job, than: Job | undefined): boolean {
   return (ranks.map((rank) => rank(job) - rank(than)).find((difference) => difference !== 0) ?? 0) > 0;
 }
 
-/** The next revision. `line` describes the step for the operator. */
-export function changed(job: Job, change: JobChange, line?: string): Job {
+/** The next revision. `text` is a line of progress for the operator. */
+export function changed(job: Job, change: JobChange, text?: string, atMs = job.beganAtMs): Job {
   const revision = job.revision + 1;
-  const added =
-    line === undefined ? [] : [{ revision, atMs: Date.now(), text: line.slice(0, JOB_LIMITS.lineLength) }];
+  const added = text === undefined ? [] : [{ revision, atMs, text: text.slice(0, JOB_LIMITS.lineLength) }];
   const next = { ...job, ...change, revision, lines: [...job.lines, ...added].slice(-JOB_LIMITS.lines) };
   return { ...next, problem: next.problem?.slice(0, JOB_LIMITS.problemLength) };
 }
@@ -132,4 +141,22 @@ export function busyText({ order, by, node, state }: Job): string {
     return `a drill of ${order.group}, started on ${by}, is under way; \`systole drill --follow\` shows it`;
   const how = state === "stopped" ? "has stopped" : "is under way";
   return `an update, started on ${by}, ${how} at ${node}; \`systole update --status\` shows it`;
+}
+
+/** An error that a command shows as it is. */
+export function refusal(message: string, exitCode: number = EXIT_CODES.error): SystoleError {
+  return new SystoleError("CONTROL_REFUSED", message, { details: { exitCode } });
+}
+
+export async function readStored<Value>(
+  store: Store,
+  name: string,
+  schema: v.GenericSchema<unknown, Value>,
+): Promise<Value | undefined> {
+  const bytes = await store.read(name);
+  return bytes && v.parse(schema, JSON.parse(Buffer.from(bytes).toString()));
+}
+
+export function writeStored(store: Store, name: string, value: object): Promise<void> {
+  return store.write(name, Buffer.from(JSON.stringify(value)));
 }

@@ -1,11 +1,11 @@
 // `systole update`: starts, shows, continues and abandons an update. The nodes do the work, so this command may end at any time.
-import { setTimeout as sleep } from "node:timers/promises";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { harmless, wrappedText, type Terminal, jsonText } from "../../kit/terminal.js";
+import { ownStatus } from "../../node/control/control-client.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import { changed, hasEnded, JOB_LIMITS, type Job, type UpdateOrder } from "./job.js";
-import { JobClient, linesText, refusal } from "./job-client.js";
-import { LocalDaemon, nodesIn } from "./local-daemon.js";
+import { changed, hasEnded, JOB_LIMITS, refusal, type Job, type JobChange, type UpdateOrder } from "./job.js";
+import { askThrough, JobClient, linesText } from "./job-client.js";
+import { nodesIn } from "./machine.js";
 
 const WAIT_EVERY_MS = 3000;
 
@@ -38,13 +38,10 @@ export async function update(
       "give either a command, as in `systole update -- apt-get -y upgrade`, or one of --status, --follow, --continue and --abandon",
       EXIT_CODES.usage,
     );
-  const daemon = new LocalDaemon(options.runDir);
-  const jobs = JobClient.at(options.runDir);
-  const status = await daemon.status();
+  const jobs = new JobClient(askThrough(options.runDir));
+  const { status } = await ownStatus(options.runDir);
   const out = options.json === true ? undefined : terminal.out;
-  let job = isNew
-    ? await begin(orderOf(command, options, status), status.node, options, terminal)
-    : await existing(jobs, options);
+  let job = isNew ? await begin(jobs, command, options, status, terminal) : await latestJob(jobs, options);
   if (job?.order.kind !== "update") {
     terminal.out.write(
       out === undefined ? '{"schemaVersion":1,"state":"none"}\n' : "no update is under way\n",
@@ -62,7 +59,7 @@ export async function update(
     job = await jobs.follow(job, status.node, out, options.continue === true ? job.revision - 1 : -1);
   const isGood = job.state === "done" || job.state === "running" || options.abandon === true;
   if (out === undefined) terminal.out.write(jsonText(documentOf(job, order)));
-  else (isGood ? out : terminal.err).write(standingText(job, order, await daemon.status()));
+  else (isGood ? out : terminal.err).write(summaryText(job, order, (await ownStatus(options.runDir)).status));
   return isGood ? EXIT_CODES.ok : EXIT_CODES.error;
 }
 
@@ -96,35 +93,37 @@ function orderOf(command: readonly string[], options: UpdateOptions, status: Sta
 }
 
 async function begin(
-  order: UpdateOrder,
-  by: string,
-  { runDir, wait = 0, ignore = [] }: UpdateOptions,
+  jobs: JobClient,
+  command: readonly string[],
+  options: UpdateOptions,
+  status: StatusDocument,
   { err }: Terminal,
 ): Promise<Job> {
-  const untilMs = performance.now() + wait;
-  for (let shown = ""; ; await sleep(WAIT_EVERY_MS)) {
-    const begun = await JobClient.at(runDir).begin({ order, by, node: order.nodes[0] ?? by, ignore });
+  const [order, by] = [orderOf(command, options, status), status.node];
+  const deadlineMs = jobs.clock.nowMs() + (options.wait ?? 0);
+  for (let shown = ""; ; await jobs.pause(WAIT_EVERY_MS)) {
+    const begun = await jobs.begin({ order, by, node: order.nodes[0] ?? by, ignore: options.ignore ?? [] });
     if (typeof begun !== "string") return begun;
-    if (performance.now() >= untilMs) throw refusal(`nothing was changed: ${harmless(begun)}`);
+    if (jobs.clock.nowMs() >= deadlineMs) throw refusal(`nothing was changed: ${harmless(begun)}`);
     if (begun !== shown) err.write(`waiting: ${harmless(begun)}\n`);
     shown = begun;
   }
 }
 
 /** The latest job, after `--continue` or `--abandon` has changed it. */
-async function existing(jobs: JobClient, options: UpdateOptions): Promise<Job | undefined> {
+export async function latestJob(jobs: JobClient, options: Partial<UpdateOptions>): Promise<Job | undefined> {
   const { newest: job, nodes, failures } = await jobs.read();
   if (options.continue !== true && options.abandon !== true) return job;
   if (job?.order.kind !== "update" || hasEnded(job)) throw refusal("no update is under way");
-  if (options.abandon === true)
-    return (
-      await jobs.write(changed(job, { state: "abandoned" }, `an operator on ${nodes[0]} abandons the update`))
-    ).newest;
+  const write = async (change: JobChange, verb: string): Promise<Job | undefined> => {
+    const line = `an operator on ${nodes[0]} ${verb} the update`;
+    return (await jobs.write(changed(job, change, line, jobs.clock.wallMs()))).newest;
+  };
+  if (options.abandon === true) return write({ state: "abandoned" }, "abandons");
   if (job.state === "running") return job;
   if (failures.length > 0) throw refusal(`every node must answer; ${harmless(failures.join("; "))}`);
   const ignore = [...new Set([...job.ignore, ...(options.ignore ?? [])])];
-  const change = { state: "running", round: job.round + 1, problem: undefined, ignore } as const;
-  return (await jobs.write(changed(job, change, `an operator on ${nodes[0]} continues the update`))).newest;
+  return write({ state: "running", round: job.round + 1, problem: undefined, ignore }, "continues");
 }
 
 function progressOf(
@@ -138,21 +137,12 @@ function progressOf(
 function documentOf(job: Job, order: UpdateOrder): object {
   const { state, by, node, step, problem, beganAtMs } = job;
   const beganAt = new Date(beganAtMs).toISOString();
-  return {
-    schemaVersion: 1,
-    state,
-    command: order.command,
-    by,
-    beganAt,
-    node,
-    step,
-    ...progressOf(job, order),
-    problem,
-  };
+  const progress = { node, step, ...progressOf(job, order) };
+  return { schemaVersion: 1, state, command: order.command, by, beganAt, ...progress, problem };
 }
 
 /** Where things stand, and what the operator can do. */
-function standingText(job: Job, order: UpdateOrder, { record }: StatusDocument): string {
+function summaryText(job: Job, order: UpdateOrder, { record }: StatusDocument): string {
   const { state, node, step } = job;
   const problem = job.problem === undefined || state === "abandoned" ? "" : wrappedText(job.problem, "  ");
   if (state === "done") return `the update is done: ${harmless(order.nodes.join(", "))}\n`;

@@ -1,24 +1,19 @@
-// Updates and drills run in processes of their own, which outlive the operator's terminal and the daemon. This starts them and keeps their data.
-import { spawn } from "node:child_process";
+// A worker is a process of its own, which outlives the operator's terminal and the daemon.
+import { spawn, type SpawnOptions } from "node:child_process";
 import { once } from "node:events";
-import { open } from "node:fs/promises";
+import { open, readFile, stat, truncate, type FileHandle } from "node:fs/promises";
 import { join } from "node:path";
-import type { Store } from "@systole/core/ports";
-import * as v from "valibot";
+import { replaceFile } from "@systole/core/files";
 import { PROGRAM } from "../../kit/version.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
-import type { DaemonContext } from "../../node/peers/service.js";
 
-/** A longer log is emptied when the next process starts. */
+/** A longer log is emptied when the next worker starts. */
 const MAX_LOG_BYTES = 8 * 1024 * 1024;
+const COMMAND = "job-worker";
 
 /** The node of a worker and the directories of its daemon. */
 export interface Place extends NodeDirectories {
   readonly node: string;
-}
-
-export function placeOf({ directories, model }: DaemonContext): Place {
-  return { node: model().self, haDir: directories.ha, stateDir: directories.state, runDir: directories.run };
 }
 
 export function directoryOptions({ haDir, stateDir, runDir }: Place): readonly string[] {
@@ -30,44 +25,37 @@ export function logPath({ stateDir }: Place): string {
   return join(stateDir, "update.log");
 }
 
-/** Starts `systole` with these arguments in a session of its own. Returns its process id. */
-export async function startDetached(args: readonly string[], place: Place): Promise<number | undefined> {
-  const log = await open(logPath(place), "a", 0o600);
-  try {
-    if ((await log.stat()).size > MAX_LOG_BYTES) await log.truncate();
-    const child = spawn(process.execPath, [PROGRAM, ...args], {
-      cwd: "/",
-      detached: true,
-      stdio: ["ignore", log.fd, log.fd],
-    });
-    child.unref();
-    await once(child, "spawn");
-    return child.pid;
-  } finally {
-    await log.close();
-  }
+/** Starts Node.js in a session of its own, and closes `log`. Returns the process id. */
+export async function startDetached(
+  args: readonly string[],
+  log: FileHandle | undefined,
+  options: SpawnOptions,
+): Promise<number> {
+  const output = log?.fd ?? "inherit";
+  const child = spawn(process.execPath, args, {
+    ...options,
+    detached: true,
+    stdio: ["ignore", output, output],
+  });
+  child.unref();
+  await once(child, "spawn").finally(() => log?.close());
+  return Number(child.pid);
 }
 
-export async function readStored<Value>(
-  store: Store,
-  name: string,
-  schema: v.GenericSchema<unknown, Value>,
-): Promise<Value | undefined> {
-  const bytes = await store.read(name);
-  return bytes && v.parse(schema, JSON.parse(Buffer.from(bytes).toString()));
+export async function startWorker(place: Place): Promise<number> {
+  const path = logPath(place);
+  if (((await stat(path).catch(() => undefined))?.size ?? 0) > MAX_LOG_BYTES) await truncate(path);
+  const args = [PROGRAM, COMMAND, "--node", place.node, ...directoryOptions(place)];
+  return startDetached(args, await open(path, "a", 0o600), { cwd: "/" });
 }
 
-export function writeStored(store: Store, name: string, value: object): Promise<void> {
-  return store.write(name, Buffer.from(JSON.stringify(value)));
+export function recordWorker({ runDir }: Place, pid: number): Promise<void> {
+  return replaceFile(join(runDir, `${COMMAND}.pid`), String(pid), { mode: 0o600, durable: false });
 }
 
-/** Returns a function that opens one value for each daemon. After a failure the next call tries again. */
-export function oncePerDaemon<Value>(create: (context: DaemonContext) => Promise<Value>): typeof create {
-  const values = new WeakMap<object, Promise<Value>>();
-  return (context) => {
-    const value = values.get(context.handle) ?? create(context);
-    values.set(context.handle, value);
-    value.catch(() => values.delete(context.handle));
-    return value;
-  };
+/** The process id of the worker, if it lives. An earlier daemon may have started it. */
+export async function recordedWorker({ runDir }: Place): Promise<number | undefined> {
+  const pid = Number(await readFile(join(runDir, `${COMMAND}.pid`), "utf8").catch(() => 0));
+  const commandLine = await readFile(`/proc/${pid}/cmdline`, "utf8").catch(() => "");
+  return commandLine.split("\0").includes(COMMAND) ? pid : undefined;
 }

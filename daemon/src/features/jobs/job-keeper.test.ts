@@ -1,6 +1,7 @@
+import { VirtualClock } from "@systole/sdk/testkit";
 import { describe, expect, it } from "vitest";
 import { JobClient } from "./job-client.js";
-import { JobLock, RESERVATION_MS } from "./job-lock.js";
+import { JobKeeper, RESERVATION_MS, type KeeperHost } from "./job-keeper.js";
 import { changed, halted, JOB_LIMITS, type Job, type UpdateOrder } from "./job.js";
 
 const NODES = ["alpha", "bravo", "charlie"];
@@ -14,19 +15,21 @@ const ORDER: UpdateOrder = {
 };
 
 function cluster() {
-  const world = { nowMs: 0, dead: "", refusing: "", isWorking: false };
-  const parts = {
-    nowMs: () => world.nowMs,
-    save: async () => undefined,
+  const world = { clock: new VirtualClock(), dead: "", refusing: "", isWorking: false };
+  const nothing = async (): Promise<undefined> => undefined;
+  const hostOf = (node: string): KeeperHost => ({
+    node,
+    store: { read: nothing, write: nothing, remove: nothing },
+    authorize: () => (node === world.refusing ? Promise.reject(new Error("no")) : nothing()),
+    copies: async () => [],
     isWorking: async () => world.isWorking,
-  };
-  const locks = new Map(
-    NODES.map((node) => [
-      node,
-      new JobLock({ ...parts, refusal: () => (node === world.refusing ? "no" : undefined) }),
-    ]),
-  );
-  const lockOf = (node: string): JobLock => locks.get(node) as JobLock;
+    startWorker: async () => 2,
+    recordWorker: nothing,
+    report: nothing,
+    logError: nothing,
+  });
+  const locks = new Map(NODES.map((node) => [node, new JobKeeper(hostOf(node), world.clock)]));
+  const lockOf = (node: string): JobKeeper => locks.get(node) as JobKeeper;
   const on = (from: string): JobClient =>
     new JobClient((request, nodes = [...new Set([from, ...NODES])]) =>
       Promise.all(
@@ -62,7 +65,7 @@ describe("the lock of updates and drills", () => {
     const { world, lockOf, begin } = cluster();
     await lockOf("bravo").answer({ action: "reserve", job: await cluster().begun() }, "alpha");
     expect(await begin("charlie")).toContain("is under way");
-    world.nowMs += RESERVATION_MS;
+    world.clock.advance(RESERVATION_MS);
     expect(await begin("charlie")).toMatchObject({ state: "running" });
   });
 

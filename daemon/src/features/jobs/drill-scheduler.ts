@@ -1,0 +1,121 @@
+// The daemon's part in `systole drill`: starts a drill now or at a planned time, and lists the reports.
+import { randomUUID } from "node:crypto";
+import { errorText } from "@systole/core/errors";
+import type { Store } from "@systole/core/ports";
+import * as v from "valibot";
+import type { DaemonContext } from "../../node/peers/service.js";
+import { statusDocument } from "../../node/status/status-document.js";
+import { DrillRequest, planDrill } from "./drill-plan.js";
+import { keepReport, momentText, readReports, type DrillReport } from "./drill-report.js";
+import { readStored, refusal, writeStored, type DrillOrder, type Job } from "./job.js";
+import { askThrough, JobClient } from "./job-client.js";
+import { STORED } from "./stored-names.js";
+
+/** The time of day is polled, because it may be set meanwhile. */
+const POLL_MS = 1000;
+/** A drill that is later than this is refused: it would come at a time that the operator did not choose. */
+const MAX_LATE_MS = 5 * 60_000;
+
+const Planned = v.object({ request: DrillRequest, atMs: v.number() });
+type Planned = v.InferOutput<typeof Planned>;
+
+export const DrillInput = v.variant("action", [
+  v.object({ action: v.picklist(["list", "cancel"]) }),
+  v.object({ action: v.literal("start"), request: DrillRequest }),
+  v.object({ action: v.literal("plan"), planned: Planned }),
+]);
+export type DrillInput = v.InferOutput<typeof DrillInput>;
+
+export interface DrillAnswer {
+  readonly job?: Job;
+  readonly planned?: Planned | undefined;
+  readonly reports?: readonly DrillReport[];
+}
+
+/** Keeps the one planned drill of this node, which takes the lock only when its time has come. */
+export class DrillScheduler {
+  private planned: Planned | undefined;
+  private timer: NodeJS.Timeout | undefined;
+
+  constructor(
+    private readonly context: DaemonContext,
+    private readonly store: Store,
+  ) {}
+
+  async start(): Promise<void> {
+    this.schedule(await readStored(this.store, STORED.plannedDrill, Planned));
+  }
+
+  stop(): void {
+    clearInterval(this.timer);
+  }
+
+  async answer(input: DrillInput, from: string): Promise<DrillAnswer> {
+    const { planned, context } = this;
+    switch (input.action) {
+      case "list": {
+        const reports = from === context.model().self ? await readReports(context.directories.state) : [];
+        // Readers must not see a password in the URL.
+        return {
+          reports,
+          planned: planned && { ...planned, request: { ...planned.request, url: undefined } },
+        };
+      }
+      case "start":
+        return { job: await this.begin(input.request) };
+      case "cancel":
+        await this.cancel();
+        return { planned };
+      case "plan":
+        if (planned !== undefined)
+          throw refusal(
+            `a drill is already planned for ${momentText(planned.atMs)}; \`systole drill --cancel\` removes it`,
+          );
+        // Throws now if the drill would be refused at its time.
+        this.orderOf(input.planned.request);
+        await writeStored(this.store, STORED.plannedDrill, input.planned);
+        this.schedule(input.planned);
+        return {};
+    }
+  }
+
+  private orderOf(request: DrillRequest): DrillOrder {
+    return planDrill(request, this.context.model(), statusDocument(this.context.handle.status()));
+  }
+
+  private async begin(request: DrillRequest): Promise<Job> {
+    const order = this.orderOf(request);
+    const start = { order, by: this.context.model().self, node: order.observer, ignore: request.ignore };
+    const begun = await new JobClient(askThrough(this.context.directories.run)).begin(start);
+    if (typeof begun === "string") throw refusal(begun);
+    return begun;
+  }
+
+  private async cancel(): Promise<void> {
+    await this.store.remove(STORED.plannedDrill);
+    this.schedule(undefined);
+  }
+
+  private schedule(planned: Planned | undefined): void {
+    this.stop();
+    this.planned = planned;
+    if (planned === undefined) return;
+    this.timer = setInterval(() => {
+      if (Date.now() >= planned.atMs) void this.beginPlanned(planned);
+    }, POLL_MS).unref();
+  }
+
+  /** Never rejects. */
+  private async beginPlanned({ request, atMs }: Planned): Promise<void> {
+    this.stop();
+    try {
+      await this.cancel();
+      if (Date.now() - atMs > MAX_LATE_MS) throw refusal("the daemon did not run at the planned time");
+      await this.begin(request);
+    } catch (error) {
+      const drill = { id: randomUUID(), beganAt: new Date(atMs).toISOString(), fault: request.fault };
+      const outcome = { group: request.name, result: "refused", problem: errorText(error) } as const;
+      await keepReport({ schemaVersion: 1, ...drill, ...outcome, steps: [] }, this.context);
+    }
+  }
+}

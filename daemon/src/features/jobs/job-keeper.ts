@@ -1,0 +1,149 @@
+// The daemon's part in a job: it keeps this node's copy, which is its part of the lock, and supervises the worker.
+//
+// Invariants:
+// - There is one open job at a time, and its order stays as it was when this node accepted it.
+// - A copy is replaced only by a newer one, and is on disk before the answer.
+// - A step that exceeds its time limit stops or ends the job, however often its worker has started.
+import { isDeepStrictEqual } from "node:util";
+import { durationText } from "@systole/core/durations";
+import type { Clock, Store } from "@systole/core/ports";
+import { busyText, halted, hasEnded, isNewer, Job, readStored, writeStored } from "./job.js";
+import type { JobAnswer, JobRequest } from "./job.js";
+import { STORED } from "./stored-names.js";
+
+/** A reservation expires, because the command that made it may have died. */
+export const RESERVATION_MS = 30_000;
+const POLL_MS = 500;
+/** How often one daemon starts a worker for one step. */
+const MAX_STARTS = 3;
+
+/** All that a keeper can see and do. */
+export interface KeeperHost {
+  readonly node: string;
+  readonly store: Store;
+  /** Throws when this node does not accept the job from that node. */
+  authorize(job: Job, from: string): Promise<void>;
+  /** The copies of the nodes that answer. */
+  copies(): Promise<readonly (Job | undefined)[]>;
+  isWorking(): Promise<boolean>;
+  /** Returns the process id. */
+  startWorker(): Promise<number>;
+  recordWorker(pid: number): Promise<void>;
+  /** Logs that the job has a new state. */
+  report(job: Job): Promise<void>;
+  logError(error: unknown): void;
+}
+
+export class JobKeeper {
+  private job: Job | undefined;
+  private previous: Job | undefined;
+  private reserved: { readonly job: Job; readonly untilMs: number } | undefined;
+  private lastRequest: Promise<unknown> = Promise.resolve();
+  private step = { sinceMs: 0, starts: 0 };
+  private cancelPoll: (() => void) | undefined;
+  private isStopped = false;
+
+  constructor(
+    private readonly host: KeeperHost,
+    private readonly clock: Clock,
+  ) {}
+
+  /** Resumes with the stored job. */
+  async start(): Promise<void> {
+    const { store } = this.host;
+    this.adopt(
+      (await readStored(store, STORED.openJob, Job)) ?? (await readStored(store, STORED.endedJob, Job)),
+    );
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    this.cancelPoll?.();
+  }
+
+  /** Answers one request after the other. Throws an error with the reason of a refusal. */
+  answer(request: JobRequest, from: string): Promise<JobAnswer> {
+    const answer = this.lastRequest.then(() => this.perform(request, from));
+    this.lastRequest = answer.catch(() => undefined);
+    return answer;
+  }
+
+  private async perform(request: JobRequest, from: string): Promise<JobAnswer> {
+    switch (request.action) {
+      case "read":
+        return { job: this.previous && this.previous.id === request.id ? this.previous : this.job };
+      case "reserve":
+        return { busy: await this.reserve(request.job, from) };
+      case "release":
+        if (this.reserved?.job.id === request.job.id) this.reserved = undefined;
+        return {};
+      case "write":
+        if (isNewer(request.job, this.job)) await this.write(request.job);
+        return { job: this.job };
+    }
+  }
+
+  private async reserve(job: Job, from: string): Promise<string | undefined> {
+    const { host, clock, reserved } = this;
+    await host.authorize(job, from);
+    if (this.job !== undefined && !hasEnded(this.job)) return busyText(this.job);
+    if (reserved !== undefined && clock.nowMs() < reserved.untilMs) return busyText(reserved.job);
+    if (!isNewer(job, this.job)) return "another update or drill has just ended; try again";
+    if (this.job?.state === "abandoned" && (await host.isWorking()))
+      return `${this.job.node} still runs a step of an abandoned update; wait until it has ended`;
+    this.reserved = { job, untilMs: clock.nowMs() + RESERVATION_MS };
+    return undefined;
+  }
+
+  private async write(job: Job): Promise<void> {
+    const before = this.job;
+    const isAccepted = [before, this.reserved?.job].some(
+      (known) =>
+        known?.id === job.id && known.number === job.number && isDeepStrictEqual(known.order, job.order),
+    );
+    if (!isAccepted && !hasEnded(job)) throw new Error(`it was not asked when this ${job.order.kind} began`);
+    await writeStored(this.host.store, hasEnded(job) ? STORED.endedJob : STORED.openJob, job);
+    if (hasEnded(job)) await this.host.store.remove(STORED.openJob);
+    if (job.id !== before?.id || job.state !== before.state) await this.host.report(job);
+    if (before?.id !== job.id) this.previous = before;
+    if (this.reserved?.job.id === job.id) this.reserved = undefined;
+    this.adopt(job);
+  }
+
+  private adopt(job: Job | undefined): void {
+    this.step = { sinceMs: this.clock.nowMs(), starts: 0 };
+    this.job = job;
+    this.schedulePoll();
+  }
+
+  private schedulePoll(): void {
+    if (this.isStopped || this.job?.state !== "running") return;
+    this.cancelPoll ??= this.clock.wakeAt(this.clock.nowMs() + POLL_MS, async () => {
+      await this.supervise().catch(this.host.logError);
+      this.cancelPoll = undefined;
+      this.schedulePoll();
+    });
+  }
+
+  private async supervise(): Promise<void> {
+    const { job, host, step } = this;
+    if (job?.state !== "running") return;
+    if (this.clock.nowMs() - step.sinceMs > job.withinMs) return this.timeOut(job);
+    if (job.node !== host.node || step.starts >= MAX_STARTS || (await host.isWorking())) return;
+    step.starts += 1;
+    await host.recordWorker(await host.startWorker());
+  }
+
+  /** Asks the peers first, because this node may have missed a step. */
+  private async timeOut(job: Job): Promise<void> {
+    const { host, step } = this;
+    step.sinceMs = this.clock.nowMs();
+    for (const copy of await host.copies())
+      if (copy?.id === job.id) await this.answer({ action: "write", job: copy }, host.node);
+    if (this.step !== step || this.job?.state !== "running") return;
+    const what =
+      job.step === "reboot" ? "is not back from its reboot" : `has not finished the step "${job.step}"`;
+    const problem = `${job.node} ${what} after ${durationText(job.withinMs)}; check its machine and its daemon`;
+    await this.answer({ action: "write", job: halted(this.job, problem) }, host.node);
+  }
+}

@@ -1,0 +1,93 @@
+// Connects the keeper of jobs and the scheduler of drills to a running daemon. The call `update` carries both kinds of job.
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { errorText } from "@systole/core/errors";
+import { FileStore, NodeClock } from "@systole/core/node";
+import * as v from "valibot";
+import type { DaemonContext, DaemonTask, Service } from "../../node/peers/service.js";
+import { keepReport, reportOf } from "./drill-report.js";
+import { DrillInput, DrillScheduler } from "./drill-scheduler.js";
+import { hasEnded, JobAnswer, JobRequest, refusal, type Job } from "./job.js";
+import { JobKeeper, type KeeperHost } from "./job-keeper.js";
+import { recordedWorker, recordWorker, startWorker } from "./worker-process.js";
+
+export const jobService: Service<JobRequest> = {
+  input: JobRequest,
+  // Not even to read: a command line may contain a secret.
+  forReaders: () => false,
+  answer: async (request, context) => (await taskOf(context)).keeper.answer(request, context.from),
+};
+
+export const drillService: Service<DrillInput> = {
+  input: DrillInput,
+  forReaders: ({ action }) => action === "list",
+  answer: async (input, context) => (await taskOf(context)).scheduler.answer(input, context.from),
+};
+
+type Task = DaemonTask & { readonly keeper: JobKeeper; readonly scheduler: DrillScheduler };
+const tasks = new WeakMap<object, Promise<Task>>();
+
+/** One for each daemon. After a failure the next call tries again. */
+export function taskOf(context: DaemonContext): Promise<Task> {
+  const task = tasks.get(context.handle) ?? startTask(context);
+  tasks.set(context.handle, task);
+  task.catch(() => tasks.delete(context.handle));
+  return task;
+}
+
+async function startTask(context: DaemonContext): Promise<Task> {
+  const host = hostOf(context);
+  const [keeper, scheduler] = [new JobKeeper(host, new NodeClock()), new DrillScheduler(context, host.store)];
+  const stop = (): void => [keeper, scheduler].forEach((part) => part.stop());
+  void context.handle.done.then(stop);
+  await keeper.start();
+  // A damaged plan must not keep a job from going on.
+  await scheduler.start().catch(host.logError);
+  return { keeper, scheduler, stop };
+}
+
+function hostOf(context: DaemonContext): KeeperHost {
+  const { model, directories, call, log } = context;
+  const { self: node } = model();
+  const place = { node, haDir: directories.ha, stateDir: directories.state, runDir: directories.run };
+  return {
+    node,
+    store: new FileStore(directories.state),
+    authorize: async (job, from) => authorize(job, from, context),
+    async copies() {
+      const answers = await Promise.all(model().nodes.map((one) => call(one, "update", { action: "read" })));
+      return answers.map((one) => (one.ok && v.is(JobAnswer, one.value) ? one.value.job : undefined));
+    },
+    isWorking: async () => (await recordedWorker(place)) !== undefined,
+    startWorker: () => startWorker(place),
+    recordWorker: (pid) => recordWorker(place, pid),
+    report: (job) => report(job, context),
+    logError: (error) => log.error("daemon.service.failed", { service: "update", reason: errorText(error) }),
+  };
+}
+
+/**
+ * A peer's command runs as root. With `policy: placement` the shared key already allows that, through `systole apply`. The key in heartbeat's
+ * authkeys never did, and is often weak, so there root must allow it.
+ */
+function authorize({ order }: Job, from: string, { model, isSealed, directories }: DaemonContext): void {
+  const { self, placement } = model();
+  if (order.kind !== "update" || !order.nodes.includes(self) || from === self) return;
+  const permission = join(directories.ha, "allow-updates");
+  if (placement === undefined && !isSealed() && !existsSync(permission))
+    throw refusal(
+      `it runs no commands for other nodes. If the cluster's key is long and secret, allow it with \`touch ${permission}\` on each node; or use --local on each`,
+    );
+}
+
+async function report(job: Job, context: DaemonContext): Promise<void> {
+  const { order, state, by, node, problem } = job;
+  const { log } = context;
+  if (order.kind === "drill") {
+    if (hasEnded(job)) await keepReport(reportOf(job, order), context);
+    else log.info("drill.started", { by, group: order.group, fault: order.fault });
+  } else if (state === "running") log.info("update.started", { by, program: order.command[0], node });
+  else if (state === "done" || state === "abandoned") log.info("update.ended", { result: state });
+  // Further lines are the output of the command, which is only for root.
+  else log.warn("update.stopped", { node, reason: problem?.split("\n")[0] });
+}

@@ -1,0 +1,239 @@
+// The `Machine` of a real worker. Checks run as the installed program, which may be newer than this process.
+import { spawn } from "node:child_process";
+import { constants, createReadStream, existsSync } from "node:fs";
+import { mkdir, open, readFile, readlink, rm, stat, writeFile } from "node:fs/promises";
+import { dirname } from "node:path";
+import { text } from "node:stream/consumers";
+import { specOf } from "@systole/core";
+import { durationText } from "@systole/core/durations";
+import { FileStore, NodeProcesses } from "@systole/core/node";
+import { timeLimit, type ProcessResult } from "@systole/core/ports";
+import * as v from "valibot";
+import { runSystole } from "../../kit/run-systole.js";
+import { daemonVersion } from "../../kit/version.js";
+import { askDaemon } from "../../node/control/control-client.js";
+import { controlSocketPath } from "../../node/control/run-directory.js";
+import { DrillClient } from "./drill-client.js";
+import { refusal, type UpdateOrder } from "./job.js";
+import { askThrough } from "./job-client.js";
+import { SETTLE_MS, type Machine, type Obstacle } from "./machine.js";
+import { directoryOptions, logPath, recordedWorker, startDetached, type Place } from "./worker-process.js";
+
+const LIMITS = { timeoutMs: 120_000, maxOutputBytes: 16 * 1024 * 1024 } as const;
+const ANSWER_MS = 5000;
+const KILL_GRACE_MS = 30_000;
+const SHOWN_OUTPUT = { bytes: 1500, lines: 10 } as const;
+/** Longer values are data of agents, which no rule compares. */
+const MAX_ATTRIBUTE_CHARACTERS = 255;
+
+/** Findings that keep no node from taking over, or that an update causes itself. */
+const TOLERATED: readonly string[] = [
+  "clock-unsynchronised",
+  "resource-unfenced",
+  "resource-unguarded",
+  "daemon-outdated",
+  "fence-device-untried",
+  "node-standby",
+  "clocks-differ",
+  "versions-differ",
+  "files-differ",
+];
+
+const Finding = v.object({ name: v.string(), text: v.string(), node: v.optional(v.string()) });
+const Findings = v.object({ findings: v.array(Finding) });
+const Served = v.array(v.object({ group: v.string(), servedBy: v.array(v.string()) }));
+const Simulated = v.object({ acts: v.tuple([v.object({ groups: Served })]) });
+
+export function linuxMachine(place: Place): Machine {
+  const { node, runDir } = place;
+  return {
+    node,
+    logPath: logPath(place),
+    store: new FileStore(place.stateDir),
+    ask: askThrough(runDir),
+    isRecordedWorker: async () => (await recordedWorker(place)) === process.pid,
+    daemon: () => describeDaemon(place),
+    async operate(operation) {
+      const request = { ...operation, timeoutMs: SETTLE_MS };
+      const answer = await askDaemon(controlSocketPath(runDir), request, {
+        timeoutMs: SETTLE_MS + ANSWER_MS,
+      });
+      if (!answer.ok) throw refusal(answer.reason);
+    },
+    doctor: (scope) => doctor(place, scope),
+    simulate: (...absence) => simulate(place, ...absence),
+    runCommand: (order) => runCommand(order, node, logPath(place)),
+    installedVersion: async () => daemonVersion(),
+    restartDaemon: async () =>
+      (await runSystole(["restart-daemon", "--run-dir", runDir], LIMITS)).stderr.trim(),
+    bootId: () => readFile("/proc/sys/kernel/random/boot_id", "utf8"),
+    isRebootRequired,
+    async reboot() {
+      const { exitCode, stderr } = await runProgram("reboot", []);
+      // The shutdown may end the program with a signal.
+      if (exitCode !== 0 && exitCode !== null)
+        throw refusal(`\`reboot\` failed on ${node}: ${stderr.trim()}`);
+    },
+    cutLinks,
+    restoreLinks: () => mustRun("nft", ["-f", "-"], NO_CUT),
+    unitOf,
+    delayRestart,
+    resumeUnit,
+    starterOf,
+    kill: async (pid) => void process.kill(pid, "SIGKILL"),
+    stopResource: (name) => stopResource(place, name),
+    startClient: (urls) => DrillClient.start(urls),
+  };
+}
+
+/** Unlike `ownStatus`, it does not wait for a check of disks and quorums: a drill asks ten times a second. */
+async function describeDaemon({ runDir }: Place): ReturnType<Machine["daemon"]> {
+  const answer = await askDaemon(controlSocketPath(runDir), { command: "status" }, { timeoutMs: ANSWER_MS });
+  if (answer.ok && answer.status !== undefined) return { ...answer, status: answer.status };
+  throw refusal(answer.reason ?? "the daemon's answer has no status");
+}
+
+function runProgram(command: string, args: readonly string[], input?: string): Promise<ProcessResult> {
+  const { PATH: _path, ...env } = process.env as Record<string, string>;
+  const request = { command, args, env, ...LIMITS, ...(input !== undefined && { input }) };
+  return new NodeProcesses().run(request, new AbortController().signal);
+}
+
+async function mustRun(command: string, args: readonly string[], input?: string): Promise<void> {
+  const { exitCode, stderr } = await runProgram(command, args, input);
+  if (exitCode !== 0) throw refusal(`${command} failed: ${stderr.trim() || "it gave no reason"}`);
+}
+
+async function doctor(place: Place, scope: "cluster" | "node"): Promise<readonly Obstacle[]> {
+  const options = [...(scope === "node" ? ["--node", place.node] : []), ...directoryOptions(place)];
+  const { document, stderr } = await runSystole(["doctor", "--json", ...options], LIMITS);
+  if (v.is(Findings, document)) return document.findings.filter(({ name }) => !TOLERATED.includes(name));
+  throw refusal(`\`systole doctor\` failed on ${place.node}: ${stderr.trim() || "it did not end in time"}`);
+}
+
+async function simulate(
+  place: Place,
+  ...[node, how, groups]: Parameters<Machine["simulate"]>
+): Promise<readonly Obstacle[]> {
+  const { modes = {} } = (await describeDaemon(place)).status.record ?? {};
+  const standby = Object.keys(modes).flatMap((name) => (name === node ? [] : ["--standby", name]));
+  const cluster = ["--ha-dir", place.haDir, "--node", place.node, ...(await attributeOptions(place))];
+  const args = ["simulate", "--json", ...cluster, ...standby, `--${how}`, node];
+  const { document, stderr } = await runSystole(args, LIMITS);
+  if (!v.is(Simulated, document)) {
+    const why = stderr.trim() || "run it to see why";
+    return [{ name: "not-simulated", text: `\`systole simulate --${how} ${node}\` has no result: ${why}` }];
+  }
+  return document.acts[0].groups
+    .filter(({ group, servedBy }) => groups.includes(group) && servedBy.every((one) => one === node))
+    .map(({ group }) => ({ name: "group-unserved", text: `no node would serve ${group} without ${node}` }));
+}
+
+/** The current attributes of the nodes, as options of `systole simulate`. */
+async function attributeOptions({ runDir }: Place): Promise<readonly string[]> {
+  const request = { command: "attributes" } as const;
+  const answer = await askDaemon(controlSocketPath(runDir), request, { timeoutMs: ANSWER_MS });
+  const { forever = {}, reboot = {} } = (answer.ok ? answer.attributes : undefined) ?? {};
+  return [...Object.entries(forever), ...Object.entries(reboot)].flatMap(([node, values]) =>
+    Object.entries(values)
+      .filter(([, value]) => value.length <= MAX_ATTRIBUTE_CHARACTERS)
+      .map(([name, value]) => `--attribute=${node}:${name}=${value}`),
+  );
+}
+
+/** The files are Debian's and SUSE's, the program is Red Hat's. */
+async function isRebootRequired(): Promise<boolean> {
+  if (["/run/reboot-required", "/run/reboot-needed"].some((path) => existsSync(path))) return true;
+  return (await runProgram("needs-restarting", ["-r"]).catch(() => undefined))?.exitCode === 1;
+}
+
+/** The command writes to the worker's log itself: a pipe would break in the middle of an upgrade if the worker died. */
+async function runCommand(order: UpdateOrder, node: string, log: string): Promise<void> {
+  const { command: words, commandMs } = order;
+  process.stdout.write(`--- ${new Date().toISOString()} ${words.join(" ")}\n`);
+  const before = (await stat(log)).size;
+  const processes = new NodeProcesses(({ command, args, cwd, env }) =>
+    spawn(command, args, { cwd, env, detached: true, stdio: ["ignore", "inherit", "inherit"] }),
+  );
+  const [command = "", ...args] = words;
+  const env = { DEBIAN_FRONTEND: "noninteractive", SYSTOLE_NODE: node };
+  const request = { command, args, env, timeoutMs: commandMs, killGraceMs: KILL_GRACE_MS };
+  const { exitCode, signal, timedOut } = await processes.run(request, new AbortController().signal);
+  if (exitCode === 0 && !timedOut) return;
+  const start = Math.max(before, (await stat(log)).size - SHOWN_OUTPUT.bytes);
+  const output = (await text(createReadStream(log, { start })))
+    .split(/[\r\n]/)
+    .filter((line) => line.trim() !== "");
+  const how = timedOut
+    ? `was ended after ${durationText(commandMs)} (--command-timeout)`
+    : `ended with ${signal ?? `exit code ${exitCode}`}`;
+  const last = output.slice(-SHOWN_OUTPUT.lines).map((line) => `> ${line.replaceAll("\t", " ")}`);
+  throw refusal([`the command ${how}; its output is in ${log} on ${node}`, ...last].join("\n"));
+}
+
+const TABLE = "systole_drill";
+const NO_CUT = ["netdev", "inet", "arp"]
+  .map((family) => `table ${family} ${TABLE}\ndelete table ${family} ${TABLE}\n`)
+  .join("");
+
+/** The interfaces are elements of sets with a timeout. */
+async function cutLinks(forMs: number): Promise<void> {
+  const devices = (await readFile("/proc/net/dev", "utf8")).match(/[^\s:]+(?=:)/g) ?? [];
+  const interfaces = devices.filter((name) => name !== "lo");
+  const elements = interfaces.map((name) => `"${name}" timeout ${Math.ceil(forMs / 1000)}s`).join(", ");
+  const table = (family: string, chains: readonly string[]): string =>
+    `table ${family} ${TABLE} {\nset cut { type ifname; flags timeout; elements = { ${elements} }; }\n${chains.join("\n")}\n}\n`;
+  const inward = interfaces.map(
+    (name, index) =>
+      `chain in${index} { type filter hook ingress device "${name}" priority -500; iifname @cut drop; }`,
+  );
+  const outward = ["chain out { type filter hook output priority 0; oifname @cut drop; }"];
+  const rules = NO_CUT + table("netdev", inward) + table("inet", outward) + table("arp", outward);
+  await mustRun("nft", ["-f", "-"], rules);
+}
+
+async function unitOf(pid: number): Promise<string | undefined> {
+  const read = (name: string): Promise<string> => readFile(`/proc/${pid}/${name}`, "utf8").catch(() => "");
+  if (!(await read("environ")).split("\0").includes(`SYSTEMD_EXEC_PID=${pid}`)) return undefined;
+  return /\/([^/\n]+\.service)$/m.exec(await read("cgroup"))?.[1];
+}
+
+function dropInOf(unit: string): string {
+  return `/run/systemd/system/${unit}.d/zz-systole-drill.conf`;
+}
+
+async function delayRestart(unit: string, forMs: number): Promise<void> {
+  await mkdir(dirname(dropInOf(unit)), { recursive: true });
+  await writeFile(dropInOf(unit), `[Service]\nRestart=on-failure\nRestartSec=${forMs}ms\n`);
+  await mustRun("systemctl", ["daemon-reload"]);
+}
+
+async function resumeUnit(unit: string): Promise<void> {
+  await rm(dropInOf(unit), { force: true });
+  await mustRun("systemctl", ["daemon-reload"]);
+  await mustRun("systemctl", ["start", unit]);
+}
+
+async function starterOf(pid: number): Promise<() => Promise<void>> {
+  const words = async (name: string): Promise<string[]> =>
+    (await readFile(`/proc/${pid}/${name}`, "utf8")).split("\0").slice(0, -1);
+  const args = (await words("cmdline")).slice(1);
+  const env = Object.fromEntries((await words("environ")).map((word) => word.split(/=(.*)/s, 2)));
+  const cwd = await readlink(`/proc/${pid}/cwd`);
+  const flags = constants.O_WRONLY | constants.O_APPEND | constants.O_NOCTTY;
+  const log = await open(`/proc/${pid}/fd/2`, flags).catch(() => undefined);
+  return async () => void (await startDetached(args, log, { cwd, env }));
+}
+
+async function stopResource({ haDir, node }: Place, resource: string): Promise<void> {
+  const { readConfig } = await import("../../node/config/read-config.js");
+  const { agentsOf } = await import("../../node/plugins/lone-providers.js");
+  const { model } = await readConfig({ haDirectory: haDir, node });
+  const member = model?.groups.flatMap(({ resources }) => resources).find(({ name }) => name === resource);
+  const agent = model && member && (await agentsOf(model, [member.agent])).get(member.agent);
+  const spec = model && specOf(model, resource);
+  if (agent === undefined || spec === undefined)
+    throw refusal(`the agent of ${resource} cannot be loaded; see \`systole check\``);
+  const result = await agent.stop(spec, timeLimit(SETTLE_MS), { urgent: true, node });
+  if (!result.ok) throw refusal(`${resource} could not be stopped: ${result.reason}`);
+}

@@ -1,0 +1,80 @@
+// All that a worker can see and do, on its machine and in the cluster. Every call may be its last: the worker can die before or after it.
+import type { Store } from "@systole/core/ports";
+import type { Operation } from "../../node/control/protocol.js";
+import type { StatusDocument } from "../../node/status/status-schema.js";
+import type { DrillClient } from "./drill-client.js";
+import { refusal, type UpdateOrder } from "./job.js";
+import type { Ask } from "./job-client.js";
+
+/** Time limit of a move, and of the wait for a cluster at rest. */
+export const SETTLE_MS = 180_000;
+const MAX_SHOWN = 5;
+
+/** A call that fails throws the reason for the operator. */
+export interface Machine {
+  readonly node: string;
+  readonly logPath: string;
+  readonly store: Store;
+  readonly ask: Ask;
+  /** Whether the daemon has recorded this process as the worker. */
+  isRecordedWorker(): Promise<boolean>;
+  daemon(): Promise<{ pid: number; version: string; status: StatusDocument }>;
+  operate(operation: Operation): Promise<void>;
+  /** The findings of `systole doctor` that could keep a node from taking over. */
+  doctor(scope: "cluster" | "node"): Promise<readonly Obstacle[]>;
+  /** Which of these groups no node would serve without `node`, according to `systole simulate`. */
+  simulate(
+    node: string,
+    how: "standby" | "power-off",
+    groups: readonly string[],
+  ): Promise<readonly Obstacle[]>;
+  runCommand(order: UpdateOrder): Promise<void>;
+  installedVersion(): Promise<string>;
+  /** Returns the messages of `systole restart-daemon`. */
+  restartDaemon(): Promise<string>;
+  bootId(): Promise<string>;
+  isRebootRequired(): Promise<boolean>;
+  reboot(): Promise<void>;
+  /** Drops all traffic. The kernel ends the cut after `forMs`, even if no process lives. */
+  cutLinks(forMs: number): Promise<void>;
+  restoreLinks(): Promise<void>;
+  /** The service of systemd whose main process this is. */
+  unitOf(pid: number): Promise<string | undefined>;
+  delayRestart(unit: string, forMs: number): Promise<void>;
+  /** Undoes `delayRestart`, and starts the unit. */
+  resumeUnit(unit: string): Promise<void>;
+  /** Returns a function that starts the process again, with its arguments, environment, directory and log. */
+  starterOf(pid: number): Promise<() => Promise<void>>;
+  kill(pid: number): Promise<void>;
+  /** Uses an agent of this process, so that the daemon must find out by monitoring. */
+  stopResource(name: string): Promise<void>;
+  startClient(urls: readonly string[]): Promise<Pick<DrillClient, "target" | "attempts" | "stop">>;
+}
+
+export type Obstacle = { readonly name: string; readonly text: string; readonly node?: string | undefined };
+
+/** Throws with the obstacles that the operator has not accepted. */
+export function requireNone(obstacles: readonly Obstacle[], ignore: readonly string[]): void {
+  const lines = obstacles
+    .filter(({ name }) => !ignore.includes(name))
+    .map(({ name, text, node }) => `${node === undefined ? "" : `${node}: `}${text} [${name}]`);
+  if (lines.length === 0) return;
+  const more = lines.length > MAX_SHOWN ? [`and ${lines.length - MAX_SHOWN} more`] : [];
+  const advice = "Remove the cause, or accept it with --ignore and the name in brackets.";
+  throw refusal([...lines.slice(0, MAX_SHOWN), ...more, advice].join("\n"));
+}
+
+/** The node of each group that runs once, by the name of the group. */
+export type Owners = Readonly<Record<string, string>>;
+
+export function ownersIn({ groups }: StatusDocument): Owners {
+  return Object.fromEntries(
+    groups.flatMap(({ key, owner, copyOf, state }) =>
+      owner !== null && copyOf === undefined && state === "started" ? [[key, owner]] : [],
+    ),
+  );
+}
+
+export function nodesIn({ nodes }: StatusDocument): readonly string[] {
+  return nodes.filter(({ kind }) => kind === "normal").map(({ name }) => name);
+}

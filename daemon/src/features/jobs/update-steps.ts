@@ -1,0 +1,192 @@
+// One node's turn in an update.
+//
+//   step          the node                                             next
+//   check         makes sure that the cluster can do without it        hand-over
+//   hand-over     goes into standby                                    command
+//   command       runs the operator's command                          check-result
+//   check-result  replaces an outdated daemon, and checks its health   reboot, return
+//   reboot        reboots, unless it has done so since the command     check-boot
+//   check-boot    checks its health                                    return
+//   return        leaves standby, and moves the groups back            check of the next node; done
+//
+// Invariants:
+// - At most one node is out of service, and it runs no group when its command or its reboot begins.
+// - The command and the reboot run at most once in a round: each is recorded on disk before it begins.
+import * as v from "valibot";
+import { readStored, refusal, STEP_MS, writeStored, type UpdateOrder } from "./job.js";
+import { ownersIn, requireNone, type Machine } from "./machine.js";
+import type { Steps, Transition, Worker } from "./worker.js";
+
+/** Links, quorums and services may need a moment after a command or a reboot. */
+const RECOVERY_MS = 20_000;
+const RETRY_MS = 3000;
+
+/** What a node must remember of its turn through a reboot. */
+const Notes = v.object({
+  owners: v.record(v.string(), v.string()),
+  wasInStandby: v.boolean(),
+  /** The boot in which the command ran. */
+  bootId: v.optional(v.string()),
+  /** The command or reboot that was begun last, as its step and round. */
+  begun: v.optional(v.string()),
+});
+type Notes = v.InferOutput<typeof Notes>;
+const NOTES = "update-turn";
+
+export async function updateSteps(worker: Worker, order: UpdateOrder): Promise<Steps> {
+  const { machine } = worker;
+  // Only nodes of the order were asked whether they accept the command.
+  if (!order.nodes.includes(machine.node))
+    throw refusal(`${machine.node} is not among the nodes of this update`);
+  await worker.replicate();
+  const turn = new Turn(worker, machine, order, await readStored(machine.store, NOTES, Notes));
+  return {
+    check: () => turn.check(),
+    "hand-over": () => turn.handOver(),
+    command: () => turn.runCommand(),
+    "check-result": () => turn.checkResult(),
+    reboot: () => turn.reboot(),
+    "check-boot": () => turn.awaitHealth().then(() => ({ step: "return" })),
+    return: () => turn.returnGroups(),
+  };
+}
+
+class Turn {
+  constructor(
+    private readonly worker: Worker,
+    private readonly machine: Machine,
+    private readonly order: UpdateOrder,
+    private notes: Notes = { owners: {}, wasInStandby: false },
+  ) {}
+
+  async check(): Promise<Transition> {
+    const { worker, machine } = this;
+    const { node } = machine;
+    await worker.publish({ line: `${node} checks that the cluster can do without it` });
+    requireNone(await machine.doctor("cluster"), [...worker.job.ignore, "group-moving"]);
+    const status = await worker.settled();
+    const mode = status.record?.modes[node];
+    if (mode === "maintenance")
+      throw refusal(`${node} is in maintenance; \`systole node online ${node}\` ends that`);
+    const owners = ownersIn(status);
+    const groups = Object.keys(owners).filter((group) => owners[group] === node);
+    if (groups.length > 0) requireNone(await machine.simulate(node, "standby", groups), worker.job.ignore);
+    await this.save({ owners, wasInStandby: mode === "standby" });
+    const line = `${node} hands over ${groups.join(", ")}, and lets open connections finish`;
+    return { step: "hand-over", line: groups.length > 0 ? line : undefined };
+  }
+
+  async handOver(): Promise<Transition> {
+    try {
+      await this.vacate();
+    } catch (error) {
+      // The node is unchanged, so it can serve while the update is stopped.
+      await this.endStandby();
+      throw error;
+    }
+    return { step: "command", withinMs: this.order.commandMs + STEP_MS };
+  }
+
+  async runCommand(): Promise<Transition> {
+    const { worker, machine, order } = this;
+    if (this.notes.begun === this.attempt)
+      throw refusal(
+        `${machine.node} was rebooted, or the update's process was killed, while the command ran. Its result is unknown, and it may still run; see ${machine.logPath} there`,
+      );
+    await this.vacate();
+    await worker.publish({ withinMs: order.commandMs + STEP_MS, line: `${machine.node} runs the command` });
+    await this.save({ ...this.notes, begun: this.attempt, bootId: await machine.bootId() });
+    await machine.runCommand(order);
+    return { step: "check-result" };
+  }
+
+  /** Checks before the reboot too, because with haresources the groups may fail back as soon as the node is up. */
+  async checkResult(): Promise<Transition> {
+    const { machine, order } = this;
+    const needsReboot = order.reboot === "always" || (await machine.isRebootRequired());
+    if (needsReboot && order.reboot !== "never") {
+      await this.awaitHealth();
+      await this.vacate();
+      return { step: "reboot", withinMs: order.rebootMs, line: `${machine.node} reboots` };
+    }
+    await this.replaceDaemon();
+    await this.awaitHealth();
+    const line = `${machine.node} needs a reboot, which --reboot never leaves to you`;
+    return { step: "return", line: needsReboot ? line : undefined };
+  }
+
+  async reboot(): Promise<Transition> {
+    const { worker, machine } = this;
+    if ((await machine.bootId()) !== this.notes.bootId)
+      return { step: "check-boot", line: `${machine.node} is back` };
+    if (this.notes.begun !== this.attempt) {
+      if (worker.job.round > 0) await this.vacate();
+      await this.save({ ...this.notes, begun: this.attempt });
+      await machine.reboot();
+    }
+    await worker.jobs.pause(this.order.rebootMs);
+    throw refusal(`${machine.node} has accepted \`reboot\`, but still runs`);
+  }
+
+  async returnGroups(): Promise<Transition> {
+    const { worker, order, notes } = this;
+    const { node } = this.machine;
+    await this.endStandby();
+    const { groups } = await worker.restore(notes.owners);
+    // Only now does it show whether the updated services start.
+    await this.awaitHealth();
+    const own = groups.filter(({ owner }) => owner === node).map(({ key }) => key);
+    const runs = own.length > 0 ? `, and runs ${own.join(", ")}` : "";
+    const line = `${node} is updated${notes.wasInStandby ? ", and stays in standby" : runs}`;
+    const next = order.nodes[order.nodes.indexOf(node) + 1];
+    return next === undefined ? { state: "done", line } : { node: next, step: "check", line };
+  }
+
+  async awaitHealth(): Promise<void> {
+    const { worker, machine } = this;
+    await worker.settled();
+    const examine = async (): Promise<void> => requireNone(await machine.doctor("node"), worker.job.ignore);
+    await worker.retry(examine, RECOVERY_MS, RETRY_MS);
+  }
+
+  /** Repeated before the command and the reboot, because a failure or an operator may have brought a group back. */
+  private async vacate(): Promise<void> {
+    const { worker, machine } = this;
+    await machine.operate({ command: "node-mode", mode: "standby" });
+    const { groups, alerts = [] } = await worker.settled();
+    const left = groups.find(({ owner, state }) => owner === machine.node && state !== "stopped");
+    if (left !== undefined) throw refusal(`${left.key} is still on ${machine.node}: ${left.why}`);
+    const outages = alerts.filter(({ level }) => level === "outage");
+    requireNone(outages, worker.job.ignore);
+  }
+
+  /** With haresources there is no record, and standby ends by itself. */
+  private async endStandby(): Promise<void> {
+    const { worker, machine } = this;
+    const isInStandby = (await worker.status()).record?.modes[machine.node] === "standby";
+    if (isInStandby && !this.notes.wasInStandby)
+      await machine.operate({ command: "node-mode", mode: "online" });
+  }
+
+  private async replaceDaemon(): Promise<void> {
+    const { worker, machine } = this;
+    const version = await machine.installedVersion();
+    const isCurrent = async (): Promise<boolean> => (await machine.daemon()).version === version;
+    if (await isCurrent()) return;
+    await worker.publish({ line: `${machine.node} replaces its daemon by version ${version}` });
+    const replace = async (): Promise<string | undefined> => {
+      const messages = await machine.restartDaemon();
+      return (await isCurrent()) ? undefined : messages;
+    };
+    await worker.retry(replace, RECOVERY_MS, RETRY_MS);
+  }
+
+  private get attempt(): string {
+    return `${this.worker.job.step} ${this.worker.job.round}`;
+  }
+
+  private async save(notes: Notes): Promise<void> {
+    this.notes = notes;
+    await writeStored(this.machine.store, NOTES, notes);
+  }
+}
