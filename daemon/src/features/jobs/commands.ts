@@ -1,4 +1,5 @@
 // Declares `systole update`, `systole drill`, and the hidden command of their worker.
+import { parseDuration } from "@systole/core/durations";
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { parseMoment, parseSpan, runDir, stateDir, type Commands } from "../../kit/options.js";
@@ -6,9 +7,7 @@ import type { DrillOptions } from "./drill.js";
 import type { UpdateOptions } from "./update.js";
 import type { Place } from "./worker-process.js";
 
-const MINUTE_MS = 60_000;
-const DAY_MINUTES = 24 * 60;
-const MAX_FAULT_MINUTES = 10;
+const MAX_FAULT = "10m";
 const MAX_URL_LENGTH = 2000;
 const MAX_AHEAD_MS = 366 * 86_400_000;
 
@@ -30,13 +29,6 @@ Examples:
   systole drill db --stop-service --url tcp://192.0.2.10:5432
 `;
 
-const ACTIONS = {
-  status: "show where the latest update stands",
-  follow: "show its progress until it ends or stops",
-  continue: "repeat the step at which it has stopped, and go on",
-  abandon: "end it where it is, and free the lock",
-} as const;
-
 export const commands: Commands = (program, terminal, done) => {
   addUpdate(program, terminal, done);
   addDrill(program, terminal, done);
@@ -50,13 +42,20 @@ export const commands: Commands = (program, terminal, done) => {
       // Loaded now, because the operator's command may replace the files of this program before a daemon of another version answers.
       await import("../../node/control/answer-schema.js");
       const { linuxMachine } = await import("./linux-machine.js");
-      await (await import("./job-steps.js")).performJob(linuxMachine(place));
+      await (await import("./worker.js")).performJob(linuxMachine(place));
       done(EXIT_CODES.ok);
     });
 };
 
 const addUpdate: Commands = (program, terminal, done) => {
-  const actions = Object.keys(ACTIONS);
+  const actions = [
+    new Option("--status", "show where the latest update stands"),
+    new Option("--follow", "show its progress until it ends or stops"),
+    new Option("--continue", "repeat the step at which it has stopped, and go on"),
+    new Option("--abandon", "end it where it is, and free the lock"),
+  ];
+  const limit = (flags: string, description: string, usual: string): Option =>
+    spanOption(flags, description).default(parseDuration(usual), usual);
   const ofNew = [
     new Option("--reboot <when>", "whether each node reboots after the command")
       .choices(["if-needed", "always", "never"])
@@ -64,26 +63,17 @@ const addUpdate: Commands = (program, terminal, done) => {
     new Option("--nodes <names>", "only these nodes, in this order, e.g. bravo,alpha").argParser(parseNames),
     new Option("--local", "only this node").conflicts("nodes"),
     spanOption("--wait <time>", "wait so long for another update or drill, and for absent nodes"),
-    spanOption("--command-timeout <time>", "time limit of the command on one node").default(
-      60 * MINUTE_MS,
-      "1h",
-    ),
-    spanOption("--reboot-timeout <time>", "time limit of a reboot").default(15 * MINUTE_MS, "15m"),
+    limit("--command-timeout <time>", "time limit of the command on one node", "1h"),
+    limit("--reboot-timeout <time>", "time limit of a reboot", "15m"),
   ];
   const command = program
     .command("update")
     .description("run a command, such as an upgrade, on one node after the other without an outage")
     .usage("[options] -- <command...>")
     .argument("[command...]", "a program and its arguments");
-  for (const option of ofNew) command.addOption(option.conflicts(actions));
-  for (const [name, description] of Object.entries(ACTIONS))
-    command.addOption(
-      new Option(`--${name}`, description).conflicts(actions.filter((other) => other !== name)),
-    );
-  command
-    .addOption(ignoreOption())
-    .addOption(runDir())
-    .option("--json", "print only the result, as JSON")
+  for (const option of ofNew) command.addOption(option.conflicts(actions.map((one) => one.name())));
+  addExclusive(command, actions);
+  addShared(command)
     .addHelpText("after", UPDATE_HELP)
     .action(async (words: readonly string[], options: UpdateOptions, self: Command) => {
       // Otherwise `systole update status` would take a node out of service to run a program of that name.
@@ -107,19 +97,14 @@ const addDrill: Commands = (program, terminal, done) => {
     .command("drill")
     .description("try a failover for real, measure the gap that users see, and undo it")
     .argument("[group]", "a group or one of its resources; needed if there are several groups");
-  for (const option of exclusive)
-    command.addOption(
-      option.conflicts(exclusive.filter((other) => other !== option).map((other) => other.attributeName())),
-    );
+  addExclusive(command, exclusive);
   command
     .option("--at <time>", "begin later, e.g. 03:00 or 30m", (text) => parseFuture(text, Date.now()))
-    .addOption(spanOption("--for <time>", "how long the fault lasts", MAX_FAULT_MINUTES))
+    .addOption(spanOption("--for <time>", "how long the fault lasts", MAX_FAULT))
     .option("--url <url>", "what the client requests; the group's address unless given", parseUrl)
     .option("--from <node>", "the node that runs the client")
-    .addOption(spanOption("--max-gap <time>", "the drill fails if the gap is longer"))
-    .addOption(ignoreOption())
-    .addOption(runDir())
-    .option("--json", "print only the result, as JSON")
+    .addOption(spanOption("--max-gap <time>", "the drill fails if the gap is longer"));
+  addShared(command)
     .addHelpText("after", DRILL_HELP)
     .action(async (group: string | undefined, options: DrillOptions) => {
       const { drill } = await import("./drill.js");
@@ -128,18 +113,25 @@ const addDrill: Commands = (program, terminal, done) => {
 };
 
 /** An option whose value is a duration, in milliseconds. */
-function spanOption(flags: string, description: string, mostMinutes = DAY_MINUTES): Option {
+function spanOption(flags: string, description: string, most = "24h"): Option {
   return new Option(flags, description).argParser((text) => {
     const ms = parseSpan(text);
-    if (ms > mostMinutes * MINUTE_MS) throw new InvalidArgumentError(`Write at most ${mostMinutes}m.`);
+    if (ms > parseDuration(most)) throw new InvalidArgumentError(`Write at most ${most}.`);
     return ms;
   });
 }
 
-const ignoreOption = (): Option =>
-  new Option("--ignore <findings>", "go on in spite of these findings, e.g. disk-nearly-full").argParser(
-    parseNames,
-  );
+function addExclusive(command: Command, options: readonly Option[]): void {
+  const names = options.map((option) => option.attributeName());
+  for (const [at, option] of options.entries()) command.addOption(option.conflicts(names.toSpliced(at, 1)));
+}
+
+function addShared(command: Command): Command {
+  return command
+    .option("--ignore <findings>", "go on in spite of these findings, e.g. disk-nearly-full", parseNames)
+    .addOption(runDir())
+    .option("--json", "print only the result, as JSON");
+}
 
 function parseNames(text: string, earlier: readonly string[] = []): readonly string[] {
   const names = text.toLowerCase().match(/[^\s,]+/g);

@@ -26,63 +26,50 @@ export interface Serving {
   readonly node: string | undefined;
 }
 
-export class DrillClient {
-  readonly attempts: Attempt[] = [];
-  private readonly underWay = new Set<Promise<unknown>>();
-  private readonly timer = setInterval(() => {
-    const attempt: Promise<unknown> = this.attempt().then(() => this.underWay.delete(attempt));
-    this.underWay.add(attempt);
-  }, REQUEST_EVERY_MS);
-
-  private constructor(
-    private readonly url: URL,
-    private readonly address: string,
-  ) {}
-
-  /** Begins to ask the first of the URLs that answers. Throws when none does. */
-  static async start(urls: readonly string[]): Promise<DrillClient> {
-    const problems: string[] = [];
-    for (const url of urls.map((text) => new URL(text))) {
-      try {
-        const { address } = await lookup(url.hostname.replaceAll(/[[\]]/g, ""));
-        await request(url, address);
-        return new DrillClient(url, address);
-      } catch (error) {
-        const reason = errnoOf(error) === "ABORT_ERR" ? "no answer within 1 s" : errorText(error);
-        problems.push(`${publicText(url)}: ${reason}`);
-      }
-    }
-    throw refusal(
-      `the service does not answer the drill's client (${problems.join("; ")}); say with --url how users reach it`,
-    );
-  }
-
-  get target(): string {
-    return publicText(this.url);
-  }
-
-  async stop(): Promise<void> {
-    clearInterval(this.timer);
-    await Promise.all(this.underWay);
-  }
-
-  private async attempt(): Promise<void> {
-    const hasAddress = (): boolean =>
-      Object.values(networkInterfaces())
-        .flat()
-        .some((one) => one?.address === this.address);
-    const [wasLocal, sentMs] = [hasAddress(), performance.now()];
-    const ok = await request(this.url, this.address).then(
-      () => performance.now() - sentMs < ANSWER_MS,
-      () => false,
-    );
-    this.attempts.push({ sentMs, doneMs: performance.now(), ok, isLocal: wasLocal || hasAddress() });
-  }
+export interface DrillClient {
+  readonly target: string;
+  readonly attempts: readonly Attempt[];
+  stop(): Promise<void>;
 }
 
-/** Without a password or a query. */
-function publicText({ protocol, host, pathname }: URL): string {
-  return `${protocol}//${host}${pathname}`;
+/** Begins to ask the first of the URLs that answers. Throws when none does. */
+export async function startClient(urls: readonly string[]): Promise<DrillClient> {
+  const problems: string[] = [];
+  for (const url of urls.map((text) => new URL(text))) {
+    // Without a password or a query.
+    const target = `${url.protocol}//${url.host}${url.pathname}`;
+    try {
+      const { address } = await lookup(url.hostname.replaceAll(/[[\]]/g, ""));
+      await request(url, address);
+      const attempts: Attempt[] = [];
+      const requests: Promise<unknown>[] = [];
+      const ask = async (): Promise<unknown> => attempts.push(await attempt(url, address));
+      const timer = setInterval(() => requests.push(ask()), REQUEST_EVERY_MS);
+      const stop = async (): Promise<void> => {
+        clearInterval(timer);
+        await Promise.all(requests);
+      };
+      return { target, attempts, stop };
+    } catch (error) {
+      problems.push(
+        `${target}: ${errnoOf(error) === "ABORT_ERR" ? "no answer within 1 s" : errorText(error)}`,
+      );
+    }
+  }
+  throw refusal(
+    `the service does not answer the drill's client (${problems.join("; ")}); say with --url how users reach it`,
+  );
+}
+
+async function attempt(url: URL, address: string): Promise<Attempt> {
+  const hasAddress = (): boolean =>
+    Object.values(networkInterfaces()).some((all) => all?.some((one) => one.address === address));
+  const [wasLocal, sentMs] = [hasAddress(), performance.now()];
+  const ok = await request(url, address).then(
+    () => performance.now() - sentMs < ANSWER_MS,
+    () => false,
+  );
+  return { sentMs, doneMs: performance.now(), ok, isLocal: wasLocal || hasAddress() };
 }
 
 /** Rejects when the service does not answer in time, or with a server error. */

@@ -25,6 +25,8 @@ const TIMES_MS = { move: 3000, takeover: 10_000, fencing: 60_000, recovery: 60_0
 /** Agents whose resources may run on two nodes at once, while users reach only one. */
 const STATELESS: ReadonlySet<string> = new Set(["ipaddr", ...SERVICE_AGENTS]);
 
+type Target = Pick<DrillOrder, "fault" | "owner"> & { readonly service: GroupMember | undefined };
+
 /** Throws the reason why there can be no such drill. */
 export function planDrill(request: DrillRequest, model: ClusterModel, status: StatusDocument): DrillOrder {
   const { fault, maxGapMs } = request;
@@ -39,15 +41,16 @@ export function planDrill(request: DrillRequest, model: ClusterModel, status: St
       `the drill would end an operator's move or ban of ${group.key}; run \`systole clear ${group.key}\` first`,
     );
   const service = fault === "stop-service" ? serviceOf(group, request.name) : undefined;
-  requireNone(dangersOf(fault, owner, service, model, status), request.ignore);
+  const target = { fault, owner, service };
+  requireNone(dangersOf(target, model, status), request.ignore);
   return {
     kind: "drill",
     fault,
     group: group.key,
     owner,
-    observer: observerOf(request.from, owner, group, status),
+    observer: observerOf(request, owner, group.home, status),
     urls: request.url === undefined ? urlsOf(group, model) : [request.url],
-    faultMs: request.faultMs ?? durationMs(fault, service, model),
+    faultMs: request.faultMs ?? durationMs(target, model),
     resource: service?.name,
     maxGapMs,
   };
@@ -80,13 +83,8 @@ function hasFencing({ providers }: ClusterModel): boolean {
   return (providers.fenceDevices ?? []).length > 0;
 }
 
-function dangersOf(
-  fault: DrillOrder["fault"],
-  owner: string,
-  service: GroupMember | undefined,
-  model: ClusterModel,
-  { groups }: StatusDocument,
-): readonly Obstacle[] {
+function dangersOf(target: Target, model: ClusterModel, { groups }: StatusDocument): readonly Obstacle[] {
+  const { fault, owner, service } = target;
   const silences = fault === "kill-daemon" || fault === "cut-link";
   if (hasFencing(model) && (silences || service?.rules?.onFail === "fence"))
     return [{ name: "node-fenced", text: `${owner} will be fenced: its machine is reset or switched off` }];
@@ -96,14 +94,10 @@ function dangersOf(
     dangers.push({ name: "node-fenced", text: `the watchdog of ${owner} will reset its machine` });
   // A node that is cut off may also start the groups of its peers.
   const stateful = groups
-    .filter(
-      (group) =>
-        (group.copyOf === undefined || group.role === "promoted") &&
-        (fault === "cut-link" || group.owner === owner),
-    )
-    .flatMap(({ resources }) =>
-      resources.filter(({ agent }) => !STATELESS.has(agent)).map(({ name }) => name),
-    );
+    .filter(({ copyOf, role }) => copyOf === undefined || role === "promoted")
+    .filter((group) => fault === "cut-link" || group.owner === owner)
+    .flatMap(({ resources }) => resources.filter(({ agent }) => !STATELESS.has(agent)))
+    .map(({ name }) => name);
   if (stateful.length > 0)
     dangers.push({
       name: "runs-twice",
@@ -113,12 +107,7 @@ function dangersOf(
 }
 
 /** The node that is least likely to take over, because only there the client's requests cross the network all the time. */
-function observerOf(
-  from: string | undefined,
-  owner: string,
-  { home }: GroupSpec,
-  status: StatusDocument,
-): string {
+function observerOf({ from }: DrillRequest, owner: string, home: string, status: StatusDocument): string {
   const others = nodesIn(status)
     .filter((node) => node !== owner)
     .toSorted();
@@ -141,11 +130,7 @@ function urlsOf({ key, resources }: GroupSpec, model: ClusterModel): readonly st
   return ["http", "https"].map((scheme) => `${scheme}://${isIPv6(address) ? `[${address}]` : address}/`);
 }
 
-function durationMs(
-  fault: DrillOrder["fault"],
-  service: GroupMember | undefined,
-  model: ClusterModel,
-): number {
+function durationMs({ fault, service }: Target, model: ClusterModel): number {
   if (fault === "move") return TIMES_MS.move;
   if (service !== undefined) return (service.rules?.monitorEveryMs ?? 0) + TIMES_MS.recovery;
   return model.timings.deadMs + (hasFencing(model) ? TIMES_MS.fencing : TIMES_MS.takeover);

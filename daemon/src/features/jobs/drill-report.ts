@@ -63,9 +63,7 @@ async function reportPaths(stateDirectory: string): Promise<readonly string[]> {
 export async function readReports(stateDirectory: string): Promise<readonly DrillReport[]> {
   const paths = (await reportPaths(stateDirectory)).slice(-MAX_REPORTS);
   const texts = await Promise.all(paths.map((path) => readFile(path, "utf8").catch(() => "")));
-  return texts
-    .map((text) => v.safeParse(ReportFile, text))
-    .flatMap((parsed) => (parsed.success ? [parsed.output] : []));
+  return texts.map((text) => v.safeParse(ReportFile, text)).flatMap((one) => (one.success ? one.output : []));
 }
 
 export function momentText(ms: number): string {

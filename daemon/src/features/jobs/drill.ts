@@ -98,10 +98,8 @@ async function follow(
 }
 
 /** Asks every node, because each keeps the drill that was planned on it. */
-async function listOrCancel(
-  { runDir, json, cancel = false }: DrillOptions,
-  { out, err }: Terminal,
-): Promise<number> {
+async function listOrCancel(options: DrillOptions, { out, err }: Terminal): Promise<number> {
+  const { runDir, json, cancel = false } = options;
   const all = await askNodes(runDir, "drill", { action: cancel ? "cancel" : "list" });
   for (const one of all)
     if (!one.ok) err.write(`${harmless(`a drill may be planned on ${one.node}: ${one.reason}`)}\n`);

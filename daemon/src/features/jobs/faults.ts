@@ -35,7 +35,7 @@ export function faultSteps(worker: Worker, order: DrillOrder): Steps {
       const problems: string[] = [];
       const note = (error: unknown): void => void problems.push(`${owner}: ${errorText(error)}`);
       if (hasAnnounced) await fault.cause().catch(note);
-      await fault.undo().catch(note);
+      await worker.cleanUp(fault.undo).catch(note);
       const line = `${owner} ${hasAnnounced ? "has ended the fault" : "is back after a restart"}`;
       return { node: observer, step: "return", problem: problems.join("\n") || undefined, line };
     },

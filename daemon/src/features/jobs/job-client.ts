@@ -19,12 +19,15 @@ import {
 } from "./job.js";
 
 const FOLLOW_EVERY_MS = 400;
+const FIRST_STEP = { round: 0, revision: 0, state: "running", step: "check", withinMs: STEP_MS } as const;
 
 /** Without `nodes`: all of them. */
 export type Ask = (
   request: JobRequest,
   nodes?: readonly string[],
 ) => Promise<readonly NodeAnswer<JobAnswer>[]>;
+
+export type JobStart = Pick<Job, "order" | "by" | "node" | "ignore">;
 
 interface Copies {
   readonly newest: Job | undefined;
@@ -39,13 +42,16 @@ export function askThrough(runDir: string): Ask {
 }
 
 export class JobClient {
+  /** Never aborts: a command or a worker waits until its process ends. */
+  private readonly signal = new AbortController().signal;
+
   constructor(
     private readonly ask: Ask,
     readonly clock: Clock = new NodeClock(),
   ) {}
 
   pause(forMs: number): Promise<void> {
-    return pause(this.clock, forMs, new AbortController().signal);
+    return pause(this.clock, forMs, this.signal);
   }
 
   /** Also gives the newest copy to nodes that have missed it. */
@@ -68,21 +74,12 @@ export class JobClient {
   }
 
   /** Takes the lock on every node and starts the job, or returns why it must wait. Throws when a node refuses the job. */
-  async begin(start: Pick<Job, "order" | "by" | "node" | "ignore">): Promise<Job | string> {
+  async begin(start: JobStart): Promise<Job | string> {
     const { newest, nodes, failures } = await this.read();
     if (newest !== undefined && !hasEnded(newest)) return busyText(newest);
     if (failures.length > 0) return `every node must answer; ${failures.join("; ")}`;
     const identity = { id: randomUUID(), number: (newest?.number ?? 0) + 1, beganAtMs: this.clock.wallMs() };
-    const job: Job = {
-      ...start,
-      ...identity,
-      round: 0,
-      revision: 0,
-      state: "running",
-      step: "check",
-      withinMs: STEP_MS,
-      lines: [],
-    };
+    const job: Job = { ...start, ...identity, ...FIRST_STEP, lines: [] };
     try {
       // Lock ordering: of two operators, one gets all nodes.
       for (const node of nodes.toSorted()) {

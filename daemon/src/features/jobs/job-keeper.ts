@@ -111,7 +111,9 @@ export class JobKeeper {
   }
 
   private adopt(job: Job | undefined): void {
-    this.step = { sinceMs: this.clock.nowMs(), starts: 0 };
+    // A line of progress is no new step: each new worker writes it again.
+    if ((["id", "round", "node", "step"] as const).some((key) => job?.[key] !== this.job?.[key]))
+      this.step = { sinceMs: this.clock.nowMs(), starts: 0 };
     this.job = job;
     this.schedulePoll();
   }

@@ -12,11 +12,12 @@ import * as v from "valibot";
 import { runSystole } from "../../kit/run-systole.js";
 import { daemonVersion } from "../../kit/version.js";
 import { askDaemon } from "../../node/control/control-client.js";
+import type { ControlRequest } from "../../node/control/protocol.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
-import { DrillClient } from "./drill-client.js";
+import { startClient } from "./drill-client.js";
 import { refusal, type UpdateOrder } from "./job.js";
 import { askThrough } from "./job-client.js";
-import { SETTLE_MS, type Machine, type Obstacle } from "./machine.js";
+import { SETTLE_MS, type Absence, type Machine, type Obstacle } from "./machine.js";
 import { directoryOptions, logPath, recordedWorker, startDetached, type Place } from "./worker-process.js";
 
 const LIMITS = { timeoutMs: 120_000, maxOutputBytes: 16 * 1024 * 1024 } as const;
@@ -52,45 +53,42 @@ export function linuxMachine(place: Place): Machine {
     store: new FileStore(place.stateDir),
     ask: askThrough(runDir),
     isRecordedWorker: async () => (await recordedWorker(place)) === process.pid,
-    daemon: () => describeDaemon(place),
-    async operate(operation) {
-      const request = { ...operation, timeoutMs: SETTLE_MS };
-      const answer = await askDaemon(controlSocketPath(runDir), request, {
-        timeoutMs: SETTLE_MS + ANSWER_MS,
-      });
-      if (!answer.ok) throw refusal(answer.reason);
+    // Not `ownStatus`, which waits for a check of disks and quorums: a drill asks ten times a second.
+    async daemon() {
+      const { pid, version, status } = await ask(place, { command: "status" });
+      if (status === undefined) throw refusal("the daemon's answer has no status");
+      return { pid, version, status };
     },
+    operate: async (operation) => void (await ask(place, { ...operation, timeoutMs: SETTLE_MS }, SETTLE_MS)),
     doctor: (scope) => doctor(place, scope),
-    simulate: (...absence) => simulate(place, ...absence),
+    simulate: (absence) => simulate(place, absence),
     runCommand: (order) => runCommand(order, node, logPath(place)),
     installedVersion: async () => daemonVersion(),
     restartDaemon: async () =>
       (await runSystole(["restart-daemon", "--run-dir", runDir], LIMITS)).stderr.trim(),
     bootId: () => readFile("/proc/sys/kernel/random/boot_id", "utf8"),
-    isRebootRequired,
+    // The files are Debian's and SUSE's, the program is Red Hat's.
+    isRebootRequired: async () =>
+      ["/run/reboot-required", "/run/reboot-needed"].some((path) => existsSync(path)) ||
+      (await runProgram("needs-restarting", ["-r"]).catch(() => undefined))?.exitCode === 1,
     async reboot() {
       const { exitCode, stderr } = await runProgram("reboot", []);
       // The shutdown may end the program with a signal.
       if (exitCode !== 0 && exitCode !== null)
         throw refusal(`\`reboot\` failed on ${node}: ${stderr.trim()}`);
     },
-    cutLinks,
+    ...FAULTS,
     restoreLinks: () => mustRun("nft", ["-f", "-"], NO_CUT),
-    unitOf,
-    delayRestart,
-    resumeUnit,
-    starterOf,
     kill: async (pid) => void process.kill(pid, "SIGKILL"),
     stopResource: (name) => stopResource(place, name),
-    startClient: (urls) => DrillClient.start(urls),
+    startClient,
   };
 }
 
-/** Unlike `ownStatus`, it does not wait for a check of disks and quorums: a drill asks ten times a second. */
-async function describeDaemon({ runDir }: Place): ReturnType<Machine["daemon"]> {
-  const answer = await askDaemon(controlSocketPath(runDir), { command: "status" }, { timeoutMs: ANSWER_MS });
-  if (answer.ok && answer.status !== undefined) return { ...answer, status: answer.status };
-  throw refusal(answer.reason ?? "the daemon's answer has no status");
+async function ask({ runDir }: Place, request: ControlRequest, workMs = 0) {
+  const answer = await askDaemon(controlSocketPath(runDir), request, { timeoutMs: workMs + ANSWER_MS });
+  if (!answer.ok) throw refusal(answer.reason);
+  return answer;
 }
 
 function runProgram(command: string, args: readonly string[], input?: string): Promise<ProcessResult> {
@@ -111,11 +109,8 @@ async function doctor(place: Place, scope: "cluster" | "node"): Promise<readonly
   throw refusal(`\`systole doctor\` failed on ${place.node}: ${stderr.trim() || "it did not end in time"}`);
 }
 
-async function simulate(
-  place: Place,
-  ...[node, how, groups]: Parameters<Machine["simulate"]>
-): Promise<readonly Obstacle[]> {
-  const { modes = {} } = (await describeDaemon(place)).status.record ?? {};
+async function simulate(place: Place, { node, how, groups }: Absence): Promise<readonly Obstacle[]> {
+  const { modes = {} } = (await ask(place, { command: "status" })).status?.record ?? {};
   const standby = Object.keys(modes).flatMap((name) => (name === node ? [] : ["--standby", name]));
   const cluster = ["--ha-dir", place.haDir, "--node", place.node, ...(await attributeOptions(place))];
   const args = ["simulate", "--json", ...cluster, ...standby, `--${how}`, node];
@@ -130,21 +125,14 @@ async function simulate(
 }
 
 /** The current attributes of the nodes, as options of `systole simulate`. */
-async function attributeOptions({ runDir }: Place): Promise<readonly string[]> {
-  const request = { command: "attributes" } as const;
-  const answer = await askDaemon(controlSocketPath(runDir), request, { timeoutMs: ANSWER_MS });
-  const { forever = {}, reboot = {} } = (answer.ok ? answer.attributes : undefined) ?? {};
+async function attributeOptions(place: Place): Promise<readonly string[]> {
+  const answer = await ask(place, { command: "attributes" }).catch(() => undefined);
+  const { forever = {}, reboot = {} } = answer?.attributes ?? {};
   return [...Object.entries(forever), ...Object.entries(reboot)].flatMap(([node, values]) =>
     Object.entries(values)
       .filter(([, value]) => value.length <= MAX_ATTRIBUTE_CHARACTERS)
       .map(([name, value]) => `--attribute=${node}:${name}=${value}`),
   );
-}
-
-/** The files are Debian's and SUSE's, the program is Red Hat's. */
-async function isRebootRequired(): Promise<boolean> {
-  if (["/run/reboot-required", "/run/reboot-needed"].some((path) => existsSync(path))) return true;
-  return (await runProgram("needs-restarting", ["-r"]).catch(() => undefined))?.exitCode === 1;
 }
 
 /** The command writes to the worker's log itself: a pipe would break in the middle of an upgrade if the worker died. */
@@ -175,55 +163,50 @@ const TABLE = "systole_drill";
 const NO_CUT = ["netdev", "inet", "arp"]
   .map((family) => `table ${family} ${TABLE}\ndelete table ${family} ${TABLE}\n`)
   .join("");
+const dropInOf = (unit: string): string => `/run/systemd/system/${unit}.d/zz-systole-drill.conf`;
 
-/** The interfaces are elements of sets with a timeout. */
-async function cutLinks(forMs: number): Promise<void> {
-  const devices = (await readFile("/proc/net/dev", "utf8")).match(/[^\s:]+(?=:)/g) ?? [];
-  const interfaces = devices.filter((name) => name !== "lo");
-  const elements = interfaces.map((name) => `"${name}" timeout ${Math.ceil(forMs / 1000)}s`).join(", ");
-  const table = (family: string, chains: readonly string[]): string =>
-    `table ${family} ${TABLE} {\nset cut { type ifname; flags timeout; elements = { ${elements} }; }\n${chains.join("\n")}\n}\n`;
-  const inward = interfaces.map(
-    (name, index) =>
-      `chain in${index} { type filter hook ingress device "${name}" priority -500; iifname @cut drop; }`,
-  );
-  const outward = ["chain out { type filter hook output priority 0; oifname @cut drop; }"];
-  const rules = NO_CUT + table("netdev", inward) + table("inet", outward) + table("arp", outward);
-  await mustRun("nft", ["-f", "-"], rules);
-}
-
-async function unitOf(pid: number): Promise<string | undefined> {
-  const read = (name: string): Promise<string> => readFile(`/proc/${pid}/${name}`, "utf8").catch(() => "");
-  if (!(await read("environ")).split("\0").includes(`SYSTEMD_EXEC_PID=${pid}`)) return undefined;
-  return /\/([^/\n]+\.service)$/m.exec(await read("cgroup"))?.[1];
-}
-
-function dropInOf(unit: string): string {
-  return `/run/systemd/system/${unit}.d/zz-systole-drill.conf`;
-}
-
-async function delayRestart(unit: string, forMs: number): Promise<void> {
-  await mkdir(dirname(dropInOf(unit)), { recursive: true });
-  await writeFile(dropInOf(unit), `[Service]\nRestart=on-failure\nRestartSec=${forMs}ms\n`);
-  await mustRun("systemctl", ["daemon-reload"]);
-}
-
-async function resumeUnit(unit: string): Promise<void> {
-  await rm(dropInOf(unit), { force: true });
-  await mustRun("systemctl", ["daemon-reload"]);
-  await mustRun("systemctl", ["start", unit]);
-}
-
-async function starterOf(pid: number): Promise<() => Promise<void>> {
-  const words = async (name: string): Promise<string[]> =>
-    (await readFile(`/proc/${pid}/${name}`, "utf8")).split("\0").slice(0, -1);
-  const args = (await words("cmdline")).slice(1);
-  const env = Object.fromEntries((await words("environ")).map((word) => word.split(/=(.*)/s, 2)));
-  const cwd = await readlink(`/proc/${pid}/cwd`);
-  const flags = constants.O_WRONLY | constants.O_APPEND | constants.O_NOCTTY;
-  const log = await open(`/proc/${pid}/fd/2`, flags).catch(() => undefined);
-  return async () => void (await startDetached(args, log, { cwd, env }));
-}
+const FAULTS: Pick<Machine, "cutLinks" | "unitOf" | "delayRestart" | "resumeUnit" | "starterOf"> = {
+  // The interfaces are elements of sets with a timeout.
+  async cutLinks(forMs) {
+    const devices = (await readFile("/proc/net/dev", "utf8")).match(/[^\s:]+(?=:)/g) ?? [];
+    const interfaces = devices.filter((name) => name !== "lo");
+    const elements = interfaces.map((name) => `"${name}" timeout ${Math.ceil(forMs / 1000)}s`).join(", ");
+    const table = (family: string, chains: readonly string[]): string =>
+      `table ${family} ${TABLE} {\nset cut { type ifname; flags timeout; elements = { ${elements} }; }\n${chains.join("\n")}\n}\n`;
+    const inward = interfaces.map(
+      (name, index) =>
+        `chain in${index} { type filter hook ingress device "${name}" priority -500; iifname @cut drop; }`,
+    );
+    const outward = ["chain out { type filter hook output priority 0; oifname @cut drop; }"];
+    const rules = NO_CUT + table("netdev", inward) + table("inet", outward) + table("arp", outward);
+    await mustRun("nft", ["-f", "-"], rules);
+  },
+  async unitOf(pid) {
+    const read = (name: string): Promise<string> => readFile(`/proc/${pid}/${name}`, "utf8").catch(() => "");
+    if (!(await read("environ")).split("\0").includes(`SYSTEMD_EXEC_PID=${pid}`)) return undefined;
+    return /\/([^/\n]+\.service)$/m.exec(await read("cgroup"))?.[1];
+  },
+  async delayRestart(unit, forMs) {
+    await mkdir(dirname(dropInOf(unit)), { recursive: true });
+    await writeFile(dropInOf(unit), `[Service]\nRestart=on-failure\nRestartSec=${forMs}ms\n`);
+    await mustRun("systemctl", ["daemon-reload"]);
+  },
+  async resumeUnit(unit) {
+    await rm(dropInOf(unit), { force: true });
+    await mustRun("systemctl", ["daemon-reload"]);
+    await mustRun("systemctl", ["start", unit]);
+  },
+  async starterOf(pid) {
+    const words = async (name: string): Promise<string[]> =>
+      (await readFile(`/proc/${pid}/${name}`, "utf8")).split("\0").slice(0, -1);
+    const args = (await words("cmdline")).slice(1);
+    const env = Object.fromEntries((await words("environ")).map((word) => word.split(/=(.*)/s, 2)));
+    const cwd = await readlink(`/proc/${pid}/cwd`);
+    const flags = constants.O_WRONLY | constants.O_APPEND | constants.O_NOCTTY;
+    const log = await open(`/proc/${pid}/fd/2`, flags).catch(() => undefined);
+    return async () => void (await startDetached(args, { cwd, env }, log));
+  },
+};
 
 async function stopResource({ haDir, node }: Place, resource: string): Promise<void> {
   const { readConfig } = await import("../../node/config/read-config.js");

@@ -22,12 +22,8 @@ export interface Machine {
   operate(operation: Operation): Promise<void>;
   /** The findings of `systole doctor` that could keep a node from taking over. */
   doctor(scope: "cluster" | "node"): Promise<readonly Obstacle[]>;
-  /** Which of these groups no node would serve without `node`, according to `systole simulate`. */
-  simulate(
-    node: string,
-    how: "standby" | "power-off",
-    groups: readonly string[],
-  ): Promise<readonly Obstacle[]>;
+  /** The groups that no node would serve, according to `systole simulate`. */
+  simulate(absence: Absence): Promise<readonly Obstacle[]>;
   runCommand(order: UpdateOrder): Promise<void>;
   installedVersion(): Promise<string>;
   /** Returns the messages of `systole restart-daemon`. */
@@ -48,9 +44,11 @@ export interface Machine {
   kill(pid: number): Promise<void>;
   /** Uses an agent of this process, so that the daemon must find out by monitoring. */
   stopResource(name: string): Promise<void>;
-  startClient(urls: readonly string[]): Promise<Pick<DrillClient, "target" | "attempts" | "stop">>;
+  startClient(urls: readonly string[]): Promise<DrillClient>;
 }
 
+/** `groups` must go on without `node`. */
+export type Absence = { node: string; how: "standby" | "power-off"; groups: readonly string[] };
 export type Obstacle = { readonly name: string; readonly text: string; readonly node?: string | undefined };
 
 /** Throws with the obstacles that the operator has not accepted. */

@@ -34,9 +34,9 @@ async function check(worker: Worker, { fault, group, owner, observer }: DrillOrd
   requireNone(await machine.doctor("cluster"), job.ignore);
   const owners = ownersIn(await worker.settled());
   if (owners[group] !== owner) throw refusal(`${group} has just left ${owner}; try again`);
-  if (fault === "move" || fault === "stop-service")
-    requireNone(await machine.simulate(owner, "standby", [group]), job.ignore);
-  else requireNone(await machine.simulate(owner, "power-off", Object.keys(owners)), job.ignore);
+  const how = fault === "move" || fault === "stop-service" ? "standby" : "power-off";
+  const groups = how === "standby" ? [group] : Object.keys(owners);
+  requireNone(await machine.simulate({ node: owner, how, groups }), job.ignore);
   return owners;
 }
 

@@ -70,7 +70,8 @@ class Turn {
       throw refusal(`${node} is in maintenance; \`systole node online ${node}\` ends that`);
     const owners = ownersIn(status);
     const groups = Object.keys(owners).filter((group) => owners[group] === node);
-    if (groups.length > 0) requireNone(await machine.simulate(node, "standby", groups), worker.job.ignore);
+    const absence = { node, how: "standby", groups } as const;
+    if (groups.length > 0) requireNone(await machine.simulate(absence), worker.job.ignore);
     await this.save({ owners, wasInStandby: mode === "standby" });
     const line = `${node} hands over ${groups.join(", ")}, and lets open connections finish`;
     return { step: "hand-over", line: groups.length > 0 ? line : undefined };
@@ -81,7 +82,7 @@ class Turn {
       await this.vacate();
     } catch (error) {
       // The node is unchanged, so it can serve while the update is stopped.
-      await this.endStandby();
+      await this.worker.cleanUp(() => this.endStandby());
       throw error;
     }
     return { step: "command", withinMs: this.order.commandMs + STEP_MS };
@@ -95,7 +96,7 @@ class Turn {
       );
     await this.vacate();
     await worker.publish({ withinMs: order.commandMs + STEP_MS, line: `${machine.node} runs the command` });
-    await this.save({ ...this.notes, begun: this.attempt, bootId: await machine.bootId() });
+    await this.beginAttempt();
     await machine.runCommand(order);
     return { step: "check-result" };
   }
@@ -121,7 +122,7 @@ class Turn {
       return { step: "check-boot", line: `${machine.node} is back` };
     if (this.notes.begun !== this.attempt) {
       if (worker.job.round > 0) await this.vacate();
-      await this.save({ ...this.notes, begun: this.attempt });
+      await this.beginAttempt();
       await machine.reboot();
     }
     await worker.jobs.pause(this.order.rebootMs);
@@ -179,6 +180,13 @@ class Turn {
       return (await isCurrent()) ? undefined : messages;
     };
     await worker.retry(replace, RECOVERY_MS, RETRY_MS);
+  }
+
+  private async beginAttempt(): Promise<void> {
+    const { worker, machine } = this;
+    // With haresources the node takes over from a peer that fails while a step is published.
+    if (Object.values(ownersIn(await worker.status())).includes(machine.node)) await this.vacate();
+    await this.save({ ...this.notes, begun: this.attempt, bootId: await machine.bootId() });
   }
 
   private get attempt(): string {

@@ -4,7 +4,7 @@ import { harmless, wrappedText, type Terminal, jsonText } from "../../kit/termin
 import { ownStatus } from "../../node/control/control-client.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { changed, hasEnded, JOB_LIMITS, refusal, type Job, type JobChange, type UpdateOrder } from "./job.js";
-import { askThrough, JobClient, linesText } from "./job-client.js";
+import { askThrough, JobClient, linesText, type JobStart } from "./job-client.js";
 import { nodesIn } from "./machine.js";
 
 const WAIT_EVERY_MS = 3000;
@@ -41,7 +41,9 @@ export async function update(
   const jobs = new JobClient(askThrough(options.runDir));
   const { status } = await ownStatus(options.runDir);
   const out = options.json === true ? undefined : terminal.out;
-  let job = isNew ? await begin(jobs, command, options, status, terminal) : await latestJob(jobs, options);
+  let job = await (isNew
+    ? begin(jobs, startOf(command, options, status), options.wait ?? 0, terminal)
+    : latestJob(jobs, options));
   if (job?.order.kind !== "update") {
     terminal.out.write(
       out === undefined ? '{"schemaVersion":1,"state":"none"}\n' : "no update is under way\n",
@@ -64,7 +66,7 @@ export async function update(
 }
 
 /** Nodes with the fewest groups come first, so that a bad update shows where it costs least. */
-function orderOf(command: readonly string[], options: UpdateOptions, status: StatusDocument): UpdateOrder {
+function startOf(command: readonly string[], options: UpdateOptions, status: StatusDocument): JobStart {
   if (JSON.stringify(command).length > JOB_LIMITS.commandLength)
     throw refusal(
       `the command is longer than ${JOB_LIMITS.commandLength} characters; put it into a script on each node`,
@@ -82,27 +84,15 @@ function orderOf(command: readonly string[], options: UpdateOptions, status: Sta
   const nodes = options.local === true ? [status.node] : [...new Set(options.nodes ?? byLoad)];
   const unknown = nodes.find((node) => !all.includes(node));
   if (unknown !== undefined) throw refusal(`there is no node ${unknown}; the nodes are ${all.join(", ")}`);
-  return {
-    kind: "update",
-    command,
-    nodes,
-    reboot: options.reboot,
-    commandMs: options.commandTimeout,
-    rebootMs: options.rebootTimeout,
-  };
+  const { reboot, commandTimeout: commandMs, rebootTimeout: rebootMs, ignore = [] } = options;
+  const order = { kind: "update", command, nodes, reboot, commandMs, rebootMs } as const;
+  return { order, by: status.node, node: nodes[0] ?? status.node, ignore };
 }
 
-async function begin(
-  jobs: JobClient,
-  command: readonly string[],
-  options: UpdateOptions,
-  status: StatusDocument,
-  { err }: Terminal,
-): Promise<Job> {
-  const [order, by] = [orderOf(command, options, status), status.node];
-  const deadlineMs = jobs.clock.nowMs() + (options.wait ?? 0);
+async function begin(jobs: JobClient, start: JobStart, waitMs: number, { err }: Terminal): Promise<Job> {
+  const deadlineMs = jobs.clock.nowMs() + waitMs;
   for (let shown = ""; ; await jobs.pause(WAIT_EVERY_MS)) {
-    const begun = await jobs.begin({ order, by, node: order.nodes[0] ?? by, ignore: options.ignore ?? [] });
+    const begun = await jobs.begin(start);
     if (typeof begun !== "string") return begun;
     if (jobs.clock.nowMs() >= deadlineMs) throw refusal(`nothing was changed: ${harmless(begun)}`);
     if (begun !== shown) err.write(`waiting: ${harmless(begun)}\n`);
@@ -126,10 +116,7 @@ export async function latestJob(jobs: JobClient, options: Partial<UpdateOptions>
   return write({ state: "running", round: job.round + 1, problem: undefined, ignore }, "continues");
 }
 
-function progressOf(
-  { state, node }: Job,
-  { nodes }: UpdateOrder,
-): Record<"updated" | "waiting", readonly string[]> {
+function progressOf({ state, node }: Job, { nodes }: UpdateOrder): { updated: string[]; waiting: string[] } {
   const position = state === "done" ? nodes.length : nodes.indexOf(node);
   return { updated: nodes.slice(0, position), waiting: nodes.slice(position + 1) };
 }

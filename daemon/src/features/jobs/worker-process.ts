@@ -1,5 +1,5 @@
 // A worker is a process of its own, which outlives the operator's terminal and the daemon.
-import { spawn, type SpawnOptions } from "node:child_process";
+import { spawn, type SpawnOptions, type StdioOptions } from "node:child_process";
 import { once } from "node:events";
 import { open, readFile, stat, truncate, type FileHandle } from "node:fs/promises";
 import { join } from "node:path";
@@ -12,9 +12,7 @@ const MAX_LOG_BYTES = 8 * 1024 * 1024;
 const COMMAND = "job-worker";
 
 /** The node of a worker and the directories of its daemon. */
-export interface Place extends NodeDirectories {
-  readonly node: string;
-}
+export type Place = NodeDirectories & { readonly node: string };
 
 export function directoryOptions({ haDir, stateDir, runDir }: Place): readonly string[] {
   return ["--ha-dir", haDir, "--state-dir", stateDir, "--run-dir", runDir];
@@ -26,17 +24,9 @@ export function logPath({ stateDir }: Place): string {
 }
 
 /** Starts Node.js in a session of its own, and closes `log`. Returns the process id. */
-export async function startDetached(
-  args: readonly string[],
-  log: FileHandle | undefined,
-  options: SpawnOptions,
-): Promise<number> {
-  const output = log?.fd ?? "inherit";
-  const child = spawn(process.execPath, args, {
-    ...options,
-    detached: true,
-    stdio: ["ignore", output, output],
-  });
+export async function startDetached(args: string[], from: SpawnOptions, log?: FileHandle): Promise<number> {
+  const stdio: StdioOptions = ["ignore", log?.fd ?? "inherit", log?.fd ?? "inherit"];
+  const child = spawn(process.execPath, args, { ...from, stdio, detached: true });
   child.unref();
   await once(child, "spawn").finally(() => log?.close());
   return Number(child.pid);
@@ -46,7 +36,7 @@ export async function startWorker(place: Place): Promise<number> {
   const path = logPath(place);
   if (((await stat(path).catch(() => undefined))?.size ?? 0) > MAX_LOG_BYTES) await truncate(path);
   const args = [PROGRAM, COMMAND, "--node", place.node, ...directoryOptions(place)];
-  return startDetached(args, await open(path, "a", 0o600), { cwd: "/" });
+  return startDetached(args, { cwd: "/" }, await open(path, "a", 0o600));
 }
 
 export function recordWorker({ runDir }: Place, pid: number): Promise<void> {

@@ -1,18 +1,56 @@
-// What the steps of a job have in common: they publish the job, retry, and wait for the cluster.
+// A worker performs the steps of a job while it is its node's turn. It is a state machine whose state is the job's `step`.
+//
+// Invariants:
+// - A node has at most one worker.
+// - A step begins only when every node has stored it, as in a write-ahead log. So a new worker resumes at that step, and steps must be repeatable.
+// - An error stops or ends the job, and becomes its `problem`.
 import { errorText } from "@systole/core/errors";
+import type { Clock } from "@systole/core/ports";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import { changed, isNewer, refusal, STEP_MS, type Job, type JobChange } from "./job.js";
-import type { JobClient } from "./job-client.js";
+import { faultSteps } from "./faults.js";
+import { changed, halted, isNewer, refusal, STEP_MS, type Job, type JobChange } from "./job.js";
+import { JobClient } from "./job-client.js";
 import { ownersIn, SETTLE_MS, type Machine, type Owners } from "./machine.js";
+import { observerSteps } from "./observer.js";
+import { updateSteps } from "./update-steps.js";
 
+/** Time for a daemon that was killed to start again. */
+const RESTART_MS = 30_000;
 const RETRY_MS = 250;
+const UNRECORDED = "the daemon has not recorded this worker";
 
 /** `line` describes the change for the operator. */
 export type Transition = JobChange & { readonly line?: string | undefined };
 export type Steps = Readonly<Record<string, () => Promise<Transition>>>;
+type Attempt = () => Promise<string | void>;
 
 /** An operator or a daemon has stopped or ended the job. */
-export class Superseded extends Error {}
+class Superseded extends Error {}
+
+/** Performs the job that waits for this node. */
+export async function performJob(machine: Machine, clock?: Clock): Promise<void> {
+  const jobs = new JobClient(machine.ask, clock);
+  const job = await jobs.copyOn(machine.node);
+  if (job?.state !== "running" || job.node !== machine.node)
+    throw refusal("no update or drill waits for this node");
+  const worker = new Worker(machine, jobs, job);
+  // If the daemon dies before it has recorded this worker, the next daemon starts another one.
+  const recorded: Attempt = async () => ((await machine.isRecordedWorker()) ? undefined : UNRECORDED);
+  await worker.retry(recorded, RESTART_MS);
+  try {
+    const { order } = job;
+    const drillSteps = order.kind === "drill" && order.owner === machine.node ? faultSteps : observerSteps;
+    const steps = order.kind === "update" ? await updateSteps(worker, order) : drillSteps(worker, order);
+    while (worker.job.state === "running" && worker.job.node === machine.node) {
+      const step = steps[worker.job.step];
+      if (step === undefined) throw refusal(`this version of Systole has no step "${worker.job.step}"`);
+      await worker.publish(await step());
+    }
+  } catch (error) {
+    if (error instanceof Superseded) await jobs.read();
+    else await worker.finish(halted(worker.job, errorText(error)));
+  }
+}
 
 export class Worker {
   constructor(
@@ -48,11 +86,7 @@ export class Worker {
   }
 
   /** Repeats `attempt` until it neither returns nor throws a problem. Throws the last problem when the time is over. */
-  async retry(
-    attempt: () => Promise<string | void>,
-    withinMs = SETTLE_MS,
-    everyMs = RETRY_MS,
-  ): Promise<void> {
+  async retry(attempt: Attempt, withinMs = SETTLE_MS, everyMs = RETRY_MS): Promise<void> {
     const deadlineMs = this.jobs.clock.nowMs() + withinMs;
     for (;;) {
       const problem = await attempt().catch(errorText);
@@ -60,6 +94,11 @@ export class Worker {
       if (this.jobs.clock.nowMs() >= deadlineMs) throw refusal(problem);
       await this.jobs.pause(everyMs);
     }
+  }
+
+  /** Runs an idempotent action that undoes something, even if the daemon is just restarting. */
+  cleanUp(action: () => Promise<void>): Promise<void> {
+    return this.retry(action, RESTART_MS, 1000);
   }
 
   async status(): Promise<StatusDocument> {
@@ -85,7 +124,7 @@ export class Worker {
       try {
         await this.machine.operate({ command: "move", group, to, ...(record && { forMs: SETTLE_MS }) });
       } finally {
-        if (record !== undefined) await this.machine.operate({ command: "clear", group });
+        if (record !== undefined) await this.cleanUp(() => this.machine.operate({ command: "clear", group }));
       }
       status = await this.status();
     }
@@ -98,7 +137,6 @@ function unrestIn({ nodes, stable, why, operations = [] }: StatusDocument): stri
   if (absent !== undefined) return `${absent.name} is not active in the cluster`;
   if (!stable) return `the cluster does not come to rest: ${why}`;
   const last = operations.find(({ action }) => action === "drain" || action === "stop");
-  return (
-    last && `${last.resource} ${last.action === "drain" ? "still has connections" : "is still stopping"}`
-  );
+  const activity = last?.action === "drain" ? "still has connections" : "is still stopping";
+  return last && `${last.resource} ${activity}`;
 }
