@@ -17,6 +17,7 @@ export const LONG: readonly string[] = [
   "test/src/gate/planned-changes.gate.ts",
   "test/src/gate/machine.gate.ts",
   "test/src/gate/daemon.gate.ts",
+  "test/src/gate/update.gate.ts",
   "test/src/sim/found.test.ts",
   "test/src/gate/debian-package.gate.ts",
   "test/src/interop/gate.interop.ts",

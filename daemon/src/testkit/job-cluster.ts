@@ -14,6 +14,8 @@ import type { StatusDocument } from "../node/status/status-schema.js";
 
 const BOOT_MS = 1500;
 const RESTART_MS = 600;
+/** Longer than a restart, so that a worker can meet the successor of the daemon that started it. */
+const WORKER_START_MS = 700;
 const MAX_RUN_MS = 6 * 3_600_000;
 const DOWN = new Error("the daemon does not answer");
 const UNIT = "systole.service";
@@ -43,6 +45,8 @@ interface Process {
   readonly role: "worker" | "daemon";
   readonly node: FakeNode;
   isAlive: boolean;
+  /** A worker has begun its steps. */
+  isWorking?: boolean;
 }
 
 interface Daemon extends Process {
@@ -177,6 +181,11 @@ export class JobCluster {
   private survives(process: Process, when: string, call: string): boolean {
     const { node, role, isAlive } = process;
     if (!isAlive) return false;
+    if (role === "worker" && !process.isWorking && call !== "ask" && call !== "isRecordedWorker") {
+      if ([...node.workers].some(({ isWorking }) => isWorking))
+        this.violations.add("two workers on one node");
+      process.isWorking = true;
+    }
     const { crash } = this;
     const [caller, moment] = [`${node.name} ${role}`, `${when} ${call}`];
     if (crash && !(crash.point.endsWith(moment) && crash.point.startsWith(caller))) return true;
@@ -290,7 +299,7 @@ export class JobCluster {
     const worker: Process = { pid: (this.lastPid += 1), role: "worker", node, isAlive: true };
     const machine = this.withCrashPoints(() => worker, this.machineOf(worker));
     node.workers.add(worker);
-    void this.elapse(100)
+    void this.elapse(WORKER_START_MS)
       .then(() =>
         performJob(
           machine,

@@ -168,8 +168,8 @@ const dropInOf = (unit: string): string => `/run/systemd/system/${unit}.d/zz-sys
 const FAULTS: Pick<Machine, "cutLinks" | "unitOf" | "delayRestart" | "resumeUnit" | "starterOf"> = {
   // The interfaces are elements of sets with a timeout.
   async cutLinks(forMs) {
-    const devices = (await readFile("/proc/net/dev", "utf8")).match(/[^\s:]+(?=:)/g) ?? [];
-    const interfaces = devices.filter((name) => name !== "lo");
+    const devices = (await readFile("/proc/net/dev", "utf8")).trim().split("\n").slice(2);
+    const interfaces = devices.map((line) => line.split(":")[0]?.trim()).filter((name) => name !== "lo");
     const elements = interfaces.map((name) => `"${name}" timeout ${Math.ceil(forMs / 1000)}s`).join(", ");
     const table = (family: string, chains: readonly string[]): string =>
       `table ${family} ${TABLE} {\nset cut { type ifname; flags timeout; elements = { ${elements} }; }\n${chains.join("\n")}\n}\n`;
