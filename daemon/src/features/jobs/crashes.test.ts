@@ -82,6 +82,12 @@ function isKnownLimit(remain: string, { victim, point }: Crash, { hasSystemd }: 
   return remain === "alpha has no daemon" && victim === "worker" && !hasSystemd;
 }
 
+/** After its first step, the second turn of an update repeats the first. The observer's steps are the same for every fault. */
+function isRepeated({ point }: Crash, order: Order): boolean {
+  if (order.kind === "update") return /(?<!check) of bravo/.test(point);
+  return order.fault !== "move" && !point.includes("of alpha");
+}
+
 const JOBS: readonly (readonly [string, Setup, Order, string])[] = [
   ["an update with reboots", PLACEMENT, UPDATE, "alpha command, alpha reboot, bravo command, bravo reboot"],
   [
@@ -103,11 +109,8 @@ describe("a crash at every point", () => {
     expect(await perform(undisturbed, order)).toMatchObject({ state: "done" });
     expect(undisturbed.actions.join(", ").replaceAll(" in round 0", "")).toBe(actions);
     const found: string[] = [];
-    // After its first step, the second turn of an update repeats the first.
-    const isRepeated = ({ point }: Crash): boolean =>
-      order.kind === "update" && /(?<!check) of bravo/.test(point);
-    const crashes = [...undisturbed.possibleCrashes.values()].filter((crash) => !isRepeated(crash));
-    expect(crashes.length).toBeGreaterThan(100);
+    const crashes = [...undisturbed.possibleCrashes.values()].filter((crash) => !isRepeated(crash, order));
+    expect(crashes.length).toBeGreaterThan(30);
     for (const crash of crashes)
       for (const violation of await violationsOf(new JobCluster(setup, crash), order, crash))
         if (!isKnownLimit(violation, crash, setup)) found.push(`${violation}: ${JSON.stringify(crash)}`);
