@@ -95,9 +95,7 @@ const ANOTHER_CONFIGURATION: Rules = {
 };
 
 /** Commands of the control socket that change the cluster record. */
-const RECORDED_COMMANDS = [...RECORD_COMMANDS, "apply", "move", "standby", "takeover"].filter(
-  (command) => command !== "node-attribute-until-reboot",
-);
+const RECORDED_COMMANDS = [...RECORD_COMMANDS, "apply", "move", "standby", "takeover"];
 
 const RULES: Readonly<Record<string, Rules>> = {
   "node.changed": {
