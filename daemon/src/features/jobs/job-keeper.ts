@@ -6,7 +6,7 @@
 // - A step that exceeds its time limit stops or ends the job, however often its worker has started.
 import { isDeepStrictEqual } from "node:util";
 import { durationText } from "@systole/core/durations";
-import type { Clock, Store } from "@systole/core/ports";
+import { Mutex, type Clock, type Store } from "@systole/core/ports";
 import { busyText, halted, hasEnded, isNewer, Job, readStored, writeStored } from "./job.js";
 import type { JobAnswer, JobRequest } from "./job.js";
 import { STORED } from "./stored-names.js";
@@ -38,7 +38,7 @@ export class JobKeeper {
   private job: Job | undefined;
   private previous: Job | undefined;
   private reserved: { readonly job: Job; readonly untilMs: number } | undefined;
-  private lastRequest: Promise<unknown> = Promise.resolve();
+  private readonly requests = new Mutex();
   private step = { sinceMs: 0, starts: 0 };
   private cancelPoll: (() => void) | undefined;
   private isStopped = false;
@@ -63,9 +63,7 @@ export class JobKeeper {
 
   /** Answers one request after the other. Throws an error with the reason of a refusal. */
   answer(request: JobRequest, from: string): Promise<JobAnswer> {
-    const answer = this.lastRequest.then(() => this.perform(request, from));
-    this.lastRequest = answer.catch(() => undefined);
-    return answer;
+    return this.requests.run(() => this.perform(request, from));
   }
 
   private async perform(request: JobRequest, from: string): Promise<JobAnswer> {
