@@ -145,7 +145,7 @@ function nodeLines({ name, state, links, late }: Node, self: string, view: Monit
   const line = row([`${name === self ? "*" : " "} ${name}`, state, states || "-"], width, output);
   if (late === undefined) return [line];
   const times = late.times === 1 ? "once" : `${late.times} times`;
-  const text = `heard late ${times}, by up to ${durationText(late.longestMs)}`;
+  const text = `heard late ${times}, by up to ${compact(late.longestMs)}`;
   return [line, paint(output, "yellow", fitted(`    ${text}`, width).trimEnd())];
 }
 
@@ -197,7 +197,7 @@ function operationLine(
   if (isStill === true) return name.trimEnd();
   const done = Math.min(BAR_COLUMNS, Math.floor((forMs / Math.max(1, timeoutMs)) * BAR_COLUMNS));
   const bar = `[${"#".repeat(done)}${".".repeat(BAR_COLUMNS - done)}]`;
-  const time = `${durationText(forMs)} of ${durationText(timeoutMs)}`;
+  const time = `${compact(forMs)} of ${compact(timeoutMs)}`;
   return fitted(`${name} ${bar} ${time}`, width).trimEnd();
 }
 
@@ -256,4 +256,9 @@ export class Screen {
   private readonly typed = (bytes: Buffer | string): void => {
     if ([...bytes.toString()].some((key) => ENDS.has(key))) this.closing.abort();
   };
+}
+
+/** A duration without spaces, for narrow terminals. */
+function compact(ms: number): string {
+  return durationText(ms).replaceAll(" ", "");
 }

@@ -1,6 +1,6 @@
 // The control protocol: requests and answers are JSON objects, one a line. Schemas and limits of the requests.
-import { parsedJson } from "@systole/core/ports";
 import * as v from "valibot";
+import { orUndefined } from "../../kit/or-undefined.js";
 import { isEntry, type JournalEntry } from "../journal/journal-entry.js";
 import type { FailureCode } from "./answer-schema.js";
 
@@ -287,7 +287,7 @@ const COMMANDS = ControlRequest.options.map(({ entries }) => entries.command.lit
 
 /** Parses an untrusted line. Never throws. */
 export function parseRequest(line: string): ParsedRequest {
-  const json = parsedJson(line);
+  const json = orUndefined((): unknown => JSON.parse(line));
   if (json === undefined) return { ok: false, code: "bad-request", reason: "the request is not valid JSON" };
   const parsed = v.safeParse(ControlRequest, json);
   if (parsed.success) return { ok: true, request: parsed.output };
