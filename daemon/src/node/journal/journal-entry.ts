@@ -1,5 +1,6 @@
 // One entry of the journal as a line of JSON, and the limits of the journal.
-import { type EngineEvent, parsedJson } from "@systole/core/ports";
+import type { EngineEvent } from "@systole/core/ports";
+import { orUndefined } from "../../kit/or-undefined.js";
 
 /** docs/limits.md says what happens when one is reached. */
 export const JOURNAL_LIMITS = {
@@ -65,7 +66,7 @@ export function isEntry(value: unknown): value is JournalEntry {
 /** The entry of a line; undefined when the line is torn or invalid. Unknown fields are dropped. */
 export function entryOf(line: string): JournalEntry | undefined {
   if (line === "") return undefined;
-  const value = parsedJson(line);
+  const value = orUndefined((): unknown => JSON.parse(line));
   if (!isEntry(value)) return undefined;
   const { seq, time, node, level, name, fields } = value;
   return { seq, time, node, level, name, fields };

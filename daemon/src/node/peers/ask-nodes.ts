@@ -1,6 +1,6 @@
 // How a command calls a service on the nodes of the cluster, through the daemon of this machine.
+import { Semaphore } from "@systole/core/concurrency";
 import { SystoleError } from "@systole/core/errors";
-import { Semaphore } from "@systole/core/ports";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { failure, type NodeAnswer } from "../control/call-answers.js";
 import { askReading } from "../control/control-client.js";
