@@ -22,6 +22,9 @@ const simulated = [
   "daemon/src/features/explain/{explain,explanation}.test.ts",
 ];
 
+/** Left out where they would run together with the project `gate`, so that `npm test` stays under ten minutes. */
+const slowBesidePrograms = "**/{stores,agent-reload,agent-drain,udp-namespaces,ocf-catalogue}.real.test.ts";
+
 const inOneProcess = {
   // All files of a worker share the modules that they import: most of the time went into loading them again.
   isolate: false,
@@ -79,6 +82,7 @@ export default defineConfig({
           // Plugins beside the programs and the kernel that they are for: nginx, etcd, mosquitto, agents of Debian, interfaces.
           name: "real",
           include: [...besideTheCode, "test/src/agents"].map((directory) => `${directory}/**/*.real.test.ts`),
+          exclude: process.argv.includes("gate") ? [slowBesidePrograms] : [],
           isolate: false,
           testTimeout: 60_000,
           hookTimeout: 60_000,
