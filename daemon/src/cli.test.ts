@@ -40,6 +40,17 @@ describe("the command line", () => {
     });
   });
 
+  it("passes a signal on to the program systole-NAME", async () => {
+    const script = `#!/bin/sh\ntrap 'exit 9' HUP; : >${directory}/ready; for _ in 1 2 3 4 5 6 7 8 9; do /bin/sleep 0.5; done\n`;
+    writeFileSync(join(directory, "systole-wait"), script, { mode: 0o755 });
+    vi.stubEnv("PATH", directory);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const ended = line("wait");
+    await expect.poll(() => readFileSync(join(directory, "ready"), "utf8")).toBe("");
+    process.emit("SIGHUP", "SIGHUP");
+    expect((await ended).exitCode).toBe(9);
+  });
+
   it("shows its help, and that of a command", async () => {
     const { exitCode, out } = await line("--help");
     expect(exitCode).toBe(0);

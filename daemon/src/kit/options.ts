@@ -99,7 +99,9 @@ const ADVICE =
 export function parseSpan(text: string): number {
   const ms = parseDuration(text);
   if (ms > 0 && Number.isSafeInteger(ms)) return ms;
-  throw new InvalidArgumentError("Write a duration with its unit, such as `30s`, `10m`, `2h` or `1d`.");
+  throw new InvalidArgumentError(
+    "Write a duration above 0 with its unit, such as `30s`, `10m`, `2h` or `1d`.",
+  );
 }
 
 /** Parses a time into milliseconds since 1970. A time of day means its latest occurrence before `nowMs`, in local time; a duration counts back from `nowMs`. */

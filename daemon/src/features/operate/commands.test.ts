@@ -148,7 +148,7 @@ describe("requests that last until an operator ends them", () => {
   });
 
   it.each([
-    ["move nginx --for soon", "Write a duration with its unit"],
+    ["move nginx --for soon", "Write a duration above 0 with its unit"],
     ["ban", "missing required argument"],
     ["maintenance maybe", "on, off"],
     ["node attribute master", "missing required argument"],

@@ -39,7 +39,7 @@ export function duration({ leastMs, zero }: DurationBounds) {
   const isEnough = (ms: number) => ms >= leastMs || (ms === 0 && zero !== undefined);
   return z
     .string(ADVICE)
-    .regex(DURATION, ADVICE)
+    .regex(DURATION, { error: ADVICE, abort: true })
     .refine((text) => isEnough(parseDuration(text)), `write at least \`${least}\`${instead}`)
     .refine((text) => parseDuration(text) <= MAX_MS, "write at most `168h`, which is a week")
     .transform(parseDuration);
