@@ -169,8 +169,13 @@ describe("a fence device", () => {
 describe("the configuration", () => {
   const found = async () => {
     const loaded = await readConfig({ haDirectory: files.path, machine: seedMachine() });
-    return resourceFindings(loaded, statusDocument(sampleStatus({ owner: "cluster1" })));
+    return resourceFindings(loaded, files.path, statusDocument(sampleStatus({ owner: "cluster1" })));
   };
+
+  it("is found if a plugin cannot be loaded", async () => {
+    files.write("systole.yaml", "plugins: [{ use: ./gone.mjs }]\n");
+    expect((await found()).map(({ name }) => name)).toEqual(["configuration-errors"]);
+  });
 
   it("is found if it has errors", async () => {
     files.write("ha.cf", "nonsense\n");

@@ -1,7 +1,6 @@
 // Examines the node of this machine for `systole doctor`: asks its daemon, reads its configuration, and asks agents and the package manager.
-import { once } from "node:events";
 import { NodeProcesses } from "@systole/core/node";
-import { type Check, timeLimit, errorText } from "@systole/core/ports";
+import { type Check, timeLimit, errorText, waitFor } from "@systole/core/ports";
 import * as v from "valibot";
 import { daemonVersion } from "../../kit/version.js";
 import type { Machine } from "../../node/config/local-machine.js";
@@ -72,10 +71,13 @@ export async function examineNode(
     ...(isRoot && loaded.model !== undefined ? await checksOf(loaded.model) : []),
   ];
   const findings = [
-    ...alertsIn(status).map(findingOf),
+    // The comparison of files finds that one, also on nodes of version 1.0.
+    ...alertsIn(status)
+      .filter(({ name }) => name !== "files-not-copied")
+      .map(findingOf),
     ...(await Promise.all(checks.map(([name, check]) => findingsOf(name, check)))).flat(),
     // Agents of other users refuse what root may do.
-    ...(isRoot ? await resourceFindings(loaded, status) : []),
+    ...(isRoot ? await resourceFindings(loaded, haDir, status) : []),
     ...riskFindings(loaded),
     ...(await spaceFindings(stateDir, loaded, parts.spaceOf)),
     ...clockFindings(parts.isClockSynchronised()),
@@ -86,10 +88,13 @@ export async function examineNode(
 }
 
 async function findingsOf(name: string, check: Check): Promise<readonly Finding[]> {
-  const signal = timeLimit(CHECK_MS);
-  const late = once(signal, "abort").then(() => Promise.reject(new Error("it did not answer in time")));
   try {
-    return v.parse(Examination.entries.findings, await Promise.race([check.examine(signal), late]));
+    const answer = await waitFor(
+      check.examine(timeLimit(CHECK_MS)).then((found) => ({ found })),
+      { limitMs: CHECK_MS },
+    );
+    if (answer === undefined) throw new Error("it did not answer in time");
+    return v.parse(Examination.entries.findings, answer.found);
   } catch (error) {
     const text = `the check ${name} has failed: ${errorText(error)}`;
     const words = {

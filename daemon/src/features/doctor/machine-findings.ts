@@ -1,34 +1,40 @@
 // Findings about this machine that need no daemon: resources that cannot run here, little disk space, and a clock that is not synchronised.
 import { stat, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
-import type { ClusterModel } from "@systole/core";
+import { type ClusterModel, specOf } from "@systole/core";
+import { errorText, timeLimit, waitFor } from "@systole/core/ports";
 import { loadKoffi } from "../../kit/koffi.js";
 import { hasErrors } from "../../node/config/problem.js";
 import type { LoadedConfig } from "../../node/config/read-config.js";
 import { resourceRisks } from "../../node/config/resource-risks.js";
 import { journalDirectory } from "../../node/journal/read-journal.js";
-import { agentRefusals } from "../../node/plugins/plugin-problems.js";
+import { agentsOf } from "../../node/plugins/lone-providers.js";
+import { type AgentRefusal, agentRefusals, refusals } from "../../node/plugins/plugin-problems.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import type { Finding } from "./daemon-findings.js";
 
+const TESTS_MS = 20_000;
+
 /** Errors in the files, or resources that their agents could not start here. */
 export async function resourceFindings(
-  { model, problems }: LoadedConfig,
+  loaded: LoadedConfig,
+  haDir: string,
   status: StatusDocument,
 ): Promise<readonly Finding[]> {
-  if (model === undefined || hasErrors(problems))
+  const { model, problems } = loaded;
+  if (model === undefined || hasErrors(problems) || hasErrors(await refusals(loaded, haDir)))
     return [
       {
         level: "degraded",
         name: "configuration-errors",
         about: [],
-        text: "the configuration files of this node have errors",
+        text: "the configuration files of this node have errors, or a plugin cannot be loaded",
         matters: "a daemon that is started again does not start, so this node takes over nothing",
         advice: "`systole check` shows each error with its line",
       },
     ];
-  const refusals = await agentRefusals(model);
-  return refusals
+  const refused = await agentRefusals(model);
+  return [...refused, ...(await failedTests(model, new Set(refused.map(({ resource }) => resource))))]
     .filter(({ resource }) => isReady(resource, model, status))
     .map(({ resource, reason }) => ({
       level: "degraded",
@@ -38,6 +44,24 @@ export async function resourceFindings(
       matters: "its group fails here when this node has to take it over or start it again",
       advice: "remove the cause on this node; `systole check` shows the line of the resource",
     }));
+}
+
+/** The resources, other than `known` ones, whose agent refuses their files. */
+async function failedTests(
+  model: ClusterModel,
+  known: ReadonlySet<string>,
+): Promise<readonly Pick<AgentRefusal, "resource" | "reason">[]> {
+  const members = model.groups.flatMap(({ resources }) => resources).filter(({ name }) => !known.has(name));
+  const agents = await agentsOf(model, [...new Set(members.map(({ agent }) => agent))]);
+  const signal = timeLimit(TESTS_MS);
+  const tests = members.map(async ({ name: resource, agent }) => {
+    const spec = specOf(model, resource);
+    const reason = spec && (await agents.get(agent)?.test?.(spec, signal).catch(errorText));
+    return reason === undefined ? [] : [{ resource, reason }];
+  });
+  return (
+    await Promise.all(tests.map(async (test) => (await waitFor(test, { limitMs: TESTS_MS })) ?? []))
+  ).flat();
 }
 
 export function riskFindings({ model }: LoadedConfig): readonly Finding[] {

@@ -142,7 +142,7 @@ export async function missingSecrets(
   return problems.found;
 }
 
-interface AgentRefusal {
+export interface AgentRefusal {
   /** The name that it has in the model. */
   readonly resource: string;
   readonly reason: string;
