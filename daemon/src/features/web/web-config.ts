@@ -103,6 +103,10 @@ function tlsOf(given: Tls, directory: string): NonNullable<WebConfig["tls"]> {
     throw new Error(
       `client_auth_type ${given.client_auth_type} protects nothing; write RequireAndVerifyClientCert`,
     );
+  if (!verifies && ca !== undefined)
+    throw new Error(
+      "client_ca_file protects nothing by itself; add client_auth_type: RequireAndVerifyClientCert",
+    );
   if (verifies && ca === undefined) throw new Error("client_auth_type needs client_ca_file");
   return {
     cert,

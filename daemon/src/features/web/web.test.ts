@@ -9,6 +9,7 @@ import { RecentEntries } from "../../node/journal/journal.js";
 import { FakeDaemon, placedStatus, sampleStatus } from "../../testkit/fake-cluster.js";
 import { recordingTerminal } from "../../testkit/recording-terminal.js";
 import { web } from "./web.js";
+import { WebConfigFile } from "./web-config.js";
 
 const GROUP = encodeURIComponent("10.10.180.220/24/eth0:0");
 
@@ -239,6 +240,12 @@ describe("who may ask", () => {
       await new Promise((resolve) => setTimeout(resolve, 1100));
       expect(await get(url)).toMatchObject({ status: 401 });
     }
+  });
+
+  it("refuses an authority of clients whose certificates it would not ask for", () => {
+    const file = join(daemon.directory, "web.yml");
+    writeFileSync(file, "tls_server_config: { cert: x, key: x, client_ca: x }\n");
+    expect(() => new WebConfigFile(file, () => undefined)).toThrow("add client_auth_type");
   });
 
   it("listens for other hosts only with a password or certificates", async () => {
