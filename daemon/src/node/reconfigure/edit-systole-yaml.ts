@@ -41,7 +41,11 @@ export function agreedFile({ self, own, agreed, before }: AgreedFileInit): strin
 
 /** Whether two files have the same values for the settings that nodes agree on, however they are written. */
 export function isAgreedAlike(one: string, other: string): boolean {
-  return isSameData(partOf(one, agreedKeys()), partOf(other, agreedKeys()));
+  return isAlikeIn(agreedKeys(), one, other);
+}
+
+export function isAlikeIn(keys: readonly string[], one: string, other: string): boolean {
+  return isSameData(partOf(one, keys), partOf(other, keys));
 }
 
 function partOf(text: string, keys: readonly string[]): unknown {

@@ -50,3 +50,11 @@ it.each([
     ]);
   },
 );
+
+it("refuses a file whose access rules `apply` would drop", { timeout: 60_000 }, async () => {
+  const placed = `policy: placement\n${FILE}`;
+  made.remove();
+  made = makeWholeDirectory(placed);
+  expect(await severityOf(placed, "yaml.contradiction")).toEqual([]);
+  expect(await severityOf(`${placed}security: { readers: root }\n`, "yaml.contradiction")).toEqual(["error"]);
+});

@@ -17,7 +17,7 @@ import {
   type PlacementRules,
   errorText,
 } from "@systole/core/ports";
-import { ConfigFile, readConfigFile } from "../config/config-file.js";
+import { ConfigFile, readConfigFile, type GivenFile } from "../config/config-file.js";
 import { featureSettings } from "../config/feature-settings.js";
 import { thisMachine, type Machine } from "../config/local-machine.js";
 import { hasErrors, Problems, WHOLE_FILE, type Parsed, type Problem } from "../config/problem.js";
@@ -43,7 +43,7 @@ import {
   type KeysRead,
   type Running,
 } from "./configuration-change.js";
-import { agreedFile, isAgreedAlike, withListedNodes } from "./edit-systole-yaml.js";
+import { agreedFile, isAgreedAlike, isAlikeIn, withListedNodes } from "./edit-systole-yaml.js";
 import { agreedPath } from "./running-configuration.js";
 
 /** Agents are asked for this long whether their resources could run; the remaining ones are not asked. */
@@ -68,7 +68,9 @@ async function examineFiles(request: ExamineRequest, machine: Machine | undefine
     const given = { path: join(options.haDirectory, "systole.yaml"), text: withListedNodes(own, nodes) };
     return examined({ options, running, systoleYaml: given }, machine);
   }
-  if (isForAll !== true || systoleYaml === undefined) return examined(request, machine);
+  if (systoleYaml === undefined) return examined(request, machine);
+  if (isForAll !== true)
+    return withoutDroppedKeys(await examined(request, machine), systoleYaml, options.haDirectory);
   const { path, text: agreed } = systoleYaml;
   const kept = readConfigFile(agreedPath(path));
   const before = kept.ok ? kept.text : wasAsked === true ? own : undefined;
@@ -87,6 +89,21 @@ async function examineFiles(request: ExamineRequest, machine: Machine | undefine
     ? there.text
     : agreedFile({ self: running.model.self, own: there.text, agreed, before });
   return { ...found, file };
+}
+
+/** `apply` leaves keys and access as each node has them, so a file that changes them is refused. */
+function withoutDroppedKeys(found: Examined, given: GivenFile, haDirectory: string): Examined {
+  const { change, ...rest } = found;
+  const own = readConfigFile(join(haDirectory, "systole.yaml"));
+  if (change?.next.model.placement === undefined || change.needsRestart.length > 0 || !own.ok) return found;
+  const dropped = new Problems(given.path);
+  for (const key of ["authentication", "security"].filter((one) => !isAlikeIn([one], own.text, given.text)))
+    dropped.error(
+      WHOLE_FILE,
+      "yaml.contradiction",
+      `\`${key}\` differs from this node's systole.yaml, and \`systole apply\` does not change it; edit it in the file of each node, and run \`systole keys reload\` there`,
+    );
+  return dropped.found.length === 0 ? found : { ...rest, problems: [...found.problems, ...dropped.found] };
 }
 
 async function examined(
