@@ -22,6 +22,8 @@ export interface FenceDevice {
   execute(action: FenceAction, node: string, signal: AbortSignal): Promise<FenceResult>;
   /** The power state of the node according to the device. */
   status(node: string, signal: AbortSignal): Promise<"on" | "off" | "unknown">;
+  /** Why the device could not fence the node now, such as a refused login. Undefined: it could. Changes nothing. Asked when the status is `unknown`. */
+  problem?(node: string, signal: AbortSignal): Promise<string | undefined>;
   /** Names of the nodes that this device can fence. */
   list(signal: AbortSignal): Promise<readonly string[]>;
 }

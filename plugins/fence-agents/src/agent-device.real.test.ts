@@ -92,6 +92,18 @@ describe("a fence agent", () => {
     expect(await device.execute("off", "twin", live())).toMatchObject({ ok: false, kind: "unknown-node" });
   });
 
+  it.each([
+    [ALL, "exit 2", undefined],
+    [ALL, "echo Unable to login; exit 1", expect.stringMatching(/status exited with 1.*Unable to login/)],
+    [["off", "monitor"], "exit 2", expect.stringContaining("monitor exited with 2")],
+  ])(
+    "with the actions %j and the script `%s` tells whether it could fence",
+    async (actions, body, problem) => {
+      const { device } = await open({ parameters: ["plug"], actions, body }, { hosts: { one: "7" } });
+      expect(await device.problem?.("one", live())).toEqual(problem);
+    },
+  );
+
   it("whose list fails reports an error, not an unknown node", async () => {
     const { device } = await open({ parameters: ["plug"], actions: ALL, body: "exit 4" }, {});
     expect(await device.execute("off", "one", live())).toMatchObject({ ok: false, kind: "error" });

@@ -73,6 +73,17 @@ export class AgentDevice implements FenceDevice {
     return run.value.exitCode === STATUS_OFF ? "off" : "unknown";
   }
 
+  async problem(node: string, signal: AbortSignal): Promise<string | undefined> {
+    const action = ["status", "monitor"].find((one) => this.init.description.actions.includes(one));
+    if (action === undefined) return undefined;
+    const target = await this.target(node, signal);
+    const run = target.ok ? await this.run(action, target.value, signal) : target;
+    if (!run.ok) return run.reason;
+    const { exitCode } = run.value;
+    const isAnswer = exitCode === 0 || (action === "status" && exitCode === STATUS_OFF);
+    return isAnswer ? undefined : this.failed(action, run.value).reason;
+  }
+
   async list(signal: AbortSignal): Promise<readonly string[]> {
     const { hosts } = this.init.settings;
     if (hosts !== undefined) return Object.keys(hosts);

@@ -49,6 +49,14 @@ export class DeviceCalls {
     );
   }
 
+  /** Undefined: the device knows of none, or cannot tell. */
+  async problem(device: FenceDevice, node: string): Promise<string | undefined> {
+    const called = await this.call(FENCING_LIMITS.statusMs, `the test for ${node}`, async (signal) =>
+      device.problem?.(node, signal),
+    );
+    return called.ok ? called.value : called.reason;
+  }
+
   /** Asks the device repeatedly until the node is off. */
   async becomesOff(device: FenceDevice, node: string): Promise<FenceResult> {
     const untilMs = this.clock.nowMs() + FENCING_LIMITS.verifyMs;

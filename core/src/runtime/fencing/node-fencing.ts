@@ -191,7 +191,14 @@ async function testDevice(
     return { device: name, level, lists: false, status: "unknown", problem: lists };
   const status = await calls.status(device, node);
   if (!status.ok) return { device: name, level, lists: true, status: "unknown", problem: status.reason };
-  return { device: name, level, lists: true, status: status.value };
+  const problem = status.value === "unknown" ? await calls.problem(device, node) : undefined;
+  return {
+    device: name,
+    level,
+    lists: true,
+    status: status.value,
+    ...(problem !== undefined && { problem }),
+  };
 }
 
 /** True, or why the device does not list the node. */

@@ -18,8 +18,8 @@ export interface SureOptions {
   readonly yes?: boolean;
 }
 
-/** Every device has ten seconds for its list and ten for its status. */
-const TIMEOUT_MS = 30_000;
+/** Every device has ten seconds each for its list, its status, and the reason of an unknown status. */
+const TIMEOUT_MS = 40_000;
 
 /** Resolves to the exit code: of a test, 1 when no level could fence the node. */
 export async function askFence(
