@@ -1,6 +1,7 @@
 // Tests that secrets are read from files and variables, and never appear in output.
+import { withoutSecrets } from "@systole/core/ports";
 import { describe, expect, it } from "vitest";
-import { hidingSecrets, readParameters, readSecret, withoutSecrets, type SecretPlaces } from "./secrets.js";
+import { hidingSecrets, readParameters, readSecret, type SecretPlaces } from "./secrets.js";
 import { MemoryProcesses } from "./testkit/memory-services.js";
 import { VirtualClock } from "./testkit/virtual-clock.js";
 

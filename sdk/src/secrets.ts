@@ -1,5 +1,5 @@
 // Reads passwords and keys of plugins from files and environment variables, and hides them in output.
-import { SystoleError, type Processes, errorText } from "@systole/core/ports";
+import { SystoleError, type Processes, errorText, isSecretName, withoutSecrets } from "@systole/core/ports";
 
 /** The secret itself, a file that contains it, or a variable in the daemon's environment. */
 export type SecretSource = string | { readonly file: string } | { readonly env: string };
@@ -22,8 +22,6 @@ export interface ReadParameters {
 const READABLE_BY_ALL = 0o004;
 const MAX_SECRET_CHARACTERS = 65_536;
 /** A parameter with such a name is secret even if the configuration contains its value. */
-const SECRET_NAME = /pass|pwd|secret|token|key|community|cred/i;
-const HIDDEN = "***";
 
 /**
  * Returns the secret, without the newline at the end of a file. Throws `SECRET_UNREADABLE` when the variable is not set, or when the file cannot be
@@ -51,15 +49,9 @@ export async function readParameters(
       throw unreadable(`parameter ${name}: ${errorText(cause)}`);
     });
     values[name] = value;
-    if (typeof source !== "string" || SECRET_NAME.test(name)) secrets.push(value);
+    if (typeof source !== "string" || isSecretName(name)) secrets.push(value);
   }
   return { values, secrets };
-}
-
-/** Replaces every secret in `text` by `***`. */
-export function withoutSecrets(text: string, secrets: readonly string[]): string {
-  const longestFirst = secrets.filter((secret) => secret !== "").toSorted((a, b) => b.length - a.length);
-  return longestFirst.reduce((rest, secret) => rest.replaceAll(secret, HIDDEN), text);
 }
 
 /** Returns a `Processes` that runs the same programs and replaces `secrets` in their output by `***`. */

@@ -13,6 +13,7 @@ import {
   errorText,
 } from "../ports/index.js";
 import { FewAtOnce, InSlices } from "./admission.js";
+import { agentText } from "./agent-text.js";
 import type { ClusterModel } from "./cluster-model.js";
 import { isOperationResult, noAnswer } from "./plugin-call.js";
 import { ResourceQueue } from "./resource-queue.js";
@@ -206,9 +207,10 @@ async function performed(
   signal: AbortSignal,
 ): Promise<OperationResult> {
   try {
-    return await perform(agent, spec, order, options, signal);
+    const result = await perform(agent, spec, order, options, signal);
+    return typeof result.reason === "string" ? { ...result, reason: agentText(result.reason, spec) } : result;
   } catch (error) {
-    return { ok: false, kind: "error", reason: reasonOf(error) };
+    return { ok: false, kind: "error", reason: agentText(reasonOf(error), spec) };
   }
 }
 
