@@ -145,6 +145,8 @@ const SENTENCES: Readonly<Record<string, (fields: EventFields, self: string) => 
   "record.unusable": ({ why, advice }) =>
     `cannot use the cluster record on its disk: ${text(why)}; ${text(advice)}`,
   "record.refused": ({ from, why }) => `refuses the cluster record of ${text(from)}: ${text(why)}`,
+  "obstacle.found": ({ resources, reason }) => `cannot serve ${text(resources)}: ${text(reason)}`,
+  "obstacle.gone": ({ resources }) => `can serve ${text(resources)} again`,
   "self.cut-off": ({ interfaces }) => `is cut off: there is no link on ${text(interfaces)}`,
   "self.reconnected": () => "has a link again",
   "self.late": ({ lateMs }) => `could not work for ${secondsText(Number(lateMs))}`,

@@ -9,6 +9,7 @@ import {
   type Message,
   type NodeRequest,
   type NodeView,
+  type ObstaclesChanged,
   type PlacementRules,
   type PlannedAction,
   type OperatorRequest,
@@ -37,6 +38,7 @@ export type EngineInput =
   | { readonly kind: "link.hinted"; readonly link: string; readonly node: string }
   /** Results of what the policy requested, and requests of operators; passed to the policy unchanged. */
   | Extract<PolicyInput, { readonly id: number }>
+  | ObstaclesChanged
   | Reconfigured
   /** What the host has measured about this node: every keepalive, and at once when a network interface loses or regains its link. */
   | { readonly kind: "self.observed"; readonly observed: SelfObserved }
@@ -211,6 +213,7 @@ class ComposedEngine implements Engine {
       case "fence.reported":
       case "quorum.reported":
       case "operator.requested":
+      case "obstacles.changed":
       case "reconfigured":
         this.policy(input, now);
         break;

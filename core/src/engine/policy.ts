@@ -316,6 +316,11 @@ class Policy implements PolicyMachine {
         if (asked !== undefined && input.from !== this.init.self) this.cleanUp(asked.name, false);
         return;
       }
+      case "obstacles.changed": {
+        const obstacles = new Map(input.obstacles);
+        for (const group of this.groups.all) group.noteObstacles(obstacles, this.nowMs);
+        return;
+      }
       case "self.judged":
         if (!this.isolation.judged(input.self, this.nowMs)) return;
         this.ownership.forgetReports(nodes);

@@ -12,6 +12,11 @@ export function because(cause: GroupCause, about: readonly (string | undefined)[
   return { cause, about: about.filter((name) => name !== undefined), text };
 }
 
+/** An obstacle on a node has the cause `failed`, because the group does not work there and must stop at once. */
+export function cannotServe(node: string, obstacle: string): Reason {
+  return because("failed", [node], `${node} cannot serve it: ${obstacle}`);
+}
+
 /** The cause is that of the first reason. */
 export function joined(text: string, first: Reason, ...others: readonly (Reason | undefined)[]): Reason {
   const about = [first, ...others].flatMap((one) => one?.about ?? []);

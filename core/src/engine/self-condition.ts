@@ -125,7 +125,7 @@ export class SelfCondition {
 }
 
 /** True only if every interface is known to have lost its link. */
-function isCutOff({ carriers }: SelfObserved): boolean {
+export function isCutOff({ carriers }: Pick<SelfObserved, "carriers">): boolean {
   return carriers.length > 0 && carriers.every(({ state }) => state === "lost");
 }
 

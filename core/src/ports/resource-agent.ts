@@ -187,6 +187,14 @@ export interface ResourceAgent {
    * those that `systole sync` has replaced. That call comes on every node, also during other operations, and must leave a stopped resource stopped.
    */
   reload?(resource: ResourceSpec, signal: AbortSignal, options?: OperationOptions): Promise<OperationResult>;
+  /**
+   * Why this node cannot serve the resource now, for a cause outside the resource, such as a network interface without a link. Undefined: it can. Asked
+   * on every node, also while the resource is stopped and during other operations, so it must be cheap. A group leaves such a node if another one can
+   * serve it; the copy of a clone stays.
+   */
+  obstacle?(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined>;
+  /** Calls `changed` when an answer of `obstacle` may have changed. Returns a function that ends this. Absent: `obstacle` is asked every 10 s. */
+  watch?(changed: () => void): () => void;
   /** Problems with the parameters that can be found without starting anything. Empty: none. */
   validate(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]>;
   /** What works less well on this node than it could, such as for lack of a program, as sentences. `systole check` shows them as warnings. */

@@ -155,7 +155,14 @@ export type PolicyInput =
   /** This node was suspended, or has become isolated, or is no longer. Comes before the input that shows the consequences. */
   | { readonly kind: "self.judged"; readonly self: SelfJudgement }
   | { readonly kind: "operator.requested"; readonly id: number; readonly request: OperatorRequest }
+  | ObstaclesChanged
   | Reconfigured;
+
+/** All resources that this node cannot serve now, each with the answer of `ResourceAgent.obstacle`. */
+export interface ObstaclesChanged {
+  readonly kind: "obstacles.changed";
+  readonly obstacles: readonly (readonly [resource: string, reason: string])[];
+}
 
 /**
  * A changed configuration. Everything that is the same keeps running. No resource moves from one group to another, except with all resources of its
@@ -287,6 +294,8 @@ export interface GroupView {
   readonly resources: readonly ResourceView[];
   /** Failures on each node. Absent: none, or unknown. */
   readonly failures?: readonly NodeFailures[];
+  /** The nodes that cannot serve the group now, and why. Absent: none. */
+  readonly obstacles?: readonly { readonly node: string; readonly reason: string }[];
   /** Set for a copy of this group, whose name is `GROUP@NODE`. Absent: the group runs once. */
   readonly copyOf?: string;
   /** Absent: it is not promoted. */

@@ -37,12 +37,14 @@ import {
   mediaOf,
   mediumNames,
   networkOf,
+  resourcesOf,
   sealerOf,
   storeOf,
   type Restored,
 } from "./node-parts.js";
 import type { ClusterHost, NodeServices } from "./node-services.js";
 import { QueueInMemory, recipientOf, type NotifierQueue, type QueuedEvent } from "./notifications.js";
+import { Obstacles } from "./obstacles.js";
 import { Quorums } from "./quorums.js";
 import { ResultBatches } from "./result-batches.js";
 import { RunningAgents, RunningConfiguration } from "./running-configuration.js";
@@ -153,6 +155,7 @@ class RunningCluster implements Cluster {
   private readonly fencingOthers: NodeFencing;
   private readonly quorums: Quorums;
   private readonly selfWatch: SelfWatch;
+  private readonly obstacles: Obstacles;
   private readonly notifications: NotifierQueue;
   private readonly notifiers: readonly Recipient<QueuedEvent>[];
   private readonly state: StateWriter;
@@ -194,6 +197,7 @@ class RunningCluster implements Cluster {
     this.fencingOthers = this.composeFencing(restored.fencing);
     this.quorums = this.composeQuorums();
     this.selfWatch = this.watchOverSelf();
+    this.obstacles = this.watchObstacles();
     this.notifications = host.notifications ?? new QueueInMemory(model.self, host.clock, host.logger);
     this.notifiers = (model.providers.notifiers ?? []).map((name) =>
       recipientOf(name, composed.get(Notifier, name), host.clock),
@@ -216,6 +220,7 @@ class RunningCluster implements Cluster {
     this.notifications.open(this.notifiers);
     this.driver.start();
     await this.selfWatch.start();
+    this.obstacles.follow(resourcesOf(this.model, this.agents));
   }
 
   agent(name: string): ResourceAgent {
@@ -278,6 +283,7 @@ class RunningCluster implements Cluster {
   async reconfigure(model: ClusterModel, plugins: readonly Plugin[], agreed?: string): Promise<void> {
     const edits = this.configuration.nodeEdits(model);
     this.driver.input(await this.configuration.change(model, plugins, agreed));
+    this.obstacles.follow(resourcesOf(model, this.agents));
     for (const edit of edits) await this.driver.editNodes(edit);
   }
 
@@ -295,7 +301,8 @@ class RunningCluster implements Cluster {
 
   changeKeys(request: KeyRequest): Promise<Answer> {
     const none = { ok: false, reason: "frames are not sealed here; docs/security.md says how to begin" };
-    return this.sealer?.change(request) ?? Promise.resolve(none);
+    const isPointless = this.keys() === undefined && request.kind === "rotate";
+    return (isPointless ? undefined : this.sealer?.change(request)) ?? Promise.resolve(none);
   }
 
   private composeSuccessor({ generation }: Identity): Successor {
@@ -407,6 +414,15 @@ class RunningCluster implements Cluster {
     });
   }
 
+  private watchObstacles(): Obstacles {
+    return new Obstacles({
+      clock: this.host.clock,
+      isCutOff: () => this.selfWatch.isCutOff(),
+      input: (input) => this.driver.input(input),
+      event: (event) => this.emit(event),
+    });
+  }
+
   /** The engine is in an inconsistent state, so its groups are stopped without it. */
   private async halt(violations: readonly string[]): Promise<void> {
     this.successor.renounce();
@@ -418,6 +434,7 @@ class RunningCluster implements Cluster {
   private async close(end: ClusterEnd): Promise<void> {
     this.successor.renounce();
     this.selfWatch.close();
+    this.obstacles.close();
     // The media must stay open until the goodbye was sent.
     await new Promise<void>(
       (resolve) => void this.host.clock.wakeAt(this.host.clock.nowMs() + LINGER_MS, resolve),

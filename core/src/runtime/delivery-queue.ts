@@ -14,6 +14,8 @@ export const DELIVERY_LIMITS = {
   /** A notifier's later events wait for this many attempts of one. It is dropped once the next one is accepted instead. */
   attemptsInOrder: 8,
   longestPauseInOrderMs: 60_000,
+  /** From this attempt on, a refusal shows in the status. */
+  attemptsUntilShown: 3,
   /** How long `close` goes on sending. */
   flushMs: 2000,
 } as const;
@@ -42,6 +44,8 @@ export interface Recipient<Event> {
 interface Waiting<Event> {
   readonly event: Event;
   attempts: number;
+  /** The answer to the last attempt. */
+  refusal?: string;
 }
 
 export class DeliveryQueue<Event extends Deliverable> {
@@ -62,6 +66,11 @@ export class DeliveryQueue<Event extends Deliverable> {
 
   get events(): readonly Event[] {
     return this.waiting.map(({ event }) => event);
+  }
+
+  /** Why a waiting event was refused several times. Undefined: none was. */
+  get refusal(): string | undefined {
+    return this.waiting.find(({ attempts }) => attempts >= DELIVERY_LIMITS.attemptsUntilShown)?.refusal;
   }
 
   /** Returns at once. After `close` the event is only kept. */
@@ -126,6 +135,7 @@ export class DeliveryQueue<Event extends Deliverable> {
     const attempts = (one.attempts += 1);
     const { ok, answer } = await recipient.send(one.event, this.ended.signal);
     const fields = { ...this.fieldsOf(one), attempts };
+    if (!ok) one.refusal = answer;
     if (ok) {
       const [first] = this.waiting;
       if (this.isInOrder() && first !== one && first?.attempts)

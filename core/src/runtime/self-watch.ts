@@ -1,4 +1,5 @@
 // Observes this node's own machine, and reports to the engine at every keepalive and when a network interface loses or regains its link.
+import { isCutOff } from "../engine/self-condition.js";
 import type {
   CarrierView,
   Clock,
@@ -51,6 +52,10 @@ export class SelfWatch {
       }
     }
     this.lookAgain();
+  }
+
+  isCutOff(): boolean {
+    return isCutOff({ carriers: this.carriers() });
   }
 
   close(): void {

@@ -151,3 +151,36 @@ it("wrong parameters of checks are named", async () => {
   );
   expect(problems.join("\n")).toMatch(/^a.wieght: .*\n.*promotable/);
 });
+
+it("notifications of one queue run in order, also those of different resources", async () => {
+  const ended: string[] = [];
+  const processes: Processes = {
+    async run({ env }) {
+      const text = env?.["SYSTOLE_COMMAND"] ?? "";
+      await new Promise((resolve) => setTimeout(resolve, text === "master" ? 50 : 0));
+      ended.push(text);
+      return { exitCode: 0, signal: null, stdout: "", stderr: "", timedOut: false, elapsedMs: 0 };
+    },
+  };
+  const notify = (name: string, queue: string): Promise<void> =>
+    new Shell(processes, new RecordingLogger()).notify(
+      { name, args: [], parameters: { on: name, queue } },
+      "on",
+    );
+  await Promise.all([notify("master", "one"), notify("backup", "one"), notify("other", "two")]);
+  expect(ended).toEqual(["other", "master", "backup"]);
+});
+
+it("a check that forbids the node is its obstacle, and one with a weight is none", async () => {
+  const parts = setUp();
+  const agent = new TrackAgent(parts);
+  const resource = resourceWith({ "a.command": "false", "a.weight": "-10", "b.command": "probe" });
+  let changes = 0;
+  await agent.start(resource, signal);
+  agent.watch(() => (changes += 1));
+  expect(await agent.obstacle(resource)).toBeUndefined();
+  parts.failing.add("probe");
+  await agent.status(resource, signal);
+  expect(await agent.obstacle(resource)).toBe("the check b fails: the command ended with exit code 1");
+  expect(changes).toBe(1);
+});

@@ -2,7 +2,7 @@
 import type { OperationResult, ResourceAgent, ResourceSpec } from "@systole/sdk";
 import type { Shell, StateFiles } from "./shell.js";
 
-const PARAMETERS = ["start", "stop", "monitor", "on-start"];
+const PARAMETERS = ["start", "stop", "monitor", "on-start", "queue"];
 const RUNNING: OperationResult = { ok: true, state: "running" };
 const STOPPED: OperationResult = { ok: true, state: "stopped" };
 

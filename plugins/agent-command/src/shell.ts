@@ -1,7 +1,14 @@
 // Runs the operator's shell commands, and records which resources are started, because commands alone cannot tell.
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Logger, type OperationResult, type Processes, type ResourceSpec, waitFor } from "@systole/sdk";
+import {
+  type Logger,
+  Mutex,
+  type OperationResult,
+  type Processes,
+  type ResourceSpec,
+  waitFor,
+} from "@systole/sdk";
 
 export type Failure = Extract<OperationResult, { ok: false }>;
 
@@ -9,6 +16,9 @@ const LONGEST_MS = 600_000;
 /** A slower notification continues in the background, so that it cannot hold up a failover. */
 const NOTIFY_WAIT_MS = 2000;
 const SHOWN_CHARACTERS = 300;
+
+/** Shared by both agents, whose resources may name the same `queue`. */
+const notifications = new Mutex();
 
 export const ABORTED: Failure = { ok: false, kind: "timeout", reason: "the operation was cancelled" };
 
@@ -44,14 +54,15 @@ export class Shell {
     }
   }
 
-  /** Runs the command in this parameter. A failure is only logged. */
+  /** Runs the command in this parameter, after the earlier notifications of the same `queue`. A failure is only logged. */
   async notify({ name, parameters }: ResourceSpec, parameter: string): Promise<void> {
+    if (parameters[parameter] === undefined) return;
     const run = async (): Promise<void> => {
       const failure = await this.run(parameters[parameter], new AbortController().signal);
       if (failure !== undefined)
         this.log.warn("command.notification-failed", { resource: name, parameter, reason: failure.reason });
     };
-    await waitFor(run(), { limitMs: NOTIFY_WAIT_MS });
+    await waitFor(notifications.run(run, parameters["queue"] ?? name), { limitMs: NOTIFY_WAIT_MS });
   }
 }
 

@@ -19,7 +19,7 @@ const MAX_WEIGHT = 254;
 /** Keeps the score above zero with any weights, because a negative score forbids the node. */
 const BASE_SCORE = 20_000;
 /** The parameters that belong to no check. */
-const OWN_PARAMETERS = new Set(["on-backup", "on-fault", "on-stop", "preempt-delay"]);
+const OWN_PARAMETERS = new Set(["on-backup", "on-fault", "on-stop", "queue", "preempt-delay"]);
 /** A slower check continues in the background, so that it does not delay the others. */
 const CHECK_WAIT_MS = 200;
 /** The score of a node that may be promoted, but only if no other node can be. */
@@ -95,6 +95,8 @@ function checksOf({ parameters }: ResourceSpec): v.SafeParseResult<typeof Checks
 
 interface Health {
   readonly passes: boolean;
+  /** Why it failed last. */
+  readonly reason: string | undefined;
   /** Results in a row that contradict `passes`. */
   readonly contrary: number;
   readonly dueAtMs: number;
@@ -124,7 +126,27 @@ export class TrackAgent implements ResourceAgent {
   readonly supports = { announce: false, promote: true, handover: true };
   private readonly tracked = new Map<string, Tracked>();
 
+  private readonly watchers = new Set<() => void>();
+
   constructor(private readonly parts: TrackParts) {}
+
+  /** A check that forbids this node. */
+  async obstacle(resource: ResourceSpec): Promise<string | undefined> {
+    const checks = checksOf(resource);
+    for (const [name, check] of checks.success ? checks.output : []) {
+      const health = this.tracked.get(resource.name)?.health.get(name);
+      if (health === undefined || Number.isFinite(pointsOf(check, health.passes))) continue;
+      return health.passes
+        ? `the reversed check ${name} passes`
+        : `the check ${name} fails: ${health.reason}`;
+    }
+    return undefined;
+  }
+
+  watch(changed: () => void): () => void {
+    this.watchers.add(changed);
+    return () => void this.watchers.delete(changed);
+  }
 
   start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     return this.update(resource, this.parts.states.read(resource) === "promoted", signal);
@@ -273,7 +295,8 @@ export class TrackAgent implements ResourceAgent {
     const counts = contrary === 0 || contrary >= (result ? check.rise : check.fall);
     const passes = counts ? result : !result;
     const dueAtMs = clock.nowMs() + (check.interface === undefined ? check.interval * 1000 : 0);
-    health.set(name, { passes, contrary: counts ? 0 : contrary, dueAtMs });
+    health.set(name, { passes, reason: reason ?? before?.reason, contrary: counts ? 0 : contrary, dueAtMs });
+    if (passes !== before?.passes) for (const changed of this.watchers) changed();
     if (passes === (before?.passes ?? true)) return;
     if (reason === undefined) log.info("track.check-passed", { resource, check: name });
     else log.warn("track.check-failed", { resource, check: name, reason });

@@ -64,8 +64,8 @@ export class AddressAgent implements ResourceAgent {
     return await answering(async () => {
       await this.#recover(wanted.value.address);
       const host = await lookAtHost(this.#network);
-      const { here, elsewhere } = findAddress(wanted.value, host);
-      if (elsewhere[0] !== undefined) return failed("error", heldElsewhere(wanted.value, elsewhere[0]));
+      const { here, moved } = findAddress(wanted.value, host);
+      if (moved[0] !== undefined) return failed("error", heldElsewhere(wanted.value, moved[0]));
       if (here[0]?.duplicate === true) {
         return failed("error", usedByOtherHost(here[0]));
       }
@@ -222,6 +222,25 @@ export class AddressAgent implements ResourceAgent {
     });
   }
 
+  async obstacle(resource: ResourceSpec): Promise<string | undefined> {
+    const wanted = wantedAddress(resource);
+    if (!wanted.ok) return undefined;
+    const host = await lookAtHost(this.#network);
+    const [held] = findAddress(wanted.value, host).here;
+    const placement = held === undefined ? await this.#place(wanted.value, host) : placeOf(held, host);
+    if (!placement.ok) return placement.reason;
+    const { name, up, running } = placement.link;
+    if (!up) return isDown(name);
+    return running ? undefined : `${name} has no link; check its cable and its switch`;
+  }
+
+  /** The machine's own addresses decide on which interface an address without one belongs. */
+  watch(changed: () => void): () => void {
+    return this.#network.links.watch((event) => {
+      if (event.kind === "link" || event.held.owner !== "systole") changed();
+    });
+  }
+
   async validate(resource: ResourceSpec, _signal: AbortSignal): Promise<readonly string[]> {
     const wanted = wantedAddress(resource);
     if (!wanted.ok) return [wanted.problem];
@@ -270,11 +289,12 @@ export class AddressAgent implements ResourceAgent {
     return await answering(async () => {
       await this.#recover(wanted.value.address);
       const host = await lookAtHost(this.#network);
-      const { here, elsewhere } = findAddress(wanted.value, host);
+      const { here, moved, isOnLoopback } = findAddress(wanted.value, host);
       const [held] = here;
       const placement = held === undefined ? await this.#place(wanted.value, host) : placeOf(held, host);
       const obstacle =
-        (elsewhere[0] && heldElsewhere(wanted.value, elsewhere[0])) ??
+        (moved[0] && heldElsewhere(wanted.value, moved[0])) ??
+        (isOnLoopback ? ALSO_ON_LOOPBACK : undefined) ??
         (held !== undefined && this.#isOfMachine(held, host)
           ? isMachineAddress(held)
           : linkObstacle(placement));
@@ -366,6 +386,9 @@ function specOf({ address, prefixLength, interface: name, label, broadcast }: He
 
 const ON_LOOPBACK =
   "the address is on the loopback interface, where no other node can pass packets on; move it to a network interface, or set `addresses: { drain: 0s }`";
+
+const ALSO_ON_LOOPBACK =
+  "the address is on the loopback interface too, so this node passes none of its packets on";
 
 /** Why an address in this place cannot be handed over. */
 function linkObstacle(placement: Placement): string | undefined {

@@ -34,9 +34,10 @@ export function entriesOf(address: string, all: readonly HeldAddress[]): readonl
 export interface AddressPlaces {
   /** On the configured interface, or on any if none is configured. Several entries if the address has several prefixes. */
   readonly here: readonly HeldAddress[];
-  readonly elsewhere: readonly HeldAddress[];
-  /** As `elsewhere`, but without loopback interfaces, where load balancers put addresses on purpose. */
+  /** On other interfaces but loopback. */
   readonly moved: readonly HeldAddress[];
+  /** It is also on a loopback interface, where the real servers of a load balancer have it on purpose. */
+  readonly isOnLoopback: boolean;
 }
 
 export function findAddress(wanted: WantedAddress, host: HostView): AddressPlaces {
@@ -46,11 +47,8 @@ export function findAddress(wanted: WantedAddress, host: HostView): AddressPlace
   const elsewhere = held.filter((one) => !isHere(one));
   const isLoopback = (name: string): boolean =>
     host.interfaces.some((link) => link.name === name && link.loopback);
-  return {
-    here: held.filter(isHere),
-    elsewhere,
-    moved: elsewhere.filter((one) => !isLoopback(one.interface)),
-  };
+  const moved = elsewhere.filter((one) => !isLoopback(one.interface));
+  return { here: held.filter(isHere), moved, isOnLoopback: moved.length < elsewhere.length };
 }
 
 /** `reason` tells the operator why this node cannot hold the address. */

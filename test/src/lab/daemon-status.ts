@@ -52,6 +52,7 @@ export interface StatusDocument {
     readonly dialect: string;
     readonly generation: number;
   }[];
+  readonly alerts?: readonly { readonly level: string; readonly text: string }[];
   readonly problems?: readonly string[];
   readonly addressGuard?: { readonly state: string; readonly pid?: number };
   readonly isolation?: { readonly rule: string; readonly serves: boolean };

@@ -107,6 +107,8 @@ describeInLab("systole status --check", () => {
   });
 
   it("reports a node without its cable: on that node as cut off, on its peer as not heard", async () => {
+    // After the outage either node may serve, and `hold` would keep the group on this one.
+    await systole(lab, "master", "takeover", "all");
     await lab.pullCable("cluster1");
     expect(
       await checked("cluster1", /^cluster1 is cut off from its peers ! no node that cluster1 hears serves /),

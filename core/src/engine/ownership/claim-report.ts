@@ -53,6 +53,8 @@ export interface GroupReport {
   readonly why: Reason | undefined;
   /** Why the group failed and what the node does about it, for people. */
   readonly reason?: string;
+  /** Why the reporting node cannot serve the group. Absent: it can. */
+  readonly obstacle?: string;
 }
 
 export interface NodeReport {
@@ -105,7 +107,9 @@ const CAUSES: readonly GroupCause[] = [
   "protocol",
 ];
 const LONGEST_REASON = 200;
-const FLAGS = { failed: 1, exhausted: 2, down: 4, fence: 8 } as const;
+/** An obstacle sets `exhausted` too, so that nodes of version 1.0 agree on which node comes last. `obstacleOnly` takes that back. */
+const FLAGS = { failed: 1, exhausted: 2, down: 4, fence: 8, obstacle: 16, obstacleOnly: 32 } as const;
+const UNTOLD_OBSTACLE = "`systole status` on that node shows why";
 
 /** The group runs on the reporting node, or is being started there. */
 export function runsThere({ state }: GroupReport): boolean {
@@ -155,6 +159,7 @@ function sameGroup(one: GroupReport, other: GroupReport): boolean {
     flagsOf(one) === flagsOf(other) &&
     one.why?.text === other.why?.text &&
     one.reason === other.reason &&
+    one.obstacle === other.obstacle &&
     sameItems(one.failures, other.failures)
   );
 }
@@ -177,7 +182,7 @@ function encode(report: NodeReport, withReasons: boolean): string {
     withReasons ? printable(group.why?.text ?? "") : "",
     withReasons ? printable(group.reason ?? "") : "",
     group.failures.some((count) => count > 0) ? group.failures : [],
-    ...(withReasons && group.why !== undefined ? [[group.why.cause, ...group.why.about]] : []),
+    ...(withReasons ? detailsOf(group) : []),
   ]);
   const alone = report.alone === true ? { alone: true } : {};
   const { ready, pings, unheard = [], quorum, givesWayTo = [], prepared, moves = NO_MOVES } = report;
@@ -200,9 +205,16 @@ function encode(report: NodeReport, withReasons: boolean): string {
   });
 }
 
+function detailsOf({ why, obstacle }: GroupReport): readonly unknown[] {
+  const cause = why === undefined ? [] : [why.cause, ...why.about];
+  if (obstacle !== undefined) return [cause, printable(obstacle)];
+  return why === undefined ? [] : [cause];
+}
+
 function flagsOf(group: GroupReport): number {
-  const { failed, exhausted, down, fence } = FLAGS;
+  const { failed, exhausted, down, fence, obstacle, obstacleOnly } = FLAGS;
   return (
+    (group.obstacle === undefined ? 0 : obstacle | (group.exhausted ? 0 : exhausted | obstacleOnly)) |
     (group.failed ? failed : 0) |
     (group.exhausted ? exhausted : 0) |
     (group.down ? down : 0) |
@@ -271,7 +283,7 @@ function movesIn(entries: readonly unknown[]): ReadonlyMap<string, string> {
 
 function decodeGroup(entry: unknown): readonly [string, GroupReport] | undefined {
   if (!Array.isArray(entry)) return undefined;
-  const [key, epoch, owner, state, flags, why, reason, failures, cause]: unknown[] = entry;
+  const [key, epoch, owner, state, flags, why, reason, failures, cause, obstacle]: unknown[] = entry;
   if (typeof key !== "string" || !isCount(epoch) || typeof owner !== "string") return undefined;
   const known = STATES.find((candidate) => candidate === state);
   if (known === undefined || !isCount(flags)) return undefined;
@@ -281,12 +293,13 @@ function decodeGroup(entry: unknown): readonly [string, GroupReport] | undefined
       claim: { epoch, owner: owner === "" ? undefined : owner },
       state: known,
       failed: (flags & FLAGS.failed) !== 0,
-      exhausted: (flags & FLAGS.exhausted) !== 0,
+      exhausted: (flags & (FLAGS.exhausted | FLAGS.obstacleOnly)) === FLAGS.exhausted,
       down: (flags & FLAGS.down) !== 0,
       fence: (flags & FLAGS.fence) !== 0,
       failures: Array.isArray(failures) ? failures.filter(isCount) : [],
       why: typeof why === "string" && why !== "" ? reasonIn(why, cause) : undefined,
       ...(typeof reason === "string" && reason !== "" ? { reason } : {}),
+      ...((flags & FLAGS.obstacle) !== 0 && { obstacle: isText(obstacle) ? obstacle : UNTOLD_OBSTACLE }),
     },
   ];
 }

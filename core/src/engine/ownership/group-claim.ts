@@ -49,6 +49,8 @@ export class GroupClaim {
   move: PlannedMove | undefined;
   /** Why the group stays stopped on every node under this claim, as a sentence. */
   down: string | undefined;
+  /** Why this node cannot serve the group, for a cause outside it. */
+  obstacle: { readonly resource: string; readonly reason: string } | undefined;
   againAtMs = Number.POSITIVE_INFINITY;
   /** The group runs only until the groups that start after it have stopped. */
   private comesDown = false;
@@ -244,6 +246,7 @@ export class GroupClaim {
       runningHere: !this.isRetired && this.runningHere(),
       reasonToMove: this.runner.recovery.reasonToMove(),
       exhausted: this.runner.recovery.hasReachedFailureLimit(),
+      obstacle: this.obstacle?.reason,
       down: this.isRetired ? GONE.text : this.down,
       elsewhere,
     };
@@ -264,6 +267,20 @@ export class GroupClaim {
     }
     if (failure === undefined || isStarted) this.forgetFailure();
     return false;
+  }
+
+  /** `obstacles`: by resource. The failures of a resource end with its obstacle, which has caused them. */
+  noteObstacles(obstacles: ReadonlyMap<string, string>, nowMs: number): void {
+    const before = this.obstacle?.resource;
+    [this.obstacle] = this.spec.resources.flatMap(({ name: resource }) => {
+      const reason = obstacles.get(resource);
+      return reason === undefined ? [] : { resource, reason };
+    });
+    if (before === undefined || obstacles.has(before)) return;
+    const hasFailed = this.runner
+      .resources()
+      .some(({ name, failures = 0 }) => name === before && failures > 0);
+    if (hasFailed) this.runner.cleanup(before, nowMs);
   }
 
   forgetFailure(): void {
@@ -307,6 +324,7 @@ export class GroupClaim {
       failures: this.runner.resources().map(({ failures = 0 }) => failures),
       why: this.why,
       ...(reason === undefined ? {} : { reason }),
+      ...(this.obstacle !== undefined && { obstacle: this.obstacle.reason }),
     };
   }
 
@@ -358,6 +376,8 @@ export interface GroupFacts {
   readonly reasonToMove: string | undefined;
   /** A resource has reached its `migrationThreshold` on this node. */
   readonly exhausted: boolean;
+  /** Why this node cannot serve the group. Absent: it can. */
+  readonly obstacle?: string | undefined;
   /** Why the group must stay stopped on every node under this claim. */
   readonly down: string | undefined;
   /** Whether another host uses the group's addresses. Undefined: the network was not asked yet. */

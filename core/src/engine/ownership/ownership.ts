@@ -182,6 +182,7 @@ export class Ownership {
       case "agent.reported":
       case "fence.reported":
       case "message.delivered":
+      case "obstacles.changed":
       case "quorum.reported":
       case "reconfigured":
       case "self.judged":
@@ -209,6 +210,9 @@ export class Ownership {
         group.runner.announce();
       // A node that is leaving may hand over a group before it has heard that the group's home node is back.
       if (!wasHere && !report.ready && group.hasHomeBeside(input.from, nodes))
+        group.goHome(this.init.policy, nowMs);
+      const wasObstructed = before?.groups.get(group.spec.key)?.obstacle !== undefined;
+      if (wasObstructed && reported?.obstacle === undefined && group.spec.home === input.from)
         group.goHome(this.init.policy, nowMs);
     }
     const pings = pingsOf(nodes);

@@ -254,7 +254,7 @@ function isPlanned(group: GroupClaim, { self }: World): boolean {
   const { runner, claim, why, spec } = group;
   if (spec.copyOf !== undefined || spec.resources.length === 0 || group.isRetired) return false;
   if (runner.state() !== "started" || runner.isMaintained()) return false;
-  if (group.isContested() || group.down !== undefined) return false;
+  if (group.isContested() || group.down !== undefined || group.obstacle !== undefined) return false;
   return claim.owner === self || !isEmergency(why, self);
 }
 

@@ -95,6 +95,7 @@ function groupView(group: GroupClaim, reports: Reports, world: World): GroupView
   const owner = holder(group, reports, world);
   const state = owner === undefined ? "stopped" : stateOn(owner, group, reports, world);
   const failures = failuresOf(group, reports, world);
+  const obstacles = obstaclesOf(group, reports, world);
   const failed = group.failedAtMs !== undefined || group.down !== undefined;
   const { text: why, cause, about } = whyOf(group, owner, reports, world);
   return {
@@ -108,7 +109,20 @@ function groupView(group: GroupClaim, reports: Reports, world: World): GroupView
     about,
     resources: resourcesOn(owner, group, reports, world),
     ...(failures.length === 0 ? {} : { failures }),
+    ...(obstacles.length > 0 && { obstacles }),
   };
+}
+
+/** A copy can only run on its own node. */
+function obstaclesOf(
+  { spec, obstacle }: GroupClaim,
+  reports: Reports,
+  world: World,
+): NonNullable<GroupView["obstacles"]> {
+  return (spec.copyOf === undefined ? world.order : [spec.home]).flatMap((node) => {
+    const reason = node === world.self ? obstacle?.reason : reports.get(node)?.groups.get(spec.key)?.obstacle;
+    return reason === undefined ? [] : { node, reason };
+  });
 }
 
 function whyOf(group: GroupClaim, owner: string | undefined, reports: Reports, world: World): Reason {

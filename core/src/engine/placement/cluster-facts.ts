@@ -18,6 +18,7 @@ import type {
   FailureRecord,
   NodeInPlacement,
   NodeStanding,
+  Obstacle,
   PlacementState,
   RunningInstance,
 } from "./rules/index.js";
@@ -41,11 +42,16 @@ export function stateOf(known: Known): PlacementState {
   const promotions = groups.filter(({ spec }) => promotedBy(spec.key) !== undefined);
   const running: RunningInstance[] = [];
   const failures: FailureRecord[] = [];
+  const obstacles: Obstacle[] = [];
   for (const group of groups) {
+    const { key, copyOf } = group.spec;
+    const runsOnce = copyOf === undefined && promotedBy(key) === undefined;
     let stuckOn: string | undefined;
     for (const node of world.order) {
       const report = reportOn(group, node, world);
       if (report?.state === "failed") stuckOn ??= node;
+      if (runsOnce && report?.obstacle !== undefined)
+        obstacles.push({ group: key, node, reason: report.obstacle });
       if (report?.failures.some((count) => count > 0))
         failures.push(...failuresOf(group, node, report, rules));
     }
@@ -69,6 +75,7 @@ export function stateOf(known: Known): PlacementState {
     running,
     waiting: groups.filter((group) => isWaiting(group, world)).map(({ spec }) => spec.key),
     failures,
+    ...(obstacles.length > 0 && { obstacles }),
     wishes: record.wishes.map(({ kind, group, node, role }) => ({
       kind,
       group,

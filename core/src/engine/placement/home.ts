@@ -12,7 +12,7 @@ import type {
   RecoveryRules,
 } from "../../ports/index.js";
 import { type Answer, groupsText, namedGroups, PendingRequests } from "../operator-requests.js";
-import { because, firstOnes, joined } from "../reason.js";
+import { because, cannotServe, firstOnes, joined } from "../reason.js";
 import { mayRunUnheard, ownerGone, rivalFor, takeoverBlocker } from "../ownership/decide.js";
 import type { GroupClaim, GroupFacts, NextClaim } from "../ownership/group-claim.js";
 import { UNCONSTRAINED } from "../ownership/planned-change.js";
@@ -251,6 +251,9 @@ function planMoves(
         reason: `${group.spec.key}: no other node can take it (${othersOf(world, group)})`,
       };
     }
+    const obstacle = obstacleOn(facts, world, to);
+    if (obstacle !== undefined)
+      return { ok: false, reason: `${group.spec.key}: ${cannotServe(to, obstacle).text}` };
     moves.push({ group, to });
   }
   return { moves };
@@ -344,8 +347,8 @@ function nextClaim(group: GroupFacts, world: World): NextClaim {
 }
 
 /**
- * The claim that this node, the owner, makes for another node: because it leaves, the group failed, this node reaches fewer ping nodes, or failback
- * is due.
+ * The claim that this node, the owner, makes for another node: because it leaves, the group failed, this node cannot serve it or reaches fewer
+ * ping nodes, or failback is due.
  */
 function claimAway(group: GroupFacts, world: World): NextClaim {
   const other = firstInLine(group, world, world.self);
@@ -357,6 +360,10 @@ function claimAway(group: GroupFacts, world: World): NextClaim {
   if (world.leaving) return { owner: other, why: because("node-leaving", [self], `${self} is leaving`) };
   if (group.failedAtMs !== undefined)
     return { owner: other, why: because("failed", [self], `it failed on ${self}`) };
+  const obstacle = obstacleOn(group, world, other);
+  if (obstacle !== undefined)
+    return group.reasonToMove === undefined ? undefined : { waiting: cannotServe(other, obstacle) };
+  if (group.obstacle !== undefined) return { owner: other, why: cannotServe(self, group.obstacle) };
   const fresh = !isExhausted(group, world, other);
   // If the group has failed too often on every node it stays here, so that it does not move back and forth.
   if (group.reasonToMove !== undefined) {
@@ -382,15 +389,15 @@ function claimAway(group: GroupFacts, world: World): NextClaim {
 }
 
 /**
- * The node that should take a group: the home node first, then the order of the configuration. Nodes on which the group has failed too often come
- * last.
+ * The node that should take a group: the home node first, then the order of the configuration. Nodes that cannot serve the group, or on which it
+ * has failed too often, come last.
  */
 function firstInLine(group: GroupFacts, world: World, except?: string): string | undefined {
   let last: string | undefined;
   const judge = (name: string): boolean => {
     if (name === except || !eligible(group, world, name)) return false;
     last ??= name;
-    return !isExhausted(group, world, name);
+    return !isExhausted(group, world, name) && obstacleOn(group, world, name) === undefined;
   };
   if (judge(group.home)) return group.home;
   return world.order.find((name) => name !== group.home && judge(name)) ?? last;
@@ -399,6 +406,10 @@ function firstInLine(group: GroupFacts, world: World, except?: string): string |
 function isExhausted(group: GroupFacts, world: World, name: string): boolean {
   if (name === world.self) return group.exhausted;
   return peerOf(world, name)?.report?.groups.get(group.key)?.exhausted === true;
+}
+
+function obstacleOn(group: GroupFacts, world: World, name: string): string | undefined {
+  return name === world.self ? group.obstacle : peerOf(world, name)?.report?.groups.get(group.key)?.obstacle;
 }
 
 /** Whether the node could take the group now. */

@@ -61,6 +61,8 @@ export class ScoredDirector implements Director {
   private groups: readonly GroupClaim[] = [];
   private world: World | undefined;
   private readonly readySinceMs = new Map<string, number>();
+  /** Nodes that cannot serve some group. */
+  private readonly obstructed = new Set<string>();
   /** The last decision. Undefined: this node is not the coordinator, or may not decide. */
   private decided: Decided | undefined;
   // Caches, which are not part of the snapshot.
@@ -79,7 +81,7 @@ export class ScoredDirector implements Director {
     this.#byKey = undefined;
     const order = (this.#order = new Order(groups, world, this.situation(), this.init.record()));
     this.#handoverOrder = new HandoverOrder(order, groups, world, this.situation(), this.init.isBehind());
-    this.noteReady(world);
+    this.noteReady(groups, world);
     const coordinator = coordinatorOf(world);
     if (coordinator !== this.coordinator) {
       this.coordinator = coordinator;
@@ -323,10 +325,15 @@ export class ScoredDirector implements Director {
     return this.#order;
   }
 
-  private noteReady(world: World): void {
+  /** The end of a node's obstacles counts as its return, so that `failback.afterMs` applies. */
+  private noteReady(groups: readonly GroupClaim[], world: World): void {
     for (const name of world.order) {
+      const here = name === world.self ? groups : [...(peerOf(world, name)?.report?.groups.values() ?? [])];
+      const isObstructed = here.some(({ obstacle }) => obstacle !== undefined);
+      const hasRecovered = !isObstructed && this.obstructed.delete(name);
+      if (isObstructed) this.obstructed.add(name);
       if (!isReadyNode(name, world)) this.readySinceMs.delete(name);
-      else if (!this.readySinceMs.has(name)) this.readySinceMs.set(name, world.nowMs);
+      else if (hasRecovered || !this.readySinceMs.has(name)) this.readySinceMs.set(name, world.nowMs);
     }
   }
 

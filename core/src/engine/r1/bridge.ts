@@ -138,6 +138,7 @@ export class R1Bridge {
       case "status.heard":
       case "quorum.reported":
       case "reconfigured":
+      case "obstacles.changed":
       case "self.judged":
         return undefined;
     }

@@ -147,7 +147,7 @@ function checkResolved(
     problems.warning(word, "interface.missing", missingInterface(resolution.interface));
   }
   if (resolution.address === undefined) return;
-  if (machine.isOwnAddress(resolution.address)) {
+  if (machine.isOwnAddress(resolution.address, resolution.interface)) {
     const message = `${resolution.address} is the own address of this machine, which no other node can take over; use an address that only the cluster has`;
     problems.warning(word, "address.own", message);
   }

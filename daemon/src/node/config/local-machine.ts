@@ -18,7 +18,7 @@ export interface Machine {
   /** The IPv4 address of a host, as `getent` knows it. */
   addressOf(host: string): string | undefined;
   /** Whether an address is the machine's own: no alias, and the only one of its subnet on the interface. */
-  isOwnAddress(address: string): boolean;
+  isOwnAddress(address: string, wantedOn?: string): boolean;
   /** A character device, as serial ports are. */
   isDevice(path: string): boolean;
   isExecutableFile(path: string): boolean;
@@ -146,9 +146,10 @@ function interfacesNow(): ReturnType<typeof networkInterfaces> {
 }
 
 /** False while a daemon runs: the address may then belong to one of its groups. */
-function isOwnAddress(address: string): boolean {
-  const own = Object.entries(interfacesNow()).find(([, held]) =>
-    held?.some((one) => one.address === address),
+function isOwnAddress(address: string, wantedOn = "lo"): boolean {
+  // The real server of a load balancer has the cluster address on lo too.
+  const own = Object.entries(interfacesNow()).find(
+    ([name, held]) => (name !== "lo" || wantedOn === "lo") && held?.some((one) => one.address === address),
   );
   const [name = "", held = []] = own ?? [];
   const cidr = held.find((one) => one.address === address)?.cidr;

@@ -52,6 +52,10 @@ const Group = z.object({
     )
     .optional()
     .describe("remembered failures, by node"),
+  obstacles: z
+    .array(z.object({ node: z.string(), reason: z.string() }))
+    .optional()
+    .describe("the nodes that cannot serve the group now, for a cause outside it; absent: none"),
   unservedMs: Count.optional().describe(
     "how long the group has not been served, or has had no promoted copy although it needs one, as far as this daemon has seen; absent: it is served",
   ),

@@ -13,6 +13,7 @@ import {
 import {
   compareScores,
   exhaustedOn,
+  type LastResort,
   favouringMusts,
   keptDown,
   type Location,
@@ -112,8 +113,9 @@ export class Allocation {
       staysDespiteLoad: this.beneathRoles.has(group.name),
     };
     let nodes = chooseNodes({ ...wanted, scores }, situation);
-    if (nodes.length === 0 && count > 0 && this.isExhaustedSomewhere(group)) {
-      scores = this.scoresOf(group, locationOf(group, situation, true), bonds, hasChoice);
+    for (const ignored of ["failures", "obstacles"] as const) {
+      if (nodes.length > 0 || count <= 0 || !this.isBarredBy(ignored, group)) continue;
+      scores = this.scoresOf(group, locationOf(group, situation, ignored), bonds, hasChoice);
       nodes = chooseNodes({ ...wanted, scores }, situation);
     }
     if (isClone(group) && nodes.length < count && (hasChoice || !bonds.every(isMust))) {
@@ -188,8 +190,9 @@ export class Allocation {
     return heldBack(this.groupNamed(name), this.situation) !== undefined;
   }
 
-  private isExhaustedSomewhere(group: PlacementGroup): boolean {
-    const { nodes, failures } = this.situation;
+  private isBarredBy(cause: LastResort, group: PlacementGroup): boolean {
+    const { nodes, failures, obstaclesOf } = this.situation;
+    if (cause === "obstacles") return obstaclesOf(group.name).length > 0;
     return nodes.some(({ name }) => exhaustedOn(group, name, failures) !== undefined);
   }
 

@@ -7,7 +7,7 @@ import {
   type PlacementRules,
   type RecoveryRules,
 } from "../../../ports/index.js";
-import { because, type Reason } from "../../reason.js";
+import { because, cannotServe, type Reason } from "../../reason.js";
 import { RECOVERY_DEFAULTS } from "../../runner/member.js";
 import { healthIn, meets, scoreIn } from "./attributes.js";
 import type { FailureRecord, PlacementState, Situation } from "./situation.js";
@@ -25,12 +25,18 @@ export interface Location {
   readonly againAtMs: number;
 }
 
-/** `lastResort`: no other node can run the group, so failures are ignored. */
-export function locationOf(group: PlacementGroup, situation: Situation, lastResort = false): Location {
+/** What is ignored because no node could run the group otherwise: its failures, or obstacles too. */
+export type LastResort = "failures" | "obstacles";
+
+export function locationOf(group: PlacementGroup, situation: Situation, ignored?: LastResort): Location {
+  const lastResort = ignored !== undefined;
+  const obstacles = ignored === "obstacles" ? [] : situation.obstaclesOf(group.name);
   const scores = new Map<string, NodeScore>();
   for (const { name } of situation.nodes) {
     let score = withPreferences(healthOf(group, name, situation), group, name, situation, "it");
     score = withWishes(score, group, name, situation);
+    const obstacle = obstacles.find(({ node }) => node === name);
+    if (obstacle !== undefined) score = plus(score, -MUST_SCORE, cannotServe(name, obstacle.reason));
     const isSpared = lastResort || isIrreplaceable(group, name, situation);
     const exhausted = isSpared ? undefined : exhaustedOn(group, name, situation.failures);
     if (exhausted !== undefined) score = plus(score, -MUST_SCORE, because("failed", [name], exhausted));

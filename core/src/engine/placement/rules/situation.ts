@@ -27,6 +27,8 @@ export interface Situation {
   readonly promotionNeedsOf: Index<StartAfter>;
   readonly dependentsOf: Index<StartAfter>;
   readonly failures: readonly FailureRecord[];
+  /** By the name of a group. */
+  readonly obstaclesOf: Index<Obstacle>;
   readonly wishes: readonly OperatorWish[];
   readonly inMaintenance: ReadonlySet<string>;
   /** By the name of a group, or by its `promotionOf`: the disabled group that keeps it from running. */
@@ -73,6 +75,7 @@ export function situationOf(rules: PlacementRules, state: PlacementState): Situa
     promotionNeedsOf: indexOf(starts, ({ start, forPromotion }) => (forPromotion ? [start] : [])),
     dependentsOf: indexOf(starts, ({ after }) => [after]),
     failures,
+    obstaclesOf: indexOf(state.obstacles ?? [], ({ group }) => [group]),
     wishes,
     inMaintenance: new Set(left.map((name) => groupOf.get(name) ?? name)),
     disabledBy: disabledAmong(state.disabled ?? [], [...bonds, ...starts]),
@@ -200,6 +203,13 @@ export interface FailureRecord {
   readonly start?: boolean;
 }
 
+/** Why a node cannot serve a group now, for a cause outside the group. */
+export interface Obstacle {
+  readonly group: string;
+  readonly node: string;
+  readonly reason: string;
+}
+
 /** A move or ban that an operator requested. It applies until it expires or is cleared. */
 export interface OperatorWish {
   readonly kind: "move" | "ban";
@@ -227,6 +237,8 @@ export interface PlacementState {
   /** Groups that cannot be started yet on any node, so that no other group moves in expectation of them. Absent: none. */
   readonly waiting?: readonly string[];
   readonly failures: readonly FailureRecord[];
+  /** Absent: none. */
+  readonly obstacles?: readonly Obstacle[];
   readonly wishes: readonly OperatorWish[];
   readonly promotion: readonly PromotionScore[];
   /** Groups that an operator has disabled. Absent: none. */

@@ -49,7 +49,7 @@ export function addGroup(group: VrrpGroup, context: GroupContext): void {
     addCommand(`rule-${index + 1}`, ruleOf(line));
   const blocks = [...new Set([...instances, block])];
   const onMaster = notification(blocks, "master", context);
-  if (onMaster !== undefined) addCommand("notify", { "on-start": onMaster });
+  if (onMaster !== undefined) addCommand("notify", { "on-start": onMaster, queue: name });
   if (resources.length === 0)
     return block.report("This has no address, no route and no notify script. Correct it, and convert again.");
   const { placement, checks } = placementOf(
@@ -93,7 +93,7 @@ function addTracking(
     parameters: {
       ...Object.fromEntries(parameters),
       "preempt-delay": election.delaySeconds,
-      ...notifications,
+      ...(notifications && { ...notifications, queue: name }),
     },
     monitor: { every: "500ms" },
     timeouts: seconds > 10 ? { start: limit, monitor: limit } : undefined,
