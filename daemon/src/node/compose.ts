@@ -166,8 +166,13 @@ function handleOf(
 ): ClusterHandle {
   let leaving: Promise<unknown> | undefined;
   const done = endOf(cluster, companions);
+  const problemSources: ClusterHandle["problemSources"] = new Set();
   return {
-    status: () => statusOf(cluster, watcher, checks),
+    status: () =>
+      Object.assign(statusOf(cluster, watcher, checks), {
+        alerts: [...problemSources].flatMap((source) => source()),
+      }),
+    problemSources,
     look: () => checks.look(),
     request: (request) => {
       if (request.kind === "stop") companions.leaving();

@@ -24,6 +24,7 @@ import { Journal, teeToJournal } from "./journal/journal.js";
 import type { JournalEntry } from "./journal/journal-entry.js";
 import { Outbox, type Receiver } from "./journal/outbox.js";
 import { journalDirectory } from "./journal/read-journal.js";
+import { degraded } from "./status/alerts.js";
 import { DaemonServices } from "./peers/daemon-services.js";
 import type { LoadedPlugin } from "./plugins/load-plugins.js";
 import { PluginGuard } from "./plugins/plugin-guard.js";
@@ -232,8 +233,20 @@ function attach(
   restart: DaemonRequests["restart"],
   reloads: Reloads,
   { haDir, stateDir, runDir }: RunOptions,
-  { journal, log }: EventOutputs,
+  { journal, outbox, log }: EventOutputs,
 ): DaemonServices {
+  handle.problemSources.add(() =>
+    outbox
+      .refusing()
+      .map(({ name, reason }) =>
+        degraded(
+          "alerts-not-delivered",
+          [name],
+          `${name} does not accept alerts: ${reason}`,
+          "repair the receiver; they are sent again for a day",
+        ),
+      ),
+  );
   const directories = { ha: resolve(haDir), state: resolve(stateDir), run: resolve(runDir) };
   const model = () => reloads.configuration.model;
   const requests = { ...reloads.requests(handle), restart };

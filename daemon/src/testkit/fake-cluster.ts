@@ -136,6 +136,7 @@ export function sampleFencing(): FenceDesk {
 
 /** Records requests, and answers them with `answer`. */
 export class FakeCluster implements ClusterHandle {
+  readonly problemSources: ClusterHandle["problemSources"] = new Set();
   readonly requests: OperatorRequest[] = [];
   readonly signals: AbortSignal[] = [];
   readonly renewed: PluginUse[] = [];

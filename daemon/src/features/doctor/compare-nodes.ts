@@ -37,7 +37,9 @@ export function compareNodes(
   unanswered: readonly Unanswered[],
 ): readonly Finding[] {
   const isOfCluster = (finding: Finding): boolean =>
-    finding.name in MEANINGS && finding.name !== "cut-off" && !isOfOneNode(finding);
+    finding.name in MEANINGS &&
+    !["cut-off", "alerts-not-delivered"].includes(finding.name) &&
+    !isOfOneNode(finding);
   const [first] = examinations;
   const silent = (first?.findings ?? [])
     .filter(({ name }) => name === "node-silent")

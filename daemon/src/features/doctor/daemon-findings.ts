@@ -28,6 +28,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     advice: "`systole maintenance off` ends the maintenance",
   },
   "group-failed-elsewhere": { matters: "if the node that runs it fails, it will probably fail there again" },
+  "cannot-serve": {
+    matters: "a group that has no other node is served by none",
+    advice: "remove the cause on that node; no cleanup is needed",
+  },
   "resource-failed": { matters: FAILS_AGAIN },
   "copy-failed": { matters: "there is one copy less that can take over" },
   "node-silent": { matters: FEWER_NODES },
@@ -48,6 +52,11 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   "no-coordinator": {
     matters: "no group moves to another node when its node fails",
     advice: "start enough nodes for the quorum",
+  },
+  "alerts-not-delivered": { matters: "nobody hears of the next failure" },
+  "update-stopped": { matters: "its node may be in standby, or half updated" },
+  "files-not-copied": {
+    matters: "after a failover the service may run with another configuration, certificate or content",
   },
   "disk-full": { matters: "a daemon that is started again does not know what happened since then" },
   "address-guard-down": { matters: "two machines may have the same address after the daemon has died" },

@@ -56,6 +56,11 @@ export class JobKeeper {
     );
   }
 
+  /** The update that has stopped, and holds the lock until an operator continues or abandons it. */
+  stopped(): Job | undefined {
+    return this.job?.state === "stopped" ? this.job : undefined;
+  }
+
   stop(): void {
     this.isStopped = true;
     this.cancelPoll?.();

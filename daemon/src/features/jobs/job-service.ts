@@ -5,9 +5,10 @@ import { errorText } from "@systole/core/errors";
 import { FileStore, NodeClock } from "@systole/core/node";
 import * as v from "valibot";
 import type { DaemonContext, DaemonTask, Service } from "../../node/peers/service.js";
+import { degraded } from "../../node/status/alerts.js";
 import { keepReport, reportOf } from "./drill-report.js";
 import { DrillInput, DrillScheduler } from "./drill-scheduler.js";
-import { hasEnded, JobAnswer, JobRequest, refusal, type Job } from "./job.js";
+import { busyText, hasEnded, JobAnswer, JobRequest, refusal, type Job } from "./job.js";
 import { JobKeeper, type KeeperHost } from "./job-keeper.js";
 import { recordedWorker, recordWorker, startWorker } from "./worker-process.js";
 
@@ -41,6 +42,12 @@ async function startTask(context: DaemonContext): Promise<Task> {
   const stop = (): void => [keeper, scheduler].forEach((part) => part.stop());
   void context.handle.done.then(stop);
   await keeper.start();
+  context.handle.problemSources.add(() => {
+    const job = keeper.stopped();
+    const advice =
+      "`systole update --continue` or `--abandon` ends that; until then no other update or drill can begin";
+    return job === undefined ? [] : [degraded("update-stopped", [job.node], busyText(job), advice)];
+  });
   // A damaged plan must not keep a job from going on.
   await scheduler.start().catch(host.logError);
   return { keeper, scheduler, stop };

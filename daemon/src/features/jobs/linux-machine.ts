@@ -1,14 +1,15 @@
 // The `Machine` of a real worker. Checks run as the installed program, which may be newer than this process.
 import { spawn } from "node:child_process";
-import { constants, createReadStream, existsSync } from "node:fs";
+import { constants, createReadStream, existsSync, writeFileSync } from "node:fs";
 import { mkdir, open, readFile, readlink, rm, stat, writeFile } from "node:fs/promises";
-import { dirname } from "node:path";
+import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { specOf } from "@systole/core";
 import { durationText } from "@systole/core/durations";
 import { FileStore, NodeProcesses } from "@systole/core/node";
 import { timeLimit, type ProcessResult } from "@systole/core/ports";
 import * as v from "valibot";
+import { orUndefined } from "../../kit/or-undefined.js";
 import { runSystole } from "../../kit/run-systole.js";
 import { daemonVersion } from "../../kit/version.js";
 import { askDaemon } from "../../node/control/control-client.js";
@@ -38,6 +39,8 @@ const TOLERATED: readonly string[] = [
   "clocks-differ",
   "versions-differ",
   "files-differ",
+  "files-not-copied",
+  "alerts-not-delivered",
 ];
 
 const Finding = v.object({ name: v.string(), text: v.string(), node: v.optional(v.string()) });
@@ -62,7 +65,7 @@ export function linuxMachine(place: Place): Machine {
     operate: async (operation) => void (await ask(place, { ...operation, timeoutMs: SETTLE_MS }, SETTLE_MS)),
     doctor: (scope) => doctor(place, scope),
     simulate: (absence) => simulate(place, absence),
-    runCommand: (order) => runCommand(order, node, logPath(place)),
+    runCommand: (order) => runCommand(order, place),
     installedVersion: async () => daemonVersion(),
     restartDaemon: async () =>
       (await runSystole(["restart-daemon", "--run-dir", runDir], LIMITS)).stderr.trim(),
@@ -136,13 +139,20 @@ async function attributeOptions(place: Place): Promise<readonly string[]> {
 }
 
 /** The command writes to the worker's log itself: a pipe would break in the middle of an upgrade if the worker died. */
-async function runCommand(order: UpdateOrder, node: string, log: string): Promise<void> {
-  const { command: words, commandMs } = order;
+async function runCommand({ command: words, commandMs }: UpdateOrder, place: Place): Promise<void> {
+  const [{ node }, log, pidFile] = [place, logPath(place), join(place.runDir, "update-command.pid")];
+  const earlier = await readFile(pidFile, "utf8").catch(() => "0");
+  if ((await readFile(`/proc/${earlier}/environ`, "utf8").catch(() => "")).includes("SYSTOLE_NODE="))
+    throw refusal(
+      `the command of an earlier attempt still runs on ${node} as process ${earlier}; wait for it, or end it`,
+    );
   process.stdout.write(`--- ${new Date().toISOString()} ${words.join(" ")}\n`);
   const before = (await stat(log)).size;
-  const processes = new NodeProcesses(({ command, args, cwd, env }) =>
-    spawn(command, args, { cwd, env, detached: true, stdio: ["ignore", "inherit", "inherit"] }),
-  );
+  const processes = new NodeProcesses(({ command, args, cwd, env }) => {
+    const child = spawn(command, args, { cwd, env, detached: true, stdio: ["ignore", "inherit", "inherit"] });
+    orUndefined(() => writeFileSync(pidFile, String(child.pid)));
+    return child;
+  });
   const [command = "", ...args] = words;
   const env = { DEBIAN_FRONTEND: "noninteractive", SYSTOLE_NODE: node };
   const request = { command, args, env, timeoutMs: commandMs, killGraceMs: KILL_GRACE_MS };

@@ -10,6 +10,7 @@ import type { Service } from "./service-test.js";
 import { SEAL_ADVICE } from "./settings.js";
 import {
   COPY_MS,
+  Listing,
   namedReason,
   State,
   valueOf,
@@ -97,7 +98,7 @@ export class GroupSync {
   }
 
   /** Fetches a version from a peer and puts it in place. Returns what has changed. */
-  private take(from: string, version: Version, cause: Cause): Promise<string> {
+  private async take(from: string, version: Version, cause: Cause): Promise<string> {
     const service = this.init.service();
     const fetch = async (pieces: Piece[]): Promise<readonly Buffer[]> => {
       this.expectSealed();
@@ -109,7 +110,10 @@ export class GroupSync {
       return valueOf(answer).map((piece) => Buffer.from(piece, "base64"));
     };
     const replacesEdits = cause === "choice" || (cause === "auto" && !this.init.serves());
-    return this.files.take(service, { from, version, replacesEdits, fetch });
+    const changed = await this.files.take(service, { from, version, replacesEdits, fetch });
+    // This copy has superseded one from this node that failed.
+    this.report(undefined);
+    return changed;
   }
 
   private expectSealed(): void {
@@ -198,7 +202,7 @@ export class GroupSync {
     const { self } = this.init;
     const advice = choiceAdvice(service.group);
     const before = await this.files.versionFiles();
-    if (!this.wasInStep)
+    if (!this.wasInStep && !(await this.isEverywhere(service.group, files)))
       throw refusal(
         `${changedNames(before, files)} changed on ${self} while it did not serve, and may be out of date; ${advice}`,
       );
@@ -206,6 +210,13 @@ export class GroupSync {
       list.some(({ path }) => path.startsWith(`${root}/`));
     const emptied = service.paths.find((root) => has(before, root) && !has(files, root));
     if (emptied !== undefined) throw refusal(`all files in ${emptied} are gone on ${self}; ${advice}`);
+  }
+
+  /** All peers have the same files, as after an upgrade of a package on each node. Then they cannot be an old backup of this one. */
+  private async isEverywhere(group: string, files: FileList): Promise<boolean> {
+    const question = { ask: "list", group, paths: [], unless: fingerprintOf(files) } satisfies Question;
+    const lists = await Promise.all(this.init.peers().map(({ name }) => this.ask(name, question, Listing)));
+    return lists.every((one) => one.ok && one.value.files === undefined);
   }
 
   private async offer(

@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { specOf, type ClusterModel } from "@systole/core";
 import { errorText } from "@systole/core/errors";
 import { NodeProcesses } from "@systole/core/node";
-import type { Processes, ResourceSpec, ResourceAgent } from "@systole/core/ports";
+import { type Processes, type ResourceSpec, type ResourceAgent, waitFor } from "@systole/core/ports";
 import { timeLimit } from "@systole/sdk";
 import { runSystole } from "../../kit/run-systole.js";
 import { byPath } from "./file-list.js";
@@ -50,7 +50,11 @@ export class ServicePrograms {
   /** Tests or loads the files on disk. Returns the reason of a failure, or undefined. */
   async run(step: "test" | "reload", service: Service): Promise<string | undefined> {
     for (const { agent, spec } of service.servers) {
-      const failure = await this.ask(step, agent, spec).catch(errorText);
+      const asked = this.ask(step, agent, spec)
+        .catch(errorText)
+        .then((failure) => ({ failure }));
+      const late = `the ${step} of ${spec.name} did not end within ${COMMAND_MS / 1000} s`;
+      const { failure } = (await waitFor(asked, { limitMs: COMMAND_MS })) ?? { failure: late };
       if (failure !== undefined) return failure.slice(0, MAX_REASON_CHARACTERS);
     }
     const command = service[step];
@@ -58,7 +62,7 @@ export class ServicePrograms {
   }
 
   private async ask(step: "test" | "reload", name: string, spec: ResourceSpec): Promise<string | undefined> {
-    const [agent, signal] = [this.agentOf(name), timeLimit(TRIAL_MS, this.signal)];
+    const [agent, signal] = [this.agentOf(name), timeLimit(COMMAND_MS, this.signal)];
     if (agent === undefined) return `the agent ${name} cannot be loaded; \`systole check\` says why`;
     if (step === "test") return agent.test?.(spec, signal);
     const result = await agent.reload?.(spec, signal);

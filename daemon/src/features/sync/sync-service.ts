@@ -7,6 +7,8 @@ import { errorText } from "@systole/core/errors";
 import { NodeProcesses } from "@systole/core/node";
 import { posixSpawn } from "../../kit/posix-spawn.js";
 import type { DaemonContext, DaemonTask, Service as DaemonService } from "../../node/peers/service.js";
+import { degraded } from "../../node/status/alerts.js";
+import type { Alert } from "../../node/status/status-schema.js";
 import { MAX_SHOWN_BYTES, shownOf } from "./certificates.js";
 import {
   byPath,
@@ -52,6 +54,8 @@ class SyncTask implements DaemonTask {
   private readonly agentOf: AgentOf = (name) => this.context.handle.agent?.(name);
   private readonly programs: ServicePrograms;
   private readonly groups = new Map<string, Promise<GroupSync>>();
+  /** By group: why its last scan or copy has failed. */
+  private readonly problems = new Map<string, () => string | undefined>();
   private readonly timers = new Map<string, NodeJS.Timeout>();
   private readonly scanner = new Scanner();
 
@@ -62,7 +66,18 @@ class SyncTask implements DaemonTask {
       this.agentOf,
       context.model,
     );
+    context.handle.problemSources.add(() => this.alerts());
     this.reconfigured();
+  }
+
+  private alerts(): readonly Alert[] {
+    return (this.context.model().sync ?? []).flatMap(({ group }) => {
+      const problem = this.problems.get(group)?.();
+      const advice = `\`systole diff ${group}\` shows the differences; \`systole sync ${group}\` copies them`;
+      return problem === undefined
+        ? []
+        : degraded("files-not-copied", [group], `the files of ${group} are not copied: ${problem}`, advice);
+    });
   }
 
   reconfigured(): void {
@@ -100,10 +115,12 @@ class SyncTask implements DaemonTask {
       const rule = this.context.model().sync?.find((one) => one.group === group);
       if (rule === undefined) return void this.timers.delete(group);
       const sync = await this.syncOf(group);
+      this.problems.set(group, () => sync.problem);
       await sync.watch();
       this.scheduleScan(group, SCAN_PAUSE_MS + PAUSE_PER_FILE_MS * sync.seen.length);
     };
     const failed = (error: unknown): void => {
+      this.problems.set(group, () => errorText(error));
       this.context.log.warn("sync.failed", { group, reason: errorText(error) });
       this.scheduleScan(group, RETRY_MS);
     };

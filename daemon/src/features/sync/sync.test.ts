@@ -8,7 +8,15 @@ import { loadConfig } from "../../node/config/load-config.js";
 import { failure } from "../../node/control/call-answers.js";
 import { makeWholeDirectory, SEED_SYSTOLE_YAML, seedMachine } from "../../testkit/seed-files.js";
 import { shownOf } from "./certificates.js";
-import { checkList, inDirectory, MAX_FILE_BYTES, Scanner, TEMPORARY, type Entry } from "./file-list.js";
+import {
+  checkList,
+  fingerprintOf,
+  inDirectory,
+  MAX_FILE_BYTES,
+  Scanner,
+  TEMPORARY,
+  type Entry,
+} from "./file-list.js";
 import { GroupFiles } from "./group-files.js";
 import { GroupSync } from "./group-sync.js";
 import type { Service } from "./service-test.js";
@@ -61,6 +69,9 @@ async function pair() {
       call: async (node, _service, input) => {
         if (world.isCut) return { node, ...failure("dead", "dead") };
         try {
+          const { ask, unless } = input as { ask: string; unless?: string };
+          const files = ask === "list" ? await on(node).files.list(service) : undefined;
+          if (files) return { node, ok: true, value: fingerprintOf(files) === unless ? {} : { files } };
           return { node, ok: true, value: await on(node).answer(input as never, self) };
         } catch (error) {
           return { node, ...failure("failed", errorText(error)) };
@@ -125,6 +136,28 @@ describe("copies between two nodes", () => {
     fs.rmSync(`${root}/alpha/state`, { recursive: true });
     await start("alpha");
     expect([await watch("alpha"), read("alpha"), read("bravo")]).toEqual([undefined, "one", "one"]);
+  });
+
+  it("go on after an upgrade has changed a file on every node while it did not serve", async () => {
+    const { world, watch } = await pair();
+    world.serving = "bravo";
+    await watch("alpha");
+    for (const name of ["alpha", "bravo"]) write(name, "page", "upgraded");
+    world.serving = "alpha";
+    expect(await watch("alpha")).toBeUndefined();
+    write("alpha", "page", "renewed");
+    expect([await watch("alpha"), read("bravo")]).toEqual([undefined, "renewed"]);
+  });
+
+  it("forget a failed copy when a peer's has succeeded", async () => {
+    const { world, on } = await pair();
+    world.failing = "test on bravo";
+    write("bravo", "page", "broken");
+    await on("bravo").send("choice");
+    expect(on("bravo").problem).toBeDefined();
+    world.failing = "";
+    await on("alpha").send("choice");
+    expect([on("bravo").problem, read("bravo")]).toEqual([undefined, "one"]);
   });
 
   it("include a change just before a move, and on request replace no edit of the standby", async () => {

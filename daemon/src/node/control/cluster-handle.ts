@@ -10,6 +10,7 @@ import type {
   RequestPlan,
   ResourceAgent,
 } from "@systole/core/ports";
+import type { Alert } from "../status/status-schema.js";
 import type { ClusterStatus } from "../status/status-document.js";
 import type { StatusDocument } from "../status/status-schema.js";
 import type { PlanDocument } from "./answer-schema.js";
@@ -28,6 +29,8 @@ export interface Answer {
 export interface ClusterHandle {
   /** Returns the present state without waiting. */
   status(): ClusterStatus;
+  /** Each of these adds to the alerts of the status, on every node. They are asked for each status, so they only read memory. */
+  readonly problemSources: Set<() => readonly Alert[]>;
   /** Updates `disks` and `quorums` of the status. Never rejects. */
   look(): Promise<void>;
   /**

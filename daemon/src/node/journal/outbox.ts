@@ -106,6 +106,13 @@ export class Outbox {
     this.changed();
   }
 
+  /** The receivers and notifiers that keep refusing an event, with their last answer. */
+  refusing(): readonly { readonly name: string; readonly reason: string }[] {
+    return [...this.lines.values()].flatMap(({ receiver: { name }, queue: { refusal: reason } }) =>
+      reason === undefined ? [] : { name, reason },
+    );
+  }
+
   /** Waits briefly for deliveries in progress, and saves the checkpoint. */
   async close(): Promise<void> {
     this.isClosed = true;

@@ -53,11 +53,12 @@ export const statusService: Service<v.InferOutput<typeof Input>> = {
   async answer({ part }, context): Promise<StatusDocument | Problems> {
     const looked = context.handle.look();
     await (part === "document" ? looked : Promise.race([looked, after(LOOK_MS, undefined, { ref: false })]));
-    const status = statusDocument(context.handle.status());
+    const present = context.handle.status();
+    const status = statusDocument(present);
     const own = { alerts: [], failures: lastFailures(status, context), drains: drainsIn(status) };
     if (part === "document")
       return { ...status, groups: withDrains(status.groups, new Map([[status.node, own]])) };
-    return { ...own, alerts: status.alerts?.filter(isOfOneNode) ?? [] };
+    return { ...own, alerts: [...(status.alerts?.filter(isOfOneNode) ?? []), ...(present.alerts ?? [])] };
   },
 };
 

@@ -7,9 +7,11 @@ export function alertsIn(status: StatusDocument): Alert[] {
   return status.alerts ?? alertsOf(status);
 }
 
-export function alertsOf(status: Situation): Alert[] {
+/** `reported`: by the features of the daemon. */
+export function alertsOf(status: Situation, reported: readonly Alert[] = []): Alert[] {
   const all = [
     ...groupAlerts(status),
+    ...obstacleAlerts(status),
     ...ownAlerts(status),
     ...diskAlerts(status),
     ...fenceAlerts(status),
@@ -17,6 +19,7 @@ export function alertsOf(status: Situation): Alert[] {
     ...linkAlerts(status),
     ...serviceAlerts(status),
     ...failureAlerts(status),
+    ...reported,
     ...operatorAlerts(status),
     ...(status.problems ?? []).map((problem) => degraded("node-problem", [], problem)),
   ];
@@ -189,7 +192,7 @@ function operatorAlerts({ record }: Situation): readonly Alert[] {
 /** Alerts are computed from the status document, so that the command can compute them for a daemon of an earlier version. */
 export type Situation = Omit<StatusDocument, "alerts">;
 
-function degraded(name: string, about: readonly string[], text: string, advice?: string): Alert {
+export function degraded(name: string, about: readonly string[], text: string, advice?: string): Alert {
   return { level: "degraded", name, about: [...about], text, ...(advice !== undefined && { advice }) };
 }
 
@@ -291,6 +294,25 @@ function groupAlert(
     forMs,
     advice: failed ? `remove the cause, then run \`systole cleanup ${keys[0]}\`; ${explain}` : explain,
   };
+}
+
+/** One for each node and reason. It is an outage for groups that run on that node all the same, because no other one can serve them. */
+function obstacleAlerts({ groups }: Situation): readonly Alert[] {
+  const alike = new Map<string, { node: string; reason: string; isStuck: boolean; names: Set<string> }>();
+  for (const { key, copyOf, owner, state, obstacles = [] } of groups)
+    for (const { node, reason } of obstacles) {
+      const isStuck = copyOf === undefined && owner === node && state === "started";
+      const same = JSON.stringify([node, reason, isStuck]);
+      const together = alike.get(same) ?? { node, reason, isStuck, names: new Set() };
+      alike.set(same, together);
+      together.names.add(copyOf ?? key);
+    }
+  return [...alike.values()].map(({ node, reason, isStuck, names: [...about] }) => ({
+    level: isStuck ? "outage" : "degraded",
+    name: "cannot-serve",
+    about,
+    text: `${node} ${isStuck ? "runs, but " : ""}cannot serve ${namesText(about)}: ${reason}`,
+  }));
 }
 
 /** The first names, and the number of further ones. */

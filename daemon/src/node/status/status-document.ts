@@ -14,7 +14,7 @@ import type {
 import type { LateBeats } from "../journal/journal-watcher.js";
 import { alertsOf, type Situation } from "./alerts.js";
 import type { FullDisk } from "./asked-checks.js";
-import type { StatusDocument } from "./status-schema.js";
+import type { Alert, StatusDocument } from "./status-schema.js";
 
 function nodeDocument(node: NodeView, { keys, lateBeats }: ClusterStatus): StatusDocument["nodes"][number] {
   const frames = keys?.peers.find((peer) => peer.node === node.name)?.sends;
@@ -61,7 +61,7 @@ function healthDocument({ carriers, ...health }: SelfView): NonNullable<StatusDo
 type GroupDocument = StatusDocument["groups"][number];
 
 function groupDocument(
-  { owner, copyOf, role, promotable, failures, resources, ...group }: GroupView,
+  { owner, copyOf, role, promotable, failures, obstacles, resources, ...group }: GroupView,
   unserved: ClusterStatus["unserved"],
 ): GroupDocument {
   const { key, home, state, epoch, why, cause, about, disabledBy } = group;
@@ -78,6 +78,7 @@ function groupDocument(
     ...(cause !== undefined && { cause }),
     ...(about !== undefined && { about: [...about] }),
     ...(failures !== undefined && { failures: failures.map((one) => ({ ...one })) }),
+    ...(obstacles !== undefined && { obstacles: obstacles.map((one) => ({ ...one })) }),
     ...(unservedMs !== undefined && { unservedMs }),
     ...(promotable !== undefined && { promotable }),
     ...(disabledBy !== undefined && { disabledBy }),
@@ -99,7 +100,7 @@ function coordinatorOf({ coordinator, record }: PolicyView): Pick<StatusDocument
 /** Returns the document for the present state. */
 export function statusDocument(status: ClusterStatus): StatusDocument {
   const { schemaVersion, node, stable, why, ...rest } = situationOf(status);
-  const alerts = alertsOf({ schemaVersion, node, stable, why, ...rest });
+  const alerts = alertsOf({ schemaVersion, node, stable, why, ...rest }, status.alerts);
   return { schemaVersion, node, stable, why, alerts, ...rest };
 }
 
@@ -159,6 +160,8 @@ export interface ClusterStatus {
   readonly policy: PolicyView;
   /** Problems among the nodes that an operator has to solve, as sentences. Absent: none. */
   readonly problems?: readonly string[];
+  /** What the features of this node report. Absent: nothing. */
+  readonly alerts?: readonly Alert[];
   readonly counters: FrameCounters;
   /** Operations of agents on this node, the oldest first. Absent: none. */
   readonly operations?: readonly OperationView[];
