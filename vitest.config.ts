@@ -23,7 +23,8 @@ const simulated = [
 ];
 
 /** Left out where they would run together with the project `gate`, so that `npm test` stays under ten minutes. */
-const slowBesidePrograms = "**/{stores,agent-reload,agent-drain,udp-namespaces,ocf-catalogue}.real.test.ts";
+const slowBesidePrograms =
+  "**/{planned-move,stores,agent-reload,agent-drain,udp-namespaces,ocf-catalogue}.real.test.ts";
 
 const inOneProcess = {
   // All files of a worker share the modules that they import: most of the time went into loading them again.
