@@ -41,6 +41,9 @@ interface OpenAttempt {
   readonly attempt: Attempt;
   readonly by: string;
   readonly accepted: Set<string>;
+  readonly atMs: number;
+  /** The disks that the nodes had then. */
+  readonly disks: ReadonlyMap<string, unknown>;
 }
 
 /** All nodes, with the open questions and attempts between them. */
@@ -123,12 +126,21 @@ class Nodes {
     const known = union(ballots.values());
     if (!isWhole && !wins(known, votersIn(ballots), this.tieBreaker)) return;
     const votes = new Map(side.toSorted().map((name) => [name, 1]));
-    this.#tried.push({ attempt: attemptOf(votes, known), by: node, accepted: new Set() });
+    this.#tried.push({
+      attempt: attemptOf(votes, known),
+      by: node,
+      accepted: new Set(),
+      atMs: this.clock.nowMs(),
+      disks: new Map(this.#disks),
+    });
   }
 
   async #accept(name: string, tried: OpenAttempt | undefined): Promise<void> {
     const members = tried?.attempt.electorate.votes;
     if (tried === undefined || members?.has(name) !== true) return;
+    // The agreement assumes this, and docs/partitions.md says so: a node without its disk cannot tell that such an attempt is out of date.
+    const isLate = this.clock.nowMs() - tried.atMs > BELIEVED_MS;
+    if (isLate && tried.disks.get(name) !== this.#disks.get(name)) return;
     if (await this.#of(name).accept(tried.attempt, BELIEVED_MS)) tried.accepted.add(name);
     if (tried.accepted.size < members.size || this.agreed.includes(tried.attempt.electorate)) return;
     this.agreed.push(tried.attempt.electorate);
