@@ -56,7 +56,8 @@ async function failedTests(
   const signal = timeLimit(TESTS_MS);
   const tests = members.map(async ({ name: resource, agent }) => {
     const spec = specOf(model, resource);
-    const reason = spec && (await agents.get(agent)?.test?.(spec, signal).catch(errorText));
+    const test = async (): Promise<string | undefined> => spec && agents.get(agent)?.test?.(spec, signal);
+    const reason = await test().catch(errorText);
     return reason === undefined ? [] : [{ resource, reason }];
   });
   return (
