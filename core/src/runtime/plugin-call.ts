@@ -1,11 +1,11 @@
 // Calls to plugins: with a time limit and a signal, because a plugin may hang, and with a check of the answer's type.
-import { isObject } from "../engine/record/read-record.js";
 import {
   type Clock,
   type FenceResult,
   type OperationResult,
   type QuorumAnswer,
   waitFor,
+  isRecord,
 } from "../ports/index.js";
 
 /** How the call itself ended. `hung`: it did not, even after its signal had aborted. */
@@ -78,7 +78,7 @@ export function noAnswer(part: object, call: string, answer: unknown): string {
 }
 
 export function isOperationResult(answer: unknown): answer is OperationResult {
-  if (!isObject(answer)) return false;
+  if (!isRecord(answer)) return false;
   if (answer["ok"] === true) return isOneOf(answer["state"], "running", "stopped", "failed");
   return (
     answer["ok"] === false && isOneOf(answer["kind"], "timeout", "not-here", "error") && hasReason(answer)
@@ -86,14 +86,14 @@ export function isOperationResult(answer: unknown): answer is OperationResult {
 }
 
 export function isQuorumAnswer(answer: unknown): answer is QuorumAnswer {
-  if (!isObject(answer)) return false;
+  if (!isRecord(answer)) return false;
   const { kind, forMs } = answer;
   if (kind === "granted") return forMs === undefined || (typeof forMs === "number" && forMs >= 0);
   return kind === "denied" || (kind === "unreachable" && hasReason(answer));
 }
 
 export function isFenceResult(answer: unknown): answer is FenceResult {
-  return isObject(answer) && (answer["ok"] === true || (answer["ok"] === false && hasReason(answer)));
+  return isRecord(answer) && (answer["ok"] === true || (answer["ok"] === false && hasReason(answer)));
 }
 
 export function isPowerState(answer: unknown): answer is "on" | "off" | "unknown" {

@@ -1,6 +1,6 @@
 // The saved list of nodes as JSON. It corresponds to heartbeat's files hostcache and delhostcache.
+import { isRecord } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
-import { isObject } from "../record/read-record.js";
 import { DEFAULT_WEIGHT } from "./roster.js";
 
 export interface SavedNode {
@@ -36,7 +36,7 @@ export function savedNodes({ nodes, deleted, unconfigured }: SavedNodes): unknow
 
 /** Never throws. Invalid entries are ignored. */
 export function readSavedNodes(value: unknown): SavedNodes {
-  if (!isObject(value) || value["version"] !== 1) return NONE;
+  if (!isRecord(value) || value["version"] !== 1) return NONE;
   const { nodes, deleted, unconfigured } = value;
   return {
     nodes: Array.isArray(nodes) ? nodes.slice(0, LIMITS.nodes).flatMap(readNode) : [],
@@ -51,7 +51,7 @@ function namesOf(value: unknown): readonly string[] {
 }
 
 function readNode(value: unknown): readonly SavedNode[] {
-  if (!isObject(value)) return [];
+  if (!isRecord(value)) return [];
   const { name, uuid, weight, site, configured } = value;
   if (typeof name !== "string" || name === "") return [];
   return [

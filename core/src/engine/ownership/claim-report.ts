@@ -1,9 +1,16 @@
 // Claims and the report that carries them. A claim says which node owns a group. Nodes merge claims by taking the highest one, so they agree in the
 // end even if messages are lost, repeated or reordered.
-import { type Message, type RunState, textField, type GroupCause } from "../../ports/index.js";
+import {
+  type Message,
+  type RunState,
+  textField,
+  type GroupCause,
+  isRecord,
+  parsedJson,
+} from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import type { Reason } from "../reason.js";
-import { isCount, isObject, parsedJson } from "../record/read-record.js";
+import { isCount } from "../record/read-record.js";
 
 /** `owner` is undefined for a group that was never claimed (epoch 0), and when a claim says that no node may run the group. */
 export interface Claim {
@@ -132,7 +139,7 @@ export function encodeBrief({ unheard = [] }: NodeReport): string {
 export function decodeUnheard(message: Message): readonly string[] | undefined {
   const text = textField(message, REPORT_FIELD) ?? "";
   const value = text.length > LIMITS.briefBytes ? undefined : parsedJson(text);
-  const isBrief = isObject(value) && value["v"] === BRIEF_VERSION && Array.isArray(value["unheard"]);
+  const isBrief = isRecord(value) && value["v"] === BRIEF_VERSION && Array.isArray(value["unheard"]);
   return isBrief ? namesIn(value["unheard"]) : undefined;
 }
 
@@ -227,7 +234,7 @@ export function decodeReport(message: Message): NodeReport | undefined {
   const text = textField(message, REPORT_FIELD);
   if (text === undefined || text.length > LIMITS.longestReportBytes) return undefined;
   const value = parsedJson(text);
-  if (!isObject(value) || value["v"] !== REPORT_VERSION || !Array.isArray(value["groups"])) return undefined;
+  if (!isRecord(value) || value["v"] !== REPORT_VERSION || !Array.isArray(value["groups"])) return undefined;
   const groups = new Map<string, GroupReport>();
   for (const entry of value["groups"]) {
     const group = decodeGroup(entry);

@@ -5,19 +5,19 @@ import {
   NOTIFIED_ACTIONS,
   type RecordStamp,
   textField,
+  isRecord,
+  parsedJson,
 } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import {
   asciiJson,
   attempt,
   isCount,
-  isObject,
   listOf,
   mapOf,
   name,
   object,
   oneOf,
-  parsedJson,
   type Read,
   readAttribute,
   text,
@@ -122,6 +122,6 @@ const call: Read<Call> = (value, place) => {
 };
 
 function wholeNumbers(value: unknown): Readonly<Record<string, number>> {
-  const entries = isObject(value) ? Object.entries(value) : [];
+  const entries = isRecord(value) ? Object.entries(value) : [];
   return Object.fromEntries(entries.filter((one): one is [string, number] => Number.isSafeInteger(one[1])));
 }

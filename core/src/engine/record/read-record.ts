@@ -1,5 +1,5 @@
 // Parses a cluster record, and changes to it, from a disk or from another node. Invalid data is refused with the place of the error.
-import type { ClusterRecord, RecordChange, RecordedWish } from "../../ports/index.js";
+import { type ClusterRecord, type RecordChange, type RecordedWish, isRecord } from "../../ports/index.js";
 import { PLACEMENT_LIMITS } from "../limits.js";
 
 const maintenance: Read<"cluster" | readonly string[]> = (value, place) =>
@@ -102,10 +102,6 @@ function refuse(place: string, wanted: string): never {
   throw new Misshapen(`${place} is not ${wanted}`);
 }
 
-export function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
-}
-
 export function isCount(value: unknown): value is number {
   return typeof value === "number" && Number.isSafeInteger(value) && value >= 0;
 }
@@ -147,7 +143,7 @@ export function mapOf<Item>(item: Read<Item>): Read<Readonly<Record<string, Item
 }
 
 export const object: Read<Readonly<Record<string, unknown>>> = (value, place) =>
-  isObject(value) ? value : refuse(place, "an object");
+  isRecord(value) ? value : refuse(place, "an object");
 
 /** As properties to spread: none when the value is absent. */
 function optional<Key extends string, Value>(
@@ -176,13 +172,4 @@ export function asciiJson(value: unknown): string {
     /[\x7f-\uffff]/g,
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
-}
-
-/** Undefined when the text is not JSON. */
-export function parsedJson(written: string): unknown {
-  try {
-    return JSON.parse(written);
-  } catch {
-    return undefined;
-  }
 }

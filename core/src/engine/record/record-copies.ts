@@ -1,17 +1,13 @@
 // This node's copy of the cluster record. Moves and bans with a time limit expire here: each node counts from the moment when it learned of them.
-import { type ClusterRecord, EMPTY_RECORD, type RecordedWish, type RecordStamp } from "../../ports/index.js";
-import { LIMITS, PLACEMENT_LIMITS } from "../limits.js";
 import {
-  attempt,
-  count,
-  isObject,
-  listOf,
-  mapOf,
-  name,
-  object,
-  type Read,
-  readRecord,
-} from "./read-record.js";
+  type ClusterRecord,
+  EMPTY_RECORD,
+  type RecordedWish,
+  type RecordStamp,
+  isRecord,
+} from "../../ports/index.js";
+import { LIMITS, PLACEMENT_LIMITS } from "../limits.js";
+import { attempt, count, listOf, mapOf, name, object, type Read, readRecord } from "./read-record.js";
 
 export class OwnCopy {
   kept: KeptRecord = NOTHING_KEPT;
@@ -261,7 +257,7 @@ const changeId: Read<ChangeId> = (value, place) => {
 
 /** Accepts any value. A record is either valid as a whole or rejected. */
 export function decodeRecord(value: unknown): DecodedRecord {
-  if (!isObject(value)) return { kind: "broken", why: "it is no record" };
+  if (!isRecord(value)) return { kind: "broken", why: "it is no record" };
   const { schema } = value;
   if (typeof schema === "number" && schema > SCHEMA) {
     const later = attempt(() => readStamp(value, "the record"));

@@ -5,6 +5,7 @@ import {
   type RecordStamp,
   textField,
   textMessage,
+  parsedJson,
 } from "../../ports/index.js";
 import { onceEach } from "../once-each.js";
 import {
@@ -15,7 +16,7 @@ import {
   type DecodedRecord,
   encodeRecord,
 } from "./record-copies.js";
-import { asciiJson, attempt, object, parsedJson, text } from "./read-record.js";
+import { asciiJson, attempt, object, text } from "./read-record.js";
 
 /** The answer to a requested change. A change that was made needs none, because the new version of the record contains it. */
 export type Verdict =

@@ -1,6 +1,5 @@
 // The saved history of fences: which node, when, by whom, how and why.
-import { isObject } from "../../engine/record/read-record.js";
-import type { EngineEvent, FenceAction } from "../../ports/index.js";
+import { type EngineEvent, type FenceAction, isRecord } from "../../ports/index.js";
 import type { FenceStep } from "./fence-devices.js";
 import { FENCING_LIMITS } from "./fencing-config.js";
 
@@ -81,12 +80,12 @@ function cutStep(step: FenceStep): FenceStep {
 }
 
 function readRecords(restored: unknown): readonly FenceRecord[] {
-  if (!isObject(restored) || restored["version"] !== 1 || !Array.isArray(restored["records"])) return [];
+  if (!isRecord(restored) || restored["version"] !== 1 || !Array.isArray(restored["records"])) return [];
   return restored["records"].flatMap((value: unknown) => readRecord(value) ?? []);
 }
 
 function readRecord(value: unknown): FenceRecord | undefined {
-  if (!isObject(value) || !Array.isArray(value["steps"])) return undefined;
+  if (!isRecord(value) || !Array.isArray(value["steps"])) return undefined;
   const { atWallMs, node, by, ok, how, why, tookMs } = value;
   const isWhole =
     isTime(atWallMs) && isTime(tookMs) && typeof ok === "boolean" && [node, by, how, why].every(isText);
@@ -107,7 +106,7 @@ function readRecord(value: unknown): FenceRecord | undefined {
 const ACTIONS: readonly FenceAction[] = ["off", "on", "reset"];
 
 function readStep(value: unknown): FenceStep | undefined {
-  if (!isObject(value)) return undefined;
+  if (!isRecord(value)) return undefined;
   const { device, ok, verified, reason, tookMs } = value;
   const action = ACTIONS.find((candidate) => candidate === value["action"]);
   if (!isText(device) || action === undefined || typeof ok !== "boolean" || !isTime(tookMs)) return undefined;
