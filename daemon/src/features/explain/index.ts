@@ -1,4 +1,4 @@
-// Explains from the journals what has happened, and why.
+// Commands that read the journals and show the causes of events.
 import type { Feature } from "../../node/feature.js";
 import { commands } from "./commands.js";
 

@@ -1,5 +1,5 @@
 // Delivers the events in this node's journal to receivers of alerts and to notifiers. This is the outbox pattern: the journal is the durable queue,
-// and a checkpoint records what was sent, so that a new daemon resumes there even after a crash. It may repeat the last deliveries.
+// and a checkpoint records the deliveries. A new daemon resumes at the checkpoint, even after a crash, and may repeat the last deliveries.
 import { createHash } from "node:crypto";
 import { setImmediate } from "node:timers/promises";
 import {
