@@ -10,6 +10,7 @@ import {
   type NodeRequest,
   type NodeView,
   type ObstaclesChanged,
+  type ProcessEnded,
   type PlacementRules,
   type PlannedAction,
   type OperatorRequest,
@@ -39,6 +40,7 @@ export type EngineInput =
   /** Results of what the policy requested, and requests of operators; passed to the policy unchanged. */
   | Extract<PolicyInput, { readonly id: number }>
   | ObstaclesChanged
+  | ProcessEnded
   | Reconfigured
   /** What the host has measured about this node: every keepalive, and at once when a network interface loses or regains its link. */
   | { readonly kind: "self.observed"; readonly observed: SelfObserved }
@@ -214,6 +216,7 @@ class ComposedEngine implements Engine {
       case "quorum.reported":
       case "operator.requested":
       case "obstacles.changed":
+      case "process.ended":
       case "reconfigured":
         this.policy(input, now);
         break;

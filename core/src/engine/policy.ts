@@ -158,6 +158,8 @@ class Policy implements PolicyMachine {
     this.placement.prepare(nodes, nowMs);
     if (this.groups.forgetStopped(nowMs)) this.placement.follow(this.groups.all);
     // Operations that are due.
+    if (left.kind === "process.ended")
+      for (const { runner } of this.groups.all) runner.recovery.suspect(left.resource);
     for (const { id, result } of this.placement.heldResults()) this.groups.report(id, result, nowMs);
     for (const { runner } of this.groups.all) runner.tick(nowMs);
     // Which node runs which group, by claims or by heartbeat's protocol.

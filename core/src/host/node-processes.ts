@@ -25,6 +25,8 @@ const QUIET_TURNS = 3;
 /** How long to watch a process group after SIGKILL. */
 const VANISH_MS = 2000;
 const POLL_MS = 5;
+/** How often a watched process is looked for where the kernel does not report its end. */
+const WATCH_POLL_MS = 100;
 /** The longest delay that timers of Node.js accept. A longer timeout is treated as none. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
@@ -63,8 +65,18 @@ export class NodeProcesses implements Processes {
   /** May be looked up in the database of users, so only once. */
   private home: string | undefined;
 
-  /** `start` may reject with the system's error code, for example `ENOENT`. The program emits no event in the turn in which it resolves. */
-  constructor(private readonly start: (start: ProgramStart) => Leader | Promise<Leader> = startByNode) {}
+  /**
+   * `start` may reject with the system's error code, for example `ENOENT`. The program emits no event in the turn in which it resolves.
+   * `watchByKernel` returns undefined if it cannot watch the process.
+   */
+  constructor(
+    private readonly start: (start: ProgramStart) => Leader | Promise<Leader> = startByNode,
+    private readonly watchByKernel?: (pid: number, ended: () => void) => (() => void) | undefined,
+  ) {}
+
+  watch(pid: number, ended: () => void): () => void {
+    return this.watchByKernel?.(pid, ended) ?? watchByTimer(pid, ended);
+  }
 
   async run(request: ProcessRequest, signal: AbortSignal): Promise<ProcessResult> {
     const startedAt = performance.now();
@@ -116,6 +128,17 @@ async function startByNode({ command, args, cwd, env, hasInput }: ProgramStart):
   const child = spawn(command, args, { cwd, env, detached: true, shell: false, stdio: [...stdio] });
   await once(child, "spawn");
   return child;
+}
+
+function watchByTimer(pid: number, ended: () => void): () => void {
+  let isWatched = true;
+  const look = async (): Promise<void> => {
+    while (isWatched && (await groupOf(pid)) !== undefined)
+      await pause(WATCH_POLL_MS, undefined, { ref: false });
+    if (isWatched) ended();
+  };
+  void look();
+  return () => void (isWatched = false);
 }
 
 /** A program may end or close its input before it has read everything. */
@@ -174,14 +197,16 @@ async function groupAlive(group: number): Promise<boolean> {
   if (!signalGroup(group, 0)) return false;
   const entries = await readdir("/proc").catch(() => undefined);
   if (entries === undefined) return true;
-  for (const pid of entries) {
-    if (!/^\d+$/.test(pid)) continue;
-    const stat = await readFile(`/proc/${pid}/stat`, "latin1").catch(() => "");
-    // After the name, which may contain anything, follow the state, the parent and the group.
-    const [state, , itsGroup] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-    if (itsGroup === String(group) && state !== "Z" && state !== "X") return true;
-  }
+  for (const pid of entries) if (/^\d+$/.test(pid) && (await groupOf(Number(pid))) === group) return true;
   return false;
+}
+
+/** The process group of a process. Undefined: it has ended. */
+async function groupOf(pid: number): Promise<number | undefined> {
+  const stat = await readFile(`/proc/${pid}/stat`, "latin1").catch(() => "");
+  // After the name, which may contain anything, follow the state, the parent and the group.
+  const [state, , group] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+  return group === undefined || state === "Z" || state === "X" ? undefined : Number(group);
 }
 
 /** Returns whether the group still has a process. */

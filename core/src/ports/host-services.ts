@@ -119,6 +119,8 @@ export interface ProcessResult {
  */
 export interface Processes {
   run(request: ProcessRequest, signal: AbortSignal): Promise<ProcessResult>;
+  /** Calls `ended` once when any process of this machine has ended, soon if it has already. Returns a function that ends this. Absent: the host cannot. */
+  watch?(pid: number, ended: () => void): () => void;
 }
 
 export const Processes: Token<Processes> = token<Processes>("processes", 1);

@@ -81,6 +81,11 @@ export type OperationResult =
       readonly needsNotifications?: boolean;
       /** With `stopped`: a planned move has left it running without serving its group. A `stop` ends it. */
       readonly idle?: boolean;
+      /**
+       * With `running`, of `start` and `status`: the id of the service's main process on this node. When it ends, the resource is monitored at once;
+       * that `status` may name a successor. Absent: only the regular monitor finds the end.
+       */
+      readonly pid?: number;
     }
   | {
       readonly ok: false;

@@ -156,7 +156,14 @@ export type PolicyInput =
   | { readonly kind: "self.judged"; readonly self: SelfJudgement }
   | { readonly kind: "operator.requested"; readonly id: number; readonly request: OperatorRequest }
   | ObstaclesChanged
+  | ProcessEnded
   | Reconfigured;
+
+/** The main process of a resource has ended, and not by a stop. Only a `status` tells whether the resource has failed. */
+export interface ProcessEnded {
+  readonly kind: "process.ended";
+  readonly resource: string;
+}
 
 /** All resources that this node cannot serve now, each with the answer of `ResourceAgent.obstacle`. */
 export interface ObstaclesChanged {

@@ -354,3 +354,45 @@ describe("a service that several groups use", () => {
     expect([stop("httpd#3"), stop("httpd#3")]).toEqual([true, true]);
   });
 });
+
+describe("the main process of a service", () => {
+  const watches = new Map<number, () => void>();
+  let ended: string[];
+
+  async function answer(action: ResourceAction, result: OperationResult): Promise<readonly number[]> {
+    operations.run(calls.length, { resource: "web", action, timeoutMs: 1000 });
+    const watchedMeanwhile = [...watches.keys()];
+    call(calls.length - 1).end(result);
+    await settled();
+    return watchedMeanwhile;
+  }
+
+  beforeEach(() => {
+    watches.clear();
+    ended = [];
+    const shared = { spec: { name: "web", args: [], parameters: {} }, agent: agentOf() };
+    operations = new Operations({
+      clock,
+      node: "alpha",
+      resources: new Map(["web", "web of another group"].map((name) => [name, shared])),
+      report: () => undefined,
+      processes: { watch: (pid, listener) => (watches.set(pid, listener), () => void watches.delete(pid)) },
+      processEnded: (resource) => ended.push(resource),
+    });
+  });
+
+  it("is the one that was named last, and is not watched during a stop", async () => {
+    await answer("start", { ...running, pid: 7 });
+    expect(await answer("status", { ...running, pid: 8 })).toEqual([7]);
+    expect([...watches.keys()]).toEqual([8]);
+    expect(await answer("stop", stopped)).toEqual([]);
+  });
+
+  it("is reported to all its groups, and only once if the agent still names it", async () => {
+    await answer("status", { ...running, pid: 7 });
+    watches.get(7)?.();
+    watches.clear();
+    await answer("status", { ...running, pid: 7 });
+    expect([ended, watches.size]).toEqual([["web", "web of another group"], 0]);
+  });
+});

@@ -8,6 +8,7 @@ import {
   type OperationOptions,
   type OperationResult,
   type AgentAction,
+  type Processes,
   type ResourceAgent,
   type ResourceSpec,
   errorText,
@@ -36,6 +37,9 @@ export interface OperationsInit {
   readonly report: (id: number, result: OperationResult, expectsMore: boolean) => void;
   /** Called for `resource.started` and `resource.stopped`, before the operation is reported. */
   readonly done?: (event: EngineEvent) => void;
+  /** Watches the main processes that agents name, so that `processEnded` is called. */
+  readonly processes?: Pick<Processes, "watch">;
+  readonly processEnded?: (resource: string) => void;
 }
 
 /** A requested operation that has not ended yet. */
@@ -67,6 +71,9 @@ export class Operations {
   private readonly fewAtOnce: FewAtOnce;
   private readonly inSlices: InSlices;
   private readonly services = new SharedServices();
+  /** By the configured name of the service. One that has ended stays, so that an agent which still names it causes no loop. */
+  private readonly mainProcesses = new Map<string, { readonly pid: number; readonly unwatch: () => void }>();
+  private isClosed = false;
 
   /** In the order in which they start. */
   readonly resources: OperationsInit["resources"];
@@ -106,6 +113,28 @@ export class Operations {
     return [...this.underWay.values()].map(({ order: { resource, action, timeoutMs }, sinceMs }) => {
       return { resource, action, timeoutMs, forMs: Math.round(nowMs - sinceMs) };
     });
+  }
+
+  /** Watches no process from now on. */
+  close(): void {
+    this.isClosed = true;
+    for (const service of this.mainProcesses.keys()) this.unwatch(service);
+  }
+
+  private watch(service: string, pid: number | undefined): void {
+    if (pid === undefined || pid === this.mainProcesses.get(service)?.pid) return;
+    if (this.isClosed || !Number.isInteger(pid) || pid < 1) return;
+    this.unwatch(service);
+    const unwatch = this.init.processes?.watch?.(pid, () => {
+      for (const [name, { spec }] of this.resources)
+        if (spec.name === service) this.init.processEnded?.(name);
+    });
+    if (unwatch !== undefined) this.mainProcesses.set(service, { pid, unwatch });
+  }
+
+  private unwatch(service: string): void {
+    this.mainProcesses.get(service)?.unwatch();
+    this.mainProcesses.delete(service);
   }
 
   private async runAndReport(id: number, order: AgentOrder): Promise<void> {
@@ -156,7 +185,9 @@ export class Operations {
       const { spec } = target;
       if (action === "stop" && this.services.isStillUsed(spec, order)) return { ok: true, state: "stopped" };
       if (order.handover === true) return this.handOver(target, order, options, signal);
+      if (action === "stop") this.unwatch(spec.name);
       const result = await performed(target, order, options, signal);
+      if (result.ok && result.state === "running") this.watch(spec.name, result.pid);
       if ((action === "start" || action === "adopt") && result.ok)
         this.services.use(spec, resource, "serves");
       return result;

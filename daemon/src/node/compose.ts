@@ -15,6 +15,7 @@ import { FileStore, NodeClock, NodeProcesses, NodeSelf } from "@systole/core/nod
 import { SystoleError, type Clock, type Logger, type Plugin, type SelfReset } from "@systole/core/ports";
 import { requestProblem } from "@systole/sdk/node";
 import { EXIT_CODES } from "../kit/exit-codes.js";
+import { watchByPidfd } from "../kit/pidfd.js";
 import { posixSpawn } from "../kit/posix-spawn.js";
 import { withoutSettings } from "./config/feature-settings.js";
 import type { ClusterHandle } from "./control/cluster-handle.js";
@@ -134,7 +135,7 @@ async function startCluster(
       model.autoJoin === "other" || model.autoJoin === "any",
       (path, reason) => options.log.warn("heartbeat.state-unusable", { path, reason }),
     ),
-    processes: new NodeProcesses(posixSpawn()),
+    processes: new NodeProcesses(posixSpawn(), watchByPidfd),
     randomBytes: (count) => randomBytes(count),
     observer: watcher.addedTo(companions.observer),
     self: new NodeSelf(),

@@ -16,7 +16,7 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { HaproxyAgent } from "./haproxy-agent.js";
 
 const BINARY = "/usr/sbin/haproxy";
-const RUNNING = { ok: true, state: "running" };
+const RUNNING = expect.objectContaining({ ok: true, state: "running" });
 const { signal } = new AbortController();
 
 let [directory, config, pidFile, port] = ["", "", "", 0];

@@ -11,6 +11,7 @@ import {
   type ResourceSpec,
   pause,
 } from "@systole/sdk";
+import { isAlive, type ProcessIdentity } from "@systole/sdk/node";
 import { ABORTED, Control, isOutdated } from "./control.js";
 import { DEFAULTS_FILE, digestOf, type Proxy, proxyOf } from "./proxy.js";
 import { readRecord, type Running, survey, type Survey, writeRecord, workerName } from "./survey.js";
@@ -33,6 +34,8 @@ export class HaproxyAgent implements ResourceAgent {
   readonly #renewals = new Map<string, Promise<unknown>>();
   /** By resource: the last changed configuration that was reported. */
   readonly #reported = new Map<string, { readonly digest: string; readonly atMs: number }>();
+  /** By pid file: the main process that was reported last. */
+  readonly #mains = new Map<string, ProcessIdentity>();
 
   constructor(
     processes: Processes,
@@ -45,7 +48,10 @@ export class HaproxyAgent implements ResourceAgent {
 
   start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     return this.#with(resource, signal, async (proxy) => {
-      return (await this.#bringUp(resource, proxy, { idle: false }, signal)) ?? RUNNING;
+      return (
+        (await this.#bringUp(resource, proxy, { idle: false }, signal)) ??
+        this.#running(proxy, await survey(proxy))
+      );
     });
   }
 
@@ -70,6 +76,7 @@ export class HaproxyAgent implements ResourceAgent {
     return this.#with(resource, signal, async (proxy) => {
       await this.#renewals.get(resource.name);
       this.#reported.delete(resource.name);
+      this.#mains.delete(proxy.pidFile);
       return (await this.#control.end(proxy, signal)) ?? STOPPED;
     });
   }
@@ -82,7 +89,7 @@ export class HaproxyAgent implements ResourceAgent {
       if ((await readRecord(proxy))?.idle === true) return { ...STOPPED, idle: true };
       if (found.state !== "running") return { ok: true, state: "failed", reason: found.reason ?? "" };
       if (await isOutdated(proxy, found)) await this.#handleChange(resource, proxy, found, signal);
-      return RUNNING;
+      return this.#running(proxy, found);
     });
   }
 
@@ -136,11 +143,21 @@ export class HaproxyAgent implements ResourceAgent {
     }
   }
 
+  #running({ pidFile }: Proxy, found: Survey): OperationResult {
+    if (found.state !== "running") return RUNNING;
+    const main = found.master ?? found.worker;
+    this.#mains.set(pidFile, main);
+    return { ok: true, state: "running", pid: main.pid };
+  }
+
   async #settled(proxy: Proxy, signal: AbortSignal): Promise<Survey> {
     for (let looks = 1; ; looks += 1) {
+      // A reload keeps the main process, or ends it only when its successor listens.
+      const main = this.#mains.get(proxy.pidFile);
+      const hasEnded = main !== undefined && !isAlive(main);
       const found = await survey(proxy);
       const isUnknown = found.state === "stopped" && (await readRecord(proxy)) === undefined;
-      if (found.state === "running" || isUnknown || looks === LOOKS) return found;
+      if (found.state === "running" || isUnknown || hasEnded || looks === LOOKS) return found;
       await pause(this.clock, LOOK_EVERY_MS, signal);
     }
   }

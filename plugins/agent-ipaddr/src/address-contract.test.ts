@@ -18,6 +18,7 @@ test("ipaddr fulfils the contract of resource agents", async () => {
         resource: resource("10.0.0.100/24/eth0:0"),
         broken: resource("10.0.0.100/24/eth7"),
         crash: async () => host.network.steal("10.0.0.100"),
+        obstruct: async (isObstructed) => host.network.setLink("eth0", { running: !isObstructed }),
         probe: async () => (await host.network.addresses.list()).length > 0,
       };
     },

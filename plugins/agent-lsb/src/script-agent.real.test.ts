@@ -82,6 +82,7 @@ describe.each([
       "promotable",
       "reloaded",
       "spoil",
+      "obstruct",
     ].some((need) => needs.includes(need));
     expect(result).toMatchObject({ outcome: isUnsupported ? "not-applicable" : "passed" });
   });

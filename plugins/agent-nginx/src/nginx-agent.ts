@@ -34,7 +34,6 @@ const CHECKS_PASS_WITHIN_MS = 10_000;
 const CHECKS_EVERY_MS = 50;
 /** How often a drain looks at the connections. */
 const DRAIN_POLL_MS = 250;
-const RUNNING: OperationResult = { ok: true, state: "running" };
 const STOPPED: OperationResult = { ok: true, state: "stopped" };
 const IDLE: OperationResult = { ...STOPPED, idle: true };
 
@@ -89,14 +88,13 @@ export class NginxAgent implements ResourceAgent {
         const loaded = before.forGroup
           ? before.record?.loaded
           : await this.#loaded.update(located, before, signal);
-        return this.#recordServing(located, loaded ?? digest);
+        return this.#recordServing(located, before, loaded ?? digest);
       }
       if (problems.length > 0) return notHere(problems.join("; "));
       const refusal = await this.#control.bringUp(site, before, signal);
       if (refusal !== undefined) return refusal;
-      const failure = await this.#waitForChecks(located, signal);
-      if (failure !== undefined) return this.#control.undo(site, failure);
-      return this.#recordServing(located, digest);
+      const after = await this.#waitForChecks(located, signal);
+      return "ok" in after ? this.#control.undo(site, after) : this.#recordServing(located, after, digest);
     });
   }
 
@@ -122,10 +120,10 @@ export class NginxAgent implements ResourceAgent {
       if (!observed.forGroup) return located.parameters.warm || observed.state === "stopped" ? STOPPED : IDLE;
       const checked = await this.#withChecks(located, observed, signal);
       if (signal.aborted) return timeout("the checks of nginx did not end in time");
-      if (checked.state === "running") await this.#loaded.handleChange(located, checked, signal);
-      return checked.state === "failed"
-        ? { ok: true, state: "failed", reason: checked.why }
-        : { ok: true, state: checked.state };
+      if (checked.state === "stopped") return STOPPED;
+      if (checked.state === "failed") return { ok: true, state: "failed", reason: checked.why };
+      await this.#loaded.handleChange(located, checked, signal);
+      return runningAs(checked);
     });
   }
 
@@ -184,11 +182,11 @@ export class NginxAgent implements ResourceAgent {
   /** The record beside the pid file has all that a start leaves. An nginx that this agent has not started gets one. */
   adopt(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     return this.#located(resource, signal, async (located) => {
-      const { state, forGroup, record } = await this.#observe(located);
-      if (state !== "running" || !forGroup) return await this.status(resource, signal);
-      return record === undefined
-        ? await this.#recordServing(located, located.site.configuration.digest)
-        : RUNNING;
+      const found = await this.#observe(located);
+      if (found.state !== "running" || !found.forGroup) return await this.status(resource, signal);
+      return found.record === undefined
+        ? await this.#recordServing(located, found, located.site.configuration.digest)
+        : runningAs(found);
     });
   }
 
@@ -259,13 +257,14 @@ export class NginxAgent implements ResourceAgent {
     return why === undefined ? observed : { ...observed, state: "failed", why };
   }
 
-  /** Waits until the checks pass. Returns undefined when they do. */
-  async #waitForChecks(located: Located, signal: AbortSignal): Promise<OperationResult | undefined> {
+  /** Waits until the checks pass. Returns the state then, or the failure. */
+  async #waitForChecks(located: Located, signal: AbortSignal): Promise<Observation | OperationResult> {
     const until = this.#clock.nowMs() + CHECKS_PASS_WITHIN_MS;
     let last = "";
     for (;;) {
-      const { state, why } = await this.#withChecks(located, await this.#observe(located), signal);
-      if (state === "running") return undefined;
+      const checked = await this.#withChecks(located, await this.#observe(located), signal);
+      const { state, why } = checked;
+      if (state === "running") return checked;
       if (signal.aborted) return timeout(`nginx runs, but its checks did not pass in time: ${last || why}`);
       last = why || "nginx ended right after its start";
       if (state === "stopped" || this.#clock.nowMs() >= until) return failed(last);
@@ -274,7 +273,11 @@ export class NginxAgent implements ResourceAgent {
   }
 
   /** Records that nginx runs for the group from now on. */
-  async #recordServing({ site, parameters }: Located, loaded: string): Promise<OperationResult> {
+  async #recordServing(
+    { site, parameters }: Located,
+    running: Survey,
+    loaded: string,
+  ): Promise<OperationResult> {
     try {
       await writeRecord(site.configuration, { serving: true, loaded });
     } catch (cause) {
@@ -282,8 +285,12 @@ export class NginxAgent implements ResourceAgent {
       if (parameters.warm) return failed(reason);
       this.#log.warn("nginx.record-failed", { reason });
     }
-    return RUNNING;
+    return runningAs(running);
   }
+}
+
+function runningAs({ masters: [master] }: Survey): OperationResult {
+  return { ok: true, state: "running", ...(master && { pid: master.pid }) };
 }
 
 /** New workers would load the configuration from disk, which no operator has requested yet. */

@@ -25,6 +25,8 @@ export interface UnitState {
   readonly loadError: string;
   /** The cgroup with the unit's processes; "" when it has none. */
   readonly controlGroup: string;
+  /** "0" or "" when it has no main process. */
+  readonly mainPid: string;
 }
 
 const PROPERTIES = {
@@ -37,6 +39,7 @@ const PROPERTIES = {
   path: "FragmentPath",
   loadError: "LoadError",
   controlGroup: "ControlGroup",
+  mainPid: "MainPID",
 } as const satisfies Record<keyof UnitState, string>;
 
 export type Answered<Value> =

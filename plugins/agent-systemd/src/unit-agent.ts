@@ -52,7 +52,7 @@ export class UnitAgent implements ResourceAgent {
     const { unit } = name;
     const before = await this.#settled(unit, signal);
     if (!before.ok) return before.answer;
-    if (stateOf(before.value) === "running") return { ok: true, state: "running" };
+    if (stateOf(before.value) === "running") return resultOf(before.value);
     const problem = loadProblem(unit, before.value);
     if (problem !== undefined) return failed("not-here", problem);
     if (before.value.file === "enabled") {
@@ -64,7 +64,7 @@ export class UnitAgent implements ResourceAgent {
     const after = await this.#settled(unit, signal);
     if (!after.ok)
       return after.answer.kind === "timeout" ? this.#cancelStart(unit, after.answer) : after.answer;
-    if (stateOf(after.value) === "running") return { ok: true, state: "running" };
+    if (stateOf(after.value) === "running") return resultOf(after.value);
     return failed("error", failureReason("start", unit, order.result, after.value));
   }
 
@@ -97,7 +97,7 @@ export class UnitAgent implements ResourceAgent {
     const name = unitName(resource.args[0]);
     if (!name.ok) return failed("not-here", name.problem);
     const shown = await this.#settled(name.unit, signal);
-    return shown.ok ? { ok: true, state: stateOf(shown.value) } : shown.answer;
+    return shown.ok ? resultOf(shown.value) : shown.answer;
   }
 
   async validate(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
@@ -138,6 +138,11 @@ function isChanging({ active, sub }: UnitState): boolean {
 /** Returns whether systemd has given up a stop because a process cannot be killed. */
 function hasSurvivors({ active, controlGroup }: UnitState): boolean {
   return active === "failed" && controlGroup !== "";
+}
+
+function resultOf(unit: UnitState): OperationResult {
+  const [state, pid] = [stateOf(unit), Number(unit.mainPid)];
+  return { ok: true, state, ...(state === "running" && pid > 0 && { pid }) };
 }
 
 function stateOf({ active }: UnitState): "running" | "stopped" | "failed" {

@@ -24,6 +24,8 @@ export interface ResourceAgentSubject {
   readonly spoil?: () => Promise<string>;
   /** Kills the service of `resource` without the agent. */
   readonly crash?: () => Promise<void>;
+  /** Causes an obstacle for `resource`, such as a lost link, or ends it. */
+  readonly obstruct?: (isObstructed: boolean) => Promise<void>;
   /** Finds out without the agent whether the service of `resource` works. */
   readonly probe?: () => Promise<boolean>;
 }
@@ -38,6 +40,7 @@ export type ResourceAgentNeed =
   | "reloaded"
   | "spoil"
   | "crash"
+  | "obstruct"
   | "probe";
 
 /** `announce`, `warm`, `handover` and `elsewhere` come from `supports` of the agent, the other names from the fields of the subject. */
@@ -48,6 +51,7 @@ export function resourceAgentOffers({
   reloaded,
   spoil,
   crash,
+  obstruct,
   probe,
 }: ResourceAgentSubject): readonly ResourceAgentNeed[] {
   return [
@@ -60,6 +64,7 @@ export function resourceAgentOffers({
     ...(reloaded === undefined ? [] : ["reloaded" as const]),
     ...(spoil === undefined ? [] : ["spoil" as const]),
     ...(crash === undefined ? [] : ["crash" as const]),
+    ...(obstruct === undefined ? [] : ["obstruct" as const]),
     ...(probe === undefined ? [] : ["probe" as const]),
   ];
 }

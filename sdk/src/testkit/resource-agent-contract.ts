@@ -14,6 +14,7 @@ import {
   stop,
   type ResourceAgentSubject,
 } from "./resource-agent-bench.js";
+import { watchContract } from "./watch-contract.js";
 
 export {
   resourceAgentOffers,
@@ -372,5 +373,6 @@ export const resourceAgentContract: readonly ContractCase<ResourceAgentSubject>[
       await status(subject, "running", "status after reload");
     },
   },
+  ...watchContract,
   ...promotionContract,
 ];

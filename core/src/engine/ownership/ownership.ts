@@ -183,6 +183,7 @@ export class Ownership {
       case "fence.reported":
       case "message.delivered":
       case "obstacles.changed":
+      case "process.ended":
       case "quorum.reported":
       case "reconfigured":
       case "self.judged":

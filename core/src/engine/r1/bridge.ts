@@ -139,6 +139,7 @@ export class R1Bridge {
       case "quorum.reported":
       case "reconfigured":
       case "obstacles.changed":
+      case "process.ended":
       case "self.judged":
         return undefined;
     }

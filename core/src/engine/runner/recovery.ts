@@ -43,6 +43,12 @@ export class Recovery {
     if (runs) this.fenceWanted = false;
   }
 
+  /** The next monitor of a resource is due now, if it is monitored at all. Names of other groups are ignored. */
+  suspect(resource: string): void {
+    const member = this.members.find(({ name }) => name === resource);
+    if (member !== undefined && member.monitoring().everyMs > 0) member.mustMonitor = true;
+  }
+
   /** Processes the result of a monitor. */
   monitored(member: Member, result: OperationResult, nowMs: number): void {
     member.scheduleMonitor(nowMs);

@@ -168,7 +168,7 @@ interface NginxFixture {
 }
 
 export const live = (): AbortSignal => new AbortController().signal;
-export const running: OperationResult = { ok: true, state: "running" };
+export const running: OperationResult = { ok: true, state: "running", pid: expect.any(Number) };
 /** Matches a failed state whose reason contains this text. */
 export const failedBecause = (reason: string): unknown => ({
   ok: true,

@@ -17,12 +17,14 @@ class RightAgent implements ResourceAgent {
     promote: true,
   };
   service = { running: false, promoted: false };
+  pid = 100;
 
   async start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     if (signal.aborted) return timeout;
     if (resource.name === "broken") return { ok: false, kind: "not-here", reason: "no such program" };
+    if (!this.service.running) this.pid += 1;
     this.service.running = true;
-    return { ok: true, state: "running" };
+    return { ok: true, state: "running", pid: this.pid };
   }
   async stop(_resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     if (signal.aborted) return timeout;
@@ -32,7 +34,15 @@ class RightAgent implements ResourceAgent {
   async status(_resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     if (signal.aborted) return timeout;
     const { running, promoted } = this.service;
-    return { ok: true, state: running ? "running" : "stopped", ...(promoted && { role: "promoted" }) };
+    if (!running) return { ok: true, state: "stopped" };
+    return { ok: true, state: "running", pid: this.pid, ...(promoted && { role: "promoted" }) };
+  }
+  isObstructed = false;
+  readonly listeners = new Set<() => void>();
+  obstacle = async (): Promise<string | undefined> => (this.isObstructed ? "no link" : undefined);
+  watch(changed: () => void): () => void {
+    this.listeners.add(changed);
+    return () => void this.listeners.delete(changed);
   }
   async promote(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     if (!signal.aborted) this.service.promoted = this.service.running;
@@ -269,6 +279,32 @@ class AsksWhileRunning extends RightAgent {
   }
 }
 
+/** Reads the pid once. */
+class KeepsFirstPid extends RightAgent {
+  override async start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+    this.pid = 100;
+    return super.start(resource, signal);
+  }
+}
+
+class StoppedIsAnObstacle extends RightAgent {
+  override obstacle = async (): Promise<string | undefined> => (this.service.running ? undefined : "stopped");
+}
+
+class WatchesForEver extends RightAgent {
+  override watch(changed: () => void): () => void {
+    super.watch(changed);
+    return () => undefined;
+  }
+}
+
+class ReportsOneChange extends RightAgent {
+  override watch(changed: () => void): () => void {
+    const end = super.watch(() => (end(), changed()));
+    return end;
+  }
+}
+
 class ValidateAlwaysFails extends RightAgent {
   override validate = async (): Promise<readonly string[]> => ["I do not like it"];
 }
@@ -285,6 +321,10 @@ function source(Made: new () => RightAgent): SubjectSource<ResourceAgentSubject>
         reloaded: { ...spec("good"), parameters: { level: "2" } },
         spoil: async () => ((agent.isSpoilt = true), "/etc/lamp"),
         crash: async () => void (agent.service = { running: false, promoted: false }),
+        async obstruct(isObstructed) {
+          agent.isObstructed = isObstructed;
+          for (const changed of agent.listeners) changed();
+        },
         probe: async () => agent.service.running,
       };
     },
@@ -348,6 +388,10 @@ export const resourceAgents: ContractTrial<ResourceAgentSubject> = {
       "notify",
     ),
     wrong("stops the resource to reload it", StopsToReload, "reload", "reload-files"),
+    wrong("names a process that has ended", KeepsFirstPid, "main-process"),
+    wrong("takes a stopped resource for an obstacle", StoppedIsAnObstacle, "no-obstacle", "obstacle"),
+    wrong("reports changes after the end of a watch", WatchesForEver, "obstacle"),
+    wrong("reports only the first change", ReportsOneChange, "obstacle"),
     wrong("accepts invalid files", AcceptsAnyFile, "files"),
     wrong("reports this host as another one", FindsItself, "elsewhere"),
     wrong("serves after warm", ServesWhenWarm, "warm"),
