@@ -342,6 +342,8 @@ class RunningCluster implements Cluster {
       resources: this.configuration.targets,
       report: (id, result, expectsMore) => results.add(id, result, expectsMore),
       done: (event) => this.record(event),
+      processes: host.processes,
+      processEnded: (resource) => this.driver.input({ kind: "process.ended", resource }),
     });
   }
 
@@ -435,6 +437,7 @@ class RunningCluster implements Cluster {
     this.successor.renounce();
     this.selfWatch.close();
     this.obstacles.close();
+    this.operations.close();
     // The media must stay open until the goodbye was sent.
     await new Promise<void>(
       (resolve) => void this.host.clock.wakeAt(this.host.clock.nowMs() + LINGER_MS, resolve),
