@@ -47,6 +47,7 @@ export interface BenchOptions {
   /** The times of the preset `fast`. Only for `bench:failover`. */
   readonly fast: boolean;
   /** Only for `bench:failover`. */
+  readonly faults: boolean;
   readonly service: "nginx" | "haproxy";
   readonly nodes: 2 | 3;
   /** Only for `bench:failover`: the numbers of addresses to measure, whether each is a group, and whether they are of IPv6. */
@@ -70,6 +71,7 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions {
       against: { type: "string" },
       only: { type: "string", default: "" },
       fast: { type: "boolean", default: false },
+      faults: { type: "boolean", default: false },
       service: { type: "string", default: "nginx" },
       nodes: { type: "string", default: "2" },
       addresses: { type: "string" },
@@ -95,7 +97,7 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions {
   if (isMany && (fast || service !== "nginx" || nodes !== 2 || implementations.includes("heartbeat")))
     throw new TypeError("--addresses is measured without --fast, --service, --nodes and heartbeat");
   if (!isMany && (asGroups || ipv6)) throw new TypeError("--groups and --ipv6 need --addresses");
-  return { json, fast, service, nodes, runs, addresses, asGroups, ipv6, implementations };
+  return { json, fast, faults: values.faults, service, nodes, runs, addresses, asGroups, ipv6, implementations };
 }
 
 function namesIn(list: string, allowed: readonly Implementation[]): Implementation[] {

@@ -1,8 +1,9 @@
 // `npm run bench:failover`: the acts of the walk-through, and a daemon that is killed and started, on Systole and, on request, heartbeat 3.0.6 and
 // keepalived, in turns, in the same lab with the same clients. Prints how long users were without answers, how many requests were lost, and how
 // many lasting connections were cut. Not a test: nothing here passes or fails.
-// Usage: node failover.js [--json] [--runs N] [--against heartbeat,keepalived] [--only NAME,...] [--fast] [--service nginx|haproxy] [--nodes 2|3]
+// Usage: node failover.js [--json] [--runs N] [--against heartbeat,keepalived] [--only NAME,...] [--fast] [--faults] [--service nginx|haproxy] [--nodes 2|3]
 //        --fast: deadtime 100 ms, and nginx runs on both nodes, as the preset `fast` recommends
+//        --faults: only a lost carrier beside a second network, and a killed service (failover-faults.ts)
 //        --nodes 3: Systole has placement rules and a majority, as `systole init` writes them
 //        --addresses N,... [--groups] [--ipv6]: instead, so many addresses beside keepalived, in one group or each in its own (failover-addresses.ts)
 import { cpus, release } from "node:os";
@@ -22,10 +23,10 @@ import {
   type Act,
   type Implementation,
   type LabNode,
-  type Variant,
   waitFor,
 } from "../lab/index.js";
-import { labOptions } from "./failover-clusters.js";
+import { FAST, labOptions } from "./failover-clusters.js";
+import { addSecondNetwork, FAULTS } from "./failover-faults.js";
 import { benchAddresses } from "./failover-addresses.js";
 import {
   alignColumns,
@@ -47,12 +48,6 @@ interface Times {
   readonly deadAfterMs: number;
 }
 const ORDINARY: Times = { keepaliveMs: 100, deadAfterMs: 1000 };
-const FAST: Times = { keepaliveMs: 20, deadAfterMs: 100 };
-const FAST_VARIANT: Variant = {
-  keepaliveMs: FAST.keepaliveMs,
-  deadtimeSeconds: FAST.deadAfterMs / 1000,
-  resources: `${CLUSTER_ADDRESS}/24/eth0:0 nginx::warm=true`,
-};
 const QUIET = { id: "quiet", title: "nothing: the client alone" } as const;
 
 /** One act of one run, or the time without an act. */
@@ -99,7 +94,7 @@ function reportOf(
   measurements: readonly Measurement[],
   { implementations, runs, fast, service, nodes }: BenchOptions,
 ): FailoverReport {
-  const acts = [QUIET, ...MEASURED].map(({ id, title }) => {
+  const acts = [QUIET, ...MEASURED, ...FAULTS].map(({ id, title }) => {
     const ofAct = measurements.filter((one) => one.id === id);
     const own = figuresOf(valuesOf(ofAct, "systole", "gapMs"));
     const by = Object.fromEntries(implementations.map((name) => [name, actFigures(ofAct, name, own)]));
@@ -178,7 +173,10 @@ async function main(): Promise<void> {
   for (let run = 1; run <= options.runs; run += 1) {
     for (const implementation of options.implementations) {
       process.stderr.write(`run ${String(run)} of ${String(options.runs)}: ${implementation}\n`);
-      measurements.push(...(await measure(implementation, options)));
+      if (!options.faults) measurements.push(...(await measure(implementation, options)));
+      // heartbeat monitors neither.
+      for (const fault of implementation === "heartbeat" ? [] : FAULTS)
+        measurements.push(...(await measure(implementation, options, fault)));
     }
   }
   const report = reportOf(measurements, options);
@@ -187,10 +185,9 @@ async function main(): Promise<void> {
   );
 }
 
-async function measure(implementation: Implementation, options: BenchOptions): Promise<Measurement[]> {
-  const lab = await Lab.open(
-    options.fast ? { implementation, variant: FAST_VARIANT } : labOptions(implementation, options),
-  );
+/** Measures `fault`, or else the acts of the walk-through. */
+async function measure(implementation: Implementation, options: BenchOptions, fault?: Act): Promise<Measurement[]> {
+  const lab = await Lab.open(labOptions(implementation, options, fault !== undefined));
   const interrupted = (): void => {
     void lab.close().finally(() => process.exit(130));
   };
@@ -201,8 +198,13 @@ async function measure(implementation: Implementation, options: BenchOptions): P
       for (const node of lab.allNodes())
         for (const file of ["ha.cf", "authkeys", "haresources"]) node.remove(`/etc/ha.d/${file}`);
     if (options.service === "haproxy") await startBackEnd(lab.clientHost);
+    if (fault !== undefined) await addSecondNetwork(lab);
     if (implementation === "systole") await runBefore(lab);
     const lasting = await LastingConnections.open(lab);
+    if (fault !== undefined) {
+      const started = await measureAct(lab, lasting, act("cold-start"), implementation);
+      return [started.ok ? await measureAct(lab, lasting, fault, implementation) : started];
+    }
     const measurements: Measurement[] = [];
     const limitMs = monotonicMs() + RUN_LIMIT_MS;
     for (const measured of MEASURED) {
