@@ -15,6 +15,7 @@ import { jobs } from "./features/jobs/index.js";
 import { keys } from "./features/keys/index.js";
 import { operate } from "./features/operate/index.js";
 import { plugin } from "./features/plugin/index.js";
+import { readiness } from "./features/readiness/index.js";
 import { report } from "./features/report/index.js";
 import { simulate } from "./features/simulate/index.js";
 import { status } from "./features/status/index.js";
@@ -27,5 +28,5 @@ import { registerFeatures } from "./node/feature.js";
 // prettier-ignore
 registerFeatures([
   init, convert, check, config, simulate, status, doctor, explain, report, apply, operate, sync,
-  jobs, fence, keys, alerts, web, witness, agents, plugin, wire, compat, completion,
+  jobs, fence, keys, alerts, web, witness, agents, plugin, wire, compat, completion, readiness,
 ]);

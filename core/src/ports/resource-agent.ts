@@ -185,7 +185,12 @@ export interface ResourceAgent {
   canReload?(before: ResourceSpec, after: ResourceSpec, signal: AbortSignal): Promise<boolean>;
   /** The absolute paths of the files that the service reads, such as its configuration and certificates. `systole diff` and `doctor` compare them between nodes. */
   files?(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]>;
-  /** Why the service could not start with its files as they are on disk. Undefined: it could. Changes nothing, and also works while it is stopped. */
+  /** The absolute paths of the directories that the service writes to, such as those of its logs. Every node checks that they can be written. */
+  directories?(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]>;
+  /**
+   * Why the service could not start with its files as they are on disk. Undefined: it could. Changes nothing, and also works while it is stopped and
+   * its addresses are elsewhere: nodes that do not run it ask from time to time. Absent: they ask `validate`.
+   */
   test?(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined>;
   /**
    * Applies changes to a running resource: parameters that `canReload` has accepted, after which a failure restarts it; or, if the agent has `files`,

@@ -311,6 +311,8 @@ export interface GroupView {
   readonly promotable?: true;
   /** The group that an operator has disabled: this one, or one without which it cannot run. Absent: none. */
   readonly disabledBy?: string;
+  /** Of a copy that runs and is not promoted: its agents do not permit a promotion. Absent: they do. */
+  readonly unfitToPromote?: true;
   /** Of a copy: an operator has banned its promotion. Absent: not banned. */
   readonly promotionBanned?: true;
   /**
@@ -349,6 +351,8 @@ export interface PolicyView {
   readonly groups: readonly GroupView[];
   /** Nodes that must be fenced and have not been fenced yet. Absent: none. */
   readonly fencing?: readonly FenceCaseView[];
+  /** Peers that this node hears, and that report that they do not hear it. Absent: none. */
+  readonly unheardBy?: readonly string[];
   /** Absent: this policy does not judge isolation. */
   readonly isolation?: IsolationView;
   /** The node that places the groups of the whole cluster. Absent: none, or unknown. */

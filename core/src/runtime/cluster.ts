@@ -72,6 +72,8 @@ export interface Cluster {
   editNodes(request: NodeRequest): Promise<Answer>;
   /** The agent of that name, which a group must use. */
   agent(name: string): ResourceAgent;
+  /** Why this node cannot serve some resources, by their names, as far as the host has found that out. Replaces the last call. */
+  setObstacles(reasons: ReadonlyMap<string, string>): void;
   /** Information about fence devices and past fences. */
   readonly fencing: FenceDesk;
   /** The actions that would follow from these rules. Changes nothing. Undefined: the groups are not placed by rules. */
@@ -144,6 +146,7 @@ class RunningCluster implements Cluster {
   readonly ended: Promise<ClusterEnd>;
   readonly access: ClusterAccess;
   readonly checkQuorums: Cluster["checkQuorums"] = () => this.quorums.check();
+  readonly setObstacles: Cluster["setObstacles"] = (reasons) => this.obstacles.setOfHost(reasons);
   private readonly engine: Engine;
   private readonly driver: Driver;
   private readonly successor: Successor;

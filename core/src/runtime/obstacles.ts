@@ -52,6 +52,7 @@ interface Watched {
 export class Obstacles {
   private readonly found = new Map<string, Found>();
   private readonly watched = new Map<ResourceAgent, Watched>();
+  private ofHost: ReadonlyMap<string, string> = new Map();
   private reported: Reasons = [];
 
   constructor(private readonly init: ObstaclesInit) {}
@@ -73,6 +74,12 @@ export class Obstacles {
       one.unwatch = one.agent.watch?.(() => void this.examine(one));
       void this.examine(one);
     }
+  }
+
+  /** They count where the agent names none. */
+  setOfHost(reasons: ReadonlyMap<string, string>): void {
+    this.ofHost = reasons;
+    this.report();
   }
 
   close(): void {
@@ -134,7 +141,8 @@ export class Obstacles {
 
   private report(inAnyCase = false): void {
     const before = this.reported;
-    const obstacles = [...this.found].map(([name, { reason }]) => [name, reason] as const);
+    const ofAgents = [...this.found].map(([name, { reason }]) => [name, reason] as const);
+    const obstacles = [...new Map([...this.ofHost, ...ofAgents])];
     if (!inAnyCase && JSON.stringify(obstacles) === JSON.stringify(before)) return;
     this.reported = obstacles;
     const { event, input } = this.init;

@@ -99,7 +99,12 @@ export async function nextIdentity(
 ): Promise<Identity> {
   const stored = readNumber(await store.read("generation"));
   const generation = continued ?? Math.max(stored + 1, Math.floor(wallMs / 1000));
-  if (continued === undefined) await store.write("generation", text(`${generation}\n`));
+  // A node with a full disk must start too. While the clock is ahead of the stored number, the next daemon does not need this one.
+  const isDispensable = stored > 0 && generation > stored + 1;
+  if (continued === undefined)
+    await store.write("generation", text(`${generation}\n`)).catch((error: unknown) => {
+      if (!isDispensable) throw error;
+    });
   if (uuidFromName !== undefined) return { generation, uuid: uuidOfName(uuidFromName) };
   const known = await store.read("uuid");
   if (known?.length === UUID_BYTES) return { generation, uuid: known };

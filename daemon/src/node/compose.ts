@@ -174,6 +174,7 @@ function handleOf(
         alerts: [...problemSources].flatMap((source) => source()),
       }),
     problemSources,
+    setObstacles: (reasons) => cluster.setObstacles(reasons),
     look: () => checks.look(),
     request: (request) => {
       if (request.kind === "stop") companions.leaving();

@@ -13,7 +13,7 @@ import type { StatusDocument } from "./status/status-schema.js";
 export interface Feature {
   readonly name: string;
   /** Must come from commands.ts in the feature's folder, which the bundle of the daemon leaves out. */
-  readonly commands: Commands;
+  readonly commands?: Commands;
   /** For `systole --help`: what a command line does, by that line. */
   readonly examples?: Readonly<Record<string, string>>;
   readonly settings?: Settings;

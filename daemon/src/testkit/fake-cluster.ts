@@ -137,6 +137,8 @@ export function sampleFencing(): FenceDesk {
 /** Records requests, and answers them with `answer`. */
 export class FakeCluster implements ClusterHandle {
   readonly problemSources: ClusterHandle["problemSources"] = new Set();
+  obstacles: ReadonlyMap<string, string> = new Map();
+  readonly setObstacles: ClusterHandle["setObstacles"] = (reasons) => void (this.obstacles = reasons);
   readonly requests: OperatorRequest[] = [];
   readonly signals: AbortSignal[] = [];
   readonly renewed: PluginUse[] = [];

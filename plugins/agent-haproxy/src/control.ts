@@ -1,6 +1,6 @@
 // Tests, starts, reloads, renews and ends one HAProxy. The agent decides when. Each step returns its failure, or undefined.
 import { once } from "node:events";
-import { mkdir, readFile, rm } from "node:fs/promises";
+import { mkdir, readFile } from "node:fs/promises";
 import { connect, type Socket } from "node:net";
 import { dirname } from "node:path";
 import {
@@ -11,7 +11,7 @@ import {
   runAgentProgram,
   pause,
 } from "@systole/sdk";
-import { isAlive, type RunningProcess, replaceFile } from "@systole/sdk/node";
+import { isAlive, type RunningProcess, removeNote, replaceFile } from "@systole/sdk/node";
 import { digestOf, type Proxy, statsSockets } from "./proxy.js";
 import {
   ownPath,
@@ -22,7 +22,6 @@ import {
   type Survey,
   workerName,
   writeRecord,
-  OWN_FILE,
 } from "./survey.js";
 
 type Outcome = Promise<FailedOperation | undefined>;
@@ -146,8 +145,12 @@ export class Control {
     for (const path of [pidFile, ...statsSockets(proxy)]) await mkdir(dirname(path), { recursive: true });
     const addition = ownPath(proxy, "cfg");
     const socket = `stats socket "${ownPath(proxy, "sock")}" mode 600 level admin expose-fd listeners`;
-    await replaceFile(addition, `global\n  ${socket}\n`, OWN_FILE);
-    return this.run(proxy, ["-W", "-D", ...options, "-f", addition, "-p", pidFile, ...further], signal);
+    // On a full disk HAProxy starts without the agent's command socket.
+    const own = await replaceFile(addition, `global\n  ${socket}\n`, { mode: 0o644, durable: false }).then(
+      () => ["-f", addition],
+      () => [],
+    );
+    return this.run(proxy, ["-W", "-D", ...options, ...own, "-p", pidFile, ...further], signal);
   }
 
   private async newWorker(proxy: Proxy, before: Running | undefined, signal: AbortSignal): Outcome {
@@ -210,7 +213,7 @@ async function removeFiles(proxy: Proxy): Promise<void> {
   const command = await readFile(`/proc/${Number(pid)}/cmdline`, "utf8").catch(() => "");
   const own = (["state", "cfg", "sock"] as const).map((kind) => ownPath(proxy, kind));
   const isStale = /^\d+\s*$/.test(pid) && !command.includes("haproxy");
-  for (const path of isStale ? [proxy.pidFile, ...own] : own) await rm(path, { force: true });
+  for (const path of isStale ? [proxy.pidFile, ...own] : own) await removeNote(path);
 }
 
 async function connected(path: string, signal: AbortSignal): Promise<Socket> {

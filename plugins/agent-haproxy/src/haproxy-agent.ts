@@ -1,4 +1,5 @@
 // The resource agent for HAProxy: start, stop, status, and the steps of a planned move.
+import { dirname } from "node:path";
 import {
   type Clock,
   type FailedOperation,
@@ -13,7 +14,7 @@ import {
 } from "@systole/sdk";
 import { isAlive, type ProcessIdentity } from "@systole/sdk/node";
 import { ABORTED, Control, isOutdated } from "./control.js";
-import { DEFAULTS_FILE, digestOf, type Proxy, proxyOf } from "./proxy.js";
+import { DEFAULTS_FILE, digestOf, type Proxy, proxyOf, statsSockets } from "./proxy.js";
 import { readRecord, type Running, survey, type Survey, writeRecord, workerName } from "./survey.js";
 
 /** During a reload the process table shows no working HAProxy for a moment. It is read this often, with this pause, before that counts. */
@@ -57,6 +58,11 @@ export class HaproxyAgent implements ResourceAgent {
 
   async files(resource: ResourceSpec): Promise<readonly string[]> {
     return (await proxyOf(resource, this.defaultsFile)).files;
+  }
+
+  async directories(resource: ResourceSpec): Promise<readonly string[]> {
+    const proxy = await proxyOf(resource, this.defaultsFile);
+    return [proxy.pidFile, ...statsSockets(proxy)].map((path) => dirname(path));
   }
 
   async test(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {

@@ -9,7 +9,8 @@ import {
   type RunningProcess,
   samePath,
   socketInodesOf,
-  replaceFile,
+  readNote,
+  writeNote,
 } from "@systole/sdk/node";
 import { type Proxy, valuesOf } from "./proxy.js";
 
@@ -94,18 +95,15 @@ export function workerName({ worker }: Running): string {
 }
 
 export async function readRecord(proxy: Proxy): Promise<ProxyRecord | undefined> {
-  const text = await readFile(ownPath(proxy, "state"), "utf8").catch(() => "");
+  const text = await readNote(ownPath(proxy, "state"));
   const [state, worker = "", digest] = text.split("\n");
   return digest === undefined ? undefined : { idle: state === "idle", worker, digest };
 }
 
-export const OWN_FILE = { mode: 0o644, durable: false } as const;
-
 export function writeRecord(proxy: Proxy, { idle, worker, digest }: ProxyRecord): Promise<void> {
-  return replaceFile(
+  return writeNote(
     ownPath(proxy, "state"),
     `${idle ? "idle" : "serving"}\n${worker}\n${digest}\n`,
-    OWN_FILE,
   );
 }
 

@@ -22,6 +22,8 @@ export interface NginxConfiguration {
   readonly digest: string;
   /** The paths of these files. Some may be missing. */
   readonly files: readonly string[];
+  /** The directories of its pid file, and of the logs, caches and temporary files that the configuration names. */
+  readonly directories: readonly string[];
 }
 
 /** Largest number of included files. A file counts each time it is included, although it is read only once. */
@@ -34,29 +36,37 @@ const CONTEXTS: ReadonlySet<string> = new Set(["http", "stream", "mail", "server
 const READS_FILE =
   /^(\w+_)?ssl_(certificate|certificate_key|client_certificate|trusted_certificate|dhparam|crl|password_file|session_ticket_key|stapling_file)$/;
 
+const WRITES_FILE = /^(access|error)_log$/;
+const WRITES_DIRECTORY = /^\w+_(temp|cache)_path$/;
+/** Not a variable, a device or a server of syslog. */
+const PLAIN_PATH = /^\/(?!dev\/|proc\/)[^$]*$/;
+
 /** The state of one pass over all files. */
 interface Reading {
   readonly directory: string;
   filesLeft: number;
   readonly texts: Map<string, string>;
   readonly hash: Hash;
+  readonly written: Set<string>;
 }
 
 /** Reads the configuration from disk. Rejects if the main file cannot be read. Included files may be missing. */
 export async function readConfiguration(file: string, build: NginxBuild): Promise<NginxConfiguration> {
   const text = await readFile(file, "utf8");
   const hash = createHash("sha256");
-  const reading: Reading = { directory: dirname(file), filesLeft: MAX_FILES, texts: new Map(), hash };
+  const reading: Reading = { directory: dirname(file), filesLeft: MAX_FILES, texts: new Map(), hash, written: new Set() };
   hash.update(text);
   const directives = await withIncludes(parseDirectives(text), reading);
+  const pidFile = resolve(build.prefix, lastArgument(directives, "pid") ?? build.pidFile);
   return {
     file,
-    pidFile: resolve(build.prefix, lastArgument(directives, "pid") ?? build.pidFile),
+    pidFile,
     listens: distinct(directives.flatMap((directive) => listensOf(directive))),
     daemon: lastArgument(directives, "daemon") !== "off",
     masterProcess: lastArgument(directives, "master_process") !== "off",
     digest: hash.digest("base64url"),
     files: [file, ...reading.texts.keys()],
+    directories: [...reading.written.add(dirname(pidFile))],
   };
 }
 
@@ -70,6 +80,7 @@ export function unreadConfiguration(file: string, build: NginxBuild): NginxConfi
     masterProcess: true,
     digest: "",
     files: [file],
+    directories: [],
   };
 }
 
@@ -90,8 +101,11 @@ async function withIncludes(
       }
     } else {
       expanded.push(directive);
-      if (READS_FILE.test(name) && /^[^$:]+$/.test(args[0] ?? "")) {
-        await contentOf(resolve(reading.directory, args[0] ?? ""), reading);
+      const [path = ""] = args;
+      if (WRITES_FILE.test(name) && PLAIN_PATH.test(path)) reading.written.add(dirname(path));
+      if (WRITES_DIRECTORY.test(name) && PLAIN_PATH.test(path)) reading.written.add(path);
+      if (READS_FILE.test(name) && /^[^$:]+$/.test(path)) {
+        await contentOf(resolve(reading.directory, path), reading);
       }
     }
   }

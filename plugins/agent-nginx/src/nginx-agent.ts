@@ -62,6 +62,7 @@ export class NginxAgent implements ResourceAgent {
   readonly #checks: Checks;
   readonly #loaded: LoadedConfigurations;
   readonly files: NginxFiles["list"];
+  readonly directories: NginxFiles["directories"];
   readonly test: NginxFiles["test"];
   readonly reload: NginxFiles["load"];
 
@@ -75,6 +76,7 @@ export class NginxAgent implements ResourceAgent {
     this.#loaded = new LoadedConfigurations(this.#control, log, clock);
     const files = new NginxFiles(processes, log, clock);
     this.files = files.list.bind(files);
+    this.directories = files.directories.bind(files);
     this.test = files.test.bind(files);
     this.reload = files.load.bind(files);
   }
@@ -273,18 +275,8 @@ export class NginxAgent implements ResourceAgent {
   }
 
   /** Records that nginx runs for the group from now on. */
-  async #recordServing(
-    { site, parameters }: Located,
-    running: Survey,
-    loaded: string,
-  ): Promise<OperationResult> {
-    try {
-      await writeRecord(site.configuration, { serving: true, loaded });
-    } catch (cause) {
-      const reason = `cannot write the file beside ${site.configuration.pidFile} that records that nginx serves: ${String(cause)}`;
-      if (parameters.warm) return failed(reason);
-      this.#log.warn("nginx.record-failed", { reason });
-    }
+  async #recordServing({ site }: Located, running: Survey, loaded: string): Promise<OperationResult> {
+    await writeRecord(site.configuration, { serving: true, loaded });
     return runningAs(running);
   }
 }

@@ -23,6 +23,11 @@ export class NginxFiles {
     return located.ok ? located.site.configuration.files : [];
   }
 
+  async directories(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
+    const located = await locate(resource, this.#finder, signal);
+    return located.ok ? located.site.configuration.directories : [];
+  }
+
   /** Returns why nginx could not start with the files on disk, or undefined. The group's addresses need not be on this node. */
   async test(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {
     const located = await locate(resource, this.#finder, signal);

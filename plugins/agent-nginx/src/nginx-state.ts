@@ -1,13 +1,13 @@
 // Determines the state of one nginx on this node: its master, workers whose master is dead, other programs on its sockets, and the agent's own
 // record. Also puts the reasons for failures into sentences.
-import { readFile, rm } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import {
   type OperationResult,
   type ProcessResult,
   programNotStarted,
   type ResourceState,
 } from "@systole/sdk";
-import { replaceFile } from "@systole/sdk/node";
+import { readNote, removeNote, writeNote } from "@systole/sdk/node";
 import type { NginxConfiguration } from "./configuration.js";
 import {
   blocks,
@@ -144,21 +144,20 @@ export interface SiteRecord {
 
 /** Returns undefined if there is no record, or if it was written before the last boot. */
 export async function readRecord(configuration: NginxConfiguration): Promise<SiteRecord | undefined> {
-  const text = await readFile(pathOf(configuration), "utf8").catch(() => "");
+  const text = await readNote(pathOf(configuration));
   const [boot, state, loaded, ...rest] = text.split("\n");
   if (boot !== (await bootId()) || loaded === undefined || rest.join("") !== "") return undefined;
   return state === "serving" || state === "warm" ? { serving: state === "serving", loaded } : undefined;
 }
 
-/** Rejects if the record cannot be written. */
 export async function writeRecord(configuration: NginxConfiguration, record: SiteRecord): Promise<void> {
   const lines = [await bootId(), record.serving ? "serving" : "warm", record.loaded, ""];
-  await replaceFile(pathOf(configuration), lines.join("\n"), { mode: 0o644, durable: false });
+  await writeNote(pathOf(configuration), lines.join("\n"));
 }
 
 /** Call this only when no process is left. If the record cannot be removed then, it does no harm. */
 export async function removeRecord(configuration: NginxConfiguration): Promise<void> {
-  await rm(pathOf(configuration), { force: true }).catch(() => undefined);
+  await removeNote(pathOf(configuration));
 }
 
 function pathOf({ pidFile }: NginxConfiguration): string {

@@ -7,7 +7,7 @@ import type {
   ResourceAgent,
   ResourceSpec,
 } from "@systole/sdk";
-import { ONE_AT_A_TIME, refusalOf } from "./known-agents.js";
+import { NEED_ADDRESSES, ONE_AT_A_TIME, refusalOf } from "./known-agents.js";
 import {
   type ActionRun,
   type ActionServices,
@@ -16,6 +16,7 @@ import {
   answerToPromote,
   answerToStart,
   answerToStop,
+  locateAgent,
   OcfActions,
 } from "./ocf-actions.js";
 import { OcfCatalogue } from "./ocf-catalogue.js";
@@ -180,11 +181,24 @@ export class OcfAgent implements ResourceAgent {
       { ...resource.parameters, ...resource.parameterFiles },
       lookup.description,
     );
+    const refusal = await this.#validateAll(resource, signal);
+    return refusal === undefined ? problems : [...problems, refusal];
+  }
+
+  /** Unlike `validate`, it accepts what does not prevent a start: an unknown parameter, or an agent without a description. */
+  async test(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {
+    const located = await locateAgent(this.#config.root, resource.args);
+    if (!located.found) return located.problem;
+    const agent = await this.#suitability(resource, signal);
+    const isAsked = offers(agent, "validate-all") && !NEED_ADDRESSES.has(resource.args.join(":"));
+    return isAsked ? this.#validateAll(resource, signal) : agent.refusal;
+  }
+
+  async #validateAll(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {
     const run = await this.#run(resource, "validate-all", signal);
-    if (!run.ran) return [...problems, run.answer.reason];
+    if (!run.ran) return run.answer.reason;
     // Exit code 3 means that the agent does not support this action.
-    const isValid = run.result.exitCode === 0 || run.result.exitCode === 3;
-    return isValid ? problems : [...problems, run.reason];
+    return run.result.exitCode === 0 || run.result.exitCode === 3 ? undefined : run.reason;
   }
 
   async remarks(_resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {

@@ -59,6 +59,11 @@ export class FunctionDevice implements FenceDevice {
     return call.ok ? call.answer.state : "unknown";
   }
 
+  async problem(node: string, signal: AbortSignal): Promise<string | undefined> {
+    const call = await this.#ask("status", node, asPower, signal);
+    return call.ok ? undefined : call.reason;
+  }
+
   async list(): Promise<readonly string[]> {
     return [...new Set(this.init.settings.hosts)];
   }

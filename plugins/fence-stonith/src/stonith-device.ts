@@ -77,6 +77,13 @@ export class StonithDevice implements FenceDevice {
     return "unknown";
   }
 
+  async problem(_node: string, signal: AbortSignal): Promise<string | undefined> {
+    const run = await this.run({ kind: "status" }, signal);
+    if (!run.ran) return run.answer.reason;
+    if (run.result.exitCode === 0) return undefined;
+    return `${this.init.settings.type} status ${endingOf(run.result)}${quotedWords(run.result)}`;
+  }
+
   async list(signal: AbortSignal): Promise<readonly string[]> {
     const known = await this.hosts(signal);
     if (!known.ok) throw new Error(known.reason);

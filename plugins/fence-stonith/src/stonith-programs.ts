@@ -14,11 +14,12 @@ export const MAX_HOSTS = 1000;
 export const MAX_PARAMETER_FILE_CHARACTERS = 65_536;
 
 export type Request =
-  | { readonly kind: "hosts" }
+  | { readonly kind: "hosts" | "status" }
   | { readonly kind: "fence"; readonly action: FenceAction; readonly host: string };
 
 export type Programs = Pick<StonithConfig, "program" | "externalDirectory" | "environment">;
 
+const QUERIES = { hosts: { script: "gethosts", option: "-l" }, status: { script: "status", option: "-S" } } as const;
 const EXTERNAL = "external/";
 const OWN_SCRIPTS = fileURLToPath(new URL("../scripts", import.meta.url));
 const CLUSTER_GLUE = "/usr/share/cluster-glue";
@@ -40,10 +41,10 @@ export function programFor(
 ): AgentProgram {
   const env = { ...commonEnvironment(programs, type), ...values };
   if (isExternal(type)) {
-    const args = request.kind === "hosts" ? ["gethosts"] : [request.action, request.host];
+    const args = request.kind === "fence" ? [request.action, request.host] : [QUERIES[request.kind].script];
     return { command: externalScript(programs, type), args, env };
   }
-  const args = request.kind === "hosts" ? ["-l"] : ["-T", request.action, request.host];
+  const args = request.kind === "fence" ? ["-T", request.action, request.host] : [QUERIES[request.kind].option];
   return { command: programs.program, args: ["-t", type, "-E", ...args], env };
 }
 

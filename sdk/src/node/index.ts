@@ -1,6 +1,7 @@
 /** For plugins on a Linux node: files, secrets, processes, listening sockets, and requests that check a service. @packageDocumentation */
 export { replaceFile, type ReplaceOptions } from "@systole/core/files";
 export * from "./local-secrets.js";
+export * from "./notes.js";
 export * from "./open-sockets.js";
 export * from "./process-table.js";
 export * from "./service-request.js";

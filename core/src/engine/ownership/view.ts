@@ -31,11 +31,13 @@ export function viewOf(
     : waiting === undefined
       ? "every group is where it should be"
       : `${waiting.spec.key}: ${waiting.waiting?.text}`;
+  const deaf = world.peers.filter((peer) => isLive(peer) && (peer.deafFromMs ?? Infinity) <= world.nowMs);
   return {
     stable: unrest === undefined,
     why: unrest ?? rest,
     groups: groups.map((group) => groupView(group, reports, world)),
     isolation,
+    ...(deaf.length > 0 && { unheardBy: deaf.map(({ name }) => name) }),
   };
 }
 

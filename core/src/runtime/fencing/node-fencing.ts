@@ -3,7 +3,6 @@ import type {
   Clock,
   Confirmations,
   EngineEvent,
-  FenceDevice,
   FenceResult,
   Logger,
   Processes,
@@ -97,6 +96,8 @@ export interface DeviceTest {
   readonly lists: boolean;
   readonly status: PowerState;
   readonly problem?: string;
+  /** The device works, and does not list the node. */
+  readonly isForOthers?: true;
 }
 
 export interface NodeTest {
@@ -186,9 +187,13 @@ async function testDevice(
   node: string,
   calls: DeviceCalls,
 ): Promise<DeviceTest> {
-  const lists = await listsNode(device, node, calls);
-  if (typeof lists === "string")
-    return { device: name, level, lists: false, status: "unknown", problem: lists };
+  const listed = await calls.list(device);
+  const unlisted = { device: name, level, lists: false, status: "unknown" } as const;
+  if (!listed.ok) return { ...unlisted, problem: listed.reason };
+  if (!listed.value.includes(node)) {
+    const problem = `it does not list ${node}; it lists ${listed.value.join(", ") || "nothing"}`;
+    return { ...unlisted, problem, isForOthers: true };
+  }
   const status = await calls.status(device, node);
   if (!status.ok) return { device: name, level, lists: true, status: "unknown", problem: status.reason };
   const problem = status.value === "unknown" ? await calls.problem(device, node) : undefined;
@@ -199,14 +204,6 @@ async function testDevice(
     status: status.value,
     ...(problem !== undefined && { problem }),
   };
-}
-
-/** True, or why the device does not list the node. */
-async function listsNode(device: FenceDevice, node: string, calls: DeviceCalls): Promise<true | string> {
-  const listed = await calls.list(device);
-  if (!listed.ok) return listed.reason;
-  if (listed.value.includes(node)) return true;
-  return `it does not list ${node}; it lists ${listed.value.join(", ") || "nothing"}`;
 }
 
 function isUsable({ lists, problem }: DeviceTest): boolean {

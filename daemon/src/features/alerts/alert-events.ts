@@ -1,10 +1,12 @@
 // The events that can be chosen for alerts: by name, or by the kinds of Pacemaker's alerts.
 import type { JournalEntry } from "../../node/journal/journal-entry.js";
 
-/** In Pacemaker's order. Without a choice, alerts are sent for the first three, as in Pacemaker. */
-export const ALERT_KINDS = ["node", "fencing", "resource", "attribute"] as const;
+/** Pacemaker's kinds, and the changes of the list of problems. */
+export const ALERT_KINDS = ["node", "fencing", "resource", "attribute", "problem"] as const;
 export type AlertKind = (typeof ALERT_KINDS)[number];
-export const DEFAULT_KINDS: readonly AlertKind[] = ["node", "fencing", "resource"];
+/** Without a choice, a program gets what it would get from Pacemaker. */
+export const PROGRAM_KINDS: readonly AlertKind[] = ["node", "fencing", "resource"];
+export const DEFAULT_KINDS: readonly AlertKind[] = [...PROGRAM_KINDS, "problem"];
 
 /** The event of `systole alerts test`. It cannot be chosen. */
 export const TEST_EVENT = "alert.test";
@@ -23,12 +25,13 @@ const RESOURCE: ReadonlySet<string> = new Set([
   "resource.recovered",
 ]);
 
-/** Returns the kind of an event. Undefined: Pacemaker has no such alert, so the event can only be chosen by its name. */
+/** Returns the kind of an event. Undefined: it can only be chosen by its name. */
 export function kindOf({ name, fields }: Pick<JournalEntry, "name" | "fields">): AlertKind | undefined {
   if (name === "node.changed")
     return fields["to"] === "active" || fields["to"] === "dead" ? "node" : undefined;
   if (name === "fence.done" || name === "fence.failed") return "fencing";
   if (name === "record.changed") return "attribute";
+  if (name === "problem.found" || name === "problem.gone") return "problem";
   return RESOURCE.has(name) ? "resource" : undefined;
 }
 

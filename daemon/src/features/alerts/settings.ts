@@ -2,7 +2,7 @@
 import { basename, dirname } from "node:path";
 import type { Settings, SettingsSurroundings } from "../../node/config/feature-settings.js";
 import type { Problems } from "../../node/config/problem.js";
-import { DEFAULT_KINDS } from "./alert-events.js";
+import { DEFAULT_KINDS, PROGRAM_KINDS } from "./alert-events.js";
 import { type AlertsYaml, alertsSchema } from "./schema.js";
 
 /** Text in the configuration, or in a file because it is secret. */
@@ -52,7 +52,8 @@ export const SENDMAIL = "/usr/sbin/sendmail";
 /** One receiver for each recipient. */
 function alertReceivers(alerts: AlertsYaml): readonly AlertReceiver[] {
   return alerts.flatMap((alert) => {
-    const rest = { on: alert.on ?? DEFAULT_KINDS, timeoutMs: alert.timeout ?? DEFAULT_TIMEOUT_MS };
+    const on = alert.on ?? (alert.program === undefined ? DEFAULT_KINDS : PROGRAM_KINDS);
+    const rest = { on, timeoutMs: alert.timeout ?? DEFAULT_TIMEOUT_MS };
     return targetsOf(alert).map((to) => ({ to, ...rest }));
   });
 }

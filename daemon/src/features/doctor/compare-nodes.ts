@@ -2,9 +2,9 @@
 import type { Unanswered } from "../../node/control/call-answers.js";
 import { askNodes } from "../../node/peers/ask-nodes.js";
 import { CLOCKS_APART_MS } from "../../node/peers/cluster-journals.js";
-import { isOfOneNode } from "../../node/peers/cluster-status.js";
+import { isOfOneNode } from "../../node/status/alerts.js";
 import type { Comparison } from "../sync/index.js";
-import { MEANINGS, type Finding } from "./daemon-findings.js";
+import type { Finding } from "./daemon-findings.js";
 import type { Examination } from "./examine-node.js";
 
 /** How far the clock of a node is ahead of this machine's. It was read at some moment of a call, hence the range. */
@@ -36,16 +36,12 @@ export function compareNodes(
   clocks: readonly ClockOffset[],
   unanswered: readonly Unanswered[],
 ): readonly Finding[] {
-  const isOfCluster = (finding: Finding): boolean =>
-    finding.name in MEANINGS &&
-    !["cut-off", "alerts-not-delivered"].includes(finding.name) &&
-    !isOfOneNode(finding);
   const [first] = examinations;
   const silent = (first?.findings ?? [])
     .filter(({ name }) => name === "node-silent")
     .flatMap(({ about }) => about);
   const isCommon = (finding: Finding): boolean =>
-    isOfCluster(finding) ||
+    !isOfOneNode(finding) ||
     (finding.name === "node-silent" && finding.about.every((node) => silent.includes(node)));
   return [
     ...(first?.findings.filter(isCommon) ?? []),

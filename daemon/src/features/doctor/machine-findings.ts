@@ -1,8 +1,7 @@
 // Findings about this machine that need no daemon: resources that cannot run here, little disk space, and a clock that is not synchronised.
 import { stat, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
-import { type ClusterModel, specOf } from "@systole/core";
-import { errorText, timeLimit, waitFor } from "@systole/core/ports";
+import { type ClusterModel, specOf, startProblemOf } from "@systole/core";
 import { loadKoffi } from "../../kit/koffi.js";
 import { hasErrors } from "../../node/config/problem.js";
 import type { LoadedConfig } from "../../node/config/read-config.js";
@@ -12,8 +11,6 @@ import { agentsOf } from "../../node/plugins/lone-providers.js";
 import { type AgentRefusal, agentRefusals, refusals } from "../../node/plugins/plugin-problems.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import type { Finding } from "./daemon-findings.js";
-
-const TESTS_MS = 20_000;
 
 /** Errors in the files, or resources that their agents could not start here. */
 export async function resourceFindings(
@@ -53,16 +50,13 @@ async function failedTests(
 ): Promise<readonly Pick<AgentRefusal, "resource" | "reason">[]> {
   const members = model.groups.flatMap(({ resources }) => resources).filter(({ name }) => !known.has(name));
   const agents = await agentsOf(model, [...new Set(members.map(({ agent }) => agent))]);
-  const signal = timeLimit(TESTS_MS);
-  const tests = members.map(async ({ name: resource, agent }) => {
-    const spec = specOf(model, resource);
-    const test = async (): Promise<string | undefined> => spec && agents.get(agent)?.test?.(spec, signal);
-    const reason = await test().catch(errorText);
+  const tests = members.map(async ({ name: resource, agent: name }) => {
+    const [agent, spec] = [agents.get(name), specOf(model, resource)];
+    if (agent?.test === undefined || spec === undefined) return [];
+    const { reason } = (await startProblemOf({ agent, spec })) ?? { reason: "its test does not end" };
     return reason === undefined ? [] : [{ resource, reason }];
   });
-  return (
-    await Promise.all(tests.map(async (test) => (await waitFor(test, { limitMs: TESTS_MS })) ?? []))
-  ).flat();
+  return (await Promise.all(tests)).flat();
 }
 
 export function riskFindings({ model }: LoadedConfig): readonly Finding[] {

@@ -8,7 +8,7 @@ import { byPath, ifMissing, piecesOf, type Entry, type FileList } from "./file-l
 export const MAX_SHOWN_BYTES = 131_072;
 const MAX_CHAIN = 10;
 const BEGIN = "-----BEGIN CERTIFICATE-----";
-const PEM_NAME = /\.(?:pem|crt|cer|key)$/;
+export const PEM_NAME = /\.(?:pem|crt|cer|key)$/;
 const SECRET_NAME = /\.key$|privkey|passw|secret|credential|\/\.env/i;
 /** Keys in the formats of OpenSSL, OpenVPN, PuTTY, WireGuard, age and JSON, and PEM in base64. */
 const SECRET_TEXT = /PRIVATE KEY|Static key|Private-Lines|Private-?Key|SECRET-KEY|"kty"|LS0tLS1CRUdJTi/i;

@@ -8,8 +8,9 @@ import { NodeProcesses } from "@systole/core/node";
 import { posixSpawn } from "../../kit/posix-spawn.js";
 import type { DaemonContext, DaemonTask, Service as DaemonService } from "../../node/peers/service.js";
 import { degraded } from "../../node/status/alerts.js";
+import { ExpiredCertificates } from "../../node/status/expired-certificates.js";
 import type { Alert } from "../../node/status/status-schema.js";
-import { MAX_SHOWN_BYTES, shownOf } from "./certificates.js";
+import { MAX_SHOWN_BYTES, PEM_NAME, shownOf } from "./certificates.js";
 import {
   byPath,
   digestOf,
@@ -56,6 +57,8 @@ class SyncTask implements DaemonTask {
   private readonly groups = new Map<string, Promise<GroupSync>>();
   /** By group: why its last scan or copy has failed. */
   private readonly problems = new Map<string, () => string | undefined>();
+  /** By group: expired certificates among its files. */
+  private readonly expired = new Map<string, readonly Alert[]>();
   private readonly timers = new Map<string, NodeJS.Timeout>();
   private readonly scanner = new Scanner();
 
@@ -74,9 +77,9 @@ class SyncTask implements DaemonTask {
     return (this.context.model().sync ?? []).flatMap(({ group }) => {
       const problem = this.problems.get(group)?.();
       const advice = `\`systole diff ${group}\` shows the differences; \`systole sync ${group}\` copies them`;
-      return problem === undefined
-        ? []
-        : degraded("files-not-copied", [group], `the files of ${group} are not copied: ${problem}`, advice);
+      const text = `the files of ${group} are not copied: ${problem}`;
+      const failed = problem === undefined ? [] : [degraded("files-not-copied", [group], text, advice)];
+      return [...failed, ...(this.expired.get(group) ?? [])];
     });
   }
 
@@ -109,7 +112,7 @@ class SyncTask implements DaemonTask {
     return serviceOf(this.context.model(), group, this.agentOf);
   }
 
-  private scheduleScan(group: string, pauseMs: number): void {
+  private scheduleScan(group: string, pauseMs: number, certificates = new ExpiredCertificates()): void {
     if (this.stopping.signal.aborted) return;
     const look = async (): Promise<void> => {
       const rule = this.context.model().sync?.find((one) => one.group === group);
@@ -117,7 +120,9 @@ class SyncTask implements DaemonTask {
       const sync = await this.syncOf(group);
       this.problems.set(group, () => sync.problem);
       await sync.watch();
-      this.scheduleScan(group, SCAN_PAUSE_MS + PAUSE_PER_FILE_MS * sync.seen.length);
+      const pems = sync.seen.flatMap(({ path }) => (PEM_NAME.test(path) ? path : []));
+      this.expired.set(group, await certificates.among(pems, { hasArchive: true }));
+      this.scheduleScan(group, SCAN_PAUSE_MS + PAUSE_PER_FILE_MS * sync.seen.length, certificates);
     };
     const failed = (error: unknown): void => {
       this.problems.set(group, () => errorText(error));

@@ -192,7 +192,7 @@ export class WebServer {
     if (path !== "/api/status" && verdictOf === undefined)
       return text(404, `there is no ${path}; the page / lists all addresses`);
     try {
-      const seen = await this.init.watch.seen(path === "/api/status");
+      const seen = await this.init.watch.seen(path === "/api/status" || path === "/health");
       return verdictOf === undefined
         ? { status: 200, type: JSON_TYPE, body: lineOf(seen.status) }
         : verdictPage(verdictOf(seen));
@@ -204,7 +204,7 @@ export class WebServer {
   /** Without a daemon there is only `systole_up`. */
   async #metrics(): Promise<readonly Family[]> {
     const { watch } = this.init;
-    const seen = await watch.seen().catch(() => undefined);
+    const seen = await watch.seen(true).catch(() => undefined);
     const up: Family = {
       name: "systole_up",
       type: "gauge",
@@ -214,6 +214,9 @@ export class WebServer {
     if (seen === undefined) return [up];
     const devices = watch.devices();
     const settings = await watch.settings().catch(() => undefined);
+    const failing = seen.status.alerts.flatMap(({ name, node, about }) =>
+      name === "cannot-fence" && node === undefined ? about.slice(1) : [],
+    );
     const copied = new Set(seen.status.groups.flatMap(({ copyOf }) => copyOf ?? []));
     return [
       up,
@@ -221,10 +224,10 @@ export class WebServer {
       {
         name: "systole_fence_device_up",
         type: "gauge",
-        help: "1 if the fence device could list its nodes, which is tried once a minute.",
+        help: "1 if the fence device works, which is tested once a minute.",
         samples: (devices ?? []).map(({ name, problem }) => ({
           labels: { device: name },
-          value: flag(problem === undefined),
+          value: flag(problem === undefined && !failing.includes(name)),
         })),
       },
       ...watch.counters.families(groupNames(seen.status).filter((name) => !copied.has(name))),

@@ -44,6 +44,8 @@ const SENTENCES: Readonly<Record<string, (fields: Fields, self: string) => strin
   "drill.passed": ({ group, gapMs }) =>
     `sees the drill of ${text(group)} pass with a gap of ${text(gapMs)} ms`,
   "drill.failed": ({ result, reason }) => `sees a drill end as ${text(result)}: ${text(reason)}`,
+  "problem.found": ({ text: problem }) => `finds a problem: ${text(problem)}`,
+  "problem.gone": ({ text: problem }) => `sees that this problem is over: ${text(problem)}`,
   "alert.test": () => "tests its alerts: nothing has happened",
   "alert.failed": ({ event, receiver, reason }) =>
     `could not send an alert about ${text(event)} (${text(receiver)}): ${text(reason)}`,

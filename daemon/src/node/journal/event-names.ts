@@ -20,6 +20,8 @@ export const EVENT_NAMES: readonly string[] = [
   "coordinator.changed",
   "protocol.chosen",
   "status.unknown",
+  "problem.found",
+  "problem.gone",
   "obstacle.found",
   "obstacle.gone",
   "self.cut-off",

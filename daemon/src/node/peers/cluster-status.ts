@@ -1,7 +1,9 @@
 // The service `status`, and the status of the whole cluster: that of this node, with the problems that only its peers can see.
 import { setTimeout as after } from "node:timers/promises";
+import type { NodeView } from "@systole/core/ports";
 import * as v from "valibot";
 import { checked, failure, unansweredAmong, type NodeAnswer } from "../control/call-answers.js";
+import { isOfOneNode } from "../status/alerts.js";
 import { statusDocument } from "../status/status-document.js";
 import type { Alert, StatusDocument } from "../status/status-schema.js";
 import type { DaemonContext, Service } from "./service.js";
@@ -13,20 +15,8 @@ const SILENT_PEER_MS = 15;
 const LOOK_MS = 30;
 const MAX_REASONS = 20;
 
-/** Alerts that describe the node that has them. Of those in `SHARED`, one is enough if several nodes have it. */
-const SHARED = new Set(["node-silent", "quorum-silent", "ping-node-silent", "link-dead"]);
-const OF_ONE_NODE = new Set([
-  ...SHARED,
-  "carrier-lost",
-  "may-not-serve",
-  "address-guard-down",
-  "disk-full",
-  "node-problem",
-]);
-
-export function isOfOneNode({ name }: Alert): boolean {
-  return OF_ONE_NODE.has(name);
-}
+/** Of these alerts, one is enough if several nodes have it. */
+const SHARED = new Set(["node-silent", "quorum-silent", "ping-node-silent", "link-dead", "update-stopped"]);
 
 export const PeerAlert = v.object({
   level: v.picklist(["outage", "degraded"]),
@@ -45,20 +35,29 @@ const Problems = v.object({
 });
 type Problems = v.InferOutput<typeof Problems>;
 
-const Input = v.object({ part: v.picklist(["document", "problems"]) });
+/** By node: the links over which it is heard. */
+export const Hearing = v.record(v.string(), v.array(v.string()));
+export type Hearing = v.InferOutput<typeof Hearing>;
+
+export function hearingOf(nodes: readonly NodeView[]): Hearing {
+  const heard = ({ links }: NodeView): string[] => links.flatMap(({ name, state }) => (state === "up" ? name : []));
+  return Object.fromEntries(nodes.slice(1).map((node) => [node.name, heard(node)]));
+}
+
+const Input = v.object({ part: v.picklist(["document", "problems", "hearing"]) });
 
 export const statusService: Service<v.InferOutput<typeof Input>> = {
   input: Input,
   forReaders: () => true,
-  async answer({ part }, context): Promise<StatusDocument | Problems> {
+  async answer({ part }, context): Promise<StatusDocument | Problems | Hearing> {
+    if (part === "hearing") return hearingOf(context.handle.status().nodes);
     const looked = context.handle.look();
     await (part === "document" ? looked : Promise.race([looked, after(LOOK_MS, undefined, { ref: false })]));
-    const present = context.handle.status();
-    const status = statusDocument(present);
+    const status = statusDocument(context.handle.status());
     const own = { alerts: [], failures: lastFailures(status, context), drains: drainsIn(status) };
     if (part === "document")
       return { ...status, groups: withDrains(status.groups, new Map([[status.node, own]])) };
-    return { ...own, alerts: [...(status.alerts?.filter(isOfOneNode) ?? []), ...(present.alerts ?? [])] };
+    return { ...own, alerts: status.alerts?.filter((one) => isOfOneNode(one) || SHARED.has(one.name)) ?? [] };
   },
 };
 

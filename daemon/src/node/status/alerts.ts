@@ -12,18 +12,45 @@ export function alertsOf(status: Situation, reported: readonly Alert[] = []): Al
   const all = [
     ...groupAlerts(status),
     ...obstacleAlerts(status),
+    ...spareAlerts(status),
     ...ownAlerts(status),
     ...diskAlerts(status),
     ...fenceAlerts(status),
     ...nodeAlerts(status),
     ...linkAlerts(status),
+    ...unheardAlerts(status),
     ...serviceAlerts(status),
     ...failureAlerts(status),
-    ...reported,
+    // Two features may find the same.
+    ...new Map(reported.map((alert) => [alert.text, alert])).values(),
     ...operatorAlerts(status),
     ...(status.problems ?? []).map((problem) => degraded("node-problem", [], problem)),
   ];
   return all.toSorted((one, other) => rank(one) - rank(other));
+}
+
+/** The alerts that all nodes have alike. Any other describes the node that has it. */
+const OF_CLUSTER = new Set([
+  "group-unserved",
+  "group-unpromoted",
+  "group-moving",
+  "group-left-alone",
+  "group-failed-elsewhere",
+  "cannot-serve",
+  "no-spare",
+  "resource-failed",
+  "copy-failed",
+  "node-stopped",
+  "fence-needed",
+  "no-coordinator",
+  "update-stopped",
+  "node-standby",
+  "node-maintenance",
+  "maintenance",
+]);
+
+export function isOfOneNode({ name }: Pick<Alert, "name">): boolean {
+  return !OF_CLUSTER.has(name);
 }
 
 function rank({ level }: Alert): number {
@@ -131,6 +158,17 @@ function linkAlerts({ node, nodes }: Situation): readonly Alert[] {
     const text = `${name} is not heard over ${dead.join(", ")}`;
     return [degraded("link-dead", dead, text, "repair that network before the remaining links fail too")];
   });
+}
+
+function unheardAlerts({ node, unheardBy = [] }: Situation): readonly Alert[] {
+  return unheardBy.map((peer) =>
+    degraded(
+      "not-heard",
+      [node, peer],
+      `${node} hears ${peer}, but ${peer} does not hear ${node}`,
+      `check the firewall of ${peer}, its keys, and the network in that direction`,
+    ),
+  );
 }
 
 /** Quorums that do not answer, by name, with the reason. The check at the time of the request overrides the last answer. */
@@ -313,6 +351,26 @@ function obstacleAlerts({ groups }: Situation): readonly Alert[] {
     about,
     text: `${node} ${isStuck ? "runs, but " : ""}cannot serve ${namesText(about)}: ${reason}`,
   }));
+}
+
+/** Groups that are served, and that no other node would serve: operators have banned them there, or no other copy may be promoted. */
+function spareAlerts({ groups, nodes, record }: Situation): readonly Alert[] {
+  const bans = record?.wishes.filter(({ kind }) => kind === "ban") ?? [];
+  return groups.flatMap(({ key, copyOf, owner, state, role }) => {
+    if (state !== "started" || (copyOf === undefined ? bans.length === 0 : role === undefined)) return [];
+    const name = copyOf ?? key;
+    const isBanned = (node: string): boolean => bans.some((ban) => ban.group === name && ban.node === node);
+    const others = nodes.flatMap(({ name: node, kind }) => (kind === "normal" && node !== owner ? node : []));
+    const text = `no other node would take over ${name}`;
+    if (others.length > 0 && others.every(isBanned))
+      return degraded("no-spare", [name], `${text}: it is banned there`, `\`systole clear ${name}\` ends that`);
+    const standbys = groups.filter((one) => one.copyOf === name && one.key !== key && one.state === "started");
+    // An obstacle has an alert of its own.
+    const isUnfit = (one: Group): boolean => one.unfitToPromote === true && one.obstacles === undefined;
+    if (standbys.length === 0 || !standbys.every(isUnfit)) return [];
+    const why = `its agent does not permit a promotion on ${standbys.map(({ home }) => home).join(", ")}`;
+    return degraded("no-spare", [name], `${text}: ${why}`, "check that the copies there replicate");
+  });
 }
 
 /** The first names, and the number of further ones. */

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { AskedChecks, CHECK_AGAIN_MS, WriteProbe } from "./asked-checks.js";
+import { AskedChecks, CHECK_AGAIN_MS, fullDisks } from "./asked-checks.js";
 
 let directory: string;
 beforeEach(() => (directory = mkdtempSync(join(tmpdir(), "systole-probe-"))));
@@ -17,8 +17,7 @@ it("reports no writable directory, and leaves no file in it", async () => {
     { holds: "journal", path: join(directory, "state/journal") },
     { holds: "log", path: join(directory, "ha-log") },
   ] as const;
-  const probe = new WriteProbe(paths);
-  expect(await Promise.all([probe.look(), probe.look()])).toEqual([[], []]);
+  expect(await Promise.all([fullDisks(paths), fullDisks(paths)])).toEqual([[], []]);
   expect([...readdirSync(directory), ...readdirSync(join(directory, "state"))]).toEqual(["state"]);
 });
 
@@ -28,7 +27,7 @@ it("names each path that cannot be written, with the reason", async () => {
     { holds: "state", path: join(directory, "state") },
     { holds: "log", path: join(directory, "gone/ha-log") },
   ] as const;
-  const found = await new WriteProbe(paths).look();
+  const found = await fullDisks(paths);
   expect(found.map(({ holds }) => holds)).toEqual(["state", "log"]);
   expect(found[0]?.reason).toContain("not a directory");
   expect(found[1]?.reason).toContain("no such file or directory");

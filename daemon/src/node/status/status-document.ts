@@ -64,7 +64,7 @@ function groupDocument(
   { owner, copyOf, role, promotable, failures, obstacles, resources, ...group }: GroupView,
   unserved: ClusterStatus["unserved"],
 ): GroupDocument {
-  const { key, home, state, epoch, why, cause, about, disabledBy } = group;
+  const { key, home, state, epoch, why, cause, about, disabledBy, unfitToPromote } = group;
   const unservedMs = unserved?.get(copyOf ?? key);
   return {
     key,
@@ -81,6 +81,7 @@ function groupDocument(
     ...(obstacles !== undefined && { obstacles: obstacles.map((one) => ({ ...one })) }),
     ...(unservedMs !== undefined && { unservedMs }),
     ...(promotable !== undefined && { promotable }),
+    ...(unfitToPromote !== undefined && { unfitToPromote }),
     ...(disabledBy !== undefined && { disabledBy }),
     resources: resources.map((resource) => ({
       name: resource.name,
@@ -106,7 +107,7 @@ export function statusDocument(status: ClusterStatus): StatusDocument {
 
 function situationOf(status: ClusterStatus): Situation {
   const { framesRefused, framesSent, framesReceived } = status.counters;
-  const { fencing } = status.policy;
+  const { fencing, unheardBy } = status.policy;
   const { operations = [] } = status;
   return {
     schemaVersion: 1,
@@ -116,6 +117,7 @@ function situationOf(status: ClusterStatus): Situation {
     nodes: status.nodes.map((node) => nodeDocument(node, status)),
     ...(status.keys !== undefined && status.keys.mode !== "off" && { sealing: status.keys.mode }),
     groups: status.policy.groups.map((group) => groupDocument(group, status.unserved)),
+    ...(unheardBy !== undefined && { unheardBy: [...unheardBy] }),
     ...coordinatorOf(status.policy),
     ...(operations.length > 0 && { operations: operations.map((one) => ({ ...one })) }),
     ...(fencing !== undefined && { fencing: fencing.map((one) => ({ ...one })) }),

@@ -63,6 +63,10 @@ const Group = z.object({
     .literal(true)
     .optional()
     .describe("true: the group needs a promoted copy; absent: it needs none"),
+  unfitToPromote: z
+    .literal(true)
+    .optional()
+    .describe("true: the copy runs, but its agent does not permit a promotion; absent: no such copy"),
   disabledBy: z
     .string()
     .optional()
@@ -236,6 +240,10 @@ export const StatusDocument = z.object({
     )
     .optional()
     .describe("peers whose own problems are missing from `alerts`; absent: no peer was asked"),
+  unheardBy: z
+    .array(z.string())
+    .optional()
+    .describe("peers that the answering node hears, and that do not hear it; absent: none"),
   coordinator: z
     .string()
     .nullable()

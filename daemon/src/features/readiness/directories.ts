@@ -1,0 +1,38 @@
+// Finds directories to which services cannot write. A service that is stopped should not start there. One that runs may go on without its log, unless
+// the file system blocks every writer.
+import type { DaemonContext } from "../../node/peers/service.js";
+import { degraded } from "../../node/status/alerts.js";
+import type { Alert } from "../../node/status/status-schema.js";
+import { writeFailures } from "../../node/status/write-probe.js";
+import { localResources, type Obstacle, type Source } from "./source.js";
+
+const EVERY_MS = 5000;
+/** A snapshot freezes a file system for a shorter time. */
+const FROZEN_MS = 10_000;
+
+export function directories(context: DaemonContext): Source {
+  return {
+    everyMs: EVERY_MS,
+    async examine(signal) {
+      const written = new Map<string, readonly string[]>();
+      for (const { member, agent, spec, isActive, isFirst } of localResources(context))
+        if (agent.directories !== undefined && (isActive || isFirst))
+          written.set(member.name, await agent.directories(spec, signal));
+      const failures = await writeFailures([...written.values()].flat());
+      const [alerts, obstacles]: [Alert[], Obstacle[]] = [[], []];
+      for (const { member, spec, isActive } of failures.size === 0 ? [] : localResources(context))
+        for (const path of written.get(member.name) ?? []) {
+          const failure = failures.get(path);
+          // The service may create the directory, or write as another user.
+          if (failure === undefined || ["ENOENT", "EACCES", "EPERM"].includes(failure.code)) continue;
+          const isFrozen = failure.hangsForMs >= FROZEN_MS;
+          if (failure.hangsForMs > 0 && !isFrozen) continue;
+          const reason = `${spec.name} cannot write to ${path}: ${failure.reason}`;
+          if (isActive && !isFrozen) alerts.push(degraded("disk-full", [path], reason, "remove the cause"));
+          else obstacles.push({ resource: member.name, reason, ofStart: !isFrozen });
+          break;
+        }
+      return { alerts, obstacles };
+    },
+  };
+}

@@ -1,0 +1,57 @@
+// Tests the fence devices for each peer, as `systole fence test` does.
+import type { NodeTest } from "@systole/core";
+import type { DaemonContext } from "../../node/peers/service.js";
+import { degraded } from "../../node/status/alerts.js";
+import type { Alert } from "../../node/status/status-schema.js";
+import type { Source } from "./source.js";
+
+const EVERY_MS = 5000;
+/** The pause after a test that has passed. Many devices permit one session at a time, so it is varied by half to keep the nodes apart. */
+const GOOD_FOR_MS = 40_000;
+/** The pause after a failure that was confirmed. */
+const BAD_FOR_MS = 15_000;
+
+interface Verdict {
+  readonly alerts: readonly Alert[];
+  /** Failed tests in a row. The first may have met the test of another node, so it is not reported. */
+  readonly failures: number;
+  readonly untilMs: number;
+}
+
+export function fenceDevices({ handle }: Pick<DaemonContext, "handle">): Source {
+  const verdicts = new Map<string, Verdict>();
+  return {
+    everyMs: EVERY_MS,
+    async examine(signal) {
+      const peers = handle.fencing.nodes().flatMap(({ node, levels }) => (levels.length > 0 ? node : []));
+      for (const node of peers) {
+        const last = verdicts.get(node);
+        if (performance.now() < (last?.untilMs ?? 0)) continue;
+        // A fence needs the device for itself.
+        if (signal.aborted || handle.status().policy.fencing !== undefined) break;
+        const alerts = alertsOf(handle.status().self, await handle.fencing.test(node));
+        const failures = alerts.length === 0 ? 0 : (last?.failures ?? 0) + 1;
+        const pauseMs = [GOOD_FOR_MS * (1 + Math.random() / 2), 0][failures] ?? BAD_FOR_MS;
+        verdicts.set(node, { alerts, failures, untilMs: performance.now() + pauseMs });
+      }
+      const known = peers.flatMap((node) => verdicts.get(node) ?? []);
+      return { alerts: known.flatMap(({ alerts, failures }) => (failures > 1 ? alerts : [])) };
+    },
+  };
+}
+
+/** A device that serves other nodes only is no problem as long as another one serves this node. */
+function alertsOf(self: string, { node, ok, devices }: NodeTest): readonly Alert[] {
+  const failed = devices.filter(({ problem, isForOthers }) => problem !== undefined && isForOthers !== true);
+  const named = ok || failed.length > 0 ? failed : devices;
+  if (named.length === 0) return [];
+  const text = `${self} ${ok ? `can fence ${node}, but not with every device` : `cannot fence ${node}`}`;
+  return [
+    degraded(
+      "cannot-fence",
+      [node, ...new Set(failed.map(({ device }) => device))],
+      `${text}: ${named.map(({ device, problem }) => `${device}: ${problem}`).join("; ")}`,
+      `repair the device or its settings; \`systole fence test ${node}\` on ${self} tries again`,
+    ),
+  ];
+}

@@ -1,0 +1,7 @@
+// Examines in the background whether this node could take over, and reports each change of the list of problems as an event.
+import type { Feature } from "../../node/feature.js";
+
+export const readiness: Feature = {
+  name: "readiness",
+  task: (context) => import("./readiness.js").then(({ startReadiness }) => startReadiness(context)),
+};

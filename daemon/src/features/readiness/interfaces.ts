@@ -1,0 +1,78 @@
+// Finds a network interface that has a link and carries nothing, or carries frames in one direction only. That can be known if the nodes also talk over
+// another network, and it takes a third party to tell whose fault it is: two peers that hear each other there, or a ping node.
+import { BlockList, isIPv6 } from "node:net";
+import { networkInterfaces } from "node:os";
+import { specOf } from "@systole/core";
+import { parseAddressResource } from "../../node/config/resolve-resource.js";
+import { checked } from "../../node/control/call-answers.js";
+import { Hearing, hearingOf } from "../../node/peers/cluster-status.js";
+import type { DaemonContext } from "../../node/peers/service.js";
+import type { Obstacle, Source } from "./source.js";
+
+const EVERY_MS = 2000;
+
+export function interfaces(context: DaemonContext): Source {
+  const { handle, model, call } = context;
+  /** A fault counts when it is found twice in a row, because the nodes notice a change of a link at different moments. */
+  let suspected: ReadonlySet<string> = new Set();
+  return {
+    everyMs: EVERY_MS,
+    async examine(signal) {
+      if (model().providers.transports.length < 2) return {};
+      const { self, nodes, health } = handle.status();
+      const media = health?.carriers.flatMap((one) => (one.state === "up" ? one.interface : [])) ?? [];
+      const peers = nodes.filter(({ name, kind, state }) => kind === "normal" && name !== self && state === "active");
+      const hasOtherNetwork = peers.some(({ links }) => new Set(links.map(({ name }) => name)).size > 1);
+      const hearing = new Map([[self, hearingOf(nodes)]]);
+      for (const { name } of hasOtherNetwork ? peers : []) {
+        if (media.every((medium) => worksFor(self, medium, hearing))) break;
+        const answer = checked(await call(name, "status", { part: "hearing" }, { signal, timeoutMs: EVERY_MS }), Hearing);
+        if (answer.ok) hearing.set(name, answer.value);
+      }
+      const broken = media.filter((medium) => isBroken(self, medium, hearing, (host) => isOn(medium, host)));
+      const confirmed = broken.filter((medium) => suspected.has(medium));
+      suspected = new Set(broken);
+      return { obstacles: confirmed.flatMap(addressesOn) };
+    },
+  };
+
+  function addressesOn(medium: string): readonly Obstacle[] {
+    const reason = `${medium} has a link, but does not carry frames in both directions`;
+    return model()
+      .groups.flatMap(({ resources }) => resources)
+      .flatMap(({ name, agent }) => {
+        const parsed = agent === "ipaddr" && parseAddressResource(specOf(model(), name)?.args[0] ?? "");
+        if (parsed === false || !parsed.ok) return [];
+        const isHere = parsed.interface === undefined ? isOn(medium, parsed.address) : parsed.interface === medium;
+        return isHere ? { resource: name, reason } : [];
+      });
+  }
+}
+
+/** The node and some other one hear each other over the medium. */
+function worksFor(node: string, medium: string, hearing: ReadonlyMap<string, Hearing>): boolean {
+  const hears = (one: string, other: string): boolean => hearing.get(one)?.[other]?.includes(medium) === true;
+  return [...hearing.keys()].some((other) => hears(node, other) && hears(other, node));
+}
+
+/** `hearing`: by node. `isNeighbour`: the ping node is in the network of the medium. */
+export function isBroken(
+  self: string,
+  medium: string,
+  hearing: ReadonlyMap<string, Hearing>,
+  isNeighbour: (pingNode: string) => boolean,
+): boolean {
+  // The only link of a ping node has the name of that node.
+  const reachesPingNode = (node: string): boolean =>
+    Object.entries(hearing.get(node) ?? {}).some(([name, links]) => links.includes(name) && isNeighbour(name));
+  const works = (node: string): boolean => worksFor(node, medium, hearing) || reachesPingNode(node);
+  return !works(self) && [...hearing.keys()].some(works);
+}
+
+/** The address is in a network of the interface. */
+function isOn(name: string, address: string): boolean {
+  const networks = new BlockList();
+  for (const { address: own, cidr } of networkInterfaces()[name] ?? [])
+    if (cidr !== null) networks.addSubnet(own, Number(cidr.split("/")[1]), isIPv6(own) ? "ipv6" : "ipv4");
+  return networks.check(address, isIPv6(address) ? "ipv6" : "ipv4");
+}

@@ -1,0 +1,66 @@
+// Writes an event when a problem appears in the status and when it has gone, so that receivers of alerts get the same list as `systole status`.
+import type { DaemonContext } from "../../node/peers/service.js";
+import { isOfOneNode } from "../../node/status/alerts.js";
+import { statusDocument } from "../../node/status/status-document.js";
+import type { Alert, StatusDocument } from "../../node/status/status-schema.js";
+import type { Source } from "./source.js";
+
+const EVERY_MS = 5000;
+/** A problem, or its end, is reported after this many examinations in a row. An ordinary start or failover is over sooner. */
+const ROUNDS = 3;
+/** Disks and quorums are checked in every twelfth round, because each check of a witness may be charged for. */
+const LOOK_EVERY_ROUNDS = 12;
+
+interface Known {
+  readonly alert: Alert;
+  isReported: boolean;
+  /** The examinations in a row that contradict `isReported`. */
+  rounds: number;
+}
+
+export function problemEvents({ handle, log }: Pick<DaemonContext, "handle" | "log">): Source {
+  const known = new Map<string, Known>();
+  let round = 0;
+  const report = ({ level, name, about, text, advice }: Alert, isThere: boolean): void => {
+    if (!isThere) log.info("problem.gone", { problem: name, about, text });
+    else log[level === "outage" ? "error" : "warn"]("problem.found", { problem: name, about, text, advice });
+  };
+  return {
+    everyMs: EVERY_MS,
+    async examine() {
+      const hasLookFound = [...known.values()].some(({ alert }) => /^(disk-full|quorum-silent)$/.test(alert.name));
+      if ((round += 1) % LOOK_EVERY_ROUNDS === ROUNDS || hasLookFound) await handle.look();
+      const status = statusDocument(handle.status());
+      const present = new Map(status.alerts?.filter(lasts).map((alert) => [identityOf(alert), alert]));
+      for (const [identity, alert] of present)
+        if (!known.has(identity) && (isOfOneNode(alert) || isFirstLiving(status)))
+          known.set(identity, { alert, isReported: false, rounds: 0 });
+      for (const [identity, one] of known) {
+        const alert = present.get(identity);
+        one.rounds = (alert !== undefined) === one.isReported ? 0 : one.rounds + 1;
+        if (one.rounds === ROUNDS) {
+          report(alert ?? one.alert, alert !== undefined);
+          Object.assign(one, { isReported: alert !== undefined, rounds: 0 });
+        }
+        if (alert === undefined && !one.isReported) known.delete(identity);
+      }
+      return {};
+    },
+  };
+
+  /** Of the nodes that hear each other, the first by name reports the problems of the cluster. */
+  function isFirstLiving({ node, nodes }: StatusDocument): boolean {
+    const living = nodes.flatMap(({ name, state }) => (state === "active" ? name : []));
+    return living.every((name) => name >= node);
+  }
+}
+
+/** A move that takes too long becomes an outage. */
+function lasts({ name }: Alert): boolean {
+  return name !== "group-moving";
+}
+
+/** The text may change while the problem lasts. */
+function identityOf({ level, name, about, text }: Alert): string {
+  return JSON.stringify([level, name, about.length > 0 ? about : text.replaceAll(/\d+/g, "")]);
+}

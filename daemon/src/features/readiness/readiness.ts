@@ -1,0 +1,74 @@
+// Runs the sources of problems, each in a loop of its own, and passes their findings to the status and to placement.
+import { errorText } from "@systole/core/errors";
+import { pause } from "../../kit/until-interrupted.js";
+import type { DaemonContext, DaemonTask } from "../../node/peers/service.js";
+import { certificates } from "./certificates.js";
+import { directories } from "./directories.js";
+import { fenceDevices } from "./fence-devices.js";
+import { interfaces } from "./interfaces.js";
+import { problemEvents } from "./problem-events.js";
+import type { Findings, Source } from "./source.js";
+import { stoppedServices } from "./stopped-services.js";
+
+/** A costly examination is followed by a pause this many times as long, up to `LONGEST_PAUSE_MS`. */
+const PAUSE_FACTOR = 30;
+const LONGEST_PAUSE_MS = 60_000;
+/** The daemon first finds out what runs on this node. */
+const FIRST_PAUSE_MS = 1000;
+
+export function startReadiness(context: DaemonContext): DaemonTask {
+  const sources = { stoppedServices, directories, interfaces, fenceDevices, certificates, problemEvents };
+  const readiness = new Readiness(context);
+  for (const [name, create] of Object.entries(sources)) void readiness.run(name, create(context));
+  return readiness;
+}
+
+export class Readiness implements DaemonTask {
+  private readonly stopping = new AbortController();
+  private readonly found = new Map<string, Findings>();
+  private readonly endListening: () => void;
+
+  constructor(private readonly context: Pick<DaemonContext, "handle" | "events" | "log">) {
+    const { handle, events } = context;
+    handle.problemSources.add(() => [...this.found.values()].flatMap(({ alerts = [] }) => alerts));
+    void handle.done.then(() => this.stop());
+    this.endListening = events.listen(({ name, fields }) => {
+      if (name === "resource.started") this.started(fields["resource"]);
+    });
+  }
+
+  stop(): void {
+    this.stopping.abort();
+    this.endListening();
+  }
+
+  /** Resolves when the daemon stops. */
+  async run(name: string, source: Source): Promise<void> {
+    const { signal } = this.stopping;
+    await pause(FIRST_PAUSE_MS, signal);
+    while (!signal.aborted) {
+      const beganMs = performance.now();
+      try {
+        this.take(name, await source.examine(signal));
+      } catch (error) {
+        this.context.log.error("daemon.service.failed", { service: name, reason: errorText(error) });
+      }
+      const tookMs = source.isCostly === true ? performance.now() - beganMs : 0;
+      await pause(Math.max(source.everyMs, Math.min(LONGEST_PAUSE_MS, PAUSE_FACTOR * tookMs)), signal);
+    }
+  }
+
+  private started(resource: unknown): void {
+    for (const [name, { obstacles = [], ...rest }] of this.found) {
+      const left = obstacles.filter((one) => one.resource !== resource || one.ofStart !== true);
+      if (left.length < obstacles.length) this.take(name, { ...rest, obstacles: left });
+    }
+  }
+
+  private take(name: string, findings: Findings): void {
+    if (this.stopping.signal.aborted) return;
+    this.found.set(name, findings);
+    const all = [...this.found.values()].flatMap(({ obstacles = [] }) => obstacles);
+    this.context.handle.setObstacles(new Map(all.map(({ resource, reason }) => [resource, reason])));
+  }
+}

@@ -1,0 +1,59 @@
+// Asks the agents whether the services that run elsewhere could start here.
+import { stat } from "node:fs/promises";
+import { startProblemOf } from "@systole/core";
+import type { DaemonContext } from "../../node/peers/service.js";
+import { type LocalResource, localResources, type Obstacle, type Source } from "./source.js";
+
+const EVERY_MS = 2000;
+/** How long a verdict holds. A test may write to the service's log, so it is repeated rarely if a change of the files would be noticed. */
+const HOLDS_MS = { withFiles: { good: 600_000, bad: 10_000 }, other: { good: 20_000, bad: 0 } } as const;
+
+interface Verdict {
+  readonly files: string;
+  readonly reason: string | undefined;
+  readonly untilMs: number;
+}
+
+export function stoppedServices(context: DaemonContext): Source {
+  // A change of the configuration brings new specifications, which are asked about at once.
+  const verdicts = new WeakMap<LocalResource["spec"], Verdict>();
+  // A test must not disturb a start or a stop.
+  const isBusy = (): boolean =>
+    context.handle.status().operations?.some(({ action }) => action !== "status" && action !== "drain") === true;
+  const judge = async ({ agent, spec }: LocalResource, signal: AbortSignal): Promise<void> => {
+    const files = await fingerprintOf((await agent.files?.(spec, signal)) ?? []);
+    const last = verdicts.get(spec);
+    if ((last?.files === files && performance.now() < last.untilMs) || isBusy()) return;
+    const answer = await startProblemOf({ agent, spec }, signal);
+    // An agent that does not answer keeps its last verdict.
+    const reason = answer === undefined ? last?.reason : answer.reason;
+    const { good, bad } = files === "" ? HOLDS_MS.other : HOLDS_MS.withFiles;
+    verdicts.set(spec, { files, reason, untilMs: performance.now() + (reason === undefined ? good : bad) });
+  };
+  const stopped = (): readonly LocalResource[] => {
+    const all = localResources(context);
+    const running = new Set(all.flatMap(({ isActive, spec }) => (isActive ? spec : [])));
+    for (const spec of running) verdicts.delete(spec);
+    return all.filter(({ isFirst, spec }) => isFirst && !running.has(spec) && spec.clone === undefined);
+  };
+  return {
+    everyMs: EVERY_MS,
+    isCostly: true,
+    async examine(signal) {
+      for (const resource of stopped()) if (!signal.aborted) await judge(resource, signal);
+      const obstacles = stopped().flatMap(({ member, spec }): readonly Obstacle[] => {
+        const { reason } = verdicts.get(spec) ?? {};
+        if (reason === undefined) return [];
+        return [{ resource: member.name, reason: `${spec.name} could not start: ${reason}`, ofStart: true }];
+      });
+      return { obstacles };
+    },
+  };
+}
+
+/** Changes when one of the files does. */
+async function fingerprintOf(paths: readonly string[]): Promise<string> {
+  const parts: string[] = [];
+  for (const path of paths) parts.push(`${path} ${(await stat(path).catch(() => undefined))?.ctimeMs}`);
+  return parts.join("\n");
+}

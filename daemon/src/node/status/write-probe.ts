@@ -1,0 +1,71 @@
+// Finds out whether directories can be written to. Each file system is tried with one test file at a time, so one that is frozen blocks one thread.
+import { access, constants, open, rm, stat } from "node:fs/promises";
+import { join } from "node:path";
+import { errnoOf, errorText, waitFor } from "@systole/core/ports";
+
+/** Large enough to need a data block of the file system, so that a full disk is noticed. */
+const PROBE = new Uint8Array(4096);
+const PROBE_NAME = ".systole-probe";
+const PROBE_MS = 1000;
+
+const WORDS: Readonly<Record<string, string>> = {
+  EDQUOT: "the disk quota of the daemon's user is used up",
+  ENOSPC: "the disk is full",
+  EROFS: "the file system is mounted read-only",
+};
+
+export interface WriteFailure {
+  /** The error code of the system, such as `ENOSPC`; empty: none. */
+  readonly code: string;
+  readonly reason: string;
+  /** For how long the file system has not answered; 0: it has answered. */
+  readonly hangsForMs: number;
+}
+
+/** Probes under way, by directory, and their test files, by device. */
+const probes = new Map<string, { readonly sinceMs: number; readonly done: Promise<WriteFailure | undefined> }>();
+const testFiles = new Map<number, Promise<void>>();
+
+/** Returns the directories that cannot be written to. Never rejects, and takes at most one second. */
+export async function writeFailures(directories: readonly string[]): Promise<ReadonlyMap<string, WriteFailure>> {
+  const found = [...new Set(directories)].map(async (directory) => {
+    const probe = probes.get(directory) ?? {
+      sinceMs: performance.now(),
+      done: failureOf(directory).finally(() => probes.delete(directory)),
+    };
+    probes.set(directory, probe);
+    const answer = await waitFor(probe.done.then((failure) => ({ failure })), { limitMs: PROBE_MS });
+    const reason = `a test file could not be written within ${PROBE_MS} ms`;
+    const { failure } = answer ?? { failure: { code: "", reason, hangsForMs: performance.now() - probe.sinceMs } };
+    return failure === undefined ? [] : [[directory, failure] as const];
+  });
+  return new Map((await Promise.all(found)).flat());
+}
+
+async function failureOf(directory: string): Promise<WriteFailure | undefined> {
+  try {
+    // A directory can be mounted read-only although its file system is not.
+    await access(`${directory}/`, constants.W_OK);
+    const { dev } = await stat(directory);
+    const written = testFiles.get(dev) ?? writeTestFile(directory).finally(() => testFiles.delete(dev));
+    testFiles.set(dev, written);
+    await written;
+    return undefined;
+  } catch (error) {
+    const code = errnoOf(error) ?? "";
+    return { code, reason: WORDS[code] ?? errorText(error), hangsForMs: 0 };
+  }
+}
+
+async function writeTestFile(directory: string): Promise<void> {
+  const path = join(directory, PROBE_NAME);
+  await rm(path, { force: true });
+  // With `wx`, a symbolic link at that path is not followed.
+  const file = await open(path, "wx", 0o600);
+  try {
+    await file.writeFile(PROBE);
+  } finally {
+    await file.close();
+    await rm(path, { force: true });
+  }
+}
