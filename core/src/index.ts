@@ -1,6 +1,7 @@
 /** The model of a cluster, and the runtime that drives it. @packageDocumentation */
 export {
   asciiJson,
+  everyNodeBut,
   firstOnes,
   tooLongFor,
   contradictionsIn,
@@ -17,6 +18,7 @@ export {
   type SavedNode,
   type SavedNodes,
 } from "./engine/index.js";
+export { SECRET_WORDS, secretsIn } from "./ports/masking.js";
 export type { OperationView } from "./runtime/agent-operations.js";
 export { blueprintOf, type Blueprint, type EngineLife } from "./runtime/blueprint.js";
 export {

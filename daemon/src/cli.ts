@@ -23,7 +23,7 @@ function afterHelp(): string {
   return `
 Examples:
 ${lines.join("")}
-Any other command NAME runs the program systole-NAME from PATH.
+"systole help COMMAND" describes a command. Any other command NAME runs the program systole-NAME from PATH.
 
 Exit codes: 0 done · 1 not done, the reason is on stderr · 2 plan: something to do · 4 not permitted ·
   6 the configuration has errors · 7 status --check: no node serves a group · 64 wrong usage · 70 internal error ·
@@ -81,6 +81,15 @@ export function makeProgram(terminal: Terminal, done: (exitCode: number) => void
   return program;
 }
 
+/** Leaves out what follows an unknown command. With `--help` there, commander would show other help and report success. */
+function untilUnknownCommand(command: Command, [word, ...rest]: readonly string[]): readonly string[] {
+  if (word === undefined) return [];
+  const next = command.commands.find((one) => one.name() === word);
+  if (next !== undefined) return [word, ...untilUnknownCommand(next, rest)];
+  const needsCommand = command.commands.length > 0 && command.registeredArguments.length === 0;
+  return needsCommand && !word.startsWith("-") ? [word] : [word, ...rest];
+}
+
 /** Runs one command line, without the program's own name. Never throws; returns the exit code. */
 export async function runCommandLine(args: readonly string[], terminal: Terminal): Promise<number> {
   let exitCode: number = EXIT_CODES.ok;
@@ -90,12 +99,13 @@ export async function runCommandLine(args: readonly string[], terminal: Terminal
     return EXIT_CODES.usage;
   }
   try {
-    const [name = "", ...rest] = args;
+    const words = args[0] === "help" ? [...args.slice(1), "--help"] : args;
+    const [name = "", ...rest] = words;
     if (!name.startsWith("-") && !program.commands.some((command) => command.name() === name)) {
       const external = await (await import("./kit/external-command.js")).runExternalCommand(name, rest);
       if (external !== undefined) return external;
     }
-    await program.parseAsync([...args], { from: "user" });
+    await program.parseAsync(untilUnknownCommand(program, words), { from: "user" });
     return exitCode;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT_CODES.ok : EXIT_CODES.usage;

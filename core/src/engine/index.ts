@@ -42,7 +42,7 @@ export type {
   RunningInstance,
 } from "./placement/rules/situation.js";
 export { asciiJson } from "./record/read-record.js";
-export { firstOnes } from "./reason.js";
+export { everyNodeBut, firstOnes } from "./reason.js";
 export { tooLongFor } from "./record/write-record.js";
 export { undisturbed } from "./runner/replacement.js";
 export { predecessors, strays } from "./ownership/groups.js";

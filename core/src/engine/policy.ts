@@ -26,6 +26,7 @@ import { encodeReport, REPORT_FIELD } from "./ownership/claim-report.js";
 import type { LeftGroup } from "./ownership/group-claim.js";
 import { Groups, type Configuration } from "./ownership/groups.js";
 import { Ownership } from "./ownership/ownership.js";
+import { withPastReasons } from "./ownership/view.js";
 import { isLive } from "./ownership/world.js";
 import { HomeStrategy } from "./placement/home.js";
 import { ScoredStrategy } from "./placement/scored.js";
@@ -200,7 +201,7 @@ class Policy implements PolicyMachine {
   }
 
   view(nodes: readonly NodeView[]): PolicyView {
-    const compute = (): PolicyView => this.placement.view(this.groupsView(nodes));
+    const compute = (): PolicyView => withPastReasons(this.placement.view(this.groupsView(nodes)), nodes);
     if (this.#rest.isResting() && this.#rest.lasts(nodes, this.nowMs))
       return { ...(this.#cached.view ??= compute()), isolation: this.isolation.view() };
     const view = compute();

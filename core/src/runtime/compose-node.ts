@@ -19,6 +19,7 @@ import {
   type Token,
   ResourceAgent,
 } from "../ports/index.js";
+import { PluginLog } from "./agent-text.js";
 import { checkPlugins, inspectComposition, type Declaration } from "./check-plugins.js";
 import type { ClusterModel, PluginUse } from "./cluster-model.js";
 import {
@@ -88,6 +89,7 @@ export async function composeNode(
   const services: NodeServices = {
     access: new CompanionAccess(host.logger),
     confirmations: new ConfirmationDesk(),
+    log: new PluginLog(host.logger, model),
     problems: new ReportedProblems(host.clock),
     pulse: new EnginePulse(host),
   };

@@ -24,6 +24,7 @@ import {
   type SelfObserved,
   waitFor,
 } from "../ports/index.js";
+import type { PluginLog } from "./agent-text.js";
 import { hostService, type HostService } from "./composition.js";
 import type { Answer, Driver } from "./engine-driver.js";
 import type { ConfirmationDesk } from "./fencing/node-fencing.js";
@@ -85,6 +86,7 @@ const NO_WATCHDOG: SelfReset = { stopFeeding: () => undefined };
 export interface NodeServices {
   readonly access: CompanionAccess;
   readonly confirmations: ConfirmationDesk;
+  readonly log: PluginLog;
   readonly problems: ReportedProblems;
   readonly pulse: EnginePulse;
 }
@@ -92,10 +94,10 @@ export interface NodeServices {
 /** All services that plugins can use: the host's and the node's. */
 export function pluginServices(
   host: ClusterHost,
-  { access, confirmations, problems, pulse }: NodeServices,
+  { access, confirmations, log, problems, pulse }: NodeServices,
 ): readonly HostService[] {
   return [
-    ...servicesOf(host),
+    ...servicesOf({ ...host, logger: log.logger }),
     hostService(ClusterAccess, access),
     hostService(Attributes, attributesOf(access)),
     hostService(Confirmations, confirmations),

@@ -1,5 +1,5 @@
 // The problems that plugins have reported on this node, for its status.
-import type { Clock, NodeProblems } from "../ports/index.js";
+import { type Clock, type NodeProblems, withoutSecrets } from "../ports/index.js";
 
 const SHOWN_FOR_MS = 3_600_000;
 /** With more, the oldest one is forgotten. */
@@ -13,7 +13,7 @@ export class ReportedProblems implements NodeProblems {
 
   report(subject: string, sentence: string): void {
     this.problems.delete(subject);
-    this.problems.set(subject, { sentence, atMs: this.clock.nowMs() });
+    this.problems.set(subject, { sentence: withoutSecrets(sentence, []), atMs: this.clock.nowMs() });
     for (const oldest of [...this.problems.keys()].slice(0, -MAX_PROBLEMS)) this.problems.delete(oldest);
   }
 

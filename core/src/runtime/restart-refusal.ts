@@ -9,6 +9,7 @@ import {
   waitFor,
 } from "../ports/index.js";
 import type { Target } from "./agent-operations.js";
+import { agentText } from "./agent-text.js";
 import { noAnswer } from "./plugin-call.js";
 
 export interface OnThisNode {
@@ -94,5 +95,5 @@ export async function complaintsOf(
       return [errorText(error)];
     }
   };
-  return waitFor(asked(), { signal });
+  return (await waitFor(asked(), { signal }))?.map((complaint) => agentText(complaint, spec));
 }

@@ -182,6 +182,7 @@ export class RunningAgents implements Pick<ComposedPlugins, "get"> {
 
   /** Creates and starts the missing agents for the groups of a model. Throws a `SystoleError`; then none was added. */
   async make(model: ClusterModel, plugins: readonly Plugin[]): Promise<void> {
+    this.services.log.model = model;
     const wanted = new Set(model.groups.flatMap(({ resources }) => resources.map(({ agent }) => agent)));
     const there = [this.composed, ...this.further].flatMap((one) => one.names(ResourceAgent));
     const names = [...wanted].filter((name) => !there.includes(name));

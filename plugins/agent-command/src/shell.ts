@@ -8,6 +8,7 @@ import {
   type Processes,
   type ResourceSpec,
   waitFor,
+  withoutSecrets,
 } from "@systole/sdk";
 
 export type Failure = Extract<OperationResult, { ok: false }>;
@@ -47,7 +48,10 @@ export class Shell {
       if (result.timedOut) return { ok: false, kind: "timeout", reason: "the command did not end in time" };
       if (result.exitCode === 0) return undefined;
       const end = `the command ended with ${result.signal ?? `exit code ${result.exitCode}`}`;
-      const output = (result.stderr || result.stdout).trim().slice(-SHOWN_CHARACTERS);
+      // Masked before it is cut, which could remove the name in front of a secret.
+      const output = withoutSecrets(result.stderr || result.stdout, [])
+        .trim()
+        .slice(-SHOWN_CHARACTERS);
       return { ok: false, kind: "error", reason: output === "" ? end : `${end}: ${output}` };
     } catch (error) {
       return { ok: false, kind: "error", reason: String(error) };

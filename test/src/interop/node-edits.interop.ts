@@ -72,7 +72,7 @@ function deletions(): void {
     await systole(lab, SYSTOLE, "node", "add", "fifth");
     await allKnow(lab, ["master", "cluster1", "fifth"]);
     await allAnswer(lab, "dead", "nodestatus", "fifth");
-    expect(await systole(lab, SYSTOLE, "node", "delete", "fifth")).toContain("fifth: deleted on every node");
+    expect(await systole(lab, SYSTOLE, "node", "delete", "fifth")).toContain("also delete it from");
     expect(await allKnow(lab, ["master", "cluster1"])).toHaveLength(2);
   });
 }

@@ -1,6 +1,7 @@
 // Claims and the report that carries them. A claim says which node owns a group. Nodes merge claims by taking the highest one, so they agree in the
 // end even if messages are lost, repeated or reordered.
 import {
+  withoutSecrets,
   type Message,
   type RunState,
   textField,
@@ -304,11 +305,18 @@ function decodeGroup(entry: unknown): readonly [string, GroupReport] | undefined
       down: (flags & FLAGS.down) !== 0,
       fence: (flags & FLAGS.fence) !== 0,
       failures: Array.isArray(failures) ? failures.filter(isCount) : [],
-      why: typeof why === "string" && why !== "" ? reasonIn(why, cause) : undefined,
-      ...(typeof reason === "string" && reason !== "" ? { reason } : {}),
-      ...((flags & FLAGS.obstacle) !== 0 && { obstacle: isText(obstacle) ? obstacle : UNTOLD_OBSTACLE }),
+      why: typeof why === "string" && why !== "" ? reasonIn(masked(why), cause) : undefined,
+      ...(typeof reason === "string" && reason !== "" ? { reason: masked(reason) } : {}),
+      ...((flags & FLAGS.obstacle) !== 0 && {
+        obstacle: isText(obstacle) ? masked(obstacle) : UNTOLD_OBSTACLE,
+      }),
     },
   ];
+}
+
+/** Version 1.0 and earlier send the words of agents as they are. */
+function masked(text: string): string {
+  return withoutSecrets(text, []);
 }
 
 /** Versions before 0.2 send only the sentence. */

@@ -3,12 +3,13 @@ import type {
   GroupView,
   IsolationView,
   NodeFailures,
+  NodeView,
   PolicyView,
   ResourceView,
   RunState,
 } from "../../ports/index.js";
 import { type NodeReport, sameClaim } from "./claim-report.js";
-import { because, joined, type Reason } from "../reason.js";
+import { because, inRetrospect, joined, type Reason } from "../reason.js";
 import type { GroupClaim } from "./group-claim.js";
 import { preparing } from "./planned-change.js";
 import { isAlone, isLive, type Peer, type World } from "./world.js";
@@ -37,6 +38,18 @@ export function viewOf(
     groups: groups.map((group) => groupView(group, reports, world)),
     isolation,
   };
+}
+
+/** A group that runs keeps the reason for which it came there, although the nodes in it may have recovered. */
+export function withPastReasons(view: PolicyView, nodes: readonly NodeView[]): PolicyView {
+  const isOnline = ({ name, state }: NodeView): boolean => state === "active" && !view.record?.modes[name];
+  const online = new Set(nodes.filter(isOnline).map(({ name }) => name));
+  const groups = view.groups.map((group) => {
+    const { state, why, obstacles = [] } = group;
+    const fit = (name: string): boolean => online.has(name) && !obstacles.some(({ node }) => node === name);
+    return state === "started" ? { ...group, why: inRetrospect(why, fit) } : group;
+  });
+  return { ...view, groups };
 }
 
 /** The first reason why the cluster is not stable, as a sentence. */

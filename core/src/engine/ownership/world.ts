@@ -342,3 +342,8 @@ export class SecondHand {
     return gone.filter((name) => peerOf(world, name)?.state === "dead");
   }
 }
+
+/** The peer and this node hear each other. */
+export function isReached(peer: Peer): boolean {
+  return isLive(peer) && peer.deafFromMs === undefined && !isAlone(peer);
+}

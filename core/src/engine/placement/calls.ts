@@ -2,7 +2,7 @@
 // answer stays in the callee's status until the call is gone. Lost messages need no retry, and whatever a node has published before its answer, such as
 // an attribute, arrives no later than the answer.
 import type { CopyNotification, Transition } from "../../ports/index.js";
-import { isAlone, isLive, type World } from "../ownership/world.js";
+import { isReached, type World } from "../ownership/world.js";
 
 export type Call =
   /** Sets an attribute of the callee until its reboot. */
@@ -89,9 +89,7 @@ export class Calls {
 
   /** The nodes that can answer a call, this one included. */
   callees({ peers }: World): readonly string[] {
-    const able = peers.filter(
-      (peer) => isLive(peer) && this.heard.has(peer.name) && peer.deafFromMs === undefined && !isAlone(peer),
-    );
+    const able = peers.filter((peer) => isReached(peer) && this.heard.has(peer.name));
     return [this.self, ...able.map(({ name }) => name)];
   }
 

@@ -4,6 +4,7 @@ import type { OperatorRequest, PolicyOutput, RecordStamp } from "../../ports/ind
 import { PLACEMENT_LIMITS } from "../limits.js";
 import type { Answer } from "../operator-requests.js";
 import { isAloneForLong, type Peer, type World } from "../ownership/world.js";
+import { everyNodeBut } from "../reason.js";
 import type { RecordKeeper } from "../record/record-keeper.js";
 import type { Calls } from "./calls.js";
 import { isGone } from "./cluster-facts.js";
@@ -95,7 +96,9 @@ export class ConfirmedWrites {
       };
     const isSafe = (peer: Peer): boolean =>
       keeper.isAt(peer.name, stamp) || isGone(peer, world) || isAloneForLong(peer, world);
-    return peers.every(isSafe) ? { ok: true, reason: "it is recorded on every node" } : undefined;
+    if (!peers.every(isSafe)) return undefined;
+    const absent = peers.filter(({ name }) => !keeper.isAt(name, stamp)).map(({ name }) => name);
+    return { ok: true, reason: `it is recorded on ${everyNodeBut(absent)}` };
   }
 
   private answer(id: number, answer: Answer): void {

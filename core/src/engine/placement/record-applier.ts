@@ -1,6 +1,6 @@
 // Applies the cluster record to the groups of this node: sets maintenance, and restores the failure counts from before a restart. New failures on
 // this node are written to the record.
-import type { ClusterRecord } from "../../ports/index.js";
+import type { ClusterRecord, RecordChange } from "../../ports/index.js";
 import type { RecordKeeper } from "../record/record-keeper.js";
 import type { OwnGroups } from "./copies.js";
 
@@ -11,6 +11,8 @@ export class RecordApplier {
   private restored: ClusterRecord | undefined;
   /** Identifies the last change of failure counts that this node requested. */
   private ticket: number | undefined;
+  /** Nodes that have just left the configuration. */
+  private deleted: readonly string[] | undefined;
 
   constructor(
     private readonly self: string,
@@ -23,10 +25,18 @@ export class RecordApplier {
     this.isLeaving = true;
   }
 
+  /** Removes all about these nodes from the record, where it would apply to the next node of the same name. */
+  forget(nodes: readonly string[]): void {
+    if (nodes.length > 0) this.deleted = nodes;
+  }
+
   /** Called once in each step. `active`: this node is active. */
   step(active: boolean, nowMs: number): void {
     const record = this.keeper.record();
     this.setMaintenance(record, nowMs);
+    for (const node of this.deleted ?? [])
+      for (const change of removalsOf(node, record)) this.keeper.change(change, nowMs);
+    this.deleted = undefined;
     if (this.hasJoined) this.writeFailures(record, nowMs);
     else if (record !== this.restored) {
       this.restored = record;
@@ -60,4 +70,16 @@ export class RecordApplier {
     );
     return Object.fromEntries(counts);
   }
+}
+
+function removalsOf(
+  node: string,
+  { wishes, modes, attributes, failures }: ClusterRecord,
+): readonly RecordChange[] {
+  return [
+    ...wishes.filter((wish) => wish.node === node).map((wish) => ({ kind: "revoke", wish }) as const),
+    ...(node in modes ? [{ kind: "mode", node, mode: "online" } as const] : []),
+    ...Object.keys(attributes[node] ?? {}).map((name) => ({ kind: "attribute", node, name }) as const),
+    ...(node in failures ? [{ kind: "failures", node, counts: {} } as const] : []),
+  ];
 }

@@ -12,7 +12,7 @@ import type {
   RecordStamp,
 } from "../../ports/index.js";
 import { PendingRequests, type Answer } from "../operator-requests.js";
-import { firstOnes } from "../reason.js";
+import { everyNodeBut, firstOnes } from "../reason.js";
 import type { RecordKeeper } from "../record/record-keeper.js";
 import { groupNames } from "./rules/situation.js";
 import { place, type PlacementState, whyNotPlaced } from "./rules/index.js";
@@ -24,13 +24,15 @@ interface Wanted {
   stamp: RecordStamp | undefined;
 }
 
-/**
- * Versions of the record: `settled` is the one according to which all groups are claimed, `followed` the one whose configuration every living node
- * uses.
- */
 export interface Reached {
+  /** The version of the record according to which all groups are claimed. */
   readonly settled: number;
+  /** The version whose configuration every living node uses. */
   readonly followed: number;
+  /** The version that every node has, apart from the `absent` ones. */
+  readonly known: number;
+  /** Nodes that this one does not reach. */
+  readonly absent: readonly string[];
 }
 
 export interface RecordRequestsInit {
@@ -91,11 +93,12 @@ export class RecordRequests {
         return { ok: outcome.ok, reason: outcome.reason, mayStillHappen: isLate };
       wanted.stamp = outcome.stamp;
     }
-    const followed = change.kind === "configuration" ? reached.followed : Number.POSITIVE_INFINITY;
+    const followed = change.kind === "configuration" ? reached.followed : reached.known;
     const seen = Math.min(reached.settled, followed) >= wanted.stamp.version ? view() : undefined;
     const rests = seen?.stable === true || (seen !== undefined && beginsMaintenance(change));
-    const outcome = rests ? outcomeOf(change, seen.groups) : undefined;
-    if (outcome?.ok === true) return outcome;
+    const outcome = rests ? outcomeOf(change, seen.groups, reached.absent) : undefined;
+    if (outcome?.ok === true)
+      return { ok: true, reason: [outcome.reason, ...remarksOn(change, seen?.groups ?? [])].join("; ") };
     if (outcome === undefined && !isLate) return undefined;
     const why = outcome?.reason ?? seen?.why ?? "not every group is where it should be";
     const inTime = outcome === undefined ? " in time" : "";
@@ -119,10 +122,14 @@ function howToRevoke(change: RecordChange): string {
 }
 
 /** The result of a change once the cluster is stable. */
-function outcomeOf(change: RecordChange, groups: readonly GroupView[]): Answer {
+function outcomeOf(change: RecordChange, groups: readonly GroupView[], absent: readonly string[]): Answer {
   switch (change.kind) {
     case "mode":
-      return modeOutcome(change.node, change.mode, groups);
+      if (!absent.includes(change.node)) return modeOutcome(change.node, change.mode, groups);
+      return {
+        ok: true,
+        reason: `${change.node} is not heard; it will be ${MODES[change.mode]} when it returns`,
+      };
     case "maintenance": {
       const what = change.group ?? "the whole cluster";
       return {
@@ -165,9 +172,23 @@ function outcomeOf(change: RecordChange, groups: readonly GroupView[]): Answer {
     case "cluster-attribute":
     case "failures":
     case "configuration":
-      return { ok: true, reason: "it is recorded on every node" };
+      return { ok: true, reason: `it is recorded on ${everyNodeBut(absent)}` };
   }
 }
+
+/** The groups that are down after a change that was meant to move or release groups. */
+function remarksOn(change: RecordChange, groups: readonly GroupView[]): readonly string[] {
+  if (!["mode", "maintenance", "clear"].includes(change.kind) || beginsMaintenance(change)) return [];
+  const down = groups.filter(
+    ({ owner, copyOf, disabledBy }) => (owner ?? copyOf ?? disabledBy) === undefined,
+  );
+  if (down.length === 0) return [];
+  return [
+    `no node runs ${firstOnes(down.map(({ key }) => key)).join(", ")}, and \`systole status\` shows why`,
+  ];
+}
+
+const MODES = { online: "online", standby: "in standby", maintenance: "in maintenance" } as const;
 
 /** The group, or its copies. `name` may be that of a resource. */
 function viewsOf(name: string, groups: readonly GroupView[]): readonly GroupView[] {
@@ -187,7 +208,7 @@ function modeOutcome(
   const runs = here.length === 0 ? "nothing" : firstOnes(here).join(", ");
   return {
     ok: mode === "online" || here.length === 0,
-    reason: `${node} is ${mode === "online" ? "online" : "in standby"}, and runs ${runs}`,
+    reason: `${node} is ${MODES[mode]}, and runs ${runs}`,
   };
 }
 
@@ -209,6 +230,8 @@ export function recordedBy(
         refused: `groups have no home node here; \`systole move GROUP NODE\` moves one, \`systole node standby\` all`,
       };
     case "takeover":
+      if (request.set === "foreign")
+        return { refused: `groups have no home node here; \`systole move GROUP ${self}\` takes one` };
       return { kind: "mode", node: self, mode: "online" };
     case "move":
       return moved(request, groups());
@@ -257,8 +280,15 @@ export function judgeChange(
 ): RecordChange | Refusal {
   switch (change.kind) {
     case "mode":
-    case "attribute":
-      return nodeProblem(change.node, rules) ?? change;
+    case "attribute": {
+      // What is recorded about a deleted node may still be removed.
+      const removes = change.kind === "mode" ? change.mode === "online" : change.value === undefined;
+      const isRecorded = Object.hasOwn(
+        change.kind === "mode" ? record.modes : record.attributes,
+        change.node,
+      );
+      return removes && isRecorded ? change : (nodeProblem(change.node, rules) ?? change);
+    }
     case "clear":
     case "disable":
     case "maintenance": {

@@ -194,8 +194,11 @@ export class ScoredDirector implements Director {
     const { decided, world } = this;
     if (decided === undefined || world === undefined || this.init.elections.areUnderWay()) return 0;
     const isSettled = [...decided.assigned].every(([key, assigned]) => {
-      const { owner, leftAlone } = assigned;
-      return leftAlone || !this.canChange(key, assigned, world) || this.find(key)?.claim.owner === owner;
+      const group = this.find(key);
+      // A group that must stay stopped keeps its claim until a cleanup.
+      const isFixed =
+        assigned.leftAlone || group?.down !== undefined || !this.canChange(key, assigned, world);
+      return isFixed || group?.claim.owner === assigned.owner;
     });
     return isSettled ? decided.version : 0;
   }
@@ -355,6 +358,7 @@ export class ScoredDirector implements Director {
 /** Worded in the past, because the reason is shown as long as the claim exists, and the dead node may be back by then. */
 function reasonAfterTakeover(owner: string | undefined, gone: Reason, why: Reason): Reason {
   if (owner === undefined || why.text.startsWith(`${owner} `)) return why;
+  if (gone.cause === "failed" && why.cause === "failed" && why.about.includes(owner)) return why;
   const lost = gone.text === `${owner} is dead` ? `${owner} was lost` : gone.text;
   return joined(`${lost}; ${why.text}`, gone, why);
 }

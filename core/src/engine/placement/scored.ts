@@ -17,6 +17,7 @@ import {
 import { LIMITS } from "../limits.js";
 import { livingOf } from "../fencing/race.js";
 import type { GroupClaim } from "../ownership/group-claim.js";
+import { isReached } from "../ownership/world.js";
 import { RecordKeeper } from "../record/record-keeper.js";
 import { readRecordMessage } from "../record/record-messages.js";
 import { changedRecord, overfull } from "../record/write-record.js";
@@ -103,7 +104,8 @@ export class ScoredStrategy implements PlacementStrategy {
   }
 
   configure({ nodes, groups, placement }: Configured): Pick<Configured, "groups" | "failback"> {
-    this.nodes = nodes;
+    this.upkeep.forget(this.nodes.filter((name) => !nodes.includes(name)));
+    this.nodes = [...nodes];
     this.rules = placement ?? rulesFor(nodes, groups);
     this.configured = groups;
     this.copies = withCopies(groups, this.rules, this.init.self);
@@ -181,7 +183,11 @@ export class ScoredStrategy implements PlacementStrategy {
     const heldUntilMs = this.changesHeldUntilMs ?? Infinity;
     if (heldUntilMs < Infinity && (settled >= this.follows || nowMs >= heldUntilMs))
       this.holdChanges(undefined, nowMs);
-    this.requests.advance({ settled, followed }, () => this.view(owned.view()), nowMs);
+    if (this.requests.isEmpty()) return;
+    const absent = world.peers.filter((peer) => !isReached(peer)).map(({ name }) => name);
+    const versions = world.peers.filter(isReached).map(({ name }) => this.told.get(name)?.stamp.version);
+    const known = Math.min(...versions.filter((version) => version !== undefined));
+    this.requests.advance({ settled, followed, known, absent }, () => this.view(owned.view()), nowMs);
   }
 
   rests(input: PolicyInput, nowMs: number): boolean {

@@ -2,7 +2,7 @@
 import type { Delivered, Recipient } from "@systole/core";
 import { NodeProcesses } from "@systole/core/node";
 import { timeLimit, type Processes, type ProcessRequest, errorText } from "@systole/core/ports";
-import { readParameters, readSecret, withoutSecrets } from "@systole/sdk";
+import { hidingSecrets, readParameters, readSecret, withoutSecrets } from "@systole/sdk";
 import { LOCAL_SECRETS } from "@systole/sdk/node";
 import { posixSpawn } from "../../kit/posix-spawn.js";
 import { sanitize } from "../../kit/terminal.js";
@@ -38,16 +38,22 @@ export async function sendAlert(
   { processes, ...surroundings }: AlertSending,
   signal: AbortSignal,
 ): Promise<Delivered> {
-  const run = (request: Omit<ProcessRequest, "timeoutMs">): Promise<Delivered> =>
-    runProgram(processes, { ...request, timeoutMs, maxOutputBytes: MAX_OUTPUT_BYTES }, signal);
+  const run = (
+    request: Omit<ProcessRequest, "timeoutMs">,
+    secrets: readonly string[] = [],
+  ): Promise<Delivered> =>
+    runProgram(
+      hidingSecrets(processes, secrets),
+      { ...request, timeoutMs, maxOutputBytes: MAX_OUTPUT_BYTES },
+      signal,
+    );
   try {
     switch (to.kind) {
       case "program": {
         const { values, secrets } = await readParameters(to.variables, { ...LOCAL_SECRETS, env: {} });
         const own = pacemakerVariables(entry, to.recipient, surroundings);
         const env = { ...own, SYSTOLE_EVENT: JSON.stringify(entry), ...values };
-        const { ok, answer } = await run({ command: to.program, args: [], env });
-        return { ok, answer: withoutSecrets(answer, secrets) };
+        return await run({ command: to.program, args: [], env }, secrets);
       }
       case "mail":
         return await run({ command: SENDMAIL, args: ["-i", to.address], input: mailOf(entry, to.address) });
@@ -55,7 +61,7 @@ export async function sendAlert(
         return await post(to.url, entry, timeLimit(timeoutMs, signal));
     }
   } catch (error) {
-    return { ok: false, answer: short(messageOf(error)) };
+    return { ok: false, answer: short(withoutSecrets(messageOf(error), [])) };
   }
 }
 
@@ -88,9 +94,9 @@ async function post(
   const url = new URL(text);
   const { postWebhook } = await loadWebhooks();
   const response = await postWebhook(url, JSON.stringify(entry), signal);
-  // Servers often echo the path, which may be a secret.
-  const path = `${url.pathname}${url.search}`;
-  const output = short(withoutSecrets(await response.text(), path === "/" ? [] : [path]));
+  // Servers often echo the request, whose path may be a secret too.
+  const secrets = [`${url.pathname}${url.search}`, url.password].filter((one) => one !== "/");
+  const output = short(withoutSecrets(await response.text(), secrets));
   return { ok: response.ok, answer: `answered ${response.status}${output === "" ? "" : `: ${output}`}` };
 }
 

@@ -107,8 +107,9 @@ export function planText(plan: PlanDocument, output: Output, isBegun = false): s
 }
 
 function lastWord({ file, policy, steps, quiet, needsRestart }: PlanDocument): string {
-  if (needsRestart.length > 0)
+  if (needsRestart.some(({ code }) => code === "change.needs-restart"))
     return "\nThese changes need a restart of the daemons. Until then, nothing of the file is applied.\n";
+  if (needsRestart.length > 0) return "\nUntil that is done, nothing of the file is applied.\n";
   if (steps.length + quiet.length === 0)
     return `Nothing to do: the cluster already uses ${sanitize(file)}.\n`;
   return policy === "placement"

@@ -1,8 +1,9 @@
 // `systole convert`: the files of heartbeat, keepalived or Pacemaker become systole.yaml, or systole.yaml becomes heartbeat's three files.
 import { randomBytes } from "node:crypto";
-import { closeSync, existsSync, fchmodSync, mkdirSync, openSync, writeSync } from "node:fs";
+import { closeSync, existsSync, fchmodSync, mkdirSync, openSync, statSync, writeSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { orUndefined } from "../../kit/or-undefined.js";
 import { sanitize, paint, type Terminal } from "../../kit/terminal.js";
 import { ConfigFile, shownLine, splitLines } from "../../node/config/config-file.js";
 import { parseHaCf } from "../../node/config/heartbeat-files/parse-ha-cf.js";
@@ -50,7 +51,8 @@ export function convert(
     const sources = new Map(outcome.files.map(({ path, text }) => [path, splitLines(text).map(shownLine)]));
     return refuseConfiguration({ problems: outcome.problems, sources }, terminal.err, "not converted, ");
   }
-  return deliver(outcome.converted, options, terminal);
+  const sources = ["ha.cf", "haresources", "systole.yaml"].map((file) => join(haDirectory, file));
+  return deliver(asPrivateAs(sources, outcome.converted), options, terminal);
 }
 
 /** Converts files of keepalived or Pacemaker. Resolves to the same exit codes as `convert`. */
@@ -73,12 +75,20 @@ export async function convertFiles(
     // Other nodes may use an existing key already.
     const hasKey = options.out !== undefined && existsSync(join(options.out, KEY_FILE));
     const key = { name: KEY_FILE, text: `${randomBytes(32).toString("hex")}\n`, mode: 0o600 };
-    return deliver({ files: hasKey ? files : [...files, key], notes }, options, terminal);
+    return deliver(asPrivateAs(paths, { files: hasKey ? files : [...files, key], notes }), options, terminal);
   } catch (error) {
     if (!(error instanceof Unreadable)) throw error;
     terminal.err.write(`systole: not converted: ${sanitize(error.message)}\n`);
     return EXIT_CODES.notConfigured;
   }
+}
+
+/** A source that not every user may read can have passwords, which the new files repeat. */
+function asPrivateAs(sources: readonly string[], converted: Converted): Converted {
+  const isPublic = (path: string): boolean =>
+    ((orUndefined(() => statSync(path).mode) ?? 0o644) & 0o004) !== 0;
+  if (sources.every(isPublic)) return converted;
+  return { ...converted, files: converted.files.map((file) => ({ ...file, mode: 0o600 })) };
 }
 
 function wrongUsage(message: string, { err }: Terminal): number {

@@ -178,7 +178,12 @@ export function explanationText(
 ): string {
   const { subject, stands, stories, storiesLeftOut } = explanation;
   const name = subject.kind === "group" ? subject.key : subject.name;
-  const lines = wrapped(stands ?? `the journal does not show the state of ${name}`, "", "  ", width);
+  const lines = wrapped(
+    sanitize(stands ?? `the journal does not show the state of ${name}`),
+    "",
+    "  ",
+    width,
+  );
   const head = lines.map((line) => paint(output, "bold", line));
   if (stories.length === 0) head.push("  the journal has no events about it in that time");
   if (storiesLeftOut > 0)

@@ -1,5 +1,6 @@
 // Finds the state of a group or node and the events that led to it. Takes journals and returns data, without other input or output. Each journal is
 // read twice, and is never in memory as a whole.
+import { withoutSecrets } from "@systole/core/ports";
 import { clockText, dayText } from "../../kit/terminal.js";
 import { entrySentence } from "../../node/journal/entry-words.js";
 import { GroupNames, namesOf, type JournalNames } from "../../node/journal/group-names.js";
@@ -123,7 +124,7 @@ class Standing {
     if (last === undefined) return this.sentenceOfCopies(subject.key);
     const { owner, state, why } = last.fields;
     const place = typeof owner === "string" ? `${String(state)} on ${owner}` : "on no node";
-    return `${subject.key} is ${place}: ${String(why)}`;
+    return `${subject.key} is ${place}: ${withoutSecrets(String(why), [])}`;
   }
 
   private sentenceOfCopies(key: string): string | undefined {

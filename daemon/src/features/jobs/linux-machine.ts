@@ -4,10 +4,10 @@ import { constants, createReadStream, existsSync, writeFileSync } from "node:fs"
 import { mkdir, open, readFile, readlink, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
-import { specOf } from "@systole/core";
+import { secretsIn, specOf } from "@systole/core";
 import { durationText } from "@systole/core/durations";
 import { FileStore, NodeProcesses } from "@systole/core/node";
-import { timeLimit, type ProcessResult } from "@systole/core/ports";
+import { timeLimit, type ProcessResult, withoutSecrets } from "@systole/core/ports";
 import * as v from "valibot";
 import { orUndefined } from "../../kit/or-undefined.js";
 import { runSystole } from "../../kit/run-systole.js";
@@ -159,8 +159,9 @@ async function runCommand({ command: words, commandMs }: UpdateOrder, place: Pla
   const { exitCode, signal, timedOut } = await processes.run(request, new AbortController().signal);
   if (exitCode === 0 && !timedOut) return;
   const start = Math.max(before, (await stat(log)).size - SHOWN_OUTPUT.bytes);
-  const output = (await text(createReadStream(log, { start })))
-    .split(/[\r\n]/)
+  const written = await text(createReadStream(log, { start }));
+  const output = withoutSecrets(written.replaceAll("\r", "\n"), secretsIn(words.join(" ")))
+    .split("\n")
     .filter((line) => line.trim() !== "");
   const how = timedOut
     ? `was ended after ${durationText(commandMs)} (--command-timeout)`

@@ -1,6 +1,8 @@
 // `systole update`: starts, shows, continues and abandons an update. The nodes do the work, so this command may end at any time.
+import { secretsIn } from "@systole/core";
+import { withoutSecrets } from "@systole/core/ports";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { sanitize, wrappedText, type Terminal, jsonText } from "../../kit/terminal.js";
+import { sanitize, wrappedText, type Output, type Terminal, jsonText } from "../../kit/terminal.js";
 import { ownStatus } from "../../node/control/control-client.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { changed, hasEnded, JOB_LIMITS, refusal, type Job, type JobChange, type UpdateOrder } from "./job.js";
@@ -43,7 +45,7 @@ export async function update(
   const out = options.json === true ? undefined : terminal.out;
   let job = await (isNew
     ? begin(jobs, startOf(command, options, status), options.wait ?? 0, terminal)
-    : latestJob(jobs, options));
+    : latestJob(jobs, options, terminal.err));
   if (job?.order.kind !== "update") {
     terminal.out.write(
       out === undefined ? '{"schemaVersion":1,"state":"none"}\n' : "no update is under way\n",
@@ -51,8 +53,9 @@ export async function update(
     return EXIT_CODES.ok;
   }
   const { order } = job;
+  const line = order.command.join(" ");
   out?.write(
-    `${sanitize(`update of ${order.nodes.join(", ")}, started on ${job.by}: ${order.command.join(" ")}`)}\n`,
+    `${sanitize(`update of ${order.nodes.join(", ")}, started on ${job.by}: ${withoutSecrets(line, secretsIn(line))}`)}\n`,
   );
   if (isNew)
     out?.write("It goes on without this terminal; `systole update --follow` shows it on any node.\n");
@@ -100,9 +103,15 @@ async function begin(jobs: JobClient, start: JobStart, waitMs: number, { err }: 
   }
 }
 
-/** The latest job, after `--continue` or `--abandon` has changed it. */
-export async function latestJob(jobs: JobClient, options: Partial<UpdateOptions>): Promise<Job | undefined> {
+/** The latest job, after `--continue` or `--abandon` has changed it. Nodes that do not answer are named on `err`. */
+export async function latestJob(
+  jobs: JobClient,
+  options: Partial<UpdateOptions>,
+  err?: Output,
+): Promise<Job | undefined> {
   const { newest: job, nodes, failures } = await jobs.read();
+  if (options.continue !== true)
+    for (const failure of failures) err?.write(`systole update: no answer from ${sanitize(failure)}\n`);
   if (options.continue !== true && options.abandon !== true) return job;
   if (job?.order.kind !== "update" || hasEnded(job)) throw refusal("no update is under way");
   const write = async (change: JobChange, verb: string): Promise<Job | undefined> => {

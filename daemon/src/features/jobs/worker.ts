@@ -5,7 +5,7 @@
 // - A step begins only when every node has stored it, as in a write-ahead log. So a new worker resumes at that step, and steps must be repeatable.
 // - An error stops or ends the job, and becomes its `problem`.
 import { errorText } from "@systole/core/errors";
-import type { Clock } from "@systole/core/ports";
+import { type Clock, withoutSecrets } from "@systole/core/ports";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { faultSteps } from "./faults.js";
 import { changed, halted, isNewer, refusal, STEP_MS, type Job, type JobChange } from "./job.js";
@@ -48,7 +48,7 @@ export async function performJob(machine: Machine, clock?: Clock): Promise<void>
     }
   } catch (error) {
     if (error instanceof Superseded) await jobs.read();
-    else await worker.finish(halted(worker.job, errorText(error)));
+    else await worker.finish(halted(worker.job, withoutSecrets(errorText(error), [])));
   }
 }
 

@@ -2,6 +2,8 @@
 import { readFileSync, statSync } from "node:fs";
 import { isIP } from "node:net";
 import { join, resolve } from "node:path";
+import { SECRET_WORDS } from "@systole/core";
+import { isSecretName } from "@systole/core/ports";
 import { parse, stringify } from "yaml";
 import { orUndefined } from "../../kit/or-undefined.js";
 
@@ -11,10 +13,8 @@ const MAX_SECRET_BYTES = 65_536;
 /** A shorter secret is masked only where it is a word of its own. */
 const SHORT_SECRET = 8;
 
-const SECRET_NAMES =
-  "passw|passphrase|pass(?![a-z])|pwd|secret|token|community|authorization|(?:api|access|auth|private)[_-]?key";
 /** Everything below these keys of systole.yaml counts as secret as well. */
-const SECRET_SETTINGS = /^(?:webhook|headers)$|key$/i;
+const SECRET_SETTINGS = /^(?:webhook|headers)$/i;
 const PATTERNS = [
   /(?<=:\/\/)[^\s/]{1,500}(?=@)/g,
   /(?<=\b(?:Bearer|Basic) )[\w+/=.~-]{8,}/g,
@@ -43,7 +43,7 @@ export class Masks {
     { maskKey = [], mask = [] }: MaskOptions,
     private readonly names: readonly string[] = [],
   ) {
-    const keys = [SECRET_NAMES, ...maskKey.map(escaped)].join("|");
+    const keys = [SECRET_WORDS, ...maskKey.map(escaped)].join("|");
     this.secretName = new RegExp(keys, "i");
     const name = String.raw`(?:${keys})[\w-]{0,40}`;
     this.assignment = new RegExp(
@@ -129,7 +129,8 @@ export class Masks {
     if (key === "parameters") return this.learnParameters(text);
     if (key === "file" && path.includes("stonith")) this.learnParameters(this.secretAt({ file: text }));
     const isSecret = (one: string): boolean =>
-      !this.names.includes(one) && (this.secretName.test(one) || SECRET_SETTINGS.test(one));
+      !this.names.includes(one) &&
+      (isSecretName(one) || this.secretName.test(one) || SECRET_SETTINGS.test(one));
     const isOfAlert = path[0] === "alerts" && (path.includes("with") || text.includes("://"));
     if (!isOfAlert && !path.some(isSecret))
       return typeof value === "string" ? this.learnAssigned(value) : value;

@@ -238,12 +238,14 @@ function ownCondition({
     return `${name} ${answer}${reason === undefined ? "" : ` (${reason})`}`;
   });
   const asked = said.length === 0 ? "" : `; quorum: ${said.join(", ")}`;
+  const isInCompany = isolation?.rule === "in-company";
+  const rule = isInCompany ? "" : ` (isolation ${isolation?.policy}, rule ${isolation?.rule})`;
   return [
-    ...(isolation === undefined
+    ...(isolation === undefined || (isInCompany && asked === "")
       ? []
       : [
           {
-            text: `${isolation.why} (isolation ${isolation.policy}, rule ${isolation.rule})${asked}`,
+            text: `${isolation.why}${rule}${asked}`,
             indent: "  ",
           },
         ]),
@@ -319,7 +321,8 @@ export function formatStatus(status: StatusDocument, output: Output): string {
 }
 
 function refusedFrames(count: number): Sentence {
-  return { text: `${count} frames were refused; see --json for the reasons`, indent: "  ", style: "yellow" };
+  const frames = count === 1 ? "1 frame was" : `${count} frames were`;
+  return { text: `${frames} refused; see --json for the reasons`, indent: "  ", style: "yellow" };
 }
 
 // Disabled groups, moves, bans and attributes that operators have set, each with the command that ends it.

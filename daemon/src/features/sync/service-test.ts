@@ -2,11 +2,11 @@
 // its own covers the directories with overlays, puts the files there, and runs the test.
 import { mkdir, readFile, realpath } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { specOf, type ClusterModel } from "@systole/core";
+import { secretsIn, specOf, type ClusterModel } from "@systole/core";
 import { errorText } from "@systole/core/errors";
 import { NodeProcesses } from "@systole/core/node";
 import { type Processes, type ResourceSpec, type ResourceAgent, waitFor } from "@systole/core/ports";
-import { timeLimit } from "@systole/sdk";
+import { hidingSecrets, timeLimit } from "@systole/sdk";
 import { runSystole } from "../../kit/run-systole.js";
 import { byPath } from "./file-list.js";
 import { placeFiles, type Replacement } from "./place-files.js";
@@ -96,7 +96,11 @@ async function failureOf(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   try {
-    const result = await processes.run({ command, args, timeoutMs: COMMAND_MS }, signal);
+    const secrets = secretsIn(args.join(" "));
+    const result = await hidingSecrets(processes, secrets).run(
+      { command, args, timeoutMs: COMMAND_MS },
+      signal,
+    );
     if (result.timedOut) return `${command} did not end within ${COMMAND_MS / 1000} s`;
     if (result.exitCode === 0) return undefined;
     const output = `${result.stdout}\n${result.stderr}`.trim().slice(-MAX_REASON_CHARACTERS);

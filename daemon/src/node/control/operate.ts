@@ -60,7 +60,8 @@ function typed(request: Operation): string {
   if (request.command === "node") return `node ${request.edit.kind}`;
   if (request.command === "node-mode") return `node ${request.mode}`;
   if (request.command === "cluster-attribute") return "attributes";
-  return request.command.replace(/^(fence|keys)-/, "$1 ").replace(/-(promotion|until-reboot)$/, " --$1");
+  if (request.command.startsWith("node-attribute")) return "node attribute";
+  return request.command.replace(/^(fence|keys)-/, "$1 ").replace(/-promotion$/, " --promotion");
 }
 
 // Progress, on one line that is overwritten; only on a terminal.

@@ -1,4 +1,5 @@
 // Turns journal entries into sentences: here those that only a journal has; the engine's events have theirs in the core.
+import { withoutSecrets } from "@systole/core/ports";
 import { secondsText, wordsFor } from "@systole/core/words";
 import { clockText, dayText } from "../../kit/terminal.js";
 import { eventOf, type JournalEntry } from "./journal-entry.js";
@@ -68,8 +69,12 @@ export function entrySentence(entry: JournalEntry): string {
   return `${entry.node} ${entryWords(entry)}`;
 }
 
-/** Returns the end of a sentence that begins with the entry's node. */
+/** Returns the end of a sentence that begins with the entry's node. It is masked, because an older version may have written the entry. */
 export function entryWords(entry: JournalEntry): string {
+  return withoutSecrets(wordsOf(entry), []);
+}
+
+function wordsOf(entry: JournalEntry): string {
   const { name, fields, node } = entry;
   const sentence = SENTENCES[name];
   if (sentence !== undefined) return sentence(fields, node);

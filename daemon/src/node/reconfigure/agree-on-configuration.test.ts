@@ -5,6 +5,8 @@ import { EMPTY_RECORD, loggerOf } from "@systole/core/ports";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { FakeCluster, sampleStatus } from "../../testkit/fake-cluster.js";
 import { makeWholeDirectory, runningIn, type HaDirectory } from "../../testkit/seed-files.js";
+import type { GivenFile } from "../config/config-file.js";
+import type { Answer } from "../control/cluster-handle.js";
 import { Agreement } from "./agree-on-configuration.js";
 import { examine } from "./examine.js";
 
@@ -50,22 +52,24 @@ function agreement(by = examine): Agreement {
   return new Agreement({ handle: cluster, configuration: runningIn(made.path, log, by), log });
 }
 
+async function applied(given: GivenFile | undefined): Promise<Answer> {
+  return agreement().apply(await runningIn(made.path).consider(given), SIGNAL);
+}
+
 const file = (name = "systole.yaml"): string => readFileSync(join(made.path, name), "utf8");
 const GIVEN = { path: "/new.yaml", text: FILE + MORE };
 
 describe("systole apply", () => {
   it("writes a configuration into the cluster record only if every node can use it", async () => {
     record();
-    expect(await agreement().apply(GIVEN, SIGNAL)).toEqual({
+    expect(await applied(GIVEN)).toEqual({
       ok: true,
-      reason: "every node uses the new configuration: other added",
+      reason: "every node except cluster1 (not heard) uses the new configuration: other added",
     });
     expect(cluster.requests).toEqual([
       { kind: "record", change: { kind: "configuration", text: GIVEN.text } },
     ]);
-    expect(
-      await agreement().apply({ ...GIVEN, text: GIVEN.text.replace("nginx", "nginy") }, SIGNAL),
-    ).toMatchObject({
+    expect(await applied({ ...GIVEN, text: GIVEN.text.replace("nginx", "nginy") })).toMatchObject({
       ok: false,
       reason: expect.stringMatching(/^nothing was changed: \/new.yaml:7: there is no agent for "nginy"/),
     });
@@ -73,7 +77,7 @@ describe("systole apply", () => {
   });
 
   it("is refused in a cluster without a record, and the answer says to copy the files", async () => {
-    expect(await agreement().apply(GIVEN, SIGNAL)).toMatchObject({
+    expect(await applied(GIVEN)).toMatchObject({
       ok: false,
       reason: expect.stringContaining("run `systole reload` on each"),
     });

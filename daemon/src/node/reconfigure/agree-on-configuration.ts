@@ -2,15 +2,15 @@
 // accept is it committed to the cluster record. Each node then applies what the record has, also one that was away.
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { asciiJson, firstOnes, tooLongFor } from "@systole/core";
+import { asciiJson, everyNodeBut, firstOnes, tooLongFor } from "@systole/core";
 import { textField, textMessage, type Logger, type Message, parsedJson } from "@systole/core/ports";
 import { timeLimit } from "@systole/sdk";
 import * as v from "valibot";
-import type { GivenFile } from "../config/config-file.js";
 import { errorsAmong, sentenceOf } from "../config/problem.js";
 import type { Answer, ClusterHandle } from "../control/cluster-handle.js";
+import type { ClusterStatus } from "../status/status-document.js";
 import { obstaclesInCluster, type Change, type Examined } from "./configuration-change.js";
-import type { RunningConfiguration } from "./running-configuration.js";
+import type { Checked, RunningConfiguration } from "./running-configuration.js";
 
 /** Time limit for a node to examine the configuration with all its plugins. A timeout counts as a refusal. */
 const CHECK_MS = 30_000;
@@ -37,6 +37,7 @@ const Word = v.variant("say", [
     say: v.literal("checked"),
     ask: Ask,
     problems: v.pipe(v.array(v.pipe(v.string(), v.maxLength(MAX_SENTENCE))), v.maxLength(MAX_PROBLEMS)),
+    remark: v.optional(v.pipe(v.string(), v.maxLength(MAX_SENTENCE))),
   }),
   v.object({ say: v.literal("done"), ask: Ask }),
 ]);
@@ -73,7 +74,7 @@ export class Agreement {
 
   constructor(private readonly init: AgreementInit) {
     const { handle, configuration } = init;
-    this.joint = new JointCheck({ handle, check: (text) => configuration.problemsWith(text) });
+    this.joint = new JointCheck({ handle, check: (text) => configuration.check(text) });
     handle.onAgreed(() => void this.follow());
     void this.follow();
   }
@@ -90,13 +91,9 @@ export class Agreement {
   }
 
   /** Resolves when every living node has applied it, or with the reason why no node was changed. */
-  async apply(systoleYaml: GivenFile | undefined, signal: AbortSignal): Promise<Answer> {
-    if (this.init.handle.status().policy.record === undefined) return { ok: false, reason: NO_RECORD };
-    return this.agreeOn(await this.init.configuration.consider(systoleYaml), signal);
-  }
-
-  async agreeOn(examined: Examined, signal: AbortSignal): Promise<Answer> {
+  async apply(examined: Examined, signal: AbortSignal): Promise<Answer> {
     const { handle, configuration } = this.init;
+    if (handle.status().policy.record === undefined) return { ok: false, reason: NO_RECORD };
     const { settingsPath, problems, change } = examined;
     const errors =
       change === undefined
@@ -112,28 +109,34 @@ export class Agreement {
       };
     const tooLong = tooLongFor(handle.status().nodes.find(({ older }) => older)?.name, text);
     if (tooLong !== undefined) return { ok: false, reason: `nothing was changed: ${tooLong}` };
+    const members = configuration.model.nodes.filter((name) => change.next.model.nodes.includes(name));
     const request = { kind: "record", change: { kind: "configuration", text } } as const;
-    const answer = await this.joint.agreed(text, () => handle.request(request, signal));
-    if ("ok" in answer) return answer.ok ? this.outcome(change) : answer;
+    const answer = await this.joint.agreed(text, async (remarks) => {
+      const recorded = await handle.request(request, signal);
+      if (!recorded.ok) return recorded;
+      const { ok, reason } = this.outcome(change, members);
+      return { ok, reason: [reason, ...firstOnes(remarks)].join("; ") };
+    });
+    if ("ok" in answer) return answer;
     return { ok: false, reason: `nothing was changed on any node: ${answer.join("; ")}` };
   }
 
   /** The result when the cluster is stable again: a group that does not run now will not start by itself. */
-  private outcome({ groups, rules }: Change): Answer {
+  private outcome({ groups, rules }: Change, members: readonly string[]): Answer {
     const changed = groups.filter(({ kind }) => kind !== "removed").map(({ group }) => group);
-    const down = this.init.handle
-      .status()
-      .policy.groups.filter(
-        ({ key, copyOf, state, disabledBy }) =>
-          (copyOf ?? disabledBy) === undefined && changed.includes(key) && state !== "started",
-      );
+    const status = this.init.handle.status();
+    const uses = `${everyNodeBut(unheardNodes(status, members))} uses the new configuration`;
+    const down = status.policy.groups.filter(
+      ({ key, copyOf, state, disabledBy }) =>
+        (copyOf ?? disabledBy) === undefined && changed.includes(key) && state !== "started",
+    );
     if (down.length > 0) {
       const why = firstOnes(down.map(({ key, why: reason }) => `${key} does not run: ${reason}`)).join("; ");
-      return { ok: false, reason: `every node uses the new configuration, but ${why}` };
+      return { ok: false, reason: `${uses}, but ${why}` };
     }
     const told = groups.map(({ group, kind }) => `${group} ${kind}`);
     const what = [...firstOnes(told), ...(rules === undefined ? [] : [rules])].join(", ");
-    return { ok: true, reason: `every node uses the new configuration${what === "" ? "" : `: ${what}`}` };
+    return { ok: true, reason: `${uses}${what === "" ? "" : `: ${what}`}` };
   }
 
   /** A node that cannot run with the agreed configuration stops its groups and leaves the cluster. One that is too busy to check it tries again. */
@@ -157,10 +160,15 @@ export class Agreement {
   }
 }
 
+/** Those of `names` that this node does not hear. */
+export function unheardNodes({ nodes }: ClusterStatus, names: readonly string[]): readonly string[] {
+  const heard = nodes.filter(({ state }) => state === "up" || state === "active").map(({ name }) => name);
+  return names.filter((name) => !heard.includes(name));
+}
+
 interface JointCheckInit {
   readonly handle: Pick<ClusterHandle, "access" | "status">;
-  /** What is wrong with it on this machine, as sentences. */
-  readonly check: (text: string) => Promise<readonly string[]>;
+  readonly check: (text: string) => Promise<Checked>;
   readonly nowMs?: () => number;
 }
 
@@ -187,6 +195,8 @@ export class JointCheck {
   private open: Open | undefined;
   /** An operator's request on this node is being checked. */
   private isAsking = false;
+  /** The remarks of the nodes about that request. */
+  private remarks: string[] = [];
   private readonly nowMs: () => number;
 
   constructor(private readonly init: JointCheckInit) {
@@ -198,11 +208,11 @@ export class JointCheck {
       const { from, message } = happening;
       const word = readCheckWord(message);
       if (word?.say === "done" && this.promised?.ask === word.ask) this.promised = undefined;
-      if (word?.say === "checked") this.answered(from, word.ask, word.problems);
+      if (word?.say === "checked") this.answered(from, word.ask, word);
       if (word?.say === "check")
-        void this.answer(word.ask, from, word.text).then((problems) =>
+        void this.answer(word.ask, from, word.text).then(({ problems, remark }) =>
           access.send(
-            checkMessage({ say: "checked", ask: word.ask, problems: problemTexts(problems) }),
+            checkMessage({ say: "checked", ask: word.ask, problems: problemTexts(problems), remark }),
             from,
           ),
         );
@@ -210,10 +220,13 @@ export class JointCheck {
   }
 
   /**
-   * Runs `then` when every living node can run with `text`; no other configuration is accepted meanwhile. Otherwise returns the problems, each
+   * Runs `then` with their remarks when every living node can run with `text`; no other configuration is accepted meanwhile. Otherwise returns the problems, each
    * with its node.
    */
-  async agreed<Value>(text: string, then: () => Promise<Value>): Promise<Value | readonly string[]> {
+  async agreed<Value>(
+    text: string,
+    then: (remarks: readonly string[]) => Promise<Value>,
+  ): Promise<Value | readonly string[]> {
     const { self, policy, nodes } = this.init.handle.status();
     const living = nodes
       .filter(({ kind, state }) => kind === "normal" && state !== "dead")
@@ -225,13 +238,14 @@ export class JointCheck {
       ];
     if (this.isAsking) return [busy(self)];
     this.isAsking = true;
+    this.remarks = [];
     const ask = randomUUID();
     try {
       for (const round of [[first], living.filter((name) => name !== first)]) {
         const problems = await this.round(ask, text, round, self);
         if (problems.length > 0) return problems;
       }
-      return await then();
+      return await then(this.remarks.toSorted());
     } finally {
       this.isAsking = false;
       if (this.promised?.ask === ask) this.promised = undefined;
@@ -255,8 +269,14 @@ export class JointCheck {
       CHECK_MS + 1000 * Math.floor(text.length / CHARACTERS_PER_SECOND),
     );
     for (const name of others) this.init.handle.access.send(checkMessage({ say: "check", ask, text }), name);
-    const own = nodes.includes(self) ? await this.answer(ask, self, text) : [];
-    return [...own.map((problem) => `${self}: ${problem}`), ...(await answers)];
+    const own = nodes.includes(self) ? this.noted(self, await this.answer(ask, self, text)) : [];
+    return [...own, ...(await answers)];
+  }
+
+  /** Keeps the node's remark, and returns its problems. */
+  private noted(node: string, { problems, remark }: Checked): readonly string[] {
+    if (remark !== undefined) this.remarks.push(`${node}: ${remark}`);
+    return problems.map((problem) => `${node}: ${problem}`);
   }
 
   private answersOf(ask: string, nodes: readonly string[], withinMs: number): Promise<readonly string[]> {
@@ -276,27 +296,27 @@ export class JointCheck {
     });
   }
 
-  private answered(from: string, ask: string, problems: readonly string[]): void {
+  private answered(from: string, ask: string, checked: Checked): void {
     const { open } = this;
     if (open?.ask !== ask || !open.missing.delete(from)) return;
-    open.problems.push(...problems.map((problem) => `${from}: ${problem}`));
+    open.problems.push(...this.noted(from, checked));
     if (open.missing.size === 0) open.complete();
   }
 
   private lost(node: string): void {
     if (this.promised?.by === node) this.promised = undefined;
     const { open } = this;
-    if (open !== undefined && open.missing.has(node)) this.answered(node, open.ask, [SILENT]);
+    if (open !== undefined && open.missing.has(node)) this.answered(node, open.ask, { problems: [SILENT] });
   }
 
-  private async answer(ask: string, by: string, text: string): Promise<readonly string[]> {
+  private async answer(ask: string, by: string, text: string): Promise<Checked> {
     const { promised } = this;
     if (promised !== undefined && promised.ask !== ask && this.nowMs() < promised.untilMs)
-      return [busy(promised.by)];
+      return { problems: [busy(promised.by)] };
     this.promised = { ask, by, untilMs: this.nowMs() + PROMISE_MS };
-    const problems = await this.init.check(text);
-    if (problems.length > 0 && this.promised?.ask === ask) this.promised = undefined;
-    return problems;
+    const checked = await this.init.check(text);
+    if (checked.problems.length > 0 && this.promised?.ask === ask) this.promised = undefined;
+    return checked;
   }
 }
 

@@ -66,6 +66,8 @@ export interface Examined {
   readonly file?: string;
   /** The file that is there has changes that were never agreed on. */
   readonly hasUnagreed?: boolean;
+  /** `file` differs from the one that is there, and cannot be written. */
+  readonly isReadOnly?: boolean;
 }
 
 export interface Change {
@@ -73,7 +75,7 @@ export interface Change {
   readonly groups: readonly GroupChange[];
   /** Changes of nodes, placement rules and the settings of features, as a sentence. */
   readonly rules?: string;
-  /** Changes that need a restart. With any of them no other change is taken over either. */
+  /** Changes that need a restart, or another command. With any of them no other change is taken over either. */
   readonly needsRestart: readonly Problem[];
 }
 
@@ -113,14 +115,33 @@ const KEYS: Readonly<Record<string, string>> = {
   "plugins.transport-mqtt": "media.mqtt",
 };
 
-/** The changes that need a restart of the daemon, each with its line. Empty: the running daemon can apply everything. */
-export function needsRestart(running: Before, next: GoodConfig): readonly Problem[] {
+/** Keys that are no part of the model, and that the daemon reads only when it starts. */
+export const READ_AT_START = [
+  "logging",
+  "security.readers",
+  "security.operators",
+  "security.keys",
+  "security.insecure",
+];
+
+/**
+ * The changes that need a restart of the daemon, each with its line. Empty: the running daemon can apply everything. `changedKeys`: those of
+ * `READ_AT_START` that have changed.
+ */
+export function needsRestart(
+  running: Before,
+  next: GoodConfig,
+  changedKeys: readonly string[],
+): readonly Problem[] {
   const all = obstaclesBetween(
     withoutSettings(running.model),
     withoutSettings(continued(next.model, running.model)),
   );
   // Settings that plugins get besides their own part follow from the others.
-  const causes = all.filter((one) => one.kind !== "fixed" || !isPassedToPlugin(one.part, next));
+  const causes = [
+    ...all.filter((one) => one.kind !== "fixed" || !isPassedToPlugin(one.part, next)),
+    ...changedKeys.map((part) => ({ kind: "fixed", part }) as const),
+  ];
   const problems = (causes.length > 0 ? causes : all).map((one) => problemOf(one, running, next));
   return [...new Map(problems.map((problem) => [problem.message, problem])).values()];
 }
@@ -189,7 +210,8 @@ function problemOf(obstacle: Obstacle, running: Before, next: GoodConfig): Probl
 
 function fixedProblem(part: string, running: Before, next: GoodConfig): Problem {
   const plugin = pluginOf(part);
-  const key = KEYS[part] ?? part.replace(/^providers\./, "");
+  const directive = plugin === API ? changedDirective(running.model, next) : undefined;
+  const key = directive ?? KEYS[part] ?? part.replace(/^providers\./, "");
   const at = plugin === undefined ? undefined : next.pluginPlace(plugin, []);
   const values = changedValues(key, running, next);
   const changed = values.find(({ from }) => from?.includes(":")) ?? values[0];
@@ -197,6 +219,17 @@ function fixedProblem(part: string, running: Before, next: GoodConfig): Problem 
   const message = `${what}, which needs a restart; write it on each node, and restart one daemon after the other`;
   if (changed?.from?.includes(":") === true) return problem(next, changed.from, message);
   return { ...problem(next, undefined, message), ...(at ?? writtenAt(next, key)) };
+}
+
+/** heartbeat's programs are given the directives of ha.cf, of which some have no other place in the model. */
+function changedDirective(running: ClusterModel, { model, settingsPath }: GoodConfig): string | undefined {
+  if (!settingsPath.endsWith("ha.cf")) return undefined;
+  const [before = {}, after = {}] = [running, model].map(
+    ({ plugins }) => (plugins.find(({ use }) => use === API)?.with as ApiPart | undefined)?.parameters,
+  );
+  return Object.keys({ ...before, ...after }).find(
+    (name) => name !== "auto_failback" && before[name] !== after[name],
+  );
 }
 
 /** For ha.cf, the only known position is the line in the origin of the effective value. */

@@ -1,8 +1,8 @@
 // `systole node add` and `systole node delete` on a running cluster: changes the cluster and the systole.yaml that all nodes agree on.
-import { textField, textMessage, type Logger } from "@systole/core/ports";
+import { textField, textMessage, type Logger, type NodeRequest } from "@systole/core/ports";
 import { errorsAmong, sentenceOf } from "../config/problem.js";
 import type { Answer, ClusterHandle, NodeEdit } from "../control/cluster-handle.js";
-import type { Agreement } from "./agree-on-configuration.js";
+import { type Agreement, unheardNodes } from "./agree-on-configuration.js";
 import type { ListedNodes } from "./edit-systole-yaml.js";
 import type { RunningConfiguration } from "./running-configuration.js";
 
@@ -30,11 +30,25 @@ export class NodeEdits {
   }
 
   async edit({ edit, addresses = {}, stop = false }: NodeEdit, signal: AbortSignal): Promise<Answer> {
-    if (edit.kind === "weight" || edit.kind === "site") return this.init.handle.editNodes(edit);
+    if (edit.kind === "weight" || edit.kind === "site") return this.tell(edit);
     const names = [...new Set(edit.nodes.map((name) => name.toLowerCase()))];
     if (edit.kind === "add") return this.add(names, addresses, signal);
     const refusal = stop ? await this.stopped(names, signal) : undefined;
     return refusal === undefined ? this.delete(names, signal) : { ok: false, reason: refusal };
+  }
+
+  /** Changes the list of nodes here. The peers are told, and do not confirm it. */
+  private async tell(edit: NodeRequest): Promise<Answer> {
+    const { handle } = this.init;
+    const status = handle.status();
+    const members = status.nodes.filter(({ kind }) => kind === "normal").map(({ name }) => name);
+    const absent = unheardNodes(
+      status,
+      members.filter((name) => !("nodes" in edit && edit.nodes.includes(name))),
+    );
+    const answer = await handle.editNodes(edit);
+    if (!answer.ok || absent.length === 0) return answer;
+    return { ok: true, reason: `${answer.reason}, except ${absent.join(", ")} (not heard)` };
   }
 
   private async add(
@@ -42,31 +56,23 @@ export class NodeEdits {
     addresses: NonNullable<NodeEdit["addresses"]>,
     signal: AbortSignal,
   ): Promise<Answer> {
-    const { handle, agreement, configuration } = this.init;
-    if (!agreement.isWhole) {
-      const answer = await handle.editNodes({ kind: "add", nodes: names });
-      if (!answer.ok) return answer;
-      const next = "also add it to the configuration files of every node";
-      return { ok: true, reason: `every node has added ${names.join(", ")}; ${next}` };
-    }
+    const { agreement, configuration } = this.init;
+    if (!agreement.isWhole)
+      return withAdvice(
+        await this.tell({ kind: "add", nodes: names }),
+        "also add it to the configuration files of every node",
+      );
     const add = Object.fromEntries(names.map((name) => [name, addresses[name] ?? []]));
-    const answer = await this.agreeOn({ add }, signal);
-    if (!answer.ok) return answer;
-    const next = `copy ${configuration.path} and the key to the new node, and start its daemon`;
-    return { ok: true, reason: `every node has added ${names.join(", ")}; ${next}` };
+    const next = `copy ${configuration.path} and the key to the new node, start its daemon, and see in \`systole status\` whether it joins`;
+    return withAdvice(await this.agreeOn({ add }, signal), next);
   }
 
   private async delete(names: readonly string[], signal: AbortSignal): Promise<Answer> {
-    const { handle, agreement } = this.init;
-    const answer = await handle.editNodes({ kind: "delete", nodes: names });
-    if (!answer.ok) return answer;
-    if (!agreement.isWhole) {
-      const next = "also delete it from the configuration files of every node";
-      return { ok: true, reason: `${names.join(", ")}: deleted on every node; ${next}` };
-    }
+    const answer = await this.tell({ kind: "delete", nodes: names });
+    if (!answer.ok || !this.init.agreement.isWhole)
+      return withAdvice(answer, "also delete it from the configuration files of every node");
     const agreed = await this.agreeOn({ delete: names }, signal);
-    if (agreed.ok)
-      return { ok: true, reason: `${names.join(", ")}: deleted on every node and from its systole.yaml` };
+    if (agreed.ok) return agreed;
     return {
       ok: false,
       reason: `${names.join(", ")}: deleted, but still in systole.yaml: ${agreed.reason}`,
@@ -77,7 +83,7 @@ export class NodeEdits {
     const { configuration, agreement } = this.init;
     const examined = await configuration.consider(undefined, { nodes });
     const lacking = errorsAmong(examined.problems).find(({ code }) => code === "medium.incomplete");
-    if (lacking === undefined) return agreement.agreeOn(examined, signal);
+    if (lacking === undefined) return agreement.apply(examined, signal);
     const [name = "NODE"] = Object.keys(nodes.add ?? {});
     return {
       ok: false,
@@ -108,4 +114,8 @@ export class NodeEdits {
     }
     return undefined;
   }
+}
+
+function withAdvice(answer: Answer, advice: string): Answer {
+  return answer.ok ? { ok: true, reason: `${answer.reason}; ${advice}` } : answer;
 }

@@ -1,5 +1,6 @@
 // Edits the text of a systole.yaml: takes over the groups, nodes and settings that all nodes have agreed on, and adds or removes nodes. Comments stay.
 import { isSameData } from "@systole/core";
+import { isRecord } from "@systole/core/ports";
 import { isMap, isNode, isPair, isScalar, isSeq, parseDocument, type Document } from "yaml";
 import { featureSettings } from "../config/feature-settings.js";
 
@@ -44,6 +45,7 @@ export function isAgreedAlike(one: string, other: string): boolean {
   return isAlikeIn(agreedKeys(), one, other);
 }
 
+/** A key may be a path, as in `security.readers`. */
 export function isAlikeIn(keys: readonly string[], one: string, other: string): boolean {
   return isSameData(partOf(one, keys), partOf(other, keys));
 }
@@ -53,7 +55,9 @@ function partOf(text: string, keys: readonly string[]): unknown {
   // A file that is being written is incomplete.
   if (document.errors.length > 0) return text;
   const json = jsonOf(document);
-  return keys.map((key) => json[key]);
+  return keys.map((key) =>
+    key.split(".").reduce<unknown>((part, name) => (isRecord(part) ? part[name] : undefined), json),
+  );
 }
 
 function restOf(document: Document): unknown {

@@ -56,5 +56,5 @@ it("refuses a file whose access rules `apply` would drop", { timeout: 60_000 }, 
   made.remove();
   made = makeWholeDirectory(placed);
   expect(await severityOf(placed, "yaml.contradiction")).toEqual([]);
-  expect(await severityOf(`${placed}security: { readers: root }\n`, "yaml.contradiction")).toEqual(["error"]);
+  expect(await severityOf(`${placed}security: { mode: off }\n`, "yaml.contradiction")).toEqual(["error"]);
 });

@@ -1,5 +1,6 @@
 // Examines another configuration for a running daemon: the checks of `systole check`, the keys, and what differs from the running one. Plain data
 // in, plain data out, because a process of its own does it.
+import { access, constants } from "node:fs/promises";
 import { join } from "node:path";
 import {
   firstOnes,
@@ -36,6 +37,7 @@ import { refusals, reloadedResources, unfitResources } from "../plugins/plugin-p
 import { pluginsWithNewCode } from "./changed-code.js";
 import {
   needsRestart,
+  READ_AT_START,
   runningBy,
   type Change,
   type Examined,
@@ -88,7 +90,11 @@ async function examineFiles(request: ExamineRequest, machine: Machine | undefine
   const file = isUpToDate
     ? there.text
     : agreedFile({ self: running.model.self, own: there.text, agreed, before });
-  return { ...found, file };
+  const isWritable = await access(options.haDirectory, constants.W_OK).then(
+    () => true,
+    () => false,
+  );
+  return { ...found, file, ...(!isWritable && !isUpToDate && { isReadOnly: true }) };
 }
 
 /** `apply` leaves keys and access as each node has them, so a file that changes them is refused. */
@@ -178,11 +184,15 @@ function endangering(
 
 function changeTo(loaded: GoodConfig, running: Running, reloaded: readonly string[]): Change {
   const rules = changedRules(running.model, loaded.model);
+  const [before = "", after = ""] = [running.systoleYamlText, loaded.systoleYamlText];
+  const changedKeys = isAlikeIn(READ_AT_START, before, after)
+    ? []
+    : READ_AT_START.filter((key) => !isAlikeIn([key], before, after));
   return {
     next: runningBy(loaded),
     groups: changedGroups(running.model, loaded.model, reloaded),
     ...(rules !== undefined && { rules }),
-    needsRestart: needsRestart(running, loaded),
+    needsRestart: needsRestart(running, loaded, changedKeys),
   };
 }
 

@@ -29,7 +29,7 @@ class Daemons {
       };
       const check = async () => {
         this.checking();
-        return this.problems.get(name) ?? [];
+        return { problems: this.problems.get(name) ?? [] };
       };
       this.checks.set(name, new JointCheck({ handle: { access, status: () => this.status(name) }, check }));
     }

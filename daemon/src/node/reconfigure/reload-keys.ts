@@ -1,4 +1,5 @@
 // New keys for a running daemon: the keys that sign frames and the keys that seal them, as SIGHUP and `systole keys reload` read them again.
+import { isSameData } from "@systole/core";
 import { SystoleError, type Logger, errorText } from "@systole/core/ports";
 import type { GoodConfig } from "../config/read-config.js";
 import { CRC_ADVICE } from "../config/security.js";
@@ -11,16 +12,28 @@ const SIGNING_PLUGIN = "auth-classic";
 export class KeyReload {
   /** crc signed frames until now. It stays accepted while authkeys lists it, for nodes that do not sign with a key yet. */
   acceptsCrc: boolean;
+  private signing: UsableKeys | undefined;
 
   /** `started`: the configuration that the daemon started with. */
   constructor(
     private readonly log: Logger,
     private readonly started: Pick<GoodConfig, "model" | "security">,
   ) {
-    const first = started.model.plugins.find(({ use }) => use === SIGNING_PLUGIN)?.with as
+    this.signing = started.model.plugins.find(({ use }) => use === SIGNING_PLUGIN)?.with as
       | UsableKeys
       | undefined;
-    this.acceptsCrc = first !== undefined && signsWithCrc(first);
+    this.acceptsCrc = this.signing !== undefined && signsWithCrc(this.signing);
+  }
+
+  /** What `reload` would change, as a sentence. Undefined: nothing. */
+  pending(handle: ClusterHandle, { signing, sealing }: KeysRead): string | undefined {
+    const mode = handle.status().keys?.mode ?? "off";
+    if ("mode" in sealing && sealing.mode !== mode)
+      return `security.mode changed from ${mode} to ${sealing.mode}`;
+    const inUse = this.signing;
+    if (inUse === undefined || "refused" in signing) return undefined;
+    const isSame = inUse.sign === signing.sign && isSameData(inUse.keys, signing.keys);
+    return isSame ? undefined : "the keys that sign frames have changed";
   }
 
   /** Never rejects. Invalid keys change nothing; heartbeat would shut down. */
@@ -54,6 +67,7 @@ export class KeyReload {
         throw new SystoleError("AUTHKEYS_INVALID", `the new keys would sign with crc; ${CRC_ADVICE}`);
       const crcToo = !signsCrc && this.acceptsCrc && keys.some(({ method }) => method === "crc");
       await handle.renewKeys({ use: SIGNING_PLUGIN, with: { sign, keys, ...(crcToo && { crcToo }) } });
+      this.signing = renewed;
       this.acceptsCrc = signsCrc || crcToo;
       log.info("daemon.keys.renewed", { sign, accepted: keys.map(({ index }) => index) });
       if (crcToo) {

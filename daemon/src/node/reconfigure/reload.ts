@@ -1,6 +1,8 @@
 // Handles SIGHUP, and the requests that concern the configuration of a running daemon, such as `systole plan`, `apply` and `reload`.
 import { errorText } from "@systole/core/errors";
 import type { Logger } from "@systole/core/ports";
+import type { GivenFile } from "../config/config-file.js";
+import { errorsAmong, Problems, WHOLE_FILE } from "../config/problem.js";
 import type { GoodConfig } from "../config/read-config.js";
 import type { Answer, ClusterHandle, DaemonRequests } from "../control/cluster-handle.js";
 import { Agreement } from "./agree-on-configuration.js";
@@ -24,11 +26,14 @@ export class Reloads {
   async all(handle: ClusterHandle): Promise<Answer> {
     try {
       let keys: Answer | undefined;
+      let hasNewKeys = false;
       const reloadKeys = async (examined: Examined): Promise<void> => {
+        hasNewKeys = (await this.keyReload()).pending(handle, examined.keys) !== undefined;
         keys = await this.reloadKeys(handle, examined.keys);
       };
       const groups = await this.reloadGroups(handle, reloadKeys);
-      return keys?.ok === false ? { ok: false, reason: `${keys.reason}; ${groups.reason}` } : groups;
+      if (keys === undefined || (keys.ok && !hasNewKeys)) return groups;
+      return { ok: keys.ok && groups.ok, reason: `${keys.reason}; ${groups.reason}` };
     } catch (error) {
       // The code for this is loaded only now, and fails if another version was installed since the daemon started.
       const reason = errorText(error);
@@ -73,13 +78,32 @@ export class Reloads {
     return {
       plan: async (systoleYaml) => {
         const { planOf } = await import("./plan-document.js");
-        return planOf(await configuration.consider(systoleYaml), configuration.model, handle);
+        return planOf(await this.withPendingKeys(handle, systoleYaml), configuration.model, handle);
       },
-      apply: (systoleYaml, signal) => agreement.apply(systoleYaml, signal),
+      apply: async (systoleYaml, signal) =>
+        agreement.apply(await this.withPendingKeys(handle, systoleYaml), signal),
       editNodes: (edit, signal) => nodes.edit(edit, signal),
       reload: () => this.all(handle),
       reloadKeys: async () => this.reloadKeys(handle, (await configuration.consider()).keys),
     };
+  }
+
+  /** Examines a configuration, and adds its keys that the daemon does not use yet. `reload` takes them over, but `apply` does not. */
+  private async withPendingKeys(
+    handle: ClusterHandle,
+    systoleYaml: GivenFile | undefined,
+  ): Promise<Examined> {
+    const examined = await this.configuration.consider(systoleYaml);
+    const { change, settingsPath } = examined;
+    const pending = (await this.keyReload()).pending(handle, examined.keys);
+    if (change === undefined || pending === undefined) return examined;
+    if (change.next.model.placement === undefined) {
+      const rules = change.rules === undefined ? pending : `${change.rules}; ${pending}`;
+      return { ...examined, change: { ...change, rules } };
+    }
+    const refused = new Problems(settingsPath);
+    refused.error(WHOLE_FILE, "yaml.contradiction", `${pending}, ${NOT_BY_APPLY}`);
+    return { ...examined, change: { ...change, needsRestart: [...change.needsRestart, ...refused.found] } };
   }
 
   private async reloadKeys(handle: ClusterHandle, read: KeysRead): Promise<Answer> {
@@ -93,8 +117,9 @@ export class Reloads {
 
   /** Nodes that share their configuration change it only by `systole apply`. */
   private answerForShared({ change, problems }: Examined): Answer {
-    if (change !== undefined && !changesSomething(change))
-      return { ok: true, reason: nothingChanged({ problems }) };
+    const errors = change?.needsRestart ?? errorsAmong(problems);
+    if (errors.length > 0) return this.configuration.kept(errors);
+    if (!changesSomething(change)) return { ok: true, reason: nothingChanged({ problems }) };
     this.log.warn("daemon.configuration.kept", { reason: NOT_AGREED });
     return { ok: false, reason: NOT_AGREED };
   }
@@ -102,5 +127,7 @@ export class Reloads {
 
 const UNAPPLIED =
   "the files have changes of groups that this daemon does not use yet; apply them first with `systole reload` or `systole apply`, or undo them";
+const NOT_BY_APPLY =
+  "which `systole apply` does not take over; make the change on each node, and run `systole keys reload` there";
 const NOT_AGREED =
   "the configuration of this node differs from the one that all nodes share; `systole plan` shows the differences, and `systole apply` applies them on every node";

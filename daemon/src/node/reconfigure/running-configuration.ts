@@ -1,7 +1,7 @@
 // The configuration that this daemon uses, and its replacement while the daemon runs: completely, or not at all.
 import { readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { type ClusterModel, firstOnes } from "@systole/core";
+import { type ClusterModel, firstOnes, secretsIn } from "@systole/core";
 import { errorText } from "@systole/core/errors";
 import { replaceFile } from "@systole/core/files";
 import { type Logger, Mutex } from "@systole/core/ports";
@@ -25,6 +25,14 @@ interface RunningConfigurationInit {
   readonly log: Logger;
   /** Called after each replacement of the configuration. */
   readonly holds: (model: ClusterModel) => void;
+}
+
+/** The result of one node's check, in sentences. */
+export interface Checked {
+  /** Why the node cannot use the configuration. */
+  readonly problems: readonly string[];
+  /** What the operator should know if it is applied. */
+  readonly remark?: string | undefined;
 }
 
 export class RunningConfiguration {
@@ -90,11 +98,15 @@ export class RunningConfiguration {
     });
   }
 
-  /** Returns the reasons why this node cannot use a configuration that is proposed for all nodes, as sentences. Changes nothing. */
-  async problemsWith(text: string): Promise<readonly string[]> {
+  /** Checks a configuration that is proposed for all nodes. Changes nothing. */
+  async check(text: string): Promise<Checked> {
     this.asked = text;
-    const { problems, change } = await this.consider(this.fileWith(text), { isForAll: true, wasAsked: true });
-    return (change?.needsRestart ?? errorsAmong(problems)).map(sentenceOf);
+    const examined = await this.consider(this.fileWith(text), { isForAll: true, wasAsked: true });
+    const problems = (examined.change?.needsRestart ?? errorsAmong(examined.problems)).map(sentenceOf);
+    if (examined.isReadOnly === true)
+      return { problems, remark: `${this.path} stays as it is, because it cannot be written` };
+    if (examined.hasUnagreed !== true) return { problems };
+    return { problems, remark: `${this.path} stays as it is, because it has edits that were not applied` };
   }
 
   private fileWith(text: string): GivenFile {
@@ -149,7 +161,8 @@ export class RunningConfiguration {
     this.init.log.warn("daemon.configuration.not-applied", { path, agreed, advice });
   }
 
-  private kept(errors: readonly Problem[]): Answer {
+  /** Logs why the configuration stays as it is, and returns the refusal. */
+  kept(errors: readonly Problem[]): Answer {
     for (const { code, file, line, message } of errors)
       this.init.log.error("daemon.configuration.kept", { code, file, line, message, advice: KEPT });
     const [first] = errors;
@@ -175,8 +188,8 @@ function summaryOf(changes: readonly GroupChange[]): string {
 
 /**
  * Replaces a configuration file, and saves its former text as `PATH.former`. `before` is the text that the daemon has used so far; it is saved if the
- * file already has the new text, because an operator has edited it. Returns the path of the saved text, or undefined if nothing has changed. Throws
- * errors of the file system.
+ * file already has the new text, because an operator has edited it. Returns the path of the saved text, or undefined if nothing has changed. A file
+ * that every user can read becomes private when it gets a secret. Throws errors of the file system.
  */
 export async function replaceConfiguration(
   path: string,
@@ -188,7 +201,10 @@ export async function replaceConfiguration(
   const former = found === text ? before : found;
   if (former === text) return undefined;
   const backup = `${path}.former`;
-  const mode = (there?.mode ?? 0o600) & 0o777;
+  const usual = (there?.mode ?? 0o600) & 0o777;
+  const known = new Set(secretsIn(former));
+  const exposes = (usual & 0o004) !== 0 && secretsIn(text).some((secret) => !known.has(secret));
+  const mode = exposes ? 0o600 : usual;
   if (former !== "") await replaceFile(backup, former, { mode });
   if (found !== text) await replaceFile(path, text, { mode });
   return backup;

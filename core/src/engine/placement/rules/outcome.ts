@@ -103,8 +103,13 @@ function whyItStays(allotted: Allotted, { node }: Slot, situation: Situation): R
 function whyBest(allotted: Allotted, { node }: Slot, situation: Situation): Reason {
   const rivals = otherChoices(allotted, node, situation);
   if (rivals.length === 0) return because("placement", [node], `${node} is the only node that can run it`);
-  const own = scoreText(allotted.scores.get(node));
-  return because("placement", [node], `${node} has the highest score: ${own} (${rivals.join(", ")})`);
+  const own = allotted.scores.get(node) ?? NO_SCORE;
+  const isEqual = ([name, score]: readonly [string, NodeScore]): boolean =>
+    name !== node && isUsable(name, situation) && compareScores(own, score) === 0;
+  const text = [...allotted.scores].some(isEqual)
+    ? `spread evenly: no node is preferred to ${node}`
+    : `${node} has the highest score: ${scoreText(own)} (${rivals.join(", ")})`;
+  return because("placement", [node], text);
 }
 
 /** At most three, the best first. */
