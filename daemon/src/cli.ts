@@ -77,7 +77,7 @@ export function makeProgram(terminal: Terminal, done: (exitCode: number) => void
       getErrHasColors: () => terminal.err.hasColours,
     });
   nodeCommands(program, terminal);
-  if (first !== "run") for (const { commands } of features()) commands(program, terminal);
+  if (first !== "run") for (const { commands } of features()) commands?.(program, terminal);
   return program;
 }
 

@@ -14,5 +14,7 @@ export async function startProblemOf(
   const ask = async (): Promise<unknown> =>
     agent.test === undefined ? (await agent.validate(spec, signal))[0] : agent.test(spec, signal);
   const reason = await waitFor(ask().catch(errorText), { signal });
-  return signal.aborted ? undefined : { reason: typeof reason === "string" ? agentText(reason, spec) : undefined };
+  return signal.aborted
+    ? undefined
+    : { reason: typeof reason === "string" ? agentText(reason, spec) : undefined };
 }

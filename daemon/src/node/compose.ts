@@ -149,10 +149,11 @@ async function startCluster(
   return cluster;
 }
 
-function placesOf({ stateDirectory, logFiles }: ComposeOptions): readonly KeptPlace[] {
+function placesOf({ stateDirectory, runDirectory, logFiles }: ComposeOptions): readonly KeptPlace[] {
   return [
     { holds: "state", path: stateDirectory },
     { holds: "journal", path: journalDirectory(stateDirectory) },
+    ...(runDirectory === undefined ? [] : [{ holds: "runtime files", path: runDirectory } as const]),
     ...logFiles.map((path) => ({ holds: "log", path }) as const),
   ];
 }

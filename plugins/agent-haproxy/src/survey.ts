@@ -1,5 +1,4 @@
 // Determines the state of one HAProxy from the process table, also if another program has started or reloaded it. A file records the remaining facts.
-import { readFile } from "node:fs/promises";
 import { basename } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ResourceState } from "@systole/sdk";
@@ -101,10 +100,7 @@ export async function readRecord(proxy: Proxy): Promise<ProxyRecord | undefined>
 }
 
 export function writeRecord(proxy: Proxy, { idle, worker, digest }: ProxyRecord): Promise<void> {
-  return writeNote(
-    ownPath(proxy, "state"),
-    `${idle ? "idle" : "serving"}\n${worker}\n${digest}\n`,
-  );
+  return writeNote(ownPath(proxy, "state"), `${idle ? "idle" : "serving"}\n${worker}\n${digest}\n`);
 }
 
 /** The agent's files: its record, its addition to the configuration, and its command socket. */

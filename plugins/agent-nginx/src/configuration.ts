@@ -54,7 +54,13 @@ interface Reading {
 export async function readConfiguration(file: string, build: NginxBuild): Promise<NginxConfiguration> {
   const text = await readFile(file, "utf8");
   const hash = createHash("sha256");
-  const reading: Reading = { directory: dirname(file), filesLeft: MAX_FILES, texts: new Map(), hash, written: new Set() };
+  const reading: Reading = {
+    directory: dirname(file),
+    filesLeft: MAX_FILES,
+    texts: new Map(),
+    hash,
+    written: new Set(),
+  };
   hash.update(text);
   const directives = await withIncludes(parseDirectives(text), reading);
   const pidFile = resolve(build.prefix, lastArgument(directives, "pid") ?? build.pidFile);

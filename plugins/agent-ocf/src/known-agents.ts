@@ -58,7 +58,11 @@ export const NEED_ATTRIBUTES: ReadonlySet<string> = new Set([
 export const ONE_AT_A_TIME: ReadonlySet<string> = new Set(["heartbeat:rabbitmq-cluster"]);
 
 /** Agents whose `validate-all` fails where the addresses of their group are missing. */
-export const NEED_ADDRESSES: ReadonlySet<string> = new Set(["heartbeat:IPsrcaddr", "heartbeat:Route", "heartbeat:ipsec"]);
+export const NEED_ADDRESSES: ReadonlySet<string> = new Set([
+  "heartbeat:IPsrcaddr",
+  "heartbeat:Route",
+  "heartbeat:ipsec",
+]);
 
 /** Scripts of bash that call one of Pacemaker's programs by this path. */
 export const FIXED_PATHS: ReadonlyMap<string, string> = new Map([

@@ -19,7 +19,10 @@ export type Request =
 
 export type Programs = Pick<StonithConfig, "program" | "externalDirectory" | "environment">;
 
-const QUERIES = { hosts: { script: "gethosts", option: "-l" }, status: { script: "status", option: "-S" } } as const;
+const QUERIES = {
+  hosts: { script: "gethosts", option: "-l" },
+  status: { script: "status", option: "-S" },
+} as const;
 const EXTERNAL = "external/";
 const OWN_SCRIPTS = fileURLToPath(new URL("../scripts", import.meta.url));
 const CLUSTER_GLUE = "/usr/share/cluster-glue";
@@ -44,7 +47,8 @@ export function programFor(
     const args = request.kind === "fence" ? [request.action, request.host] : [QUERIES[request.kind].script];
     return { command: externalScript(programs, type), args, env };
   }
-  const args = request.kind === "fence" ? ["-T", request.action, request.host] : [QUERIES[request.kind].option];
+  const args =
+    request.kind === "fence" ? ["-T", request.action, request.host] : [QUERIES[request.kind].option];
   return { command: programs.program, args: ["-t", type, "-E", ...args], env };
 }
 

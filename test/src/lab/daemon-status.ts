@@ -10,9 +10,12 @@ interface ControlAnswer {
   readonly status?: unknown;
 }
 
-/** Undefined when no daemon answers. */
-export async function askStatus(host: Host): Promise<StatusDocument | undefined> {
-  const answer = await askControl(host, { command: "status" });
+/** Undefined when no daemon answers. `peers`: with the problems that they report. */
+export async function askStatus(
+  host: Host,
+  options: { readonly peers?: boolean } = {},
+): Promise<StatusDocument | undefined> {
+  const answer = await askControl(host, { command: "status", ...options });
   return answer?.ok === true ? (answer.status as StatusDocument) : undefined;
 }
 
@@ -52,7 +55,7 @@ export interface StatusDocument {
     readonly dialect: string;
     readonly generation: number;
   }[];
-  readonly alerts?: readonly { readonly level: string; readonly text: string }[];
+  readonly alerts?: readonly { readonly level: string; readonly name: string; readonly text: string }[];
   readonly problems?: readonly string[];
   readonly addressGuard?: { readonly state: string; readonly pid?: number };
   readonly isolation?: { readonly rule: string; readonly serves: boolean };

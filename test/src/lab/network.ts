@@ -24,7 +24,11 @@ const DROP_FRAGMENTS = `for limit in ipv4/ipfrag_low ipv4/ipfrag_high ipv6/ip6fr
 done`;
 
 export class LabNetwork {
-  private constructor(private readonly switchHost: Host) {}
+  private constructor(
+    private readonly switchHost: Host,
+    private readonly attachments: readonly Attachment[],
+    private readonly options: Required<NetworkOptions>,
+  ) {}
 
   /** Creates the bridge and connects every host through `device`. Resolves when every carrier is up. */
   static async build(
@@ -32,20 +36,37 @@ export class LabNetwork {
     attachments: readonly Attachment[],
     { device = "eth0", carriesFragments = false }: NetworkOptions = {},
   ): Promise<LabNetwork> {
-    const plan = ["link add name br0 type bridge stp_state 0 mcast_snooping 0", "link set br0 up"];
-    const mtu = `mtu ${carriesFragments ? 1500 : SMALL_MTU}`;
-    for (const { host } of attachments) {
-      plan.push(
-        `link add name ${port(host)} ${mtu} type veth peer name ${device} ${mtu} netns ${String(host.pid)}`,
-      );
-      plan.push(`link set ${port(host)} master br0 up`);
-    }
-    // `netns PID` uses the machine's process numbers, so only the network namespace of the switch is entered.
-    await batch(switchHost, plan);
-    await Promise.all(attachments.map((one) => configure(one, device)));
+    const network = new LabNetwork(switchHost, attachments, { device, carriesFragments });
+    await batch(switchHost, [
+      "link add name br0 type bridge stp_state 0 mcast_snooping 0",
+      "link set br0 up",
+    ]);
+    await network.connect(attachments);
     if (!carriesFragments)
       await Promise.all(attachments.map(({ host }) => host.must(["sh", "-c", DROP_FRAGMENTS])));
-    return new LabNetwork(switchHost);
+    return network;
+  }
+
+  /** Deletes the host's interface. */
+  async removeCard(host: Host): Promise<void> {
+    await batch(this.switchHost, [`link del ${port(host)}`]);
+  }
+
+  /** Makes the interface again, with another index and another hardware address. */
+  insertCard(host: Host): Promise<void> {
+    return this.connect(this.attachments.filter((one) => one.host === host));
+  }
+
+  private async connect(attachments: readonly Attachment[]): Promise<void> {
+    const { device, carriesFragments } = this.options;
+    const mtu = `mtu ${carriesFragments ? 1500 : SMALL_MTU}`;
+    const plan = attachments.flatMap(({ host }) => [
+      `link add name ${port(host)} ${mtu} type veth peer name ${device} ${mtu} netns ${String(host.pid)}`,
+      `link set ${port(host)} master br0 up`,
+    ]);
+    // `netns PID` uses the machine's process numbers, so only the network namespace of the switch is entered.
+    await batch(this.switchHost, plan);
+    await Promise.all(attachments.map((one) => configure(one, device)));
   }
 
   /** Pulls the cable: the host loses its carrier. */

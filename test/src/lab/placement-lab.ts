@@ -26,6 +26,8 @@ interface PlacementLabOptions<Name extends string> {
   readonly files: readonly ViewFile[];
   /** The cluster's addresses; a machine that loses its power loses them. */
   readonly held: readonly string[];
+  /** The nodes also have `eth1`, with their addresses in 10.10.181.0/24. */
+  readonly hasSecondNetwork?: boolean;
 }
 
 export class PlacementLab<Name extends string> {
@@ -38,6 +40,7 @@ export class PlacementLab<Name extends string> {
     readonly client: Host,
     readonly network: LabNetwork,
     private readonly held: readonly string[],
+    readonly secondNetwork: LabNetwork | undefined,
   ) {}
 
   /** Creates the hosts. No daemon runs yet. Throws LabError when a requirement is missing. */
@@ -61,7 +64,14 @@ export class PlacementLab<Name extends string> {
         attachments.push({ host, address: `${address}/24` });
       }
       const network = await LabNetwork.build(switchHost, attachments);
-      return new PlacementLab(directory, nodes, [switchHost, client], client, network, options.held);
+      const secondSwitch = options.hasSecondNetwork === true ? await start("switch2") : undefined;
+      const second = attachments
+        .slice(1)
+        .map(({ host, address }) => ({ host, address: address.replace(".180.", ".181.") }));
+      const secondNetwork =
+        secondSwitch && (await LabNetwork.build(secondSwitch, second, { device: "eth1" }));
+      const others = [switchHost, client, ...(secondSwitch ? [secondSwitch] : [])];
+      return new PlacementLab(directory, nodes, others, client, network, options.held, secondNetwork);
     } catch (error) {
       await Promise.all(hosts.map((host) => host.close()));
       rmSync(directory, { recursive: true, force: true });
@@ -122,10 +132,10 @@ export class PlacementLab<Name extends string> {
     await waitFor(what, isSo, { timeoutMs: PATIENCE_MS, everyMs: 200, describe });
   }
 
-  /** Requests the page at `address` every 10 ms until `stopAsking`, or until the lab is closed. Returns the attempts, a list that grows. */
-  askAlways(address: string, timeoutMs = 2000): readonly Attempt[] {
+  /** Requests the page at `address` every `everyMs` until `stopAsking`, or until the lab is closed. Returns the attempts, a list that grows. */
+  askAlways(address: string, timeoutMs = 2000, everyMs = 10): readonly Attempt[] {
     const attempts: Attempt[] = [];
-    const command = [process.execPath, CLIENT_PROGRAM, address, "10", String(timeoutMs)];
+    const command = [process.execPath, CLIENT_PROGRAM, address, String(everyMs), String(timeoutMs)];
     const user = this.client.spawn(command, ["pipe", "pipe", "inherit"]);
     this.users.push(user);
     if (user.stdout !== null)

@@ -31,14 +31,15 @@ interface PoweredMachines<Name extends string> {
   readonly afterPowerLoss: (name: Name) => Promise<void>;
 }
 
+/** On a node that has this file, the device fails. */
+export const POWER_REFUSES = "/var/www/power-refuses";
 const ASKED = "/var/log/power.asked";
 const ANSWERED = "/var/log/power.answered";
 const LOOK_EVERY_MS = 10;
 const SDK = fileURLToPath(new URL("../../../sdk/dist/index.js", import.meta.url));
 
-const pluginFor = (
-  names: readonly string[],
-): string => `import { appendFile, readFile } from "node:fs/promises";
+const pluginFor = (names: readonly string[]): string => `import { existsSync } from "node:fs";
+import { appendFile, readFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { definePlugin, FenceDevice } from ${JSON.stringify(SDK)};
 
@@ -46,6 +47,7 @@ const NODES = ${JSON.stringify(names)};
 let last = 0;
 
 async function ask(action, node, signal) {
+  if (existsSync("${POWER_REFUSES}")) throw new Error("login refused");
   const id = \`\${process.pid}-\${(last += 1)}\`;
   await appendFile("${ASKED}", JSON.stringify({ id, action, node }) + "\\n");
   while (!signal.aborted) {

@@ -4,7 +4,7 @@ import { disabledText } from "./rules/allocation.js";
 import { promotionOf } from "./rules/dependencies.js";
 import { situationOf } from "./rules/situation.js";
 
-const NOTHING = { nowMs: 0, quorum: true, nodes: [], running: [], failures: [], wishes: [], promotion: [], maintenance: [] }; // prettier-ignore
+export const NOTHING = { nowMs: 0, quorum: true, nodes: [], running: [], failures: [], wishes: [], promotion: [], maintenance: [] }; // prettier-ignore
 
 export function withOperatorSettings(
   views: readonly GroupView[],

@@ -39,6 +39,7 @@ import { RecordApplier } from "./record-applier.js";
 import { judgeChange, recordedBy, RecordRequests } from "./recorded-wishes.js";
 import { restartPlan } from "./request-plan.js";
 import { ScoredDirector } from "./scored-director.js";
+import { withoutNeedlessObstacles, withUnfitCopies } from "./spare-views.js";
 import type { Configured, Owned, PlacementStrategy } from "./strategy.js";
 
 export class ScoredStrategy implements PlacementStrategy {
@@ -231,16 +232,20 @@ export class ScoredStrategy implements PlacementStrategy {
       const { text: why, cause, about } = waiting;
       return { ...group, why, cause, about };
     });
+    const record = this.keeper.record();
+    const attributes = this.cooperation.attributesView(this.rules, record);
+    const copies = this.cooperation.withRoles(groupViews(groups, this.copies, this.configured));
+    const views = withOperatorSettings(
+      withUnfitCopies(copies, () => this.scores()),
+      this.rules,
+      record,
+    );
     return {
       ...seen,
-      groups: withOperatorSettings(
-        this.cooperation.withRoles(groupViews(groups, this.copies, this.configured)),
-        this.rules,
-        this.keeper.record(),
-      ),
-      attributes: this.cooperation.attributesView(this.rules, this.keeper.record()),
+      groups: withoutNeedlessObstacles(views, this.rules, attributes),
+      attributes,
       ...(coordinator !== undefined && { coordinator }),
-      record: this.keeper.record(),
+      record,
     };
   }
 

@@ -12,7 +12,8 @@ export function certificates(context: DaemonContext): Source {
     isCostly: true,
     async examine(signal) {
       const paths: (readonly string[])[] = [];
-      for (const { agent, spec } of localResources(context)) paths.push((await agent.files?.(spec, signal)) ?? []);
+      for (const { agent, spec } of localResources(context))
+        paths.push((await agent.files?.(spec, signal)) ?? []);
       return { alerts: await expired.among(paths.flat()) };
     },
   };

@@ -21,12 +21,17 @@ export function interfaces(context: DaemonContext): Source {
       if (model().providers.transports.length < 2) return {};
       const { self, nodes, health } = handle.status();
       const media = health?.carriers.flatMap((one) => (one.state === "up" ? one.interface : [])) ?? [];
-      const peers = nodes.filter(({ name, kind, state }) => kind === "normal" && name !== self && state === "active");
+      const peers = nodes.filter(
+        ({ name, kind, state }) => kind === "normal" && name !== self && state === "active",
+      );
       const hasOtherNetwork = peers.some(({ links }) => new Set(links.map(({ name }) => name)).size > 1);
       const hearing = new Map([[self, hearingOf(nodes)]]);
       for (const { name } of hasOtherNetwork ? peers : []) {
         if (media.every((medium) => worksFor(self, medium, hearing))) break;
-        const answer = checked(await call(name, "status", { part: "hearing" }, { signal, timeoutMs: EVERY_MS }), Hearing);
+        const answer = checked(
+          await call(name, "status", { part: "hearing" }, { signal, timeoutMs: EVERY_MS }),
+          Hearing,
+        );
         if (answer.ok) hearing.set(name, answer.value);
       }
       const broken = media.filter((medium) => isBroken(self, medium, hearing, (host) => isOn(medium, host)));
@@ -43,7 +48,8 @@ export function interfaces(context: DaemonContext): Source {
       .flatMap(({ name, agent }) => {
         const parsed = agent === "ipaddr" && parseAddressResource(specOf(model(), name)?.args[0] ?? "");
         if (parsed === false || !parsed.ok) return [];
-        const isHere = parsed.interface === undefined ? isOn(medium, parsed.address) : parsed.interface === medium;
+        const isHere =
+          parsed.interface === undefined ? isOn(medium, parsed.address) : parsed.interface === medium;
         return isHere ? { resource: name, reason } : [];
       });
   }
@@ -64,7 +70,9 @@ export function isBroken(
 ): boolean {
   // The only link of a ping node has the name of that node.
   const reachesPingNode = (node: string): boolean =>
-    Object.entries(hearing.get(node) ?? {}).some(([name, links]) => links.includes(name) && isNeighbour(name));
+    Object.entries(hearing.get(node) ?? {}).some(
+      ([name, links]) => links.includes(name) && isNeighbour(name),
+    );
   const works = (node: string): boolean => worksFor(node, medium, hearing) || reachesPingNode(node);
   return !works(self) && [...hearing.keys()].some(works);
 }

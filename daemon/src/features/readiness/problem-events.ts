@@ -28,7 +28,9 @@ export function problemEvents({ handle, log }: Pick<DaemonContext, "handle" | "l
   return {
     everyMs: EVERY_MS,
     async examine() {
-      const hasLookFound = [...known.values()].some(({ alert }) => /^(disk-full|quorum-silent)$/.test(alert.name));
+      const hasLookFound = [...known.values()].some(({ alert }) =>
+        /^(disk-full|quorum-silent)$/.test(alert.name),
+      );
       if ((round += 1) % LOOK_EVERY_ROUNDS === ROUNDS || hasLookFound) await handle.look();
       const status = statusDocument(handle.status());
       const present = new Map(status.alerts?.filter(lasts).map((alert) => [identityOf(alert), alert]));

@@ -42,7 +42,9 @@ export function localResources({ handle, model }: DaemonContext): readonly Local
   const { self, groups, placement } = model();
   const views = handle.status().policy.groups;
   const active = new Set(views.flatMap(({ key, copyOf = key, owner }) => (owner === self ? copyOf : [])));
-  const forbidden = new Set(placement?.groups.flatMap(({ name, never }) => (never?.includes(self) ? name : [])));
+  const forbidden = new Set(
+    placement?.groups.flatMap(({ name, never }) => (never?.includes(self) ? name : [])),
+  );
   const followers = followersIn(model());
   return groups.flatMap(({ key: group, resources }) => {
     const services = forbidden.has(group) ? [] : resources.filter(({ agent }) => agent !== "ipaddr");
@@ -50,7 +52,14 @@ export function localResources({ handle, model }: DaemonContext): readonly Local
     return services.flatMap((member, position) => {
       const [spec, agent] = [specOf(model(), member.name), handle.agent?.(member.agent)];
       if (spec === undefined || agent === undefined || member.rules?.monitorEveryMs === 0) return [];
-      return { group, member, spec, agent, isActive: active.has(group), isFirst: position === 0 && !isFollower };
+      return {
+        group,
+        member,
+        spec,
+        agent,
+        isActive: active.has(group),
+        isFirst: position === 0 && !isFollower,
+      };
     });
   });
 }

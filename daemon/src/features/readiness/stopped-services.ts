@@ -19,7 +19,8 @@ export function stoppedServices(context: DaemonContext): Source {
   const verdicts = new WeakMap<LocalResource["spec"], Verdict>();
   // A test must not disturb a start or a stop.
   const isBusy = (): boolean =>
-    context.handle.status().operations?.some(({ action }) => action !== "status" && action !== "drain") === true;
+    context.handle.status().operations?.some(({ action }) => action !== "status" && action !== "drain") ===
+    true;
   const judge = async ({ agent, spec }: LocalResource, signal: AbortSignal): Promise<void> => {
     const files = await fingerprintOf((await agent.files?.(spec, signal)) ?? []);
     const last = verdicts.get(spec);

@@ -27,7 +27,13 @@ export async function fenceDocument(
     case "fence-test": {
       if (!nodes.some(({ node }) => node === question.node)) return undefined;
       const { node, ok, devices } = await fencing.test(question.node);
-      return { kind: "test", schemaVersion: 1, node, ok, devices: devices.map(({ isForOthers: _, ...device }) => device) };
+      return {
+        kind: "test",
+        schemaVersion: 1,
+        node,
+        ok,
+        devices: devices.map(({ isForOthers: _, ...device }) => device),
+      };
     }
     case "fence-history": {
       const records = fencing

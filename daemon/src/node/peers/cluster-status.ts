@@ -40,7 +40,8 @@ export const Hearing = v.record(v.string(), v.array(v.string()));
 export type Hearing = v.InferOutput<typeof Hearing>;
 
 export function hearingOf(nodes: readonly NodeView[]): Hearing {
-  const heard = ({ links }: NodeView): string[] => links.flatMap(({ name, state }) => (state === "up" ? name : []));
+  const heard = ({ links }: NodeView): string[] =>
+    links.flatMap(({ name, state }) => (state === "up" ? name : []));
   return Object.fromEntries(nodes.slice(1).map((node) => [node.name, heard(node)]));
 }
 

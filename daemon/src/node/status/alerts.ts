@@ -363,8 +363,15 @@ function spareAlerts({ groups, nodes, record }: Situation): readonly Alert[] {
     const others = nodes.flatMap(({ name: node, kind }) => (kind === "normal" && node !== owner ? node : []));
     const text = `no other node would take over ${name}`;
     if (others.length > 0 && others.every(isBanned))
-      return degraded("no-spare", [name], `${text}: it is banned there`, `\`systole clear ${name}\` ends that`);
-    const standbys = groups.filter((one) => one.copyOf === name && one.key !== key && one.state === "started");
+      return degraded(
+        "no-spare",
+        [name],
+        `${text}: it is banned there`,
+        `\`systole clear ${name}\` ends that`,
+      );
+    const standbys = groups.filter(
+      (one) => one.copyOf === name && one.key !== key && one.state === "started",
+    );
     // An obstacle has an alert of its own.
     const isUnfit = (one: Group): boolean => one.unfitToPromote === true && one.obstacles === undefined;
     if (standbys.length === 0 || !standbys.every(isUnfit)) return [];

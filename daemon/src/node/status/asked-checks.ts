@@ -36,7 +36,7 @@ export class AskedChecks {
 }
 
 export interface KeptPlace {
-  readonly holds: "state" | "journal" | "log";
+  readonly holds: "state" | "journal" | "log" | "runtime files";
   /** The file for `log`, else the directory. */
   readonly path: string;
 }
@@ -51,7 +51,9 @@ export async function fullDisks(places: readonly KeptPlace[]): Promise<readonly 
   const failures = await writeFailures(places.map(directoryOf));
   return places.flatMap((place) => {
     const failure = failures.get(directoryOf(place));
-    return failure === undefined || isHarmless(failure.code, place) ? [] : { ...place, reason: failure.reason };
+    return failure === undefined || isHarmless(failure.code, place)
+      ? []
+      : { ...place, reason: failure.reason };
   });
 }
 

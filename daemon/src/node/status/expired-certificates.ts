@@ -26,10 +26,15 @@ export class ExpiredCertificates {
       if (file?.isFile() !== true || file.size > MAX_FILE_BYTES) continue;
       const known = this.files.get(path);
       const changedMs = file.ctimeMs;
-      files.set(path, known?.changedMs === changedMs ? known : { changedMs, certificate: await certificateIn(path) });
+      files.set(
+        path,
+        known?.changedMs === changedMs ? known : { changedMs, certificate: await certificateIn(path) },
+      );
     }
     this.files = files;
-    const all = [...files].flatMap(([path, { certificate }]) => (certificate ? { path, ...certificate } : []));
+    const all = [...files].flatMap(([path, { certificate }]) =>
+      certificate ? { path, ...certificate } : [],
+    );
     const valid = new Set(all.flatMap(({ names, untilMs }) => (untilMs > Date.now() ? names : [])));
     return all
       .filter(({ names, untilMs }) => untilMs <= Date.now() && !(hasArchive && valid.has(names)))

@@ -197,7 +197,7 @@ const QuorumCheck = z.object({
 });
 
 const FullDisk = z.object({
-  holds: z.enum(["state", "journal", "log"]),
+  holds: z.enum(["state", "journal", "log", "runtime files"]),
   path: z.string(),
   reason: z.string().describe("why the daemon cannot write there"),
 });

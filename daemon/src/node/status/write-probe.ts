@@ -23,20 +23,30 @@ export interface WriteFailure {
 }
 
 /** Probes under way, by directory, and their test files, by device. */
-const probes = new Map<string, { readonly sinceMs: number; readonly done: Promise<WriteFailure | undefined> }>();
+const probes = new Map<
+  string,
+  { readonly sinceMs: number; readonly done: Promise<WriteFailure | undefined> }
+>();
 const testFiles = new Map<number, Promise<void>>();
 
 /** Returns the directories that cannot be written to. Never rejects, and takes at most one second. */
-export async function writeFailures(directories: readonly string[]): Promise<ReadonlyMap<string, WriteFailure>> {
+export async function writeFailures(
+  directories: readonly string[],
+): Promise<ReadonlyMap<string, WriteFailure>> {
   const found = [...new Set(directories)].map(async (directory) => {
     const probe = probes.get(directory) ?? {
       sinceMs: performance.now(),
       done: failureOf(directory).finally(() => probes.delete(directory)),
     };
     probes.set(directory, probe);
-    const answer = await waitFor(probe.done.then((failure) => ({ failure })), { limitMs: PROBE_MS });
+    const answer = await waitFor(
+      probe.done.then((failure) => ({ failure })),
+      { limitMs: PROBE_MS },
+    );
     const reason = `a test file could not be written within ${PROBE_MS} ms`;
-    const { failure } = answer ?? { failure: { code: "", reason, hangsForMs: performance.now() - probe.sinceMs } };
+    const { failure } = answer ?? {
+      failure: { code: "", reason, hangsForMs: performance.now() - probe.sinceMs },
+    };
     return failure === undefined ? [] : [[directory, failure] as const];
   });
   return new Map((await Promise.all(found)).flat());

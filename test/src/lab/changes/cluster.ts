@@ -38,7 +38,12 @@ export class Cluster {
     >;
     const cluster = new Cluster(
       setup,
-      await PlacementLab.open({ nodes, files: configurationFiles(setup), held: [WEB] }),
+      await PlacementLab.open({
+        nodes,
+        files: configurationFiles(setup),
+        held: [WEB],
+        hasSecondNetwork: setup.fittings?.secondNetwork === true,
+      }),
     );
     try {
       await Promise.all(cluster.nodes.map((node) => cluster.install(node)));
@@ -117,6 +122,7 @@ export class Cluster {
   }
 
   private async install(node: LabNode<Name>): Promise<void> {
+    if (this.setup.fittings !== undefined) await node.host.must(["sh", "-ec", this.setup.fittings.prepare]);
     node.write(serviceFiles(this.setup, node.name));
     await node.host.must(MAKE_DOWNLOAD);
     if (isPromotable(this.setup))

@@ -1,8 +1,9 @@
 // The files of a cluster in the table of planned changes: its configuration, and its service.
 import { fileURLToPath } from "node:url";
-import { nginxConf } from "../cluster-files.js";
+import { CLIENT, nginxConf } from "../cluster-files.js";
 import { haproxyFile, WEB_SERVER } from "../haproxy.js";
 import type { ViewFile } from "../host-view.js";
+import { powerFiles } from "../power.js";
 import type { Setup } from "./table.js";
 
 export const WEB = "10.10.180.20";
@@ -19,6 +20,7 @@ const KEEPALIVE_REQUESTS = 200;
 /** Covers the directory of OCF agents on the nodes. */
 export const OCF_DIRECTORY = "/var/www/ocf";
 export const ROLE_FILE = "/run/role";
+export const CHECK_FAILS = "/var/www/check-fails";
 export const DATABASE = fileURLToPath(new URL("../../../dist/lab/changes/database.js", import.meta.url));
 
 /** How the configuration differs from the first one. */
@@ -39,22 +41,36 @@ export function isPromotable({ service }: Setup): boolean {
 
 export function configurationFiles(setup: Setup, edit: Edit = {}): readonly ViewFile[] {
   const isHeartbeats = setup.rules === "heartbeat-files";
+  const {
+    deadtimeSeconds = DEADTIME_SECONDS,
+    fencing,
+    check,
+    secondNetwork,
+    pingNode,
+  } = setup.fittings ?? {};
+  const plugins = [...(hasMajority(setup) ? ["quorum-majority"] : []), ...(fencing ? ["./power"] : [])];
+  const resources = [...RESOURCES[setup.service], ...(check ? [CHECK] : [])];
   const yaml = [
     ...(isHeartbeats ? [] : [...clusterLines(setup), ...groupLines(setup, edit)]),
     `addresses: { drain: ${DRAIN_SECONDS}s }`,
     "defaults: { monitor: { every: 2s } }",
     ...(setup.frames === "sealed" ? ["security: { mode: enforce }"] : []),
-    ...RESOURCES[setup.service],
+    ...(plugins.length > 0 ? [`plugins: [${plugins.map((use) => `{ use: ${use} }`).join(", ")}]`] : []),
+    ...(fencing ? ["fence: [power]"] : []),
+    ...(resources.length > 0 ? [`resources: { ${resources.join(", ")} }`] : []),
   ];
   const main = { path: "/etc/ha.d/systole.yaml", text: `${yaml.join("\n")}\n` };
+  const power = fencing ? powerFiles(namesOf(setup)) : [];
   if (!isHeartbeats)
-    return [main, { path: "/etc/ha.d/cluster.key", text: "a-key-of-this-test\n", mode: 0o600 }];
-  const times = `keepalive 300ms\ndeadtime ${DEADTIME_SECONDS}\ninitdead 30`;
+    return [main, ...power, { path: "/etc/ha.d/cluster.key", text: "a-key-of-this-test\n", mode: 0o600 }];
+  const times = `keepalive 300ms\ndeadtime ${deadtimeSeconds}\ninitdead 30`;
+  const media = `bcast eth0${secondNetwork ? " eth1" : ""}${pingNode ? `\nping ${CLIENT}` : ""}`;
   return [
     main,
+    ...power,
     {
       path: "/etc/ha.d/ha.cf",
-      text: `${times}\nbcast eth0\nauto_failback on\nnode ${namesOf(setup).join(" ")}\n`,
+      text: `${times}\n${media}\nauto_failback on\nnode ${namesOf(setup).join(" ")}\n`,
     },
     { path: "/etc/ha.d/authkeys", text: "auth 1\n1 sha1 a-key-of-this-test\n", mode: 0o600 },
     { path: "/etc/ha.d/haresources", text: `${edit.home ?? "alpha"} ${WEB}/24/eth0 ${setup.service}\n` },
@@ -62,17 +78,24 @@ export function configurationFiles(setup: Setup, edit: Edit = {}): readonly View
 }
 
 /** Three nodes with placement have a majority, as `systole init` writes them. */
+function hasMajority({ nodes, rules }: Setup): boolean {
+  return nodes === "three-nodes" && rules === "placement";
+}
+
 function clusterLines(setup: Setup): readonly string[] {
-  const hasMajority = setup.nodes === "three-nodes" && setup.rules === "placement";
+  const { deadtimeSeconds = DEADTIME_SECONDS, secondNetwork, pingNode } = setup.fittings ?? {};
   return [
     "cluster: shop",
     `policy: ${setup.rules === "placement" ? "placement" : "haresources"}`,
-    `timings: { keepalive: 300ms, deadtime: ${DEADTIME_SECONDS}s, initdead: 30s }`,
+    `timings: { keepalive: 300ms, deadtime: ${deadtimeSeconds}s, initdead: 30s }`,
     "nodes:",
     ...namesOf(setup).map((name) => `  ${name}: { address: ${NODES[name]} }`),
-    "media: [{ unicast: { interface: eth0 } }]",
+    "media:",
+    "  - unicast: { interface: eth0 }",
+    ...(secondNetwork ? ["  - broadcast: { interface: eth1 }"] : []),
+    ...(pingNode && !hasMajority(setup) ? [`  - ping: ${CLIENT}`] : []),
     "authentication: { method: sha1, key: { file: cluster.key } }",
-    ...(hasMajority ? ["quorum: [majority]", "plugins: [{ use: quorum-majority }]"] : []),
+    ...(hasMajority(setup) ? ["quorum: [majority]"] : []),
   ];
 }
 
@@ -90,6 +113,10 @@ function groupLines(setup: Setup, { home = "alpha", hasAnchor = false }: Edit): 
           ["{ together: [proxy, web] }", "{ start: web, after: proxy }"],
         ]
       : [[`web: { resources: [${address}, ${setup.service}], ${place} }`], []];
+  if (setup.fittings?.check === true) {
+    groups.push("checked: { resources: [check], promotable: {} }");
+    constraints.push("{ together: [checked, web], role: promoted }");
+  }
   if (hasAnchor) {
     groups.push(`anchor: { resources: [10.10.180.21/24/eth0], ${place} }`);
     // A primary cannot follow a group, but it is chosen where its followers want to be.
@@ -108,10 +135,11 @@ const RESOURCES: Readonly<Record<Setup["service"], readonly string[]>> = {
   nginx: [],
   haproxy: [],
   clone: [],
-  script: ["resources: { script: { handover: true } }"],
-  promotable: ['resources: { store: { agent: "ocf:lab:store", handover: true } }'],
-  database: ['resources: { store: { agent: "ocf:lab:store" } }'],
+  script: ["script: { handover: true }"],
+  promotable: ['store: { agent: "ocf:lab:store", handover: true }'],
+  database: ['store: { agent: "ocf:lab:store" }'],
 };
+const CHECK = `check: { agent: track, parameters: { file.command: "test ! -e ${CHECK_FAILS}" } }`;
 
 export function serviceFiles({ service }: Setup, node: Name): readonly ViewFile[] {
   const page = { path: "/var/www/html/index.html", text: `this is ${node}!\n` };

@@ -25,7 +25,20 @@ export const DIMENSIONS = {
 } as const;
 
 export type Cell = { readonly [Name in keyof typeof DIMENSIONS]: (typeof DIMENSIONS)[Name][number] };
-export type Setup = Omit<Cell, "act">;
+export type Setup = Omit<Cell, "act"> & { readonly fittings?: Fittings };
+
+/** What the rounds of random faults add to a cluster of the table. */
+export interface Fittings {
+  readonly deadtimeSeconds: number;
+  readonly pingNode: boolean;
+  readonly secondNetwork: boolean;
+  readonly fencing: boolean;
+  /** The service follows a tracked check. */
+  readonly check: boolean;
+  /** Shell commands that each node runs first. */
+  readonly prepare: string;
+}
+
 export type Value = Cell[keyof Cell];
 
 /** No value of `these` can occur with one of `those`. */

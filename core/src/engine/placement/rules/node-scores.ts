@@ -84,6 +84,11 @@ export function promotionScoreOf(
   return score.score < 0 ? score : withPreferences(score, group, node, situation, "it");
 }
 
+/** The group's own preferences and rules keep it off the node. */
+export function isForbidden(group: PlacementGroup, node: string, situation: Situation): boolean {
+  return withPreferences(NO_SCORE, group, node, situation, "it").score < 0;
+}
+
 function withPreferences(
   before: NodeScore,
   preferences: NodePreferences,
