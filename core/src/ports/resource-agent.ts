@@ -116,7 +116,7 @@ export interface OperationOptions {
 }
 
 export interface StopOptions extends OperationOptions {
-  /** Another node may run the resource already: end it at once, without finishing the work of users. Absent: a normal stop. */
+  /** Another node may run the resource already, or no user reaches it: end it at once, without finishing the work of users. Absent: a normal stop. */
   readonly urgent?: boolean;
 }
 

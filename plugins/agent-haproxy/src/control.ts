@@ -16,6 +16,7 @@ import { digestOf, type Proxy, statsSockets } from "./proxy.js";
 import {
   ownPath,
   pidsOf,
+  processesOf,
   readRecord,
   type Running,
   survey,
@@ -28,6 +29,8 @@ import {
 type Outcome = Promise<FailedOperation | undefined>;
 
 const POLL_MS = 10;
+/** An HAProxy ends within a few milliseconds. */
+const ENDED_POLL_MS = 1;
 /** Time limit for a new worker to listen, after a start or a reload. */
 const LISTENS_WITHIN_MS = 10_000;
 /** Time between SIGTERM and SIGKILL, and time that the kernel may need after SIGKILL. */
@@ -61,12 +64,16 @@ export class Control {
 
   /** Ends the remains of an earlier HAProxy, and starts a new one. Leaves nothing after a failure, because another node may start its own. */
   async start(proxy: Proxy, signal: AbortSignal): Outcome {
-    const obstacle = (await this.test(proxy, signal)) ?? (await this.end(proxy, signal, 0));
+    // The test takes as long as the start. It comes first only if a refusal must leave processes alone.
+    const testsFirst = proxy.problems.length > 0 || (await processesOf(proxy)).length > 0;
+    const obstacle =
+      (testsFirst ? await this.test(proxy, signal) : undefined) ?? (await this.end(proxy, signal, 0));
     if (obstacle !== undefined) return obstacle;
     const failure =
       (await this.launch(proxy, [], signal)) ?? (await this.newWorker(proxy, undefined, signal));
-    if (failure !== undefined) await this.end(proxy, NEVER, 0);
-    return failure;
+    if (failure === undefined) return undefined;
+    await this.end(proxy, NEVER, 0);
+    return (testsFirst ? undefined : await this.test(proxy, signal)) ?? failure;
   }
 
   /** Loads the files on disk, as an operator would. After a failure HAProxy goes on with the old ones. */
@@ -112,7 +119,7 @@ export class Control {
   /** Ends every process, also old workers, and removes their files. */
   async end(proxy: Proxy, signal: AbortSignal, graceMs = GRACE_MS): Outcome {
     // systemd would start its HAProxy again. The init script leaves the start to systemd too.
-    const unit = await unitOf((await survey(proxy)).processes);
+    const unit = await unitOf(await processesOf(proxy));
     if (unit !== undefined)
       await runAgentProgram(
         this.processes,
@@ -121,7 +128,7 @@ export class Control {
       );
     const beganMs = this.clock.nowMs();
     for (;;) {
-      const { processes } = await survey(proxy);
+      const processes = await processesOf(proxy);
       if (processes.length === 0) break;
       if (signal.aborted) return ABORTED;
       const elapsedMs = this.clock.nowMs() - beganMs;
@@ -129,7 +136,7 @@ export class Control {
         return failed(`the processes ${pidsOf(processes)} of HAProxy survive SIGKILL, or are started again`);
       for (const one of processes) send(one, elapsedMs < graceMs ? "SIGTERM" : "SIGKILL");
       // A process that is ending has no command line any more, but may still have its sockets.
-      do await pause(this.clock, POLL_MS, signal);
+      do await pause(this.clock, ENDED_POLL_MS, signal);
       while (
         !signal.aborted &&
         processes.some(isAlive) &&

@@ -1,7 +1,6 @@
 // The resource agent for HAProxy: start, stop, status, and the steps of a planned move.
 import {
   type Clock,
-  type FailedOperation,
   type Logger,
   type OperationOptions,
   type OperationResult,
@@ -47,12 +46,7 @@ export class HaproxyAgent implements ResourceAgent {
   }
 
   start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
-    return this.#with(resource, signal, async (proxy) => {
-      return (
-        (await this.#bringUp(resource, proxy, { idle: false }, signal)) ??
-        this.#running(proxy, await survey(proxy))
-      );
-    });
+    return this.#with(resource, signal, (proxy) => this.#bringUp(resource, proxy, { idle: false }, signal));
   }
 
   async files(resource: ResourceSpec): Promise<readonly string[]> {
@@ -102,7 +96,7 @@ export class HaproxyAgent implements ResourceAgent {
       if (handover !== true) return STOPPED;
       const found = await this.#settled(proxy, signal);
       if (found.state === "stopped" || (await readRecord(proxy))?.idle === true)
-        return (await this.#bringUp(resource, proxy, { idle: true }, signal)) ?? STOPPED;
+        return await this.#bringUp(resource, proxy, { idle: true }, signal);
       if (found.state !== "running") return { ok: true, state: "failed" };
       await recordRole(proxy, found, { idle: true });
       return STOPPED;
@@ -168,7 +162,7 @@ export class HaproxyAgent implements ResourceAgent {
     proxy: Proxy,
     role: Role,
     signal: AbortSignal,
-  ): Promise<FailedOperation | undefined> {
+  ): Promise<OperationResult> {
     const found = await this.#settled(proxy, signal);
     if (found.state === "running") {
       const wasIdle = (await readRecord(proxy))?.idle === true;
@@ -177,8 +171,9 @@ export class HaproxyAgent implements ResourceAgent {
       const failure = await this.#control.start(proxy, signal);
       if (failure !== undefined) return failure;
     }
-    await recordRole(proxy, await survey(proxy), role);
-    return undefined;
+    const after = await survey(proxy);
+    await recordRole(proxy, after, role);
+    return role.idle ? STOPPED : this.#running(proxy, after);
   }
 
   async #renew(proxy: Proxy, signal: AbortSignal): Promise<OperationResult> {

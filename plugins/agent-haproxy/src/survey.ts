@@ -58,7 +58,7 @@ export function pidsOf(processes: readonly RunningProcess[]): string {
 }
 
 /** A master executes itself again after each start and reload. Until it has, nothing tells which configuration it runs. */
-async function processesOf(proxy: Proxy): Promise<readonly RunningProcess[]> {
+export async function processesOf(proxy: Proxy): Promise<readonly RunningProcess[]> {
   const executing = `[${basename(proxy.binary).slice(0, 15)}]`;
   for (let looks = 1; ; looks += 1) {
     const found = await everyProcess((args) => args[0] === executing || runs(proxy, args));

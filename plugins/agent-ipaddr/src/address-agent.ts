@@ -10,6 +10,7 @@ import {
   type ResourceAgent,
   type ResourceSpec,
   type ResourceState,
+  type StopOptions,
   SystoleError,
   errorText,
 } from "@systole/sdk";
@@ -103,7 +104,11 @@ export class AddressAgent implements ResourceAgent {
     });
   }
 
-  async stop(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+  async stop(
+    resource: ResourceSpec,
+    signal: AbortSignal,
+    { urgent = false }: StopOptions = {},
+  ): Promise<OperationResult> {
     const wanted = wantedAddress(resource);
     if (signal.aborted) return failed("timeout", `removing ${resource.name} was cancelled before it began`);
     // An address that cannot be parsed was never added.
@@ -135,7 +140,9 @@ export class AddressAgent implements ResourceAgent {
           `${left.address} was removed from ${left.interface}, but another program added it again; find and stop that program`,
         );
       }
-      await this.#endOwnConnections(wanted.value.address);
+      const ending = this.#endOwnConnections(wanted.value.address);
+      // This takes longer than all the rest, and the next owner is waiting.
+      if (!urgent) await ending;
       await this.#removed(wanted.value.address);
       return succeeded("stopped");
     });

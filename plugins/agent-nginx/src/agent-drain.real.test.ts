@@ -105,14 +105,14 @@ describe.runIf(mayUseNginx)("a stop with drain", () => {
     expect(fixture.warnings()).toContain("its configuration was changed and not loaded yet");
   });
 
-  test("skips draining if another node may serve already", async () => {
+  test("skips draining if the stop is urgent", async () => {
     const download = await slowDownload(2000);
     const begun = performance.now();
     const resource = fixture.resource({ drain: "50s" });
     expect(await fixture.agent.stop(resource, live(), { urgent: true })).toEqual(stopped);
     expect(performance.now() - begun).toBeLessThan(10_000);
     expect(await download()).toBeLessThan(BYTES);
-    expect(fixture.warnings()).toContain("another node may serve already");
+    expect(fixture.warnings()).toContain("the stop is urgent");
   });
 
   test("fails with a timeout when it is aborted, and a later stop succeeds", async () => {

@@ -98,19 +98,22 @@ export class NginxAgent implements ResourceAgent {
     });
   }
 
-  stop(resource: ResourceSpec, signal: AbortSignal, options: StopOptions = {}): Promise<OperationResult> {
+  stop(
+    resource: ResourceSpec,
+    signal: AbortSignal,
+    { urgent = false }: StopOptions = {},
+  ): Promise<OperationResult> {
     return this.#located(resource, signal, async (located) => {
       const { site, parameters } = located;
-      const before = await this.#observe(located);
+      const before = parameters.drainMs > 0 ? await this.#observe(located) : undefined;
       // After a planned move the drain is over already.
-      if (parameters.drainMs > 0 && before.forGroup) {
-        const why =
-          options.urgent === true ? "another node may serve already" : reasonNotToReload(located, before);
+      if (before?.forGroup === true) {
+        const why = urgent ? "the stop is urgent" : reasonNotToReload(located, before);
         if (why !== undefined) this.#log.warn("nginx.drain-skipped", { why });
         else if (before.state === "running") await this.#control.drain(before, parameters.drainMs, signal);
       }
       if (signal.aborted) return timeout("nginx was still finishing requests");
-      return (await this.#control.end(site, signal)) ?? STOPPED;
+      return (await this.#control.end(site, signal, urgent ? "SIGTERM" : "SIGQUIT")) ?? STOPPED;
     });
   }
 

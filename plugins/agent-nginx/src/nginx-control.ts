@@ -20,6 +20,7 @@ import {
   notHere,
   pidsOf,
   removeRecord,
+  rootsOf,
   type Site,
   survey,
   type Survey,
@@ -87,12 +88,11 @@ export class SiteControl {
     return retired ?? [];
   }
 
-  /** Ends every process of the site. Returns undefined when none is left. With `graceMs` 0 only SIGKILL is used. */
-  async end(site: Site, signal: AbortSignal, graceMs = GRACE_MS): Promise<OperationResult | undefined> {
+  /** Ends every process of the site, beginning with the signal `first`. Returns undefined when none is left. */
+  async end(site: Site, signal: AbortSignal, first: EndingSignal): Promise<OperationResult | undefined> {
     let pids = "";
     for (let round = 0; round <= STOP_ROUNDS; round += 1) {
-      const { masters, orphans } = await survey(site);
-      const roots = [...masters, ...orphans];
+      const roots = await rootsOf(site);
       if (roots.length === 0) {
         await removePidFile(site.configuration);
         await removeRecord(site.configuration);
@@ -100,7 +100,9 @@ export class SiteControl {
         return undefined;
       }
       pids = pidsOf(roots);
-      const ending = await endProcesses(roots, graceMs, this.#clock, signal);
+      // Workers without a master accept nothing after SIGQUIT, so users would wait for the longest request.
+      const isOrphaned = first === "SIGQUIT" && roots.every(({ role }) => role === "child");
+      const ending = await endProcesses(roots, isOrphaned ? "SIGTERM" : first, this.#clock, signal);
       if (ending.kind === "aborted") return timeout(`nginx (pid ${pids}) was still ending`);
       if (ending.kind === "left") return failed(`nginx processes ${ending.pids.join(", ")} survive SIGKILL`);
     }
@@ -133,7 +135,7 @@ export class SiteControl {
   async #endLeftovers(site: Site, before: Survey, signal: AbortSignal): Promise<OperationResult | undefined> {
     if (before.state !== "stopped") {
       this.#log.warn("nginx.leftovers-ended", { why: before.why });
-      const ended = await this.end(site, signal, 0);
+      const ended = await this.end(site, signal, "SIGKILL");
       if (ended !== undefined) return ended;
     }
     await removeUnixSockets(site.configuration);
@@ -166,7 +168,7 @@ export class SiteControl {
 
   /** Ends a started nginx even after the caller's signal has aborted, because another node may be about to start its own. */
   async undo(site: Site, answer: OperationResult): Promise<OperationResult> {
-    const left = await this.end(site, new AbortController().signal, 0);
+    const left = await this.end(site, new AbortController().signal, "SIGKILL");
     return !answer.ok && answer.kind === "timeout" ? answer : (left ?? answer);
   }
 }
@@ -261,37 +263,24 @@ type Ending =
   | { readonly kind: "aborted" }
   | { readonly kind: "left"; readonly pids: readonly number[] };
 
-interface EndingStep {
-  readonly signal: NodeJS.Signals;
-  readonly withinMs: number;
-  /** Sends the signal only to masters and orphans, because a master forwards it to its workers. */
-  readonly rootsOnly: boolean;
-}
+/** SIGQUIT lets requests finish. */
+const ENDING_SIGNALS = ["SIGQUIT", "SIGTERM", "SIGKILL"] as const;
+type EndingSignal = (typeof ENDING_SIGNALS)[number];
 
-/**
- * Ends `roots` and all their children: first with SIGQUIT, which lets requests finish, after `graceMs` with SIGTERM, and after the same time with
- * SIGKILL. With `graceMs` 0 only SIGKILL is used.
- */
+/** Ends `roots` and all their children with the signal `first`, and after `GRACE_MS` with each stronger one. */
 async function endProcesses(
   roots: readonly NginxProcess[],
-  graceMs: number,
+  first: EndingSignal,
   clock: Clock,
   signal: AbortSignal,
 ): Promise<Ending> {
-  const gracefulSteps: readonly EndingStep[] = [
-    { signal: "SIGQUIT", withinMs: graceMs, rootsOnly: true },
-    { signal: "SIGTERM", withinMs: graceMs, rootsOnly: false },
-  ];
-  const steps: readonly EndingStep[] = [
-    ...(graceMs > 0 ? gracefulSteps : []),
-    { signal: "SIGKILL", withinMs: KILLED_WITHIN_MS, rootsOnly: false },
-  ];
   let left: readonly NginxProcess[] = roots;
-  for (const step of steps) {
+  for (const name of ENDING_SIGNALS.slice(ENDING_SIGNALS.indexOf(first))) {
     if (signal.aborted) return { kind: "aborted" };
     left = distinct([...left, ...(await Promise.all(left.map(descendantsOf))).flat()]);
-    for (const target of step.rootsOnly ? roots : left) send(target, step.signal);
-    left = await survivors(left, step.withinMs, clock, signal);
+    // A master forwards SIGQUIT to its workers.
+    for (const target of name === "SIGQUIT" ? roots : left) send(target, name);
+    left = await survivors(left, name === "SIGKILL" ? KILLED_WITHIN_MS : GRACE_MS, clock, signal);
     if (left.length === 0) return { kind: "gone" };
   }
   return signal.aborted ? { kind: "aborted" } : { kind: "left", pids: left.map(({ pid }) => pid) };

@@ -47,8 +47,7 @@ export interface Survey {
 /** Determines the state. Changes nothing and opens no connection. */
 export async function survey(site: Site): Promise<Survey> {
   const { configuration } = site;
-  const recorded = await masterByPidFile(site);
-  const masters = recorded === undefined ? await mastersByTitle(site) : [recorded];
+  const masters = await mastersOf(site);
   const sockets = await openSockets(configuration.listens.some(({ kind }) => kind === "unix"));
   const own = masters.flatMap((master) => socketsOf(master, configuration, sockets));
   const held = new Set(masters.flatMap(({ pid }) => [...(socketInodesOf(pid) ?? [])]));
@@ -59,6 +58,13 @@ export async function survey(site: Site): Promise<Survey> {
     (socket) => !held.has(socket.inode) && configuration.listens.some((listen) => blocks(socket, listen)),
   );
   return { masters, orphans, foreign, own, ...(await stateOf(configuration, masters, orphans, own)) };
+}
+
+/** The masters, or else the orphans. Avoids reading the sockets, for which the kernel walks its whole table of connections. */
+export async function rootsOf(site: Site): Promise<readonly NginxProcess[]> {
+  const masters = await mastersOf(site);
+  if (masters.length > 0 || !(await everyNginx()).some((one) => isOrphan(one, site))) return masters;
+  return (await survey(site)).orphans;
 }
 
 /** Returns the master that the pid file names, unless its pid now belongs to another process. */
@@ -81,19 +87,24 @@ function socketsOf(
   );
 }
 
-async function mastersByTitle({ build, configuration }: Site): Promise<readonly NginxProcess[]> {
-  return (await everyNginx()).filter((process) => runsConfiguration(process, configuration.file, build));
+async function mastersOf(site: Site): Promise<readonly NginxProcess[]> {
+  const recorded = await masterByPidFile(site);
+  if (recorded !== undefined) return [recorded];
+  return (await everyNginx()).filter((one) => runsConfiguration(one, site.configuration.file, site.build));
 }
 
-async function orphansHolding(
-  sockets: readonly OpenSocket[],
-  { build, configuration }: Site,
-): Promise<readonly NginxProcess[]> {
-  const ours = sockets.filter((socket) => configuration.listens.some((listen) => serves(socket, listen)));
+function isOrphan({ pid, role, parent }: NginxProcess, { build }: Site): boolean {
+  return role === "child" && nginxProcess(parent)?.role !== "master" && runsBinary(pid, build);
+}
+
+async function orphansHolding(sockets: readonly OpenSocket[], site: Site): Promise<readonly NginxProcess[]> {
+  const ours = sockets.filter((socket) =>
+    site.configuration.listens.some((listen) => serves(socket, listen)),
+  );
   if (ours.length === 0) return [];
-  return (await everyNginx()).filter(({ pid, role, parent }) => {
-    if (role !== "child" || nginxProcess(parent)?.role === "master" || !runsBinary(pid, build)) return false;
-    const inodes = socketInodesOf(pid);
+  return (await everyNginx()).filter((one) => {
+    if (!isOrphan(one, site)) return false;
+    const inodes = socketInodesOf(one.pid);
     return ours.some(({ inode }) => inodes?.has(inode) === true);
   });
 }

@@ -97,7 +97,18 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions {
   if (isMany && (fast || service !== "nginx" || nodes !== 2 || implementations.includes("heartbeat")))
     throw new TypeError("--addresses is measured without --fast, --service, --nodes and heartbeat");
   if (!isMany && (asGroups || ipv6)) throw new TypeError("--groups and --ipv6 need --addresses");
-  return { json, fast, faults: values.faults, service, nodes, runs, addresses, asGroups, ipv6, implementations };
+  return {
+    json,
+    fast,
+    faults: values.faults,
+    service,
+    nodes,
+    runs,
+    addresses,
+    asGroups,
+    ipv6,
+    implementations,
+  };
 }
 
 function namesIn(list: string, allowed: readonly Implementation[]): Implementation[] {

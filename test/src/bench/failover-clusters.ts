@@ -54,7 +54,10 @@ function keepalivedFiles(node: string, variant: Variant, hasSecondNetwork: boole
   const plain = keepalivedConf(node, variant);
   const tracking = plain
     .replace("vrrp_instance", `track_file service {\n  file ${TRACKED_FILE}\n  weight 0\n}\nvrrp_instance`)
-    .replace("interface eth0", "interface eth1\n  track_interface {\n    eth0\n  }\n  track_file {\n    service\n  }");
+    .replace(
+      "interface eth0",
+      "interface eth1\n  track_interface {\n    eth0\n  }\n  track_file {\n    service\n  }",
+    );
   return [
     { path: "/etc/keepalived/keepalived.conf", text: hasSecondNetwork ? tracking : plain },
     { path: TRACKED_FILE, text: "0\n" },

@@ -186,7 +186,11 @@ async function main(): Promise<void> {
 }
 
 /** Measures `fault`, or else the acts of the walk-through. */
-async function measure(implementation: Implementation, options: BenchOptions, fault?: Act): Promise<Measurement[]> {
+async function measure(
+  implementation: Implementation,
+  options: BenchOptions,
+  fault?: Act,
+): Promise<Measurement[]> {
   const lab = await Lab.open(labOptions(implementation, options, fault !== undefined));
   const interrupted = (): void => {
     void lab.close().finally(() => process.exit(130));

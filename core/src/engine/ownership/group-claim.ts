@@ -283,6 +283,13 @@ export class GroupClaim {
     if (hasFailed) this.runner.cleanup(before, nowMs);
   }
 
+  /** An address has an obstacle, so a stop need not wait for the work of users. Maintenance goes first. */
+  isUnreachable(): boolean {
+    const { obstacle, spec, runner } = this;
+    if (obstacle === undefined || spec.copyOf !== undefined || runner.isMaintained()) return false;
+    return spec.resources.some(({ name, isAddress }) => isAddress === true && name === obstacle.resource);
+  }
+
   forgetFailure(): void {
     this.runner.startFailure = undefined;
     this.failedAtMs = undefined;

@@ -456,9 +456,9 @@ class GroupDecisions {
     return false;
   }
 
-  /** Another node may run the group already, or soon. This does not apply to a node that is joining, which hears no peer at first. */
+  /** No user reaches the group, or another node may run it already, or soon. The latter does not apply to a joining node, which hears no peer at first. */
   private isUrgent(group: GroupClaim, { active, standing }: World): boolean {
-    if (group.isContested() || (active && !standing.serves)) return true;
+    if (group.isContested() || (active && !standing.serves) || group.isUnreachable()) return true;
     return this.init.director.newOwnerWaits(group.spec.key) === true;
   }
 
