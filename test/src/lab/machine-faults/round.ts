@@ -44,7 +44,8 @@ export class Round {
   /** Throws LabError when a rule is broken. */
   async run(): Promise<void> {
     const setup = this.randomSetup();
-    this.story.push(`${setupName(setup)} ${JSON.stringify(setup.fittings)}`);
+    const fittings = Object.entries(setup.fittings ?? {}).flatMap(([name, has]) => (has === true ? name : []));
+    this.story.push([setupName(setup), ...fittings].join(" "));
     const cluster = (this.cluster = await Cluster.open(setup));
     const { lab, names } = cluster;
     const forget = `ip address del ${WEB}/24 dev eth0; nft flush ruleset; rm -rf /run/systole /run/*.pid* /run/role`;
