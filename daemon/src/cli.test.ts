@@ -40,6 +40,13 @@ describe("the command line", () => {
     });
   });
 
+  it("shows help for a command, and for no word that is none", async () => {
+    expect(await line("help", "node", "add")).toEqual(await line("node", "add", "--help"));
+    expect((await line("help")).exitCode).toBe(0);
+    for (const words of ["help foo", "foo --help", "help node foo"])
+      expect(await line(...words.split(" "))).toMatchObject({ exitCode: 64, out: "" });
+  });
+
   it("passes a signal on to the program systole-NAME", async () => {
     const script = `#!/bin/sh\ntrap 'exit 9' HUP; : >${directory}/ready; for _ in 1 2 3 4 5 6 7 8 9; do /bin/sleep 0.5; done\n`;
     writeFileSync(join(directory, "systole-wait"), script, { mode: 0o755 });

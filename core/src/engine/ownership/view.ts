@@ -71,7 +71,8 @@ function firstUnrest(groups: readonly GroupClaim[], reports: Reports, world: Wor
         return `${key}: ${peer.name} has not confirmed the new owner yet`;
     }
     const runs = stateOn(group.claim.owner, group, reports, world);
-    if (runs !== "started" && group.waiting === undefined)
+    const hasFailed = reports.get(group.claim.owner ?? "")?.groups.get(key)?.failed === true;
+    if (runs !== "started" && group.waiting === undefined && !hasFailed)
       return `${key} is about to start on ${group.claim.owner}`;
   }
   return undefined;

@@ -195,12 +195,18 @@ export class ScoredDirector implements Director {
     if (decided === undefined || world === undefined || this.init.elections.areUnderWay()) return 0;
     const isSettled = [...decided.assigned].every(([key, assigned]) => {
       const group = this.find(key);
-      // A group that must stay stopped keeps its claim until a cleanup.
-      const isFixed =
-        assigned.leftAlone || group?.down !== undefined || !this.canChange(key, assigned, world);
-      return isFixed || group?.claim.owner === assigned.owner;
+      if (assigned.leftAlone || !this.canChange(key, assigned, world)) return true;
+      return group === undefined ? assigned.owner === undefined : this.keepsClaim(group, assigned, world);
     });
     return isSettled ? decided.version : 0;
+  }
+
+  /** A group that must stay stopped keeps its claim, and so does one whose owner has failed while no other node can run it. */
+  private keepsClaim(group: GroupClaim, { owner }: Assigned, world: World): boolean {
+    if (group.claim.owner === owner || group.down !== undefined) return true;
+    const isOrphan =
+      owner === undefined && group.spec.copyOf === undefined && group.claim.owner !== world.self;
+    return isOrphan && ownerGone(group.facts(world.nowMs), world) !== undefined;
   }
 
   /**

@@ -1,5 +1,5 @@
 // Tests the conversion of files of keepalived and Pacemaker: the result, the comments on everything else, and the refusals.
-import { readFileSync, statSync } from "node:fs";
+import { chmodSync, readFileSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { parse } from "yaml";
@@ -249,4 +249,13 @@ it.each([
   [[PACEMAKER.cib.slice(0, 500)], "the XML is damaged"],
 ])("refuses damaged files, case %#", (texts, message) => {
   expect(() => convertTexts(texts)).toThrow(message);
+});
+
+it("writes private files from a private source", async () => {
+  const out = directoryWith({ "keepalived.conf": KEEPALIVED });
+  const source = join(out, "keepalived.conf");
+  chmodSync(source, 0o600);
+  const options = { haDir: out, out, node: "alpha", nodes: "alpha,bravo" };
+  expect(await convertFiles([source], options, recordingTerminal(), seedMachine())).toBe(0);
+  expect(statSync(join(out, "systole.yaml")).mode & 0o777).toBe(0o600);
 });

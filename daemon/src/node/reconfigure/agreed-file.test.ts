@@ -1,9 +1,9 @@
 // Tests how the shared configuration is merged into the systole.yaml of a node, and how that file is replaced.
 import "../../features.js";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import { parse } from "yaml";
 import { agreedFile, isAgreedAlike } from "./edit-systole-yaml.js";
 import { replaceConfiguration } from "./running-configuration.js";
@@ -84,4 +84,17 @@ it("replaces a file atomically, and keeps the former text; if the file is new al
   } finally {
     rmSync(directory, { recursive: true });
   }
+});
+
+it.each([
+  ["keeps its mode", "port: 5432", 0o644],
+  ["becomes private when it gets a secret", "passwd: Hunter2", 0o600],
+])("a file that every user can read %s", async (_, parameter, mode) => {
+  const directory = mkdtempSync(join(tmpdir(), "systole-agreed-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const path = join(directory, "systole.yaml");
+  writeFileSync(path, OWN);
+  chmodSync(path, 0o644);
+  await replaceConfiguration(path, `${OWN}resources: { db: { parameters: { ${parameter} } } }\n`, OWN);
+  expect(statSync(path).mode & 0o777).toBe(mode);
 });

@@ -1,0 +1,51 @@
+// Tests that `plan`, `apply` and `reload` do not report success for a change that the daemon does not take over.
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { EMPTY_RECORD } from "@systole/core/ports";
+import { expect, it, onTestFinished } from "vitest";
+import { FakeCluster, recordingLogger } from "../../testkit/fake-cluster.js";
+import { makeWholeDirectory, runningIn, seedMachine } from "../../testkit/seed-files.js";
+import { loadConfig } from "../config/load-config.js";
+import { isGood } from "../config/read-config.js";
+import { Reloads } from "./reload.js";
+
+const FILE = `policy: placement
+nodes: { master: {}, cluster1: {} }
+media: [{ broadcast: { interface: eth0 } }]
+authentication: { method: sha1, key: { file: cluster.key } }
+groups:
+  web: { resources: [10.10.180.220/24/eth0] }
+`;
+
+/** A daemon that runs with `FILE`, which all nodes share, and whose file is then edited. */
+function edited(name: string, text: string): ReturnType<Reloads["requests"]> {
+  const made = makeWholeDirectory(FILE);
+  onTestFinished(() => made.remove());
+  const loaded = loadConfig({ haDirectory: made.path, node: "master", machine: seedMachine() });
+  if (!isGood(loaded)) throw new Error("the configuration has errors");
+  const cluster = new FakeCluster();
+  const requests = new Reloads(recordingLogger(), loaded, runningIn(made.path)).requests(cluster);
+  const record = { ...EMPTY_RECORD, configuration: FILE };
+  cluster.current = { ...cluster.current, policy: { ...cluster.current.policy, record } };
+  writeFileSync(join(made.path, name), text);
+  return requests;
+}
+
+it.each([
+  ["logging: { file: /var/log/systole.log }", ":7: logging has changed"],
+  ["security: { insecure: true }", ":7: security.insecure has changed"],
+  ["timings: { deadtime: 9s }", ":7: timings.deadtime changed"],
+])("refuses %s, and names the key", async (line, words) => {
+  const { apply, reload } = edited("systole.yaml", `${FILE}${line}\n`);
+  const refusal = { ok: false, reason: expect.stringContaining(words) };
+  expect(await apply(undefined, new AbortController().signal)).toEqual(refusal);
+  expect(await reload()).toEqual(refusal);
+});
+
+it("refuses to apply new keys until they are reloaded", async () => {
+  const { plan, apply, reload } = edited("cluster.key", "another-key-of-this-test\n");
+  expect((await plan(undefined)).needsRestart).toHaveLength(1);
+  expect((await apply(undefined, new AbortController().signal)).reason).toContain("systole keys reload");
+  expect(await reload()).toEqual({ ok: true, reason: expect.stringContaining("signs frames with key") });
+  expect((await plan(undefined)).needsRestart).toEqual([]);
+});
