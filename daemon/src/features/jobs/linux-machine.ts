@@ -41,6 +41,7 @@ const TOLERATED: readonly string[] = [
   "files-differ",
   "files-not-copied",
   "alerts-not-delivered",
+  "certificate-expired",
 ];
 
 const Finding = v.object({ name: v.string(), text: v.string(), node: v.optional(v.string()) });

@@ -13,7 +13,7 @@ const LOOK_EVERY_ROUNDS = 12;
 
 interface Known {
   readonly alert: Alert;
-  isReported: boolean;
+  readonly isReported: boolean;
   /** The examinations in a row that contradict `isReported`. */
   rounds: number;
 }
@@ -42,9 +42,9 @@ export function problemEvents({ handle, log }: Pick<DaemonContext, "handle" | "l
         one.rounds = (alert !== undefined) === one.isReported ? 0 : one.rounds + 1;
         if (one.rounds === ROUNDS) {
           report(alert ?? one.alert, alert !== undefined);
-          Object.assign(one, { isReported: alert !== undefined, rounds: 0 });
+          known.set(identity, { alert: alert ?? one.alert, isReported: alert !== undefined, rounds: 0 });
         }
-        if (alert === undefined && !one.isReported) known.delete(identity);
+        if (alert === undefined && known.get(identity)?.isReported === false) known.delete(identity);
       }
       return {};
     },

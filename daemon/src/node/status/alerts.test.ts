@@ -202,3 +202,26 @@ it("a node that is cut off reports that, and does not report its peers as silent
   const alerts = said({ ...without("cluster1", "silent"), health });
   expect(alerts.map(({ name }) => name)).toEqual(["cut-off"]);
 });
+
+describe("a group that no other node would take over", () => {
+  function withCopies(changes: Partial<GroupView>): ClusterStatus {
+    const { policy, ...status } = placedStatus();
+    const groups = policy.groups.map((one) => (one.key === "db@bravo" ? { ...one, ...changes } : one));
+    return { ...status, policy: { ...policy, groups } };
+  }
+
+  it("has no standby that may be promoted", () => {
+    expect(names(withCopies({}))).toEqual([]);
+    expect(said(withCopies({ unfitToPromote: true })).map(({ text }) => text)).toEqual([
+      "no other node would take over db: its agent does not permit a promotion on bravo",
+    ]);
+  });
+
+  it("is banned on all other nodes", () => {
+    const sample = sampleStatus();
+    const record = { ...EMPTY_RECORD, wishes: [{ kind: "ban", group: GROUP, node: "cluster1" } as const] };
+    expect(names({ ...sample, policy: { ...sample.policy, coordinator: "master", record } })).toEqual([
+      "degraded no-spare",
+    ]);
+  });
+});

@@ -48,7 +48,11 @@ export function configurationFiles(setup: Setup, edit: Edit = {}): readonly View
     secondNetwork,
     pingNode,
   } = setup.fittings ?? {};
-  const plugins = [...(hasMajority(setup) ? ["quorum-majority"] : []), ...(fencing ? ["./power"] : []), ...(check ? ["agent-command"] : [])];
+  const plugins = [
+    ...(hasMajority(setup) ? ["quorum-majority"] : []),
+    ...(fencing ? ["./power"] : []),
+    ...(check ? ["agent-command"] : []),
+  ];
   const resources = [...RESOURCES[setup.service], ...(check ? [CHECK] : [])];
   const yaml = [
     ...(isHeartbeats ? [] : [...clusterLines(setup), ...groupLines(setup, edit)]),

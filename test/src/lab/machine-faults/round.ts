@@ -44,7 +44,9 @@ export class Round {
   /** Throws LabError when a rule is broken. */
   async run(): Promise<void> {
     const setup = this.randomSetup();
-    const fittings = Object.entries(setup.fittings ?? {}).flatMap(([name, has]) => (has === true ? name : []));
+    const fittings = Object.entries(setup.fittings ?? {}).flatMap(([name, has]) =>
+      has === true ? name : [],
+    );
     this.story.push([setupName(setup), ...fittings].join(" "));
     const cluster = (this.cluster = await Cluster.open(setup));
     const { lab, names } = cluster;

@@ -1,0 +1,160 @@
+// Tests the sources of problems against a cluster that does as the test says.
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { loggerOf, type ResourceAgent } from "@systole/core/ports";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { RecentEntries } from "../../node/journal/journal.js";
+import type { DaemonContext } from "../../node/peers/service.js";
+import { degraded } from "../../node/status/alerts.js";
+import { FakeCluster } from "../../testkit/fake-cluster.js";
+import { fenceDevices } from "./fence-devices.js";
+import { isBroken } from "./interfaces.js";
+import { problemEvents } from "./problem-events.js";
+import { Readiness } from "./readiness.js";
+import { stoppedServices } from "./stopped-services.js";
+
+const { signal } = new AbortController();
+beforeEach(() => void vi.useFakeTimers({ toFake: ["performance"] }));
+afterEach(() => void vi.useRealTimers());
+
+function daemon(agent: Partial<ResourceAgent> = {}, members = ["ipaddr", "shop"], more = {}) {
+  const handle = Object.assign(new FakeCluster(), { agent: () => agent as ResourceAgent });
+  const model = {
+    self: "master",
+    groups: [{ key: "web", resources: members.map((name) => ({ name, agent: name })) }],
+    resources: members.map((name) => ({ name, args: [], parameters: { password: "sesame" } })),
+    ...more,
+  };
+  const logged: string[] = [];
+  const log = loggerOf((_, event, { text }) => void logged.push(`${event}: ${String(text)}`));
+  const context = { handle, model: () => model, log, events: new RecentEntries() };
+  const runOn = (owner: string) => {
+    const { policy } = handle.current;
+    const groups = policy.groups.map((group) => ({ ...group, key: "web", owner }));
+    handle.current = { ...handle.current, policy: { ...policy, groups } };
+  };
+  runOn("cluster1");
+  return { handle, logged, runOn, context: context as unknown as DaemonContext };
+}
+
+describe("a service that runs elsewhere", () => {
+  const refusing = { validate: async () => ["login with sesame failed"] };
+
+  it("has an obstacle while its agent refuses it, and none while it runs here", async () => {
+    const { context, runOn } = daemon(refusing);
+    const source = stoppedServices(context);
+    expect((await source.examine(signal)).obstacles).toEqual([
+      { resource: "shop", reason: "shop could not start: login with *** failed", ofStart: true },
+    ]);
+    runOn("master");
+    expect((await source.examine(signal)).obstacles).toEqual([]);
+  });
+
+  it.each([
+    ["after another service", ["disk", "shop"], {}, ["disk"]],
+    [
+      "after another group",
+      ["shop"],
+      { placement: { groups: [], constraints: [{ kind: "start-after", start: "web" }] } },
+      [],
+    ],
+    [
+      "never on this node",
+      ["shop"],
+      { placement: { groups: [{ name: "web", never: ["master"] }], constraints: [] } },
+      [],
+    ],
+  ])("is not asked about if it starts %s", async (_, members, more, asked) => {
+    const { obstacles = [] } = await stoppedServices(daemon(refusing, members, more).context).examine(signal);
+    expect(obstacles.map(({ resource }) => resource)).toEqual(asked);
+  });
+
+  it("is tested again when one of its files appears, and not before", async () => {
+    const directory = mkdtempSync(join(tmpdir(), "systole-ready-"));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const test = vi.fn<() => Promise<undefined>>(async () => undefined);
+    const source = stoppedServices(
+      daemon({ ...refusing, test, files: async () => [join(directory, "a")] }).context,
+    );
+    await source.examine(signal);
+    vi.advanceTimersByTime(60_000);
+    expect((await source.examine(signal)).obstacles).toEqual([]);
+    expect(test).toHaveBeenCalledTimes(1);
+    writeFileSync(join(directory, "a"), "");
+    await source.examine(signal);
+    expect(test).toHaveBeenCalledTimes(2);
+  });
+
+  it("loses an obstacle to its start when it starts all the same, and keeps others", async () => {
+    const { context, handle } = daemon();
+    const readiness = new Readiness(context);
+    onTestFinished(() => readiness.stop());
+    const obstacles = [
+      { resource: "shop", reason: "refused", ofStart: true },
+      { resource: "log", reason: "frozen" },
+    ];
+    void readiness.run("test", { everyMs: 60_000, examine: async () => ({ obstacles }) });
+    await vi.waitUntil(() => handle.obstacles.size === 2, 10_000);
+    for (const resource of ["shop", "log"])
+      context.events.add({
+        seq: 1,
+        time: "",
+        node: "",
+        level: "info",
+        name: "resource.started",
+        fields: { resource },
+      });
+    expect([...handle.obstacles.keys()]).toEqual(["log"]);
+  });
+});
+
+it("reports a fence device that fails twice in a row, until it works again", async () => {
+  const { handle } = daemon();
+  const source = fenceDevices({ handle });
+  const texts = async () => (await source.examine(signal)).alerts?.map(({ text }) => text);
+  expect(await texts()).toEqual([]);
+  expect(await texts()).toEqual(["master can fence cluster1, but not with every device: left: no route"]);
+  const other = {
+    device: "left",
+    level: 1,
+    lists: false,
+    status: "unknown",
+    problem: "no",
+    isForOthers: true,
+  } as const;
+  handle.fencing = { ...handle.fencing, test: async (node) => ({ node, ok: true, devices: [other] }) };
+  vi.advanceTimersByTime(20_000);
+  expect(await texts()).toEqual([]);
+});
+
+it("writes one event for a problem that lasts and one for its end, and none for a short one", async () => {
+  const { handle, context, logged } = daemon();
+  const source = problemEvents(context);
+  const rounds = async (...texts: string[]) => {
+    for (const text of texts) {
+      handle.current = { ...handle.current, alerts: text === "" ? [] : [degraded("odd", ["a"], text)] };
+      await source.examine(signal);
+    }
+  };
+  await rounds("short", "short", "", "short", "");
+  expect(logged).toEqual([]);
+  await rounds("1 s", "6 s", "11 s", "", "21 s", "", "", "", "", "");
+  expect(logged).toEqual(["problem.found: 11 s", "problem.gone: 11 s"]);
+});
+
+it.each([
+  ["is not heard, and two peers hear each other", { a: "b c", b: "c", c: "b" }, true],
+  ["hears nothing, and two peers hear each other", { a: "", b: "a c", c: "a b" }, true],
+  ["is not heard, and only its peer reaches the gateway", { a: "b", b: "gateway" }, true],
+  ["is not heard, but reaches the gateway", { a: "b gateway", b: "gateway" }, false],
+  ["is not heard by its only peer", { a: "b", b: "" }, false],
+  ["has lost one of two peers", { a: "b", b: "a", c: "" }, false],
+  ["is not heard, and its peer reaches a host of another network", { a: "b", b: "far" }, false],
+])("the interface of a node that %s", (_, heard: Record<string, string>, isAtFault) => {
+  const hearing = Object.entries(heard).map(([node, names]) => {
+    const links = names.split(" ").map((name) => [name, [name.length > 1 ? name : "eth0"]]);
+    return [node, Object.fromEntries(links)] as const;
+  });
+  expect(isBroken("a", "eth0", new Map(hearing), (host) => host === "gateway")).toBe(isAtFault);
+});

@@ -1,0 +1,102 @@
+// Problems that the random rounds cannot make: a frozen disk and an expired certificate. And that every way to ask shows the same list.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { expect, it, onTestFinished } from "vitest";
+import { nginxConf } from "./cluster-files.js";
+import { askStatus } from "./daemon-status.js";
+import { describeInLab } from "./in-lab.js";
+import { PlacementLab } from "./placement-lab.js";
+import { LAUNCHER } from "./programs.js";
+import { labAbility } from "./requirements.js";
+
+const WEB = "10.10.180.20";
+const NODES = { alpha: "10.10.180.11", bravo: "10.10.180.12" } as const;
+const SOON = { timeout: 60_000, interval: 500 };
+const YAML = `timings: { keepalive: 300ms, deadtime: 5s, initdead: 10s }
+nodes: { alpha: { address: ${NODES.alpha} }, bravo: { address: ${NODES.bravo} } }
+media: [{ unicast: { interface: eth0 } }]
+authentication: { method: sha1, key: { file: cluster.key } }
+groups: { web: { resources: [${WEB}/24/eth0, nginx], prefer: [alpha], failback: auto } }
+alerts: [{ program: /etc/ha.d/tell, on: [problem] }]
+`;
+const TELL = '#!/bin/sh\necho "$CRM_alert_attribute_name $CRM_alert_attribute_value" >> /var/log/told\n';
+/** Thaws at the end of its input, also when the test is killed. */
+const FREEZE =
+  'exec 3<"$0"; fsfreeze --freeze /dev/fd/3 && echo frozen; read -r _; fsfreeze --unfreeze /dev/fd/3';
+
+async function started(prepare: string, directives = "") {
+  const files = [
+    { path: "/etc/ha.d/systole.yaml", text: YAML },
+    { path: "/etc/ha.d/cluster.key", text: "a-key-of-this-test\n", mode: 0o600 },
+    { path: "/etc/ha.d/tell", text: TELL, mode: 0o755 },
+    { path: "/etc/nginx/nginx.conf", text: nginxConf(directives) },
+  ];
+  const lab = await PlacementLab.open({ nodes: NODES, files, held: [WEB] });
+  onTestFinished(() => lab.close());
+  for (const name of ["alpha", "bravo"] as const) {
+    await lab.node(name).host.must(["sh", "-ec", prepare]);
+    await lab.node(name).start();
+  }
+  await lab.settled("web alpha", ["alpha", "bravo"]);
+  const problems = async () =>
+    (await askStatus(lab.node("alpha").host, { peers: true }))?.alerts?.map(({ text }) => text);
+  return { lab, problems };
+}
+
+const certificate = (days: number): string => `cd /etc/nginx
+  openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=shop -keyout key.pem -out request
+  : > index; echo 01 > serial
+  printf '[ca]\\ndefault_ca=a\\n[a]\\ndatabase=index\\nserial=serial\\nnew_certs_dir=.\\npolicy=p\\ndefault_md=sha256\\n[p]\\nCN=supplied\\n' > ca.cnf
+  openssl ca -batch -config ca.cnf -selfsign -keyfile key.pem -in request -out cert.pem \\
+    -startdate 20200101000000Z -enddate $(date -u -d "${days} days" +%Y%m%d%H%M%SZ)`;
+
+describeInLab("the list of problems", () => {
+  it("is the same in the status, /health, the metrics, alerts and doctor", async () => {
+    const tls = "listen 443 ssl; ssl_certificate cert.pem; ssl_certificate_key key.pem;";
+    const { lab, problems } = await started(certificate(30), tls);
+    const [alpha, bravo] = [lab.node("alpha"), lab.node("bravo")];
+    alpha.host.spawn([process.execPath, LAUNCHER, "web"], "ignore");
+    const page = async (path: string) =>
+      (await alpha.host.run(["curl", "-s", `127.0.0.1:9664${path}`])).stdout;
+
+    await bravo.host.must(["sh", "-ec", certificate(-1)]);
+    const text = "the certificate in /etc/nginx/cert.pem expired on";
+    await expect.poll(problems, SOON).toEqual([expect.stringContaining(`on bravo: ${text}`)]);
+    expect((await lab.run("alpha", "status", "--check")).code).toBe(190);
+    await expect.poll(() => page("/health"), SOON).toContain(text);
+    expect(await page("/metrics")).toContain('systole_attention{code="certificate-expired"');
+    expect((await lab.run("alpha", "doctor", "--json")).stdout).toContain(text);
+    await expect
+      .poll(() => bravo.read("/var/log/told"), SOON)
+      .toContain(`problem.found bravo finds a problem: ${text}`);
+
+    await bravo.host.must(["sh", "-ec", certificate(30)]);
+    await expect.poll(problems, SOON).toEqual([]);
+    await expect.poll(() => bravo.read("/var/log/told"), SOON).toContain("problem.gone");
+    expect(alpha.read("/var/log/told")).toBe("");
+  }, 240_000);
+
+  it.skipIf(labAbility().kind !== "root")(
+    "has a frozen disk of a service, which the group leaves until it thaws",
+    async () => {
+      const mount =
+        "truncate -s 16M /run/disk; mkfs.ext4 -q /run/disk; mount -o loop /run/disk /var/log/nginx";
+      const { lab, problems } = await started(mount);
+      const [program = "", ...args] = lab.node("alpha").host.enter(["sh", "-c", FREEZE, "/var/log/nginx"]);
+      const freezer = spawn(program, args, { stdio: ["pipe", "pipe", "inherit"] });
+      try {
+        await once(freezer.stdout, "data");
+        await expect.poll(() => lab.holdersOf(WEB), SOON).toEqual(["bravo"]);
+        expect(await problems()).toContainEqual(
+          expect.stringContaining("nginx cannot write to /var/log/nginx"),
+        );
+      } finally {
+        freezer.stdin.end();
+        await once(freezer, "close");
+      }
+      await lab.settled("web alpha", ["alpha", "bravo"]);
+      await expect.poll(problems, SOON).toEqual([]);
+    },
+    240_000,
+  );
+});
