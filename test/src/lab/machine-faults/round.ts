@@ -2,7 +2,7 @@
 import type { Attempt } from "../answer-log.js";
 import { Cluster } from "../changes/cluster.js";
 import { isPromotable, type Name, WEB } from "../changes/setup-files.js";
-import { type Setup, setupName, table } from "../changes/table.js";
+import { DIMENSIONS, type Setup, setupName, table } from "../changes/table.js";
 import { Dice } from "../cts/dice.js";
 import { askStatus, type StatusDocument } from "../daemon-status.js";
 import { LabPower } from "../power.js";
@@ -26,6 +26,7 @@ interface Chosen {
 }
 
 const CELLS = table();
+const ONLY = new RegExp(process.env.SYSTOLE_CHAOS_FAULTS ?? "");
 
 export class Round {
   /** What was done, for people. */
@@ -67,7 +68,8 @@ export class Round {
 
   private randomSetup(): Setup {
     const { dice } = this;
-    const { act: _, ...setup } = dice.one(CELLS);
+    const rules = dice.one(DIMENSIONS.rules);
+    const { act: _, ...setup } = dice.one(CELLS.filter((cell) => cell.rules === rules));
     const [secondNetwork, fencing, check] = [dice.isHead(), dice.number(4) === 0, dice.isHead()];
     const fittings = {
       deadtimeSeconds: DEADTIME_SECONDS,
@@ -113,7 +115,7 @@ export class Round {
     const { dice, cluster } = this;
     const possible = Object.entries(FAULTS).flatMap(([part, faults]) =>
       Object.entries(faults).flatMap(([name, fault]) =>
-        fault.needs?.(cluster.setup) === false ? [] : { part, name, fault },
+        fault.needs?.(cluster.setup) === false || !ONLY.test(`${part}: ${name}`) ? [] : { part, name, fault },
       ),
     );
     const [first, second] = [0, 1].map(() => {
