@@ -13,6 +13,8 @@ export interface NetworkInterface {
   readonly loopback: boolean;
   /** `aa:bb:cc:dd:ee:ff`. Undefined: the interface has none. */
   readonly mac?: string;
+  /** The size of the largest packet, in bytes. Absent: unknown. */
+  readonly mtu?: number;
 }
 
 export interface HeldAddress {
@@ -41,6 +43,22 @@ export interface AddressSpec {
   readonly broadcast?: string;
   /** The kernel removes the address after this time unless it is added again. Whole seconds, in ms. Absent: the address stays. */
   readonly lifetimeMs?: number;
+}
+
+/**
+ * What identifies an address on a host. Each interface can have the same link-local IPv6 address, so that one gets its zone: `fe80::1%eth0`. Methods
+ * that take an address without an interface take this form.
+ */
+export function scopedAddress({
+  address,
+  interface: name,
+}: Pick<AddressSpec, "address" | "interface">): string {
+  return isLinkLocal(address) ? `${address}%${name}` : address;
+}
+
+/** Whether the address is in fe80::/10. */
+export function isLinkLocal(address: string): boolean {
+  return /^fe[89ab][0-9a-f]:/i.test(address);
 }
 
 /** Another host claims an address, or asks whether it may use it. */
@@ -103,7 +121,9 @@ export interface NetworkLinks {
   list(): Promise<readonly NetworkInterface[]>;
   /** The route that the kernel would use for `address` now. Undefined: there is none. */
   routeTo(address: string): Promise<Route | undefined>;
-  /** Reports changes in order. Returns a function that ends this. */
+  /** Whether the administrator has turned IPv6 off on the interface. */
+  isIpv6Disabled?(name: string): boolean;
+  /** Reports changes in order. An interface that is removed or renamed is reported as down under its former name. Returns a function that ends this. */
   watch(listener: (event: LinkEvent) => void): () => void;
 }
 

@@ -3,6 +3,7 @@ import {
   type AddressSpec,
   type Clock,
   type HeldAddress,
+  isLinkLocal,
   type Logger,
   type Network,
   type OperationOptions,
@@ -10,20 +11,23 @@ import {
   type ResourceAgent,
   type ResourceSpec,
   type ResourceState,
+  scopedAddress,
   type StopOptions,
   SystoleError,
   errorText,
 } from "@systole/sdk";
 import type { AddressKeeper } from "./address-keeper.js";
 import {
-  entriesOf,
   findAddress,
-  heldAddresses,
   type HostView,
+  isDown,
   isOfMachine,
   lookAtHost,
   placeAddress,
   type Placement,
+  placeOf,
+  specOf,
+  whyUnreachable,
 } from "./address-placement.js";
 import { type WantedAddress, wantedAddress } from "./address-text.js";
 import { ADDRESS_LIMITS } from "./address-timing.js";
@@ -40,7 +44,7 @@ export class AddressAgent implements ResourceAgent {
   readonly #keeper: AddressKeeper;
   readonly #log: Logger;
   readonly #moves: PlannedMoves | undefined;
-  /** The addresses for which `start` was called, and whether it added them or found them already present. */
+  /** The scoped addresses for which `start` was called, and whether it added them or found them already present. */
   readonly #started = new Map<string, "added" | "present">();
 
   /**
@@ -63,7 +67,7 @@ export class AddressAgent implements ResourceAgent {
     const wanted = wantedAddress(resource);
     if (!wanted.ok) return failed("error", wanted.problem);
     return await answering(async () => {
-      await this.#recover(wanted.value.address);
+      await this.#identify(wanted.value);
       const host = await lookAtHost(this.#network);
       const { here, moved } = findAddress(wanted.value, host);
       if (moved[0] !== undefined) return failed("error", heldElsewhere(wanted.value, moved[0]));
@@ -72,7 +76,7 @@ export class AddressAgent implements ResourceAgent {
       }
       // The machine's own address is already there, and must stay when the daemon ends.
       if (here[0] !== undefined && this.#isOfMachine(here[0], host)) {
-        this.#started.set(here[0].address, "present");
+        this.#started.set(scopedAddress(here[0]), "present");
         return succeeded("running");
       }
       const placement: Placement =
@@ -82,16 +86,16 @@ export class AddressAgent implements ResourceAgent {
       if (!link.up) return failed("not-here", `interface ${link.name} is down on this node`);
       if (signal.aborted)
         return failed("timeout", `adding ${spec.address} was cancelled, because the time limit was reached`);
-      const change = await this.#keeper.hold(spec, this.#moves?.hasRules(spec.address));
+      const change = await this.#keeper.hold(spec, this.#moves?.hasRules(scopedAddress(spec)));
       await this.#moves?.answer(spec);
-      if (this.#started.get(spec.address) !== "added") this.#started.set(spec.address, change);
+      if (this.#started.get(scopedAddress(spec)) !== "added") this.#started.set(scopedAddress(spec), change);
       if (change === "added") {
         this.#log.info("address.added", { ...spec });
         if (signal.aborted) {
-          await this.#keeper.stopKeeping(spec.address);
+          await this.#keeper.stopKeeping(scopedAddress(spec));
           await this.#network.addresses.remove(spec);
-          this.#keeper.removed(spec.address);
-          this.#started.delete(spec.address);
+          this.#keeper.removed(scopedAddress(spec));
+          this.#started.delete(scopedAddress(spec));
           return failed(
             "timeout",
             `adding ${spec.address} was cancelled, because the time limit was reached`,
@@ -99,7 +103,7 @@ export class AddressAgent implements ResourceAgent {
         }
       }
       if (!link.loopback) await this.#announceOrLog(spec);
-      if (change === "added") void endLostConnections(this.#network, spec.address, this.#log);
+      if (change === "added") void endLostConnections(this.#network, scopedAddress(spec), this.#log);
       return succeeded("running");
     });
   }
@@ -114,23 +118,23 @@ export class AddressAgent implements ResourceAgent {
     // An address that cannot be parsed was never added.
     if (!wanted.ok) return succeeded("stopped");
     return await answering(async () => {
-      await this.#recover(wanted.value.address);
+      const id = await this.#identify(wanted.value);
       const host = await lookAtHost(this.#network);
       const before = everywhere(wanted.value, host);
       const own = before.find((held) => this.#isOfMachine(held, host));
-      if (own !== undefined && this.#started.has(own.address)) return failed("error", isMachineAddress(own));
+      if (own !== undefined && this.#started.has(scopedAddress(own)))
+        return failed("error", isMachineAddress(own));
       if (own !== undefined) return succeeded("stopped");
-      await this.#keeper.stopKeeping(wanted.value.address);
+      await this.#keeper.stopKeeping(id);
       // Only now can a reset reach the users, who then connect to the next owner at once.
-      if (this.#moves?.isSilent(wanted.value.address) === true)
-        await this.#endOwnConnections(wanted.value.address);
+      if (this.#moves?.isSilent(id) === true) await this.#endOwnConnections(id);
       for (const held of before) {
         const change = await this.#network.addresses.remove(held).catch(absentWithoutInterface);
         if (change === "removed")
           this.#log.info("address.removed", { address: held.address, interface: held.interface });
       }
       if (before.length === 0) {
-        await this.#removed(wanted.value.address);
+        await this.#removed(id);
         return succeeded("stopped");
       }
       const [left] = everywhere(wanted.value, await lookAtHost(this.#network));
@@ -140,10 +144,10 @@ export class AddressAgent implements ResourceAgent {
           `${left.address} was removed from ${left.interface}, but another program added it again; find and stop that program`,
         );
       }
-      const ending = this.#endOwnConnections(wanted.value.address);
+      const ending = this.#endOwnConnections(id);
       // This takes longer than all the rest, and the next owner is waiting.
       if (!urgent) await ending;
-      await this.#removed(wanted.value.address);
+      await this.#removed(id);
       return succeeded("stopped");
     });
   }
@@ -156,10 +160,10 @@ export class AddressAgent implements ResourceAgent {
     return await answering(async () => {
       const [held] = findAddress(wanted.value, await lookAtHost(this.#network)).here;
       if (held === undefined) return succeeded("stopped");
-      if (this.#started.has(held.address)) return found;
+      if (this.#started.has(scopedAddress(held))) return found;
       this.#started.set(
-        held.address,
-        await this.#keeper.hold(specOf(held), this.#moves?.hasRules(held.address)),
+        scopedAddress(held),
+        await this.#keeper.hold(specOf(held), this.#moves?.hasRules(scopedAddress(held))),
       );
       return found;
     });
@@ -173,8 +177,8 @@ export class AddressAgent implements ResourceAgent {
     const wanted = wantedAddress(resource);
     if (!wanted.ok) return failed("error", wanted.problem);
     return await answering(async () => {
-      await this.#recover(wanted.value.address);
-      await this.#moves?.drain(wanted.value.address, signal, withinMs - ADDRESS_LIMITS.drainMarginMs);
+      const id = await this.#identify(wanted.value);
+      await this.#moves?.drain(id, signal, withinMs - ADDRESS_LIMITS.drainMarginMs);
       return signal.aborted
         ? failed("timeout", `waiting for the connections of ${wanted.value.address} was cancelled`)
         : await this.status(resource, signal);
@@ -186,10 +190,9 @@ export class AddressAgent implements ResourceAgent {
     if (signal.aborted) return failed("timeout", `checking ${resource.name} was cancelled before it began`);
     if (!wanted.ok) return failed("error", wanted.problem);
     return await answering(async () => {
-      await this.#recover(wanted.value.address);
-      if (this.#moves?.isSilent(wanted.value.address) === true)
-        return { ...succeeded("stopped"), idle: true };
-      const trouble = this.#keeper.troubleOf(wanted.value.address);
+      const id = await this.#identify(wanted.value);
+      if (this.#moves?.isSilent(id) === true) return { ...succeeded("stopped"), idle: true };
+      const trouble = this.#keeper.troubleOf(id);
       if (trouble !== undefined) return broken(trouble);
       const host = await lookAtHost(this.#network);
       const {
@@ -199,7 +202,8 @@ export class AddressAgent implements ResourceAgent {
       if (held === undefined && moved !== undefined) return broken(wasMoved(wanted.value, moved));
       if (held === undefined) return succeeded("stopped");
       // The cluster has not started the resource, and the machine's own address does not count as a running one.
-      if (!this.#started.has(held.address) && this.#isOfMachine(held, host)) return succeeded("stopped");
+      if (!this.#started.has(scopedAddress(held)) && this.#isOfMachine(held, host))
+        return succeeded("stopped");
       const up = host.interfaces.some((one) => one.name === held.interface && one.up);
       if (!up) return broken(isDown(held.interface));
       return held.duplicate === true ? broken(usedByOtherHost(held)) : succeeded("running");
@@ -212,7 +216,7 @@ export class AddressAgent implements ResourceAgent {
     return await answering(async () => {
       const host = await lookAtHost(this.#network);
       const [held] = findAddress(wanted.value, host).here;
-      if (held === undefined || this.#moves?.isSilent(held.address) === true) {
+      if (held === undefined || this.#moves?.isSilent(scopedAddress(held)) === true) {
         return failed(
           "error",
           `${wanted.value.address} was not announced, because this node does not hold it`,
@@ -233,12 +237,12 @@ export class AddressAgent implements ResourceAgent {
     const wanted = wantedAddress(resource);
     if (!wanted.ok) return undefined;
     const host = await lookAtHost(this.#network);
-    const [held] = findAddress(wanted.value, host).here;
+    // An address stays on an interface that is renamed, where it can no longer be kept.
+    const held = this.#keeper.placeOf(this.#idOf(wanted.value)) ?? findAddress(wanted.value, host).here[0];
     const placement = held === undefined ? await this.#place(wanted.value, host) : placeOf(held, host);
-    if (!placement.ok) return placement.reason;
-    const { name, up, running } = placement.link;
-    if (!up) return isDown(name);
-    return running ? undefined : `${name} has no link; check its cable and its switch`;
+    return placement.ok
+      ? whyUnreachable(placement.link, wanted.value.family, this.#network)
+      : placement.reason;
   }
 
   /** The machine's own addresses decide on which interface an address without one belongs. */
@@ -294,7 +298,7 @@ export class AddressAgent implements ResourceAgent {
     if (!wanted.ok) return failed("error", wanted.problem);
     if (!handover) return await this.status(resource, signal);
     return await answering(async () => {
-      await this.#recover(wanted.value.address);
+      await this.#identify(wanted.value);
       const host = await lookAtHost(this.#network);
       const { here, moved, isOnLoopback } = findAddress(wanted.value, host);
       const [held] = here;
@@ -311,10 +315,10 @@ export class AddressAgent implements ResourceAgent {
       }
       if (obstacle !== undefined || !placement.ok) return await this.status(resource, signal);
       const { spec } = placement;
-      if (held !== undefined && !moves.isSilent(spec.address)) await moves.release(spec);
+      if (held !== undefined && !moves.isSilent(scopedAddress(spec))) await moves.release(spec);
       else if (await moves.prepare(spec)) {
-        this.#started.set(spec.address, "added");
-        void endLostConnections(this.#network, spec.address, this.#log);
+        this.#started.set(scopedAddress(spec), "added");
+        void endLostConnections(this.#network, scopedAddress(spec), this.#log);
       }
       return await this.status(resource, signal);
     });
@@ -333,14 +337,24 @@ export class AddressAgent implements ResourceAgent {
   }
 
   #isOfMachine(held: HeldAddress, { addresses }: HostView): boolean {
-    return this.#started.get(held.address) !== "added" && isOfMachine(held, addresses);
+    return this.#started.get(scopedAddress(held)) !== "added" && isOfMachine(held, addresses);
   }
 
-  /** An address that this process has not added may be silent since an earlier daemon. */
-  async #recover(address: string): Promise<void> {
-    if (this.#moves === undefined || this.#started.has(address)) return;
-    const [held] = entriesOf(address, await heldAddresses(this.#network));
-    if (held !== undefined) await this.#moves.recover(specOf(held));
+  /** The scoped address. A link-local one without a configured interface has the zone in which it was started, if any. */
+  #idOf({ address, interface: name }: WantedAddress): string {
+    if (name !== undefined) return scopedAddress({ address, interface: name });
+    const started = isLinkLocal(address) ? [...this.#started.keys()] : [];
+    return started.find((id) => id.startsWith(`${address}%`)) ?? address;
+  }
+
+  /** Resolves to the scoped address. One that this process has not added may be silent since an earlier daemon, which is recovered first. */
+  async #identify(wanted: WantedAddress): Promise<string> {
+    const id = this.#idOf(wanted);
+    if (this.#started.has(id)) return id;
+    const [held] = everywhere(wanted, await lookAtHost(this.#network));
+    if (held === undefined) return id;
+    await this.#moves?.recover(specOf(held));
+    return scopedAddress(held);
   }
 
   /** Without the address they get no answer any more, and would hang until their time-outs: a demoted database that has connected to itself, too. */
@@ -375,22 +389,6 @@ export class AddressAgent implements ResourceAgent {
   }
 }
 
-function placeOf(held: HeldAddress, host: HostView): Placement {
-  const link = host.interfaces.find((one) => one.name === held.interface);
-  if (link === undefined) return { ok: false, reason: `interface ${held.interface} no longer exists` };
-  return { ok: true, spec: specOf(held), link };
-}
-
-function specOf({ address, prefixLength, interface: name, label, broadcast }: HeldAddress): AddressSpec {
-  return {
-    address,
-    prefixLength,
-    interface: name,
-    ...(label !== undefined && { label }),
-    ...(broadcast !== undefined && { broadcast }),
-  };
-}
-
 const ON_LOOPBACK =
   "the address is on the loopback interface, where no other node can pass packets on; move it to a network interface, or set `addresses: { drain: 0s }`";
 
@@ -402,10 +400,6 @@ function linkObstacle(placement: Placement): string | undefined {
   if (!placement.ok) return placement.reason;
   if (placement.link.loopback) return ON_LOOPBACK;
   return placement.link.up ? undefined : isDown(placement.link.name);
-}
-
-function isDown(name: string): string {
-  return `interface ${name} is down; enable it with \`ip link set ${name} up\``;
 }
 
 /** All places of the address on this node, including interfaces to which another program has moved it: after a stop it must be on none. */

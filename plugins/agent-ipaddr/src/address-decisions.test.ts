@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { judgeLoss } from "./address-keeper.js";
+import { judgeLoss } from "./host-changes.js";
 import { ADDRESS_LIMITS, AddressConfig } from "./address-timing.js";
 import { judgeClaim, type ClaimVerdict, type Contest } from "./contested-address.js";
 

@@ -1,14 +1,16 @@
 // Watches over the addresses that this node holds: renews their leases, passes the engine's signs of life to the address guard, restores an address
-// that another program removes, and announces it again if another host claims it.
+// that another program removes, and announces it again if another host claims it or its interface changes. Methods take scoped addresses.
 import {
   type AddressGuard,
   type AddressSpec,
   type Clock,
-  type IpFamily,
+  type HeldAddress,
   type LinkEvent,
   type Logger,
   type Network,
+  type NetworkInterface,
   type Pulse,
+  scopedAddress,
   type Startable,
   token,
   type Token,
@@ -17,7 +19,8 @@ import {
 import { entriesOf, heldAddresses } from "./address-placement.js";
 import { ADDRESS_LIMITS, type AddressConfig } from "./address-timing.js";
 import { ContestedAddress } from "./contested-address.js";
-import { endOf, isDue, type Lease, type Leased, leaseFor, withLease } from "./lease.js";
+import { aheadOfOwnAddress, judgeLink, judgeLoss } from "./host-changes.js";
+import { endOf, isDue, type Lease, type Leased, PresentAddresses, withLease } from "./lease.js";
 
 export const Keeper: Token<AddressKeeper> = token<AddressKeeper>("ipaddr-keeper", 1);
 
@@ -47,17 +50,15 @@ export interface KeeperInit {
 
 export class AddressKeeper implements Startable {
   readonly #init: KeeperInit;
-  /** By address: a node has each address only once. */
   readonly #kept = new Map<string, Kept>();
   readonly #silent = new Map<string, Silent>();
-  readonly #downInterfaces = new Set<string>();
+  /** The interfaces on which addresses were held, as they were reported last. */
+  readonly #links = new Map<string, NetworkInterface>();
+  readonly #reordered = new Set<Leased>();
   /** Addresses for which nobody listens to claims yet. */
   readonly #unwatched = new Set<Kept>();
   #watchesLeft: number = ADDRESS_LIMITS.watchesPerPulse;
-  /** The addresses that are on this host, or are being added. Their number decides the lease. */
-  readonly #present: Readonly<Record<IpFamily, Set<string>>> = { 4: new Set(), 6: new Set() };
-  /** The length of the lease that was logged last. */
-  #loggedLeaseMs: number | undefined;
+  readonly #present: PresentAddresses;
   /** Removes the addresses if this process cannot. */
   #guard: AddressGuard | undefined;
   #lastPulseMs: number | undefined;
@@ -65,13 +66,14 @@ export class AddressKeeper implements Startable {
 
   constructor(init: KeeperInit) {
     this.#init = init;
+    this.#present = new PresentAddresses(init.config, init.log);
   }
 
   async start(signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
     const { network, pulse, log, config } = this.#init;
     this.#ends = [network.links.watch((event) => this.#heard(event)), pulse.onPulse(() => this.#pulsed())];
-    this.#logLease(this.#lease());
+    this.#present.logLease(this.#lease());
     if (config.guardMs === undefined) return;
     this.#guard = network.guard;
     if (this.#guard === undefined) log.warn("address.unguarded", { guardMs: config.guardMs });
@@ -87,10 +89,14 @@ export class AddressKeeper implements Startable {
 
   /** Adds the address with its lease, and keeps it from now on. `hasRules`: see `GuardedAddress`. Throws the network's errors. */
   async hold(place: AddressSpec, hasRules = false): Promise<"added" | "present"> {
-    const silent = this.#silent.get(place.address);
-    await this.stopKeeping(place.address);
+    const id = scopedAddress(place);
+    if (!this.#links.has(place.interface))
+      for (const link of await this.#init.network.links.list())
+        if (link.name === place.interface) this.#links.set(link.name, link);
+    const silent = this.#silent.get(id);
+    await this.stopKeeping(id);
     this.#guard?.hold({ ...place, hasRules });
-    this.#countAs(place.address).add(place.address);
+    this.#present.like(id).add(id);
     const lease = this.#lease();
     const kept: Kept = {
       spec: withLease(place, lease?.lifetimeMs),
@@ -98,7 +104,7 @@ export class AddressKeeper implements Startable {
       lossesMs: [],
       isMissing: false,
       isYielding: false,
-      contested: new ContestedAddress(this.#init, place, () => this.#mayServe(kept)),
+      contested: new ContestedAddress(this.#init, place, () => this.#isKept(kept) && this.#isOwnerForPeers()),
     };
     // The lease of a silent address must be shortened, unless that of many addresses is even longer.
     const isShortEnough = silent !== undefined && endOf(silent) <= endOf(kept) && (await this.#isThere(kept));
@@ -106,10 +112,10 @@ export class AddressKeeper implements Startable {
     const result = isShortEnough
       ? "present"
       : await this.#init.network.addresses.add(kept.spec).catch((error: unknown) => {
-          this.removed(place.address);
+          this.removed(id);
           throw error;
         });
-    this.#kept.set(place.address, kept);
+    this.#kept.set(id, kept);
     if (this.#ends.length > 0) this.#listenSoon(kept);
     return result;
   }
@@ -119,19 +125,20 @@ export class AddressKeeper implements Startable {
    * Its lease is `withinMs`, so that its connections outlast a daemon that hangs. Throws the network's errors.
    */
   async holdSilently(place: AddressSpec, withinMs: number): Promise<void> {
-    const kept = this.#kept.get(place.address);
-    await this.stopKeeping(place.address);
+    const id = scopedAddress(place);
+    const kept = this.#kept.get(id);
+    await this.stopKeeping(id);
     this.#guard?.hold({ ...place, hasRules: true, silent: true });
-    this.#countAs(place.address).add(place.address);
+    this.#present.like(id).add(id);
     const { network, clock, config } = this.#init;
     if (config.leaseMs === undefined) return void (await network.addresses.add(place));
     const lifetimeMs = Math.ceil(withinMs / 1000) * 1000;
     const asItIs = kept && { spec: kept.spec, renewedMs: kept.renewedMs, lifetimeMs };
     if (asItIs !== undefined && !this.#isSilentDue(asItIs, this.#lease()) && (await this.#isThere(asItIs)))
-      return void this.#silent.set(place.address, asItIs);
+      return void this.#silent.set(id, asItIs);
     const silent = { spec: withLease(place, lifetimeMs), renewedMs: clock.nowMs(), lifetimeMs };
     await network.addresses.add(silent.spec);
-    this.#silent.set(place.address, silent);
+    this.#silent.set(id, silent);
   }
 
   /** From now on nothing announces the address again. Its lease is still renewed. */
@@ -160,7 +167,11 @@ export class AddressKeeper implements Startable {
   /** Called when the address is not on this host any more. */
   removed(address: string): void {
     this.#guard?.letGo(address);
-    this.#countAs(address).delete(address);
+    this.#present.like(address).delete(address);
+  }
+
+  placeOf(address: string): AddressSpec | undefined {
+    return this.#kept.get(address)?.spec;
   }
 
   /** Why an address that should be held is no longer kept. Undefined if it is kept. */
@@ -181,16 +192,15 @@ export class AddressKeeper implements Startable {
     this.#watchesLeft = ADDRESS_LIMITS.watchesPerPulse;
     for (const kept of this.#unwatched) if (this.#watchesLeft > 0) this.#listenSoon(kept);
     const lease = this.#lease();
-    this.#logLease(lease);
+    this.#present.logLease(lease);
     this.#renewSilent(lease, nowMs);
-    if (this.#removedAfterMs() === undefined) return;
     const mayBeRemoved = this.#mayBeRemoved(silentMs);
     const due: Kept[] = [];
     for (const kept of this.#kept.values()) {
       if (kept.givenUp !== undefined) continue;
-      if (silentMs >= config.deadMs) this.#forfeit(kept, silentMs);
+      if (silentMs >= config.deadMs && this.#removedAfterMs() !== undefined) this.#forfeit(kept, silentMs);
       // Lost addresses are restored when their interface is back.
-      else if (kept.change !== undefined || this.#downInterfaces.has(kept.spec.interface)) continue;
+      else if (kept.change !== undefined || this.#links.get(kept.spec.interface)?.up === false) continue;
       else if (mayBeRemoved || kept.isMissing || isDue(kept, lease, nowMs)) due.push(kept);
     }
     this.#renewAll(
@@ -248,7 +258,7 @@ export class AddressKeeper implements Startable {
       const others: Leased[] = [];
       for (const [index, one] of due.entries()) {
         const spec = specs[index] ?? one.spec;
-        // Otherwise the address was forfeited meanwhile.
+        // Otherwise another change has followed meanwhile.
         if (one.change !== all) continue;
         one.change = undefined;
         if (missed.has(spec)) {
@@ -262,28 +272,8 @@ export class AddressKeeper implements Startable {
     for (const one of due) one.change = all;
   }
 
-  /** A longer lease ends after a peer may have taken over, so it needs a guard that acts in time. */
   #lease(): Lease | undefined {
-    const { leaseMs, exactLease = false, guardMs = Number.POSITIVE_INFINITY, deadMs } = this.#init.config;
-    const mayGrow = !exactLease && this.#guard !== undefined && guardMs < deadMs;
-    const counts = { 4: this.#present[4].size, 6: this.#present[6].size };
-    return leaseMs === undefined ? undefined : leaseFor(leaseMs, counts, mayGrow);
-  }
-
-  #logLease(lease: Lease | undefined): void {
-    const { log, config } = this.#init;
-    if (lease === undefined || lease.lifetimeMs === this.#loggedLeaseMs) return;
-    const leaseMs = (this.#loggedLeaseMs = lease.lifetimeMs);
-    if (leaseMs === config.leaseMs) return log.info("address.leases", { leaseMs });
-    log.warn("address.lease-extended", {
-      leaseMs,
-      addresses: this.#present[4].size + this.#present[6].size,
-      why: "the kernel needs too long to renew so many addresses, so only the guard removes them before a peer takes over; write a time for addresses.lease to keep it short",
-    });
-  }
-
-  #countAs(address: string): Set<string> {
-    return this.#present[address.includes(":") ? 6 : 4];
+    return this.#present.lease(this.#guard !== undefined);
   }
 
   /** After this long without signs of life, the kernel or the guard removes the addresses. Undefined: never. */
@@ -298,19 +288,16 @@ export class AddressKeeper implements Startable {
     const { log, network } = this.#init;
     log.error("address.forfeited", { ...whereOf(kept), silentMs: Math.round(silentMs) });
     kept.givenUp = `${kept.spec.address} was removed, because this node was frozen for ${durationText(silentMs)} and another node may have taken it over`;
-    const before = kept.change ?? Promise.resolve();
-    kept.change = undefined;
-    this.#change(kept, async () => {
-      await before;
+    this.#changeNext(kept, async () => {
       await network.addresses.remove(kept.spec);
-      this.removed(kept.spec.address);
+      this.removed(scopedAddress(kept.spec));
     });
   }
 
   async #renew(kept: Kept, nowMs: number, silentMs: number): Promise<void> {
     const { log, network } = this.#init;
     // Other renewals may have come first, and the daemon may have stood still meanwhile.
-    if (this.#kept.get(kept.spec.address) !== kept || !this.#isOwnerForPeers()) return;
+    if (this.#kept.get(scopedAddress(kept.spec)) !== kept || !this.#isOwnerForPeers()) return;
     const lateMs = nowMs - kept.renewedMs;
     const lapsed = this.#hasLapsed(kept) || this.#mayBeRemoved(silentMs);
     const result = await this.#add(kept, nowMs);
@@ -329,15 +316,17 @@ export class AddressKeeper implements Startable {
 
   #heard(event: LinkEvent): void {
     if (event.kind === "link") return this.#linkChanged(event.interface);
+    const { family, owner, prefixLength, interface: name } = event.held;
+    if (family === 4 && owner === undefined && this.#present.like(event.held.address).size > 0)
+      this.#putBehindOwnAddress(event.held).catch(() => undefined);
     if (event.change === "added") return;
-    const { address, prefixLength, interface: name } = event.held;
-    const kept = this.#kept.get(address);
+    const kept = this.#kept.get(scopedAddress(event.held));
     if (kept === undefined || kept.givenUp !== undefined) return;
     if (kept.spec.interface !== name || kept.spec.prefixLength !== prefixLength) return;
     kept.isMissing = true;
     // The kernel removed the address because its lease was renewed too late. The next sign of life decides whether it may be restored.
     if (this.#hasLapsed(kept) || !this.#isOwnerForPeers()) return;
-    this.#change(kept, () => this.#restore(kept));
+    this.#changeNext(kept, () => this.#restore(kept));
   }
 
   async #restore(kept: Kept): Promise<void> {
@@ -345,7 +334,9 @@ export class AddressKeeper implements Startable {
     const nowMs = clock.nowMs();
     const link = (await network.links.list()).find((one) => one.name === kept.spec.interface);
     // The kernel removes IPv6 addresses from an interface that is down. `#returned` restores them.
-    if (link?.up !== true || (await this.#isThere(kept)) || !this.#mayRestore(kept, nowMs)) return;
+    if (link?.up !== true || kept.givenUp !== undefined) return;
+    kept.isMissing = !(await this.#isThere(kept));
+    if (!kept.isMissing || !this.#mayRestore(kept, nowMs)) return;
     await this.#add(kept, nowMs);
     if (!kept.isYielding) await network.addresses.announce(kept.spec);
   }
@@ -373,28 +364,57 @@ export class AddressKeeper implements Startable {
     return false;
   }
 
-  #linkChanged({ name, up }: { readonly name: string; readonly up: boolean }): void {
-    if (!up) {
-      this.#downInterfaces.add(name);
-      return;
-    }
-    if (!this.#downInterfaces.delete(name)) return;
-    for (const kept of this.#kept.values()) {
-      if (kept.spec.interface !== name || !this.#mayServe(kept)) continue;
-      this.#change(kept, () => this.#returned(kept));
+  #linkChanged(link: NetworkInterface): void {
+    const before = this.#links.get(link.name);
+    if (before === undefined) return;
+    this.#links.set(link.name, link);
+    const verdict = judgeLink(before, link);
+    for (const kept of verdict === undefined ? [] : this.#kept.values()) {
+      if (kept.spec.interface !== link.name || !this.#isKept(kept)) continue;
+      if (verdict === "returned") this.#changeNext(kept, () => this.#returned(kept));
+      // Without a link, another node may have taken over. This node learns that during the pause.
+      kept.contested.announceLater(verdict === "readdressed" ? 0 : undefined);
     }
   }
 
-  /**
-   * Called when an interface is up again. Another node may have taken over meanwhile, so the address is announced only after a pause in which this
-   * node would have learned that.
-   */
   async #returned(kept: Kept): Promise<void> {
-    const nowMs = this.#init.clock.nowMs();
-    const result = await this.#add(kept, nowMs);
-    this.#init.log.info("address.interface-back", { ...whereOf(kept), address: kept.spec.address, result });
+    if (!this.#isKept(kept)) return;
     this.#listenSoon(kept);
-    kept.contested.announceLater();
+    kept.isMissing = true;
+    if (!this.#isOwnerForPeers()) return;
+    const result = await this.#add(kept, this.#init.clock.nowMs());
+    this.#init.log.info("address.interface-back", { ...whereOf(kept), result });
+  }
+
+  /** Adds the cluster's addresses again where they have come before the machine's own, as when a DHCP client has replaced that. */
+  async #putBehindOwnAddress(changed: HeldAddress): Promise<void> {
+    const { network, log } = this.#init;
+    const isOfCluster = ({ address }: HeldAddress): boolean => this.#present.like(address).has(address);
+    for (const { address } of aheadOfOwnAddress(changed, await heldAddresses(network), isOfCluster)) {
+      const kept = this.#kept.get(address);
+      const one = kept ?? this.#silent.get(address);
+      if (one === undefined || this.#reordered.has(one)) continue;
+      this.#reordered.add(one);
+      this.#changeNext(one, async () => {
+        try {
+          if (kept?.givenUp !== undefined || !this.#isOwnerForPeers()) return;
+          await network.addresses.remove(one.spec);
+          await network.addresses.add(one.spec);
+        } finally {
+          this.#reordered.delete(one);
+        }
+        log.info("address.reordered", whereOf(one));
+        // The removal has ended its announcements.
+        kept?.contested.announceLater(0);
+      });
+    }
+  }
+
+  /** As `#change`, but after the change that is in progress. */
+  #changeNext(one: Leased, perform: () => Promise<void>): void {
+    const before = one.change ?? Promise.resolve();
+    one.change = undefined;
+    this.#change(one, () => before.then(perform));
   }
 
   /** Makes one change of an address at a time. A failed change is tried again at the next sign of life. */
@@ -424,10 +444,10 @@ export class AddressKeeper implements Startable {
     }
   }
 
-  #mayServe(kept: Kept): boolean {
-    const { address } = kept.spec;
-    const isKept = this.#kept.get(address) === kept && kept.givenUp === undefined && !kept.isYielding;
-    return isKept && this.#isOwnerForPeers();
+  #isKept(kept: Kept): boolean {
+    return (
+      this.#kept.get(scopedAddress(kept.spec)) === kept && kept.givenUp === undefined && !kept.isYielding
+    );
   }
 
   #hasLapsed(kept: Kept): boolean {
@@ -451,16 +471,4 @@ export class AddressKeeper implements Startable {
 
 function whereOf({ spec }: Leased): { readonly address: string; readonly interface: string } {
   return { address: spec.address, interface: spec.interface };
-}
-
-type LossVerdict =
-  | { readonly kind: "put-back"; readonly lossesMs: readonly number[] }
-  | { readonly kind: "give-up" };
-
-/** Decides whether an address that another program has removed is restored. `lossesMs` are the times of earlier removals. */
-export function judgeLoss(lossesMs: readonly number[], nowMs: number): LossVerdict {
-  const recent = [...lossesMs.filter((atMs) => nowMs - atMs < ADDRESS_LIMITS.putBackWindowMs), nowMs];
-  return recent.length > ADDRESS_LIMITS.putBacks
-    ? { kind: "give-up" }
-    : { kind: "put-back", lossesMs: recent };
 }

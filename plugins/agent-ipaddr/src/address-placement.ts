@@ -1,6 +1,14 @@
 // Finds the interface on which an address is or would be, and tells the machine's own addresses, which the cluster must not remove.
 import { BlockList } from "node:net";
-import type { AddressSpec, HeldAddress, Network, NetworkInterface, Route } from "@systole/sdk";
+import {
+  type AddressSpec,
+  type HeldAddress,
+  type IpFamily,
+  isLinkLocal,
+  type Network,
+  type NetworkInterface,
+  type Route,
+} from "@systole/sdk";
 import { broadcastOf, type WantedAddress } from "./address-text.js";
 
 /** The interfaces and addresses of this host at one moment. */
@@ -34,7 +42,7 @@ export function entriesOf(address: string, all: readonly HeldAddress[]): readonl
 export interface AddressPlaces {
   /** On the configured interface, or on any if none is configured. Several entries if the address has several prefixes. */
   readonly here: readonly HeldAddress[];
-  /** On other interfaces but loopback. */
+  /** On other interfaces but loopback. Empty for a link-local address, which is another address there. */
   readonly moved: readonly HeldAddress[];
   /** It is also on a loopback interface, where the real servers of a load balancer have it on purpose. */
   readonly isOnLoopback: boolean;
@@ -44,7 +52,7 @@ export function findAddress(wanted: WantedAddress, host: HostView): AddressPlace
   const held = entriesOf(wanted.address, host.addresses);
   const isHere = (one: HeldAddress): boolean =>
     wanted.interface === undefined || one.interface === wanted.interface;
-  const elsewhere = held.filter((one) => !isHere(one));
+  const elsewhere = isLinkLocal(wanted.address) ? [] : held.filter((one) => !isHere(one));
   const isLoopback = (name: string): boolean =>
     host.interfaces.some((link) => link.name === name && link.loopback);
   const moved = elsewhere.filter((one) => !isLoopback(one.interface));
@@ -100,8 +108,7 @@ export function placeAddress(wanted: WantedAddress, host: HostView, route: Route
 export function isOfMachine(held: HeldAddress, all: readonly HeldAddress[]): boolean {
   if (held.owner === "systole" || held.label !== undefined) return false;
   const type = held.family === 4 ? "ipv4" : "ipv6";
-  const subnet = new BlockList();
-  subnet.addSubnet(held.address, held.prefixLength, type);
+  const subnet = subnetOf(held);
   return !all.some(
     ({ address, interface: name, family }) =>
       address !== held.address &&
@@ -109,4 +116,54 @@ export function isOfMachine(held: HeldAddress, all: readonly HeldAddress[]): boo
       family === held.family &&
       subnet.check(address, type),
   );
+}
+
+export function subnetOf({ address, prefixLength, family }: HeldAddress): BlockList {
+  const subnet = new BlockList();
+  subnet.addSubnet(address, prefixLength, family === 4 ? "ipv4" : "ipv6");
+  return subnet;
+}
+
+export function placeOf(held: AddressSpec, host: HostView): Placement {
+  const link = host.interfaces.find((one) => one.name === held.interface);
+  if (link === undefined) return { ok: false, reason: `interface ${held.interface} no longer exists` };
+  return { ok: true, spec: specOf(held), link };
+}
+
+export function specOf({
+  address,
+  prefixLength,
+  interface: name,
+  label,
+  broadcast,
+}: AddressSpec): AddressSpec {
+  return {
+    address,
+    prefixLength,
+    interface: name,
+    ...(label !== undefined && { label }),
+    ...(broadcast !== undefined && { broadcast }),
+  };
+}
+
+/** Below this MTU the kernel removes IPv6 from an interface. */
+const IPV6_MTU = 1280;
+
+/** Why users cannot reach an address on this interface. */
+export function whyUnreachable(
+  link: NetworkInterface,
+  family: IpFamily,
+  { links }: Network,
+): string | undefined {
+  const { name, up, running, mtu = IPV6_MTU } = link;
+  if (!up) return isDown(name);
+  if (!running) return `${name} has no link; check its cable and its switch`;
+  if (family === 4) return undefined;
+  if (mtu < IPV6_MTU) return `${name} has an MTU of ${mtu}, and IPv6 needs ${IPV6_MTU}; raise it`;
+  if (links.isIpv6Disabled?.(name) !== true) return undefined;
+  return `IPv6 is disabled on ${name}; set net.ipv6.conf.${name}.disable_ipv6 to 0`;
+}
+
+export function isDown(name: string): string {
+  return `interface ${name} is down; enable it with \`ip link set ${name} up\``;
 }

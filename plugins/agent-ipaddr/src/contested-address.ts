@@ -42,9 +42,9 @@ export class ContestedAddress {
     this.#cancelAnswer();
   }
 
-  /** Announces the address after a pause in which nodes that meet again can agree on an owner. */
-  announceLater(): void {
-    this.#announceAt(this.#init.clock.nowMs() + ADDRESS_LIMITS.answerClaimAfterMs);
+  /** Announces the address, by default after a pause in which nodes that meet again can agree on an owner. */
+  announceLater(pauseMs: number = ADDRESS_LIMITS.answerClaimAfterMs): void {
+    this.#announceAt(this.#init.clock.nowMs() + pauseMs);
   }
 
   #claimed({ address, interface: name, mac }: AddressClaim): void {

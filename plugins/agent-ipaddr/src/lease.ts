@@ -1,6 +1,6 @@
 // The lease of an address: how long it is, when it is renewed, and when it ends.
-import type { AddressSpec, IpFamily } from "@systole/sdk";
-import { ADDRESS_LIMITS } from "./address-timing.js";
+import type { AddressSpec, IpFamily, Logger } from "@systole/sdk";
+import { ADDRESS_LIMITS, type AddressConfig } from "./address-timing.js";
 
 const SECOND_MS = 1000;
 
@@ -41,6 +41,46 @@ export function leaseFor(
     lifetimeMs: leaseMs + extraMs,
     renewAfterMs: Math.max(leaseMs / renewalsPerLease, Math.min(wantedMs, spareMs + extraMs)),
   };
+}
+
+/** The addresses that are on this host, or are being added, and the lease that follows from their number. Addresses are scoped. */
+export class PresentAddresses {
+  readonly #config: AddressConfig;
+  readonly #log: Logger;
+  readonly #present: Readonly<Record<IpFamily, Set<string>>> = { 4: new Set(), 6: new Set() };
+  /** The length of the lease that was logged last. */
+  #loggedMs: number | undefined;
+
+  constructor(config: AddressConfig, log: Logger) {
+    this.#config = config;
+    this.#log = log;
+  }
+
+  /** Those of the same family as `address`. */
+  like(address: string): Set<string> {
+    return this.#present[address.includes(":") ? 6 : 4];
+  }
+
+  /** A longer lease ends after a peer may have taken over, so it needs a guard that acts in time. */
+  lease(isGuarded: boolean): Lease | undefined {
+    const { leaseMs, exactLease = false, guardMs = Number.POSITIVE_INFINITY, deadMs } = this.#config;
+    const counts = { 4: this.#present[4].size, 6: this.#present[6].size };
+    return leaseMs === undefined
+      ? undefined
+      : leaseFor(leaseMs, counts, !exactLease && isGuarded && guardMs < deadMs);
+  }
+
+  /** Logs a lease of another length than the last one. */
+  logLease(lease: Lease | undefined): void {
+    if (lease === undefined || lease.lifetimeMs === this.#loggedMs) return;
+    const leaseMs = (this.#loggedMs = lease.lifetimeMs);
+    if (leaseMs === this.#config.leaseMs) return this.#log.info("address.leases", { leaseMs });
+    this.#log.warn("address.lease-extended", {
+      leaseMs,
+      addresses: this.#present[4].size + this.#present[6].size,
+      why: "the kernel needs too long to renew so many addresses, so only the guard removes them before a peer takes over; write a time for addresses.lease to keep it short",
+    });
+  }
 }
 
 /** The same object if it has that lifetime already. */

@@ -28,6 +28,7 @@ import {
   type Logger,
   errorText,
   pause,
+  scopedAddress,
 } from "@systole/sdk";
 import type { AddressKeeper } from "./address-keeper.js";
 import { ADDRESS_LIMITS } from "./address-timing.js";
@@ -51,7 +52,7 @@ interface Move {
 
 export class PlannedMoves {
   readonly #init: PlannedMovesInit;
-  /** By address. */
+  /** By scoped address, which is also what the methods take. */
   readonly #moves = new Map<string, Move>();
 
   constructor(init: PlannedMovesInit) {
@@ -77,7 +78,7 @@ export class PlannedMoves {
 
   /** Called for an address that this process has not added: an earlier daemon may have ended in the middle of a planned move. */
   async recover(spec: AddressSpec): Promise<void> {
-    const known = this.#moves.get(spec.address);
+    const known = this.#moves.get(scopedAddress(spec));
     if (known !== undefined) return void (await known.lastChange);
     await this.#inTurn(spec, async (move) => {
       const found = await this.#attempt(spec, async () => await this.#init.handover.recover?.(spec));
@@ -94,7 +95,7 @@ export class PlannedMoves {
   prepare(spec: AddressSpec): Promise<boolean> {
     const { handover, keeper } = this.#init;
     return this.#inTurn(spec, async (move) => {
-      const wasSilent = this.isSilent(spec.address);
+      const wasSilent = this.isSilent(scopedAddress(spec));
       const owner = await this.#attempt(spec, async () => ({ mac: await handover.ownerOf(spec) }));
       if (owner?.mac === undefined) {
         if (owner !== undefined && !wasSilent) this.logObstacle(spec, noOwner(spec));
@@ -110,7 +111,7 @@ export class PlannedMoves {
         move.ownerMac = owner.mac;
       } else if (!wasSilent) {
         // The rules would keep the address silent after an ordinary start.
-        keeper.removed(spec.address);
+        keeper.removed(scopedAddress(spec));
         await this.#forget(move).catch(() => undefined);
       }
       return isPrepared === true;
@@ -121,9 +122,9 @@ export class PlannedMoves {
   release(spec: AddressSpec): Promise<void> {
     const { handover, keeper } = this.#init;
     return this.#inTurn(spec, async (move) => {
-      await keeper.stopDefending(spec.address);
+      await keeper.stopDefending(scopedAddress(spec));
       const isSilent = await this.#attempt(spec, () => handover.silence(spec).then(() => true));
-      if (isSilent !== true) return void (await keeper.hold(spec, this.hasRules(spec.address)));
+      if (isSilent !== true) return void (await keeper.hold(spec, this.hasRules(scopedAddress(spec))));
       move.state = "released";
       // Without a longer lease its connections end early, which is no reason to answer again.
       await this.#attempt(spec, () => this.#holdSilently(spec));
@@ -140,7 +141,7 @@ export class PlannedMoves {
         former && (await this.#attempt(spec, () => handover.answer(spec, former).then(() => former)));
       if (forwards !== undefined) this.#forwardFor(move, forwards);
       // Where forwarding has failed, older connections are cut, but the address works.
-      else if (this.isSilent(spec.address)) await handover.answer(spec);
+      else if (this.isSilent(scopedAddress(spec))) await handover.answer(spec);
       move.state = "serving";
       move.ownerMac = undefined;
     });
@@ -227,13 +228,14 @@ export class PlannedMoves {
 
   async #endForwarding(move: Move): Promise<void> {
     if (move.forwarding === undefined) return;
-    if (!this.isSilent(move.spec.address)) return await this.#attempt(move.spec, () => this.#forget(move));
+    if (!this.isSilent(scopedAddress(move.spec)))
+      return await this.#attempt(move.spec, () => this.#forget(move));
     // All rules go together, and those that keep the address silent are still needed.
     this.#forwardFor(move, { mac: move.forwarding.toMac, withinMs: this.#init.drainMs });
   }
 
   async #forget(move: Move): Promise<void> {
-    await this.#init.handover.forget(move.spec.address);
+    await this.#init.handover.forget(scopedAddress(move.spec));
     move.forwarding?.cancelEnd();
     move.forwarding = undefined;
   }
@@ -243,8 +245,12 @@ export class PlannedMoves {
   }
 
   #inTurn<Result>(spec: AddressSpec, change: (move: Move) => Promise<Result>): Promise<Result> {
-    const move = this.#moves.get(spec.address) ?? { spec, state: "absent", lastChange: Promise.resolve() };
-    this.#moves.set(spec.address, move);
+    const move = this.#moves.get(scopedAddress(spec)) ?? {
+      spec,
+      state: "absent",
+      lastChange: Promise.resolve(),
+    };
+    this.#moves.set(scopedAddress(spec), move);
     move.spec = spec;
     const result = move.lastChange.then(() => change(move));
     move.lastChange = result.catch(() => undefined);

@@ -1,14 +1,16 @@
 // The port `AddressHandover` on Linux: keeps an address silent on one of two hosts that have it during a planned move, and forwards older connections.
-import type {
-  AddressHandover,
-  FormerOwner,
-  HandoverState,
-  HeldAddress,
-  Logger,
-  NetworkAddresses,
-  NetworkLinks,
+import {
+  type AddressHandover,
+  errorText,
+  type FormerOwner,
+  type HandoverState,
+  type HeldAddress,
+  isLinkLocal,
+  type Logger,
+  type NetworkAddresses,
+  type NetworkLinks,
+  scopedAddress,
 } from "@systole/sdk";
-import { errorText } from "@systole/sdk/errors";
 import { announcementKey, type Announcements } from "./announcements.js";
 import { Batches, groupBy } from "./batches.js";
 import { type Forwarding, parseElements, remainingMs, type Silence } from "./handover-rules.js";
@@ -20,6 +22,7 @@ import {
   type IpAddress,
   parseIp,
   sameNetwork,
+  withoutZone,
 } from "./ip-address.js";
 import { addressFailed, interfaceNotFound } from "./network-errors.js";
 import { changeRules, listRules } from "./nft.js";
@@ -75,7 +78,7 @@ export class LinuxHandover implements AddressHandover {
   }
 
   async obstacle(place: Place): Promise<string | undefined> {
-    const { ip, address } = checked(place);
+    const [{ ip }, address] = [checked(place), scoped(place)];
     try {
       const silence = await this.#silence(place, NOBODY);
       const forwarding = await this.#forwarding(place, { mac: NOBODY, withinMs: 1000 });
@@ -108,7 +111,7 @@ export class LinuxHandover implements AddressHandover {
 
   async silence(place: Place, ownerMac?: string): Promise<void> {
     await this.#tables.change({
-      address: checked(place).address,
+      address: scoped(place),
       silence: await this.#silence(place, ownerMac),
     });
     this.#backEnd().announcements.cancel(announcementKey(place));
@@ -117,7 +120,7 @@ export class LinuxHandover implements AddressHandover {
   /** Without `former`, the forwarding of an earlier move goes on. */
   async answer(place: Place, former?: FormerOwner): Promise<void> {
     const forwarding = former && { forwarding: await this.#forwarding(place, former) };
-    await this.#tables.change({ address: checked(place).address, silence: "none", ...forwarding });
+    await this.#tables.change({ address: scoped(place), silence: "none", ...forwarding });
   }
 
   async forget(address: string): Promise<void> {
@@ -130,7 +133,13 @@ export class LinuxHandover implements AddressHandover {
   }
 
   async recover(place: Place): Promise<HandoverState | undefined> {
-    const { silence, forwarding } = await this.#tables.change({ address: checked(place).address });
+    const [address, bare] = [scoped(place), checked(place).address];
+    // Version 1.0.0 silences a link-local address without its zone.
+    const former = address === bare ? undefined : (await this.#tables.change({ address: bare })).silence?.job;
+    const [{ silence, forwarding }] = await Promise.all([
+      this.#tables.change({ address, ...(former && { silence: former }) }),
+      former && this.forget(bare),
+    ]);
     if (silence === undefined && forwarding === undefined) return undefined;
     const ownerMac = silence?.job.ownerMac;
     return {
@@ -149,6 +158,7 @@ export class LinuxHandover implements AddressHandover {
   }
 
   async endBetweenRequests(address: string, withinMs: number, signal: AbortSignal): Promise<number> {
+    // Undefined for an address with a zone, whose connections cannot be told from those of another interface.
     const ip = parseIp(address);
     if (ip === undefined) return 0;
     // A kernel without sock_diag does not list its sockets.
@@ -162,17 +172,19 @@ export class LinuxHandover implements AddressHandover {
     return this.#tables.close();
   }
 
-  /** Those of this host's sockets, and those that the kernel translates. */
-  async #connections(addresses: readonly string[]): Promise<(address: string) => readonly Connection[]> {
+  /** Those of this host's sockets, and those that the kernel translates. Its tables do not tell zones apart. */
+  async #connections(scopedOnes: readonly string[]): Promise<(address: string) => readonly Connection[]> {
+    const addresses = scopedOnes.map(withoutZone);
     const backEnd = this.#backEnd();
     const [sockets, translations] = await Promise.all([
       SocketTable.read(addresses),
       backEnd.translations(new Set(addresses)),
     ]);
-    if (translations.length === 0) return (address) => sockets.connectionsOf(address);
+    if (translations.length === 0) return (address) => sockets.connectionsOf(withoutZone(address));
     const held = new Set((await backEnd.addresses.snapshot()).map(({ address }) => address));
     const byAddress = groupBy(translations, ({ address }) => address);
-    return (address) => {
+    return (scopedOne) => {
+      const address = withoutZone(scopedOne);
       const translated = byAddress.get(address);
       const own = sockets.connectionsOf(address);
       return translated === undefined ? own : withTranslations(address, own, translated, held);
@@ -185,7 +197,7 @@ export class LinuxHandover implements AddressHandover {
       const text = await listRules("set", ...name.split(" "), "forwarded");
       for (const address of parseElements("forwarded", text)) forwarded.add(address);
     }
-    return (address) => forwarded.has(address);
+    return (address) => forwarded.has(withoutZone(address));
   }
 
   async #silence(place: Place, ownerMac: string | undefined): Promise<Silence> {
@@ -211,7 +223,7 @@ export class LinuxHandover implements AddressHandover {
         one.interface === name &&
         one.family === ip.family &&
         one.address !== address &&
-        (isLinkLocal(one) || sameNetwork(one.address, address, one.prefixLength)),
+        (isLinkLocal(one.address) || sameNetwork(one.address, address, one.prefixLength)),
     );
     if (other !== undefined) return other.address;
     throw addressFailed(
@@ -225,6 +237,6 @@ function checked({ address, interface: name }: Place): CheckedAddress {
   return checkAddress({ address, interface: name, prefixLength: 0 });
 }
 
-function isLinkLocal({ address, family }: HeldAddress): boolean {
-  return family === 6 && sameNetwork(address, "fe80::", 10);
+function scoped(place: Place): string {
+  return scopedAddress(checked(place));
 }

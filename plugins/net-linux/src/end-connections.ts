@@ -2,7 +2,7 @@
 // program runs only if there is something to end, and then for many addresses at once.
 import type { NetworkSockets } from "@systole/sdk";
 import { Batches, slices } from "./batches.js";
-import { canonicalIp } from "./ip-address.js";
+import { canonicalIp, withoutZone, zoneOf } from "./ip-address.js";
 import { runProgram } from "./ip-command.js";
 import { SocketTable } from "./tcp-connections.js";
 
@@ -25,26 +25,27 @@ export function connectionEnders(): Required<Pick<NetworkSockets, "endConnection
 
 /** Called after this host has got the addresses. */
 async function endConnectionsTo(addresses: readonly string[]): Promise<(address: string) => number> {
-  const table = await SocketTable.read(addresses);
-  const ended = await endClients(addresses, (address) => table.portsWithoutServer(address));
-  return (address) => ended.get(address) ?? 0;
+  const table = await SocketTable.read(addresses.map(withoutZone));
+  const ended = await endClients(addresses, (address) => table.portsWithoutServer(withoutZone(address)));
+  return (address) => ended.get(withoutZone(address)) ?? 0;
 }
 
 async function endConnectionsOf(addresses: readonly string[]): Promise<(address: string) => number> {
-  const table = await SocketTable.read(addresses);
-  const used = addresses.filter((address) => table.connectionsOf(address).length > 0);
+  const table = await SocketTable.read(addresses.map(withoutZone));
+  const used = addresses.filter((address) => table.connectionsOf(withoutZone(address)).length > 0);
   const clients = await endClients(used, (address) =>
-    table.connectionsOf(address).flatMap(({ isLocal, port }) => (isLocal ? [port] : [])),
+    table.connectionsOf(withoutZone(address)).flatMap(({ isLocal, port }) => (isLocal ? [port] : [])),
   );
   // In FIN-WAIT-2 everything is delivered, and a reset could make the peer discard what it has not read yet.
   const states = ["exclude", "fin-wait-2", "exclude", "time-wait"];
   const servers = await endSockets(
-    used.map((address) => `src ${hostOf(address)}`),
+    used.map((address) => `( src ${hostOf(address)} )`),
     LOCAL,
     states,
   );
   // The reset of a local client may have ended its server's socket already.
-  return (address) => Math.max(clients.get(address) ?? 0, servers.get(address) ?? 0);
+  return (address) =>
+    Math.max(clients.get(withoutZone(address)) ?? 0, servers.get(withoutZone(address)) ?? 0);
 }
 
 /** Ends the connections from some ports of this host to each address. */
@@ -77,7 +78,10 @@ async function endSockets(
   return counts;
 }
 
+/** A socket of a link-local address is bound to its interface. */
 function hostOf(address: string): string {
+  const zone = zoneOf(address);
+  if (zone !== undefined) return `[${withoutZone(address)}] and dev ${zone}`;
   return address.includes(":") ? `[${address}]` : address;
 }
 

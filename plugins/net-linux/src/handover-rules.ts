@@ -2,8 +2,8 @@
 // older TCP connections from the new owner to the former one. Addresses that move together share their tables, as elements of sets. Every statement
 // ends with a semicolon, so that rules can be joined into one line.
 import { randomBytes } from "node:crypto";
-import type { IpFamily } from "@systole/sdk";
-import { canonicalIp, formatIp, parseIp } from "./ip-address.js";
+import { type IpFamily, scopedAddress } from "@systole/sdk";
+import { canonicalIp, formatIp, parseIp, withoutZone, zoneOf } from "./ip-address.js";
 import type { Connection } from "./tcp-connections.js";
 
 /** The most connections that the new owner remembers as its own. Further ones go to the former owner, and are cut when it stops. */
@@ -47,7 +47,7 @@ export interface Table<Kind extends Job = Job> {
   readonly name: string;
   readonly family: IpFamily;
   readonly job: Kind;
-  /** In canonical form. */
+  /** In canonical form. Link-local ones have their zone, which is the same for all. */
   readonly addresses: readonly string[];
   /** By `performance.now()`. */
   readonly sinceMs: number;
@@ -62,11 +62,12 @@ export function familyOf(address: string): IpFamily {
   return address.includes(":") ? 6 : 4;
 }
 
-/** A table is named after its first address, in hexadecimal because names cannot have colons. One of several addresses gets a random suffix. */
+/** A table is named after its first address, in hexadecimal because names cannot have colons. A random suffix is added unless that address identifies it. */
 export function newTable<Kind extends Job>(job: Kind, addresses: readonly string[]): Table<Kind> {
   const [first = ""] = addresses;
   const family = familyOf(first);
-  const suffix = addresses.length === 1 ? "" : `_${randomBytes(4).toString("hex")}`;
+  const suffix =
+    addresses.length === 1 && zoneOf(first) === undefined ? "" : `_${randomBytes(4).toString("hex")}`;
   const name = `${job.purpose === "silence" ? WORDS[family].silence : "netdev"} systole_${hexOf(first)}${suffix}`;
   return { name, family, job, addresses, sinceMs: performance.now() };
 }
@@ -85,7 +86,11 @@ export function isForwarding(table: Table): table is Table<Forwarding> {
 }
 
 function hexOf(address: string): string {
-  return parseIp(address)?.bytes.toString("hex") ?? "";
+  return parseIp(withoutZone(address))?.bytes.toString("hex") ?? "";
+}
+
+function elementsOf(addresses: readonly string[]): string {
+  return addresses.map(withoutZone).join(", ");
 }
 
 function nameOf({ name }: Table, copy: Copy): string {
@@ -125,11 +130,13 @@ export function silenceRules(table: Table<Silence>, copy: Copy): string {
             `ip6 saddr @silent icmpv6 type nd-neighbor-solicit ip6 saddr set ${job.sender}`,
           ],
         ];
+  const zone = zoneOf(addresses[0] ?? "");
+  const onlyAt = (key: string): string => (zone === undefined ? "" : `${key} != "${zone}" return; `);
   const content = `
-  set silent { type ${WORDS[family].type}; elements = { ${addresses.join(", ")} }; };
+  set silent { type ${WORDS[family].type}; elements = { ${elementsOf(addresses)} }; };
   ${job.ownerMac === undefined ? "" : `set present { type ether_addr; elements = { ${job.ownerMac} }; };`}
-  chain in { type filter hook input priority 0; policy accept; ${ofInput.join("; ")}; };
-  chain out { type filter hook output priority 0; policy accept; ${ofOutput.join("; ")}; };
+  chain in { type filter hook input priority 0; policy accept; ${onlyAt("iifname")}${ofInput.join("; ")}; };
+  chain out { type filter hook output priority 0; policy accept; ${onlyAt("oifname")}${ofOutput.join("; ")}; };
 `;
   return deleteRules(table, copy) + declare(table, copy, content);
 }
@@ -143,7 +150,7 @@ export function trackingRules(table: Table<Forwarding>, copy: Copy): string {
   const seconds = Math.max(1, Math.ceil(remainingMs(table) / 1000));
   const connection = `${ip} saddr . tcp sport . ${ip} daddr . tcp dport`;
   const content = `
-  set open { type ${type}; flags timeout; timeout ${seconds}s; elements = { ${table.addresses.join(", ")} }; };
+  set open { type ${type}; flags timeout; timeout ${seconds}s; elements = { ${elementsOf(table.addresses)} }; };
   set mine { type ${type} . inet_service . ${type} . inet_service; flags dynamic; size ${MAX_CONNECTIONS}; };
   set forwarded { type ${type}; flags dynamic, timeout; timeout ${FORWARDED_FOR_SECONDS}s; size ${8 * table.addresses.length}; };
   chain send { };
@@ -169,7 +176,9 @@ export function forwardingRules(
   const { interface: name, mac, formerMac } = table.job;
   const where = nameOf(table, copy);
   const known = table.addresses
-    .flatMap((local) => own(local).map((one) => `${one.address} . ${one.port} . ${local} . ${one.localPort}`))
+    .flatMap((local) =>
+      own(local).map((one) => `${one.address} . ${one.port} . ${withoutZone(local)} . ${one.localPort}`),
+    )
     .slice(0, MAX_CONNECTIONS);
   const hopsLeft = Array.from({ length: MAX_HOPS - 1 }, (_, index) => index + 2);
   return [
@@ -187,7 +196,7 @@ export function forwardingRules(
 
 /** Ends the forwarding for some addresses of a table. They are added first, because an element that has expired cannot be deleted. */
 export function endForwardingRules(table: Table, addresses: readonly string[], copy: Copy): string {
-  const elements = `element ${nameOf(table, copy)} open { ${addresses.join(", ")} };\n`;
+  const elements = `element ${nameOf(table, copy)} open { ${elementsOf(addresses)} };\n`;
   return `add ${elements}delete ${elements}`;
 }
 
@@ -203,6 +212,12 @@ export function parseTable(name: string, text: string): Table {
   const table = { name, family: familyOf(named), sinceMs: performance.now() };
   const after = (words: string): string | undefined =>
     text.split(`${words} `)[1]?.split(/\s/u)[0]?.replaceAll('"', "");
+  const addressesIn = (set: string, zone: string | undefined): readonly string[] => {
+    const elements = parseElements(set, text);
+    // In version 1.0.0 a table has one address, and no set of them.
+    const addresses = elements.length === 0 ? [named] : elements;
+    return zone ? addresses.map((address) => scopedAddress({ address, interface: zone })) : addresses;
+  };
   if (!name.startsWith("netdev")) {
     const [ownerMac] = parseElements("present", text);
     const job: Silence = {
@@ -210,15 +225,12 @@ export function parseTable(name: string, text: string): Table {
       sender: after("saddr ip set") ?? after("saddr set") ?? named,
       ownerMac,
     };
-    // In version 1.0.0 a table has one address, and no set of them.
-    const addresses = parseElements("silent", text);
-    return { ...table, job, addresses: addresses.length === 0 ? [named] : addresses };
+    return { ...table, job, addresses: addressesIn("silent", after("iifname !=")) };
   }
   const [mac = "", formerMac = "", device = ""] = ["ether saddr set", "ether daddr set", "fwd to"].map(after);
   const withinMs = formerMac === "" ? 0 : parseExpiresMs(text);
   const job: Forwarding = { purpose: "forwarding", interface: device, mac, formerMac, withinMs };
-  const addresses = parseElements("open", text);
-  return { ...table, job, addresses: addresses.length === 0 ? [named] : addresses };
+  return { ...table, job, addresses: addressesIn("open", device) };
 }
 
 /** The elements of a set, from the output of `nft list`. */

@@ -8,7 +8,7 @@
 //
 // Either copy alone does the job, so no packet meets a host without rules. Where the kernel or `nft` knows no owned tables, there are none for the
 // milliseconds that the restoration takes. An address is in at most one table of each purpose.
-import type { Logger } from "@systole/sdk";
+import { type GuardedAddress, type Logger, scopedAddress } from "@systole/sdk";
 import { errorText } from "@systole/sdk/errors";
 import { Batches, groupBy, nameSome } from "./batches.js";
 import {
@@ -30,6 +30,7 @@ import {
   type Table,
   trackingRules,
 } from "./handover-rules.js";
+import { zoneOf } from "./ip-address.js";
 import { changeRules, listRules, NftSession } from "./nft.js";
 import type { Connection } from "./tcp-connections.js";
 
@@ -238,7 +239,10 @@ export function planChanges(before: readonly Table[], changes: readonly Change[]
 }
 
 function newTables(wanted: readonly (readonly [address: string, job: Job | "none"])[]): readonly Table[] {
-  const alike = groupBy(wanted, ([address, job]) => `${familyOf(address)} ${JSON.stringify(job)}`);
+  const alike = groupBy(
+    wanted,
+    ([address, job]) => `${familyOf(address)} ${zoneOf(address)} ${JSON.stringify(job)}`,
+  );
   return [...alike.values()].flatMap((entries) => {
     const job = entries[0]?.[1] ?? "none";
     return job === "none"
@@ -300,7 +304,8 @@ export async function readTables(except: ReadonlySet<string> = new Set()): Promi
 }
 
 /** Removes the rules that a daemon which has ended has left for these addresses. */
-export async function forgetRules(addresses: readonly string[]): Promise<void> {
+export async function forgetRules(places: readonly GuardedAddress[]): Promise<void> {
+  const addresses = places.map(scopedAddress);
   const changes = addresses.map((address): Change => ({ address, silence: "none", forwarding: "none" }));
   const rules = planChanges(await readTables(), changes).rules("lasting", () => []);
   if (rules !== "") await changeRules(`remove the rules of ${nameSome(addresses, ", ")}`, rules);

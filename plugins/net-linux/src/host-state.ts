@@ -41,7 +41,8 @@ export class HostState {
     if (before !== undefined && sameLink(before, seen)) return [];
     this.#links.set(seen.index, seen);
     this.#interfaces = this.#named = undefined;
-    return [{ kind: "link", interface: seen }];
+    const renamed = before === undefined || before.name === seen.name ? [] : [goneEvent(before)];
+    return [...renamed, { kind: "link", interface: seen }];
   }
 
   /** Reports the removal of the interface's addresses, then the interface as down. */
@@ -51,10 +52,7 @@ export class HostState {
     this.#links.delete(index);
     this.#interfaces = this.#named = undefined;
     const held = this.addresses.filter((one) => one.interface === before.name);
-    return [
-      ...held.flatMap((one) => this.address("removed", one)),
-      { kind: "link", interface: { ...before, up: false, running: false } },
-    ];
+    return [...held.flatMap((one) => this.address("removed", one)), goneEvent(before)];
   }
 
   address(change: "added" | "removed", held: HeldAddress): LinkEvent[] {
@@ -89,8 +87,12 @@ export class HostState {
   }
 }
 
+function goneEvent(link: NetworkInterface): LinkEvent {
+  return { kind: "link", interface: { ...link, up: false, running: false } };
+}
+
 function sameLink(a: NetworkInterface, b: NetworkInterface): boolean {
-  return a.name === b.name && a.up === b.up && a.running === b.running && a.mac === b.mac;
+  return a.name === b.name && a.up === b.up && a.running === b.running && a.mac === b.mac && a.mtu === b.mtu;
 }
 
 function sameAddress(a: HeldAddress, b: HeldAddress): boolean {

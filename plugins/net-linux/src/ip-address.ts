@@ -55,9 +55,19 @@ export function formatIp(bytes: Uint8Array): string {
     : `${hex(words.slice(0, gap.start))}::${hex(words.slice(gap.start + gap.length))}`;
 }
 
-/** The canonical text, or `text` itself if it is not an address. */
+/** The canonical text, or `text` itself if it is not an address. A zone stays. */
 export function canonicalIp(text: string): string {
-  return parseIp(text)?.text ?? text;
+  const address = withoutZone(text);
+  return (parseIp(address)?.text ?? address) + text.slice(address.length);
+}
+
+export function withoutZone(address: string): string {
+  return address.split("%", 1)[0] ?? address;
+}
+
+/** The interface in `fe80::1%eth0`. */
+export function zoneOf(address: string): string | undefined {
+  return address.includes("%") ? address.slice(address.indexOf("%") + 1) : undefined;
 }
 
 /** Whether both addresses have the same first `prefixLength` bits. */
@@ -197,6 +207,15 @@ export function promoteSecondaries(interfaceName: string): boolean {
   } catch {
     // Not writable in most containers. `lostNeighbours` then finds the addresses to restore. If the interface is missing, the next call reports it.
     return isSetForAll;
+  }
+}
+
+/** Whether a switch of IPv6 is on for an interface. False if it cannot be read. */
+export function isIpv6Set(interfaceName: string, setting: "disable_ipv6" | "forwarding"): boolean {
+  try {
+    return readFileSync(`/proc/sys/net/ipv6/conf/${interfaceName}/${setting}`, "latin1").trim() === "1";
+  } catch {
+    return false;
   }
 }
 

@@ -214,6 +214,7 @@ function toInterface(link: JsonObject): NetworkInterface {
     running: up && !flags.includes("NO-CARRIER"),
     loopback,
     ...(hasMac && { mac }),
+    ...(typeof link["mtu"] === "number" && { mtu: link["mtu"] }),
   };
 }
 

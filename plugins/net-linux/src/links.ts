@@ -3,7 +3,7 @@ import type { ChildProcess } from "node:child_process";
 import type { LinkEvent, Logger, NetworkInterface, NetworkLinks, Route } from "@systole/sdk";
 import type { HostMirror } from "./host-mirror.js";
 import { HostState } from "./host-state.js";
-import { parseIp } from "./ip-address.js";
+import { isIpv6Set, parseIp } from "./ip-address.js";
 import {
   type DecodedRoute,
   decodeRoute,
@@ -57,6 +57,10 @@ export class NativeLinks implements NetworkLinks {
     };
   }
 
+  isIpv6Disabled(name: string): boolean {
+    return isIpv6Set(name, "disable_ipv6");
+  }
+
   watch(listener: (event: LinkEvent) => void): () => void {
     return this.#mirror.watch(listener);
   }
@@ -91,6 +95,10 @@ export class ProgramLinks implements NetworkLinks {
       ...(decided.source !== undefined && { source: decided.source }),
       ...(onLink && { onLinkPrefixLength: matched.prefixLength }),
     };
+  }
+
+  isIpv6Disabled(name: string): boolean {
+    return isIpv6Set(name, "disable_ipv6");
   }
 
   watch(listener: (event: LinkEvent) => void): () => void {

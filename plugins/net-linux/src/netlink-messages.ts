@@ -137,6 +137,7 @@ const IFF_LOOPBACK = 0x8;
 const IFF_RUNNING = 0x40;
 const IFLA_ADDRESS = 1;
 const IFLA_IFNAME = 3;
+const IFLA_MTU = 4;
 const IFLA_EXT_MASK = 29;
 const RTEXT_FILTER_SKIP_STATS = 0x8;
 const LINK_HEADER_BYTES = 16;
@@ -162,6 +163,7 @@ export function decodeLink(message: NetlinkMessage): NetworkInterface | undefine
   const name = attributeText(attributes.get(IFLA_IFNAME));
   if (name === undefined) return undefined;
   const mac = attributes.get(IFLA_ADDRESS);
+  const mtu = attributes.get(IFLA_MTU);
   const loopback = (flags & IFF_LOOPBACK) !== 0;
   return {
     name,
@@ -170,6 +172,7 @@ export function decodeLink(message: NetlinkMessage): NetworkInterface | undefine
     running: (flags & IFF_RUNNING) !== 0,
     loopback,
     ...(mac?.length === 6 && !loopback && { mac: formatMac(mac) }),
+    ...(mtu?.length === 4 && { mtu: mtu.readUInt32LE() }),
   };
 }
 

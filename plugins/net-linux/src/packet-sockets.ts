@@ -1,10 +1,9 @@
 // Sends announcements and questions for addresses, and hears the hosts that claim them. One socket sends all frames, and one for each interface and
 // family receives. They stay open until `close`, because closing a packet socket blocks for more than 10 ms.
-import { readFileSync } from "node:fs";
 import type { AddressClaim, IpFamily, Logger, NetworkInterface } from "@systole/sdk";
 import { Batches, settleAll } from "./batches.js";
 import type { HostMirror } from "./host-mirror.js";
-import { type CheckedAddress, formatIp, type IpAddress } from "./ip-address.js";
+import { type CheckedAddress, formatIp, type IpAddress, isIpv6Set } from "./ip-address.js";
 import {
   AF_PACKET,
   enlargeReceiveBuffer,
@@ -76,7 +75,7 @@ export class PacketSockets {
     const frames =
       ip.family === 4
         ? [gratuitousArp("request", mac, ip.bytes), gratuitousArp("reply", mac, ip.bytes)]
-        : [unsolicitedAdvertisement(mac, ip.bytes, forwardsIpv6(link.name))];
+        : [unsolicitedAdvertisement(mac, ip.bytes, isIpv6Set(link.name, "forwarding"))];
     const fd = this.#openSender();
     return () => {
       for (const frame of frames) {
@@ -149,8 +148,7 @@ export class PacketSockets {
   #receiver({ ip, address, interface: name }: CheckedAddress, index: number): ClaimSocket | undefined {
     const key = `${name} ${ip.family}`;
     const known = this.#receivers.get(key);
-    if (known?.index === index) return known;
-    // The interface was created again.
+    if (known?.bindTo(index) === true) return known;
     known?.close();
     this.#receivers.delete(key);
     const fd = openReceiver(this.#libc, index, ip.family);
@@ -162,7 +160,7 @@ export class PacketSockets {
     }
     // Interfaces of this host may receive each other's frames.
     const isOwn = (mac: string): boolean => this.#mirror.current().interfaces.some((one) => one.mac === mac);
-    const socket = new ClaimSocket(this.#libc, fd, index, ip.family, isOwn);
+    const socket = new ClaimSocket(this.#libc, fd, ip.family, isOwn);
     this.#receivers.set(key, socket);
     return socket;
   }
@@ -170,7 +168,6 @@ export class PacketSockets {
 
 /** The watches of one interface and family. A filter in the kernel drops frames for other networks, and all frames while there is no watch. */
 class ClaimSocket {
-  readonly index: number;
   readonly #libc: Libc;
   readonly #fd: number;
   readonly #family: IpFamily;
@@ -181,12 +178,16 @@ class ClaimSocket {
   #pattern: AddressPattern | undefined;
   #stopPolling: (() => void) | undefined;
 
-  constructor(libc: Libc, fd: number, index: number, family: IpFamily, isOwn: (mac: string) => boolean) {
+  constructor(libc: Libc, fd: number, family: IpFamily, isOwn: (mac: string) => boolean) {
     this.#libc = libc;
     this.#fd = fd;
-    this.index = index;
     this.#family = family;
     this.#isOwn = isOwn;
+  }
+
+  /** The kernel unbinds the socket from an interface that is removed, even if the next one gets the same index. Costs nothing while it is bound. */
+  bindTo(index: number): boolean {
+    return this.#libc.bind(this.#fd, packetSocketAddress(index, ETHERTYPE[this.#family])) >= 0;
   }
 
   add({ ip, address }: CheckedAddress, watch: Watch): void {
@@ -269,12 +270,4 @@ function openReceiver(libc: Libc, interfaceIndex: number, family: IpFamily): num
   if (bound >= 0) return fd;
   libc.close(fd);
   return bound;
-}
-
-function forwardsIpv6(interfaceName: string): boolean {
-  try {
-    return readFileSync(`/proc/sys/net/ipv6/conf/${interfaceName}/forwarding`, "latin1").trim() === "1";
-  } catch {
-    return false;
-  }
 }

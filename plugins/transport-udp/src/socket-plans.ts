@@ -1,6 +1,6 @@
 // Decides which sockets the media of an interface need, given the interface's present state. A socket whose plan has changed is replaced.
 import { isIPv4, isIPv6 } from "node:net";
-import type { HeldAddress, IpFamily, NetworkInterface } from "@systole/sdk";
+import { type HeldAddress, type IpFamily, isLinkLocal, type NetworkInterface } from "@systole/sdk";
 import { withoutZone, type Medium } from "./media-config.js";
 
 /** The state of an interface at one moment. */
@@ -44,10 +44,6 @@ export interface SocketPlan {
 export function familyOf(medium: Medium): IpFamily {
   if (medium.kind === "bcast") return 4;
   return isIPv6(medium.kind === "ucast" ? medium.address : medium.group) ? 6 : 4;
-}
-
-function isLinkLocal(address: string): boolean {
-  return /^fe[89ab]/i.test(address);
 }
 
 function zoned(address: string, name: string): string {

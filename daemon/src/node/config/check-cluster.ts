@@ -1,5 +1,5 @@
 // Checks that the settings of the cluster and its groups fit each other and this machine.
-import { didYouMean } from "@systole/sdk";
+import { didYouMean, isLinkLocal } from "@systole/sdk";
 import type { ClusterSettings, WrittenGroup } from "./cluster-settings.js";
 import type { Word } from "./config-file.js";
 import type { Machine } from "./local-machine.js";
@@ -135,10 +135,16 @@ function givenMeaning(
   return { ok: true, agent: plugin, args, resolvesTo: `plugin:${plugin}` };
 }
 
+interface AddressUse {
+  readonly word: Word;
+  /** The interface of a link-local address, which other interfaces may have too. */
+  readonly zone: string | undefined;
+}
+
 function checkResolved(
   word: Word,
   resolution: ResourceMeaning,
-  addresses: Map<string, Word>,
+  addresses: Map<string, readonly AddressUse[]>,
   isReported: boolean,
   machine: Machine,
   problems: Problems,
@@ -151,9 +157,11 @@ function checkResolved(
     const message = `${resolution.address} is the own address of this machine, which no other node can take over; use an address that only the cluster has`;
     problems.warning(word, "address.own", message);
   }
-  const earlier = addresses.get(resolution.address);
+  const zone = isLinkLocal(resolution.address) ? resolution.interface : undefined;
+  const uses = addresses.get(resolution.address) ?? [];
+  const earlier = uses.find((use) => zone === undefined || use.zone === undefined || use.zone === zone)?.word;
   if (earlier === undefined) {
-    addresses.set(resolution.address, word);
+    addresses.set(resolution.address, [...uses, { word, zone }]);
   } else if (!isReported || earlier.text !== word.text) {
     const message = `the address ${resolution.address} is already in line ${earlier.line}; delete one of the two`;
     problems.error(word, "haresources.address-repeated", message);
@@ -210,7 +218,7 @@ export function checkResources(
   const nodes = cluster.nodes.map((node) => node.value);
   const resolutions = new Map<string, ResourceMeaning>();
   const table: ResolvedResource[] = [];
-  const addresses = new Map<string, Word>();
+  const addresses = new Map<string, readonly AddressUse[]>();
   for (const group of groups) {
     const { node, resources } = group;
     if (nodes.length > 0 && !nodes.includes(node.text)) {

@@ -7,6 +7,7 @@ import {
   Logger,
   Network,
   Processes,
+  scopedAddress,
   SystoleError,
   type HeldAddress,
   errorText,
@@ -56,9 +57,9 @@ async function removeHandovers({ addresses, handover }: Network): Promise<void> 
     const held = known.length === 0 ? [] : await addresses.list();
     const silenced = new Set(known.filter((one) => one.silent).map(({ address }) => address));
     await Promise.all(
-      held.filter(({ address }) => silenced.has(address)).map((one) => addresses.remove(one)),
+      held.filter((one) => silenced.has(scopedAddress(one))).map((one) => addresses.remove(one)),
     );
-    const kept = new Set(held.map(({ address }) => address).filter((address) => !silenced.has(address)));
+    const kept = new Set(held.map(scopedAddress).filter((address) => !silenced.has(address)));
     await Promise.all(
       known.filter(({ address }) => !kept.has(address)).map(({ address }) => handover.forget(address)),
     );

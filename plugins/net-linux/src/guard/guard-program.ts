@@ -204,7 +204,7 @@ class Guard {
  * without them.
  */
 async function forgetHandovers(held: readonly GuardedAddress[]): Promise<void> {
-  const addresses = held.filter(({ hasRules }) => hasRules === true).map(({ address }) => address);
+  const addresses = held.filter(({ hasRules }) => hasRules === true);
   if (addresses.length === 0) return;
   const { forgetRules } = await import("../handover-tables.js");
   await forgetRules(addresses).catch((error: unknown) => sendError(String(error)));

@@ -3,7 +3,13 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import type { AddressGuard, AddressGuardView, GuardedAddress, Logger } from "@systole/sdk";
+import {
+  type AddressGuard,
+  type AddressGuardView,
+  type GuardedAddress,
+  type Logger,
+  scopedAddress,
+} from "@systole/sdk";
 import { loadLibc } from "../libc.js";
 import type { NetLinuxConfig } from "../linux-network.js";
 import {
@@ -68,7 +74,7 @@ export class ProcessGuard implements AddressGuard {
     const { address: text, prefixLength, interface: name, hasRules = false, silent = false } = address;
     const marks = { ...(hasRules && { hasRules }), ...(silent && { silent }) };
     const held = { address: text, prefixLength, interface: name, ...marks };
-    this.#held.set(text, held);
+    this.#held.set(scopedAddress(held), held);
     this.#say({ kind: "hold", address: held });
   }
 
