@@ -41,9 +41,6 @@ interface OpenAttempt {
   readonly attempt: Attempt;
   readonly by: string;
   readonly accepted: Set<string>;
-  readonly atMs: number;
-  /** The disks that the nodes had then. */
-  readonly disks: ReadonlyMap<string, unknown>;
 }
 
 /** All nodes, with the open questions and attempts between them. */
@@ -127,20 +124,15 @@ class Nodes {
     if (!isWhole && !wins(known, votersIn(ballots), this.tieBreaker)) return;
     const votes = new Map(side.toSorted().map((name) => [name, 1]));
     this.#tried.push({
-      attempt: attemptOf(votes, known),
+      attempt: { ...attemptOf(votes, known), lives: side.map((name) => this.#of(name).life) },
       by: node,
       accepted: new Set(),
-      atMs: this.clock.nowMs(),
-      disks: new Map(this.#disks),
     });
   }
 
   async #accept(name: string, tried: OpenAttempt | undefined): Promise<void> {
     const members = tried?.attempt.electorate.votes;
     if (tried === undefined || members?.has(name) !== true) return;
-    // The agreement assumes this, and docs/partitions.md says so: a node without its disk cannot tell that such an attempt is out of date.
-    const isLate = this.clock.nowMs() - tried.atMs > BELIEVED_MS;
-    if (isLate && tried.disks.get(name) !== this.#disks.get(name)) return;
     if (await this.#of(name).accept(tried.attempt, BELIEVED_MS)) tried.accepted.add(name);
     if (tried.accepted.size < members.size || this.agreed.includes(tried.attempt.electorate)) return;
     this.agreed.push(tried.attempt.electorate);
@@ -218,4 +210,14 @@ describe("the agreement on the electorate", () => {
     expect(all.granted).toBeGreaterThan(RUNS);
     expect(all.smaller).toBeGreaterThan(RUNS / 10);
   });
+});
+
+it("a node that has lost its disk accepts no attempt that was made before, however late it comes", async () => {
+  const nodes = new Nodes(NAMES.slice(0, 3), []);
+  for (const name of nodes.names) await nodes.start(name);
+  await nodes.do({ kind: "try", node: 0, side: 7 });
+  await nodes.start("charlie", true);
+  nodes.clock.advance(BELIEVED_MS + 1);
+  await nodes.do({ kind: "accept all", which: 0 });
+  expect(nodes.agreed).toEqual([]);
 });

@@ -26,6 +26,8 @@ export interface Ballot {
 export interface Attempt {
   readonly electorate: Electorate;
   readonly over: Ballot;
+  /** The `life` of each node whose ballot is in `over`. Absent: a node of version 1.0 makes the attempt. */
+  readonly lives?: readonly string[];
 }
 
 /** The ballot of a new node, or of a node that has lost its data. Such a node has no vote until it has accepted an electorate. */
@@ -110,6 +112,8 @@ interface BallotStoreInit {
  * only after every lease has expired that this node holds or has voted for.
  */
 export class BallotStore {
+  /** Differs at each start. A node may have lost its disk since it was asked, and could then not tell that an attempt is out of date. */
+  readonly life: string = crypto.randomUUID();
   readonly #init: BallotStoreInit;
   #ballot: Ballot = BLANK;
   #startedAtMs = 0;
@@ -160,7 +164,7 @@ export class BallotStore {
   /** Resolves to true if the attempt is accepted and written to disk. */
   async accept(attempt: Attempt, believedForMs: number): Promise<boolean> {
     const next = accept(this.#ballot, attempt);
-    if (next === undefined) return false;
+    if (next === undefined || attempt.lives?.includes(this.life) === false) return false;
     if (next !== this.#ballot && this.#isTooEarly(attempt.electorate.votes, believedForMs)) return false;
     const wasBlank = isBlank(this.#ballot);
     this.#ballot = next;

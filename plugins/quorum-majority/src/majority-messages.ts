@@ -15,7 +15,13 @@ export type MajorityMessage =
       readonly believedForMs: number;
     }
   /** `seenAll`: all nodes have been present at the same time since the cluster's start, as this node has seen or heard from another node. */
-  | { readonly op: "answer"; readonly id: string; readonly ballot: Ballot; readonly seenAll: boolean }
+  | {
+      readonly op: "answer";
+      readonly id: string;
+      readonly ballot: Ballot;
+      readonly seenAll: boolean;
+      readonly life?: string;
+    }
   | { readonly op: "try"; readonly id: string; readonly believedForMs: number; readonly attempt: Attempt }
   | { readonly op: "accepted"; readonly id: string }
   /** All members have accepted the electorate. */
@@ -38,7 +44,7 @@ export function textOf(value: MajorityMessage | Ballot): string {
 export function parseMessage(text: string): MajorityMessage | undefined {
   const fields = fieldsOf(text);
   if (fields === undefined) return undefined;
-  const { op, id, side, believedForMs, ballot, seenAll, attempt, electorate } = fields;
+  const { op, id, side, believedForMs, ballot, seenAll, life, attempt, electorate } = fields;
   if (op === "settled") {
     const settled = electorateOf(electorate);
     return settled && { op, electorate: settled };
@@ -49,12 +55,14 @@ export function parseMessage(text: string): MajorityMessage | undefined {
     return isSide(side) && isDuration(believedForMs) ? { op, id, side, believedForMs } : undefined;
   if (op === "answer") {
     const known = ballotOf(ballot);
-    return known && typeof seenAll === "boolean" ? { op, id, ballot: known, seenAll } : undefined;
+    if (known === undefined || typeof seenAll !== "boolean") return undefined;
+    return { op, id, ballot: known, seenAll, ...(isName(life) && { life }) };
   }
   if (op !== "try" || !isDuration(believedForMs) || !isRecord(attempt)) return undefined;
   const tried = electorateOf(attempt["electorate"]);
   const over = ballotOf(attempt["over"]);
-  return tried && over && { op, id, believedForMs, attempt: { electorate: tried, over } };
+  const lives = isSide(attempt["lives"]) && { lives: attempt["lives"] };
+  return tried && over && { op, id, believedForMs, attempt: { electorate: tried, over, ...lives } };
 }
 
 /** Returns undefined for incomplete data, or data of another version. */

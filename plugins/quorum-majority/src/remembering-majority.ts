@@ -21,6 +21,7 @@ import {
   WEIGHT,
 } from "./majority-config.js";
 import {
+  type Attempt,
   attemptOf,
   type Ballot,
   BLANK,
@@ -44,8 +45,9 @@ export interface RememberingInit {
   readonly log: Logger;
 }
 
+type Answered = Ballot & { readonly life: string | undefined };
 /** The ballots of the nodes that answered, including this node. */
-type Ballots = ReadonlyMap<string, Ballot>;
+type Ballots = ReadonlyMap<string, Answered>;
 
 export class RememberingMajority implements Quorum, Startable {
   readonly #init: RememberingInit;
@@ -155,15 +157,17 @@ export class RememberingMajority implements Quorum, Startable {
     )
       return;
     this.#isTrying = true;
-    void this.#try(votes, known, believedForMs).finally(() => (this.#isTrying = false));
+    const lives = [...ballots.values()].flatMap(({ life }) => life ?? []);
+    void this.#try({ ...attemptOf(votes, known), lives }, believedForMs).finally(
+      () => (this.#isTrying = false),
+    );
   }
 
   /** First all members must accept the new electorate. After that it is settled, and all nodes are informed. */
-  async #try(votes: Votes, known: Ballot, believedForMs: number): Promise<void> {
-    const attempt = attemptOf(votes, known);
+  async #try(attempt: Attempt, believedForMs: number): Promise<void> {
     if (!(await this.#accept(attempt, believedForMs)) || this.#ended) return;
     const { node } = this.#init.cluster.view();
-    const others = [...votes.keys()].filter((name) => name !== node);
+    const others = [...attempt.electorate.votes.keys()].filter((name) => name !== node);
     const message: MajorityMessage = { op: "try", id: crypto.randomUUID(), believedForMs, attempt };
     const replies = await this.#peers.ask(message, others, AGREE_MS);
     if (replies.size < others.length || this.#ended) return;
@@ -179,7 +183,7 @@ export class RememberingMajority implements Quorum, Startable {
     this.#init.log.info("quorum.electorate", { number, nodes: [...votes.keys()] });
   }
 
-  async #accept(attempt: Parameters<BallotStore["accept"]>[0], believedForMs: number): Promise<boolean> {
+  async #accept(attempt: Attempt, believedForMs: number): Promise<boolean> {
     const { lastManStanding } = this.#init.config;
     const { node, nodes } = this.#init.cluster.view();
     const { votes } = attempt.electorate;
@@ -197,8 +201,8 @@ export class RememberingMajority implements Quorum, Startable {
     if (message.op === "ask") {
       if (!message.side.includes(this.#init.cluster.view().node)) return;
       this.#ballotStore.answered(from, message.believedForMs);
-      const { ballot } = this.#ballotStore;
-      this.#peers.send({ op: "answer", id: message.id, ballot, seenAll: this.#seenAll }, from);
+      const { ballot, life } = this.#ballotStore;
+      this.#peers.send({ op: "answer", id: message.id, ballot, seenAll: this.#seenAll, life }, from);
     }
     if (message.op !== "try" || !(await this.#accept(message.attempt, message.believedForMs)) || this.#ended)
       return;
@@ -218,15 +222,16 @@ export class RememberingMajority implements Quorum, Startable {
       limitMs,
       signal,
     );
-    const ballots = new Map<string, Ballot>();
+    const ballots = new Map<string, Answered>();
     for (const [name, reply] of replies) {
       if (reply.op !== "answer") continue;
-      ballots.set(name, reply.ballot);
+      ballots.set(name, { ...reply.ballot, life: reply.life });
       if (reply.seenAll) this.#seenAll = true;
       this.#ballotStore.learn(reply.ballot.settled);
     }
     // This node's ballot is read last, because it may have changed while the others answered.
-    return ballots.set(this.#init.cluster.view().node, this.#ballotStore.ballot);
+    const { ballot, life } = this.#ballotStore;
+    return ballots.set(this.#init.cluster.view().node, { ...ballot, life });
   }
 
   #votesOf(nodes: readonly string[]): Votes {
