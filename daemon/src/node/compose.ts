@@ -176,7 +176,7 @@ function handleOf(
       }),
     problemSources,
     setObstacles: (reasons) => cluster.setObstacles(reasons),
-    look: () => checks.look(),
+    look: (options) => (options?.onlyDisks === true ? checks.lookAtDisks() : checks.look()),
     request: (request) => {
       if (request.kind === "stop") companions.leaving();
       return cluster.request(request);

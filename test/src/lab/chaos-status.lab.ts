@@ -9,7 +9,7 @@ import { monotonicMs } from "./wait.js";
 const MINUTES = Number(process.env.SYSTOLE_CHAOS_MINUTES ?? "3");
 const GIVEN = process.env.SYSTOLE_CHAOS_SEED?.split(",");
 /** A round mostly waits, so several clusters run at once. */
-const AT_ONCE = 6;
+const AT_ONCE = 4;
 
 describeInLab("clusters under the faults of real machines", () => {
   it(

@@ -3,12 +3,10 @@
 import type { DaemonContext } from "../../node/peers/service.js";
 import { degraded } from "../../node/status/alerts.js";
 import type { Alert } from "../../node/status/status-schema.js";
-import { writeFailures } from "../../node/status/write-probe.js";
+import { FROZEN, writeFailures } from "../../node/status/write-probe.js";
 import { localResources, type Obstacle, type Source } from "./source.js";
 
 const EVERY_MS = 5000;
-/** A snapshot freezes a file system for a shorter time. */
-const FROZEN_MS = 10_000;
 
 export function directories(context: DaemonContext): Source {
   return {
@@ -25,8 +23,7 @@ export function directories(context: DaemonContext): Source {
           const failure = failures.get(path);
           // The service may create the directory, or write as another user.
           if (failure === undefined || ["ENOENT", "EACCES", "EPERM"].includes(failure.code)) continue;
-          const isFrozen = failure.hangsForMs >= FROZEN_MS;
-          if (failure.hangsForMs > 0 && !isFrozen) continue;
+          const isFrozen = failure === FROZEN;
           const reason = `${spec.name} cannot write to ${path}: ${failure.reason}`;
           if (isActive && !isFrozen) alerts.push(degraded("disk-full", [path], reason, "remove the cause"));
           else obstacles.push({ resource: member.name, reason, ofStart: !isFrozen });

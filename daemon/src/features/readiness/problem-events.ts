@@ -8,8 +8,8 @@ import type { Source } from "./source.js";
 const EVERY_MS = 5000;
 /** A problem, or its end, is reported after this many examinations in a row. An ordinary start or failover is over sooner. */
 const ROUNDS = 3;
-/** Disks and quorums are checked in every twelfth round, because each check of a witness may be charged for. */
-const LOOK_EVERY_ROUNDS = 12;
+/** Quorums are checked in every twelfth round, because each check of a witness may be charged for. */
+const QUORUM_ROUNDS = 12;
 
 interface Known {
   readonly alert: Alert;
@@ -28,10 +28,10 @@ export function problemEvents({ handle, log }: Pick<DaemonContext, "handle" | "l
   return {
     everyMs: EVERY_MS,
     async examine() {
-      const hasLookFound = [...known.values()].some(({ alert }) =>
-        /^(disk-full|quorum-silent)$/.test(alert.name),
-      );
-      if ((round += 1) % LOOK_EVERY_ROUNDS === ROUNDS || hasLookFound) await handle.look();
+      round += 1;
+      const isSilent = handle.status().quorums?.some(({ answers }) => !answers) === true;
+      if (round % ROUNDS === 0)
+        await handle.look({ onlyDisks: !isSilent && round % QUORUM_ROUNDS !== ROUNDS });
       const status = statusDocument(handle.status());
       const present = new Map(status.alerts?.filter(lasts).map((alert) => [identityOf(alert), alert]));
       for (const [identity, alert] of present)

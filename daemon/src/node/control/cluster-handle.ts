@@ -34,7 +34,7 @@ export interface ClusterHandle {
   /** As `Cluster.setObstacles`. */
   setObstacles(reasons: ReadonlyMap<string, string>): void;
   /** Updates `disks` and `quorums` of the status. Never rejects. */
-  look(): Promise<void>;
+  look(options?: { readonly onlyDisks: boolean }): Promise<void>;
   /**
    * Resolves when the request is done or refused. When `signal` aborts, the caller has stopped waiting: resolve at once; the
    * operation may continue. After a `stop` was accepted, `done` resolves.

@@ -28,9 +28,13 @@ export class AskedChecks {
     await this.looking;
   }
 
+  async lookAtDisks(): Promise<void> {
+    this.disks = await fullDisks(this.init.places);
+  }
+
   private async lookNow(): Promise<void> {
-    const { checkQuorums, clock, places } = this.init;
-    [this.disks, this.quorums] = await Promise.all([fullDisks(places), checkQuorums()]);
+    const { checkQuorums, clock } = this.init;
+    [this.quorums] = await Promise.all([checkQuorums(), this.lookAtDisks()]);
     this.nextAtMs = clock.nowMs() + CHECK_AGAIN_MS;
   }
 }

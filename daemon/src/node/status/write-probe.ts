@@ -6,7 +6,9 @@ import { errnoOf, errorText, waitFor } from "@systole/core/ports";
 /** Large enough to need a data block of the file system, so that a full disk is noticed. */
 const PROBE = new Uint8Array(4096);
 const PROBE_NAME = ".systole-probe";
-const PROBE_MS = 1000;
+const WAIT_MS = 1000;
+/** A busy machine, or a snapshot, holds a writer up for a shorter time. */
+const FROZEN_MS = 10_000;
 
 const WORDS: Readonly<Record<string, string>> = {
   EDQUOT: "the disk quota of the daemon's user is used up",
@@ -18,9 +20,12 @@ export interface WriteFailure {
   /** The error code of the system, such as `ENOSPC`; empty: none. */
   readonly code: string;
   readonly reason: string;
-  /** For how long the file system has not answered; 0: it has answered. */
-  readonly hangsForMs: number;
 }
+
+export const FROZEN: WriteFailure = {
+  code: "",
+  reason: `the file system has not answered for ${FROZEN_MS / 1000} s`,
+};
 
 /** Probes under way, by directory, and their test files, by device. */
 const probes = new Map<
@@ -29,7 +34,7 @@ const probes = new Map<
 >();
 const testFiles = new Map<number, Promise<void>>();
 
-/** Returns the directories that cannot be written to. Never rejects, and takes at most one second. */
+/** Returns the directories that cannot be written to. Never rejects, and takes at most one second; a later call learns of a probe that hangs. */
 export async function writeFailures(
   directories: readonly string[],
 ): Promise<ReadonlyMap<string, WriteFailure>> {
@@ -39,14 +44,12 @@ export async function writeFailures(
       done: failureOf(directory).finally(() => probes.delete(directory)),
     };
     probes.set(directory, probe);
-    const answer = await waitFor(
+    const ended = await waitFor(
       probe.done.then((failure) => ({ failure })),
-      { limitMs: PROBE_MS },
+      { limitMs: WAIT_MS },
     );
-    const reason = `a test file could not be written within ${PROBE_MS} ms`;
-    const { failure } = answer ?? {
-      failure: { code: "", reason, hangsForMs: performance.now() - probe.sinceMs },
-    };
+    const isFrozen = ended === undefined && performance.now() - probe.sinceMs >= FROZEN_MS;
+    const failure = isFrozen ? FROZEN : ended?.failure;
     return failure === undefined ? [] : [[directory, failure] as const];
   });
   return new Map((await Promise.all(found)).flat());
@@ -63,7 +66,7 @@ async function failureOf(directory: string): Promise<WriteFailure | undefined> {
     return undefined;
   } catch (error) {
     const code = errnoOf(error) ?? "";
-    return { code, reason: WORDS[code] ?? errorText(error), hangsForMs: 0 };
+    return { code, reason: WORDS[code] ?? errorText(error) };
   }
 }
 

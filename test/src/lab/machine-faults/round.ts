@@ -17,7 +17,7 @@ const NOTICED_MS = { fencing: 80_000, other: 25_000 } as const;
 const SETTLED_MS = 60_000;
 /** Status and client must agree for this long, which is more than the cluster needs to react to a silent node. */
 const AGREED_MS = 8000;
-const LOOK_EVERY_MS = 500;
+const LOOK_EVERY_MS = 1000;
 
 interface Chosen {
   readonly name: string;
