@@ -320,7 +320,7 @@ class Policy implements PolicyMachine {
       }
       case "obstacles.changed": {
         const obstacles = new Map(input.obstacles);
-        for (const group of this.groups.all) group.noteObstacles(obstacles, this.nowMs);
+        for (const group of this.groups.all) group.noteObstacles(obstacles, input.passed ?? [], this.nowMs);
         return;
       }
       case "self.judged":

@@ -169,6 +169,8 @@ export interface ProcessEnded {
 export interface ObstaclesChanged {
   readonly kind: "obstacles.changed";
   readonly obstacles: readonly (readonly [resource: string, reason: string])[];
+  /** Resources whose obstacle has come and gone while this node had no link at all, and so was never reported. Absent: none. */
+  readonly passed?: readonly string[];
 }
 
 /**

@@ -17,6 +17,7 @@ const clock: Clock = {
 function watching(canWatch = true) {
   const world = { answer: async (): Promise<string | undefined> => undefined, isCutOff: false, asked: 0 };
   const seen = { reasons: [] as string[], events: [] as string[] };
+  const passed: string[] = [];
   let changed = (): void => undefined;
   const agent: Pick<ResourceAgent, "obstacle" | "watch"> = {
     obstacle: () => ((world.asked += 1), world.answer()),
@@ -25,7 +26,10 @@ function watching(canWatch = true) {
   const obstacles = new Obstacles({
     clock,
     isCutOff: () => world.isCutOff,
-    input: (input) => (seen.reasons = input.obstacles.map((one) => one.join(": "))),
+    input(input) {
+      seen.reasons = input.obstacles.map((one) => one.join(": "));
+      passed.push(...(input.passed ?? []));
+    },
     event: ({ name }) => seen.events.push(name),
   });
   const follow = (...names: string[]): void =>
@@ -44,7 +48,7 @@ function watching(canWatch = true) {
     await vi.advanceTimersByTimeAsync(forMs);
     return seen.reasons;
   };
-  return { world, seen, become, follow };
+  return { world, seen, passed, become, follow };
 }
 
 it("reports an obstacle at once, with one event, and its end when it has been gone for a while", async () => {
@@ -63,13 +67,14 @@ it("asks only an agent that cannot watch again and again", async () => {
   expect(watcher.world.asked).toBe(2);
 });
 
-it("reports nothing of a time in which the node was cut off", async () => {
-  const { become, world, seen } = watching();
+it("reports an obstacle of a time in which the node was cut off only as one that has passed", async () => {
+  const { become, world, seen, passed } = watching();
   world.isCutOff = true;
   await become("no link", 500);
   world.isCutOff = false;
   await become(undefined, OBSTACLE_LIMITS.pollMs);
   expect(seen.events).toEqual([]);
+  expect(passed).toEqual(["a", "b"]);
 });
 
 it.each([() => Promise.reject(new Error("broken")), () => new Promise<never>(() => undefined)])(

@@ -52,6 +52,8 @@ interface Watched {
 export class Obstacles {
   private readonly found = new Map<string, Found>();
   private readonly watched = new Map<ResourceAgent, Watched>();
+  /** Resources that had an obstacle while this node was cut off. */
+  private readonly unreported = new Set<string>();
   private reported: Reasons = [];
 
   constructor(private readonly init: ObstaclesInit) {}
@@ -93,8 +95,16 @@ export class Obstacles {
     if (this.watched.get(one.agent) !== one) return;
     const isOutdated = one.state !== "asked";
     one.state = "idle";
-    if (!isCutOff()) for (const [name, reason] of answers) this.note(name, reason);
-    this.report();
+    const passed: string[] = [];
+    if (isCutOff()) {
+      for (const [name, reason] of answers) if (reason !== undefined) this.unreported.add(name);
+    } else {
+      for (const [name, reason] of answers) {
+        this.note(name, reason);
+        if (this.unreported.delete(name) && !this.found.has(name)) passed.push(name);
+      }
+    }
+    this.report(passed.length > 0, passed);
     if (isOutdated) return this.examine(one);
     const pauseMs = this.pauseOf(one, answers.size < one.resources.size || isCutOff());
     if (pauseMs !== undefined)
@@ -132,7 +142,7 @@ export class Obstacles {
     return isIncomplete || found.length > 0 || agent.watch === undefined ? OBSTACLE_LIMITS.pollMs : undefined;
   }
 
-  private report(inAnyCase = false): void {
+  private report(inAnyCase: boolean, passed: readonly string[] = []): void {
     const before = this.reported;
     const obstacles = [...this.found].map(([name, { reason }]) => [name, reason] as const);
     if (!inAnyCase && JSON.stringify(obstacles) === JSON.stringify(before)) return;
@@ -142,7 +152,7 @@ export class Obstacles {
       event({ name: "obstacle.found", level: "warn", fields });
     for (const fields of newReasons(before, obstacles))
       event({ name: "obstacle.gone", level: "info", fields });
-    input({ kind: "obstacles.changed", obstacles });
+    input({ kind: "obstacles.changed", obstacles, ...(passed.length > 0 && { passed }) });
   }
 }
 

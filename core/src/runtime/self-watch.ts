@@ -29,9 +29,13 @@ interface SelfWatchInit {
 /** Addresses for documentation, which no host uses, so the route to them is the default route. Nothing is sent there. */
 const ELSEWHERE = ["192.0.2.1", "2001:db8::1"] as const;
 
+/** The default route can change without an event of its interface. */
+const WAY_OUT_EVERY_MS = 10_000;
+
 export class SelfWatch {
   private readonly interfaces = new Map<string, NetworkInterface>();
   private wayOut: string | undefined;
+  private wayOutAtMs = Number.POSITIVE_INFINITY;
   private cancelTimer: (() => void) | undefined;
   private unwatch: (() => void) | undefined;
   private closed = false;
@@ -68,17 +72,22 @@ export class SelfWatch {
     if (event.kind !== "link" || this.closed) return;
     const before = this.carrierOf(event.interface.name);
     this.interfaces.set(event.interface.name, event.interface);
-    const { network } = this.init;
     if (this.carrierOf(event.interface.name) === before) return;
-    if (isConnected(event.interface) && network !== undefined)
-      void this.findWayOut(network.links).catch((error: unknown) => {
-        this.init.log.warn("self.blind", { reason: reasonOf(error) });
-      });
+    if (isConnected(event.interface)) this.findWayOutAgain();
     this.look();
+  }
+
+  private findWayOutAgain(): void {
+    const { network, log } = this.init;
+    if (network === undefined) return;
+    this.findWayOut(network.links).catch((error: unknown) =>
+      log.warn("self.blind", { reason: reasonOf(error) }),
+    );
   }
 
   /** Keeps the last known interface when there is no route, because the route may disappear together with the link. */
   private async findWayOut(links: NetworkLinks): Promise<void> {
+    this.wayOutAtMs = this.init.clock.nowMs();
     for (const address of ELSEWHERE) {
       const route = await links.routeTo(address);
       if (route === undefined) continue;
@@ -91,6 +100,7 @@ export class SelfWatch {
     if (this.closed) return;
     this.look();
     const { clock, everyMs } = this.init;
+    if (clock.nowMs() >= this.wayOutAtMs + WAY_OUT_EVERY_MS) this.findWayOutAgain();
     this.cancelTimer = clock.wakeAt(clock.nowMs() + everyMs, () => this.lookAgain());
   }
 

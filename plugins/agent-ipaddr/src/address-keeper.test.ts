@@ -105,6 +105,7 @@ describe("a held address", () => {
     for (let loss = 0; loss <= ADDRESS_LIMITS.putBacks; loss += 1) {
       host.network.steal(ADDRESS);
       await settled();
+      await host.clock.advanceAsync(ADDRESS_LIMITS.putBackPauseMs);
     }
     await beat(3);
     expect(await held()).toBeUndefined();

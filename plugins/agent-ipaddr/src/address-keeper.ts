@@ -19,7 +19,7 @@ import {
 import { entriesOf, heldAddresses } from "./address-placement.js";
 import { ADDRESS_LIMITS, type AddressConfig } from "./address-timing.js";
 import { ContestedAddress } from "./contested-address.js";
-import { aheadOfOwnAddress, judgeLink, judgeLoss } from "./host-changes.js";
+import { aheadOfOwnAddresses, judgeLink, judgeLoss } from "./host-changes.js";
 import { endOf, isDue, type Lease, type Leased, PresentAddresses, withLease } from "./lease.js";
 
 export const Keeper: Token<AddressKeeper> = token<AddressKeeper>("ipaddr-keeper", 1);
@@ -55,6 +55,8 @@ export class AddressKeeper implements Startable {
   /** The interfaces on which addresses were held, as they were reported last. */
   readonly #links = new Map<string, NetworkInterface>();
   readonly #reordered = new Set<Leased>();
+  /** Events that arrive together share one look at the order of the addresses. */
+  #isOrderDue = false;
   /** Addresses for which nobody listens to claims yet. */
   readonly #unwatched = new Set<Kept>();
   #watchesLeft: number = ADDRESS_LIMITS.watchesPerPulse;
@@ -317,8 +319,8 @@ export class AddressKeeper implements Startable {
   #heard(event: LinkEvent): void {
     if (event.kind === "link") return this.#linkChanged(event.interface);
     const { family, owner, prefixLength, interface: name } = event.held;
-    if (family === 4 && owner === undefined && this.#present.like(event.held.address).size > 0)
-      this.#putBehindOwnAddress(event.held).catch(() => undefined);
+    if (family === 4 && owner === undefined && this.#links.has(name) && !this.#isOrderDue)
+      this.#putBehindOwnAddresses().catch(() => undefined);
     if (event.change === "added") return;
     const kept = this.#kept.get(scopedAddress(event.held));
     if (kept === undefined || kept.givenUp !== undefined) return;
@@ -326,11 +328,16 @@ export class AddressKeeper implements Startable {
     kept.isMissing = true;
     // The kernel removed the address because its lease was renewed too late. The next sign of life decides whether it may be restored.
     if (this.#hasLapsed(kept) || !this.#isOwnerForPeers()) return;
-    this.#changeNext(kept, () => this.#restore(kept));
+    const { clock } = this.#init;
+    const atMs = (kept.lossesMs.at(-1) ?? Number.NEGATIVE_INFINITY) + ADDRESS_LIMITS.putBackPauseMs;
+    const restore = (): void => this.#changeNext(kept, () => this.#restore(kept));
+    if (clock.nowMs() >= atMs) restore();
+    else clock.wakeAt(atMs, restore);
   }
 
   async #restore(kept: Kept): Promise<void> {
     const { clock, network } = this.#init;
+    if (this.#kept.get(scopedAddress(kept.spec)) !== kept || !this.#isOwnerForPeers()) return;
     const nowMs = clock.nowMs();
     const link = (await network.links.list()).find((one) => one.name === kept.spec.interface);
     // The kernel removes IPv6 addresses from an interface that is down. `#returned` restores them.
@@ -387,10 +394,12 @@ export class AddressKeeper implements Startable {
   }
 
   /** Adds the cluster's addresses again where they have come before the machine's own, as when a DHCP client has replaced that. */
-  async #putBehindOwnAddress(changed: HeldAddress): Promise<void> {
+  async #putBehindOwnAddresses(): Promise<void> {
     const { network, log } = this.#init;
     const isOfCluster = ({ address }: HeldAddress): boolean => this.#present.like(address).has(address);
-    for (const { address } of aheadOfOwnAddress(changed, await heldAddresses(network), isOfCluster)) {
+    this.#isOrderDue = true;
+    const all = await heldAddresses(network).finally(() => (this.#isOrderDue = false));
+    for (const { address } of aheadOfOwnAddresses(all, isOfCluster)) {
       const kept = this.#kept.get(address);
       const one = kept ?? this.#silent.get(address);
       if (one === undefined || this.#reordered.has(one)) continue;

@@ -108,7 +108,8 @@ export function placeAddress(wanted: WantedAddress, host: HostView, route: Route
 export function isOfMachine(held: HeldAddress, all: readonly HeldAddress[]): boolean {
   if (held.owner === "systole" || held.label !== undefined) return false;
   const type = held.family === 4 ? "ipv4" : "ipv6";
-  const subnet = subnetOf(held);
+  const subnet = new BlockList();
+  subnet.addSubnet(held.address, held.prefixLength, type);
   return !all.some(
     ({ address, interface: name, family }) =>
       address !== held.address &&
@@ -116,12 +117,6 @@ export function isOfMachine(held: HeldAddress, all: readonly HeldAddress[]): boo
       family === held.family &&
       subnet.check(address, type),
   );
-}
-
-export function subnetOf({ address, prefixLength, family }: HeldAddress): BlockList {
-  const subnet = new BlockList();
-  subnet.addSubnet(address, prefixLength, family === 4 ? "ipv4" : "ipv6");
-  return subnet;
 }
 
 export function placeOf(held: AddressSpec, host: HostView): Placement {

@@ -86,6 +86,8 @@ export const ADDRESS_LIMITS = {
   /** How often within `putBackWindowMs` an address is restored after another program has removed it. After that it is given up. */
   putBacks: 5,
   putBackWindowMs: 60_000,
+  /** The least time between two restorations. `ip address flush` repeats its removals until it finds none to do. */
+  putBackPauseMs: 50,
   /** Because of rounding, a kernel may remove an address this much before its lease ends. */
   earlyExpiryMs: 100,
   /** The guard's clock may be ahead of the daemon's by this much. */

@@ -1,6 +1,5 @@
 // What a change that another program has made to the host means for the addresses that this node holds.
 import type { HeldAddress, NetworkInterface } from "@systole/sdk";
-import { subnetOf } from "./address-placement.js";
 import { ADDRESS_LIMITS } from "./address-timing.js";
 
 type LossVerdict =
@@ -31,20 +30,21 @@ export function judgeLink(
 }
 
 /**
- * The cluster's addresses that come before the machine's own one in the IPv4 subnet of `changed`. The kernel sends from the first address of a subnet.
+ * The cluster's addresses that come before the machine's own one in their IPv4 subnet. The kernel sends from the first address of a subnet.
  * Were that the cluster's, the node's connections would break when it moves, and the next owner would drop the node's status messages.
  */
-export function aheadOfOwnAddress(
-  changed: HeldAddress,
+export function aheadOfOwnAddresses(
   all: readonly HeldAddress[],
   isOfCluster: (held: HeldAddress) => boolean,
 ): readonly HeldAddress[] {
-  const subnet = subnetOf(changed);
-  const isAlike = ({ address, family, prefixLength, interface: name }: HeldAddress): boolean =>
-    family === 4 &&
-    name === changed.interface &&
-    prefixLength === changed.prefixLength &&
-    subnet.check(address);
-  const own = all.findIndex((one) => !isOfCluster(one) && isAlike(one));
-  return own < 0 ? [] : all.slice(0, own).filter(isAlike);
+  const subnets = all.filter(({ family }) => family === 4).map((held) => ({ held, subnet: subnetOf(held) }));
+  const firstOwn = new Map<string, number>();
+  for (const [index, { held, subnet }] of subnets.entries())
+    if (!isOfCluster(held) && !firstOwn.has(subnet)) firstOwn.set(subnet, index);
+  return subnets.flatMap(({ held, subnet }, index) => (index < (firstOwn.get(subnet) ?? 0) ? held : []));
+}
+
+function subnetOf({ address, prefixLength, interface: name }: HeldAddress): string {
+  const bits = address.split(".").reduce((sum, octet) => sum * 256 + Number(octet), 0);
+  return `${Math.floor(bits / 2 ** (32 - prefixLength))}/${prefixLength} ${name}`;
 }

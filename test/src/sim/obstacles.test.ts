@@ -60,6 +60,17 @@ describe.each(Object.entries(POLICIES))("an obstacle with policy %s", (_, boot) 
     expect(settlesOn(cluster)).toBe("alpha");
   });
 
+  it("ends the failures of its resource also if it was never reported", () => {
+    const cluster = boot(true);
+    cluster.run(100);
+    cluster.crash("alpha", ADDRESS);
+    cluster.until(() => cluster.view("alpha").groups[0]?.failures !== undefined, 15_000, "a failure");
+    cluster.offer(cluster.node("alpha"), { kind: "obstacles.changed", obstacles: [], passed: [ADDRESS] });
+    cluster.run(1000);
+    expect(settlesOn(cluster)).toBe("alpha");
+    expect(cluster.view("bravo").groups[0]?.failures).toBeUndefined();
+  });
+
   it("does not bring the group back without failback", () => {
     const cluster = boot(false);
     obstruct(cluster, "alpha");

@@ -1,5 +1,6 @@
 // The end of a main process makes its resource be monitored at once.
 import { expect, it } from "vitest";
+import { booted } from "./placed/placed-cluster.js";
 import { boot, cluster, crash, moves, named, serves } from "./recovery-cluster.js";
 
 const RARELY = { monitorEveryMs: 60_000 };
@@ -31,4 +32,15 @@ it("does nothing for a resource that is not monitored, or does not run on the no
   reportEnd("master");
   reportEnd("cluster1");
   expect(cluster.operations).toEqual([]);
+});
+
+it("does nothing in maintenance", () => {
+  const placed = booted({ nodes: ["alpha", "bravo"], groups: [{ name: "web", prefer: ["alpha"] }] });
+  placed.ask("alpha", { kind: "record", change: { kind: "maintenance", on: true } });
+  placed.run(2000);
+  placed.operations.length = 0;
+  placed.crash("alpha", "web");
+  placed.offer(placed.node("alpha"), { kind: "process.ended", resource: "web" });
+  placed.run(500);
+  expect(placed.operations).toEqual([]);
 });

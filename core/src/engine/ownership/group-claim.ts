@@ -270,17 +270,15 @@ export class GroupClaim {
   }
 
   /** `obstacles`: by resource. The failures of a resource end with its obstacle, which has caused them. */
-  noteObstacles(obstacles: ReadonlyMap<string, string>, nowMs: number): void {
+  noteObstacles(obstacles: ReadonlyMap<string, string>, passed: readonly string[], nowMs: number): void {
     const before = this.obstacle?.resource;
     [this.obstacle] = this.spec.resources.flatMap(({ name: resource }) => {
       const reason = obstacles.get(resource);
       return reason === undefined ? [] : { resource, reason };
     });
-    if (before === undefined || obstacles.has(before)) return;
-    const hasFailed = this.runner
-      .resources()
-      .some(({ name, failures = 0 }) => name === before && failures > 0);
-    if (hasFailed) this.runner.cleanup(before, nowMs);
+    const ended = before === undefined || obstacles.has(before) ? passed : [before, ...passed];
+    for (const { name, failures = 0 } of ended.length === 0 ? [] : this.runner.resources())
+      if (failures > 0 && ended.includes(name)) this.runner.cleanup(name, nowMs);
   }
 
   /** An address has an obstacle, so a stop need not wait for the work of users. Maintenance goes first. */
