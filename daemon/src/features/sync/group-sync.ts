@@ -42,6 +42,8 @@ export class GroupSync {
   readonly files: GroupFiles;
   /** The files have equalled this node's version since it began to serve, so any change is a new one, and no leftover or old backup. */
   private wasInStep = false;
+  /** The files when this node began to serve. Undefined: it does not serve. */
+  private inherited: FileList | undefined;
   /** The files at the last scan. */
   seen: FileList = [];
   private restlessLooks = 0;
@@ -60,6 +62,7 @@ export class GroupSync {
       if (service.copy === "manual") return;
       if (serves) return await this.watchServing(service);
       this.problem = undefined;
+      this.inherited = undefined;
       this.last.situation = "";
       if (!this.wasInStep) return;
       // A change in the last second before the group moved is still copied.
@@ -125,6 +128,7 @@ export class GroupSync {
 
   private async watchServing(service: Service): Promise<void> {
     const files = await this.files.list(service);
+    this.inherited ??= files;
     this.wasInStep ||= !this.files.isEdited(service, files);
     const [before, fingerprint] = [this.seen, fingerprintOf(files)];
     this.seen = files;
@@ -202,7 +206,11 @@ export class GroupSync {
     const { self } = this.init;
     const advice = choiceAdvice(service.group);
     const before = await this.files.versionFiles();
-    if (!this.wasInStep && !(await this.isEverywhere(service.group, files)))
+    const isSafe =
+      this.wasInStep ||
+      (await this.isEverywhere(service.group, this.inherited ?? files)) ||
+      (await this.isEverywhere(service.group, files));
+    if (!isSafe)
       throw refusal(
         `${changedNames(before, files)} changed on ${self} while it did not serve, and may be out of date; ${advice}`,
       );

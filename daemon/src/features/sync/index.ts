@@ -9,7 +9,13 @@ export const sync: Feature = {
   settings,
   calls: { sync: async () => (await import("./sync-service.js")).syncService },
   task: (context) =>
-    context.model().sync && import("./sync-service.js").then(({ syncTaskOf }) => syncTaskOf(context)),
+    context.model().sync &&
+    import("./sync-service.js").then(({ syncTaskOf }) => {
+      // `systole diff` or `doctor` may have created the task while the configuration had no `sync`.
+      const task = syncTaskOf(context);
+      task.reconfigured();
+      return task;
+    }),
 };
 
 export type { Comparison } from "./differing-files.js";

@@ -149,6 +149,18 @@ describe("copies between two nodes", () => {
     expect([await watch("alpha"), read("bravo")]).toEqual([undefined, "renewed"]);
   });
 
+  it("go on when the serving node was upgraded first, and edited before the others were", async () => {
+    const { world, watch } = await pair();
+    world.serving = "bravo";
+    await watch("alpha");
+    write("alpha", "page", "upgraded");
+    world.serving = "alpha";
+    expect(await watch("alpha")).toContain("while it did not serve");
+    write("alpha", "certificate", "renewed");
+    write("bravo", "page", "upgraded");
+    expect([await watch("alpha"), read("bravo", "certificate")]).toEqual([undefined, "renewed"]);
+  });
+
   it("forget a failed copy when a peer's has succeeded", async () => {
     const { world, on } = await pair();
     world.failing = "test on bravo";
