@@ -4,7 +4,7 @@ import { errorText } from "@systole/core/errors";
 import * as v from "valibot";
 import { checked, type NodeAnswer } from "../../node/control/call-answers.js";
 import type { DaemonContext } from "../../node/peers/service.js";
-import { fingerprintOf, refusal, type FileList } from "./file-list.js";
+import { fingerprintOf, isInScope, refusal, type FileList } from "./file-list.js";
 import { changedNames, choiceAdvice, type GroupFiles } from "./group-files.js";
 import type { Service } from "./service-test.js";
 import { SEAL_ADVICE } from "./settings.js";
@@ -206,11 +206,7 @@ export class GroupSync {
     const { self } = this.init;
     const advice = choiceAdvice(service.group);
     const before = await this.files.versionFiles();
-    const isSafe =
-      this.wasInStep ||
-      (await this.isEverywhere(service.group, this.inherited ?? files)) ||
-      (await this.isEverywhere(service.group, files));
-    if (!isSafe)
+    if (!this.wasInStep && !(await this.isEverywhere(service, [files, this.inherited ?? files])))
       throw refusal(
         `${changedNames(before, files)} changed on ${self} while it did not serve, and may be out of date; ${advice}`,
       );
@@ -220,11 +216,14 @@ export class GroupSync {
     if (emptied !== undefined) throw refusal(`all files in ${emptied} are gone on ${self}; ${advice}`);
   }
 
-  /** All peers have the same files, as after an upgrade of a package on each node. Then they cannot be an old backup of this one. */
-  private async isEverywhere(group: string, files: FileList): Promise<boolean> {
-    const question = { ask: "list", group, paths: [], unless: fingerprintOf(files) } satisfies Question;
+  /** Each peer has the files of one of these lists, as after an upgrade of a package on each node. Then they cannot be an old backup of this one. */
+  private async isEverywhere(service: Service, own: readonly FileList[]): Promise<boolean> {
+    const question = { ask: "list", group: service.group, paths: [] } satisfies Question;
     const lists = await Promise.all(this.init.peers().map(({ name }) => this.ask(name, question, Listing)));
-    return lists.every((one) => one.ok && one.value.files === undefined);
+    const fingerprints = own.map(fingerprintOf);
+    // A peer also lists the files that its agents name.
+    const synced = (files: FileList = []): FileList => files.filter(({ path }) => isInScope(path, service));
+    return lists.every((one) => one.ok && fingerprints.includes(fingerprintOf(synced(one.value.files))));
   }
 
   private async offer(

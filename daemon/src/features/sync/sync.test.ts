@@ -8,15 +8,7 @@ import { loadConfig } from "../../node/config/load-config.js";
 import { failure } from "../../node/control/call-answers.js";
 import { makeWholeDirectory, SEED_SYSTOLE_YAML, seedMachine } from "../../testkit/seed-files.js";
 import { shownOf } from "./certificates.js";
-import {
-  checkList,
-  fingerprintOf,
-  inDirectory,
-  MAX_FILE_BYTES,
-  Scanner,
-  TEMPORARY,
-  type Entry,
-} from "./file-list.js";
+import { checkList, inDirectory, MAX_FILE_BYTES, Scanner, TEMPORARY, type Entry } from "./file-list.js";
 import { GroupFiles } from "./group-files.js";
 import { GroupSync } from "./group-sync.js";
 import type { Service } from "./service-test.js";
@@ -69,9 +61,10 @@ async function pair() {
       call: async (node, _service, input) => {
         if (world.isCut) return { node, ...failure("dead", "dead") };
         try {
-          const { ask, unless } = input as { ask: string; unless?: string };
+          const { ask } = input as { ask: string };
           const files = ask === "list" ? await on(node).files.list(service) : undefined;
-          if (files) return { node, ok: true, value: fingerprintOf(files) === unless ? {} : { files } };
+          const ofAgent = files?.slice(0, 1).map((one) => ({ ...one, path: "/etc/nginx" })) ?? [];
+          if (files) return { node, ok: true, value: { files: [...files, ...ofAgent] } };
           return { node, ok: true, value: await on(node).answer(input as never, self) };
         } catch (error) {
           return { node, ...failure("failed", errorText(error)) };
