@@ -33,7 +33,7 @@ export class NodeEdits {
     if (edit.kind === "weight" || edit.kind === "site") return this.tell(edit);
     const names = [...new Set(edit.nodes.map((name) => name.toLowerCase()))];
     if (edit.kind === "add") return this.add(names, addresses, signal);
-    const refusal = stop ? await this.stopped(names, signal) : undefined;
+    const refusal = (await this.whyNeeded(names)) ?? (stop ? await this.stopped(names, signal) : undefined);
     return refusal === undefined ? this.delete(names, signal) : { ok: false, reason: refusal };
   }
 
@@ -89,6 +89,15 @@ export class NodeEdits {
       ok: false,
       reason: `unicast needs the address of ${name}; run \`systole node add ${name}=ADDRESS\` (${sentenceOf(lacking)})`,
     };
+  }
+
+  /** Why the shared configuration could not do without these nodes. Asked before they are stopped. */
+  private async whyNeeded(names: readonly string[]): Promise<string | undefined> {
+    const { agreement, configuration } = this.init;
+    if (!agreement.isWhole || names.includes(configuration.model.self)) return undefined;
+    const { change, problems } = await configuration.consider(undefined, { nodes: { delete: names } });
+    const errors = change?.needsRestart ?? errorsAmong(problems);
+    return errors.length === 0 ? undefined : `nothing was changed: ${errors.map(sentenceOf).join("; ")}`;
   }
 
   /** Returns why the nodes cannot be deleted; undefined: each of them has stopped. */

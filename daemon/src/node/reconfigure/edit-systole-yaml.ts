@@ -35,6 +35,7 @@ export function agreedFile({ self, own, agreed, before }: AgreedFileInit): strin
   const isOtherwise = !isSameData(restOf(mine), restOf(theirs));
   if (takesNodes && !isOtherwise) return agreed;
   for (const key of sharedKeys()) copy(theirs, mine, [key]);
+  if (theirs.has("policy")) copy(theirs, mine, ["policy"]);
   if (takesNodes) copy(theirs, mine, ["nodes"]);
   else copySites(theirs, mine);
   return mine.toString({ lineWidth: 0 });
@@ -112,6 +113,8 @@ export function withListedNodes(text: string, { add = {}, delete: gone = [] }: L
     if (key !== undefined) document.deleteIn(["nodes", key]);
     forgetInGroups(document, name);
   }
+  // Only clusters with placement share their file, and that of a pair may no longer imply it.
+  if (namesIn(document).length <= 2 && !document.has("policy")) document.set("policy", "placement");
   return document.toString({ lineWidth: 0 });
 }
 

@@ -1,7 +1,7 @@
 // Tests how nodes are added to the text of a systole.yaml, and deleted from it.
 import { expect, it } from "vitest";
 import { parse } from "yaml";
-import { withListedNodes } from "./edit-systole-yaml.js";
+import { agreedFile, withListedNodes } from "./edit-systole-yaml.js";
 
 const FILE = `cluster: web
 nodes:
@@ -32,8 +32,16 @@ it("deletes a node from `nodes`, and from `prefer` and `never` of groups", () =>
   const left = withListedNodes(FILE, { delete: ["bravo"] });
   expect(parse(left)).toEqual({
     cluster: "web",
+    policy: "placement",
     nodes: { alpha: { address: "192.0.2.1" } },
     groups: { web: { resources: ["nginx"], prefer: ["alpha"] }, mail: { resources: ["postfix"] } },
   });
   expect(left).toContain("# the old one");
+});
+
+it("keeps the policy that only the third node has implied", () => {
+  const three =
+    "nodes: { a: {}, b: {}, c: {} }\ngroups: { web: { resources: [nginx], prefer: [a, b, c] } }\n";
+  const agreed = withListedNodes(three, { delete: ["c"] });
+  expect(agreedFile({ self: "b", own: three, agreed, before: three })).toContain("policy: placement");
 });
