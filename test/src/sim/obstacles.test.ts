@@ -137,3 +137,39 @@ it("the primary of a database follows its address to a node that can serve it", 
   for (const name of ["charlie", "bravo"]) obstruct(cluster, name);
   expect(settlesOn(cluster, DEAD_MS)).not.toBe("");
 });
+
+it("is not shown for a node on which the group, or one that it must be with, never runs", () => {
+  const cluster = booted({
+    nodes: NODES,
+    groups: [
+      { name: "db", never: ["charlie"] },
+      { name: "web", resources },
+    ],
+    constraints: [{ kind: "together", names: ["db", "web"] }],
+  });
+  const spare = cluster.holders(ADDRESS).includes("alpha") ? "bravo" : "alpha";
+  for (const name of [spare, "charlie"]) obstruct(cluster, name);
+  cluster.run(1000);
+  const shown = cluster.view("charlie").groups.flatMap(({ obstacles = [] }) => obstacles);
+  expect(shown.map(({ node }) => node)).toEqual([spare]);
+});
+
+it("every node sees which standby may not be promoted, and which peer does not hear it", () => {
+  const cluster = placed({ nodes: NODES, groups: [{ name: "db", promotable: { promoted: 1 } }] });
+  for (const [name, score] of [
+    ["alpha", 100],
+    ["bravo", 10],
+    ["charlie", -1],
+  ] as const) {
+    cluster.promotionScores.set(`${name} db`, score);
+    cluster.start(name);
+  }
+  cluster.run(5000);
+  for (const name of NODES)
+    expect(
+      cluster.view(name).groups.flatMap(({ key, unfitToPromote }) => (unfitToPromote ? key : [])),
+    ).toEqual(["db@charlie"]);
+  cluster.cuts.add("charlie>bravo");
+  cluster.run(3 * DEAD_MS);
+  expect(NODES.map((name) => cluster.view(name).unheardBy)).toEqual([undefined, undefined, ["bravo"]]);
+});

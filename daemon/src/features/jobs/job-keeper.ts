@@ -56,9 +56,9 @@ export class JobKeeper {
     );
   }
 
-  /** The update that has stopped, and holds the lock until an operator continues or abandons it. */
-  stopped(): Job | undefined {
-    return this.job?.state === "stopped" ? this.job : undefined;
+  /** The latest job that this node knows of. */
+  latest(): Job | undefined {
+    return this.job;
   }
 
   stop(): void {

@@ -43,10 +43,12 @@ async function startTask(context: DaemonContext): Promise<Task> {
   void context.handle.done.then(stop);
   await keeper.start();
   context.handle.problemSources.add(() => {
-    const job = keeper.stopped();
+    const job = keeper.latest();
+    if (job?.state === "running")
+      return [degraded("node-standby", [job.node], `${job.node} is in standby: ${busyText(job)}`)];
     const advice =
       "`systole update --continue` or `--abandon` ends that; until then no other update or drill can begin";
-    return job === undefined ? [] : [degraded("update-stopped", [job.node], busyText(job), advice)];
+    return job?.state !== "stopped" ? [] : [degraded("update-stopped", [job.node], busyText(job), advice)];
   });
   // A damaged plan must not keep a job from going on.
   await scheduler.start().catch(host.logError);

@@ -7,8 +7,11 @@ export function alertsIn(status: StatusDocument): Alert[] {
   return status.alerts ?? alertsOf(status);
 }
 
-/** `reported`: by the features of the daemon. */
+/** `reported`: by the features of the daemon. A `node-standby` among them only explains a standby that the feature has asked for. */
 export function alertsOf(status: Situation, reported: readonly Alert[] = []): Alert[] {
+  const explained = (alert: Alert): Alert =>
+    reported.find(({ name, about }) => name === alert.name && about[0] === alert.about[0]) ?? alert;
+  const others = reported.filter(({ name }) => name !== "node-standby");
   const all = [
     ...groupAlerts(status),
     ...obstacleAlerts(status),
@@ -22,8 +25,8 @@ export function alertsOf(status: Situation, reported: readonly Alert[] = []): Al
     ...serviceAlerts(status),
     ...failureAlerts(status),
     // Two features may find the same.
-    ...new Map(reported.map((alert) => [alert.text, alert])).values(),
-    ...operatorAlerts(status),
+    ...new Map(others.map((alert) => [alert.text, alert])).values(),
+    ...operatorAlerts(status).map(explained),
     ...(status.problems ?? []).map((problem) => degraded("node-problem", [], problem)),
   ];
   return all.toSorted((one, other) => rank(one) - rank(other));
