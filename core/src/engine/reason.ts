@@ -41,7 +41,8 @@ const ABOUT_A_NODE = new RegExp(`(?<=^|; )(\\S+) (${Object.keys(PAST).join("|")}
 /** The reason of a claim is shown as long as the claim lasts. This puts what it says about nodes that are `fit` now into the past. */
 export function inRetrospect(text: string, fit: (node: string) => boolean): string {
   return text.replace(ABOUT_A_NODE, (all, node: string, phrase: string) =>
-    fit(node) ? `${node} ${PAST[phrase]}` : all,
+    // A node stops only for a moment, whatever it does afterwards.
+    fit(node) || phrase === "is stopping" ? `${node} ${PAST[phrase]}` : all,
   );
 }
 
