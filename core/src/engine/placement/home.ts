@@ -246,10 +246,9 @@ function planMoves(
     if (heard !== undefined) return { ok: false, reason: `${group.spec.key}: ${heard.text}` };
     const to = takes ? world.self : targetOf(request, facts, world);
     if (to === undefined) {
-      return {
-        ok: false,
-        reason: `${group.spec.key}: no other node can take it (${othersOf(world, group)})`,
-      };
+      const named = request.kind === "move" ? request.to : undefined;
+      const who = named === undefined ? "no other node can" : `${named} cannot`;
+      return { ok: false, reason: `${group.spec.key}: ${who} take it (${othersOf(world, group, named)})` };
     }
     const obstacle = obstacleOn(facts, world, to);
     if (obstacle !== undefined)
@@ -313,9 +312,10 @@ function concerns(group: GroupClaim, request: MoveRequest, self: string): boolea
   return request.kind === "standby" ? mine : !mine;
 }
 
-function othersOf(world: World, group: GroupClaim): string {
+/** Why the peers cannot take the group; with `only`, why that one cannot. */
+function othersOf(world: World, group: GroupClaim, only?: string): string {
   const reasons = world.order
-    .filter((name) => name !== world.self)
+    .filter((name) => name !== world.self && name === (only ?? name))
     .map((name) => {
       const peer = peerOf(world, name);
       if (peer === undefined || !isReady(peer)) return `${name} is ${peer?.state ?? "unknown"}`;
