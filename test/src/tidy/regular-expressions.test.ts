@@ -13,6 +13,9 @@ const BOUNDED: ReadonlyMap<string, string> = new Map([
 ]);
 /** Files that build regular expressions at run time, from words without quantifiers or from the name of an option. */
 const BUILT = [
+  // From constants, with bounded repetitions or one word.
+  "core/src/engine/reason.ts",
+  "core/src/ports/masking.ts",
   // From the options of root and from escaped secrets, never in the daemon.
   "daemon/src/features/report/masks.ts",
   "daemon/src/features/report/commands.ts",
