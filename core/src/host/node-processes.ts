@@ -131,14 +131,14 @@ async function startByNode({ command, args, cwd, env, hasInput }: ProgramStart):
 }
 
 function watchByTimer(pid: number, ended: () => void): () => void {
-  let isWatched = true;
+  const watch = new AbortController();
   const look = async (): Promise<void> => {
-    while (isWatched && (await groupOf(pid)) !== undefined)
+    while (!watch.signal.aborted && (await groupOf(pid)) !== undefined)
       await pause(WATCH_POLL_MS, undefined, { ref: false });
-    if (isWatched) ended();
+    if (!watch.signal.aborted) ended();
   };
   void look();
-  return () => void (isWatched = false);
+  return () => watch.abort();
 }
 
 /** A program may end or close its input before it has read everything. */

@@ -30,12 +30,13 @@ for (const service of ["nginx", "haproxy"] as const)
     const pids = (): readonly number[] => mains().map(({ pid }) => pid);
     const count = (event: string): number => lab.node("master").logTail(1000).split(` ${event} `).length - 1;
 
-    async function isRestartedAfterKill(): Promise<void> {
+    async function isRestartedAfterKill(): Promise<boolean> {
       const before = count("resource.recovered");
       for (const pid of pids()) sendSignal(pid, "SIGKILL");
-      await expect.poll(() => count("resource.recovered"), PATIENTLY).toBe(before + 1);
+      await expect.poll(() => count("resource.recovered"), PATIENTLY).toBeGreaterThan(before);
       await settledOn(lab, "master");
       await systole(lab, "master", "cleanup");
+      return count("resource.recovered") === before + 1;
     }
 
     beforeAll(async () => {
@@ -55,8 +56,8 @@ for (const service of ["nginx", "haproxy"] as const)
     afterAll(() => closeLab(lab));
 
     it("is watched after a start, and after a restart", async () => {
-      await isRestartedAfterKill();
-      await isRestartedAfterKill();
+      expect(await isRestartedAfterKill()).toBe(true);
+      expect(await isRestartedAfterKill()).toBe(true);
     });
 
     it("may be replaced by an upgrade, and its successor is watched", async () => {
@@ -65,13 +66,13 @@ for (const service of ["nginx", "haproxy"] as const)
       await expect.poll(pids, PATIENTLY).not.toContain(old);
       await settledOn(lab, "master");
       expect(count("resource.failed")).toBe(failures);
-      await isRestartedAfterKill();
+      expect(await isRestartedAfterKill()).toBe(true);
     });
 
     it("is watched by the next daemon", async () => {
       await systole(lab, "master", "restart-daemon");
       await joined(lab, "master");
-      await isRestartedAfterKill();
+      expect(await isRestartedAfterKill()).toBe(true);
     });
 
     it("may end by a restart that an operator asks for", async () => {
@@ -79,6 +80,6 @@ for (const service of ["nginx", "haproxy"] as const)
       await systole(lab, "master", "restart", service);
       await settledOn(lab, "master");
       expect(count("resource.failed")).toBe(failures);
-      await isRestartedAfterKill();
+      expect(await isRestartedAfterKill()).toBe(true);
     });
   });
