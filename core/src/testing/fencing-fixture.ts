@@ -30,6 +30,10 @@ export class Switch implements FenceDevice {
     return this.behaviour.status?.(node, signal) ?? this.power;
   }
 
+  async problem(node: string, signal: AbortSignal): Promise<string | undefined> {
+    return this.behaviour.problem?.(node, signal);
+  }
+
   async list(signal: AbortSignal): Promise<readonly string[]> {
     return this.behaviour.list?.(signal) ?? ["two"];
   }
@@ -54,12 +58,14 @@ interface FenceOptions {
   readonly config?: Partial<FencingConfig>;
   /** The exit codes of programs by their paths. Default 0. */
   readonly exitCodes?: Readonly<Record<string, number>>;
+  /** What each program writes to its standard error. */
+  readonly stderr?: string;
 }
 
 /** Fences the node `two` and returns the result. `devices`: by name, the methods in which each device differs from a working `Switch`. */
 export async function fence(
   devices: Readonly<Record<string, Partial<FenceDevice>>>,
-  { config = {}, exitCodes = {} }: FenceOptions = {},
+  { config = {}, exitCodes = {}, stderr = "no\n" }: FenceOptions = {},
 ): Promise<FenceOutcome> {
   const clock = new JumpingClock();
   const asked: string[] = [];
@@ -70,7 +76,7 @@ export async function fence(
     run: async (request) => {
       programs.push(request);
       const exitCode = exitCodes[request.command] ?? 0;
-      return { exitCode, signal: null, stdout: "", stderr: "no\n", timedOut: false, elapsedMs: 1 };
+      return { exitCode, signal: null, stdout: "", stderr, timedOut: false, elapsedMs: 1 };
     },
   };
   let report: (outcome: { readonly result: FenceResult; readonly how: string }) => void;

@@ -63,6 +63,11 @@ describe("information about fencing", () => {
     ]);
   });
 
+  it("masks the problem that a device reports", async () => {
+    const { desk } = open({ rack: { status: async () => "unknown", problem: async () => "token=sesame" } });
+    expect((await desk.test("two")).devices[0]?.problem).toBe("token=***");
+  });
+
   it("shares a device's list between requests", async () => {
     let asked = 0;
     const list = async () => [`two, as asked ${String((asked += 1))} times`];

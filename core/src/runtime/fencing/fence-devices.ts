@@ -6,6 +6,7 @@ import {
   type FenceDevice,
   type FenceResult,
   pause,
+  withoutSecrets,
 } from "../../ports/index.js";
 import {
   boundedCall,
@@ -21,7 +22,7 @@ export type FailedFence = Extract<FenceResult, { readonly ok: false }>;
 type Called<Value> = { readonly ok: true; readonly value: Value } | FailedFence;
 export type PowerState = "on" | "off" | "unknown";
 
-/** Calls fence devices. An exception is a failure; a call that is late has timed out, whatever it returns later. */
+/** Calls fence devices. An exception is a failure; a call that is late has timed out, whatever it returns later. Reasons are masked. */
 export class DeviceCalls {
   constructor(
     private readonly clock: Clock,
@@ -40,7 +41,9 @@ export class DeviceCalls {
     const called = await this.call(this.actionMs, `${action} of ${node}`, (signal) =>
       judged(device, `${action} ${node}`, isFenceResult, device.execute(action, node, signal)),
     );
-    return called.ok ? called.value : called;
+    if (!called.ok) return called;
+    const result = called.value;
+    return result.ok ? result : { ...result, reason: withoutSecrets(result.reason, []) };
   }
 
   status(device: FenceDevice, node: string): Promise<Called<PowerState>> {
@@ -51,9 +54,10 @@ export class DeviceCalls {
 
   /** Undefined: the device knows of none, or cannot tell. */
   async problem(device: FenceDevice, node: string): Promise<string | undefined> {
-    const called = await this.call(FENCING_LIMITS.statusMs, `the test for ${node}`, async (signal) =>
-      device.problem?.(node, signal),
-    );
+    const called = await this.call(FENCING_LIMITS.statusMs, `the test for ${node}`, async (signal) => {
+      const problem = await device.problem?.(node, signal);
+      return problem && withoutSecrets(problem, []);
+    });
     return called.ok ? called.value : called.reason;
   }
 
@@ -84,7 +88,7 @@ export class DeviceCalls {
       case "done":
         return { ok: true, value: got.value as Value };
       case "failed":
-        return { ok: false, kind: "error", reason: reasonOf(outcome.error) };
+        return { ok: false, kind: "error", reason: withoutSecrets(reasonOf(outcome.error), []) };
       case "timeout":
         return { ok: false, kind: "timeout", reason: `${what} took longer than ${deadlineMs} ms` };
       case "aborted":

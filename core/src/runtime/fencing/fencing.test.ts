@@ -221,6 +221,20 @@ describe("programs before and after a fence", () => {
   });
 });
 
+it("no secret that a program or a device prints reaches the result, the events or the history", async () => {
+  const before = [{ program: "/opt/before", args: ["--password", "sesame"], timeoutMs: 1, required: false }];
+  const { result, events, record } = await fence(
+    {
+      refuses: { execute: async () => ({ ...REFUSED, reason: "passwd=sesame" }) },
+      throws: { list: () => Promise.reject(new Error("https://admin:sesame@rack")) },
+    },
+    { config: { before }, exitCodes: { "/opt/before": 1 }, stderr: "sesame is wrong" },
+  );
+  expect(record?.how).toBe("refuses: passwd=***; throws: https://admin:***@rack");
+  expect(events[0]?.fields["reason"]).toBe("/opt/before ended with 1: *** is wrong");
+  expect(JSON.stringify([result, events, record])).not.toContain("sesame");
+});
+
 function untilAborted(signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     signal.addEventListener("abort", () => resolve(), { once: true });

@@ -1,6 +1,7 @@
 // Fences a node when the engine requests it: runs the operator's programs before and after, tries the levels of fence devices in order, and always
 // reports a result. The engine decides which node is fenced, and when.
 import type { Clock, EngineEvent, FenceAction, FenceResult, Processes } from "../../ports/index.js";
+import { secretsIn, withoutSecrets } from "../../ports/masking.js";
 import { reasonOf } from "../plugin-call.js";
 import {
   DeviceCalls,
@@ -197,7 +198,9 @@ async function failureOf(
     const { exitCode, signal: ended, timedOut, stderr } = await processes.run(request, signal);
     if (exitCode === 0 && !timedOut) return undefined;
     if (timedOut) return `${program} took longer than ${timeoutMs} ms`;
-    const [said] = stderr.trim().split("\n");
+    const [said] = withoutSecrets(stderr, secretsIn(args.join(" ")))
+      .trim()
+      .split("\n");
     const how = exitCode === null ? `was ended by ${ended ?? "a signal"}` : `ended with ${exitCode}`;
     return `${program} ${how}${said ? `: ${said}` : ""}`;
   } catch (error) {
