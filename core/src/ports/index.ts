@@ -10,7 +10,7 @@ export * from "./errors.js";
 export * from "./fencing.js";
 export * from "./host-services.js";
 export * from "./json.js";
-export { isSecretName, withoutSecrets } from "./masking.js";
+export { isSecretName, secretsOfResource, withoutSecrets } from "./masking.js";
 export * from "./membership.js";
 export * from "./message.js";
 export * from "./network.js";

@@ -1,4 +1,5 @@
 // Keeps secrets and terminal escapes out of text that comes from programs, plugins and peers.
+import type { ResourceSpec } from "./resource-agent.js";
 
 const HIDDEN = "***";
 /** A shorter value, such as that of `use_key: 1`, would mask half of each sentence. */
@@ -41,6 +42,15 @@ export function secretsIn(text: string): readonly string[] {
     .filter(mayBeSecret);
 }
 
-export function mayBeSecret(value: string): boolean {
+/** The secrets of a resource: parameters with secret names, arguments such as `passwd=…`, and those within commands and URLs. */
+export function secretsOfResource({ parameters, args }: ResourceSpec): readonly string[] {
+  const named = [...Object.entries(parameters), ...args.map((arg) => arg.split(/=(.*)/s))];
+  const secrets = named.flatMap(([name = "", value = ""]) =>
+    isSecretName(name) && mayBeSecret(value) ? value : [],
+  );
+  return [...secrets, ...[...Object.values(parameters), args.join(" ")].flatMap(secretsIn)];
+}
+
+function mayBeSecret(value: string): boolean {
   return value.length >= SHORTEST_SECRET && !value.startsWith("/");
 }

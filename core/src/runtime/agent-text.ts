@@ -1,17 +1,12 @@
 // The one place where the words of a resource agent enter the node. From here they reach the status, the log, peers, the page and mail.
 import { type Logger, loggerOf, type ResourceSpec } from "../ports/index.js";
-import { isSecretName, mayBeSecret, secretsIn, withoutSecrets } from "../ports/masking.js";
+import { secretsOfResource, withoutSecrets } from "../ports/masking.js";
 import type { ClusterModel } from "./cluster-model.js";
 import { specOf } from "./node-parts.js";
 
-/** As `withoutSecrets`, with the resource's secrets: parameters, arguments such as `passwd=…`, and those within commands and URLs. */
-export function agentText(text: string, { parameters, args }: ResourceSpec): string {
-  const named = [...Object.entries(parameters), ...args.map((arg) => arg.split(/=(.*)/s))];
-  const secrets = named.flatMap(([name = "", value = ""]) =>
-    isSecretName(name) && mayBeSecret(value) ? value : [],
-  );
-  const within = [...Object.values(parameters), args.join(" ")].flatMap(secretsIn);
-  return withoutSecrets(text, [...secrets, ...within]);
+/** As `withoutSecrets`, with the resource's secrets. */
+export function agentText(text: string, resource: ResourceSpec): string {
+  return withoutSecrets(text, secretsOfResource(resource));
 }
 
 /** The log of plugins. Their field `reason` often quotes a program, so it is masked, with the secrets of the field `resource`. */

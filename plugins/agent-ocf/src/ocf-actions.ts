@@ -14,6 +14,7 @@ import {
   type ProcessResult,
   type ResourceSpec,
   errnoOf,
+  secretsOfResource,
 } from "@systole/sdk";
 import { cloneMeta, transitionMeta } from "./clone-meta.js";
 import { instanceName, type OcfAction, type OcfConfig, ocfEnvironment } from "./ocf-environment.js";
@@ -94,7 +95,8 @@ export class OcfActions {
       action,
       meta,
     );
-    const services = { programs, processes: hidingSecrets(processes, Object.values(values)) };
+    const secrets = [...Object.values(values), ...secretsOfResource(resource)];
+    const services = { programs, processes: hidingSecrets(processes, secrets) };
     const script = { command: file.path, args: [action], env };
     if (action !== "validate-all") await this.#createTemporaryDirectory();
     const run = (await (action === "validate-all" ? tryScript : runScript)(services, script, signal)) ?? {

@@ -261,6 +261,17 @@ describe.runIf(canIsolate)("validate", () => {
   });
 });
 
+it("a parameter with a secret name is hidden in the agent's output and in the log", async () => {
+  await ocf.write(
+    "Loud",
+    `case $1 in ${METADATA} *) echo "$OCF_RESKEY_passwd $OCF_RESKEY_file"; false ;; esac`,
+  );
+  const services = testServices(new NodeProcesses());
+  const resource = ocf.resource("Loud", { passwd: "sesame", file: "plain" });
+  expect(reasonOf(await new OcfAgent(ocf.config, services).start(resource, live()))).toContain("*** plain");
+  expect(JSON.stringify(services.log)).toContain('"said":"*** plain"');
+});
+
 describe("a parameter from a file", () => {
   let file: string;
   const secretResource = () => ({ ...ocf.resource("Secret"), parameterFiles: { file } });
