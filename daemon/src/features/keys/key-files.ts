@@ -89,6 +89,10 @@ export async function revokeKey(node: string, options: RevokeOptions, terminal: 
   terminal.out.write(`Revoked: ${revoked.map(({ id }) => id).join(", ")} of ${name}.\n`);
   const answer = await ifRunning(options.runDir, { command: "keys-reload", timeoutMs: TIMEOUT_MS });
   if (answer?.ok === false) return refuse(`the daemon did not reload the keys: ${answer.reason}`);
+  if (report !== undefined && answer !== undefined && (await stillAccepts(options.runDir, name)))
+    return refuse(
+      `the daemon still accepts a key of ${name}, because it does not read ${directory.path}; give its directory with --ha-dir`,
+    );
   if (answer === undefined)
     terminal.out.write("No daemon runs on this node; the change applies when it starts.\n");
   terminal.out.write(`Run this on every other node too: systole keys revoke ${name}\n`);
@@ -99,13 +103,23 @@ export async function revokeKey(node: string, options: RevokeOptions, terminal: 
   return EXIT_CODES.ok;
 }
 
+async function stillAccepts(runDir: string, name: string): Promise<boolean> {
+  const answer = await ifRunning(runDir, { command: "keys" });
+  return (
+    answer?.ok === true &&
+    answer.keys?.peers.some(({ node, keys }) => node === name && keys.length > 0) === true
+  );
+}
+
 /** The answer of the daemon; undefined if no daemon runs. */
 async function ifRunning(runDir: string, request: ControlRequest): Promise<ControlResponse | undefined> {
   try {
     return await askDaemon(controlSocketPath(runDir), request, { timeoutMs: TIMEOUT_MS });
   } catch (error) {
-    if (error instanceof SystoleError && error.code === "CONTROL_UNREACHABLE" && error.retryable)
-      return undefined;
+    const mayBeAbsent =
+      error instanceof SystoleError && error.code === "CONTROL_UNREACHABLE" && error.retryable;
+    // A daemon that is silent still runs, and still accepts the key.
+    if (mayBeAbsent && error.details["exitCode"] !== EXIT_CODES.timeout) return undefined;
     throw error;
   }
 }

@@ -1,10 +1,11 @@
 // Tests `systole keys new`, `revoke`, `status` and `rotate`: the files that they write, the requests to the daemon, and the output.
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { KeyDirectory, SecretKey } from "@systole/auth-sealed";
 import type { KeyReport } from "@systole/core/ports";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { FakeDaemon, sampleStatus } from "../../testkit/fake-cluster.js";
 import { recordingTerminal } from "../../testkit/recording-terminal.js";
 import { seedMachine } from "../../testkit/seed-files.js";
@@ -37,6 +38,16 @@ const report = (changes: Partial<KeyReport> = {}): KeyReport => ({
 async function daemonWith(keys: KeyReport): Promise<void> {
   await daemon.open();
   daemon.cluster.current = { ...sampleStatus(), keys };
+}
+
+/** Makes the daemon drop the keys of its peers when it reloads. */
+function forgetAtReload(): void {
+  const { cluster } = daemon;
+  const changeKeys = cluster.changeKeys.bind(cluster);
+  cluster.changeKeys = (request) => {
+    cluster.current = { ...cluster.current, keys: report({ peers: [] }) };
+    return changeKeys(request);
+  };
 }
 
 async function withKeyOf(node: string): Promise<SecretKey> {
@@ -91,6 +102,7 @@ describe("systole keys revoke", () => {
     await daemonWith(
       report({ peers: [{ ...report().peers[0], sends: "nothing" } as KeyReport["peers"][number]] }),
     );
+    forgetAtReload();
     expect(await revoke("cluster1")).toBe(0);
     expect(daemon.cluster.keyRequests).toMatchObject([{ kind: "reload" }]);
     expect(terminal.written.out).toContain(`Revoked: ${key.public.id} of cluster1.`);
@@ -110,7 +122,30 @@ describe("systole keys revoke", () => {
     expect(await revoke("cluster1")).toBe(1);
     expect(terminal.written.err).toContain("stop its daemon first");
     expect(readdirSync(join(haDir, "keys"))).toEqual(["cluster1.pub"]);
+    forgetAtReload();
     expect(await revoke("cluster1", { force: true })).toBe(0);
+  });
+
+  it("fails if the daemon still has the key after the reload", async () => {
+    await withKeyOf("cluster1");
+    await daemonWith(report());
+    expect(await revoke("cluster1", { force: true })).toBe(1);
+    expect(terminal.written.err).toContain("the daemon still accepts a key of cluster1");
+  });
+
+  it("does not take a silent daemon for an absent one", async () => {
+    await withKeyOf("cluster1");
+    mkdirSync(daemon.runDirectory);
+    const silent = createServer().listen(daemon.path);
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    silent.on("connection", (socket) => socket.once("data", () => vi.runOnlyPendingTimers()));
+    try {
+      await expect(revoke("cluster1")).rejects.toThrow("did not answer");
+    } finally {
+      vi.useRealTimers();
+      silent.close();
+    }
+    expect(readdirSync(join(haDir, "keys"))).toEqual(["cluster1.pub"]);
   });
 
   it("refuses this node, and a node without a key", async () => {
