@@ -124,7 +124,8 @@ The configuration in /etc/ha.d is good: 0 errors, 0 warnings.
   });
 
   it("checks the configuration of another node with --node", async () => {
-    expect((await checkOf({}, { node: "cluster1" })).exitCode).toBe(0);
+    const { exitCode, out } = await checkOf({}, { node: "cluster1" });
+    expect([exitCode, out]).toEqual([0, expect.stringContaining("agents and secret files are not checked")]);
     expect((await checkOf({}, { node: "www" })).exitCode).toBe(6);
   });
 

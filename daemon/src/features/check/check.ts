@@ -84,6 +84,8 @@ export async function check(options: CheckOptions, terminal: Terminal, machine?:
     for (const problem of problems) out.write(formatProblem(problem, sources, out));
     if (problems.length > 0) out.write("\n");
     out.write(resourceTable(loaded, out) + moveTable(moves, out));
+    if (ok && node !== undefined)
+      out.write("With --node, agents and secret files are not checked; run `systole check` on that node.\n");
     const verdict = ok ? paint(out, "green", "good") : paint(out, "red", "not good");
     out.write(`The configuration in ${haDir} is ${verdict}: ${summary(problems)}.\n`);
   }

@@ -77,6 +77,13 @@ describe("systole fence test", () => {
     expect(daemon.cluster.requests).toEqual([]);
   });
 
+  it("says that a device which reports no state was not really tested", async () => {
+    const devices = [{ device: "rack", level: 1, lists: true, status: "unknown" }] as const;
+    daemon.cluster.fencing = { ...sampleFencing(), test: async (node) => ({ node, ok: true, devices }) };
+    const { exitCode, out } = await fence("test", "cluster1");
+    expect([exitCode, out]).toEqual([0, expect.stringContaining("does not report the state of cluster1")]);
+  });
+
   it("ends with 1 if no level can fence the node", async () => {
     daemon.cluster.fencing = {
       ...sampleFencing(),

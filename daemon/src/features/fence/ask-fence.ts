@@ -131,11 +131,15 @@ function testTable({ node, ok, devices }: FenceDocumentOf<"test">, output: Outpu
   const verdict = ok
     ? paint(output, "green", `${sanitize(node)} can be fenced.`)
     : paint(output, "red", `${sanitize(node)} could not be fenced.`);
-  return `${rows.join("")}${verdict}\n`;
+  const isVerified = devices.some(({ level }) =>
+    devices.every((one) => one.level !== level || (one.status !== "unknown" && one.problem === undefined)),
+  );
+  const doubt = `A device does not report the state of ${node}, so only a real fence shows whether it works.`;
+  return `${rows.join("")}${verdict}\n${ok && !isVerified ? wrappedText(doubt, "") : ""}`;
 }
 
 function historyTable({ records }: FenceDocumentOf<"history">, output: Output): string {
-  if (records.length === 0) return "No node was fenced.\n";
+  if (records.length === 0) return "This node knows of no fence.\n";
   return records
     .map(({ atWallMs, node, by, ok, how, why, tookMs }) => {
       const result = ok ? paint(output, "green", "fenced") : paint(output, "red", "failed");
