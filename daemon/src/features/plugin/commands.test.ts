@@ -162,6 +162,15 @@ describe("systole plugin test", () => {
     expect(out).toContain('./contract has a subject for store "other", which the plugin does not provide');
   });
 
+  it("exits with 1 if there is nothing to test", async () => {
+    const directory = writeStore("map", "map", false);
+    const plugin = `{ kind: "systole.plugin", sdk: "0.1.0", name: "idle", runtimes: ["node"], register() {} }`;
+    writeFileSync(join(directory, "index.js"), `export default ${plugin};`);
+    writeFileSync(join(directory, "contract.js"), "export default { subjects: {} };");
+    const { exitCode, out } = await systole("test", directory);
+    expect([exitCode, out]).toEqual([1, expect.stringContaining("nothing was tested")]);
+  });
+
   it("reports a package that cannot be loaded", async () => {
     expect(await systole("test", join(root, "none"))).toMatchObject({
       exitCode: 6,

@@ -28,6 +28,7 @@ export interface TestPluginOptions {
 /** The entry point of a package that returns the subjects of the contract tests. */
 const CONTRACT_ENTRY = "./contract";
 const IMPORT_TIMEOUT_MS = 10_000;
+const NOTHING_TESTED = `nothing was tested: with the configuration in ${CONTRACT_ENTRY}, the plugin provides nothing that has contract tests.`;
 
 interface PluginReport {
   readonly ok: boolean;
@@ -39,7 +40,7 @@ interface PluginReport {
   readonly providers: readonly SubjectReport[];
 }
 
-/** Resolves to the exit code: 0 if no case failed. Throws `PLUGIN_MISSING` if the package cannot be loaded. */
+/** Resolves to the exit code: 0 if cases passed and none failed. Throws `PLUGIN_MISSING` if the package cannot be loaded. */
 export async function testPlugin(
   path: string,
   options: TestPluginOptions,
@@ -75,7 +76,9 @@ async function reportOn(path: string): Promise<PluginReport> {
         `${CONTRACT_ENTRY} has a subject for ${port} "${name}", which the plugin does not provide; remove the subject, or add the provider.`,
     );
   const found = [...problems, ...untested, ...surplus];
-  const failed = providers.some(({ results }) => results.some(({ outcome }) => outcome === "failed"));
+  const outcomes = new Set(providers.flatMap(({ results }) => results.map(({ outcome }) => outcome)));
+  const failed = outcomes.has("failed");
+  if (found.length === 0 && !failed && !outcomes.has("passed")) found.push(NOTHING_TESTED);
   return {
     ok: found.length === 0 && !failed,
     plugin: plugin.name,
