@@ -1,6 +1,8 @@
-// Tests how `cl_status` parses its options.
-import { expect, it } from "vitest";
-import { readOldOptions } from "./cl-status.js";
+// Tests how `cl_status` parses its options, and how it ends without an answer.
+import { ApiClient } from "@systole/api-heartbeat/client";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { recordingTerminal } from "../../testkit/recording-terminal.js";
+import { clStatus, readOldOptions } from "./cl-status.js";
 
 it("accepts options before and after parameters", () => {
   expect(readOldOptions("x", ["a", "-mv", "b", "-pname", "-p", "other", "--", "-z"], "mvp:")).toEqual({
@@ -16,4 +18,11 @@ it("reports invalid options with the messages of the C library", () => {
     "x: invalid option -- 'q'",
     "x: option requires an argument -- 'p'",
   ]);
+});
+
+it("fails if the daemon ends before it has listed the nodes", async () => {
+  const ended: Partial<ApiClient> = { ask: async () => [], close: () => undefined };
+  const signOn = vi.spyOn(ApiClient, "signOn").mockResolvedValue(ended as ApiClient);
+  onTestFinished(() => signOn.mockRestore());
+  expect(await clStatus(["listnodes"], recordingTerminal())).toBe(13);
 });

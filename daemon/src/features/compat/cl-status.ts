@@ -121,6 +121,7 @@ async function links(asking: Asking, node: string, withState: boolean): Promise<
 
 async function listNodes(asking: Asking, letters: readonly string[]): Promise<number> {
   const found = await asking.client.ask("nodelist");
+  if (!ok(found.at(-1))) return refused(asking, "Cannot start node walk.", "No complete answer.");
   const both = letters.includes("n") === letters.includes("p");
   const wanted = letters.includes("n") ? "normal" : "ping";
   for (const node of found.toReversed()) {
