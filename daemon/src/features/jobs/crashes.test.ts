@@ -67,6 +67,8 @@ async function violationsOf(cluster: JobCluster, order: Order, crash: Crash): Pr
     require(order.nodes.every((node) =>
       actions.some((one) => one.startsWith(`${node} command`)),
     ), "a node was left out");
+  if (job?.state === "done" && order.kind === "drill" && order.fault === "stop-service")
+    require(actions.length > 0, "the drill has passed without its fault");
   for (const remain of cluster.remains()) violations.add(remain);
   if (job !== undefined && hasEnded(job))
     require(nodes.every(

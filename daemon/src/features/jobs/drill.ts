@@ -122,7 +122,8 @@ async function listOrCancel(options: DrillOptions, { out, err }: Terminal): Prom
       out.write(
         `${sanitize(`${cancel ? "cancelled" : "planned"} on ${node}: ${fault} at ${momentText(at.getTime())}`)}\n`,
       );
-    if (plans.length === 0) out.write("no drill is planned\n");
+    const where = answers.length < all.length ? " on the nodes that have answered" : "";
+    if (plans.length === 0) out.write(`no drill is planned${where}\n`);
   }
   return cancel && answers.length < all.length ? EXIT_CODES.error : EXIT_CODES.ok;
 }

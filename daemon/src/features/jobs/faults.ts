@@ -35,6 +35,9 @@ export function faultSteps(worker: Worker, order: DrillOrder): Steps {
       const problems: string[] = [];
       const note = (error: unknown): void => void problems.push(`${owner}: ${errorText(error)}`);
       if (hasAnnounced) await fault.cause().catch(note);
+      // The observer sees the result of every other fault: another node answers.
+      else if (order.fault === "stop-service")
+        note("the drill was interrupted, so it has not seen the service recover; try again");
       await worker.cleanUp(fault.undo).catch(note);
       const line = `${owner} ${hasAnnounced ? "has ended the fault" : "is back after a restart"}`;
       return { node: observer, step: "return", problem: problems.join("\n") || undefined, line };
