@@ -269,7 +269,7 @@ it("a parameter with a secret name is hidden in the agent's output and in the lo
   const services = testServices(new NodeProcesses());
   const resource = ocf.resource("Loud", { passwd: "sesame", file: "plain" });
   expect(reasonOf(await new OcfAgent(ocf.config, services).start(resource, live()))).toContain("*** plain");
-  expect(JSON.stringify(services.log)).toContain('"said":"*** plain"');
+  expect(JSON.stringify(services.log.entries)).toContain('"said":"*** plain"');
 });
 
 describe("a parameter from a file", () => {
