@@ -213,18 +213,34 @@ export class ControlServer {
       log.info("operator.done", { ...fields, reason: answer.reason });
       return answer;
     }
-    const refusal = { ok: false, ...this.refusal(answer, timeoutMs) } as const;
+    const refusal = { ok: false, ...this.refusal(answer, timeoutMs, attached.handle) } as const;
     log.warn("operator.refused", { ...fields, code: refusal.code, reason: refusal.reason });
     return refusal;
   }
 
-  private refusal(answer: Answer | undefined, timeoutMs: number): { code: FailureCode; reason: string } {
+  private refusal(
+    answer: Answer | undefined,
+    timeoutMs: number,
+    handle: ClusterHandle,
+  ): { code: FailureCode; reason: string } {
     if (answer !== undefined)
       return { code: answer.mayStillHappen === true ? "timeout" : "refused", reason: answer.reason };
     if (this.closing.signal.aborted) return { code: "stopping", reason: "the daemon is stopping" };
-    const reason = `not done within ${timeoutMs / 1000} s; it may still take effect, see \`systole status\``;
+    const reason = `not done within ${timeoutMs / 1000} s${awaited(handle)}; it may still take effect, see \`systole status\``;
     return { code: "timeout", reason };
   }
+}
+
+/** What the cluster waits for, as the continuation of a sentence. Empty if it is stable. */
+function awaited(handle: ClusterHandle): string {
+  const { stable, why, groups } = handle.status().policy;
+  if (stable) return "";
+  const stuck = groups
+    .flatMap(({ state, resources }) => (state === "stopping" ? resources : []))
+    .find(({ state }) => state === "failed");
+  return stuck === undefined
+    ? `: ${why}`
+    : `: ${why}, and ${stuck.name} has failed: ${stuck.reason ?? "it gave no reason"}`;
 }
 
 async function statusFor(

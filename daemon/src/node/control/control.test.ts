@@ -95,6 +95,25 @@ describe("the control socket", () => {
     expect(daemon.cluster.signals[0]?.aborted).toBe(true);
   });
 
+  it("says at the time limit what the cluster waits for", async () => {
+    await daemon.open();
+    const { cluster } = daemon;
+    const why = "web is stopping on master";
+    const resources = [{ name: "disk", agent: "ocf", state: "failed", reason: "target is busy" }] as const;
+    const groups = cluster.current.policy.groups.map((group) => ({
+      ...group,
+      state: "stopping" as const,
+      resources,
+    }));
+    cluster.current = {
+      ...cluster.current,
+      policy: { ...cluster.current.policy, stable: false, why, groups },
+    };
+    cluster.answer = () => new Promise(() => undefined);
+    const { reason } = await askDaemon(daemon.path, { command: "move", group: "web", timeoutMs: 20 }, ASK);
+    expect(reason).toContain(`not done within 0.02 s: ${why}, and disk has failed: target is busy;`);
+  });
+
   it("answers with an error if the cluster throws, and continues", async () => {
     await daemon.open();
     daemon.cluster.answer = () => Promise.reject(new Error("boom"));
