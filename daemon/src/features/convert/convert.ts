@@ -1,6 +1,6 @@
 // `systole convert`: the files of heartbeat, keepalived or Pacemaker become systole.yaml, or systole.yaml becomes heartbeat's three files.
 import { randomBytes } from "node:crypto";
-import { closeSync, existsSync, fchmodSync, mkdirSync, openSync, statSync, writeSync } from "node:fs";
+import { closeSync, existsSync, fchmodSync, mkdirSync, openSync, statSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { orUndefined } from "../../kit/or-undefined.js";
@@ -173,7 +173,7 @@ function write(
       const descriptor = openSync(path, mode, file.mode);
       // A file that is replaced would keep its mode.
       if (file.mode === 0o600) fchmodSync(descriptor, file.mode);
-      writeSync(descriptor, file.text);
+      writeFileSync(descriptor, file.text);
       closeSync(descriptor);
     } catch (error) {
       const reason =

@@ -1,6 +1,6 @@
 // `systole init`: writes a first configuration and its key, and then checks it as `systole check` does. It asks only for what it cannot find out.
 import { randomBytes } from "node:crypto";
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { BlockList, isIP } from "node:net";
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
@@ -34,6 +34,8 @@ export interface InitOptions {
 /** The parts of the process that tests replace. */
 interface InitParts {
   readonly machine: Machine;
+  /** The machine is the real one, so the check also asks the agents whether they can run here. */
+  readonly isReal?: true;
   readonly ask: Ask;
   /** Standard input and output are a terminal, so questions can be asked. */
   readonly isTerminal: boolean;
@@ -58,7 +60,7 @@ function processParts(): InitParts {
   const networks = ownNetworks().toSorted(
     (one, other) => Number(holds(other, gateway)) - Number(holds(one, gateway)),
   );
-  return { machine: thisMachine(), ask: askOnTerminal, isTerminal, gateway, networks };
+  return { machine: thisMachine(), isReal: true, ask: askOnTerminal, isTerminal, gateway, networks };
 }
 
 function ownNetworks(): readonly OwnNetwork[] {
@@ -99,7 +101,8 @@ export async function init(
   const self = answers.nodes[0]?.name ?? "";
   const isHere = answers.nodes.some(({ name }) => name === parts.machine.hostname().toLowerCase());
   const { check } = await loadCheck();
-  const code = await check({ haDir: options.haDir, ...(!isHere && { node: self }) }, terminal, parts.machine);
+  const machine = parts.isReal ? undefined : parts.machine;
+  const code = await check({ haDir: options.haDir, ...(!isHere && { node: self }) }, terminal, machine);
   if (code === EXIT_CODES.ok) terminal.out.write(nextSteps(options.haDir, answers));
   return code;
 }
@@ -211,18 +214,18 @@ function writeFiles({ haDir }: InitOptions, answers: Answers, { out }: Terminal)
     out.write(`wrote ${keyPath}, readable only by its owner\n`);
   }
   const path = join(haDir, "systole.yaml");
-  rmSync(path, { force: true });
   writeNew(path, fileOf(answers), 0o644);
   out.write(`wrote ${path}\n\n`);
 }
 
-/** Creates the file with its final mode, so that a key is never readable by others. */
+/** Writes the whole file or nothing. It has its final mode from the start, so that a key is never readable by others. */
 function writeNew(path: string, text: string, mode: number): void {
-  const descriptor = openSync(path, "wx", mode);
+  const temporary = `${path}.${process.pid}.tmp`;
   try {
-    writeSync(descriptor, text);
+    writeFileSync(temporary, text, { flag: "wx", mode });
+    renameSync(temporary, path);
   } finally {
-    closeSync(descriptor);
+    rmSync(temporary, { force: true });
   }
 }
 
