@@ -32,7 +32,7 @@ export async function fenceDocument(
         schemaVersion: 1,
         node,
         ok,
-        devices: devices.map(({ isForOthers: _, ...device }) => device),
+        devices: devices.map(({ isForOthers: _isForOthers, ...device }) => device),
       };
     }
     case "fence-history": {
