@@ -31,7 +31,6 @@ export class Readiness implements DaemonTask {
   constructor(private readonly context: Pick<DaemonContext, "handle" | "events" | "log">) {
     const { handle, events } = context;
     handle.problemSources.add(() => [...this.found.values()].flatMap(({ alerts = [] }) => alerts));
-    void handle.done.then(() => this.stop());
     this.endListening = events.listen(({ name, fields }) => {
       if (name === "resource.started") this.started(fields["resource"]);
     });
