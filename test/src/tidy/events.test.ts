@@ -3,14 +3,14 @@ import { expect, it } from "vitest";
 import { sources, textOf } from "./repository.js";
 
 const REPORTERS =
-  /^(core\/src\/(engine|runtime)|daemon\/src\/features\/(sync|jobs)|plugins\/membership-swim\/src)\//;
+  /^(core\/src\/(engine|runtime)|daemon\/src\/features\/(sync|jobs|readiness)|plugins\/membership-swim\/src)\//;
 const NAME = `"([a-z0-9]+\\.[a-z][a-z-]*)"`;
 /** How the code reports an event: by a function that is named after it, or as an object with a name and a level. */
 const REPORTS = [
   new RegExp(`(?:\\bevent|\\bnote|reportEvent|strainEvent)\\(\\s*${NAME}`, "g"),
   new RegExp(`raise\\([^"]*(?:"(?:debug|info|warn|error)"[^"]*)+${NAME}(?: : ${NAME})?`, "g"),
   new RegExp(`\\{\\s*name: ${NAME},\\s*level`, "g"),
-  /log\.(?:info|warn)\("(sync\.[a-z-]+)"/g,
+  /\blog\b.{0,60}\("((?:sync|problem)\.[a-z-]+)"/g,
   new RegExp(`const name = [^;]*\\? ${NAME} : ${NAME}`, "g"),
   /log\.(?:info|warn)\("((?:update|drill)\.[a-z]+)"/g,
 ];
