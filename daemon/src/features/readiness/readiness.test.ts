@@ -70,7 +70,7 @@ describe("a service that runs elsewhere", () => {
     expect(obstacles.map(({ resource }) => resource)).toEqual(asked);
   });
 
-  it("is tested again when one of its files appears, and not before", async () => {
+  it("is tested again when one of its files appears or a start has failed, and not before", async () => {
     const directory = mkdtempSync(join(tmpdir(), "systole-ready-"));
     onTestFinished(() => rmSync(directory, { recursive: true }));
     const test = vi.fn<() => Promise<undefined>>(async () => undefined);
@@ -84,6 +84,8 @@ describe("a service that runs elsewhere", () => {
     writeFileSync(join(directory, "a"), "");
     await source.examine(signal);
     expect(test).toHaveBeenCalledTimes(2);
+    await source.examine(signal, true);
+    expect(test).toHaveBeenCalledTimes(3);
   });
 
   it("loses an obstacle to its start when it starts all the same, and keeps others", async () => {

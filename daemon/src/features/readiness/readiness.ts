@@ -15,6 +15,8 @@ const PAUSE_FACTOR = 30;
 const LONGEST_PAUSE_MS = 60_000;
 /** The daemon first finds out what runs on this node. */
 const FIRST_PAUSE_MS = 1000;
+/** For this long after a failed start no examination is put off. If it finds the cause, the failure is forgotten when that cause has gone. */
+const AFTER_FAILURE_MS = 10_000;
 
 export function startReadiness(context: DaemonContext): DaemonTask {
   const sources = { stoppedServices, directories, interfaces, fenceDevices, certificates, problemEvents };
@@ -27,12 +29,14 @@ export class Readiness implements DaemonTask {
   private readonly stopping = new AbortController();
   private readonly found = new Map<string, Findings>();
   private readonly endListening: () => void;
+  private failedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly context: Pick<DaemonContext, "handle" | "events" | "log">) {
     const { handle, events } = context;
     handle.problemSources.add(() => [...this.found.values()].flatMap(({ alerts = [] }) => alerts));
     this.endListening = events.listen(({ name, fields }) => {
       if (name === "resource.started") this.started(fields["resource"]);
+      if (name === "resource.start-failed") this.failedAtMs = performance.now();
     });
   }
 
@@ -44,16 +48,19 @@ export class Readiness implements DaemonTask {
   /** Resolves when the daemon stops. */
   async run(name: string, source: Source): Promise<void> {
     const { signal } = this.stopping;
+    const isAfterFailure = (): boolean => performance.now() < this.failedAtMs + AFTER_FAILURE_MS;
     await pause(FIRST_PAUSE_MS, signal);
     while (!signal.aborted) {
       const beganMs = performance.now();
       try {
-        this.take(name, await source.examine(signal));
+        this.take(name, await source.examine(signal, isAfterFailure()));
       } catch (error) {
         this.context.log.error("daemon.service.failed", { service: name, reason: errorText(error) });
       }
       const tookMs = source.isCostly === true ? performance.now() - beganMs : 0;
-      await pause(Math.max(source.everyMs, Math.min(LONGEST_PAUSE_MS, PAUSE_FACTOR * tookMs)), signal);
+      const dueAtMs = performance.now() + Math.min(LONGEST_PAUSE_MS, PAUSE_FACTOR * tookMs);
+      do await pause(source.everyMs, signal);
+      while (performance.now() < dueAtMs && !signal.aborted && !isAfterFailure());
     }
   }
 

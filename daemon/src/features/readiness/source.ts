@@ -23,7 +23,8 @@ export interface Source {
   readonly everyMs: number;
   /** Its work grows with the configuration, so the pause grows with the time that it takes. */
   readonly isCostly?: boolean;
-  examine(signal: AbortSignal): Promise<Findings>;
+  /** `afterFailure`: a start has just failed on this node, so earlier results are in doubt. */
+  examine(signal: AbortSignal, afterFailure?: boolean): Promise<Findings>;
 }
 
 export interface LocalResource {

@@ -21,10 +21,14 @@ export function stoppedServices(context: DaemonContext): Source {
   const isBusy = (): boolean =>
     context.handle.status().operations?.some(({ action }) => action !== "status" && action !== "drain") ===
     true;
-  const judge = async ({ agent, spec }: LocalResource, signal: AbortSignal): Promise<void> => {
+  const judge = async (
+    { agent, spec }: LocalResource,
+    signal: AbortSignal,
+    isInDoubt: boolean,
+  ): Promise<void> => {
     const files = await fingerprintOf((await agent.files?.(spec, signal)) ?? []);
     const last = verdicts.get(spec);
-    if ((last?.files === files && performance.now() < last.untilMs) || isBusy()) return;
+    if ((!isInDoubt && last?.files === files && performance.now() < last.untilMs) || isBusy()) return;
     const answer = await startProblemOf({ agent, spec }, signal);
     // An agent that does not answer keeps its last verdict.
     const reason = answer === undefined ? last?.reason : answer.reason;
@@ -40,8 +44,8 @@ export function stoppedServices(context: DaemonContext): Source {
   return {
     everyMs: EVERY_MS,
     isCostly: true,
-    async examine(signal) {
-      for (const resource of stopped()) if (!signal.aborted) await judge(resource, signal);
+    async examine(signal, afterFailure = false) {
+      for (const resource of stopped()) if (!signal.aborted) await judge(resource, signal, afterFailure);
       const obstacles = stopped().flatMap(({ member, spec }): readonly Obstacle[] => {
         const { reason } = verdicts.get(spec) ?? {};
         if (reason === undefined) return [];
