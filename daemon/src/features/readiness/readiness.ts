@@ -10,7 +10,7 @@ import { problemEvents } from "./problem-events.js";
 import type { Findings, Source } from "./source.js";
 import { stoppedServices } from "./stopped-services.js";
 
-/** A costly examination is followed by a pause this many times as long, up to `LONGEST_PAUSE_MS`. */
+/** An examination that was slow twice in a row is followed by a pause this many times as long, up to `LONGEST_PAUSE_MS`. */
 const PAUSE_FACTOR = 30;
 const LONGEST_PAUSE_MS = 60_000;
 /** The daemon first finds out what runs on this node. */
@@ -50,6 +50,7 @@ export class Readiness implements DaemonTask {
     const { signal } = this.stopping;
     const isAfterFailure = (): boolean => performance.now() < this.failedAtMs + AFTER_FAILURE_MS;
     await pause(FIRST_PAUSE_MS, signal);
+    let lastTookMs = 0;
     while (!signal.aborted) {
       const beganMs = performance.now();
       try {
@@ -58,7 +59,9 @@ export class Readiness implements DaemonTask {
         this.context.log.error("daemon.service.failed", { service: name, reason: errorText(error) });
       }
       const tookMs = source.isCostly === true ? performance.now() - beganMs : 0;
-      const dueAtMs = performance.now() + Math.min(LONGEST_PAUSE_MS, PAUSE_FACTOR * tookMs);
+      const dueAtMs =
+        performance.now() + Math.min(LONGEST_PAUSE_MS, PAUSE_FACTOR * Math.min(tookMs, lastTookMs));
+      lastTookMs = tookMs;
       do await pause(source.everyMs, signal);
       while (performance.now() < dueAtMs && !signal.aborted && !isAfterFailure());
     }
