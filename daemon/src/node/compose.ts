@@ -12,7 +12,14 @@ import {
   type NotifierQueue,
 } from "@systole/core";
 import { FileStore, NodeClock, NodeProcesses, NodeSelf } from "@systole/core/node";
-import { SystoleError, type Clock, type Logger, type Plugin, type SelfReset } from "@systole/core/ports";
+import {
+  SystoleError,
+  type Clock,
+  type Logger,
+  type OperatorRequest,
+  type Plugin,
+  type SelfReset,
+} from "@systole/core/ports";
 import { requestProblem } from "@systole/sdk/node";
 import { EXIT_CODES } from "../kit/exit-codes.js";
 import { watchByPidfd } from "../kit/pidfd.js";
@@ -158,6 +165,8 @@ function placesOf({ stateDirectory, runDirectory, logFiles }: ComposeOptions): r
   ];
 }
 
+const MOVES: readonly OperatorRequest["kind"][] = ["standby", "takeover", "move", "cleanup", "record"];
+
 function handleOf(
   cluster: Cluster,
   companions: Companions,
@@ -169,16 +178,23 @@ function handleOf(
   let leaving: Promise<unknown> | undefined;
   const done = endOf(cluster, companions);
   const problemSources: ClusterHandle["problemSources"] = new Set();
+  const beforeMoves: ClusterHandle["beforeMoves"] = new Set();
   return {
     status: () =>
       Object.assign(statusOf(cluster, watcher, checks), {
         alerts: [...problemSources].flatMap((source) => source()),
       }),
     problemSources,
+    beforeMoves,
     setObstacles: (reasons) => cluster.setObstacles(reasons),
     look: (options) => (options?.onlyDisks === true ? checks.lookAtDisks() : checks.look()),
-    request: (request) => {
+    request: async (request) => {
       if (request.kind === "stop") companions.leaving();
+      if (
+        MOVES.includes(request.kind) &&
+        cluster.view().groups.some(({ obstacles }) => obstacles !== undefined)
+      )
+        await Promise.all([...beforeMoves].map((prepare) => prepare()));
       return cluster.request(request);
     },
     fencing: cluster.fencing,

@@ -137,6 +137,7 @@ export function sampleFencing(): FenceDesk {
 /** Records requests, and answers them with `answer`. */
 export class FakeCluster implements ClusterHandle {
   readonly problemSources: ClusterHandle["problemSources"] = new Set();
+  readonly beforeMoves: ClusterHandle["beforeMoves"] = new Set();
   obstacles: ReadonlyMap<string, string> = new Map();
   readonly setObstacles: ClusterHandle["setObstacles"] = (reasons) => void (this.obstacles = reasons);
   readonly requests: OperatorRequest[] = [];

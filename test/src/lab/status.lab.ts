@@ -68,11 +68,11 @@ describeInLab("systole status --check", () => {
     for (const name of NODE_NAMES) expect(await checked(name, /^\w+ is stable /)).toBe(0);
   });
 
-  it("does not see that a standby node could not start nginx, which `systole doctor` finds there", async () => {
+  it("sees that a standby node could not start nginx, as `systole doctor` does, until that is repaired", async () => {
     const path = "/etc/nginx/nginx.conf";
     const good = lab.node("cluster1").read(path);
     lab.node("cluster1").write([{ path, text: good.replace("listen 80;", "lissten 80;") }]);
-    expect(await checked("cluster1", / is stable /)).toBe(0);
+    expect(await checked("master", /cluster1 cannot serve .*"lissten"/)).toBe(190);
     const doctor = async (node: NodeName): Promise<string> => {
       const { stdout } = await lab
         .node(node)
@@ -83,6 +83,7 @@ describeInLab("systole status --check", () => {
     expect(await doctor("master")).not.toContain("cannot run on this node");
     lab.node("cluster1").write([{ path, text: good }]);
     expect(await doctor("cluster1")).not.toContain("cannot run on this node");
+    expect(await checked("master", / is stable /)).toBe(0);
   });
 
   it("says first that a group is not served, on every node, with the reason and the remedy", async () => {

@@ -3,5 +3,6 @@ import type { Feature } from "../../node/feature.js";
 
 export const readiness: Feature = {
   name: "readiness",
+  calls: { readiness: async () => (await import("./readiness.js")).readinessService },
   task: (context) => import("./readiness.js").then(({ startReadiness }) => startReadiness(context)),
 };

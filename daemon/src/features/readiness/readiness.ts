@@ -1,7 +1,8 @@
 // Runs the sources of problems, each in a loop of its own, and passes their findings to the status and to placement.
-import { errorText } from "@systole/core/errors";
+import { errorText, timeLimit } from "@systole/core/ports";
+import * as v from "valibot";
 import { pause } from "../../kit/until-interrupted.js";
-import type { DaemonContext, DaemonTask } from "../../node/peers/service.js";
+import type { DaemonContext, DaemonTask, Service } from "../../node/peers/service.js";
 import { certificates } from "./certificates.js";
 import { directories } from "./directories.js";
 import { fenceDevices } from "./fence-devices.js";
@@ -18,15 +19,45 @@ const FIRST_PAUSE_MS = 1000;
 /** For this long after a failed start no examination is put off. If it finds the cause, the failure is forgotten when that cause has gone. */
 const AFTER_FAILURE_MS = 10_000;
 
+/** How long a request waits for new examinations, and then for their results to reach this node. */
+const RENEW_MS = 5000;
+const REPORTED_MS = 1000;
+
+const running = new WeakMap<DaemonContext["handle"], Readiness>();
+
+/** Answers whether an obstacle has gone. */
+export const readinessService: Service = {
+  input: v.unknown(),
+  forReaders: () => false,
+  answer: (_, { handle }) => running.get(handle)?.renew() ?? false,
+};
+
+/** A request that follows a repair must not be refused for what was found before. */
+async function renewObstacles({ handle, call }: DaemonContext): Promise<void> {
+  const known = (): readonly string[] =>
+    handle.status().policy.groups.flatMap(({ obstacles = [] }) => obstacles.map(({ node }) => node));
+  const before = known();
+  const answers = await Promise.all(
+    [...new Set(before)].map((node) => call(node, "readiness", null, { timeoutMs: RENEW_MS })),
+  );
+  if (!answers.some((answer) => answer.ok && answer.value === true)) return;
+  const limit = timeLimit(REPORTED_MS);
+  do await pause(REPORTED_MS / 20, limit);
+  while (known().length >= before.length && !limit.aborted);
+}
+
 export function startReadiness(context: DaemonContext): DaemonTask {
   const sources = { stoppedServices, directories, interfaces, fenceDevices, certificates, problemEvents };
   const readiness = new Readiness(context);
+  running.set(context.handle, readiness);
+  context.handle.beforeMoves.add(() => renewObstacles(context));
   for (const [name, create] of Object.entries(sources)) void readiness.run(name, create(context));
   return readiness;
 }
 
 export class Readiness implements DaemonTask {
   private readonly stopping = new AbortController();
+  private readonly sources = new Map<string, Source>();
   private readonly found = new Map<string, Findings>();
   private readonly endListening: () => void;
   private failedAtMs = Number.NEGATIVE_INFINITY;
@@ -48,6 +79,7 @@ export class Readiness implements DaemonTask {
   /** Resolves when the daemon stops. */
   async run(name: string, source: Source): Promise<void> {
     const { signal } = this.stopping;
+    this.sources.set(name, source);
     const isAfterFailure = (): boolean => performance.now() < this.failedAtMs + AFTER_FAILURE_MS;
     await pause(FIRST_PAUSE_MS, signal);
     let lastTookMs = 0;
@@ -65,6 +97,19 @@ export class Readiness implements DaemonTask {
       do await pause(source.everyMs, signal);
       while (performance.now() < dueAtMs && !signal.aborted && !isAfterFailure());
     }
+  }
+
+  /** Repeats now the examinations that have found an obstacle to a start. Returns whether one has gone. */
+  async renew(): Promise<boolean> {
+    let hasGone = false;
+    for (const [name, source] of this.sources) {
+      const { obstacles = [] } = this.found.get(name) ?? {};
+      if (!obstacles.some(({ ofStart }) => ofStart === true)) continue;
+      const findings = await source.examine(this.stopping.signal, true);
+      hasGone ||= (findings.obstacles?.length ?? 0) < obstacles.length;
+      this.take(name, findings);
+    }
+    return hasGone;
   }
 
   private started(resource: unknown): void {

@@ -23,8 +23,8 @@ export interface Source {
   readonly everyMs: number;
   /** Its work grows with the configuration, so the pause grows with the time that it takes. */
   readonly isCostly?: boolean;
-  /** `afterFailure`: a start has just failed on this node, so earlier results are in doubt. */
-  examine(signal: AbortSignal, afterFailure?: boolean): Promise<Findings>;
+  /** `isInDoubt`: earlier results must not be used again, because a start has just failed, or an operator may have repaired something. */
+  examine(signal: AbortSignal, isInDoubt?: boolean): Promise<Findings>;
 }
 
 export interface LocalResource {

@@ -44,8 +44,8 @@ export function stoppedServices(context: DaemonContext): Source {
   return {
     everyMs: EVERY_MS,
     isCostly: true,
-    async examine(signal, afterFailure = false) {
-      for (const resource of stopped()) if (!signal.aborted) await judge(resource, signal, afterFailure);
+    async examine(signal, isInDoubt = false) {
+      for (const resource of stopped()) if (!signal.aborted) await judge(resource, signal, isInDoubt);
       const obstacles = stopped().flatMap(({ member, spec }): readonly Obstacle[] => {
         const { reason } = verdicts.get(spec) ?? {};
         if (reason === undefined) return [];

@@ -31,6 +31,8 @@ export interface ClusterHandle {
   status(): ClusterStatus;
   /** Each of these adds to the alerts of the status, on every node. They are asked for each status, so they only read memory. */
   readonly problemSources: Set<() => readonly Alert[]>;
+  /** While a node has an obstacle, a request that may move a group waits for each of these. They never reject. */
+  readonly beforeMoves: Set<() => Promise<void>>;
   /** As `Cluster.setObstacles`. */
   setObstacles(reasons: ReadonlyMap<string, string>): void;
   /** Updates `disks` and `quorums` of the status. Never rejects. */

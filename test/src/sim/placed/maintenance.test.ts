@@ -51,7 +51,7 @@ describe("maintenance", () => {
       cluster.failures.set(`${node} web start`, { ok: false, kind: "error", reason: "no disk" });
     cluster.crash("alpha", "web");
     cluster.run(5000);
-    expect(cluster.stable()).toBe(false);
+    expect(cluster.holders("web")).toEqual([]);
     record({ kind: "maintenance", on: true });
   });
 
