@@ -67,6 +67,11 @@ export const OPERATION_TIMEOUT_MS: Readonly<Record<ResourceAction, number>> = {
   demote: 60_000,
 };
 
+/** False: the node is in the group's list `never`. */
+export function mayRun({ placement }: ClusterModel, group: string, node: string): boolean {
+  return placement?.groups.find(({ name }) => name === group)?.never?.includes(node) !== true;
+}
+
 export interface ClusterModel {
   /** Name of this node, in lower case. */
   readonly self: string;

@@ -55,6 +55,12 @@ export class RunningConfiguration {
 
   /** Refuses certain requests before they reach the engine. Undefined: the request is not refused. */
   refusalOf(request: OperatorRequest, view: ClusterView): Promise<Answer | undefined> | undefined {
+    const target = request.kind === "move" ? request.to : request.kind === "takeover" ? view.node : undefined;
+    if (view.fencing?.some(({ node }) => node === target) === true)
+      return Promise.resolve({
+        ok: false,
+        reason: `${target} must be fenced first; see \`systole fence status\``,
+      });
     if (request.kind !== "restart") return undefined;
     const { targets, model } = this;
     const here = { node: view.node, view, placement: model.placement, targets };

@@ -57,7 +57,14 @@ export const NEED_ATTRIBUTES: ReadonlySet<string> = new Set([
 /** Agents whose copies would each found a cluster of their own if they started at the same time. Pacemaker needs `ordered=true` for them. */
 export const ONE_AT_A_TIME: ReadonlySet<string> = new Set(["heartbeat:rabbitmq-cluster"]);
 
-/** Agents whose `validate-all` fails where the addresses of their group are missing. */
+/** Agents that add an address to the interface in their parameter `nic`. */
+export const ADD_ADDRESS: ReadonlySet<string> = new Set([
+  "heartbeat:IPaddr",
+  "heartbeat:IPaddr2",
+  "heartbeat:IPv6addr",
+]);
+
+/** Agents whose `validate-all` exits with 5 where the addresses of their group are missing. */
 export const NEED_ADDRESSES: ReadonlySet<string> = new Set([
   "heartbeat:IPsrcaddr",
   "heartbeat:Route",

@@ -1,4 +1,5 @@
 // The resource agent `ocf`: runs the actions of OCF agents that each operation needs, and checks whether an agent suits a resource.
+import { readFile } from "node:fs/promises";
 import type {
   AgentDescription,
   Attributes,
@@ -7,7 +8,7 @@ import type {
   ResourceAgent,
   ResourceSpec,
 } from "@systole/sdk";
-import { NEED_ADDRESSES, ONE_AT_A_TIME, refusalOf } from "./known-agents.js";
+import { ADD_ADDRESS, NEED_ADDRESSES, ONE_AT_A_TIME, refusalOf } from "./known-agents.js";
 import {
   type ActionRun,
   type ActionServices,
@@ -190,15 +191,25 @@ export class OcfAgent implements ResourceAgent {
     const located = await locateAgent(this.#config.root, resource.args);
     if (!located.found) return located.problem;
     const agent = await this.#suitability(resource, signal);
-    const isAsked = offers(agent, "validate-all") && !NEED_ADDRESSES.has(resource.args.join(":"));
-    return isAsked ? this.#validateAll(resource, signal) : agent.refusal;
+    return offers(agent, "validate-all") ? this.#validateAll(resource, signal) : agent.refusal;
+  }
+
+  /** Agents that add an address do not notice that its interface has lost its link. */
+  async obstacle({ args, parameters: { nic } }: ResourceSpec): Promise<string | undefined> {
+    if (nic === undefined || !ADD_ADDRESS.has(args.join(":"))) return undefined;
+    const [name = ""] = nic.split(":");
+    const state = await readFile(`/sys/class/net/${name}/operstate`, "latin1").catch(() => "");
+    return state.trim().endsWith("down")
+      ? `${name} is down or has no link; check it and its cable`
+      : undefined;
   }
 
   async #validateAll(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {
     const run = await this.#run(resource, "validate-all", signal);
     if (!run.ran) return run.answer.reason;
     // Exit code 3 means that the agent does not support this action.
-    return run.result.exitCode === 0 || run.result.exitCode === 3 ? undefined : run.reason;
+    const accepted = NEED_ADDRESSES.has(resource.args.join(":")) ? [0, 3, 5] : [0, 3];
+    return accepted.includes(run.result.exitCode ?? 1) ? undefined : run.reason;
   }
 
   async remarks(_resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {

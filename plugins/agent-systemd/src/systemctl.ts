@@ -65,6 +65,18 @@ export class Systemctl {
     return shown.ok ? { ok: true, value: parseShow(shown.value) } : shown;
   }
 
+  /** The programs and files of variables without which the unit cannot start. Empty if they are in a root directory of its own. */
+  async neededFiles(unit: string, signal: AbortSignal): Promise<readonly string[]> {
+    const names = "ExecStart,EnvironmentFiles,RootDirectory,RootImage,BindPaths,BindReadOnlyPaths";
+    const shown = await this.#ask(["show", `--property=${names}`, "--", unit], signal);
+    if (!shown.ok || /^(Root|Bind)\w+=./m.test(shown.value)) return [];
+    const needed = shown.value.split("\n").filter((line) => line.includes("ignore_errors=no"));
+    // Other units write files in /run when they start.
+    return needed.flatMap(
+      (line) => /^(?:ExecStart=\{ path|EnvironmentFiles)=(\/(?!run\/)[^\s*]+) [;(]/.exec(line)?.[1] ?? [],
+    );
+  }
+
   /** Returns the names of all services that have a unit file, without templates. */
   async services(signal: AbortSignal): Promise<Answered<readonly string[]>> {
     const listed = await this.#ask(["list-unit-files", "--type=service", "--no-legend", "--plain"], signal);

@@ -186,6 +186,17 @@ it("lists services without templates, and describes a service", async () => {
   expect(await catalogue.describe(["nothing"], live())).toMatchObject({ ok: false });
 });
 
+it.each([
+  ["ExecStart={ path=/no/shop ; argv[]=/no/shop ; ignore_errors=no ; pid=0 }", "/no/shop"],
+  ["EnvironmentFiles=/no/shop.env (ignore_errors=no)", "/no/shop.env"],
+  ["EnvironmentFiles=/no/shop.env (ignore_errors=yes)", undefined],
+  ["EnvironmentFiles=/no/shop.env (ignore_errors=no)\nRootDirectory=/srv", undefined],
+  ["ExecStart={ path=/bin/sh ; argv[]=/bin/sh /no/shop ; ignore_errors=no ; pid=0 }", undefined],
+])("tests the files of a unit with %s", async (properties, missing) => {
+  await systemctl.set("properties", properties);
+  expect(await agent.test(web, live())).toBe(missing && `web.service needs ${missing}, which does not exist`);
+});
+
 it("refuses parameters, because units take none", async () => {
   const problems = await agent.validate({ ...unit("web", "x"), parameters: { port: "80" } }, live());
   expect(problems).toHaveLength(2);

@@ -1,4 +1,5 @@
 // Starts, stops and monitors systemd units. A start or stop is judged by the state that `systemctl show` reports afterwards.
+import { existsSync } from "node:fs";
 import {
   type AgentCatalogue,
   type AgentLookup,
@@ -98,6 +99,17 @@ export class UnitAgent implements ResourceAgent {
     if (!name.ok) return failed("not-here", name.problem);
     const shown = await this.#settled(name.unit, signal);
     return shown.ok ? resultOf(shown.value) : shown.answer;
+  }
+
+  async test(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {
+    const [problem] = await this.validate(
+      { ...resource, args: resource.args.slice(0, 1), parameters: {} },
+      signal,
+    );
+    const name = unitName(resource.args[0]);
+    if (problem !== undefined || !name.ok) return problem;
+    const missing = (await this.#systemctl.neededFiles(name.unit, signal)).find((path) => !existsSync(path));
+    return missing && `${name.unit} needs ${missing}, which does not exist`;
   }
 
   async validate(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {

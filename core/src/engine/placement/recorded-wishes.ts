@@ -154,7 +154,7 @@ function outcomeOf(change: RecordChange, groups: readonly GroupView[], absent: r
     case "clear":
       return {
         ok: true,
-        reason: `no \`move\` or \`ban\` of ${change.group ?? "any group"} is in force`,
+        reason: `no \`move\` or \`ban\` of ${change.group ?? "any group"} is in force any more`,
       };
     case "disable": {
       const named = viewsOf(change.group, groups);

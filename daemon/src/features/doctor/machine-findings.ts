@@ -1,7 +1,7 @@
 // Findings about this machine that need no daemon: resources that cannot run here, little disk space, and a clock that is not synchronised.
 import { stat, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
-import { type ClusterModel, specOf, startProblemOf } from "@systole/core";
+import { type ClusterModel, mayRun, specOf, startProblemOf } from "@systole/core";
 import { loadKoffi } from "../../kit/koffi.js";
 import { hasErrors } from "../../node/config/problem.js";
 import type { LoadedConfig } from "../../node/config/read-config.js";
@@ -48,7 +48,9 @@ async function failedTests(
   model: ClusterModel,
   known: ReadonlySet<string>,
 ): Promise<readonly Pick<AgentRefusal, "resource" | "reason">[]> {
-  const members = model.groups.flatMap(({ resources }) => resources).filter(({ name }) => !known.has(name));
+  const members = model.groups
+    .flatMap(({ key, resources }) => (mayRun(model, key, model.self) ? resources : []))
+    .filter(({ name }) => !known.has(name));
   const agents = await agentsOf(model, [...new Set(members.map(({ agent }) => agent))]);
   const tests = members.map(async ({ name: resource, agent: name }) => {
     const [agent, spec] = [agents.get(name), specOf(model, resource)];

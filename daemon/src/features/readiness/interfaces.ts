@@ -19,22 +19,28 @@ export function interfaces(context: DaemonContext): Source {
     everyMs: EVERY_MS,
     async examine(signal) {
       if (model().providers.transports.length < 2) return {};
-      const { self, nodes, health } = handle.status();
+      const { self, nodes, health, policy } = handle.status();
       const media = health?.carriers.flatMap((one) => (one.state === "up" ? one.interface : [])) ?? [];
       const peers = nodes.filter(
         ({ name, kind, state }) => kind === "normal" && name !== self && state === "active",
       );
       const hasOtherNetwork = peers.some(({ links }) => new Set(links.map(({ name }) => name)).size > 1);
       const hearing = new Map([[self, hearingOf(nodes)]]);
+      const isConfirmed = (medium: string): boolean =>
+        [...hearing.keys()].some(
+          (peer) => hears(hearing, self, peer, medium) && hears(hearing, peer, self, medium),
+        );
       for (const { name } of hasOtherNetwork ? peers : []) {
-        if (media.every((medium) => worksFor(self, medium, hearing))) break;
+        if (media.every(isConfirmed)) break;
         const answer = checked(
           await call(name, "status", { part: "hearing" }, { signal, timeoutMs: EVERY_MS }),
           Hearing,
         );
         if (answer.ok) hearing.set(name, answer.value);
       }
-      const broken = media.filter((medium) => isBroken(self, medium, hearing, (host) => isOn(medium, host)));
+      const broken = media.filter((medium) =>
+        isBroken(self, medium, hearing, (host) => isOn(medium, host), policy.unheardBy),
+      );
       const confirmed = broken.filter((medium) => suspected.has(medium));
       suspected = new Set(broken);
       return { obstacles: confirmed.flatMap(addressesOn) };
@@ -55,25 +61,25 @@ export function interfaces(context: DaemonContext): Source {
   }
 }
 
-/** The node and some other one hear each other over the medium. */
-function worksFor(node: string, medium: string, hearing: ReadonlyMap<string, Hearing>): boolean {
-  const hears = (one: string, other: string): boolean => hearing.get(one)?.[other]?.includes(medium) === true;
-  return [...hearing.keys()].some((other) => hears(node, other) && hears(other, node));
+function hears(hearing: ReadonlyMap<string, Hearing>, node: string, other: string, medium: string): boolean {
+  return hearing.get(node)?.[other]?.includes(medium) === true;
 }
 
-/** `hearing`: by node. `isNeighbour`: the ping node is in the network of the medium. */
+/** `hearing`: of the nodes that could be asked. `isNeighbour`: the ping node is in the network of the medium. `unheardBy`: peers that do not hear this node at all. */
 export function isBroken(
   self: string,
   medium: string,
   hearing: ReadonlyMap<string, Hearing>,
   isNeighbour: (pingNode: string) => boolean,
+  unheardBy: readonly string[] = [],
 ): boolean {
-  // The only link of a ping node has the name of that node.
-  const reachesPingNode = (node: string): boolean =>
-    Object.entries(hearing.get(node) ?? {}).some(
-      ([name, links]) => links.includes(name) && isNeighbour(name),
+  const isHeard = (node: string, by: string): boolean =>
+    hearing.has(by) ? hears(hearing, by, node, medium) : node !== self || !unheardBy.includes(by);
+  const works = (node: string): boolean =>
+    Object.entries(hearing.get(node) ?? {}).some(([other, links]) =>
+      // The only link of a ping node has the name of that node.
+      links.includes(other) ? isNeighbour(other) : links.includes(medium) && isHeard(node, other),
     );
-  const works = (node: string): boolean => worksFor(node, medium, hearing) || reachesPingNode(node);
   return !works(self) && [...hearing.keys()].some(works);
 }
 

@@ -2,12 +2,13 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { loggerOf, type ResourceAgent } from "@systole/core/ports";
+import { EMPTY_RECORD, loggerOf, type ResourceAgent } from "@systole/core/ports";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { RecentEntries } from "../../node/journal/journal.js";
 import type { DaemonContext } from "../../node/peers/service.js";
 import { degraded } from "../../node/status/alerts.js";
 import { FakeCluster } from "../../testkit/fake-cluster.js";
+import { bans } from "./bans.js";
 import { fenceDevices } from "./fence-devices.js";
 import { isBroken } from "./interfaces.js";
 import { problemEvents } from "./problem-events.js";
@@ -130,6 +131,26 @@ it("reports a fence device that fails twice in a row, until it works again", asy
   expect(await texts()).toEqual([]);
 });
 
+it("names the groups that no node would take over, while there is a ban", async () => {
+  const { handle } = daemon();
+  const step = (kind: "stop" | "start", group: string) => ({
+    id: "",
+    kind,
+    group,
+    node: "",
+    after: [],
+    why: "",
+  });
+  const actions = [step("stop", "web"), step("start", "web"), step("stop", "batch")];
+  const source = bans({ handle: Object.assign(handle, { planRequest: () => ({ actions }) }) });
+  expect(await source.examine(signal)).toEqual({});
+  const record = { ...EMPTY_RECORD, wishes: [{ kind: "ban", group: "web", node: "master" } as const] };
+  handle.current = { ...handle.current, policy: { ...handle.current.policy, record } };
+  expect((await source.examine(signal)).alerts?.map(({ text }) => text)).toEqual([
+    "no node would serve batch if cluster1 failed",
+  ]);
+});
+
 it("writes one event for a problem that lasts and one for its end, and none for a short one", async () => {
   const { handle, context, logged } = daemon();
   const source = problemEvents(context);
@@ -151,11 +172,16 @@ it.each([
   ["is not heard, and only its peer reaches the gateway", { a: "b", b: "gateway" }, true],
   ["is not heard, but reaches the gateway", { a: "b gateway", b: "gateway" }, false],
   ["is not heard by its only peer", { a: "b", b: "" }, false],
+  ["hears nothing, and its peer hears a node that it cannot ask", { a: "", b: "a c" }, true],
+  ["hears only a node that it cannot ask", { a: "c", b: "a c" }, false],
   ["has lost one of two peers", { a: "b", b: "a", c: "" }, false],
   ["is not heard, and its peer reaches a host of another network", { a: "b", b: "far" }, false],
 ])("the interface of a node that %s", (_, heard: Record<string, string>, isAtFault) => {
   const hearing = Object.entries(heard).map(([node, names]) => {
-    const links = names.split(" ").map((name) => [name, [name.length > 1 ? name : "eth0"]]);
+    const links = names
+      .split(" ")
+      .filter(Boolean)
+      .map((name) => [name, [name.length > 1 ? name : "eth0"]]);
     return [node, Object.fromEntries(links)] as const;
   });
   expect(isBroken("a", "eth0", new Map(hearing), (host) => host === "gateway")).toBe(isAtFault);

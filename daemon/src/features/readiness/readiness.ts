@@ -3,6 +3,7 @@ import { errorText, timeLimit } from "@systole/core/ports";
 import * as v from "valibot";
 import { pause } from "../../kit/until-interrupted.js";
 import type { DaemonContext, DaemonTask, Service } from "../../node/peers/service.js";
+import { bans } from "./bans.js";
 import { certificates } from "./certificates.js";
 import { directories } from "./directories.js";
 import { fenceDevices } from "./fence-devices.js";
@@ -47,7 +48,15 @@ async function renewObstacles({ handle, call }: DaemonContext): Promise<void> {
 }
 
 export function startReadiness(context: DaemonContext): DaemonTask {
-  const sources = { stoppedServices, directories, interfaces, fenceDevices, certificates, problemEvents };
+  const sources = {
+    stoppedServices,
+    directories,
+    interfaces,
+    fenceDevices,
+    certificates,
+    bans,
+    problemEvents,
+  };
   const readiness = new Readiness(context);
   running.set(context.handle, readiness);
   context.handle.beforeMoves.add(() => renewObstacles(context));

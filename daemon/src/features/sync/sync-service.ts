@@ -2,7 +2,7 @@
 import { realpath } from "node:fs/promises";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
-import type { ClusterModel } from "@systole/core";
+import { mayRun } from "@systole/core";
 import { errorText } from "@systole/core/errors";
 import { NodeProcesses } from "@systole/core/node";
 import { posixSpawn } from "../../kit/posix-spawn.js";
@@ -222,9 +222,4 @@ class SyncTask implements DaemonTask {
     });
     return Promise.all(shown);
   }
-}
-
-/** A node that must never run the group needs neither its files nor its keys. */
-function mayRun({ placement }: ClusterModel, group: string, node: string): boolean {
-  return placement?.groups.find(({ name }) => name === group)?.never?.includes(node) !== true;
 }

@@ -216,14 +216,6 @@ describe("a group that no other node would take over", () => {
       "no other node would take over db: its agent does not permit a promotion on bravo",
     ]);
   });
-
-  it("is banned on all other nodes", () => {
-    const sample = sampleStatus();
-    const record = { ...EMPTY_RECORD, wishes: [{ kind: "ban", group: GROUP, node: "cluster1" } as const] };
-    expect(names({ ...sample, policy: { ...sample.policy, coordinator: "master", record } })).toEqual([
-      "degraded no-spare",
-    ]);
-  });
 });
 
 it("shows a feature's words for a standby that it has asked for, and only during that standby", () => {

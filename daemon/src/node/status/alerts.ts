@@ -356,30 +356,19 @@ function obstacleAlerts({ groups }: Situation): readonly Alert[] {
   }));
 }
 
-/** Groups that are served, and that no other node would serve: operators have banned them there, or no other copy may be promoted. */
-function spareAlerts({ groups, nodes, record }: Situation): readonly Alert[] {
-  const bans = record?.wishes.filter(({ kind }) => kind === "ban") ?? [];
-  return groups.flatMap(({ key, copyOf, owner, state, role }) => {
-    if (state !== "started" || (copyOf === undefined ? bans.length === 0 : role === undefined)) return [];
-    const name = copyOf ?? key;
-    const isBanned = (node: string): boolean => bans.some((ban) => ban.group === name && ban.node === node);
-    const others = nodes.flatMap(({ name: node, kind }) => (kind === "normal" && node !== owner ? node : []));
-    const text = `no other node would take over ${name}`;
-    if (others.length > 0 && others.every(isBanned))
-      return degraded(
-        "no-spare",
-        [name],
-        `${text}: it is banned there`,
-        `\`systole clear ${name}\` ends that`,
-      );
+/** Promoted groups whose other copies run, but may not be promoted. */
+function spareAlerts({ groups }: Situation): readonly Alert[] {
+  return groups.flatMap(({ key, copyOf: name, role }) => {
+    if (role === undefined || name === undefined) return [];
     const standbys = groups.filter(
       (one) => one.copyOf === name && one.key !== key && one.state === "started",
     );
     // An obstacle has an alert of its own.
     const isUnfit = (one: Group): boolean => one.unfitToPromote === true && one.obstacles === undefined;
     if (standbys.length === 0 || !standbys.every(isUnfit)) return [];
-    const why = `its agent does not permit a promotion on ${standbys.map(({ home }) => home).join(", ")}`;
-    return degraded("no-spare", [name], `${text}: ${why}`, "check that the copies there replicate");
+    const nodes = standbys.map(({ home }) => home).join(", ");
+    const text = `no other node would take over ${name}: its agent does not permit a promotion on ${nodes}`;
+    return degraded("no-spare", [name], text, "check that the copies there replicate");
   });
 }
 

@@ -30,6 +30,7 @@ case $1 in
     exit 0 ;;
   show)
     [ "$unit" = web.service ] || { show not-found inactive dead success "" "$unit" ""; exit 0; }
+    cat "$here/properties" 2>/dev/null
     active=$(cat "$here/active"); sub=running; result=success
     case $active in
       *:*) sub=\${active#*:}; active=\${active%%:*} ;;
@@ -60,7 +61,7 @@ export interface ScriptedSystemctl {
   readonly program: string;
   /** Returns for example `active`, `inactive`, `failed`, `activating:start`, `activating:auto-restart` or `deactivating:stop-sigterm`. */
   state(): Promise<string>;
-  set(name: "active" | "load" | "file", value: string): Promise<void>;
+  set(name: "active" | "load" | "file" | "properties", value: string): Promise<void>;
   /** Makes a command fail, or behave in another unusual way, from now on. */
   simulate(
     fault:
