@@ -4,9 +4,12 @@ import { describeInLab } from "./in-lab.js";
 import { LAUNCHER } from "./programs.js";
 import { mayBootSystemd, SystemdHost } from "./systemd-host.js";
 
+const ROOT = new URL("../../../", import.meta.url).href;
 const unit = (lines: string): string => `[Unit]\\nDefaultDependencies=no\\n${lines}`;
 const UNITS = `printf '${unit("[Service]\\nExecStart=/bin/sleep 1000\\n")}' > good.service
 printf '${unit("[Service]\\nType=forking\\nExecStart=/bin/false\\n")}' > broken.service
+printf '${unit("[Service]\\nExecStart=/no/shop --port 80\\n")}' > no-program.service
+printf '${unit("[Service]\\nEnvironmentFile=-/no/a\\nEnvironmentFile=/no/b\\nExecStart=/bin/true\\n")}' > no-file.service
 cat > stubborn.service <<'EOF'
 [Unit]
 DefaultDependencies=no
@@ -49,6 +52,23 @@ describeInLab("a systemd unit as a resource", () => {
       expect(run("systemctl", "is-failed", "broken.service").stdout.trim()).toBe("inactive");
     },
   );
+
+  it.runIf(mayBootSystemd)("names the file that it could not start without, and its main process", () => {
+    const script = `import { NodeClock, NodeProcesses } from "${ROOT}core/dist/host/node.js";
+      import { Systemctl } from "${ROOT}plugins/agent-systemd/dist/systemctl.js";
+      import { UnitAgent } from "${ROOT}plugins/agent-systemd/dist/unit-agent.js";
+      const agent = new UnitAgent(new Systemctl("systemctl", new NodeProcesses()), new NodeClock(), console);
+      const ask = (action, name) => agent[action]({ name, args: [name], parameters: {} }, AbortSignal.timeout(30000));
+      for (const name of ["good", "no-program", "no-file"]) console.log(await ask("test", name));
+      console.log((await ask("start", "good")).pid > 1, (await ask("stop", "good")).state);`;
+    const { stdout, stderr } = run(process.execPath, "--input-type=module", "--eval", script);
+    expect(stdout.trim().split("\n"), stderr).toEqual([
+      "undefined",
+      "no-program.service needs /no/shop, which does not exist",
+      "no-file.service needs /no/b, which does not exist",
+      "true stopped",
+    ]);
+  });
 
   it.runIf(mayBootSystemd)("does not count as stopped while one of its processes survives", () => {
     const { status, stdout } = testAgent("systemd:stubborn", "--json");
