@@ -4,7 +4,7 @@ import type { DaemonContext } from "../../node/peers/service.js";
 import { degraded } from "../../node/status/alerts.js";
 import type { Alert } from "../../node/status/status-schema.js";
 import { FROZEN, writeFailures } from "../../node/status/write-probe.js";
-import { localResources, type Obstacle, type Source } from "./source.js";
+import { localResources, type Obstacle, pathsOf, type Source } from "./source.js";
 
 const EVERY_MS = 5000;
 
@@ -13,9 +13,9 @@ export function directories(context: DaemonContext): Source {
     everyMs: EVERY_MS,
     async examine(signal) {
       const written = new Map<string, readonly string[]>();
-      for (const { member, agent, spec, isActive, isFirst } of localResources(context))
-        if (agent.directories !== undefined && (isActive || isFirst))
-          written.set(member.name, await agent.directories(spec, signal));
+      for (const one of localResources(context))
+        if (one.isActive || one.isFirst)
+          written.set(one.member.name, await pathsOf("directories", one, signal));
       const failures = await writeFailures([...written.values()].flat());
       const [alerts, obstacles]: [Alert[], Obstacle[]] = [[], []];
       for (const { member, spec, isActive } of failures.size === 0 ? [] : localResources(context))

@@ -1,8 +1,16 @@
 // What a source of problems is, and the resources that it examines.
 import { type ClusterModel, specOf } from "@systole/core";
-import type { GroupMember, ResourceAgent, ResourceSpec } from "@systole/core/ports";
+import {
+  type GroupMember,
+  type ResourceAgent,
+  type ResourceSpec,
+  timeLimit,
+  waitFor,
+} from "@systole/core/ports";
 import type { DaemonContext } from "../../node/peers/service.js";
 import type { Alert } from "../../node/status/status-schema.js";
+
+const PATHS_MS = 10_000;
 
 /** Why this node cannot serve a resource. */
 export interface Obstacle {
@@ -63,6 +71,23 @@ export function localResources({ handle, model }: DaemonContext): readonly Local
       };
     });
   });
+}
+
+/** Empty if the agent does not name them, fails, or does not answer in time. */
+export async function pathsOf(
+  kind: "files" | "directories",
+  { agent, spec }: LocalResource,
+  stopping: AbortSignal,
+): Promise<readonly string[]> {
+  if (agent[kind] === undefined) return [];
+  const signal = timeLimit(PATHS_MS, stopping);
+  const ask = async (): Promise<readonly string[] | undefined> => agent[kind]?.(spec, signal);
+  return (
+    (await waitFor(
+      ask().catch(() => undefined),
+      { signal },
+    )) ?? []
+  );
 }
 
 /** The names of the groups and resources that start after others. */

@@ -2,7 +2,7 @@
 import { stat } from "node:fs/promises";
 import { startProblemOf } from "@systole/core";
 import type { DaemonContext } from "../../node/peers/service.js";
-import { type LocalResource, localResources, type Obstacle, type Source } from "./source.js";
+import { type LocalResource, localResources, type Obstacle, pathsOf, type Source } from "./source.js";
 
 const EVERY_MS = 2000;
 /** How long a verdict holds. A test may write to the service's log, so it is repeated rarely if a change of the files would be noticed. */
@@ -21,15 +21,12 @@ export function stoppedServices(context: DaemonContext): Source {
   const isBusy = (): boolean =>
     context.handle.status().operations?.some(({ action }) => action !== "status" && action !== "drain") ===
     true;
-  const judge = async (
-    { agent, spec }: LocalResource,
-    signal: AbortSignal,
-    isInDoubt: boolean,
-  ): Promise<void> => {
-    const files = await fingerprintOf((await agent.files?.(spec, signal)) ?? []);
+  const judge = async (resource: LocalResource, signal: AbortSignal, isInDoubt: boolean): Promise<void> => {
+    const { spec } = resource;
+    const files = await fingerprintOf(await pathsOf("files", resource, signal));
     const last = verdicts.get(spec);
     if ((!isInDoubt && last?.files === files && performance.now() < last.untilMs) || isBusy()) return;
-    const answer = await startProblemOf({ agent, spec }, signal);
+    const answer = await startProblemOf(resource, signal);
     // An agent that does not answer keeps its last verdict.
     const reason = answer === undefined ? last?.reason : answer.reason;
     const { good, bad } = files === "" ? HOLDS_MS.other : HOLDS_MS.withFiles;
