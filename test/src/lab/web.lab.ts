@@ -80,7 +80,8 @@ describeInLab("systole web", () => {
     await systole(lab, "master", "standby");
     await settledOn(lab, "cluster1");
     for (const name of NODE_NAMES) lab.node(name).write([{ path: NGINX_CONF, text: "broken\n" }]);
-    await lab.node("cluster1").host.must(["sh", "-c", "kill $(cat /run/nginx.pid)"]);
+    // The nginx of master may still drain, and could serve again.
+    for (const name of NODE_NAMES) await lab.node(name).host.run(["sh", "-c", "kill $(cat /run/nginx.pid)"]);
     const firing = /"SystoleGroupUnserved"[^}]*}[^]*"state":"firing"/;
     await until("the alert", "alerts", firing);
     expect(await ask("alerts")).toContain("systole explain");
