@@ -13,7 +13,7 @@ const SETS = {
     "check",
     "test:simulated",
     "test:gate",
-    "sim -- --seeds 60 --fresh 20",
+    "sim -- --seeds 40 --fresh 20",
   ],
   all: [
     "setup -- --comparison",

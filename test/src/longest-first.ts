@@ -19,7 +19,6 @@ export const LONG: readonly string[] = [
   "test/src/gate/daemon.gate.ts",
   "test/src/gate/update.gate.ts",
   "test/src/sim/found.test.ts",
-  "test/src/gate/debian-package.gate.ts",
   "test/src/interop/gate.interop.ts",
   "test/src/released/stored-data.gate.ts",
   "test/src/gate/installed.gate.ts",

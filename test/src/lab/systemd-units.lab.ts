@@ -62,7 +62,7 @@ describeInLab("a systemd unit as a resource", () => {
       for (const name of ["good", "no-program", "no-file"]) console.log(await ask("test", name));
       console.log((await ask("start", "good")).pid > 1, (await ask("stop", "good")).state);`;
     const { stdout, stderr } = run(process.execPath, "--input-type=module", "--eval", script);
-    expect(stdout.trim().split("\n"), stderr).toEqual([
+    expect(`${stdout}${stderr}`.trim().split("\n")).toEqual([
       "undefined",
       "no-program.service needs /no/shop, which does not exist",
       "no-file.service needs /no/b, which does not exist",

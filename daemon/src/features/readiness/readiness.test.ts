@@ -97,7 +97,7 @@ describe("a service that runs elsewhere", () => {
       { resource: "shop", reason: "refused", ofStart: true },
       { resource: "log", reason: "frozen" },
     ];
-    void readiness.run("test", { everyMs: 60_000, examine: async () => ({ obstacles }) });
+    readiness.add("test", { everyMs: 60_000, examine: async () => ({ obstacles }) });
     await vi.waitUntil(() => handle.obstacles.size === 2, 10_000);
     for (const resource of ["shop", "log"])
       context.events.add({

@@ -1,5 +1,5 @@
 // Runs the sources of problems, each in a loop of its own, and passes their findings to the status and to placement.
-import { errorText, timeLimit } from "@systole/core/ports";
+import { errorText, timeLimit, waitFor } from "@systole/core/ports";
 import * as v from "valibot";
 import { pause } from "../../kit/until-interrupted.js";
 import type { DaemonContext, DaemonTask, Service } from "../../node/peers/service.js";
@@ -23,6 +23,8 @@ const AFTER_FAILURE_MS = 10_000;
 /** How long a request waits for new examinations, and then for their results to reach this node. */
 const RENEW_MS = 5000;
 const REPORTED_MS = 1000;
+/** How long a daemon that stops waits for examinations under way. */
+const STOP_MS = 2000;
 
 const running = new WeakMap<DaemonContext["handle"], Readiness>();
 
@@ -60,13 +62,14 @@ export function startReadiness(context: DaemonContext): DaemonTask {
   const readiness = new Readiness(context);
   running.set(context.handle, readiness);
   context.handle.beforeMoves.add(() => renewObstacles(context));
-  for (const [name, create] of Object.entries(sources)) void readiness.run(name, create(context));
+  for (const [name, create] of Object.entries(sources)) readiness.add(name, create(context));
   return readiness;
 }
 
 export class Readiness implements DaemonTask {
   private readonly stopping = new AbortController();
   private readonly sources = new Map<string, Source>();
+  private readonly loops: Promise<void>[] = [];
   private readonly found = new Map<string, Findings>();
   private readonly endListening: () => void;
   private failedAtMs = Number.NEGATIVE_INFINITY;
@@ -80,15 +83,19 @@ export class Readiness implements DaemonTask {
     });
   }
 
-  stop(): void {
+  async stop(): Promise<void> {
     this.stopping.abort();
     this.endListening();
+    await waitFor(Promise.all(this.loops), { limitMs: STOP_MS });
   }
 
-  /** Resolves when the daemon stops. */
-  async run(name: string, source: Source): Promise<void> {
-    const { signal } = this.stopping;
+  add(name: string, source: Source): void {
     this.sources.set(name, source);
+    this.loops.push(this.run(name, source));
+  }
+
+  private async run(name: string, source: Source): Promise<void> {
+    const { signal } = this.stopping;
     const isAfterFailure = (): boolean => performance.now() < this.failedAtMs + AFTER_FAILURE_MS;
     await pause(FIRST_PAUSE_MS, signal);
     let lastTookMs = 0;

@@ -1,7 +1,7 @@
 // Finds out whether directories can be written to. Each file system is tried with one test file at a time, so one that is frozen blocks one thread.
 import { access, constants, open, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { errnoOf, errorText, waitFor } from "@systole/core/ports";
+import { errnoOf, errorText, timeLimit, waitFor } from "@systole/core/ports";
 
 /** Large enough to need a data block of the file system, so that a full disk is noticed. */
 const PROBE = new Uint8Array(4096);
@@ -46,7 +46,7 @@ export async function writeFailures(
     probes.set(directory, probe);
     const ended = await waitFor(
       probe.done.then((failure) => ({ failure })),
-      { limitMs: WAIT_MS },
+      { signal: timeLimit(WAIT_MS) },
     );
     const isFrozen = ended === undefined && performance.now() - probe.sinceMs >= FROZEN_MS;
     const failure = isFrozen ? FROZEN : ended?.failure;
