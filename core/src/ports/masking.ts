@@ -25,7 +25,7 @@ export function isSecretName(name: string): boolean {
 }
 
 /** Replaces `secrets`, passwords in URLs and values such as that of `passwd=…` by `***`, and removes terminal escapes. */
-export function withoutSecrets(text: string, secrets: readonly string[]): string {
+export function withoutSecrets(text: string, secrets: readonly string[] = []): string {
   const longestFirst = secrets.filter((secret) => secret !== "").toSorted((a, b) => b.length - a.length);
   const hidden = (all: string): string =>
     longestFirst.reduce((rest, secret) => rest.replaceAll(secret, HIDDEN), all);

@@ -22,7 +22,7 @@ export class PluginLog {
       const { resource, reason } = fields;
       if (typeof reason !== "string") return log[level](event, fields);
       const spec = typeof resource === "string" ? specOf(this.model, resource) : undefined;
-      log[level](event, { ...fields, reason: spec ? agentText(reason, spec) : withoutSecrets(reason, []) });
+      log[level](event, { ...fields, reason: spec ? agentText(reason, spec) : withoutSecrets(reason) });
     });
   }
 }

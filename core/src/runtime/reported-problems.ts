@@ -13,7 +13,7 @@ export class ReportedProblems implements NodeProblems {
 
   report(subject: string, sentence: string): void {
     this.problems.delete(subject);
-    this.problems.set(subject, { sentence: withoutSecrets(sentence, []), atMs: this.clock.nowMs() });
+    this.problems.set(subject, { sentence: withoutSecrets(sentence), atMs: this.clock.nowMs() });
     for (const oldest of [...this.problems.keys()].slice(0, -MAX_PROBLEMS)) this.problems.delete(oldest);
   }
 

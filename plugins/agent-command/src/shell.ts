@@ -49,7 +49,7 @@ export class Shell {
       if (result.exitCode === 0) return undefined;
       const end = `the command ended with ${result.signal ?? `exit code ${result.exitCode}`}`;
       // Masked before it is cut, which could remove the name in front of a secret.
-      const output = withoutSecrets(result.stderr || result.stdout, [])
+      const output = withoutSecrets(result.stderr || result.stdout)
         .trim()
         .slice(-SHOWN_CHARACTERS);
       return { ok: false, kind: "error", reason: output === "" ? end : `${end}: ${output}` };

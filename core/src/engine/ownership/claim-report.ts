@@ -305,18 +305,14 @@ function decodeGroup(entry: unknown): readonly [string, GroupReport] | undefined
       down: (flags & FLAGS.down) !== 0,
       fence: (flags & FLAGS.fence) !== 0,
       failures: Array.isArray(failures) ? failures.filter(isCount) : [],
-      why: typeof why === "string" && why !== "" ? reasonIn(masked(why), cause) : undefined,
-      ...(typeof reason === "string" && reason !== "" ? { reason: masked(reason) } : {}),
+      // Version 1.0 and earlier do not mask the output of agents.
+      why: typeof why === "string" && why !== "" ? reasonIn(withoutSecrets(why), cause) : undefined,
+      ...(typeof reason === "string" && reason !== "" ? { reason: withoutSecrets(reason) } : {}),
       ...((flags & FLAGS.obstacle) !== 0 && {
-        obstacle: isText(obstacle) ? masked(obstacle) : UNTOLD_OBSTACLE,
+        obstacle: isText(obstacle) ? withoutSecrets(obstacle) : UNTOLD_OBSTACLE,
       }),
     },
   ];
-}
-
-/** Version 1.0 and earlier send the words of agents as they are. */
-function masked(text: string): string {
-  return withoutSecrets(text, []);
 }
 
 /** Versions before 0.2 send only the sentence. */

@@ -34,20 +34,20 @@ export function withoutNeedlessObstacles(
   const situation = situationOf(rules, { ...NOTHING, nodes });
   return views.map(({ obstacles: all = [], ...view }) => {
     const isMeant = (node: string): boolean =>
-      node === view.owner || mayRun(view.copyOf ?? view.key, node, situation);
+      node === view.owner || isPermittedOn(view.copyOf ?? view.key, node, situation);
     const obstacles = view.disabledBy === undefined ? all.filter(({ node }) => isMeant(node)) : [];
     return obstacles.length === 0 ? view : { ...view, obstacles };
   });
 }
 
 /** The configuration permits the group on the node, and each group that it must be together with. */
-function mayRun(name: string, node: string, situation: Situation): boolean {
+function isPermittedOn(name: string, node: string, situation: Situation): boolean {
   const leaders = situation.bondsOf(name).flatMap((bond) => {
     const isBound = bond.kind === "together" && isMust(bond) && bond.by === undefined && !bond.forPromotion;
     return isBound && bond.names[1] === name ? bond.names[0] : [];
   });
   return (
     !situation.rulesOf(name).some((group) => isForbidden(group, node, situation)) &&
-    leaders.every((leader) => mayRun(leader, node, situation))
+    leaders.every((leader) => isPermittedOn(leader, node, situation))
   );
 }

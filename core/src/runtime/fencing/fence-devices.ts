@@ -43,7 +43,7 @@ export class DeviceCalls {
     );
     if (!called.ok) return called;
     const result = called.value;
-    return result.ok ? result : { ...result, reason: withoutSecrets(result.reason, []) };
+    return result.ok ? result : { ...result, reason: withoutSecrets(result.reason) };
   }
 
   status(device: FenceDevice, node: string): Promise<Called<PowerState>> {
@@ -56,7 +56,7 @@ export class DeviceCalls {
   async problem(device: FenceDevice, node: string): Promise<string | undefined> {
     const called = await this.call(FENCING_LIMITS.statusMs, `the test for ${node}`, async (signal) => {
       const problem = await device.problem?.(node, signal);
-      return problem && withoutSecrets(problem, []);
+      return problem && withoutSecrets(problem);
     });
     return called.ok ? called.value : called.reason;
   }
@@ -88,7 +88,7 @@ export class DeviceCalls {
       case "done":
         return { ok: true, value: got.value as Value };
       case "failed":
-        return { ok: false, kind: "error", reason: withoutSecrets(reasonOf(outcome.error), []) };
+        return { ok: false, kind: "error", reason: withoutSecrets(reasonOf(outcome.error)) };
       case "timeout":
         return { ok: false, kind: "timeout", reason: `${what} took longer than ${deadlineMs} ms` };
       case "aborted":

@@ -61,7 +61,7 @@ export async function sendAlert(
         return await post(to.url, entry, timeLimit(timeoutMs, signal));
     }
   } catch (error) {
-    return { ok: false, answer: short(withoutSecrets(messageOf(error), [])) };
+    return { ok: false, answer: short(withoutSecrets(messageOf(error))) };
   }
 }
 

@@ -124,7 +124,7 @@ class Standing {
     if (last === undefined) return this.sentenceOfCopies(subject.key);
     const { owner, state, why } = last.fields;
     const place = typeof owner === "string" ? `${String(state)} on ${owner}` : "on no node";
-    return `${subject.key} is ${place}: ${withoutSecrets(String(why), [])}`;
+    return `${subject.key} is ${place}: ${withoutSecrets(String(why))}`;
   }
 
   private sentenceOfCopies(key: string): string | undefined {

@@ -48,7 +48,7 @@ export async function performJob(machine: Machine, clock?: Clock): Promise<void>
     }
   } catch (error) {
     if (error instanceof Superseded) await jobs.read();
-    else await worker.finish(halted(worker.job, withoutSecrets(errorText(error), [])));
+    else await worker.finish(halted(worker.job, withoutSecrets(errorText(error))));
   }
 }
 

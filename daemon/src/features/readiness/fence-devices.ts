@@ -27,17 +27,23 @@ export function fenceDevices({ handle }: Pick<DaemonContext, "handle">): Source 
       for (const node of peers) {
         const last = verdicts.get(node);
         if (performance.now() < (last?.untilMs ?? 0)) continue;
+        const { self, policy } = handle.status();
         // A fence needs the device for itself.
-        if (signal.aborted || handle.status().policy.fencing !== undefined) break;
-        const alerts = alertsOf(handle.status().self, await handle.fencing.test(node));
+        if (signal.aborted || policy.fencing !== undefined) break;
+        const alerts = alertsOf(self, await handle.fencing.test(node));
         const failures = alerts.length === 0 ? 0 : (last?.failures ?? 0) + 1;
-        const pauseMs = [GOOD_FOR_MS * (1 + Math.random() / 2), 0][failures] ?? BAD_FOR_MS;
-        verdicts.set(node, { alerts, failures, untilMs: performance.now() + pauseMs });
+        verdicts.set(node, { alerts, failures, untilMs: performance.now() + pauseAfter(failures) });
       }
       const known = peers.flatMap((node) => verdicts.get(node) ?? []);
       return { alerts: known.flatMap(({ alerts, failures }) => (failures > 1 ? alerts : [])) };
     },
   };
+}
+
+/** A first failure is tested again in the next examination. */
+function pauseAfter(failures: number): number {
+  if (failures === 0) return GOOD_FOR_MS * (1 + Math.random() / 2);
+  return failures === 1 ? 0 : BAD_FOR_MS;
 }
 
 /** A device that serves other nodes only is no problem as long as another one serves this node. */

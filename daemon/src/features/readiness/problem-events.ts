@@ -29,9 +29,10 @@ export function problemEvents({ handle, log }: Pick<DaemonContext, "handle" | "l
     everyMs: EVERY_MS,
     async examine() {
       round += 1;
-      const isSilent = handle.status().quorums?.some(({ answers }) => !answers) === true;
-      if (round % ROUNDS === 0)
+      if (round % ROUNDS === 0) {
+        const isSilent = handle.status().quorums?.some(({ answers }) => !answers) === true;
         await handle.look({ onlyDisks: !isSilent && round % QUORUM_ROUNDS !== ROUNDS });
+      }
       const status = statusDocument(handle.status());
       const present = new Map(status.alerts?.filter(lasts).map((alert) => [identityOf(alert), alert]));
       for (const [identity, alert] of present)
@@ -49,12 +50,11 @@ export function problemEvents({ handle, log }: Pick<DaemonContext, "handle" | "l
       return {};
     },
   };
+}
 
-  /** Of the nodes that hear each other, the first by name reports the problems of the cluster. */
-  function isFirstLiving({ node, nodes }: StatusDocument): boolean {
-    const living = nodes.flatMap(({ name, state }) => (state === "active" ? name : []));
-    return living.every((name) => name >= node);
-  }
+/** Of the nodes that hear each other, the first by name reports the problems of the cluster. */
+function isFirstLiving({ node, nodes }: StatusDocument): boolean {
+  return nodes.every(({ name, state }) => state !== "active" || name >= node);
 }
 
 /** A move that takes too long becomes an outage. */

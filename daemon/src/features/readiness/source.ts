@@ -36,7 +36,6 @@ export interface Source {
 }
 
 export interface LocalResource {
-  readonly group: string;
   readonly member: GroupMember;
   readonly spec: ResourceSpec;
   readonly agent: ResourceAgent;
@@ -49,6 +48,8 @@ export interface LocalResource {
 /** The resources that this node monitors when it runs them. Addresses are left out: their agent watches the machine itself. */
 export function localResources({ handle, model }: DaemonContext): readonly LocalResource[] {
   const { self, groups, placement } = model();
+  // A status takes long with hundreds of addresses.
+  if (groups.every(({ resources }) => resources.every(({ agent }) => agent === "ipaddr"))) return [];
   const views = handle.status().policy.groups;
   const active = new Set(views.flatMap(({ key, copyOf = key, owner }) => (owner === self ? copyOf : [])));
   const forbidden = new Set(
@@ -61,14 +62,7 @@ export function localResources({ handle, model }: DaemonContext): readonly Local
     return services.flatMap((member, position) => {
       const [spec, agent] = [specOf(model(), member.name), handle.agent?.(member.agent)];
       if (spec === undefined || agent === undefined || member.rules?.monitorEveryMs === 0) return [];
-      return {
-        group,
-        member,
-        spec,
-        agent,
-        isActive: active.has(group),
-        isFirst: position === 0 && !isFollower,
-      };
+      return { member, spec, agent, isActive: active.has(group), isFirst: position === 0 && !isFollower };
     });
   });
 }

@@ -73,7 +73,7 @@ export function entrySentence(entry: JournalEntry): string {
 
 /** Returns the end of a sentence that begins with the entry's node. It is masked, because an older version may have written the entry. */
 export function entryWords(entry: JournalEntry): string {
-  return withoutSecrets(wordsOf(entry), []);
+  return withoutSecrets(wordsOf(entry));
 }
 
 function wordsOf(entry: JournalEntry): string {
