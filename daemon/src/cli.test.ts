@@ -40,7 +40,7 @@ describe("the command line", () => {
     });
   });
 
-  it("shows help for a command, and for no word that is none", async () => {
+  it("shows help for a command, and refuses help for an unknown command", async () => {
     expect(await line("help", "node", "add")).toEqual(await line("node", "add", "--help"));
     expect((await line("help")).exitCode).toBe(0);
     for (const words of ["help foo", "foo --help", "help node foo"])

@@ -186,7 +186,7 @@ export class OcfAgent implements ResourceAgent {
     return refusal === undefined ? problems : [...problems, refusal];
   }
 
-  /** Unlike `validate`, it accepts what does not prevent a start: an unknown parameter, or an agent without a description. */
+  /** Accepts an unknown parameter, and an agent without a description: `validate` reports both, but neither prevents a start. */
   async test(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {
     const located = await locateAgent(this.#config.root, resource.args);
     if (!located.found) return located.problem;

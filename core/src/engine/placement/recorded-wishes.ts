@@ -281,7 +281,7 @@ export function judgeChange(
   switch (change.kind) {
     case "mode":
     case "attribute": {
-      // What is recorded about a deleted node may still be removed.
+      // An operator may remove the mode or an attribute of a node that was deleted.
       const removes = change.kind === "mode" ? change.mode === "online" : change.value === undefined;
       const isRecorded = Object.hasOwn(
         change.kind === "mode" ? record.modes : record.attributes,

@@ -62,7 +62,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   "files-not-copied": {
     matters: "after a failover the service may run with another configuration, certificate or content",
   },
-  "disk-full": { matters: "what is not written now is missing after the next failure" },
+  "disk-full": { matters: "data that cannot be written is lost at the next failure" },
   "address-guard-down": { matters: "two machines may have the same address after the daemon has died" },
   "node-standby": { matters: FEWER_NODES },
   "node-maintenance": { matters: "its groups are neither moved nor restarted" },

@@ -66,7 +66,7 @@ it("claims nothing of a dead node", () => {
   );
 });
 
-it("forgets what was recorded about a node that leaves the configuration", () => {
+it("removes the move, attribute and standby of a node that leaves the configuration", () => {
   asked({ kind: "move", group: "web", to: "charlie" });
   changed({ kind: "attribute", node: "charlie", name: "disk", value: "ssd" });
   changed({ kind: "mode", node: "charlie", mode: "standby" });
