@@ -248,6 +248,19 @@ describe("a fenced node", () => {
   });
 });
 
+it("a node that asked to be fenced is not fenced when it has recovered first; a silent one is, whatever it reported", () => {
+  const one = new Coordinator();
+  one.cases.asked("master", one.nowMs);
+  one.tick();
+  one.report(false);
+  one.cases.recovered("master");
+  one.wait(60_000);
+  expect([one.requests, one.unsettled, one.events.at(-1)]).toEqual([1, [], "fence.abandoned"]);
+  one.died();
+  one.cases.recovered("master");
+  expect(one.unsettled).toEqual(["master"]);
+});
+
 it("a node that an operator has deleted no longer blocks anything", () => {
   const one = new Coordinator();
   one.died();

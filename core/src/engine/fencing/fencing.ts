@@ -58,6 +58,13 @@ export class FencingCases {
     this.open(node, "asked", `${node} has lost control of a resource and asks to be fenced`, delayMs, nowMs);
   }
 
+  /** The node reports that all its resources are under control: a stop has succeeded after all, or an operator has cleaned up. */
+  recovered(node: string): void {
+    const open = this.cases.get(node);
+    if (open?.cause === "asked" && open.waiting.length === 0)
+      this.callOff(open, `${node} has its resources under control again`);
+  }
+
   /** An operator requests a fence. Answered when it has succeeded or failed. */
   wanted(id: number, node: string, nowMs: number): void {
     if (!this.init.configured)
@@ -123,11 +130,7 @@ export class FencingCases {
   /** The node is heard again, and reports itself what it runs. */
   returned(node: string): void {
     const open = this.cases.get(node);
-    if (open === undefined || open.abandoned) return;
-    if (open.requestId === undefined) return this.abandon(open, `${node} is heard again`);
-    this.event("fence.abandoned", "info", { node, why: `${node} is heard again` });
-    this.refuseWaiting(open, `${node} has come back by itself`);
-    open.abandoned = true;
+    if (open !== undefined) this.callOff(open, `${node} is heard again`);
   }
 
   /** Another node hears the node again, so the earlier fence no longer counts. */
@@ -288,6 +291,15 @@ export class FencingCases {
     this.event("fence.failed", "error", fields);
     if (isGivenUp(open, this.rules) && open.cause !== "operator")
       this.event("fence.given-up", "error", { node, attempts: open.failures });
+  }
+
+  /** A device that is at work cannot be stopped, so its case stays until it has answered. */
+  private callOff(open: FenceCase, why: string): void {
+    if (open.abandoned) return;
+    if (open.requestId === undefined) return this.abandon(open, why);
+    this.event("fence.abandoned", "info", { node: open.node, why });
+    this.refuseWaiting(open, `${open.node} has come back by itself`);
+    open.abandoned = true;
   }
 
   private abandon(open: FenceCase, why: string): void {

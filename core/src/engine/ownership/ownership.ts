@@ -204,6 +204,7 @@ export class Ownership {
     this.givingWay.hear(input.from, report);
     this.accusations.heard(before, report, nodes);
     if ([...report.groups.values()].some(({ fence }) => fence)) this.init.fencing.asked(input.from, nowMs);
+    else this.init.fencing.recovered(input.from);
     for (const group of this.groups) {
       const reported = report.groups.get(group.spec.key);
       const wasHere = group.claim.owner === this.init.policy.self;
