@@ -8,7 +8,7 @@ const SHORTEST_SECRET = 4;
 /** A regular expression for the words that mark the name of a secret, even in running text. */
 export const SECRET_WORDS =
   "pass(?!e[ds]|ing|ive)|pwd|secret|token|community|cred|authorization|(?:api|access|auth|private)[_-]?key";
-const SECRET_NAME = new RegExp(`${SECRET_WORDS}|key(?![a-z])`, "i");
+const SECRET_NAME = new RegExp(`${SECRET_WORDS}|key(?!words?|space|map|board)`, "i");
 // oxlint-disable-next-line no-control-regex -- they are what it finds
 const TERMINAL_ESCAPE = /\x1b\[[\d;?]*[ -/]*[@-~]|\x1b\][^\p{Cc}]{0,500}(?:\x07|\x1b\\)|[^\P{Cc}\n\t]/gu;
 const URL_PASSWORD = /(:\/\/[^\s/:@]{0,200}:)([^\s/]{1,500})(?=@)/g;

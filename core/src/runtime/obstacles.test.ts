@@ -89,6 +89,13 @@ it.each([() => Promise.reject(new Error("broken")), () => new Promise<never>(() 
   },
 );
 
+it("logs once that an agent fails", async () => {
+  const { world, seen } = watching(false);
+  world.answer = () => Promise.reject(new Error("broken"));
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect(seen.events).toEqual(["obstacle.unknown"]);
+});
+
 it("forgets a resource that is no longer configured", async () => {
   const { become, follow, seen } = watching();
   await become("no link");

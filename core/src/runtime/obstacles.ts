@@ -3,6 +3,7 @@ import { firstOnes } from "../engine/index.js";
 import {
   type Clock,
   type EngineEvent,
+  errorText,
   type ObstaclesChanged,
   type ResourceAgent,
   type ResourceSpec,
@@ -45,6 +46,8 @@ interface Watched {
   readonly agent: ResourceAgent;
   readonly resources: Map<string, ResourceSpec>;
   state: "idle" | "asked" | "outdated";
+  /** A failure of the agent is logged once, until it has answered for all its resources again. */
+  hasFailed?: boolean;
   unwatch?: (() => void) | undefined;
   cancelTimer?: () => void;
 }
@@ -118,7 +121,8 @@ export class Obstacles {
       one.cancelTimer = clock.wakeAt(clock.nowMs() + pauseMs, () => void this.examine(one));
   }
 
-  private async answersOf({ agent, resources }: Watched): Promise<ReadonlyMap<string, string | undefined>> {
+  private async answersOf(one: Watched): Promise<ReadonlyMap<string, string | undefined>> {
+    const { agent, resources } = one;
     const answers = new Map<string, string | undefined>();
     const signal = timeLimit(OBSTACLE_LIMITS.answerMs);
     const ask = async ([name, spec]: [string, ResourceSpec]): Promise<void> => {
@@ -126,10 +130,15 @@ export class Obstacles {
       if (!signal.aborted)
         answers.set(name, typeof reason === "string" ? agentText(reason, spec) : undefined);
     };
-    const all = new Semaphore(OBSTACLE_LIMITS.atOnce).map([...resources], (one) =>
-      ask(one).catch(() => undefined),
+    const all = new Semaphore(OBSTACLE_LIMITS.atOnce).map([...resources], ([name, spec]) =>
+      ask([name, spec]).catch((error: unknown) => {
+        const fields = { resource: name, reason: agentText(errorText(error), spec) };
+        if (one.hasFailed !== true) this.init.event({ name: "obstacle.unknown", level: "warn", fields });
+        one.hasFailed = true;
+      }),
     );
     await waitFor(all, { limitMs: OBSTACLE_LIMITS.answerMs, clock: this.init.clock });
+    if (answers.size === resources.size) one.hasFailed = false;
     return answers;
   }
 

@@ -57,7 +57,7 @@ function alertsOf(self: string, { node, ok, devices }: NodeTest): readonly Alert
       "cannot-fence",
       [node, ...new Set(failed.map(({ device }) => device))],
       `${text}: ${named.map(({ device, problem }) => `${device}: ${problem}`).join("; ")}`,
-      `repair the device or its settings; \`systole fence test ${node}\` on ${self} tries again`,
+      `repair the device or its settings; \`systole fence test ${node}\` on ${self} shows the result at once, and this list within 20 s`,
     ),
   ];
 }

@@ -18,7 +18,11 @@ interface Known {
   rounds: number;
 }
 
-export function problemEvents({ handle, log }: Pick<DaemonContext, "handle" | "log">): Source {
+export function problemEvents({
+  handle,
+  log,
+  model,
+}: Pick<DaemonContext, "handle" | "log" | "model">): Source {
   const known = new Map<string, Known>();
   let round = 0;
   const report = ({ level, name, about, text, advice }: Alert, isThere: boolean): void => {
@@ -36,7 +40,7 @@ export function problemEvents({ handle, log }: Pick<DaemonContext, "handle" | "l
       const status = statusDocument(handle.status());
       const present = new Map(status.alerts?.filter(lasts).map((alert) => [identityOf(alert), alert]));
       for (const [identity, alert] of present)
-        if (!known.has(identity) && (isOfOneNode(alert) || isFirstLiving(status)))
+        if (!known.has(identity) && (isOfOneNode(alert) || isFirstLiving(status, model().nodes)))
           known.set(identity, { alert, isReported: false, rounds: 0 });
       for (const [identity, one] of known) {
         const alert = present.get(identity);
@@ -52,9 +56,10 @@ export function problemEvents({ handle, log }: Pick<DaemonContext, "handle" | "l
   };
 }
 
-/** Of the nodes that hear each other, the first by name reports the problems of the cluster. */
-function isFirstLiving({ node, nodes }: StatusDocument): boolean {
-  return nodes.every(({ name, state }) => state !== "active" || name >= node);
+/** Of the nodes that hear each other, the first in the configuration reports the problems of the cluster. */
+function isFirstLiving({ node, nodes }: StatusDocument, order: readonly string[]): boolean {
+  const before = order.slice(0, order.indexOf(node));
+  return nodes.every(({ name, state }) => state !== "active" || !before.includes(name));
 }
 
 /** A move that takes too long becomes an outage. */

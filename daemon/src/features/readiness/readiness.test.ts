@@ -23,6 +23,7 @@ function daemon(agent: Partial<ResourceAgent> = {}, members = ["ipaddr", "shop"]
   const handle = Object.assign(new FakeCluster(), { agent: () => agent as ResourceAgent });
   const model = {
     self: "master",
+    nodes: ["master", "cluster1"],
     groups: [{ key: "web", resources: members.map((name) => ({ name, agent: name })) }],
     resources: members.map((name) => ({ name, args: [], parameters: { password: "sesame" } })),
     ...more,

@@ -292,7 +292,9 @@ function formatCheck(status: StatusDocument, output: Output): string {
 /** The whole text of the status, ending with a newline. */
 export function formatStatus(status: StatusDocument, output: Output): string {
   const room = roomOf(output);
-  const refused = Object.values(status.counters.framesRefused).reduce((sum, count) => sum + count, 0);
+  // With two media every message arrives twice.
+  const { duplicate: _, ...reasons } = status.counters.framesRefused;
+  const refused = Object.values(reasons).reduce((sum, count) => sum + count, 0);
   const nodes = [
     heading("  NODE", "STATE", "WHY", "PROTOCOL", "LINKS"),
     ...status.nodes.flatMap((node) => nodeRows(node, status.node)),

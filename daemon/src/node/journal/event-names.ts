@@ -24,6 +24,7 @@ export const EVENT_NAMES: readonly string[] = [
   "problem.gone",
   "obstacle.found",
   "obstacle.gone",
+  "obstacle.unknown",
   "self.cut-off",
   "self.reconnected",
   "self.late",

@@ -286,7 +286,9 @@ export const StatusDocument = z.object({
     .optional()
     .describe("problems among the nodes that need an operator, each as a sentence"),
   counters: z.object({
-    framesRefused: z.record(z.string(), Count).describe("refused frames, by reason"),
+    framesRefused: z
+      .record(z.string(), Count)
+      .describe("refused frames, by reason; `duplicate` is normal with several media"),
     framesSent: Count,
     framesReceived: Count,
   }),
