@@ -91,7 +91,7 @@ export function command(
 }
 
 /** How many requests of its own scripts heartbeat has received in pieces and dropped. This happens on a busy machine, with any peer. */
-function lostByScripts(lab: Lab): number {
+export function lostByScripts(lab: Lab): number {
   const logs = NODE_NAMES.map((name) => lab.node(name).read("/var/log/ha-log"));
   return logs.join("\n").split("Message with zero fields").length - 1;
 }

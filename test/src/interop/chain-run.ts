@@ -15,7 +15,7 @@ import {
   type Variant,
 } from "../lab/index.js";
 import { record } from "./act-records.js";
-import { atRest, START_ONE_BY_ONE } from "./acts.js";
+import { atRest, lostByScripts, START_ONE_BY_ONE } from "./acts.js";
 import { ErrorLines } from "./heartbeat-complaints.js";
 
 // Which program runs on which node: heartbeat 3.0.6 or Systole.
@@ -50,6 +50,8 @@ export interface Chain {
   /** Errors that heartbeat must log in this chain; the test file gives the reason. */
   readonly allowed?: readonly RegExp[];
 }
+
+const LOG = "/var/log/ha-log";
 
 /** heartbeat needs hundreds of ms for an act, and several clusters share the machine. */
 const CLIENT_INTERVAL_MS = 20;
@@ -112,6 +114,16 @@ export class ChainRun {
     return reason;
   }
 
+  lostRequests(): number {
+    return lostByScripts(this.lab);
+  }
+
+  /** The last lines of both logs. */
+  logEnds(): string {
+    const endOf = (name: NodeName): string[] => this.lab.node(name).read(LOG).split("\n").slice(-30);
+    return NODE_NAMES.flatMap((name) => [`${name}:`, ...endOf(name)]).join("\n");
+  }
+
   /** Closes the lab. Throws LabError when something is left behind. */
   async close(): Promise<void> {
     this.keepLogs();
@@ -137,7 +149,7 @@ export class ChainRun {
     mkdirSync(directory, { recursive: true });
     for (const name of NODE_NAMES) {
       const file = `${this.chain.name} ${this.pairing.id} ${name}.log`.replaceAll(" ", "-");
-      writeFileSync(join(directory, file), this.lab.node(name).read("/var/log/ha-log"));
+      writeFileSync(join(directory, file), this.lab.node(name).read(LOG));
     }
   }
 }

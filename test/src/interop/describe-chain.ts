@@ -28,21 +28,28 @@ export function describeChain(chain: Chain, pairings: readonly Pairing[] = MIXED
   });
 }
 
-/** Takes a cluster through the chain and returns what was wrong. */
-export async function problemsOf(chain: Chain, pairing: Pairing): Promise<readonly string[]> {
+/**
+ * Takes a cluster through the chain and returns what was wrong. heartbeat's scripts report to their daemon through a pipe, and a busy daemon drops
+ * such a message now and then, beside any peer. It then never starts a group, or never ends a takeover, so the chain begins again.
+ */
+export async function problemsOf(chain: Chain, pairing: Pairing, tries = 3): Promise<readonly string[]> {
   const run = await ChainRun.open(chain, pairing);
   const problems: string[] = [];
+  let isSpoilt = false;
   try {
     for (const one of chain.acts) {
+      const lostBefore = run.lostRequests();
       const reason = await run.act(one);
       if (reason === undefined) continue;
-      problems.push(`${one.title}: ${reason}`);
+      isSpoilt = run.lostRequests() > lostBefore;
+      problems.push(`${one.title}: ${reason}\n${run.logEnds()}`);
       break;
     }
     const isAllowed = (line: string): boolean =>
       isKnownComplaint(chain.name, line) || (chain.allowed ?? []).some((one) => one.test(line));
-    return [...problems, ...[...run.complaints].filter((line) => !isAllowed(line))];
+    problems.push(...[...run.complaints].filter((line) => !isAllowed(line)));
   } finally {
     await run.close();
   }
+  return isSpoilt && tries > 1 ? problemsOf(chain, pairing, tries - 1) : problems;
 }
