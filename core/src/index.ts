@@ -46,12 +46,14 @@ export { EventLog } from "./runtime/event-log.js";
 export type { FenceStep } from "./runtime/fencing/fence-devices.js";
 export type { FenceRecord } from "./runtime/fencing/fence-history.js";
 export {
+  defaultWatchdogMs,
   FENCING_LIMITS,
   fencingBy,
   type FenceHook,
   type FenceLevel,
   type FencingConfig,
 } from "./runtime/fencing/fencing-config.js";
+export type { WatchdogDevice } from "./runtime/fencing/watchdog-driver.js";
 export type {
   DeviceReport,
   DeviceTest,

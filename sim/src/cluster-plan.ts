@@ -21,6 +21,7 @@ import type {
   QuorumAnswer,
   QuorumQuestion,
   ResourceAction,
+  WatchdogRules,
 } from "@systole/core/ports";
 import { createHeartbeat } from "./heartbeat-node/heartbeat-node.js";
 import { lengthenReports } from "./long-reports.js";
@@ -81,6 +82,8 @@ export interface ClusterPlan {
   readonly inOrder?: boolean;
   /** True: a frame that is larger than a packet of its medium is lost, as on a path that drops IP fragments. Default false. */
   readonly dropsFragments?: boolean;
+  /** Absent: no fence ends in the watchdog. With `byMailbox` the shared disk is the only fence device. */
+  readonly watchdog?: WatchdogRules;
   /** Quorums by the names under which the engine knows them. */
   readonly quorums: ReadonlyMap<string, SimulatedQuorum>;
 }
@@ -108,6 +111,8 @@ export interface Design {
   /** Each node has a power switch. Default false. */
   readonly fencing?: boolean;
   readonly fencingRules?: FencingRules;
+  /** See `ClusterPlan.watchdog`. */
+  readonly watchdog?: WatchdogRules;
   /** Limits the timeout of every operation of an agent. Default: the timeouts of the daemon. */
   readonly agentsTakeMs?: number;
   /** Absent: messages are framed without compression and inner signatures, and every message fits. */
@@ -165,6 +170,7 @@ export function designedPlan(design: Design): ClusterPlan {
     inOrder: heartbeats.length > 0,
     dropsFragments: heartbeats.length === 0,
     ...(guardAfterMs !== undefined && { guardAfterMs }),
+    ...(design.watchdog !== undefined && { watchdog: design.watchdog }),
     ...(design.placement !== undefined && { placement: design.placement }),
   };
 }
@@ -276,6 +282,7 @@ function systoleEngine(design: Design, self: string, life: NodeLife, carriers: r
     requestTimeoutMs: 120_000,
     fencing,
     ...(fencingRules !== undefined && { fencingRules }),
+    ...(design.watchdog !== undefined && { watchdog: design.watchdog }),
     isolation,
     deadMs,
     quorum: quorums.size > 0,

@@ -17,6 +17,7 @@ import { FAIR, type Frame, Network } from "./network.js";
 import { SimNode } from "./node.js";
 import { Random } from "./random.js";
 import { Timeline } from "./timeline.js";
+import { SharedDisk, SimWatchdog } from "./watchdog.js";
 
 /** The name under which the network cuts nodes off from the users of the cluster. */
 export const USERS = "users";
@@ -29,6 +30,10 @@ export class SimulatedCluster extends SimulationLog {
   readonly failures = new Map<string, AgentTrouble>();
   /** How the power switch of each node behaves. Absent: it works. */
   readonly switches = new Map<string, SwitchBehaviour>();
+  readonly disk = new SharedDisk(this);
+  /** The nodes that were reset by their watchdogs or by themselves, in the order of time. */
+  readonly resets: string[] = [];
+  private readonly watchdogs = new Map<string, SimWatchdog>();
   /** The promotion score that an agent reports, by `node resource`. */
   readonly promotionScores = new Map<string, number>();
   /** Resources whose agents need notifications. */
@@ -96,18 +101,29 @@ export class SimulatedCluster extends SimulationLog {
     this.nodes.set(name, node);
     const continues = node.begin(this.randomSource.seed(), this.nowMs, this.plan.guardAfterMs);
     this.left.delete(name);
+    this.watchdogs.get(name)?.resume();
     this.lived(node, continues ? "continues" : "begins");
     startGuard(this, node);
     this.offer(node, { kind: "tick" });
+    if (this.plan.watchdog?.byMailbox === true) this.disk.beginReading(node);
+  }
+
+  watchdogOf(name: string): SimWatchdog {
+    const watchdog = this.watchdogs.get(name) ?? new SimWatchdog(this, this.node(name));
+    this.watchdogs.set(name, watchdog);
+    return watchdog;
   }
 
   /**
-   * Kills the daemon, as `kill -9` does: its resources keep running, and a daemon that starts soon goes on with them. With `resourcesToo` the machine
+   * Kills the daemon, as `kill -9` does: its resources keep running, and a daemon that starts soon goes on with them. With `losesPower` the machine
    * loses its power.
    */
-  kill(name: string, resourcesToo = false): void {
+  kill(name: string, losesPower = false): void {
     const node = this.node(name);
+    // Nothing but its end can happen to a guest whose watchdog is paused with it.
+    const resourcesToo = losesPower || this.watchdogs.get(name)?.isPaused() === true;
     const mayContinue = node.kill();
+    this.watchdogs.get(name)?.close(resourcesToo);
     if (resourcesToo) {
       node.powered = false;
       node.running.clear();
@@ -125,6 +141,7 @@ export class SimulatedCluster extends SimulationLog {
   freeze(name: string): void {
     this.node(name).frozen = true;
     this.node(name).paused = true;
+    this.watchdogs.get(name)?.pause();
   }
 
   /** Makes only the daemon stand still, as SIGSTOP does. Its resources keep running. */
@@ -137,6 +154,7 @@ export class SimulatedCluster extends SimulationLog {
     const node = this.node(name);
     node.frozen = false;
     node.paused = false;
+    this.watchdogs.get(name)?.resume();
     if (guardIsDue(this.plan, node, this.nowMs)) removeAddresses(this.plan, node);
     const inbox = node.takeInbox();
     this.inputs.step(node, { kind: "tick" });
@@ -278,6 +296,7 @@ export class SimulatedCluster extends SimulationLog {
   leave(node: SimNode, clean: boolean): void {
     node.alive = false;
     this.left.set(node.name, clean);
+    this.watchdogs.get(node.name)?.close(clean);
     this.lived(node, "left");
     removeAddresses(this.plan, node);
     if (!clean && node.plan.isHeartbeat === true) this.kill(node.name, true);
@@ -343,7 +362,7 @@ class DaemonInputs {
     if (node.frozen) return node.postpone(() => this.step(node, input), false);
     const { clock } = node;
     const effects = node.engine.step(input, clock.atMs(this.cluster.nowMs), clock.wallMs(this.cluster.nowMs));
-    for (const effect of effects) performEffect(this.cluster, node, effect);
+    for (const effect of effects) if (node.powered) performEffect(this.cluster, node, effect);
     node.dueMs = clock.worldMs(node.engine.deadline());
     for (const observer of this.cluster.observers) observer.stepped?.(node, input, effects);
   }

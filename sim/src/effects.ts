@@ -51,7 +51,15 @@ export function performEffect(cluster: SimulatedCluster, node: SimNode, effect: 
     case "quorum.ask":
       return askQuorum(cluster, node, effect.id, effect.question);
     case "fence.request":
+      if (cluster.plan.watchdog?.byMailbox === true)
+        return cluster.disk.fence(node, effect.id, effect.node, effect.waitMs ?? 0);
       return fence(cluster, node, effect.id, effect.node);
+    case "watchdog.feed":
+      return cluster.watchdogOf(node.name).feed(cluster.plan.watchdog?.timeoutMs ?? 0);
+    case "watchdog.reset":
+      return cluster.watchdogOf(node.name).reset("its daemon has reset it");
+    case "mailbox.clear":
+      return cluster.disk.clear(node.name);
     case "halt":
       return cluster.halt(node, effect.violations);
   }

@@ -17,6 +17,7 @@ export { FAIR, frameOf, type Frame, type Origin, type Weather } from "./network.
 export type { SimNode } from "./node.js";
 export type { Observed, Observer } from "./observer.js";
 export { majorityOf, reachedOf, SimulatedWitness, type WitnessTimings } from "./quorums.js";
+export { DISK, type WatchdogBehaviour } from "./watchdog.js";
 export { Random } from "./random.js";
 export { allChecks } from "./checks/all-checks.js";
 export { Complaints, type Complaint } from "./checks/complaints.js";

@@ -24,6 +24,7 @@ import {
   type SelfObserved,
   type SelfView,
   textField,
+  textMessage,
 } from "../ports/index.js";
 import { type ConditionTimings, SelfCondition } from "./self-condition.js";
 import { Download } from "./transfer/download.js";
@@ -39,6 +40,7 @@ export type EngineInput =
   | { readonly kind: "link.hinted"; readonly link: string; readonly node: string }
   /** Results of what the policy requested, and requests of operators; passed to the policy unchanged. */
   | Extract<PolicyInput, { readonly id: number }>
+  | Extract<PolicyInput, { readonly kind: "watchdog.reported" | "mailbox.read" }>
   | ObstaclesChanged
   | ProcessEnded
   | Reconfigured
@@ -54,6 +56,9 @@ type PolicyEffectKind =
   | "agent.run"
   | "agent.cancel"
   | "fence.request"
+  | "watchdog.feed"
+  | "watchdog.reset"
+  | "mailbox.clear"
   | "quorum.ask"
   | "state.persist"
   | "operator.answered"
@@ -218,6 +223,8 @@ class ComposedEngine implements Engine {
       case "obstacles.changed":
       case "process.ended":
       case "reconfigured":
+      case "watchdog.reported":
+      case "mailbox.read":
         this.policy(input, now);
         break;
       case "self.observed": {
@@ -354,11 +361,16 @@ class ComposedEngine implements Engine {
 
   private transmit(output: Extract<MembershipOutput, { kind: "message.send" }>, now: Moment): void {
     const isStatus = textField(output.message, "t") === "status";
-    const message = isStatus ? marked(output.message) : output.message;
+    const message = isStatus ? this.stamped(marked(output.message), now) : output.message;
     this.effects.push({ ...output, kind: "frame.send", message, ...(this.sendsWhole() && { whole: true }) });
     if (!isStatus) return;
     this.condition?.statusSent(now.nowMs);
     this.transfers.statusSent(now);
+  }
+
+  private stamped(status: Message, { nowMs }: Moment): Message {
+    const values = this.init.policy.stamp?.(status, this.init.membership.view(), nowMs);
+    return values === undefined ? status : { fields: [...status.fields, ...textMessage(values).fields] };
   }
 
   private fromPolicy(output: PolicyOutput, now: Moment): void {

@@ -44,6 +44,12 @@ export const LIMITS = {
   longestFenceRetryMs: 60_000,
   /** How long each living node has the task of fencing before the next node tries as well. */
   fenceTurnMs: 60_000,
+  /** The timeout that is assumed of a watchdog that was not reported, unless a longer one is configured. A slower device does not count as armed. */
+  longestWatchdogMs: 30_000,
+  /** Longest pause between two feedings of a watchdog, and between two reads of a mailbox. */
+  feedEveryMs: 1000,
+  /** How long an operator waits for a node that is still heard to reset itself. */
+  resetWithinMs: 30_000,
   /** Messages that a node sent just before it was fenced may arrive this much later; they do not count as a sign of life. */
   fencedEchoMs: 2000,
   /** After a partition has healed, a group's home node may wait this long for its ping nodes to answer before it gives the group up. */

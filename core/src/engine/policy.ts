@@ -2,9 +2,12 @@
 //   ownership/  keeps two nodes from running one group          placement/  decides which node should run each group
 //   runner/     starts, monitors and stops the resources        isolation/  decides whether this node may serve while it does not hear the others
 //   fencing/    fences silent nodes before their groups are taken   r1/         speaks heartbeat 3.0.6's own protocol while a peer runs it
+//   watchdog/   fencing that ends in the node's own watchdog
 import type {
   FormerDaemon,
+  Message,
   NodeView,
+  ObstaclesChanged,
   PlacementRules,
   PlannedAction,
   OperatorRequest,
@@ -18,7 +21,8 @@ import type {
   ResourcePolicy,
 } from "../ports/index.js";
 import { Announcements } from "./announcements.js";
-import { fenceMessage, FencingCases, readFenceMessage } from "./fencing/fencing.js";
+import { fenceMessage, readFenceMessage } from "./fencing/fence-message.js";
+import { FencingCases } from "./fencing/fencing.js";
 import { livingOf } from "./fencing/race.js";
 import { isolationOf, type IsolationWatch, UNWATCHED } from "./isolation/isolation.js";
 import { cleanupMessage, groupsText, namedGroups, readCleanup } from "./operator-requests.js";
@@ -34,6 +38,8 @@ import type { Owned, PlacementStrategy } from "./placement/strategy.js";
 import { R1Bridge } from "./r1/bridge.js";
 import { isQuestion, isRoutine, Rest } from "./rest.js";
 import { Restarts } from "./runner/restarts.js";
+import { watchdogObstacles } from "./watchdog/protection.js";
+import { type LeftWatchdog, WatchdogFencing } from "./watchdog/watchdog-fencing.js";
 import { readState, stateIn, writeState } from "./whole-state.js";
 
 /** Groups have a home node, as in heartbeat's file haresources. */
@@ -44,8 +50,9 @@ export const placementPolicy: ResourcePolicy = { create: (init) => new Policy(in
 
 type StrategyClass = new (init: PolicyInit, emit: (output: PolicyOutput) => void) => PlacementStrategy;
 
-/** A key of the continuation that no group can have. */
+/** Keys of the continuation that no group can have. */
 const LEFT_BY_PLACEMENT = "";
+const LEFT_BY_WATCHDOG = " ";
 
 class Policy implements PolicyMachine {
   /** Must stay the first field: a snapshot writes an object where it meets it first, and the other fields refer to the groups. */
@@ -54,7 +61,10 @@ class Policy implements PolicyMachine {
   private readonly ownership: Ownership;
   private readonly fencing: FencingCases;
   private readonly isolation: IsolationWatch;
+  private readonly watchdog: WatchdogFencing | undefined;
   private readonly restarts: Restarts;
+  /** As the host has reported them last. */
+  private obstacles: ObstaclesChanged["obstacles"] = [];
   /** Set while a peer runs heartbeat 3.0.6, whose protocol is then used instead of claims. */
   private r1: R1Bridge | undefined;
   private readonly announcements = new Announcements();
@@ -65,10 +75,11 @@ class Policy implements PolicyMachine {
   private readonly init: Configuration;
   readonly #rest: Rest;
   /** Valid until the next full step. */
-  #cached: { view?: PolicyView; continuation?: unknown } = {};
+  #cached: { view?: PolicyView; continuation?: object } = {};
 
-  constructor(init: PolicyInit, Strategy: StrategyClass) {
+  constructor(given: PolicyInit, Strategy: StrategyClass) {
     const { emit, nextId } = this;
+    const init = { ...given, fencing: given.fencing || given.watchdog !== undefined };
     this.placement = new Strategy(init, emit);
     const { groups, failback } = this.placement.configure(init);
     const configuration = { ...init, groups: [...groups], nodes: [...init.nodes], failback };
@@ -81,8 +92,10 @@ class Policy implements PolicyMachine {
       emit,
     });
     const { self, fencing: configured, fencingRules: rules, requestTimeoutMs: timeoutMs } = init;
-    this.fencing = new FencingCases({ self, configured, rules, nextId, emit });
-    this.isolation = isolationOf(configuration, nextId, emit);
+    this.watchdog = WatchdogFencing.of(init, () => this.fencing);
+    const watchdog = this.watchdog && { verdicts: this.watchdog.verdicts, isOnlyWay: !given.fencing };
+    this.fencing = new FencingCases({ self, configured, watchdog, rules, nextId, emit });
+    this.isolation = isolationOf(configuration, nextId, emit, this.watchdog?.lease);
     const { director } = this.placement;
     this.restarts = new Restarts({
       groups: configuration.groups,
@@ -99,11 +112,28 @@ class Policy implements PolicyMachine {
       director,
       fencing: this.fencing,
       isolation: this.isolation,
+      watchdog: this.watchdog,
       emit,
     });
   }
 
   step(input: PolicyInput, nodes: readonly NodeView[], nowMs: number): readonly PolicyOutput[] {
+    const { watchdog } = this;
+    if (watchdog === undefined) return this.stepGroups(input, nodes, nowMs);
+    const first = watchdog.absorb(input, nowMs);
+    const outputs = this.stepGroups(input, nodes, nowMs);
+    return [...first, ...outputs, ...watchdog.feed(nodes, this.r1 !== undefined, nowMs)];
+  }
+
+  stamp(
+    status: Message,
+    nodes: readonly NodeView[],
+    nowMs: number,
+  ): Readonly<Record<string, string>> | undefined {
+    return this.watchdog?.noteFor(status, nodes, nowMs);
+  }
+
+  private stepGroups(input: PolicyInput, nodes: readonly NodeView[], nowMs: number): readonly PolicyOutput[] {
     this.nowMs = nowMs;
     if (input.kind === "agent.reported") {
       this.#rest.expect(this.groups.askerOf(input.id)?.runner, input.id, input.result);
@@ -129,7 +159,8 @@ class Policy implements PolicyMachine {
     const [rest, { nowMs, outputs }] = [this.#rest, this];
     if (!rest.lasts(nodes, nowMs) || !this.isRoutine(input) || !rest.knows(input)) return false;
     if (!rest.monitor(nowMs) || !outputs.every(isQuestion)) return false;
-    return rest.standsAsBefore(this.ownership.judgeIsolation(nodes, nowMs)) && outputs.every(isQuestion);
+    const isSame = rest.standsAsBefore(this.ownership.judgeIsolation(nodes, nowMs));
+    return isSame && outputs.every(isQuestion) && this.watchdog?.lease.hasGap() !== true;
   }
 
   private isRoutine(input: PolicyInput): boolean {
@@ -190,7 +221,11 @@ class Policy implements PolicyMachine {
 
   deadline(): number {
     const { nowMs } = this;
-    let next = Math.min(this.isolation.deadline(nowMs), this.fencing.deadline(nowMs));
+    let next = Math.min(
+      this.isolation.deadline(nowMs),
+      this.fencing.deadline(nowMs),
+      this.watchdog?.deadline(nowMs) ?? Infinity,
+    );
     if (this.#rest.isResting()) return Math.min(next, this.#rest.deadline());
     for (const { runner } of this.groups.all) next = Math.min(next, runner.deadline());
     return Math.min(next, this.deadlineOfDecisions());
@@ -203,6 +238,11 @@ class Policy implements PolicyMachine {
   }
 
   view(nodes: readonly NodeView[]): PolicyView {
+    const view = this.viewOfGroups(nodes);
+    return this.watchdog === undefined ? view : { ...view, watchdogs: this.watchdog.views(nodes) };
+  }
+
+  private viewOfGroups(nodes: readonly NodeView[]): PolicyView {
     const compute = (): PolicyView => withPastReasons(this.placement.view(this.groupsView(nodes)), nodes);
     if (this.#rest.isResting() && this.#rest.lasts(nodes, this.nowMs))
       return { ...(this.#cached.view ??= compute()), isolation: this.isolation.view() };
@@ -234,21 +274,25 @@ class Policy implements PolicyMachine {
     readState(this, state, []);
   }
 
-  continuation(): unknown {
+  continuation(nowMs: number): unknown {
     const { serves, take } = this.isolation.current();
     // A new daemon could not go on beside heartbeat, whose protocol has no claims, and would not know the silent nodes that wait to be fenced.
     if (this.r1 !== undefined || this.leaving || this.fencing.rivals().size > 0) return undefined;
     // Another node may be about to take over.
     if (!serves || take !== "yes") return undefined;
-    return (this.#cached.continuation ??= Object.fromEntries([
+    const left = (this.#cached.continuation ??= Object.fromEntries([
       ...this.groups.all.map((group) => [group.spec.key, group.left()]),
       [LEFT_BY_PLACEMENT, this.placement.left()],
-    ]));
+    ]) as object);
+    if (this.watchdog === undefined) return left;
+    const watchdog = this.watchdog.left(nowMs);
+    return watchdog && { ...left, [LEFT_BY_WATCHDOG]: watchdog };
   }
 
   private adopt({ state, atMs }: FormerDaemon): void {
     const left = state as Readonly<Record<string, LeftGroup>>;
     this.placement.adopt(left[LEFT_BY_PLACEMENT]);
+    this.watchdog?.adopt(left[LEFT_BY_WATCHDOG] as LeftWatchdog | undefined, atMs);
     for (const group of this.groups.all) {
       const former = left[group.spec.key];
       if (former !== undefined) group.adopt(former, atMs);
@@ -319,11 +363,12 @@ class Policy implements PolicyMachine {
         if (asked !== undefined && input.from !== this.init.self) this.cleanUp(asked.name, false);
         return;
       }
-      case "obstacles.changed": {
-        const obstacles = new Map(input.obstacles);
-        for (const group of this.groups.all) group.noteObstacles(obstacles, input.passed ?? [], this.nowMs);
-        return;
-      }
+      case "obstacles.changed":
+        this.obstacles = input.obstacles;
+        return this.noteObstacles(input.passed);
+      case "reconfigured":
+      case "watchdog.reported":
+        return this.watchdog && this.noteObstacles();
       case "self.judged":
         if (!this.isolation.judged(input.self, this.nowMs)) return;
         this.ownership.forgetReports(nodes);
@@ -338,6 +383,13 @@ class Policy implements PolicyMachine {
       default:
         return;
     }
+  }
+
+  private noteObstacles(passed: readonly string[] = []): void {
+    const { init, watchdog, nowMs } = this;
+    const unprotected = watchdog === undefined ? [] : watchdogObstacles(init, watchdog.protection(nowMs));
+    const obstacles = new Map([...this.obstacles, ...unprotected]);
+    for (const group of this.groups.all) group.noteObstacles(obstacles, passed, nowMs);
   }
 
   private leave(): void {
@@ -362,7 +414,8 @@ class Policy implements PolicyMachine {
         return fencing.heard(input.from, nodes, nowMs);
       case "node.changed": {
         const isHeard = input.to === "up" || input.to === "active";
-        if (isHeard && (input.from === "dead" || input.from === "active")) fencing.returned(input.node);
+        if (isHeard && (input.from === "dead" || input.from === "active"))
+          fencing.returned(input.node, input.reason === "restarted");
         // Sent when the peer appears and again when it is active, because a starting node can miss the first messages.
         if (isHeard && this.r1 === undefined) fencing.inform(input.node, nodes);
         return;

@@ -13,7 +13,7 @@ import {
   type PolicyOutput,
   textField,
 } from "../ports/index.js";
-import { readFenceMessage } from "./fencing/fencing.js";
+import { readFenceMessage } from "./fencing/fence-message.js";
 import type { Standing } from "./isolation/isolation.js";
 import { readCleanup } from "./operator-requests.js";
 import type { Runner } from "./runner/runner.js";
@@ -139,7 +139,7 @@ export class Rest {
 export function isRoutine(input: PolicyInput): boolean {
   if (input.kind === "message.delivered")
     return (readCleanup(input.message) ?? readFenceMessage(input.message)) === undefined;
-  return ["tick", "status.heard", "agent.reported", "quorum.reported"].includes(input.kind);
+  return ["tick", "status.heard", "agent.reported", "quorum.reported", "mailbox.read"].includes(input.kind);
 }
 
 /** Outputs of a node at rest. Only their answers can change anything. */

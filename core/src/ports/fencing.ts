@@ -1,10 +1,12 @@
 // Fencing: devices that make sure that a node is off or cut off, rules for their use, and questions to a person.
 import { token, type Token } from "./plugin.js";
+import type { Mailbox } from "./watchdog.js";
 
 export type FenceAction = "off" | "on" | "reset";
 
 export type FenceResult =
-  | { readonly ok: true }
+  /** `byMessage` is set by the host: the device has a `mailbox`, and the message has been there for long enough. */
+  | { readonly ok: true; readonly byMessage?: true }
   | { readonly ok: false; readonly kind: "timeout" | "unknown-node" | "error"; readonly reason: string };
 
 /**
@@ -19,6 +21,8 @@ export interface FenceDevice {
    * stopped it, so that it never writes at the same time as its successor.
    */
   readonly leavesRunning?: boolean;
+  /** The device only leaves a message, on which the node resets itself. */
+  readonly mailbox?: Mailbox;
   execute(action: FenceAction, node: string, signal: AbortSignal): Promise<FenceResult>;
   /** The power state of the node according to the device. */
   status(node: string, signal: AbortSignal): Promise<"on" | "off" | "unknown">;

@@ -20,3 +20,4 @@ export * from "./quorum.js";
 export * from "./resource-agent.js";
 export * from "./resource-policy.js";
 export * from "./transport.js";
+export * from "./watchdog.js";

@@ -14,6 +14,7 @@ import type {
   RecoveryRules,
   ResourceAction,
 } from "./resource-agent.js";
+import type { MailboxContent, WatchdogRules, WatchdogState, WatchdogView } from "./watchdog.js";
 
 /** A resource of a group: its name in the configuration, and the agent that manages it. */
 export interface GroupMember {
@@ -107,6 +108,8 @@ export interface PolicyInit {
   readonly fencing: boolean;
   /** When and how often fence devices are used. Absent: without delay, and until they succeed. */
   readonly fencingRules?: FencingRules;
+  /** Needs `deadMs`. Absent: no fence ends in the watchdog. */
+  readonly watchdog?: WatchdogRules;
   /** Absent: `hold`. */
   readonly isolation?: IsolationPolicy;
   /** Silence after which peers consider this node dead. Isolation is judged by it. Absent: isolation is not judged. */
@@ -155,6 +158,10 @@ export type PolicyInput =
   /** This node was suspended, or has become isolated, or is no longer. Comes before the input that shows the consequences. */
   | { readonly kind: "self.judged"; readonly self: SelfJudgement }
   | { readonly kind: "operator.requested"; readonly id: number; readonly request: OperatorRequest }
+  /** The state of the device after the first `watchdog.feed`, and whenever it changes. */
+  | { readonly kind: "watchdog.reported"; readonly state: WatchdogState }
+  /** This node's mailbox, about every second. The read began `tookMs` ago, or later. */
+  | { readonly kind: "mailbox.read"; readonly content: MailboxContent; readonly tookMs: number }
   | ObstaclesChanged
   | ProcessEnded
   | Reconfigured;
@@ -224,8 +231,19 @@ export type PolicyOutput =
     } & AgentOrder)
   /** Cancels an operation that is no longer needed. It is answered by `agent.reported` nevertheless. */
   | { readonly kind: "agent.cancel"; readonly id: number }
-  /** Answered by `fence.reported` with the same id. `why` is a sentence for people. */
-  | { readonly kind: "fence.request"; readonly id: number; readonly node: string; readonly why?: string }
+  /** Answered by `fence.reported` with the same id. `why` is a sentence for people. `waitMs`: how long a message must stay in a mailbox. */
+  | {
+      readonly kind: "fence.request";
+      readonly id: number;
+      readonly node: string;
+      readonly why?: string;
+      readonly waitMs?: number;
+    }
+  /** The first one opens the device. */
+  | { readonly kind: "watchdog.feed" }
+  /** Resets this machine at once, or switches it off. */
+  | { readonly kind: "watchdog.reset"; readonly action: "off" | "reset" }
+  | { readonly kind: "mailbox.clear" }
   /** Answered by `quorum.reported` with the same id. */
   | { readonly kind: "quorum.ask"; readonly id: number; readonly question: QuorumQuestion }
   | { readonly kind: "state.persist"; readonly state: unknown }
@@ -353,6 +371,8 @@ export interface PolicyView {
   readonly groups: readonly GroupView[];
   /** Nodes that must be fenced and have not been fenced yet. Absent: none. */
   readonly fencing?: readonly FenceCaseView[];
+  /** Of every node, this one first. Absent: no fence ends in the watchdog. */
+  readonly watchdogs?: readonly WatchdogView[];
   /** Peers that this node hears, and that report that they do not hear it. Absent: none. */
   readonly unheardBy?: readonly string[];
   /** Absent: this policy does not judge isolation. */
@@ -392,6 +412,12 @@ export interface PolicyMachine {
   preview?(placement: PlacementRules): readonly PlannedAction[] | undefined;
   /** The plan for a request. Changes nothing. Absent or undefined: this policy cannot tell. */
   plan?(request: OperatorRequest, nodes: readonly NodeView[]): RequestPlan | undefined;
+  /** Fields to add to a status message that is being sent. Unlike published ones they may differ each time. */
+  stamp?(
+    status: Message,
+    nodes: readonly NodeView[],
+    nowMs: number,
+  ): Readonly<Record<string, string>> | undefined;
   /** Violated invariants, as sentences. If there are any, the node must release all resources and exit. */
   violations(): readonly string[];
   /** Versioned JSON. */

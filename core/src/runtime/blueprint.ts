@@ -8,12 +8,14 @@ import {
   type Logger,
   type Plugin,
   type Store,
+  type WatchdogRules,
   loggerOf,
 } from "../ports/index.js";
 import type { ClusterModel } from "./cluster-model.js";
 import { composeNode } from "./compose-node.js";
+import { watchdogRulesOf } from "./fencing/watchdog-driver.js";
 import { Framing, type Carrier } from "./framing.js";
-import { composeEngine } from "./node-parts.js";
+import { composeEngine, fenceDevicesOf } from "./node-parts.js";
 import type { ClusterHost } from "./node-services.js";
 import { uuidOfName } from "./saved-state.js";
 
@@ -31,6 +33,8 @@ export interface EngineLife {
 export interface Blueprint {
   /** Media and ping media in the order of the configuration. */
   readonly carriers: readonly Carrier[];
+  /** Undefined: no fence ends in the watchdog. */
+  readonly watchdog: WatchdogRules | undefined;
   /** Creates the engine for one start of the node. */
   engine(life: EngineLife): Engine;
   /** Creates a framing that signs but does not seal, because sealing would need the secret keys of all nodes. */
@@ -68,7 +72,7 @@ export async function blueprintOf(model: ClusterModel, plugins: readonly Plugin[
       fits: (message, whole) => measure.fits(message, carriers, whole),
       seedBytes: bytesOf(seed),
     });
-  return { carriers, engine, framing };
+  return { carriers, watchdog: watchdogRulesOf(model, fenceDevicesOf(model, composed)), engine, framing };
 }
 
 function withoutInputOutput(model: ClusterModel): ClusterModel {

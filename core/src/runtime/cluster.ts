@@ -1,7 +1,6 @@
 // A running node of a cluster. Connects the engine with the configured media, agents, fence devices, quorums, notifiers and stores.
 import { DEFAULT_FENCING_RULES, type ClusterView, type Engine } from "../engine/index.js";
 import {
-  FenceDevice,
   Notifier,
   Quorum,
   textField,
@@ -31,9 +30,11 @@ import { Driver, type Answer } from "./engine-driver.js";
 import { EventLog } from "./event-log.js";
 import { fencingBy } from "./fencing/fencing-config.js";
 import { NodeFencing, type FenceDesk } from "./fencing/node-fencing.js";
+import { WatchdogDriver } from "./fencing/watchdog-driver.js";
 import type { Counters, Media } from "./media.js";
 import {
   composeEngine,
+  fenceDevicesOf,
   mediaOf,
   mediumNames,
   networkOf,
@@ -76,6 +77,8 @@ export interface Cluster {
   setObstacles(reasons: ReadonlyMap<string, string>): void;
   /** Information about fence devices and past fences. */
   readonly fencing: FenceDesk;
+  /** A fence can end in the watchdog, so the engine feeds it, and nothing else may. */
+  readonly feedsWatchdog: boolean;
   /** The actions that would follow from these rules. Changes nothing. Undefined: the groups are not placed by rules. */
   preview(placement: PlacementRules): readonly PlannedAction[] | undefined;
   /** As `PolicyMachine.plan`. */
@@ -156,6 +159,7 @@ class RunningCluster implements Cluster {
   private readonly configuration: RunningConfiguration;
   private readonly operations: Operations;
   private readonly fencingOthers: NodeFencing;
+  private readonly watchdog: WatchdogDriver | undefined;
   private readonly quorums: Quorums;
   private readonly selfWatch: SelfWatch;
   private readonly obstacles: Obstacles;
@@ -198,6 +202,7 @@ class RunningCluster implements Cluster {
     this.configuration = new RunningConfiguration(model, this.agents, host);
     this.operations = this.composeOperations();
     this.fencingOthers = this.composeFencing(restored.fencing);
+    this.watchdog = this.composeWatchdog();
     this.quorums = this.composeQuorums();
     this.selfWatch = this.watchOverSelf();
     this.obstacles = this.watchObstacles();
@@ -222,6 +227,7 @@ class RunningCluster implements Cluster {
     await this.composed.start(signal);
     this.notifications.open(this.notifiers);
     this.driver.start();
+    this.watchdog?.start();
     await this.selfWatch.start();
     this.obstacles.follow(resourcesOf(this.model, this.agents));
   }
@@ -269,6 +275,10 @@ class RunningCluster implements Cluster {
 
   get fencing(): FenceDesk {
     return this.fencingOthers.desk;
+  }
+
+  get feedsWatchdog(): boolean {
+    return this.watchdog !== undefined;
   }
 
   editNodes(request: NodeRequest): Promise<Answer> {
@@ -320,15 +330,22 @@ class RunningCluster implements Cluster {
       self: model.self,
       host: { ...host, store: storeOf(model, composed) },
       config: model.fencing ?? fencingBy(model.providers.fenceDevices ?? [], DEFAULT_FENCING_RULES),
-      devices: (model.providers.fenceDevices ?? []).map((name) => {
-        return { name, device: composed.get(FenceDevice, name) };
-      }),
+      devices: fenceDevicesOf(model, composed),
       confirmations: services.confirmations,
       restored,
       nodes: () => otherNodes(this.engine.view(), model.self),
+      isHeard: (node) =>
+        this.engine.view().nodes.some(({ name, state }) => name === node && state === "active"),
       event: (event) => this.emit(event),
       report: (id, result, how) => this.driver.input({ kind: "fence.reported", id, result, how }),
     });
+  }
+
+  private composeWatchdog(): WatchdogDriver | undefined {
+    const { model, composed, host } = this;
+    return WatchdogDriver.of(model, fenceDevicesOf(model, composed), host, (input) =>
+      this.driver.input(input),
+    );
   }
 
   private composeOperations(): Operations {
@@ -360,7 +377,8 @@ class RunningCluster implements Cluster {
       },
       runAgent: (id, order) => this.operations.run(id, order),
       cancelAgent: (id) => this.operations.cancel(id),
-      fence: (id, node, why) => this.fencingOthers.request(id, node, why),
+      fence: (id, node, why, waitMs) => this.fencingOthers.request(id, node, why, waitMs),
+      watchdog: (effect) => this.watchdog?.perform(effect),
       askQuorum: (id, question) => this.quorums.ask(id, question),
       persist: (state) => this.state.save(state),
       persistNodes: (state) => {
@@ -438,6 +456,8 @@ class RunningCluster implements Cluster {
 
   private async close(end: ClusterEnd): Promise<void> {
     this.successor.renounce();
+    if (end.kind === "left") this.host.observer?.left?.();
+    this.watchdog?.close();
     this.selfWatch.close();
     this.obstacles.close();
     this.operations.close();

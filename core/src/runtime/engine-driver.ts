@@ -11,12 +11,16 @@ import type {
   QuorumQuestion,
 } from "../ports/index.js";
 
+export type WatchdogEffect = Extract<EngineEffect, { readonly kind: `watchdog.${string}` | "mailbox.clear" }>;
+
 /** Carries out the effects of the engine. */
 export interface EffectHandlers {
   send(frame: Extract<EngineEffect, { readonly kind: "frame.send" }>): void;
   runAgent(id: number, order: AgentOrder): void;
   cancelAgent(id: number): void;
-  fence(id: number, node: string, why: string): void;
+  fence(id: number, node: string, why: string, waitMs: number | undefined): void;
+  /** Absent: no fence ends in the watchdog. */
+  watchdog?(effect: WatchdogEffect): void;
   askQuorum(id: number, question: QuorumQuestion): void;
   persist(state: unknown): void;
   persistNodes(state: unknown): void;
@@ -78,7 +82,11 @@ export class Driver {
     try {
       for (let next = this.queue.shift(); next !== undefined && !this.stopped; next = this.queue.shift()) {
         const effects = this.engine.step(next, this.clock.nowMs(), this.clock.wallMs());
-        for (const effect of effects) this.perform(effect);
+        for (const effect of effects) {
+          this.perform(effect);
+          // A stop could write to a disk that another node uses.
+          if (effect.kind === "watchdog.reset") break;
+        }
       }
     } finally {
       this.stepping = false;
@@ -130,7 +138,18 @@ export class Driver {
       case "agent.cancel":
         return this.handlers.cancelAgent(effect.id);
       case "fence.request":
-        return this.handlers.fence(effect.id, effect.node, effect.why ?? "the policy asked for it");
+        return this.handlers.fence(
+          effect.id,
+          effect.node,
+          effect.why ?? "the policy asked for it",
+          effect.waitMs,
+        );
+      case "watchdog.feed":
+      case "mailbox.clear":
+        return this.handlers.watchdog?.(effect);
+      case "watchdog.reset":
+        this.handlers.watchdog?.(effect);
+        return this.stop();
       case "quorum.ask":
         return this.handlers.askQuorum(effect.id, effect.question);
       case "state.persist":

@@ -42,6 +42,8 @@ import {
   type HostService,
   type PluginProblem,
 } from "./composition.js";
+import type { NamedFenceDevice } from "./fencing/fence-devices.js";
+import { watchdogRulesOf } from "./fencing/watchdog-driver.js";
 import { Media, type MediaInit } from "./media.js";
 import type { Identity } from "./saved-state.js";
 import type { Predecessor } from "./succession.js";
@@ -158,6 +160,13 @@ export function sealerOf({ providers }: ClusterModel, composed: ComposedPlugins)
   return providers.sealer === undefined ? undefined : composed.get(Sealer, providers.sealer);
 }
 
+export function fenceDevicesOf(
+  { providers }: ClusterModel,
+  composed: ComposedPlugins,
+): readonly NamedFenceDevice[] {
+  return (providers.fenceDevices ?? []).map((name) => ({ name, device: composed.get(FenceDevice, name) }));
+}
+
 type Agents = Pick<ComposedPlugins, "get">;
 
 /** The definition and the agent of each resource, by name. Throws `CONFIG_INVALID` for a resource without a definition. */
@@ -260,6 +269,7 @@ export function composeEngine(parts: EngineParts): Engine {
     restored: restored.nodes,
     ...(predecessor !== undefined && { continues: predecessor.membership }),
   });
+  const watchdog = watchdogRulesOf(model, fenceDevicesOf(model, composed));
   const policy = composed.get(ResourcePolicy, providers.policy).create({
     self,
     nodes,
@@ -272,6 +282,7 @@ export function composeEngine(parts: EngineParts): Engine {
     requestTimeoutMs: model.requestTimeoutMs,
     fencing: composed.names(FenceDevice).length > 0,
     ...(model.fencing !== undefined && { fencingRules: model.fencing.rules }),
+    ...(watchdog !== undefined && { watchdog }),
     ...(isolation !== undefined && { isolation }),
     quorum: (providers.quorums ?? []).length > 0,
     ...(model.placement !== undefined && { placement: model.placement }),

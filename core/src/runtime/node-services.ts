@@ -28,6 +28,7 @@ import type { PluginLog } from "./agent-text.js";
 import { hostService, type HostService } from "./composition.js";
 import type { Answer, Driver } from "./engine-driver.js";
 import type { ConfirmationDesk } from "./fencing/node-fencing.js";
+import type { WatchdogDevice } from "./fencing/watchdog-driver.js";
 import type { NotifierQueue } from "./notifications.js";
 import type { ReportedProblems } from "./reported-problems.js";
 import type { RequestProblem } from "./request-monitors.js";
@@ -46,6 +47,7 @@ export interface ClusterHost {
   readonly self?: SelfProbe;
   /** Absent: this host has no watchdog. */
   readonly selfReset?: SelfReset;
+  readonly watchdog?: WatchdogDevice;
   /** Absent: each daemon begins anew. */
   readonly succession?: Succession;
   /** Absent: events wait for notifiers in memory. */
@@ -65,6 +67,8 @@ export interface ClusterObserver {
   pulsed?(): void;
   /** This node has become active. Called once. */
   active?(): void;
+  /** This node has stopped all its groups and left. Its plugins have not ended yet. */
+  left?(): void;
   /** An event of this node's engine, agents or media. */
   happened?(event: EngineEvent): void;
 }

@@ -18,7 +18,6 @@ import {
   type Logger,
   type OperatorRequest,
   type Plugin,
-  type SelfReset,
 } from "@systole/core/ports";
 import { requestProblem } from "@systole/sdk/node";
 import { EXIT_CODES } from "../kit/exit-codes.js";
@@ -31,7 +30,7 @@ import { HeartbeatState } from "./heartbeat/saved-state.js";
 import { clearLeftovers } from "./host/leftover-addresses.js";
 import { SuccessionFile } from "./host/succession-file.js";
 import type { Systemd } from "./host/systemd.js";
-import { Watchdog } from "./host/watchdog.js";
+import { DEFAULT_WATCHDOG, Watchdog } from "./host/watchdog.js";
 import type { Journal } from "./journal/journal.js";
 import { JournalWatcher } from "./journal/journal-watcher.js";
 import { journalDirectory } from "./journal/read-journal.js";
@@ -78,7 +77,7 @@ export async function composeCluster(model: ClusterModel, options: ComposeOption
   const isFirst = predecessorOf(succession, clock) === undefined;
   if (isFirst) await clearLeftovers(options.log);
   else options.log.info("daemon.continues", { why: "the last daemon has left its groups running" });
-  const companions = new Companions(model, clock, options.log, options.systemd);
+  const companions = new Companions(model, clock, options.log, options);
   const watcher = new JournalWatcher(options.journal, clock);
   try {
     const cluster = await startCluster(
@@ -147,11 +146,13 @@ async function startCluster(
     observer: watcher.addedTo(companions.observer),
     self: new NodeSelf(),
     requestProblem,
-    selfReset: companions.selfReset,
+    selfReset: { stopFeeding: (reason) => companions.watchdog.stopFeeding(reason) },
+    watchdog: companions.watchdog,
     ...(options.notifications !== undefined && { notifications: options.notifications }),
     ...(options.succession !== undefined && { succession: options.succession }),
   });
   watcher.watch(cluster);
+  companions.useWatchdog(cluster.feedsWatchdog);
   await cluster.start(options.signal);
   return cluster;
 }
@@ -255,19 +256,22 @@ function exitCodeOfEnd(kind: ClusterEnd["kind"]): number {
 export class Companions {
   readonly observer: ClusterObserver;
   private readonly supervisor: ClientSupervisor;
-  private readonly watchdog: Watchdog | undefined;
+  readonly watchdog: Watchdog;
+  private readonly systemd: Systemd | undefined;
   private cluster: Cluster | undefined;
   private fatalReason: string | undefined;
   private isLeaving = false;
+  private isWatchdogPlain = false;
 
-  /** Opens the watchdog. The programs start when the node becomes active. */
+  /** The programs start when the node becomes active. */
   constructor(
-    model: ClusterModel,
+    private readonly model: ClusterModel,
     clock: Clock,
     log: Logger,
-    private readonly systemd?: Systemd,
+    { systemd, runDirectory }: Pick<ComposeOptions, "systemd" | "runDirectory"> = {},
   ) {
-    this.watchdog = model.watchdog === undefined ? undefined : Watchdog.open(model.watchdog, log);
+    this.systemd = systemd;
+    this.watchdog = new Watchdog(model.watchdog?.device ?? DEFAULT_WATCHDOG, log, runDirectory);
     this.supervisor = new ClientSupervisor({
       clients: model.clients ?? [],
       environment: model.clientEnvironment ?? {},
@@ -279,13 +283,28 @@ export class Companions {
     warnOfShortDeadtime(this.systemd?.watchdogMs, keepaliveMs, log);
     this.observer = {
       pulsed: () => {
-        this.watchdog?.feed();
+        this.feedWatchdog();
         this.systemd?.pulsed(clock.nowMs(), keepaliveMs, () => this.sentence());
         if (this.isLeaving && this.cluster?.view().operations.length !== 0)
           this.systemd?.stopProgressed(clock.nowMs(), keepaliveMs);
       },
       active: () => this.supervisor.start(),
+      // Nothing feeds the device from now on, and the plugins may take longer to end than its timeout.
+      left: () => this.watchdog.close(this.fatalReason === undefined),
     };
+  }
+
+  /** Called before the node starts. `fences`: the engine decides when the watchdog is fed. Otherwise each pulse feeds it, if one is configured. */
+  useWatchdog(fences: boolean): void {
+    this.watchdog.fences = fences;
+    this.isWatchdogPlain = !fences;
+    this.watchdog.disarmLeftover(this.model.watchdog?.device ?? (fences ? DEFAULT_WATCHDOG : undefined));
+    this.feedWatchdog();
+  }
+
+  private feedWatchdog(): void {
+    const { watchdog: use } = this.model;
+    if (use !== undefined && this.isWatchdogPlain) this.watchdog.feed(use.timeoutSeconds * 1000);
   }
 
   /** The cluster, which a failing `failfast` program stops. */
@@ -306,18 +325,13 @@ export class Companions {
   async end(end: ClusterEnd): Promise<ClusterEnd & { readonly failed: boolean }> {
     await this.supervisor.stop();
     const failed = this.fatalReason !== undefined;
-    this.watchdog?.close(end.kind === "left" && !failed);
+    this.watchdog.close(end.kind === "left" && !failed);
     return { ...end, reason: this.fatalReason ?? end.reason, failed };
   }
 
-  /** The watchdog for plugins that reset this machine. */
-  get selfReset(): SelfReset {
-    return { stopFeeding: (reason) => this.watchdog?.stopFeeding(reason) };
-  }
-
-  /** The cluster did not start and held nothing: the watchdog is disarmed. */
+  /** The cluster did not start. A watchdog on which the peers count stays as the last daemon has left it, whose groups may still run. */
   abandon(): void {
-    this.watchdog?.close(true);
+    if (this.isWatchdogPlain) this.watchdog.close(true);
   }
 
   /** What this node does, for `systemctl status`. */

@@ -14,6 +14,7 @@ import { UntrustedFrameCheck } from "./untrusted-frames.js";
 import { type ClaimedGroup, claimedGroups, isInMaintenance } from "./claimed-groups.js";
 import type { SimNode } from "../node.js";
 import { SIM_LIMITS } from "../cluster-plan.js";
+import { NeedlessResetCheck, WriterCheck } from "./watchdogs.js";
 
 /** Add the result to the observers of the cluster before any node is started. */
 export function allChecks(
@@ -34,6 +35,9 @@ export function allChecks(
     new LimitCheck(cluster, complaints),
     new ForgottenResourceCheck(cluster, complaints),
     new LateServiceCheck(cluster, around, complaints),
+    ...(cluster.plan.watchdog === undefined
+      ? []
+      : [new WriterCheck(cluster, complaints), new NeedlessResetCheck(cluster, complaints)]),
     ...(cluster.plan.placement === undefined ? [] : [new PlacementCheck(cluster, overlap, complaints)]),
   ];
 }

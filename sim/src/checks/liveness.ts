@@ -23,6 +23,8 @@ const FAIR_LOSS = 0.05;
 const TAKEOVER_DEADTIMES = 4;
 /** … plus the time of a power switch … */
 const FENCING_MS = 3000;
+/** The same for a watchdog whose timeout is not known. */
+const WATCHDOG_MS = 90_000;
 /** … plus so many operations of agents, when all groups stop and start one after the other. */
 const OPERATIONS = 60;
 
@@ -54,7 +56,8 @@ export class LateServiceCheck implements Observer {
     if (nowMs < this.dueMs) return;
     this.dueMs = nowMs + EVERY_MS;
     const { plan, operationMs } = this.cluster;
-    const boundMs = TAKEOVER_DEADTIMES * plan.deadMs + FENCING_MS + OPERATIONS * operationMs;
+    const fencingMs = plan.watchdog === undefined ? FENCING_MS : WATCHDOG_MS;
+    const boundMs = TAKEOVER_DEADTIMES * plan.deadMs + fencingMs + OPERATIONS * operationMs;
     const problems = this.isUndisturbed() ? this.unserved() : [];
     for (const [problem, sinceMs] of this.unservedSince.update(problems, nowMs))
       if (nowMs - sinceMs > boundMs && nowMs - sinceMs <= boundMs + EVERY_MS)
@@ -102,7 +105,8 @@ export class LateServiceCheck implements Observer {
 /** Whether a node is active, healthy and allowed to serve. */
 function canServe({ frozen, isSlow, engine, plan }: SimNode): boolean {
   if (frozen || isSlow || plan.isHeartbeat === true) return false;
-  const { isolation, nodes } = engine.view();
+  const { isolation, nodes, watchdogs } = engine.view();
+  if (watchdogs?.[0]?.reason !== undefined) return false;
   return nodes[0]?.state === "active" && isolation?.serves !== false;
 }
 

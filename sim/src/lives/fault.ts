@@ -13,6 +13,7 @@ import type { Weather } from "../network.js";
 import type { SimNode } from "../node.js";
 import type { SimulatedWitness } from "../quorums.js";
 import { sendForgedFrames, type Neighbour, hearNeighbour } from "./forged-frames.js";
+import type { WatchdogBehaviour } from "../watchdog.js";
 import { Random } from "../random.js";
 
 export type Fault =
@@ -47,6 +48,8 @@ export type Fault =
   /** All agents work again. */
   | { readonly kind: "agents-well" }
   | { readonly kind: "switch"; readonly node: string; readonly behaviour: SwitchBehaviour }
+  /** `slow` and `missing` take effect when the device is opened. */
+  | { readonly kind: "watchdog"; readonly node: string; readonly behaviour: WatchdogBehaviour }
   | {
       readonly kind: "standby" | "takeover";
       readonly node: string;
@@ -101,6 +104,9 @@ export function befall(
     case "switch":
       cluster.switches.set(fault.node, fault.behaviour);
       return true;
+    case "watchdog":
+      if (cluster.nodes.has(fault.node)) cluster.watchdogOf(fault.node).behaviour = fault.behaviour;
+      return cluster.plan.watchdog !== undefined;
     case "witness":
       return applyToWitness(fault.does, witness);
     case "fence":

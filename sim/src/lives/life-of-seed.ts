@@ -10,13 +10,15 @@ import {
   type Scene,
   type Speciality,
   type Surroundings,
+  watchdogMsOf,
 } from "./scene.js";
 import { randomSchedule } from "./schedule.js";
 import type { Weather } from "../network.js";
+import { DISK, WATCHDOG_BEHAVIOURS } from "../watchdog.js";
 import type { Fault, Misfortune } from "./fault.js";
 import { NEIGHBOURS } from "./forged-frames.js";
 
-export type LifeKind = "mixed" | "placed";
+export type LifeKind = "mixed" | "placed" | "watchdog";
 
 /** One of so many lives has the longest time for recovery, see `LifeInit.wholePeace`. */
 const WHOLE_PEACE_EVERY = 10;
@@ -31,9 +33,11 @@ const LONG_REPORTS_EVERY = 7;
 const MIXED_SEED = 0x2008;
 const SPECIAL_SEED = 0x5bec1a1;
 const PLACED_SEED = 0x91ace;
+const WATCHDOG_SEED = 0xd06;
 
-/** Returns the life of a seed. `kind`: a mixed pair, or a cluster with placement rules. Absent: the seed decides, but never for placement rules. */
+/** Returns the life of a seed. `kind`: a mixed pair, or a cluster with placement rules or watchdogs. Absent: the seed decides, but never for the last two. */
 export function lifeOfSeed(seed: number, authenticator: Authenticator, kind?: LifeKind): LifeInit {
+  if (kind === "watchdog") return watchdogLife(seed, authenticator);
   const life =
     kind === "placed" ? placedLife(seed, authenticator) : ordinaryLife(seed, authenticator, kind === "mixed");
   const { scene } = life;
@@ -63,6 +67,55 @@ function placedLife(seed: number, authenticator: Authenticator): LifeInit {
   const wholePeace = seed % WHOLE_PEACE_EVERY === 0;
   const life = { scene, schedule, seed: random.seed(), authenticator, wholePeace };
   return random.chance(1 / SPECIAL_EVERY) ? asSpecialLife(life, random) : life;
+}
+
+/** A cluster with a database, which fences by watchdog, by a shared disk, or both. Some pauses are long enough for a fence. */
+function watchdogLife(seed: number, authenticator: Authenticator): LifeInit {
+  const random = new Random(seed ^ WATCHDOG_SEED);
+  const placed = random.chance(0.3) ? placedScene(random) : undefined;
+  const base = placed !== undefined && placed.nodes.length <= 5 ? placed : withDatabase(randomScene(random));
+  const quorum = base.nodes.length > 2 && random.chance(0.6) ? "majority" : "witness";
+  const special = random.pick<readonly Speciality[]>([
+    ["watchdog"],
+    ["watchdog"],
+    ["shared-disk"],
+    ["watchdog", "shared-disk"],
+  ]);
+  const around = special.includes("watchdog") ? quorum : random.pick(["nothing", "ping", quorum] as const);
+  const ends = [
+    ...(around === "ping" ? ["gateway"] : []),
+    ...(around === "witness" ? ["witness"] : []),
+    ...(special.includes("shared-disk") ? [DISK] : []),
+  ];
+  const scene: Scene = { ...base, around, special, ends };
+  const node = (): string => random.pick(scene.nodes);
+  const extras: readonly (() => Fault)[] = [
+    () => ({ kind: "watchdog", node: node(), behaviour: random.pick(WATCHDOG_BEHAVIOURS) }),
+    () => ({ kind: "agent", node: node(), resource: "db", action: "stop", trouble: { kind: "hangs" } }),
+    () => ({
+      kind: "replace",
+      node: node(),
+      afterMs: random.pick([1, scene.deadMs / 4, 0.9 * watchdogMsOf(scene)]),
+    }),
+    () => ({ kind: random.pick(["start", "thaw", "isolate"]), node: node() }),
+    () => ({ kind: random.pick(["fence", "confirm"]), by: node(), node: node() }),
+  ];
+  const fenceMs = 3 * (scene.deadMs + watchdogMsOf(scene));
+  const schedule = randomSchedule(random, scene).flatMap(({ afterMs, fault }) => [
+    { afterMs: random.chance(0.25) ? Math.round(random.next() * 2 * fenceMs) : afterMs, fault },
+    ...(random.chance(0.4)
+      ? [{ afterMs: Math.round(random.next() * scene.deadMs), fault: random.pick(extras)() }]
+      : []),
+  ]);
+  return { scene, schedule, seed: random.seed(), authenticator, wholePeace: false };
+}
+
+function withDatabase(scene: Scene): Scene {
+  const database = { name: "db", agent: "db", rules: { monitorEveryMs: 3000, failureTimeoutMs: 10_000 } };
+  return {
+    ...scene,
+    groups: [...scene.groups, { key: "db", home: scene.nodes[0] ?? "", resources: [database] }],
+  };
 }
 
 // Lives of mixed pairs: one of two nodes runs heartbeat 3.0.6. They have only faults that heartbeat can handle, and no quorum.
@@ -119,6 +172,8 @@ const SUITABLE_SURROUNDINGS: Readonly<Partial<Record<Speciality, readonly Surrou
   "isolation-release": ["nothing", "fencing"],
   "isolation-freeze": [],
   "long-reports": [],
+  watchdog: [],
+  "shared-disk": [],
   "majority-too": ["witness"],
   "ping-group": ["ping"],
   ipfail: ["ping"],

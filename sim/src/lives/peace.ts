@@ -135,6 +135,7 @@ export function endFaults(cluster: SimulatedCluster, witness: SimulatedWitness |
   if (witness !== undefined) witness.away = false;
   for (const node of cluster.nodes.values()) {
     node.slowMs = 0;
+    cluster.watchdogOf(node.name).behaviour = "works";
     node.clock.run(1, cluster.nowMs);
     if (node.alive && !node.frozen) node.dueMs = node.clock.worldMs(node.engine.deadline());
     if (node.alive && node.frozen) cluster.thaw(node.name);

@@ -39,6 +39,7 @@ export type Surroundings = "nothing" | "ping" | "fencing" | "witness" | "majorit
  * - `copied-disk`: the first two nodes have the same uuid.
  * - `ping-group`: the ping node is a ping group.
  * - `ipfail`: groups move to the node that reaches more ping nodes.
+ * - `watchdog`: fencing by watchdog, which needs a witness or a majority. `shared-disk`: fencing by a message on a shared disk.
  */
 export const SPECIALITIES = [
   "compression",
@@ -55,6 +56,8 @@ export const SPECIALITIES = [
   "copied-disk",
   "ping-group",
   "ipfail",
+  "watchdog",
+  "shared-disk",
 ] as const;
 
 export type Speciality = (typeof SPECIALITIES)[number];
@@ -313,6 +316,8 @@ const AGENTS_TAKE_MS = 8000;
 const guardAfterMs = ({ deadMs, keepaliveMs }: Scene): number =>
   deadMs - keepaliveMs - Math.min(200, Math.max(50, deadMs * 0.2));
 
+export const watchdogMsOf = ({ deadMs }: Scene): number => Math.max(3000, deadMs);
+
 const SMALL_FRAME_BYTES = 1200;
 /** The promotion score on the first node. Each further node has one less. */
 const BEST_SCORE = 100;
@@ -349,6 +354,7 @@ export function clusterOf(
       : undefined;
   const quorums = new Map<string, SimulatedQuorum>();
   const placement = rulesOf(scene);
+  const [byQuorum, byMailbox] = [special.includes("watchdog"), special.includes("shared-disk")];
   const plan = designedPlan({
     nodes,
     groups,
@@ -361,7 +367,8 @@ export function clusterOf(
     quorums,
     guardAfterMs: guardAfterMs(scene),
     pingNodes: around === "ping" ? ["gateway"] : [],
-    fencing: around === "fencing",
+    fencing: around === "fencing" || byMailbox,
+    ...((byQuorum || byMailbox) && { watchdog: { timeoutMs: watchdogMsOf(scene), byQuorum, byMailbox } }),
     fencingRules: special.includes("few-attempts") ? { ...FENCING_RULES, attempts: 2 } : FENCING_RULES,
     agentsTakeMs: AGENTS_TAKE_MS,
     isolation: isolationIn(scene),

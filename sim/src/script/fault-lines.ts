@@ -5,6 +5,7 @@ import { type Fault, isRare, isRareKind, type RareFault } from "../lives/fault.j
 import { FAIR, type Weather } from "../network.js";
 import { parseSpan, spanText } from "./scene-lines.js";
 import { NEIGHBOURS } from "../lives/forged-frames.js";
+import { WATCHDOG_BEHAVIOURS } from "../watchdog.js";
 
 /** The reason of a failed operation if the line names none. */
 const BROKEN = "it is broken";
@@ -35,6 +36,7 @@ const SHAPES = {
   agent: "NODE RESOURCE start|stop|status fails [because WORDS] | hangs | lies | limps",
   "agents-well": "",
   switch: "NODE works|fails|hangs|late|caught|lies",
+  watchdog: "NODE works|late|slow|missing|paused",
   standby: "NODE [all|local|foreign]",
   takeover: "NODE [all|local|foreign]",
   stop: "NODE",
@@ -86,7 +88,8 @@ export function faultLine(fault: Fault): string {
     case "agent":
       return `agent ${fault.node} ${fault.resource} ${fault.action} ${troubleText(fault.trouble)}`;
     case "switch":
-      return `switch ${fault.node} ${fault.behaviour}`;
+    case "watchdog":
+      return `${fault.kind} ${fault.node} ${fault.behaviour}`;
     case "standby":
     case "takeover":
       return `${fault.kind} ${fault.node}${fault.set === "all" ? "" : ` ${fault.set}`}`;
@@ -135,6 +138,8 @@ export function parseFault(line: string): Fault {
       return parseAgent(words);
     case "switch":
       return { kind, node: one, behaviour: oneOf<SwitchBehaviour>(other, ...SWITCHES) };
+    case "watchdog":
+      return { kind, node: one, behaviour: oneOf(other, ...WATCHDOG_BEHAVIOURS) };
     case "standby":
     case "takeover":
       return { kind, node: one, set: oneOf(words[1] ?? "all", "all", "local", "foreign") };

@@ -36,7 +36,6 @@ describe("the published code", () => {
       "daemon/src/node/heartbeat/client-programs.ts",
       "daemon/src/node/host/log.ts",
       "daemon/src/node/host/systemd.ts",
-      "daemon/src/node/host/watchdog.ts",
       "plugins/fence-agents/src/agents-config.ts",
       "plugins/fence-stonith/src/stonith-config.ts",
       "plugins/net-linux/src/guard/process-guard.ts",

@@ -7,8 +7,8 @@ interface Fenced {
   /** The node's restart counter when it was fenced; 0 if unknown. */
   readonly generation: number;
   readonly atMs: number;
-  /** It left the cluster in order, and was not fenced. */
-  readonly hasLeft: boolean;
+  /** It left the cluster in order, or may have stopped its groups before its watchdog was due. */
+  readonly mayBeUp: boolean;
 }
 
 export class FencedNodes {
@@ -16,8 +16,8 @@ export class FencedNodes {
   /** How often a fence since the node's last restart turned out to have failed. */
   private readonly lies = new Map<string, number>();
 
-  note(node: string, nodes: readonly NodeView[], nowMs: number, hasLeft = false): void {
-    this.done.set(node, { generation: generationOf(node, nodes), atMs: nowMs, hasLeft });
+  note(node: string, nodes: readonly NodeView[], nowMs: number, mayBeUp = false): void {
+    this.done.set(node, { generation: generationOf(node, nodes), atMs: nowMs, mayBeUp });
   }
 
   has(node: string): boolean {
@@ -43,7 +43,7 @@ export class FencedNodes {
   heard(node: string, nodes: readonly NodeView[], nowMs: number): "lied" | "back" | undefined {
     const fenced = this.done.get(node);
     if (fenced === undefined) return undefined;
-    if (fenced.hasLeft) {
+    if (fenced.mayBeUp) {
       this.done.delete(node);
       return undefined;
     }

@@ -1,17 +1,30 @@
 // Decides which nodes must be fenced before their groups may start elsewhere. A case stays open until a fence is confirmed by a device of this node,
-// by another node or by an operator, or until the node is heard again. Without fence devices a dead node is assumed to be off, with a warning.
+// by another node, by an operator or by the watchdog, or until the node is heard again. Without fence devices a dead node is assumed to be off, with a warning.
 import {
   type FenceCaseView,
   type FenceResult,
   type FencingRules,
-  type Message,
   type NodeView,
   type PolicyOutput,
-  textField,
-  textMessage,
 } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import { hasLeft, isLive } from "../ownership/world.js";
+import type { Verdicts } from "../watchdog/verdicts.js";
+import {
+  caseView,
+  DEFAULT_RULES,
+  dueAtMs,
+  type FenceCase,
+  type FenceCause,
+  isGivenUp,
+  isMoreUrgent,
+  namesOf,
+  openCase,
+  openCases,
+  pauseMs,
+  turnsGone,
+} from "./fence-case.js";
+import { fenceMessage, type FenceReport } from "./fence-message.js";
 import { FencedNodes } from "./fenced-nodes.js";
 import { headStartMs, isTurnOf, type Race, whySilent } from "./race.js";
 
@@ -96,7 +109,8 @@ export class FencingCases {
    * fence them before it serves.
    */
   inform(peer: string, nodes: readonly NodeView[]): void {
-    if (!this.init.configured || this.leaving) return;
+    // With watchdogs such knowledge ends with the lease, and travels in the status messages.
+    if (!this.init.configured || this.leaving || this.init.watchdog !== undefined) return;
     for (const node of nodes) {
       const { name, kind } = node;
       if (kind !== "normal" || name === peer || name === this.init.self || isLive(node)) continue;
@@ -118,18 +132,37 @@ export class FencingCases {
     nowMs: number,
   ): void {
     if (known !== undefined) {
-      if (node === this.init.self || isHeard(node, nodes)) return;
+      if (node === this.init.self || isHeard(node, nodes) || this.init.watchdog !== undefined) return;
       const how = known === "left" ? `${from} reports that it has left` : `${from} reports that it is fenced`;
       return this.settle(node, { by: from, how }, nodes, nowMs, known === "left");
     }
     if (ok && node !== this.init.self)
-      return this.settle(node, { by: from, how: `${from} has fenced it` }, nodes, nowMs);
+      return this.settle(
+        node,
+        { by: from, how: `${from} has fenced it` },
+        nodes,
+        nowMs,
+        this.init.watchdog !== undefined,
+      );
     this.cases.get(node)?.failedBy.add(from);
   }
 
+  /** The node runs nothing, although its machine may be up. */
+  presumeOff(node: string, how: string, nodes: readonly NodeView[], nowMs: number): void {
+    this.settle(node, { by: "watchdog", how }, nodes, nowMs, true);
+  }
+
+  /** An operator waits for the node's fence, and only the node itself can carry it out. */
+  wantsReset(node: string): boolean {
+    return this.init.watchdog?.isOnlyWay === true && (this.cases.get(node)?.waiting.length ?? 0) > 0;
+  }
+
   /** The node is heard again, and reports itself what it runs. */
-  returned(node: string): void {
+  returned(node: string, hasRestarted = false): void {
     const open = this.cases.get(node);
+    // A machine can be back before the wait for its watchdog is over.
+    if (hasRestarted && this.init.watchdog !== undefined)
+      for (const id of open?.waiting.splice(0) ?? []) this.answer(id, true, `${node} was reset, and is back`);
     if (open !== undefined) this.callOff(open, `${node} is heard again`);
   }
 
@@ -178,23 +211,39 @@ export class FencingCases {
     this.mayFence = mayFence;
     for (const open of this.cases.values()) {
       if (open.requestId !== undefined || open.abandoned) continue;
+      if (this.init.watchdog?.isOnlyWay === true) {
+        this.limitWait(open, this.init.watchdog.verdicts, nowMs);
+        continue;
+      }
       const others = living.filter((name) => name !== open.node);
       open.elsewhere =
         open.waiting.length === 0 && !isTurnOf(this.init.self, others, open.failedBy, turnsGone(open, nowMs));
       if (this.isWaiting(open) || open.elsewhere || nowMs < open.notBeforeMs) continue;
       open.requestId = this.init.nextId();
-      this.init.emit({ kind: "fence.request", id: open.requestId, node: open.node, why: open.why });
+      const { node, why } = open;
+      const waitMs = this.init.watchdog?.verdicts.waitMsOf(node);
+      this.init.emit({ kind: "fence.request", id: open.requestId, node, why, ...(waitMs && { waitMs }) });
     }
   }
 
+  /** An operator gets an answer even if the node does not fall silent. */
+  private limitWait(open: FenceCase, verdicts: Verdicts, nowMs: number): void {
+    if (open.waiting.length === 0 || nowMs < open.notBeforeMs + LIMITS.resetWithinMs) return;
+    const countdown = verdicts.byQuorum(open.node, nowMs);
+    if ("obstacle" in countdown) this.failed(open, countdown.obstacle, nowMs);
+  }
+
   /** `how`: what the devices did, as a sentence. */
-  reported(id: number, result: FenceResult, how: string, nodes: readonly NodeView[], nowMs: number): void {
+  reported(id: number, said: FenceResult, how: string, nodes: readonly NodeView[], nowMs: number): void {
     const open = [...this.cases.values()].find((candidate) => candidate.requestId === id);
     if (open === undefined) return;
     open.requestId = undefined;
+    const byMessage = said.ok && said.byMessage === true;
+    const doubt = byMessage ? this.init.watchdog?.verdicts.doubtOfMessage(open.node, nowMs) : undefined;
+    const result = doubt === undefined ? said : ({ ok: false, reason: doubt } as const);
     if (result.ok) {
       this.outcomes.push({ node: open.node, ok: true, reason: how });
-      return this.settle(open.node, { by: this.init.self, how }, nodes, nowMs);
+      return this.settle(open.node, { by: this.init.self, how }, nodes, nowMs, byMessage);
     }
     if (open.abandoned) return void this.cases.delete(open.node);
     this.outcomes.push({ node: open.node, ok: false, reason: result.reason });
@@ -224,10 +273,18 @@ export class FencingCases {
   }
 
   views(nowMs: number): readonly FenceCaseView[] {
-    return openCases(this.cases).map((one) => caseView(one, this.rules, nowMs));
+    const { watchdog } = this.init;
+    return openCases(this.cases).map((one) => {
+      const view = caseView(one, this.rules, nowMs);
+      return watchdog?.isOnlyWay === true
+        ? { ...view, ...watchdog.verdicts.progress(one.node, nowMs) }
+        : view;
+    });
   }
 
   deadline(nowMs: number): number {
+    // The watchdog is due often enough.
+    if (this.init.watchdog?.isOnlyWay === true) return Infinity;
     return Math.min(
       Infinity,
       ...[...this.cases.values()].map((open) => dueAtMs(open, this.isWaiting(open), nowMs)),
@@ -264,11 +321,11 @@ export class FencingCases {
     { by, how }: { readonly by: string; readonly how: string },
     nodes: readonly NodeView[],
     nowMs: number,
-    left = false,
+    mayBeUp = false,
   ): void {
     const open = this.cases.get(node);
     this.cases.delete(node);
-    this.fenced.note(node, nodes, nowMs, left);
+    this.fenced.note(node, nodes, nowMs, mayBeUp);
     if (open === undefined) return;
     const tookMs = Math.round(nowMs - open.openedAtMs);
     this.event("fence.done", "warn", { node, by, how, why: open.why, tookMs });
@@ -335,8 +392,10 @@ function isHeard(name: string, nodes: readonly NodeView[]): boolean {
 
 export interface FencingInit {
   readonly self: string;
-  /** Whether fence devices are configured. */
+  /** Whether fence devices, or fencing by watchdog, are configured. */
   readonly configured: boolean;
+  /** Absent: no fence ends in the watchdog. `isOnlyWay`: there is no fence device. */
+  readonly watchdog?: { readonly verdicts: Verdicts; readonly isOnlyWay: boolean } | undefined;
   readonly rules?: FencingRules | undefined;
   readonly nextId: () => number;
   readonly emit: (output: PolicyOutput) => void;
@@ -345,162 +404,4 @@ export interface FencingInit {
 /** The result of a fence by this node or of an operator's confirmation, which is sent to the peers. */
 export interface FenceOutcome extends FenceReport {
   readonly reason: string;
-}
-
-// One node that must be fenced, from the moment when this is known until the fence is confirmed.
-
-/**
- * `silent`: the node died without a goodbye, and may still run groups. `idle`: it died and ran none. `asked`: it asks to be fenced, because it has
- * lost control of a resource. `operator`: an operator requested it.
- */
-type FenceCause = "silent" | "idle" | "asked" | "operator";
-
-interface FenceCase {
-  readonly node: string;
-  readonly cause: FenceCause;
-  readonly why: string;
-  readonly openedAtMs: number;
-  /** The id of the request that the devices are working on. */
-  requestId: number | undefined;
-  notBeforeMs: number;
-  failures: number;
-  lastFailure: string | undefined;
-  /** Living nodes that have tried and failed, this node included. */
-  readonly failedBy: Set<string>;
-  /** Ids of operators' requests that wait for the result. */
-  readonly waiting: number[];
-  /** The node was heard again while the devices were working: only their success still matters. */
-  abandoned: boolean;
-  /** It is another node's turn to fence. */
-  elsewhere: boolean;
-}
-
-function openCase(
-  { node, cause, why }: Pick<FenceCase, "node" | "cause" | "why">,
-  nowMs: number,
-  delayMs: number,
-): FenceCase {
-  return {
-    node,
-    cause,
-    why,
-    openedAtMs: nowMs,
-    requestId: undefined,
-    notBeforeMs: nowMs + delayMs,
-    failures: 0,
-    lastFailure: undefined,
-    failedBy: new Set(),
-    waiting: [],
-    abandoned: false,
-    elsewhere: false,
-  };
-}
-
-function openCases(cases: ReadonlyMap<string, FenceCase>): readonly FenceCase[] {
-  return [...cases.values()].filter(({ abandoned }) => !abandoned);
-}
-
-function namesOf(cases: readonly FenceCase[]): ReadonlySet<string> {
-  return new Set(cases.map(({ node }) => node));
-}
-
-/** Default rules: no delay, and an unlimited number of attempts. */
-export const DEFAULT_RULES: FencingRules = {
-  delayMs: {},
-  priorityDelayMs: 0,
-  retryMs: LIMITS.fenceRetryMs,
-  longestRetryMs: LIMITS.longestFenceRetryMs,
-  attempts: 0,
-};
-
-/** Whether a new cause replaces the known one. A case from an operator's request ends with one attempt, and an idle node blocks nothing. */
-function isMoreUrgent(cause: FenceCause, known: FenceCause): boolean {
-  return (known === "operator" && cause !== "operator") || (known === "idle" && cause === "silent");
-}
-
-/** Pause after this number of failures. */
-function pauseMs(failures: number, { retryMs, longestRetryMs }: FencingRules): number {
-  const doublings = Math.min(Math.max(0, failures - 1), 30);
-  return Math.min(longestRetryMs, retryMs * 2 ** doublings);
-}
-
-/** The maximum number of attempts is reached, and an operator must intervene. */
-function isGivenUp({ failures }: FenceCase, { attempts }: FencingRules): boolean {
-  return attempts > 0 && failures >= attempts;
-}
-
-/** Number of turns that have passed. Compares points in time in the same way as `dueAtMs`, because rounded differences could disagree with it. */
-function turnsGone({ openedAtMs }: FenceCase, nowMs: number): number {
-  const turns = Math.floor((nowMs - openedAtMs) / LIMITS.fenceTurnMs);
-  return openedAtMs + (turns + 1) * LIMITS.fenceTurnMs <= nowMs ? turns + 1 : turns;
-}
-
-/** When the next action is due. `rests`: never. */
-function dueAtMs(open: FenceCase, rests: boolean, nowMs: number): number {
-  if (rests || open.requestId !== undefined || open.abandoned) return Number.POSITIVE_INFINITY;
-  if (!open.elsewhere) return open.notBeforeMs;
-  return open.openedAtMs + (turnsGone(open, nowMs) + 1) * LIMITS.fenceTurnMs;
-}
-
-function caseView(open: FenceCase, rules: FencingRules, nowMs: number): FenceCaseView {
-  const phase = phaseOf(open, rules);
-  const waits = phase === "delayed" || phase === "retrying";
-  const nextInMs = waits ? Math.max(0, Math.round(open.notBeforeMs - nowMs)) : undefined;
-  return {
-    node: open.node,
-    why: open.why,
-    phase,
-    waitsFor: waitsFor(open, phase, nextInMs ?? 0),
-    failures: open.failures,
-    ...(open.lastFailure !== undefined && { lastFailure: open.lastFailure }),
-    ...(nextInMs !== undefined && { nextInMs }),
-  };
-}
-
-function phaseOf(open: FenceCase, rules: FencingRules): FenceCaseView["phase"] {
-  if (open.requestId !== undefined) return "under-way";
-  if (isGivenUp(open, rules)) return "given-up";
-  if (open.elsewhere) return "elsewhere";
-  return open.failures === 0 ? "delayed" : "retrying";
-}
-
-function waitsFor(open: FenceCase, phase: FenceCaseView["phase"], nextInMs: number): string {
-  const { node, failures, lastFailure } = open;
-  const last = lastFailure === undefined ? "" : `; the last attempt failed: ${lastFailure}`;
-  const when = nextInMs === 0 ? "now" : `in ${Math.ceil(nextInMs / 1000)} s`;
-  switch (phase) {
-    case "under-way":
-      return `a fence device is at work on ${node}${last}`;
-    case "delayed":
-      return `the first attempt begins ${when}`;
-    case "retrying":
-      return `attempt ${failures + 1} begins ${when}${last}`;
-    case "elsewhere":
-      return `another node fences ${node}${last}`;
-    case "given-up":
-      return `an operator: switch ${node} off and run \`systole fence confirm ${node} --yes\`, or \`systole fence ${node} --yes\` to try again${last}`;
-  }
-}
-
-/** heartbeat's message `stonith`, with which nodes report the result of a fence, so that a node is fenced only once. */
-interface FenceReport {
-  readonly node: string;
-  readonly ok: boolean;
-  /** Set in a report to a peer that has just started: why the node is off. */
-  readonly known?: "fenced" | "left";
-}
-
-export function fenceMessage({ node, ok, known }: FenceReport): Message {
-  return textMessage({ t: "stonith", node, result: ok ? "OK" : "bad", ...(known && { known }) });
-}
-
-/** Undefined for other messages, and for results that decide nothing: `n_stnth`, `unneeded`. */
-export function readFenceMessage(message: Message): FenceReport | undefined {
-  if (textField(message, "t") !== "stonith") return undefined;
-  const node = textField(message, "node");
-  const result = textField(message, "result");
-  if (node === undefined || result === undefined) return undefined;
-  const known = textField(message, "known");
-  if (result === "OK") return { node, ok: true, ...((known === "left" || known === "fenced") && { known }) };
-  return result === "bad" || result === "badhost" ? { node, ok: false } : undefined;
 }

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { NodeView, PolicyInit } from "../../ports/index.js";
-import { DEFAULT_RULES } from "./fencing.js";
+import { DEFAULT_RULES } from "./fence-case.js";
 import { doubtMs, headStartMs, isTurnOf, type Race } from "./race.js";
 
 const ORDER = ["master", "cluster1"] as const;

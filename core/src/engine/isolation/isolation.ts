@@ -11,8 +11,9 @@ import type {
   SelfJudgement,
 } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
+import type { Lease } from "../watchdog/lease.js";
 import { QuorumPoll } from "./quorum-poll.js";
-import { type Row, rowFor, type Sight, type Take, type Verdict } from "./table.js";
+import { type Row, rowFor, type Sight, type Situation, type Take, type Verdict } from "./table.js";
 
 /** What this node may do now. */
 export interface Standing {
@@ -32,6 +33,8 @@ export interface IsolationInit {
   /** Undefined: isolation is not judged, and nothing is restricted. */
   readonly deadMs: number | undefined;
   readonly quorum: boolean;
+  /** Absent: no fence ends in the watchdog. */
+  readonly lease?: Lease | undefined;
   readonly nextId: () => number;
   readonly emit: (output: PolicyOutput) => void;
 }
@@ -97,6 +100,8 @@ export class IsolationWatch {
    * votes at once.
    */
   configured(nodes: readonly string[]): void {
+    // A new node that is cut off could get a witness, and wait for the watchdogs of nodes that do not ask for it.
+    if (this.init.lease?.needsQuorum === true) return;
     const added = nodes.filter((name) => !this.init.nodes.includes(name));
     if (added.length > 0) this.newcomer = added.length === 1 ? added[0] : undefined;
   }
@@ -129,22 +134,42 @@ export class IsolationWatch {
     if (nodes.some(({ name, state }) => name === this.newcomer && state === "active"))
       this.newcomer = undefined;
     const counted = nodes.filter(({ name }) => name !== this.newcomer);
-    const seen = observe(counted, ears, this.patience, watched, nowMs);
+    const seen = observe(this.init.lease?.counted(counted) ?? counted, ears, this.patience, watched, nowMs);
     this.poll?.tick(seen.doubtful, seen.certain, watched.idle, nowMs);
     const quorum = this.verdict(seen, nowMs);
     this.grantedSinceMs = quorum === "granted" ? (this.grantedSinceMs ?? nowMs) : undefined;
-    const row = rowFor({
+    const situation: Situation = {
       self: watched.hasGivenWay ? "gave-way" : nowMs < this.awayUntilMs ? "returned" : "present",
       sight: seen.sight,
       quorum,
       carrier: this.cutOff || nowMs < this.reconnectingUntilMs ? "lost" : "up",
       isolation: this.init.isolation,
-    });
+    };
+    const isLapsed = this.renewLease(nodes, watched, quorum === "granted" ? seen.certain : undefined, nowMs);
+    const usual = rowFor(situation);
+    const wouldServe = usual.serve === "unchanged" ? this.standing.serves : usual.serve === "yes";
+    const row = isLapsed && wouldServe ? rowFor({ ...situation, self: "lapsed" }) : usual;
     this.inPartSinceMs = row.id === "in-part" ? (this.inPartSinceMs ?? nowMs) : undefined;
     this.changesAtMs = seen.changesAtMs;
     this.pinged = seen.pinged;
     this.settle(row, seen, nowMs, silently);
     return this.standing;
+  }
+
+  /** Returns whether the lease has lapsed. `side`: the peers for which the quorum is granted. */
+  private renewLease(
+    nodes: readonly NodeView[],
+    { gaveWay }: Watched,
+    side: readonly string[] | undefined,
+    nowMs: number,
+  ): boolean {
+    const {
+      poll,
+      init: { lease },
+    } = this;
+    const grant = side && poll && { side, untilMs: poll.grantEndsAtMs(), isLease: poll.grantsToOne() };
+    lease?.renew(nodes, gaveWay, grant, nowMs);
+    return lease?.hasLapsed(nowMs) === true;
   }
 
   deadline(nowMs: number): number {
@@ -215,9 +240,10 @@ export function isolationOf(
   policy: PolicyInit,
   nextId: () => number,
   emit: (output: PolicyOutput) => void,
+  lease?: Lease,
 ): IsolationWatch {
   const { self, nodes, keepaliveMs, deadMs, isolation = "hold", quorum = false } = policy;
-  return new IsolationWatch({ self, nodes, isolation, keepaliveMs, deadMs, quorum, nextId, emit });
+  return new IsolationWatch({ self, nodes, isolation, keepaliveMs, deadMs, quorum, lease, nextId, emit });
 }
 
 // Determines which nodes this node hears. Strict: only recent messages count, only those received while this node's own network could be trusted, and

@@ -120,6 +120,11 @@ export class QuorumPoll {
     return patient && !this.answered ? "asked" : "unreachable";
   }
 
+  /** When the last grant ends. */
+  grantEndsAtMs(): number {
+    return this.grantedUntilMs;
+  }
+
   /** The grant has an expiry time, and no other node is granted the quorum until then. */
   grantsToOne(): boolean {
     return this.ends;

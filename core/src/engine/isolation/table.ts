@@ -11,9 +11,9 @@ export type Verdict = "none" | "asked" | "granted" | "denied" | "unreachable";
 export interface Situation {
   /**
    * `returned`: this node was suspended for longer than deadtime and has heard no peer since. `gave-way`: it left peers behind that run groups
-   * without a quorum, and has heard none of them since.
+   * without a quorum, and has heard none of them since. `lapsed`: it fences by watchdog and would serve, but has no lease.
    */
-  readonly self: "present" | "returned" | "gave-way";
+  readonly self: "present" | "returned" | "gave-way" | "lapsed";
   readonly sight: Sight;
   readonly quorum: Verdict;
   /** `lost`: none of the interfaces to the cluster has a link. */
@@ -46,6 +46,13 @@ export const ROWS: readonly Row[] = [
     serve: "no",
     take: "no",
     why: "when this node left, its peers could not reach the quorum and went on without it: it serves nothing until it hears one of them; if their machines are off, run `systole fence confirm NODE` for each",
+  },
+  {
+    id: "lapsed",
+    when: { self: ["lapsed"] },
+    serve: "no",
+    take: "no",
+    why: "the peers may be about to count this node as fenced: they have not confirmed that they hear it, and it has no quorum or no empty mailbox to rely on",
   },
   {
     id: "returned",

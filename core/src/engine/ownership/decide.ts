@@ -7,6 +7,7 @@
 // 6. A node that was isolated, suspended or restarted renews its claim before it starts the group, so that older confirmations do not count.
 import { LIMITS } from "../limits.js";
 import { because, joined, type Reason } from "../reason.js";
+import { unprotected } from "../watchdog/protection.js";
 import { runsThere, sameClaim } from "./claim-report.js";
 import type { Director } from "../placement/strategy.js";
 import type { Decision, GroupFacts, NextClaim } from "./group-claim.js";
@@ -40,6 +41,8 @@ export function decideGroup(group: GroupFacts, world: World, director: Director)
       againAtMs,
     };
   }
+  const danger = world.protection && unprotected(group, world.self, world.protection);
+  if (danger !== undefined) return { wish: "stop", waiting: danger };
   const blocker =
     director.runBlocker(group.key) ?? (group.runningHere ? undefined : startBlocker(group, world));
   if (blocker !== undefined) {

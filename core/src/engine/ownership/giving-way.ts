@@ -26,7 +26,9 @@ export class GivingWay {
     if (report.givesWayTo?.includes(this.self) === true) this.by.add(from);
     else this.by.delete(from);
     // A node that is isolated or has given way itself does not know more than this node does.
-    if (report.ready && report.alone !== true && this.to.includes(from)) this.to = [];
+    // The peer relies on the promise until it has heard this node.
+    const isHeard = report.unheard?.includes(this.self) !== true;
+    if (report.ready && report.alone !== true && isHeard && this.to.includes(from)) this.to = [];
   }
 
   /** A node that is known to be off runs no groups, so the promise to it ends. */

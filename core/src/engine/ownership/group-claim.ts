@@ -21,6 +21,7 @@ import {
 } from "./claim-report.js";
 import { LIMITS } from "../limits.js";
 import { because, type Reason } from "../reason.js";
+import { needsFencing } from "../watchdog/protection.js";
 
 const GONE = because("configuration", [], "it was removed from the configuration");
 
@@ -247,6 +248,7 @@ export class GroupClaim {
       reasonToMove: this.runner.recovery.reasonToMove(),
       exhausted: this.runner.recovery.hasReachedFailureLimit(),
       obstacle: this.obstacle?.reason,
+      needsFencing: this.spec.resources.some(needsFencing),
       down: this.isRetired ? GONE.text : this.down,
       elsewhere,
     };
@@ -383,6 +385,7 @@ export interface GroupFacts {
   readonly exhausted: boolean;
   /** Why this node cannot serve the group. Absent: it can. */
   readonly obstacle?: string | undefined;
+  readonly needsFencing?: boolean;
   /** Why the group must stay stopped on every node under this claim. */
   readonly down: string | undefined;
   /** Whether another host uses the group's addresses. Undefined: the network was not asked yet. */

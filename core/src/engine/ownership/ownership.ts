@@ -14,16 +14,9 @@ import type { IsolationWatch, Standing } from "../isolation/isolation.js";
 import { SilentNodes, raceAgainst } from "./silent-nodes.js";
 import { GivingWay } from "./giving-way.js";
 import { answerOfOtherGroups, type ElsewhereAnswer, type GroupClaim } from "./group-claim.js";
-import { deadAmong, PeerReports, pingsOf, unheardAmong, type World, worldOf } from "./world.js";
-import {
-  decodeUnheard,
-  encodeBrief,
-  encodeReport,
-  type NodeReport,
-  REPORT_FIELD,
-  reportReader,
-  sameReport,
-} from "./claim-report.js";
+import { deadAmong, hasLeft, PeerReports, pingsOf, unheardAmong, type World, worldOf } from "./world.js";
+import { decodeUnheard, reportReader } from "./claim-report.js";
+import { ReportPublisher } from "./report-publisher.js";
 import { viewOf } from "./view.js";
 import type { FencingCases } from "../fencing/fencing.js";
 import type { Director } from "../placement/strategy.js";
@@ -33,6 +26,7 @@ import { decideGroup } from "./decide.js";
 import { delayed, planMove } from "./older-owners.js";
 import { PlannedChanges } from "./planned-change.js";
 import type { Runner } from "../runner/runner.js";
+import type { Load, WatchdogFencing } from "../watchdog/watchdog-fencing.js";
 
 export class Ownership {
   private readonly groups: readonly GroupClaim[];
@@ -73,6 +67,7 @@ export class Ownership {
     if (!this.standing.serves)
       for (const group of this.groups) if (group.runner.state() === "stopped") group.distrustClaim();
     this.standing = this.judgeIsolation(nodes, nowMs);
+    this.init.watchdog?.judgePeers(nodes, (node) => this.suspect(node, nodes), nowMs);
     this.accusations.addUnheard(() => this.world(nodes, nowMs), nodes);
     this.accusations.advance(this.standing, ours < this.groups.length, nodes, nowMs);
     this.reports.comparePings(pingsOf(nodes), nowMs);
@@ -89,7 +84,18 @@ export class Ownership {
     // Claims are saved before they are published.
     this.outlet.persist(this.groups, this.givingWay.to);
     this.publish(nodes, nowMs);
+    this.init.watchdog?.decided(this.load(), nodes, (node) => this.accusations.has(node));
     if (mayLeave) this.release();
+  }
+
+  /** Even a node that has left in order may have served since, unless it has promised not to. */
+  private suspect(node: NodeView, nodes: readonly NodeView[]): void {
+    if (!hasLeft(node) || !this.givingWay.by.has(node.name)) this.accusations.died(node.name, nodes);
+  }
+
+  private load(): Load {
+    if (this.groups.some(({ runner }) => runner.wantsFence())) return "lost";
+    return this.groups.every(({ runner }) => runner.hasStoppedEverything()) ? "nothing" : "groups";
   }
 
   /** No decision depends on the time, but for the deadline and for isolation. */
@@ -181,6 +187,7 @@ export class Ownership {
         return;
       case "agent.reported":
       case "fence.reported":
+      case "mailbox.read":
       case "message.delivered":
       case "obstacles.changed":
       case "process.ended":
@@ -188,6 +195,7 @@ export class Ownership {
       case "reconfigured":
       case "self.judged":
       case "tick":
+      case "watchdog.reported":
         return;
     }
   }
@@ -301,6 +309,7 @@ export class Ownership {
       behindSinceMs: this.reports.behindSinceMs(),
       leaving: this.leaving,
       standing: this.standing,
+      protection: this.init.watchdog?.protection(nowMs),
       nowMs,
     });
   }
@@ -321,48 +330,8 @@ export interface OwnershipInit {
   readonly director: Director;
   readonly fencing: FencingCases;
   readonly isolation: IsolationWatch;
+  readonly watchdog: WatchdogFencing | undefined;
   readonly emit: (output: PolicyOutput) => void;
-}
-
-/** Publishes this node's report and saves its epochs, but only when they have changed. */
-class ReportPublisher {
-  private published: NodeReport | undefined;
-  private persisted: Readonly<Record<string, number>> | undefined;
-  private gaveWayTo: readonly string[] | undefined;
-
-  constructor(private readonly emit: (output: PolicyOutput) => void) {}
-
-  publish(report: NodeReport): void {
-    if (this.published !== undefined && sameReport(report, this.published)) return;
-    this.published = report;
-    const [fields, brief] = [
-      { [REPORT_FIELD]: encodeReport(report) },
-      { [REPORT_FIELD]: encodeBrief(report) },
-    ];
-    this.emit({ kind: "publish", fields, brief });
-  }
-
-  persist(groups: readonly GroupClaim[], gaveWayTo: readonly string[]): void {
-    const { persisted } = this;
-    const isSame = gaveWayTo === (this.gaveWayTo ?? gaveWayTo);
-    // The set of groups does not change here.
-    if (
-      isSame &&
-      persisted !== undefined &&
-      groups.every((group) => group.epoch() === persisted[group.spec.key])
-    )
-      return;
-    const epochs = Object.fromEntries(groups.map((group) => [group.spec.key, group.epoch()]));
-    this.persisted = epochs;
-    this.gaveWayTo = gaveWayTo;
-    const left = gaveWayTo.length === 0 ? {} : { gaveWayTo };
-    this.emit({ kind: "state.persist", state: { version: 1, epochs, ...left } });
-  }
-
-  /** Another report was published meanwhile, so the next one must be sent even if it has not changed. */
-  publishAnew(): void {
-    this.published = undefined;
-  }
 }
 
 /** Decides for every group until no claim changes any more, and carries out the decisions. */

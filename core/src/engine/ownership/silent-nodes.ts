@@ -33,6 +33,11 @@ export class SilentNodes {
     this.waiting.set(node, this.raceAgainst(node, nodes));
   }
 
+  /** The node is not passed on to fencing yet. */
+  has(node: string): boolean {
+    return this.waiting.has(node);
+  }
+
   returned(node: string): void {
     this.waiting.delete(node);
   }

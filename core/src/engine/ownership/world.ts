@@ -3,6 +3,7 @@ import type { Failback, NodeView, PolicyInit } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import { because, type Reason } from "../reason.js";
 import { patienceOf, type Standing } from "../isolation/isolation.js";
+import type { Protection } from "../watchdog/protection.js";
 import type { NodeReport } from "./claim-report.js";
 
 /** Another node, as this node sees it. */
@@ -45,13 +46,15 @@ export interface World {
   readonly rivals: ReadonlySet<string>;
   /** What isolation permits this node to do. */
   readonly standing: Standing;
+  /** Absent: no fence ends in the watchdog. */
+  readonly protection?: Protection | undefined;
   readonly nowMs: number;
 }
 
 /** The parts of `World` that ownership has collected itself. */
 export type Observations = Pick<
   World,
-  "peers" | "behindSinceMs" | "leaving" | "standing" | "mustBeFenced" | "rivals" | "nowMs"
+  "peers" | "behindSinceMs" | "leaving" | "standing" | "protection" | "mustBeFenced" | "rivals" | "nowMs"
 >;
 
 const NO_NODES: ReadonlySet<string> = new Set();
@@ -79,6 +82,7 @@ export function worldOf(
     mustBeFenced: found.mustBeFenced,
     rivals: quorum === true ? NO_NODES : found.rivals,
     standing: found.standing,
+    protection: found.protection,
     nowMs: found.nowMs,
   };
 }

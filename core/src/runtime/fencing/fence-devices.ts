@@ -5,6 +5,7 @@ import {
   type FenceAction,
   type FenceDevice,
   type FenceResult,
+  type Mailbox,
   pause,
   withoutSecrets,
 } from "../../ports/index.js";
@@ -43,7 +44,7 @@ export class DeviceCalls {
     );
     if (!called.ok) return called;
     const result = called.value;
-    return result.ok ? result : { ...result, reason: withoutSecrets(result.reason) };
+    return result.ok ? { ok: true } : { ...result, reason: withoutSecrets(result.reason) };
   }
 
   status(device: FenceDevice, node: string): Promise<Called<PowerState>> {
@@ -59,6 +60,19 @@ export class DeviceCalls {
       return problem && withoutSecrets(problem);
     });
     return called.ok ? called.value : called.reason;
+  }
+
+  /** Waits, and asks whether the message is still in the mailbox. */
+  async staysOff(device: FenceDevice, node: string, waitMs: number): Promise<FenceResult> {
+    await pause(this.clock, waitMs, this.ended);
+    const status = await this.status(device, node);
+    if (!status.ok) return status;
+    if (status.value === "off" && !this.ended.aborted) return { ok: true };
+    return {
+      ok: false,
+      kind: "error",
+      reason: `the message has gone from the mailbox of ${node}, which may have restarted`,
+    };
   }
 
   /** Asks the device repeatedly until the node is off. */
@@ -139,11 +153,14 @@ export class LevelRun {
     private readonly node: string,
     private readonly calls: DeviceCalls,
     private readonly clock: Clock,
+    /** How long the node may go on after a message was left for it. Absent: it cannot be fenced that way. */
+    private readonly waitMs?: number,
   ) {}
 
   async run(action: "off" | "reset"): Promise<LevelResult> {
     const failure = (await this.notListed()) ?? (await this.end(action));
-    return { result: failure ?? { ok: true }, steps: this.steps };
+    const byMessage = this.devices.some(({ device }) => device.mailbox !== undefined);
+    return { result: failure ?? { ok: true, ...(byMessage && { byMessage }) }, steps: this.steps };
   }
 
   private async notListed(): Promise<FailedFence | undefined> {
@@ -161,9 +178,13 @@ export class LevelRun {
     const [only, ...others] = this.devices;
     // A node that was only cut off from its disks or network still runs, so it must not be reconnected.
     const comesBack = action === "reset" && this.devices.some(({ device }) => device.leavesRunning !== true);
-    if (comesBack && only !== undefined && others.length === 0) return this.resetBy(only);
-    for (const device of this.devices) {
-      const failure = await this.offBy(device);
+    if (comesBack && only !== undefined && others.length === 0 && !only.device.mailbox)
+      return this.resetBy(only);
+    for (const named of this.devices) {
+      const { mailbox } = named.device;
+      const failure = await (mailbox === undefined
+        ? this.offBy(named)
+        : this.leaveMessage(named, mailbox, action));
       if (failure !== undefined) return failure;
     }
     return comesBack ? this.bringBack() : undefined;
@@ -185,6 +206,22 @@ export class LevelRun {
     if (!(await this.canTell(named))) return this.trust(named, "off", BLIND);
     const outcome = await this.switchOff(named);
     return outcome.kind === "off" ? undefined : outcome.failure;
+  }
+
+  private async leaveMessage(
+    named: NamedFenceDevice,
+    mailbox: Mailbox,
+    action: FenceAction,
+  ): Promise<FailedFence | undefined> {
+    const { calls, node, waitMs } = this;
+    if (waitMs === undefined)
+      return inNameOf(named, { ok: false, kind: "error", reason: "this host cannot wait for a watchdog" });
+    const startedMs = this.clock.nowMs();
+    const said = await calls.execute(named.device, action, node);
+    const stayMs = Math.max(waitMs + FENCING_LIMITS.pickUpMs, mailbox.deliveryMs());
+    const result = said.ok ? await calls.staysOff(named.device, node, stayMs) : said;
+    this.note(named, action, result, startedMs, { verified: result.ok });
+    return result.ok ? undefined : inNameOf(named, result);
   }
 
   private async canTell({ device }: NamedFenceDevice): Promise<boolean> {
@@ -214,7 +251,8 @@ export class LevelRun {
 
   /** The fence has succeeded when the node is off. A failure to switch it on again is reported, and left to an operator. */
   private async bringBack(): Promise<undefined> {
-    for (const named of this.devices) {
+    // A node clears its mailbox itself.
+    for (const named of this.devices.filter(({ device }) => device.mailbox === undefined)) {
       const startedMs = this.clock.nowMs();
       const result = await this.calls.execute(named.device, "on", this.node);
       this.note(named, "on", result, startedMs, {});

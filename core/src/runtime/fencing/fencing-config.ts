@@ -23,6 +23,10 @@ export interface FencingConfig {
   readonly levels: readonly FenceLevel[];
   readonly nodes: Readonly<Record<string, readonly FenceLevel[]>>;
   readonly rules: FencingRules;
+  /** The side with the quorum counts a silent node as fenced when its watchdog has had its time. Absent: false. */
+  readonly byWatchdog?: boolean;
+  /** The timeout of a watchdog that takes part in fencing. Absent: that of `defaultWatchdogMs`. */
+  readonly watchdogMs?: number;
   readonly before: readonly FenceHook[];
   readonly after: readonly FenceHook[];
 }
@@ -42,11 +46,18 @@ export const FENCING_LIMITS = {
   releaseMs: 1000,
   /** Default time limit for a program that runs before or after a fence. */
   hookMs: 10_000,
+  /** A node reads its mailbox within this time, so it is silent for the whole wait that follows. */
+  pickUpMs: 2500,
   /** Number of fences in the history, of steps in each, and of characters in each sentence. */
   history: 200,
   steps: 32,
   sentence: 500,
 } as const;
+
+/** As SBD's, but never so short that a daemon which its peers still count as alive is reset. */
+export function defaultWatchdogMs(deadMs: number): number {
+  return Math.max(5000, Math.ceil(deadMs / 1000) * 1000);
+}
 
 /** The default configuration: each device by itself, in their order. */
 export function fencingBy(devices: readonly string[], rules: FencingRules): FencingConfig {

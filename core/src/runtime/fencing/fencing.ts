@@ -42,9 +42,9 @@ export class Fencing {
     this.calls = new DeviceCalls(init.clock, init.config.timeoutMs, this.ended.signal);
   }
 
-  /** Fences a node. Answered by `report` with the same id, exactly once. */
-  request(id: number, node: string, why: string): void {
-    void this.fenceAndReport(id, node, why);
+  /** Fences a node. Answered by `report` with the same id, exactly once. `waitMs`: see `fence.request`. */
+  request(id: number, node: string, why: string, waitMs?: number): void {
+    void this.fenceAndReport(id, node, why, waitMs);
   }
 
   /** Cancels running fences. They are answered nevertheless. */
@@ -52,30 +52,30 @@ export class Fencing {
     this.ended.abort(new Error("this node has left"));
   }
 
-  private async fenceAndReport(id: number, node: string, why: string): Promise<void> {
-    const { result, how } = await this.fence(node, why);
+  private async fenceAndReport(id: number, node: string, why: string, waitMs?: number): Promise<void> {
+    const { result, how } = await this.fence(node, why, waitMs);
     this.init.report(id, result, how);
     await this.init.hooks?.after({ node, why, ok: result.ok, how }, this.ended.signal);
   }
 
   /** Never rejects. */
-  private async fence(node: string, why: string): Promise<Attempt> {
+  private async fence(node: string, why: string, waitMs?: number): Promise<Attempt> {
     const { clock, self } = this.init;
     const atWallMs = clock.wallMs();
     const startedMs = clock.nowMs();
     const veto = await this.init.hooks?.before({ node, why }, this.ended.signal);
-    const attempt = veto === undefined ? await this.tryLevels(node) : refused(veto);
+    const attempt = veto === undefined ? await this.tryLevels(node, waitMs) : refused(veto);
     const tookMs = Math.round(clock.nowMs() - startedMs);
     const { result, how, steps } = attempt;
     this.init.attempted?.({ atWallMs, node, by: self, ok: result.ok, how, why, tookMs, steps });
     return attempt;
   }
 
-  private async tryLevels(node: string): Promise<Attempt> {
+  private async tryLevels(node: string, waitMs?: number): Promise<Attempt> {
     const failures: FailedFence[] = [];
     const steps: FenceStep[] = [];
     for (const level of levelsOf(node, this.init.config)) {
-      const tried = await this.tryLevel(level, node);
+      const tried = await this.tryLevel(level, node, waitMs);
       steps.push(...tried.steps);
       if (tried.result.ok) return { result: tried.result, how: inWords(tried.steps), steps };
       failures.push(tried.result);
@@ -84,10 +84,10 @@ export class Fencing {
     return { result, how: result.reason, steps };
   }
 
-  private async tryLevel(level: FenceLevel, node: string) {
+  private async tryLevel(level: FenceLevel, node: string, waitMs?: number) {
     const { devices, clock, config } = this.init;
     const meant = level.flatMap((name) => devices.find((device) => device.name === name) ?? []);
-    const run = await new LevelRun(meant, node, this.calls, clock).run(config.action);
+    const run = await new LevelRun(meant, node, this.calls, clock, waitMs).run(config.action);
     for (const step of run.steps) this.reportStep(node, step);
     return run;
   }

@@ -29,6 +29,7 @@ interface NodeFencingInit {
   readonly restored: unknown;
   /** Names of all other nodes. */
   readonly nodes: () => readonly string[];
+  readonly isHeard: (node: string) => boolean;
   readonly event: (event: EngineEvent) => void;
   readonly report: (id: number, result: FenceResult, how: string) => void;
 }
@@ -41,7 +42,7 @@ export class NodeFencing {
   private readonly writer: StateWriter;
 
   constructor(private readonly init: NodeFencingInit) {
-    const { self, config, devices, event, report, nodes, confirmations } = init;
+    const { self, config, devices, event, report, nodes, isHeard, confirmations } = init;
     const { clock, logger, store, processes } = init.host;
     this.writer = new StateWriter(store, "fencing", logger, clock);
     this.history = new FenceHistory(init.restored, self, (state) => this.writer.save(state));
@@ -51,11 +52,11 @@ export class NodeFencing {
     this.fencing = new Fencing({ self, clock, config, devices, hooks, attempted, event, report });
     const { action, timeoutMs } = config;
     this.ownEnd = new OwnEnd({ self, clock, devices, action, timeoutMs, event });
-    this.desk = fenceDesk({ clock, nodes, config, devices, history, confirmations });
+    this.desk = fenceDesk({ clock, nodes, isHeard, config, devices, history, confirmations });
   }
 
-  request(id: number, node: string, why: string): void {
-    this.fencing.request(id, node, why);
+  request(id: number, node: string, why: string, waitMs?: number): void {
+    this.fencing.request(id, node, why, waitMs);
   }
 
   /** Passes the engine's events to the history, and to the part that fences this node itself. */
@@ -111,6 +112,8 @@ export interface NodeTest {
 export interface FenceDesk {
   /** What a fence does to a node. */
   readonly action: "off" | "reset";
+  /** The watchdog fences a node that no device has fenced. Absent: false. */
+  readonly byWatchdog?: boolean;
   devices(): Promise<readonly DeviceReport[]>;
   nodes(): readonly FencingOfNode[];
   test(node: string): Promise<NodeTest>;
@@ -124,6 +127,8 @@ interface FenceDeskInit {
   readonly clock: Clock;
   /** Names of all other nodes. */
   readonly nodes: () => readonly string[];
+  /** Absent: no node is. */
+  readonly isHeard?: (node: string) => boolean;
   readonly config: FencingConfig;
   readonly devices: readonly NamedFenceDevice[];
   readonly history: FenceHistory;
@@ -135,12 +140,13 @@ export function fenceDesk(init: FenceDeskInit): FenceDesk {
   const calls = new DeviceCalls(init.clock, config.timeoutMs, new AbortController().signal);
   return {
     action: config.action,
+    byWatchdog: config.byWatchdog === true,
     devices: sharedFor(init.clock, () => Promise.all(devices.map((named) => reportOf(named, calls)))),
     nodes: () =>
       init.nodes().map((node) => {
         return { node, levels: levelsOf(node, config), delayMs: config.rules.delayMs[node] ?? 0 };
       }),
-    test: (node) => testNode(node, config, devices, calls),
+    test: (node) => testNode(node, config, devices, calls, () => init.isHeard?.(node) === true),
     history: () => init.history.all(),
     questions: () => init.confirmations.waiting(),
   };
@@ -167,6 +173,7 @@ async function testNode(
   config: FencingConfig,
   devices: readonly NamedFenceDevice[],
   calls: DeviceCalls,
+  isHeard: () => boolean,
 ): Promise<NodeTest> {
   const levels = levelsOf(node, config).map((names, index) =>
     Promise.all(
@@ -176,7 +183,12 @@ async function testNode(
       }),
     ),
   );
-  const tested = await Promise.all(levels);
+  // Such a device would confirm a fence without doing anything.
+  const doubted = (test: DeviceTest): DeviceTest =>
+    test.status === "off" && isHeard()
+      ? { ...test, problem: `it reports ${node} as off, although ${node} is heard; check the plug` }
+      : test;
+  const tested = (await Promise.all(levels)).map((level) => level.map(doubted));
   const ok = tested.some((level) => level.length > 0 && level.every(isUsable));
   return { node, ok, devices: tested.flat() };
 }

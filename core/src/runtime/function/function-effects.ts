@@ -114,6 +114,11 @@ export class FunctionEffects {
       case "left":
         // These are part of the saved state.
         return;
+      case "watchdog.feed":
+      case "watchdog.reset":
+      case "mailbox.clear":
+        // A function has no watchdog.
+        return;
       case "happened":
       case "operator.answered":
         // A function has no companions, and operators send their requests to daemons.

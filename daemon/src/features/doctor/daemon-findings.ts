@@ -34,6 +34,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   },
   "no-spare": { matters: "if the node that serves it fails, no node serves it" },
   "cannot-fence": { matters: "the groups of a silent node start on no other node before it is fenced" },
+  "mailbox-unusable": {
+    matters: "if another node fails, this one stops its groups",
+    advice: "repair the path to the shared disk; `systole fence list` shows what it answers",
+  },
   "not-heard": { matters: "a node that is not heard is taken for dead, and gets no group" },
   "certificate-expired": { matters: "clients refuse the service when this node serves it" },
   "resource-failed": { matters: FAILS_AGAIN },

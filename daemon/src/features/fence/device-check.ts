@@ -2,7 +2,7 @@
 import type { Finding } from "@systole/core/ports";
 import type { ControlResponse } from "../../node/control/answer-schema.js";
 import { askReading } from "../../node/control/control-client.js";
-import type { FenceDocumentOf } from "../../node/control/fence-document.js";
+import { type FenceDocumentOf, WATCHDOG } from "../../node/control/fence-document.js";
 
 /** Devices that do not answer now, have failed at their last use, or were never used by this node. */
 function fenceFindings(
@@ -24,6 +24,8 @@ function fenceFindings(
         matters: "a silent node that cannot be fenced keeps its groups from starting elsewhere",
         advice: `check the device, its address and its password, and then run ${test}`,
       };
+    // It has no steps.
+    if (name === WATCHDOG) return [];
     const last = steps.findLast(({ device }) => device === name);
     if (last === undefined)
       return {

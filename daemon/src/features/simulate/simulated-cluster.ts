@@ -1,6 +1,7 @@
 // Builds the simulated cluster of a configuration, with its quorums, witness and fence devices.
 import type { ClusterModel } from "@systole/core";
 import {
+  DISK,
   majorityOf,
   reachedOf,
   SimulatedCluster,
@@ -30,7 +31,7 @@ export function settingOf(
   const [{ model, blueprint }] = nodes;
   const { timings, failback, groups, pingNodes } = model;
   const scene: Scene = {
-    around: surroundingsOf(model),
+    around: surroundingsOf(model, blueprint.watchdog !== undefined),
     nodes: model.nodes,
     groups,
     failback,
@@ -40,13 +41,17 @@ export function settingOf(
       supports.probe === undefined ? [medium] : [],
     ),
     operationMs: agentsTakeMs,
-    ends: [...pingNodes.map(({ name }) => name), ...quorumsOf(model).filter((name) => name !== MAJORITY)],
+    ends: [
+      ...pingNodes.map(({ name }) => name),
+      ...quorumsOf(model).filter((name) => name !== MAJORITY),
+      ...(blueprint.watchdog?.byMailbox === true ? [DISK] : []),
+    ],
     patienceMs: recoveryLimitOf(model),
   };
   return {
     scene,
     stage: (seed) => stageOf(nodes, seed, agentsTakeMs),
-    assumptions: assumptionsOf(model, signs, agentsTakeMs),
+    assumptions: assumptionsOf(nodes[0], signs, agentsTakeMs),
   };
 }
 
@@ -56,9 +61,10 @@ const WITNESS = "witness";
 const quorumsOf = ({ providers }: ClusterModel): readonly string[] => providers.quorums ?? [];
 const devicesOf = ({ providers }: ClusterModel): readonly string[] => providers.fenceDevices ?? [];
 
-function surroundingsOf(model: ClusterModel): Surroundings {
+/** Watchdogs have checks of their own. */
+function surroundingsOf(model: ClusterModel, hasWatchdog: boolean): Surroundings {
   const quorums = quorumsOf(model);
-  if (devicesOf(model).length > 0) return "fencing";
+  if (devicesOf(model).length > 0 && !hasWatchdog) return "fencing";
   if (quorums.includes(WITNESS)) return "witness";
   if (quorums.includes(MAJORITY)) return "majority";
   return quorums.length > 0 || model.pingNodes.length > 0 ? "ping" : "nothing";
@@ -68,7 +74,10 @@ function stageOf(nodes: readonly ConfiguredNode[], seed: number, agentsTakeMs: n
   const quorums = new Map<string, SimulatedQuorum>();
   const [first] = nodes;
   if (first === undefined) throw new Error("a cluster without nodes");
-  const { model } = first;
+  const {
+    model,
+    blueprint: { watchdog },
+  } = first;
   const guardAfterMs = guardOf(model);
   const plan: ClusterPlan = {
     nodes: nodes.map(({ model: { self }, blueprint }) => ({
@@ -83,6 +92,7 @@ function stageOf(nodes: readonly ConfiguredNode[], seed: number, agentsTakeMs: n
     keepaliveMs: model.timings.keepaliveMs,
     deadMs: model.timings.deadMs,
     quorums,
+    ...(watchdog !== undefined && { watchdog }),
     ...(guardAfterMs !== undefined && { guardAfterMs }),
   };
   const cluster = new SimulatedCluster(plan, seed);
@@ -145,7 +155,11 @@ function recoveryLimitOf({
   return timings.initialDeadMs + 2 * longestAgentMs + requestTimeoutMs + 2 * fenceMs;
 }
 
-function assumptionsOf(model: ClusterModel, signs: boolean, agentsTakeMs: number): readonly string[] {
+function assumptionsOf(
+  { model, blueprint: { watchdog } }: ConfiguredNode,
+  signs: boolean,
+  agentsTakeMs: number,
+): readonly string[] {
   const devices = devicesOf(model);
   const known = new Set([MAJORITY, WITNESS, "ping"]);
   const others = quorumsOf(model).filter((name) => !known.has(name));
@@ -159,8 +173,13 @@ function assumptionsOf(model: ClusterModel, signs: boolean, agentsTakeMs: number
       : []),
     ...(signs ? [] : ["frames are signed by the simulator: the secret keys of other nodes are not here"]),
     ...(devices.length > 0
-      ? [`${devices.join(", ")}: simulated as one switch that works, within 0.2 s`]
+      ? [
+          `${devices.join(", ")}: simulated as one ${watchdog?.byMailbox === true ? "shared disk" : "switch that works, within 0.2 s"}`,
+        ]
       : []),
+    ...(watchdog === undefined
+      ? []
+      : [`each node has a watchdog of ${watchdog.timeoutMs / 1000} s, and stays off after a reset`]),
     ...(others.length > 0 ? [`${others.join(", ")}: grants every node that reaches it`] : []),
     ...(guardOf(model) === undefined && config !== undefined
       ? [

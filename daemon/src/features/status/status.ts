@@ -156,9 +156,15 @@ function nodeRows(node: Node, self: string): readonly (Row | Sentence)[] {
   ];
 }
 
-/** How the node protects its frames, and the weight and site that an operator gave it. */
-function nodeRemark({ weight, site, frames }: Node): readonly Sentence[] {
+function watchdogText({ state, timeoutMs = 0, reason }: NonNullable<Node["watchdog"]>): string {
+  if (state === "armed") return `watchdog armed (${timeoutMs / 1000} s)`;
+  return `watchdog ${state.replace("-", " ")}${reason === undefined ? "" : ` (${reason})`}`;
+}
+
+/** The node's watchdog, how it protects its frames, and the weight and site that an operator gave it. */
+function nodeRemark({ weight, site, frames, watchdog }: Node): readonly Sentence[] {
   const said = [
+    ...(watchdog === undefined ? [] : [watchdogText(watchdog)]),
     ...(frames === undefined || frames === "nothing" ? [] : [`sends ${frames} frames`]),
     ...(weight === undefined ? [] : [`weight ${weight}`]),
     ...(site === undefined ? [] : [`site ${site}`]),

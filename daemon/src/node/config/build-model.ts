@@ -14,7 +14,7 @@ import type { AddressSafety } from "./address-safety.js";
 import type { ResourceMeaning } from "./check-cluster.js";
 import { memberNames, type ClusterSettings, type WrittenGroup } from "./cluster-settings.js";
 import { settingsIn } from "./feature-settings.js";
-import { fenceDevices, fencingConfig, ownFenceDevices } from "./fencing-config.js";
+import { fenceDevices, fencingConfig, hasFencing, ownFenceDevices } from "./fencing-config.js";
 import { CLIENT_API, pluginsOf, scriptEnvironment, transportsOf } from "./model-plugins.js";
 import type { ResourceLookup } from "./resolve-resource.js";
 import type { SealingChoice } from "./security.js";
@@ -86,7 +86,7 @@ export function buildModel(parts: ModelParts): ClusterModel {
     ...optionalParts(parts),
     plugins: pluginsOf(parts, agents),
     providers: providersOf(parts, policy, ownDevices),
-    ...(fenceDevices(yaml, ownDevices).length > 0 && { fencing: fencingConfig(yaml, ownDevices) }),
+    ...(hasFencing(yaml, ownDevices) && { fencing: fencingConfig(yaml, ownDevices) }),
     isolation,
     ...(placement !== undefined && { placement }),
   };

@@ -36,6 +36,11 @@ export function fenceDevices(settings: SystoleYaml, own: readonly string[]): rea
   return [...new Set([...commonDevices(settings, own), ...ofLevels])];
 }
 
+/** Whether nodes are fenced, by a device or by their watchdogs. */
+export function hasFencing(settings: SystoleYaml, own: readonly string[]): boolean {
+  return settings.fencing?.watchdog === true || fenceDevices(settings, own).length > 0;
+}
+
 export function fencingConfig(settings: SystoleYaml, own: readonly string[]): FencingConfig {
   const fencing: FencingYaml = settings.fencing ?? {};
   const nodes = Object.entries(fencing.nodes ?? {}).map(([name, node]) => ({
@@ -58,6 +63,8 @@ export function fencingConfig(settings: SystoleYaml, own: readonly string[]): Fe
       longestRetryMs: fencing.retry?.longest ?? DEFAULT_FENCING_RULES.longestRetryMs,
       attempts: fencing.retry?.attempts ?? DEFAULT_FENCING_RULES.attempts,
     },
+    ...(fencing.watchdog === true && { byWatchdog: true }),
+    ...(fencing["watchdog-timeout"] !== undefined && { watchdogMs: fencing["watchdog-timeout"] }),
     before: (fencing.before ?? []).map(({ required = false, ...hook }) => hookOf(hook, required)),
     after: (fencing.after ?? []).map((hook) => hookOf(hook, false)),
   };
@@ -219,7 +226,7 @@ export function checkFencing(
 ): void {
   const { settings, place } = file;
   const own = ownFenceDevices(self, cluster);
-  const hasDevices = fenceDevices(settings, own).length > 0;
+  const hasDevices = hasFencing(settings, own);
   if (!hasDevices) {
     checkOnFail(file, problems);
     checkIsolation(file, problems);
@@ -230,11 +237,17 @@ export function checkFencing(
     problems.warning(place(...named), "fencing.no-quorum", UNGUIDED);
   if (settings.fencing === undefined) return;
   if (!hasDevices) {
-    const message = "`fencing` needs a device; add one to `fence`, or delete `fencing`";
+    const message =
+      "`fencing` needs a device; add one to `fence`, write `watchdog: true` here, or delete `fencing`";
     return problems.error(place("fencing"), "yaml.no-fence-device", message);
   }
   const nodes = cluster.nodes.map(({ value }) => value);
-  checkNodes(file, nodes, commonDevices(settings, own).length > 0, problems);
+  checkNodes(
+    file,
+    nodes,
+    settings.fencing.watchdog === true || commonDevices(settings, own).length > 0,
+    problems,
+  );
   checkHooks(file, isExecutableFile, problems);
   const { first, longest } = settings.fencing.retry ?? {};
   if (first !== undefined && longest !== undefined && first > longest) {

@@ -3,7 +3,7 @@ import { OPERATION_TIMEOUT_MS, type PluginUse } from "@systole/core";
 import { type MembershipTimings, isRecord } from "@systole/core/ports";
 import type { ModelParts } from "./build-model.js";
 import { DEFAULT_UDP_PORT, mediumTarget, type ClusterSettings, type Medium } from "./cluster-settings.js";
-import { fenceDevices, ownFenceDevices, stonithPlugin } from "./fencing-config.js";
+import { hasFencing, ownFenceDevices, stonithPlugin } from "./fencing-config.js";
 import { SERVICE_AGENTS } from "./resolve-resource.js";
 import type { SystoleYaml } from "./systole-yaml/schema.js";
 
@@ -92,7 +92,7 @@ function agentPlugins(parts: ModelParts, agents: ReadonlySet<string>): readonly 
   const { resourceDirectory, initDirectory } = lookup;
   const { start, stop, status } = OPERATION_TIMEOUT_MS;
   const environment = scriptEnvironment(parts);
-  const fencing = fenceDevices(parts.yaml, ownFenceDevices(parts.self, parts.cluster)).length > 0;
+  const fencing = hasFencing(parts.yaml, ownFenceDevices(parts.self, parts.cluster));
   const hasScripts = agents.has("heartbeat") || agents.has("lsb");
   // Before an agent was built in, a plugin of the operator could have its name.
   const isReplaced = (name: string): boolean =>

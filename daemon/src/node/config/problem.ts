@@ -194,6 +194,7 @@ export const PROBLEM_CODES = [
   "uuidfrom.invalid",
   "warntime.too-long",
   "watchdog.duplicate",
+  "watchdog.unsafe",
   "yaml.contradiction",
   "yaml.duplicate",
   "yaml.file-unread",

@@ -50,6 +50,7 @@ import {
   presetTimes,
   type TimeDefaults,
 } from "./timings.js";
+import { checkWatchdog } from "./watchdog-config.js";
 
 export interface LoadOptions {
   /** For example `/etc/ha.d`. */
@@ -285,6 +286,7 @@ function checked(reading: Reading, written: Written): LoadedConfig {
     checkParameterFiles(systoleYaml, resolutions, found);
     const isExecutableFile = (path: string): boolean => machine.isExecutableFile(path);
     checkFencing(systoleYaml, { self: self.name, cluster, isExecutableFile }, found);
+    checkWatchdog(systoleYaml, timings?.deadMs ?? 0, found);
     if (options.isElsewhere !== true) checkSealing(sealing, self.name, cluster, systoleYaml.place, found);
     checkReaders(systoleYaml, machine, found);
     for (const [one, value] of settingsIn(settings)) {

@@ -30,14 +30,9 @@ export interface ResourceRisk {
   readonly advice: string;
 }
 
-/** With fence devices there are none: a node whose daemon is silent is switched off before its groups start elsewhere. */
-export function resourceRisks({
-  groups,
-  nodes,
-  providers,
-  resources,
-}: ClusterModel): readonly ResourceRisk[] {
-  if ((providers.fenceDevices ?? []).length > 0 || nodes.length < 2) return [];
+/** With fencing there are none: a node whose daemon is silent is switched off before its groups start elsewhere. */
+export function resourceRisks({ fencing, groups, nodes, resources }: ClusterModel): readonly ResourceRisk[] {
+  if (fencing !== undefined || nodes.length < 2) return [];
   const agents = new Map(
     groups.flatMap((one) => one.resources.map(({ name, agent }) => [writtenName(name), agent])),
   );
@@ -64,7 +59,7 @@ export function resourceRisks({
         name: "unfenced",
         text: `${resource} holds data, and the cluster has no fence device`,
         matters: "a node that only seems dead goes on writing while another one takes over, which loses data",
-        advice: "add a fence device, as docs/fencing.md describes",
+        advice: "add a fence device, or fence by watchdog, as docs/fencing.md describes",
       },
     ];
   });

@@ -1,7 +1,11 @@
 // Answers the questions of `systole fence list`, `status`, `test` and `history`.
+import type { NodeTest } from "@systole/core";
 import type { FenceDocument } from "./answer-schema.js";
 import type { ClusterHandle } from "./cluster-handle.js";
 import type { FenceQuestion } from "./protocol.js";
+
+/** Fencing by watchdog is shown as a device of this name, in the last level. */
+export const WATCHDOG = "watchdog";
 
 export type FenceDocumentOf<Kind extends FenceDocument["kind"]> = Extract<FenceDocument, { kind: Kind }>;
 
@@ -12,13 +16,18 @@ export async function fenceDocument(
 ): Promise<FenceDocument | undefined> {
   const { fencing } = handle;
   const nodes = fencing.nodes().map(({ node, levels, delayMs }) => {
-    return { node, levels: levels.map((level) => [...level]), delayMs };
+    return {
+      node,
+      levels: [...levels.map((level) => [...level]), ...(fencing.byWatchdog ? [[WATCHDOG]] : [])],
+      delayMs,
+    };
   });
   switch (question.command) {
     case "fence-list": {
       const devices = await fencing.devices();
       const listed = devices.map((device) => ({ ...device, nodes: [...device.nodes] }));
-      return { kind: "list", schemaVersion: 1, action: fencing.action, devices: listed, nodes };
+      const own = fencing.byWatchdog ? [{ name: WATCHDOG, nodes: nodes.map(({ node }) => node) }] : [];
+      return { kind: "list", schemaVersion: 1, action: fencing.action, devices: [...listed, ...own], nodes };
     }
     case "fence-status": {
       const cases = (handle.status().policy.fencing ?? []).map((one) => ({ ...one }));
@@ -26,7 +35,7 @@ export async function fenceDocument(
     }
     case "fence-test": {
       if (!nodes.some(({ node }) => node === question.node)) return undefined;
-      const { node, ok, devices } = await fencing.test(question.node);
+      const { node, ok, devices } = withWatchdog(await fencing.test(question.node), handle);
       return {
         kind: "test",
         schemaVersion: 1,
@@ -42,4 +51,23 @@ export async function fenceDocument(
       return { kind: "history", schemaVersion: 1, records };
     }
   }
+}
+
+function withWatchdog({ node, ok, devices }: NodeTest, handle: ClusterHandle): NodeTest {
+  if (!handle.fencing.byWatchdog) return { node, ok, devices };
+  const { state = "unknown", reason } =
+    handle.status().policy.watchdogs?.find((one) => one.node === node) ?? {};
+  const problem =
+    state === "armed"
+      ? undefined
+      : `of ${node} is ${state.replace("-", " ")}${reason === undefined ? "" : `: ${reason}`}`;
+  const level = (devices.at(-1)?.level ?? 0) + 1;
+  const own = {
+    device: WATCHDOG,
+    level,
+    lists: true,
+    status: "unknown",
+    ...(problem !== undefined && { problem }),
+  } as const;
+  return { node, ok: ok || problem === undefined, devices: [...devices, own] };
 }

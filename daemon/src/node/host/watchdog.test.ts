@@ -38,51 +38,66 @@ const isOpen = (): boolean =>
 const events = () => log.events.map(({ level, event }) => `${level} ${event}`);
 
 describe("the watchdog device", () => {
-  it("gets its timeout, is fed, and is disarmed when the daemon ends", () => {
-    const requested: unknown[] = [];
-    const setTimeout = (use: unknown) => (requested.push(use), undefined);
-    const watchdog = Watchdog.open({ device, timeoutSeconds: 31 }, log, setTimeout);
-    watchdog.feed();
-    watchdog.feed();
+  it("is fed, and is disarmed when the daemon ends", () => {
+    const watchdog = new Watchdog(device, log);
+    watchdog.feed(31_000);
+    watchdog.feed(31_000);
     watchdog.close(true);
-    watchdog.feed();
+    watchdog.feed(31_000);
     expect(written()).toBe("\0\0V");
-    expect(requested).toEqual([{ device, timeoutSeconds: 31 }]);
-    expect(events()).toEqual(["info watchdog.opened"]);
+    expect(events()).toEqual(["warn watchdog.own-timeout"]);
   });
 
   it("stays armed if the daemon does not end cleanly", () => {
-    const watchdog = Watchdog.open({ device, timeoutSeconds: 31 }, log, () => undefined);
-    watchdog.feed();
+    const watchdog = new Watchdog(device, log);
+    watchdog.feed(31_000);
     watchdog.close(false);
     expect(written()).toBe("\0");
     expect(events()).toContain("error watchdog.left-armed");
   });
 
-  it("keeps its own timeout, with a warning, if that cannot be set", () => {
-    Watchdog.open({ device, timeoutSeconds: 31 }, log).close(true);
-    expect(events()).toEqual(["warn watchdog.own-timeout"]);
-  });
-
   it("is never fed or disarmed again after a request to reset the machine", () => {
-    const watchdog = Watchdog.open({ device, timeoutSeconds: 31 }, log, () => undefined);
-    watchdog.feed();
+    const watchdog = new Watchdog(device, log);
+    watchdog.feed(31_000);
     expect(watchdog.stopFeeding("reset of this node")).toBe(31_000);
     expect(watchdog.stopFeeding("again")).toBe(31_000);
-    watchdog.feed();
+    watchdog.feed(31_000);
     watchdog.close(true);
     expect(written()).toBe("\0");
     expect(isOpen()).toBe(true);
-    expect(events()).toEqual(["info watchdog.opened", "error watchdog.starved"]);
+    expect(events().slice(1)).toEqual(["error watchdog.starved"]);
   });
 
-  it("is reported as an error if it is missing, and the node runs without it", () => {
-    const missing = join(directory, "missing");
-    const watchdog = Watchdog.open({ device: missing, timeoutSeconds: 31 }, log);
-    watchdog.feed();
+  it("is reported once if it is missing, and is opened when it appears", () => {
+    const later = join(directory, "later");
+    const watchdog = new Watchdog(later, log);
+    watchdog.feed(31_000);
+    expect(watchdog.feed(31_000)).toEqual({
+      armed: false,
+      reason: expect.stringContaining("modprobe softdog"),
+    });
     expect(watchdog.stopFeeding("reset of this node")).toBeUndefined();
-    watchdog.close(true);
     expect(events()).toEqual(["error watchdog.missing"]);
+    writeFileSync(later, "");
+    expect(watchdog.feed(31_000).armed).toBe(true);
+    watchdog.close(true);
+  });
+
+  it.each(["a file", "/dev/null"])("does not count for fencing if it is %s", (what) => {
+    const path = what === "a file" ? device : what;
+    const watchdog = Object.assign(new Watchdog(path, log), { fences: true });
+    expect(watchdog.feed(5000)).toEqual({ armed: false, reason: `${path} is not a watchdog` });
+    expect([written(), isOpen()]).toEqual(["", false]);
+  });
+
+  it("is disarmed by a later daemon that no longer uses it", () => {
+    const run = mkdtempSync(join(directory, "run"));
+    new Watchdog(device, log, run).feed(5000);
+    const next = new Watchdog(device, log, run);
+    next.disarmLeftover(device);
+    expect(written()).toBe("\0");
+    next.disarmLeftover();
+    expect([written(), readdirSync(run)]).toEqual(["V", []]);
   });
 });
 
@@ -92,10 +107,19 @@ describe("a node with a watchdog and programs", () => {
     const parts: Partial<ClusterModel> = { watchdog: { device, timeoutSeconds: 3 }, clients, timings };
     return parts as ClusterModel;
   };
+  const started = (clients?: ClusterModel["clients"], fences = false): Companions => {
+    const companions = new Companions(model(clients), new NodeClock(), log);
+    companions.useWatchdog(fences);
+    return companions;
+  };
+
+  it("leaves the watchdog to the engine if it fences", () => {
+    started([], true).observer.pulsed?.();
+    expect(isOpen()).toBe(false);
+  });
 
   it("feeds the watchdog with each status message", async () => {
-    const companions = new Companions(model(), new NodeClock(), log);
-    companions.observer.pulsed?.();
+    const companions = started();
     companions.observer.pulsed?.();
     const end = await companions.end({ kind: "left", reason: "every group was stopped or handed over" });
     expect(written()).toBe("\0\0V");
@@ -103,18 +127,17 @@ describe("a node with a watchdog and programs", () => {
   });
 
   it("lets plugins reset the machine by the watchdog", async () => {
-    const companions = new Companions(model(), new NodeClock(), log);
-    companions.observer.pulsed?.();
-    expect(companions.selfReset.stopFeeding("reset of this node")).toBe(3000);
+    const companions = started();
+    expect(companions.watchdog.stopFeeding("reset of this node")).toBe(3000);
     companions.observer.pulsed?.();
     await companions.end({ kind: "left", reason: "every group was stopped or handed over" });
     expect(written()).toBe("\0");
   });
 
   it("leaves the watchdog armed if a resource could not be stopped", async () => {
-    const companions = new Companions(model(), new NodeClock(), log);
+    const companions = started();
     await companions.end({ kind: "stuck", reason: "a resource could not be stopped" });
-    expect(written()).toBe("");
+    expect(written()).toBe("\0");
   });
 
   it("stops, with a failure, when a failfast program fails", async () => {
@@ -124,7 +147,7 @@ describe("a node with a watchdog and programs", () => {
       program: "/bin/false",
       command: "/bin/false",
     } as const;
-    const companions = new Companions(model([client]), new NodeClock(), log);
+    const companions = started([client]);
     const requests: OperatorRequest[] = [];
     const asked = new Promise<void>((resolve) => {
       const request = (one: OperatorRequest) => {
@@ -140,6 +163,6 @@ describe("a node with a watchdog and programs", () => {
     const end = await companions.end({ kind: "left", reason: "every group was stopped or handed over" });
     expect(requests).toEqual([{ kind: "stop" }]);
     expect(end).toMatchObject({ failed: true, reason: expect.stringContaining("/bin/false exited with 1") });
-    expect(written()).toBe("");
+    expect(written()).toBe("\0");
   });
 });

@@ -1,106 +1,135 @@
-// Feeds the kernel's watchdog while the engine makes progress. After an orderly end it is disarmed; after any other it resets the machine.
-import { spawnSync } from "node:child_process";
-import { closeSync, constants, fstatSync, openSync, readFileSync, writeSync } from "node:fs";
-import { basename } from "node:path";
-import type { WatchdogUse } from "@systole/core";
-import type { Logger } from "@systole/core/ports";
+// Feeds the kernel's watchdog. After an orderly end it is disarmed; after any other it resets the machine, unless the next daemon feeds it in time.
+import {
+  closeSync,
+  constants,
+  fstatSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+  writeSync,
+} from "node:fs";
+import { join } from "node:path";
+import type { WatchdogDevice } from "@systole/core";
+import { errorText, type Logger, type WatchdogState } from "@systole/core/ports";
 import { orUndefined } from "../../kit/or-undefined.js";
+import { disarm, hasNoWayOut, type OpenDevice, openDevice, openFailure } from "./watchdog-device.js";
 
-const KEEP_ALIVE = Uint8Array.of(0);
-/** The "magic close" character: after it, closing the device disarms it. */
-const MAGIC_CLOSE = new TextEncoder().encode("V");
-/** Opens a path without its device; Node has no constant for it. */
-const O_PATH = 0o10000000;
-const SET_TIMEOUT_MS = 5000;
+export const DEFAULT_WATCHDOG = "/dev/watchdog";
+const SYSRQ = "/proc/sysrq-trigger";
 
-/** Asks the device for a timeout. Returns what went wrong, as a sentence, or undefined. */
-type SetTimeout = (use: WatchdogUse) => string | undefined;
+export class Watchdog implements WatchdogDevice {
+  /** The peers count on the device, so one with a flaw is not used. */
+  fences = false;
+  private open: OpenDevice | undefined;
+  private timeoutMs = 0;
+  private problem: string | undefined;
+  /** `starved`: the device is never fed or disarmed again. */
+  private phase: "fed" | "starved" | "closed" = "fed";
+  /** Names the device that a daemon has left armed. */
+  private readonly armedFile: string | undefined;
 
-export class Watchdog {
-  private failed = false;
-  private starved = false;
-
-  private constructor(
-    private readonly device: string,
-    private descriptor: number | undefined,
+  constructor(
+    private readonly path: string,
     private readonly log: Logger,
-    /** How long the device waits before it resets the machine. Its own timeout where ours could not be set. */
-    private readonly timeoutSeconds: number,
-  ) {}
-
-  /** Never throws: without the device the node runs without a watchdog, and an error is logged. */
-  static open(use: WatchdogUse, log: Logger, setTimeout: SetTimeout = setByWdctl): Watchdog {
-    let descriptor: number | undefined;
-    let timeoutSeconds = use.timeoutSeconds;
-    try {
-      const problem = setTimeout(use);
-      descriptor = openSync(use.device, constants.O_WRONLY | constants.O_NONBLOCK);
-      const fields = { device: use.device, timeoutSeconds: use.timeoutSeconds };
-      if (problem === undefined) log.info("watchdog.opened", fields);
-      else {
-        timeoutSeconds = ownTimeout(use.device) ?? timeoutSeconds;
-        log.warn("watchdog.own-timeout", { device: use.device, wantedSeconds: use.timeoutSeconds, problem });
-      }
-    } catch (error) {
-      const advice = "this node runs unwatched; load the driver (modprobe softdog) or correct the path";
-      log.error("watchdog.missing", { device: use.device, error, advice });
-    }
-    return new Watchdog(use.device, descriptor, log, timeoutSeconds);
+    runDirectory?: string,
+  ) {
+    this.armedFile = runDirectory === undefined ? undefined : join(runDirectory, "watchdog");
   }
 
-  /** Called at each pulse of the engine. */
-  feed(): void {
-    if (!this.starved) this.write(KEEP_ALIVE);
+  /** Opens the device if it is not open. A problem is logged once. */
+  feed(timeoutMs: number): WatchdogState {
+    if (this.phase === "fed") {
+      const problem = (this.open === undefined ? this.arm(timeoutMs) : undefined) ?? this.write("\0");
+      const event = this.open === undefined ? "watchdog.missing" : "watchdog.write-failed";
+      if (problem !== undefined && problem !== this.problem)
+        this.log.error(event, { device: this.path, error: problem });
+      this.problem = problem;
+    }
+    return this.problem === undefined
+      ? { armed: true, timeoutMs: this.timeoutMs }
+      : { armed: false, reason: this.problem };
   }
 
   /** Stops feeding the device for good. Returns how soon it resets the machine, in ms; undefined without a device. */
   stopFeeding(reason: string): number | undefined {
-    if (this.descriptor === undefined) return undefined;
-    const { device, timeoutSeconds } = this;
-    if (!this.starved) this.log.error("watchdog.starved", { device, timeoutSeconds, reason });
-    this.starved = true;
-    return timeoutSeconds * 1000;
+    if (this.open === undefined) return undefined;
+    const { path: device, timeoutMs } = this;
+    if (this.phase === "fed")
+      this.log.error("watchdog.starved", { device, timeoutSeconds: timeoutMs / 1000, reason });
+    this.phase = "starved";
+    return timeoutMs;
   }
 
-  /** `orderly`: this node has stopped all its groups. Otherwise the device stays armed and resets the machine. */
+  /** Without writing buffers to the disks. If the kernel refuses, the device resets the machine. */
+  reset(action: "off" | "reset"): void {
+    this.phase = "starved";
+    const letter = action === "off" ? "o" : "b";
+    if (this.open?.kind === "stand-in") this.write(letter);
+    if (this.open?.kind === "watchdog") orUndefined(() => writeFileSync(SYSRQ, letter));
+  }
+
+  /** `orderly`: this node has stopped all its groups. Otherwise the device stays armed. */
   close(orderly: boolean): void {
+    if (this.phase !== "fed") return;
+    this.phase = "closed";
+    const { open } = this;
+    if (open === undefined) return orderly ? this.disarmLeftover() : undefined;
     // Some drivers disarm at any close, so the device stays open until this process ends.
-    if (this.descriptor === undefined || this.starved) return;
-    if (orderly) this.write(MAGIC_CLOSE);
-    else this.log.error("watchdog.left-armed", { device: this.device, advice: "it resets this machine" });
-    closeSync(this.descriptor);
-    this.descriptor = undefined;
+    if (!orderly)
+      return this.log.error("watchdog.left-armed", { device: this.path, advice: "it resets this machine" });
+    disarm(open.descriptor);
+    this.open = undefined;
+    this.noteArmed(undefined);
   }
 
-  private write(bytes: Uint8Array): void {
-    if (this.descriptor === undefined) return;
+  /** Disarms the device that the last daemon has left armed, unless it is `kept`. */
+  disarmLeftover(kept?: string): void {
+    const { armedFile } = this;
+    const path = armedFile && orUndefined(() => readFileSync(armedFile, "utf8"));
+    if (!path || path === kept) return;
+    orUndefined(() => disarm(openSync(path, constants.O_WRONLY | constants.O_NONBLOCK)));
+    this.noteArmed(undefined);
+  }
+
+  /** Returns the problem, if there is one. */
+  private arm(wantedMs: number): string | undefined {
+    const { path: device, fences, log } = this;
+    if (fences && hasNoWayOut(device))
+      return `${device} cannot be disarmed, so each stop of the daemon would reset the machine; load its driver with nowayout=0`;
+    const wantedSeconds = Math.ceil(wantedMs / 1000);
+    let open: OpenDevice;
     try {
-      writeSync(this.descriptor, bytes);
-      this.failed = false;
+      open = openDevice(device, wantedSeconds);
     } catch (error) {
-      if (!this.failed) this.log.error("watchdog.write-failed", { device: this.device, error });
-      this.failed = true;
+      return openFailure(device, error);
+    }
+    if (fences && open.flaw !== undefined) {
+      // A file that was named by mistake is not written to.
+      (fstatSync(open.descriptor).isCharacterDevice() ? disarm : closeSync)(open.descriptor);
+      return open.flaw;
+    }
+    const { timeoutSeconds } = (this.open = open);
+    this.timeoutMs = (timeoutSeconds ?? wantedSeconds) * 1000;
+    this.noteArmed(device);
+    const problem = open.flaw ?? `its own timeout counts: ${timeoutSeconds} s`;
+    if (timeoutSeconds === wantedSeconds) log.info("watchdog.opened", { device, timeoutSeconds });
+    else log.warn("watchdog.own-timeout", { device, wantedSeconds, problem });
+    return undefined;
+  }
+
+  private noteArmed(path: string | undefined): void {
+    const { armedFile } = this;
+    if (armedFile === undefined) return;
+    orUndefined(() => (path === undefined ? rmSync(armedFile) : writeFileSync(armedFile, path)));
+  }
+
+  private write(text: string): string | undefined {
+    try {
+      if (this.open !== undefined) writeSync(this.open.descriptor, text);
+      return undefined;
+    } catch (error) {
+      return `${this.path} cannot be written: ${errorText(error)}`;
     }
   }
-}
-
-/** Through `wdctl`, which opens the device for a moment before we do. */
-function setByWdctl({ device, timeoutSeconds }: WatchdogUse): string | undefined {
-  const probe = openSync(device, O_PATH);
-  const isDevice = fstatSync(probe).isCharacterDevice();
-  closeSync(probe);
-  if (!isDevice) return "it is no device, so it has no timeout";
-  const args = ["--settimeout", String(timeoutSeconds), device];
-  const done = spawnSync("wdctl", args, { encoding: "utf8", timeout: SET_TIMEOUT_MS });
-  if (done.status === 0) return undefined;
-  const why = done.error?.message ?? done.stderr.trim();
-  const own = ownTimeout(device);
-  return `wdctl could not set it (${why}); its own timeout counts${own === undefined ? "" : `: ${own} s`}`;
-}
-
-/** The device's current timeout in seconds; undefined if sysfs does not report it. */
-function ownTimeout(device: string): number | undefined {
-  const name = basename(device) === "watchdog" ? "watchdog0" : basename(device);
-  const seconds = Number(orUndefined(() => readFileSync(`/sys/class/watchdog/${name}/timeout`, "utf8")));
-  return seconds > 0 ? seconds : undefined;
 }

@@ -19,6 +19,7 @@ export function alertsOf(status: Situation, reported: readonly Alert[] = []): Al
     ...ownAlerts(status),
     ...diskAlerts(status),
     ...fenceAlerts(status),
+    ...watchdogAlerts(status),
     ...nodeAlerts(status),
     ...linkAlerts(status),
     ...unheardAlerts(status),
@@ -125,6 +126,27 @@ function fenceAlerts({ fencing = [] }: Situation): readonly Alert[] {
       `if you are sure that its machine is off, run \`systole fence confirm ${node}\``,
     ),
   );
+}
+
+/** A watchdog that is not armed is an obstacle to the groups that need it. */
+function watchdogAlerts({ node, nodes }: Situation): readonly Alert[] {
+  return nodes.flatMap(({ name, state, watchdog }) => {
+    if (watchdog?.state === "unused" && state === "active") {
+      const advice = `give ${name} the same version and configuration, and run \`systole restart-daemon\` there`;
+      return degraded(
+        "cannot-fence",
+        [name],
+        `${name} does not fence by watchdog, so ${node} cannot count on that`,
+        advice,
+      );
+    }
+    if (name !== node || watchdog?.state !== "armed" || watchdog.reason === undefined) return [];
+    return degraded(
+      "mailbox-unusable",
+      [node],
+      `${node} can serve only while all nodes hear it: ${watchdog.reason}`,
+    );
+  });
 }
 
 function nodeAlerts(status: Situation): readonly Alert[] {

@@ -16,9 +16,15 @@ import { alertsOf, type Situation } from "./alerts.js";
 import type { FullDisk } from "./asked-checks.js";
 import type { Alert, StatusDocument } from "./status-schema.js";
 
-function nodeDocument(node: NodeView, { keys, lateBeats }: ClusterStatus): StatusDocument["nodes"][number] {
+function nodeDocument(
+  node: NodeView,
+  { keys, lateBeats, policy }: ClusterStatus,
+): StatusDocument["nodes"][number] {
   const frames = keys?.peers.find((peer) => peer.node === node.name)?.sends;
   const late = lateBeats?.get(node.name);
+  const [watchdog] = (policy.watchdogs ?? []).flatMap(({ node: name, ...one }) =>
+    name === node.name ? one : [],
+  );
   const { name, kind, state, reason, dialect, generation, weight, site, links } = node;
   return {
     name,
@@ -31,6 +37,7 @@ function nodeDocument(node: NodeView, { keys, lateBeats }: ClusterStatus): Statu
     ...(frames !== undefined && { frames }),
     ...(site !== undefined && { site }),
     links: links.map((link) => ({ name: link.name, state: link.state })),
+    ...(watchdog !== undefined && { watchdog }),
     ...(late !== undefined && { late: { ...late } }),
   };
 }

@@ -13,6 +13,15 @@ export const FenceCase = z.object({
   nextInMs: Count.optional().describe("time until the next attempt; absent when none is planned"),
 });
 
+const Watchdog = z.object({
+  state: z
+    .enum(["armed", "not-armed", "unknown", "unused"])
+    .describe("as the node has reported it last; `unused`: that node does not fence by watchdog"),
+  timeoutMs: Count.optional().describe("the timeout that an armed device really has"),
+  waitMs: Count.describe("how long the node must be silent before it counts as fenced"),
+  reason: z.string().optional().describe("why it is not armed, or why the node cannot rely on its mailbox"),
+});
+
 const RunState = z.enum(["stopped", "starting", "started", "stopping", "failed", "unknown"]);
 const Resource = z.object({
   name: z.string().describe("as written in the configuration"),
@@ -90,6 +99,7 @@ const Node = z.object({
     ),
   site: z.string().optional().describe("as set by `systole node site`; absent: none"),
   links: z.array(z.object({ name: z.string(), state: z.enum(["up", "dead"]) })),
+  watchdog: Watchdog.optional().describe("absent: no fence ends in the watchdog"),
   late: z
     .object({ times: Count, longestMs: Count })
     .optional()

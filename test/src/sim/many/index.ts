@@ -11,12 +11,13 @@ import { allBranches, coverageTable } from "../coverage/report.js";
 import { AUTHENTICATOR } from "../simulated-cluster.js";
 import type { Asked, LivedSeed } from "./worker.js";
 
-const USAGE = `Usage: npm run sim -- [--seeds N] [--from SEED] [--fresh N] [--mixed | --placed] [--coverage [--json FILE]] [--record]
+const USAGE = `Usage: npm run sim -- [--seeds N] [--from SEED] [--fresh N] [--mixed | --placed | --watchdog] [--coverage [--json FILE]] [--record]
   --seeds N    number of simulated lives (default 1000)
   --from SEED  seed of the first life; each further life has the next number (default 1)
   --fresh N    run N more lives with random new seeds, which are printed
   --mixed      simulate clusters of one node with Systole and one with heartbeat
   --placed     simulate clusters with placement rules
+  --watchdog   simulate clusters that fence by watchdog or by a shared disk
   --coverage   print which share of the engine and of the message code was reached
   --json FILE  with --coverage: write every branch to a file, as JSON
   --record     record the decisions of these lives; later runs report lives whose decisions have changed
@@ -49,6 +50,7 @@ function wanted(args: readonly string[]): Wanted {
       record: { type: "boolean" },
       mixed: { type: "boolean" },
       placed: { type: "boolean" },
+      watchdog: { type: "boolean" },
     },
   });
   const from = wholeNumber("from", values.from ?? "1");
@@ -61,10 +63,12 @@ function wanted(args: readonly string[]): Wanted {
     { length: wholeNumber("fresh", values.fresh ?? "0") },
     (_, index) => first + index,
   );
-  const { mixed = false, placed = false, coverage = false, json, record = false } = values;
-  if (mixed && placed) throw new Error("--mixed and --placed are two kinds of lives: write one of them");
+  const { coverage = false, json, record = false } = values;
+  const [kind, other] = (["mixed", "placed", "watchdog"] as const).filter((one) => values[one] === true);
+  if (other !== undefined)
+    throw new Error(`--${kind} and --${other} are two kinds of lives: write one of them`);
   if (json !== undefined && !coverage) throw new Error("--json FILE is for --coverage");
-  return { seeds, fresh, kind: mixed ? "mixed" : placed ? "placed" : undefined, coverage, json, record };
+  return { seeds, fresh, kind, coverage, json, record };
 }
 
 function wholeNumber(option: string, text: string): number {

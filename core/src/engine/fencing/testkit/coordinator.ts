@@ -1,6 +1,7 @@
 // For tests: the fencing cases of one node, with a clock, and fence devices that answer when the test wants it.
 import type { FencingRules, NodeView, PolicyOutput } from "../../../ports/index.js";
-import { DEFAULT_RULES, FencingCases } from "../fencing.js";
+import { DEFAULT_RULES } from "../fence-case.js";
+import { FencingCases } from "../fencing.js";
 import type { Race } from "../race.js";
 
 const FAILURE = { ok: false, kind: "error", reason: "no answer" } as const;

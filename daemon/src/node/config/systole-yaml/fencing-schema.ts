@@ -84,6 +84,18 @@ export const Fencing = mapping({
     .describe(
       "Time that the part of a divided cluster with fewer groups waits before it fences, e.g. `5s`, so that the part with more groups survives.",
     ),
+  watchdog: z
+    .boolean("write true or false")
+    .optional()
+    .describe(
+      "Whether the side with the quorum counts a silent node as fenced when its watchdog has had its time: `true`, or `false` (default). Needs no fence device.",
+    ),
+  "watchdog-timeout": duration({ leastMs: 3000 })
+    .refine((ms) => ms <= MAX_HOOK_MS && ms % 1000 === 0, "write whole seconds, at most `10m`")
+    .optional()
+    .describe(
+      "Timeout of the watchdog, for `watchdog` and for a shared disk, e.g. `10s`. A node that has lost the quorum is reset if it needs much longer to stop its groups.",
+    ),
   retry: Retry.optional().describe("When a failed fence is tried again."),
   nodes: z
     .record(z.string(), Node, MAPPING)

@@ -1,0 +1,37 @@
+// Refuses clusters in which fencing by watchdog would let two nodes write. Pure.
+import type { Problems } from "./problem.js";
+import { writtenIsolation } from "./systole-yaml/isolation.js";
+import type { SystoleSettings } from "./systole-yaml/parse-systole-yaml.js";
+
+/** Quorums that can grant to both sides of a cut. */
+const GRANTS_TO_BOTH = /^(?:ping|mqtt:.*)$/;
+const SBD_PLUGIN = /^(?:@systole\/)?fence-sbd$/;
+
+export function checkWatchdog(
+  { settings, place }: SystoleSettings,
+  deadMs: number,
+  problems: Problems,
+): void {
+  const { fencing = {}, quorum = [], membership = "heartbeat", plugins = [] } = settings;
+  const timeoutMs = fencing["watchdog-timeout"];
+  if (timeoutMs !== undefined && timeoutMs < deadMs) {
+    const message = `a daemon that is only late, or is being restarted, would reset its machine; write at least \`${Math.ceil(deadMs / 1000)}s\`, or shorten deadtime`;
+    problems.error(place("fencing", "watchdog-timeout"), "watchdog.unsafe", message);
+  }
+  const byQuorum = fencing.watchdog === true;
+  if (membership !== "heartbeat" && (byQuorum || plugins.some(({ use }) => SBD_PLUGIN.test(use)))) {
+    const message = `fencing by watchdog or shared disk needs each node to hear all others, which the membership ${membership} does not do; delete this key`;
+    problems.error(place("membership"), "watchdog.unsafe", message);
+  }
+  if (!byQuorum) return;
+  if (quorum.every((name) => GRANTS_TO_BOTH.test(name))) {
+    const both = quorum.length === 0 ? "without a quorum" : `with the quorum ${quorum.join(" and ")}`;
+    const message = `${both} both sides of a cut could serve, and each would count the other as fenced; add a witness, or with three nodes the quorum majority. A ping node is not enough`;
+    problems.error(place("fencing", "watchdog"), "watchdog.unsafe", message);
+  }
+  const written = writtenIsolation(settings);
+  if (written !== undefined && written.policy !== "release") {
+    const message = `${written.sentence}, but with fencing by watchdog a node without quorum must stop its groups; delete this key`;
+    problems.error(place(...written.path), "watchdog.unsafe", message);
+  }
+}
