@@ -133,6 +133,14 @@ describe("a fence agent", () => {
     expect([...calls.matchAll(/action=(\w+)/g)].map(([, action]) => action)).toEqual(["off"]);
   });
 
+  it("that has only the action off, like fence_kdump, uses it for a reset", async () => {
+    const { device } = await open(
+      { parameters: ["nodename"], actions: ["off"], body: '[ "$action" = off ]' },
+      { hosts: { one: {} } },
+    );
+    expect(await device.execute("reset", "one", live())).toEqual({ ok: true });
+  });
+
   it("without the action off reports an error and is not run", async () => {
     const { device, directory } = await open(
       { parameters: ["plug"], actions: ["reboot"], body: `${RECORD} exit 0` },

@@ -1,5 +1,6 @@
 // A fence device that runs one fence agent: it finds the node's plug, runs the agent, and translates its exit code.
 import {
+  type ClusterAccess,
   endingOf,
   type FenceAction,
   type FenceDevice,
@@ -12,7 +13,6 @@ import {
   readParameters,
   runAgentProgram,
   type SecretPlaces,
-  type SecretSource,
   errorText,
 } from "@systole/sdk";
 import {
@@ -22,6 +22,7 @@ import {
   plugParameter,
   wantsNodeName,
 } from "./agent-metadata.js";
+import { correctedParameters, type Quirks, quirksOf, type Sources } from "./agent-quirks.js";
 import type { DeviceConfig } from "./agents-config.js";
 
 export interface AgentDeviceInit {
@@ -31,24 +32,34 @@ export interface AgentDeviceInit {
   readonly directory: string;
   readonly places: SecretPlaces;
   readonly processes: Processes;
+  readonly cluster: ClusterAccess;
   readonly log: Logger;
 }
 
 type Failure = Extract<FenceResult, { readonly ok: false }>;
 type Outcome<Value> = { readonly ok: true; readonly value: Value } | Failure;
-type Sources = Readonly<Record<string, SecretSource>>;
 
 const STATUS_OFF = 2;
+/** What an agent prints when it skips `off` because of the status. */
+const NOTHING_DONE = "Success: Already OFF";
 
 export class AgentDevice implements FenceDevice {
   readonly leavesRunning: boolean;
+  private readonly quirks: Quirks;
 
   constructor(private readonly init: AgentDeviceInit) {
-    this.leavesRunning = init.description.leavesRunning;
+    const { agent, parameters, hosts = {} } = init.settings;
+    const ofNodes = Object.values(hosts).filter((own) => typeof own !== "string");
+    this.quirks = quirksOf(agent, [parameters, ...ofNodes]);
+    this.leavesRunning = init.description.leavesRunning || this.quirks.leavesRunning === true;
+    const advice = this.refusal() ?? this.quirks.advice;
+    if (advice !== undefined) init.log.warn("fence.advice", { advice });
   }
 
   async execute(action: FenceAction, node: string, signal: AbortSignal): Promise<FenceResult> {
     if (signal.aborted) return { ok: false, kind: "timeout", reason: "cancelled before it began" };
+    const refusal = this.refusal(action);
+    if (refusal !== undefined) return { ok: false, kind: "error", reason: refusal };
     const target = await this.target(node, signal);
     if (!target.ok) return target;
     const { agent } = this.init.settings;
@@ -64,24 +75,22 @@ export class AgentDevice implements FenceDevice {
   }
 
   async status(node: string, signal: AbortSignal): Promise<"on" | "off" | "unknown"> {
-    if (!this.init.description.actions.includes("status")) return "unknown";
-    const target = await this.target(node, signal);
-    if (!target.ok) return "unknown";
-    const run = await this.run("status", target.value, signal);
-    if (!run.ok) return "unknown";
-    if (run.value.exitCode === 0) return "on";
-    return run.value.exitCode === STATUS_OFF ? "off" : "unknown";
+    if (this.quirks.isBlind === true || this.refusal() !== undefined) return "unknown";
+    const status = await this.agentStatus(node, signal);
+    return status === "off" && (await this.unfencingProblem(signal)) !== undefined ? "unknown" : status;
   }
 
   async problem(node: string, signal: AbortSignal): Promise<string | undefined> {
+    const refusal = this.refusal();
+    if (refusal !== undefined) return refusal;
     const action = ["status", "monitor"].find((one) => this.init.description.actions.includes(one));
     if (action === undefined) return undefined;
     const target = await this.target(node, signal);
     const run = target.ok ? await this.run(action, target.value, signal) : target;
     if (!run.ok) return run.reason;
     const { exitCode } = run.value;
-    const isAnswer = exitCode === 0 || (action === "status" && exitCode === STATUS_OFF);
-    return isAnswer ? undefined : this.failed(action, run.value).reason;
+    if (action === "status" && exitCode === STATUS_OFF) return this.unfencingProblem(signal);
+    return exitCode === 0 ? undefined : this.failed(action, run.value).reason;
   }
 
   async list(signal: AbortSignal): Promise<readonly string[]> {
@@ -90,6 +99,40 @@ export class AgentDevice implements FenceDevice {
     const plugs = await this.plugs(signal);
     if (!plugs.ok) throw new Error(plugs.reason);
     return nodeNames(plugs.value);
+  }
+
+  /** Why the agent must not be run for this action, or for any. Undefined: it may. */
+  private refusal(action?: FenceAction): string | undefined {
+    const { settings, description } = this.init;
+    if (this.quirks.unsafe !== undefined) return `${settings.agent} cannot be used: ${this.quirks.unsafe}`;
+    if (action !== "on" || !description.needsUnfencing) return undefined;
+    // Run here, it would register this node under the key of the fenced one.
+    return `only the node itself can undo this fence: run \`${settings.agent} --action=on\` on it when it starts`;
+  }
+
+  /**
+   * For an agent that needs unfencing, "off" only says that a node has no key on the disks. That keeps it from writing only if the disks are reserved,
+   * which the key of this node shows. Undefined: "off" can be believed.
+   */
+  private async unfencingProblem(signal: AbortSignal): Promise<string | undefined> {
+    const { settings, description, cluster } = this.init;
+    if (!description.needsUnfencing) return undefined;
+    const { node } = cluster.view();
+    if ((await this.agentStatus(node, signal)) === "on") return undefined;
+    return (
+      `${settings.agent} finds no key of ${node} on the disks, so they may be open to every node: ` +
+      `list all nodes under hosts, and run \`${settings.agent} --action=on\` on each before Systole starts`
+    );
+  }
+
+  private async agentStatus(node: string, signal: AbortSignal): Promise<"on" | "off" | "unknown"> {
+    if (!this.init.description.actions.includes("status")) return "unknown";
+    const target = await this.target(node, signal);
+    if (!target.ok) return "unknown";
+    const run = await this.run("status", target.value, signal);
+    if (!run.ok) return "unknown";
+    if (run.value.exitCode === 0) return "on";
+    return run.value.exitCode === STATUS_OFF ? "off" : "unknown";
   }
 
   /** Returns the parameters that select this node. The agent's list is read each time, because a machine may have moved to another plug. */
@@ -125,8 +168,21 @@ export class AgentDevice implements FenceDevice {
 
   private async perform(action: string, target: Sources, signal: AbortSignal): Promise<FenceResult> {
     const run = await this.run(action, target, signal);
-    if (!run.ok) return run;
-    return run.value.exitCode === 0 ? { ok: true } : this.failed(action, run.value);
+    if (!run.ok) return run.kind === "timeout" ? this.timedOut(run) : run;
+    if (run.value.exitCode !== 0) return this.failed(action, run.value);
+    if (action !== "off" || !run.value.stdout.includes(NOTHING_DONE)) return { ok: true };
+    // The message in the mailbox may be only a moment old. `reboot` always writes one, and waits.
+    if (this.quirks.isMailbox === true) return this.perform("reboot", target, signal);
+    const reason = await this.unfencingProblem(signal);
+    return reason === undefined ? { ok: true } : { ok: false, kind: "error", reason };
+  }
+
+  /** Also logs the advice, because the caller ignores an answer that comes after its time limit. */
+  private timedOut(failure: Failure): Failure {
+    const advice = this.quirks.timeoutAdvice;
+    if (advice === undefined) return failure;
+    this.init.log.warn("fence.advice", { advice });
+    return { ...failure, reason: `${failure.reason}; ${advice}` };
   }
 
   private failed(action: string, result: ProcessResult): Failure {
@@ -143,7 +199,7 @@ export class AgentDevice implements FenceDevice {
     try {
       const read = await readParameters({ ...settings.parameters, ...target }, places);
       secrets = read.secrets;
-      input = agentInput({ ...read.values, action });
+      input = agentInput({ ...correctedParameters(this.quirks, read.values), action });
     } catch (cause) {
       return { ok: false, kind: "error", reason: errorText(cause) };
     }

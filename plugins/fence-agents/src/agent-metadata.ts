@@ -27,19 +27,22 @@ export interface FenceAgentDescription {
   readonly actions: readonly string[];
   /** The agent separates nodes from disks or networks and does not stop them. Agents mark this by `automatic="1"` at their action `on`. */
   readonly leavesRunning: boolean;
+  /** The action `on` lets in the machine that runs it, so each node must run it for itself. Agents mark this by `on_target="1"` at that action. */
+  readonly needsUnfencing: boolean;
 }
 
 /** Throws an `Error` with the reason if the text is not the metadata of an agent. */
 export function parseMetadata(text: string): FenceAgentDescription {
   const root = documentOf(text).documentElement;
   if (root?.tagName !== "resource-agent") throw new Error("its outermost element is not <resource-agent>");
+  const actions = entriesOf(root, "actions", "action");
+  const on = actions.find((action) => nameOf(action) === "on");
   return {
     title: (root.getAttribute("shortdesc") ?? "").replaceAll(/\s+/g, " ").trim(),
     parameters: entriesOf(root, "parameters", "parameter").map(parameterOf),
-    actions: entriesOf(root, "actions", "action").map(nameOf),
-    leavesRunning: entriesOf(root, "actions", "action").some(
-      (action) => nameOf(action) === "on" && action.getAttribute("automatic") === "1",
-    ),
+    actions: actions.map(nameOf),
+    leavesRunning: on?.getAttribute("automatic") === "1",
+    needsUnfencing: on?.getAttribute("on_target") === "1",
   };
 }
 
@@ -118,6 +121,7 @@ export function agentActions(
   { actions, leavesRunning }: FenceAgentDescription,
   action: FenceAction,
 ): readonly string[] | undefined {
-  const sequences = action === "reset" ? [["reboot"], leavesRunning ? ["off"] : ["off", "on"]] : [[action]];
+  const resets = leavesRunning ? [["reboot"], ["off"]] : [["reboot"], ["off", "on"], ["off"]];
+  const sequences = action === "reset" ? resets : [[action]];
   return sequences.find((sequence) => sequence.every((step) => actions.includes(step)));
 }

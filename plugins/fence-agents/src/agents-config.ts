@@ -15,6 +15,7 @@ import {
   parseMetadata,
   plugParameter,
 } from "./agent-metadata.js";
+import { QUIRKS } from "./agent-quirks.js";
 
 const absolutePath = v.pipe(v.string(), v.startsWith("/", "must be an absolute path"));
 const name = v.pipe(
@@ -74,8 +75,8 @@ export const AgentsConfig = v.pipeAsync(
 export type CheckedConfig = v.InferOutput<typeof AgentsConfig>;
 
 function problemsOf({ agent, parameters: given, hosts }: DeviceConfig, lookup: Described | undefined) {
-  const unsuited = UNSUITED[agent];
-  if (unsuited !== undefined) return [`${agent} cannot be used: ${unsuited}`];
+  const unusable = QUIRKS[agent]?.unusable;
+  if (unusable !== undefined) return [`${agent} cannot be used: ${unusable}`];
   if (lookup?.ok !== true) return [lookup?.reason ?? `the metadata of ${agent} was not read`];
   const { description } = lookup;
   const names = Object.keys(given);
@@ -104,7 +105,7 @@ async function describeAgents(
   directory: string,
   agents: readonly string[],
 ): Promise<ReadonlyMap<string, Described>> {
-  const usable = agents.filter((agent) => UNSUITED[agent] === undefined);
+  const usable = agents.filter((agent) => QUIRKS[agent]?.unusable === undefined);
   const describe = async (agent: string) => [agent, await describeAgent(directory, agent)] as const;
   return new Map(await new Semaphore(DESCRIBED_AT_ONCE).map(usable, describe));
 }
@@ -205,9 +206,3 @@ function plugProblems(
   if (hasPlug || !isRequired) return [];
   return [`hosts.${node}: ${agent} needs to know the plug; write \`${node}: PLUG\``];
 }
-
-/** Agents whose success does not mean that a node has stopped, so that the cluster cannot rely on it. */
-const UNSUITED: Readonly<Record<string, string>> = {
-  fence_ack_manual: "it waits for an operator at a terminal; use the plugin fence-meatware instead",
-  fence_heuristics_ping: "its success means that a host answers a ping, not that a node is off",
-};

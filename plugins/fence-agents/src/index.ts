@@ -1,5 +1,5 @@
 /** Provides fence devices that run programs of the package `fence-agents`, one for each configured name. @packageDocumentation */
-import { definePlugin, FenceDevice, Logger, Processes } from "@systole/sdk";
+import { ClusterAccess, definePlugin, FenceDevice, Logger, Processes } from "@systole/sdk";
 import { LOCAL_SECRETS } from "@systole/sdk/node";
 import { AgentDevice } from "./agent-device.js";
 import { AgentsConfig } from "./agents-config.js";
@@ -14,8 +14,8 @@ const plugin = definePlugin({
       const description = descriptions.get(settings.agent);
       if (description === undefined) continue;
       host.provide(FenceDevice, name, {
-        inject: [Processes, Logger],
-        create: (processes, log) =>
+        inject: [Processes, ClusterAccess, Logger],
+        create: (processes, cluster, log) =>
           new AgentDevice({
             name,
             settings,
@@ -23,6 +23,7 @@ const plugin = definePlugin({
             directory,
             places: LOCAL_SECRETS,
             processes,
+            cluster,
             log: log.child({ device: name }),
           }),
       });

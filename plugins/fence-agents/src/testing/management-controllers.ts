@@ -66,12 +66,14 @@ export async function openControllers(...addresses: readonly string[]): Promise<
 const DIRECTORY = "/usr/sbin";
 
 export function deviceOpener(processes: Processes) {
-  const openDevice = async (settings: object, directory = DIRECTORY): Promise<FenceDevice> => {
+  const bootDevice = (settings: object, directory = DIRECTORY): Promise<TestHost> => {
     const config = { directory, devices: { rack: settings } };
-    const host = await TestHost.boot(plugin, { config, services: [service(Processes, processes)] });
-    return host.get(FenceDevice, "rack");
+    return TestHost.boot(plugin, { config, services: [service(Processes, processes)] });
   };
+  const openDevice = async (settings: object, directory = DIRECTORY): Promise<FenceDevice> =>
+    (await bootDevice(settings, directory)).get(FenceDevice, "rack");
   return {
+    bootDevice,
     openDevice,
     /** Returns the error that the configuration of the device causes; "" if it is valid. */
     problemWith: (settings: object, directory = DIRECTORY): Promise<string> =>
