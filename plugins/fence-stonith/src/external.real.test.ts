@@ -1,10 +1,11 @@
 // Runs the fence device contract with an unmodified `external` script of Debian's package, on simulated machines.
-import { chmod, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { chmod, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { NodeProcesses } from "@systole/core/node";
 import { contractFor, runContract } from "@systole/sdk/testkit";
 import { describe, expect, it } from "vitest";
+import { QUIRKS } from "./stonith-quirks.js";
 import { deviceOpener, hasPackage, type Hypervisor, openHypervisor } from "./testing/hypervisor.js";
 
 /** For one contract case. Each starts programs, which is slow on a busy machine. */
@@ -74,10 +75,40 @@ describe.runIf(hasPackage)("external/libvirt", () => {
       expect(await hypervisor.calls()).toContain("-c test://rack destroy one");
     }));
 
+  it("resets by a power cycle, because a guest may ignore a request to reboot", () =>
+    withHypervisor(async (hypervisor) => {
+      const device = await deviceOf(hypervisor);
+      expect(await device.execute("reset", "one", live())).toEqual({ ok: true });
+      expect(await hypervisor.calls()).toBe("-c test://rack destroy one\n-c test://rack start one\n");
+    }));
+
   it("lists no node on a node that may not use the device", async () => {
     const device = await openDevice({ ...libvirt, from: "elsewhere" });
     expect(await device.list(live())).toEqual([]);
     expect(await device.execute("off", "one", live())).toMatchObject({ ok: false, kind: "unknown-node" });
+  });
+});
+
+/** Scripts that were read, and need no entry in `QUIRKS`. Read a new one for the faults that `Quirks` lists before you add it here. */
+const ORDINARY =
+  "drac5 dracmc-telnet hetzner hmchttp ibmrsa ibmrsa-telnet ipmi ippower9258 kdumpcheck rackpdu riloe vcenter xen0-ha";
+
+describe.runIf(hasPackage)("the packaged scripts", () => {
+  it("are all classified", async () => {
+    const installed = await readdir("/usr/lib/stonith/plugins/external");
+    const isKnown = (name: string) => ORDINARY.split(" ").includes(name) || `external/${name}` in QUIRKS;
+    expect(installed.filter((name) => !isKnown(name))).toEqual([]);
+  });
+
+  it("external/ssh fails every test and fence, unless its risk is accepted", async () => {
+    const hostlist = "127.0.0.1";
+    const device = await openDevice({ type: "external/ssh", parameters: { hostlist } });
+    const reason = expect.stringContaining("answers no ping") as string;
+    expect(await device.problem?.(hostlist, live())).toEqual(reason);
+    // The script itself refuses `off`, so that it logs in nowhere even if this test fails.
+    expect(await device.execute("off", hostlist, live())).toEqual({ ok: false, kind: "error", reason });
+    const accepted = { type: "external/ssh", parameters: { hostlist, livedangerously: "yes" } };
+    expect(await (await openDevice(accepted)).problem?.(hostlist, live())).toBeUndefined();
   });
 });
 

@@ -30,6 +30,7 @@ import {
   type StonithType,
   words,
 } from "./stonith-programs.js";
+import { QUIRKS, type Quirks } from "./stonith-quirks.js";
 
 export interface StonithDeviceInit {
   readonly name: string;
@@ -49,7 +50,13 @@ type Hosts = { readonly ok: true; readonly hosts: readonly string[] } | Failure;
 const READABLE_BY_ALL = 0o004;
 
 export class StonithDevice implements FenceDevice {
-  constructor(private readonly init: StonithDeviceInit) {}
+  private readonly quirks: Quirks;
+
+  constructor(private readonly init: StonithDeviceInit) {
+    this.quirks = QUIRKS[init.settings.type] ?? {};
+    const { advice } = this.quirks;
+    if (advice !== undefined) init.log.warn("fence.advice", { advice });
+  }
 
   async execute(action: FenceAction, node: string, signal: AbortSignal): Promise<FenceResult> {
     if (signal.aborted) return { ok: false, kind: "timeout", reason: "cancelled before it began" };
@@ -60,7 +67,7 @@ export class StonithDevice implements FenceDevice {
     if (!known.hosts.includes(node))
       return { ok: false, kind: "unknown-node", reason: `${name} does not list ${JSON.stringify(node)}` };
     const run = await this.run({ kind: "fence", action, host: node }, signal);
-    if (!run.ran) return failure(run);
+    if (!run.ran) return run.answer.kind === "timeout" ? this.timedOut(failure(run)) : failure(run);
     const output = quotedWords(run.result);
     if (run.result.exitCode !== null && !isExternal(settings.type))
       return nativeResult(run.result.exitCode, action, output);
@@ -90,6 +97,14 @@ export class StonithDevice implements FenceDevice {
     return known.hosts;
   }
 
+  /** Also logs the advice, because the caller ignores an answer that comes after its time limit. */
+  private timedOut(failed: Failure): Failure {
+    const advice = this.quirks.timeoutAdvice;
+    if (advice === undefined) return failed;
+    this.init.log.warn("fence.advice", { advice });
+    return { ...failed, reason: `${failed.reason}; ${advice}` };
+  }
+
   private async hosts(signal: AbortSignal): Promise<Hosts> {
     const { settings, cluster } = this.init;
     if (!mayUse(settings, cluster.view().node)) return { ok: true, hosts: [] };
@@ -113,7 +128,12 @@ export class StonithDevice implements FenceDevice {
       const reason = errorText(cause);
       return { ran: false, answer: { ok: false, kind: "error", reason } };
     }
-    const program = programFor(programs, settings.type, read.values, request);
+    const { unsafe, forced } = this.quirks;
+    if (unsafe !== undefined && request.kind !== "hosts" && read.values[unsafe.acceptedBy] !== "yes") {
+      const reason = `${settings.type} cannot be used: ${unsafe.reason}`;
+      return { ran: false, answer: { ok: false, kind: "error", reason } };
+    }
+    const program = programFor(programs, settings.type, { ...read.values, ...forced }, request);
     return runAgentProgram(hidingSecrets(processes, read.secrets), program, signal);
   }
 
