@@ -48,8 +48,8 @@ export const ClusterAccess: Token<ClusterAccess> = token<ClusterAccess>("cluster
 
 /** Lets a plugin tell operators of a problem on this node. */
 export interface NodeProblems {
-  /** `systole status` shows `sentence` for an hour. A later report with the same `subject` replaces it. */
-  report(subject: string, sentence: string): void;
+  /** `systole status` shows `sentence` for an hour. A later report with the same `subject` replaces it; `undefined` ends it. */
+  report(subject: string, sentence: string | undefined): void;
 }
 
 export const NodeProblems: Token<NodeProblems> = token<NodeProblems>("node-problems", 1);

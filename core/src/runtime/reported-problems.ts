@@ -11,8 +11,9 @@ export class ReportedProblems implements NodeProblems {
 
   constructor(private readonly clock: Clock) {}
 
-  report(subject: string, sentence: string): void {
+  report(subject: string, sentence: string | undefined): void {
     this.problems.delete(subject);
+    if (sentence === undefined) return;
     this.problems.set(subject, { sentence: withoutSecrets(sentence), atMs: this.clock.nowMs() });
     for (const oldest of [...this.problems.keys()].slice(0, -MAX_PROBLEMS)) this.problems.delete(oldest);
   }

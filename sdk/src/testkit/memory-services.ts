@@ -70,8 +70,9 @@ export class MemoryNodeProblems implements NodeProblems {
   /** The last sentence about each subject. */
   readonly reported = new Map<string, string>();
 
-  report(subject: string, sentence: string): void {
-    this.reported.set(subject, sentence);
+  report(subject: string, sentence: string | undefined): void {
+    if (sentence === undefined) this.reported.delete(subject);
+    else this.reported.set(subject, sentence);
   }
 }
 

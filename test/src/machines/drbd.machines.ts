@@ -66,7 +66,7 @@ function on(name: Name, command: string): Promise<string> {
 const onBoth = (command: string) => Promise.all([on("alpha", command), on("bravo", command)]);
 
 async function boot(name: Name): Promise<void> {
-  const files = { disk: join(directory, `${name}.disk`), consoleLog: join(directory, `${name}.log`) };
+  const files = { disks: [join(directory, `${name}.disk`)], consoleLog: join(directory, `${name}.log`) };
   machines.set(name, await bootMachine(host, { name, number: NUMBERS[name], ...files }));
   await on(
     name,

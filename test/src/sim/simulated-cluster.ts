@@ -9,6 +9,7 @@ import type {
   PlacementRules,
   QuorumAnswer,
   QuorumQuestion,
+  WatchdogRules,
 } from "@systole/core/ports";
 import {
   designedPlan,
@@ -45,6 +46,7 @@ export interface SimOptions {
   readonly pingNodes?: readonly string[];
   readonly fencing?: boolean;
   readonly fencingRules?: FencingRules;
+  readonly watchdog?: WatchdogRules;
   /** Default `hold`. */
   readonly isolation?: IsolationPolicy;
   /** The answer to every node's question; undefined: the quorum never answers. Absent: there is no quorum. */

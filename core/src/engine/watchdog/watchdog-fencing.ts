@@ -106,7 +106,7 @@ export class WatchdogFencing {
       this.own.reset("reset", `${peer} has counted this node as fenced while it stood still`);
   }
 
-  /** A message that is there from the start was meant for an earlier daemon. It stays until its sender has learned that this node is back. */
+  /** A message that is there from the start was meant for an earlier daemon. It stays until its sender or most nodes hear this node, which would otherwise fence them in return. */
   private mailboxRead(content: MailboxContent, beganAtMs: number, nowMs: number): void {
     this.mailbox = content;
     this.wasMailboxEmpty ||= content.kind === "empty";
@@ -115,8 +115,11 @@ export class WatchdogFencing {
     const { action, from } = content;
     if (this.wasMailboxEmpty)
       this.own.reset(action, `${from} has written \`${action}\` into the mailbox of this node`);
-    const isConfirmed = this.receipts.confirmedBy([from], nowMs) + this.leaseMs > nowMs;
-    const isSettled = isConfirmed || !this.peers.includes(from) || this.init.cases().isFenced(from);
+    const hearing = this.peers.filter(
+      (peer) => this.receipts.confirmedBy([peer], nowMs) + this.leaseMs > nowMs,
+    );
+    const isBack = hearing.includes(from) || 2 * (hearing.length + 1) > this.peers.length + 1;
+    const isSettled = isBack || !this.peers.includes(from) || this.init.cases().isFenced(from);
     const isHarmless = this.load === "nothing" || this.lease.isHeld(nowMs);
     if (isSettled && isHarmless && !this.own.isReset) this.outputs.push({ kind: "mailbox.clear" });
   }

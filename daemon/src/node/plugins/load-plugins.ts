@@ -30,6 +30,7 @@ const BUILT_IN_PLUGINS: Readonly<Record<string, () => Promise<unknown>>> = {
   "fence-agents": () => import("@systole/fence-agents"),
   "fence-function": () => import("@systole/fence-function"),
   "fence-meatware": () => import("@systole/fence-meatware"),
+  "fence-sbd": () => import("@systole/fence-sbd"),
   "fence-stonith": () => import("@systole/fence-stonith"),
   "fence-suicide": () => import("@systole/fence-suicide"),
   "membership-swim": () => import("@systole/membership-swim"),

@@ -1,0 +1,149 @@
+// Fencing by watchdog and by a shared disk, with real daemons and stand-ins for the devices. Real watchdogs are in test/src/machines.
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdtemp, rm } from "node:fs/promises";
+import { expect, it, onTestFinished } from "vitest";
+import { describeInLab } from "./in-lab.js";
+import { PlacementLab } from "./placement-lab.js";
+import { pause } from "./wait.js";
+import { STAND_IN, WatchdogStandIn } from "./watchdog-stand-in.js";
+
+const ADDRESSES = { alpha: "10.10.180.11", bravo: "10.10.180.12", charlie: "10.10.180.13" } as const;
+type Name = keyof typeof ADDRESSES;
+const SOON = { timeout: 60_000, interval: 200 };
+const TIMEOUT_MS = 5000;
+
+/** Appends the name of its node to a file that all hosts see. Its stop hangs while /var/log/frozen exists. */
+const writer = (rows: string): string => `#!/bin/sh
+case $1 in
+start) setsid sh -c 'echo $$ >/run/writer; while echo "$0" >>${rows}; do sleep 0.05; done' "$(cat /etc/hostname)" >/dev/null 2>&1 &
+  until [ -s /run/writer ]; do sleep 0.05; done ;;
+stop) while [ -e /var/log/frozen ]; do sleep 0.1; done
+  ! "$0" status || { kill -9 "$(cat /run/writer)"; sleep 0.1; }; rm -f /run/writer ;;
+status) grep -qs sleep "/proc/$(cat /run/writer 2>/dev/null)/cmdline" && echo running || { echo stopped; exit 3; } ;;
+esac
+`;
+
+async function cluster(names: readonly Name[], settings: (directory: string) => string, armed = names) {
+  const directory = await mkdtemp("/var/tmp/systole-watchdog-");
+  const rows = `${directory}/rows`;
+  const nodes = Object.fromEntries(names.map((name) => [name, ADDRESSES[name]])) as Record<Name, string>;
+  const yaml = `timings: { keepalive: 300ms, deadtime: 3s, initdead: 20s }
+nodes: { ${names.map((name) => `${name}: { address: ${ADDRESSES[name]} }`).join(", ")} }
+media: [{ unicast: { interface: eth0 } }]
+authentication: { method: sha1, key: { file: cluster.key } }
+groups: { db: { resources: [writer], prefer: [${names.join()}], failback: manual } }
+watchdog: ${STAND_IN}
+${settings(directory)}
+`;
+  const files = [
+    { path: "/etc/ha.d/systole.yaml", text: yaml },
+    { path: "/etc/ha.d/cluster.key", text: "a-key-of-this-test\n", mode: 0o600 },
+    { path: "/etc/ha.d/resource.d/writer", text: writer(rows), mode: 0o755 },
+  ];
+  const lab = await PlacementLab.open({ nodes, files, held: [] });
+  const standIn = (name: Name) => new WatchdogStandIn(lab.node(name), TIMEOUT_MS, () => lab.cutPower(name));
+  const dogs = new Map(armed.map((name) => [name, standIn(name)]));
+  onTestFinished(async ({ task }) => {
+    if (task.result?.state === "fail") for (const name of names) console.error(lab.node(name).logTail(40));
+    for (const dog of dogs.values()) dog.close();
+    await lab.close();
+    await rm(directory, { recursive: true });
+  });
+  for (const name of names) await lab.node(name).start();
+  /** The writers in the order of time, each once for an unbroken run of rows. */
+  const writers = (): string =>
+    (existsSync(rows) ? readFileSync(rows, "utf8").split("\n") : [])
+      .filter((name, index, all) => name !== "" && name !== all[index - 1])
+      .join(" ");
+  const resets = (): string =>
+    [...dogs].flatMap(([name, dog]) => dog.resets.map((how) => `${name} ${how}`)).join(", ");
+  return { lab, dogs, writers, resets };
+}
+
+const MAJORITY = "plugins: [{ use: quorum-majority }]\nquorum: [majority]\nfencing: { watchdog: true }";
+const ALL = ["alpha", "bravo", "charlie"] as const;
+
+describeInLab("fencing by watchdog", () => {
+  it("resets a node only if it has not stopped its groups, and never for a restart or a stop", async () => {
+    const { lab, dogs, writers, resets } = await cluster(ALL, () => MAJORITY);
+    await lab.settled("db alpha", ALL);
+    await expect.poll(() => lab.systole("bravo", "status"), SOON).toMatch(/(watchdog armed \(5 s\)[^]*){3}/);
+    expect(await lab.systole("bravo", "fence", "test", "alpha")).toContain("alpha can be fenced");
+    await lab.systole("alpha", "restart-daemon");
+
+    await lab.network.pullCable(lab.node("alpha").host);
+    await expect.poll(writers, SOON).toBe("alpha bravo");
+    expect(await lab.systole("bravo", "fence", "history")).toContain("alpha fenced by watchdog");
+    await lab.network.plugCable(lab.node("alpha").host);
+    await lab.settled("db bravo", ALL);
+    expect(resets()).toBe("");
+
+    lab.node("bravo").freeze();
+    await expect.poll(writers, SOON).toBe("alpha bravo alpha");
+    expect(resets()).toBe("bravo starved");
+    await lab.restorePower("bravo");
+    await lab.settled("db alpha", ALL);
+
+    lab.node("alpha").write([{ path: "/var/log/frozen", text: "" }]);
+    await lab.network.pullCable(lab.node("alpha").host);
+    await expect.poll(writers, SOON).toBe("alpha bravo alpha bravo");
+    expect(resets()).toBe("bravo starved, alpha starved");
+    lab.node("alpha").remove("/var/log/frozen");
+    await lab.restorePower("alpha");
+    await lab.settled("db bravo", ALL);
+
+    // The last node loses the quorum, and its stop takes longer than the timeout.
+    lab.node("bravo").write([{ path: "/var/log/frozen", text: "" }]);
+    for (const name of ["alpha", "charlie"] as const) await lab.node(name).stop();
+    await pause(3 * TIMEOUT_MS);
+    lab.node("bravo").remove("/var/log/frozen");
+    expect(await lab.node("bravo").stop()).toBe(0);
+    await expect.poll(() => [...dogs.values()].some(({ isArmed }) => isArmed)).toBe(false);
+    expect([writers(), resets()]).toEqual(["alpha bravo alpha bravo", "bravo starved, alpha starved"]);
+  }, 300_000);
+
+  it("keeps a database from a node without a watchdog, and resets a node for an operator", async () => {
+    const { lab, writers, resets } = await cluster(ALL, () => MAJORITY, ["bravo", "charlie"]);
+    await lab.settled("db bravo", ALL);
+    expect((await lab.run("charlie", "status")).stdout).toMatch(
+      /alpha cannot serve db: the watchdog is not armed/,
+    );
+    expect((await lab.run("charlie", "fence", "test", "alpha")).code).toBe(1);
+    expect(await lab.systole("charlie", "fence", "bravo", "--yes")).toContain("bravo is fenced");
+    await expect.poll(writers, SOON).toBe("bravo charlie");
+    expect(resets()).toBe("bravo asked");
+  }, 180_000);
+
+  it("works for two nodes with a shared disk, and a node that comes back behind the cut fences no one", async () => {
+    const names = ["alpha", "bravo"] as const;
+    const { lab, writers, resets } = await cluster(names, (directory) => {
+      const header = Buffer.from(
+        "SBD_SBD_\x02\xff\0\0\0\0\x02\0\0\0\0\x05\0\0\0\x02\0\0\0\x01\0\0\0\x0a",
+        "latin1",
+      );
+      writeFileSync(`${directory}/sbd`, Buffer.concat([header], 1024 * 1024));
+      return `plugins: [{ use: fence-sbd, with: { disks: [${directory}/sbd] } }]\nfence: [sbd]`;
+    });
+    await lab.settled("db alpha", names);
+    await expect.poll(async () => (await lab.run("alpha", "fence", "test", "bravo")).code, SOON).toBe(0);
+    await lab.systole("alpha", "restart-daemon");
+
+    await lab.network.cutBeyondSwitch(lab.node("bravo").host);
+    await expect.poll(resets, SOON).toBe("bravo asked");
+    await pause(1000);
+    await lab.restorePower("bravo");
+    await expect
+      .poll(async () => (await lab.run("bravo", "status")).stdout, SOON)
+      .toContain("alpha has fenced it");
+    await pause(35_000);
+    await lab.network.mendBeyondSwitch(lab.node("bravo").host);
+    await lab.settled("db alpha", names);
+    await expect
+      .poll(async () => (await lab.run("alpha", "status", "--check")).stdout, SOON)
+      .not.toContain("mailbox");
+
+    lab.node("alpha").freeze();
+    await expect.poll(writers, SOON).toBe("alpha bravo");
+    expect(resets()).toBe("alpha starved, bravo asked");
+  }, 300_000);
+});

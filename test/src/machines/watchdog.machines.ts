@@ -1,0 +1,227 @@
+// Two guests with the kernel's softdog write to ext4 on one shared disk. Whatever happens to the one that writes, the other begins only after it has
+// ended, and no row that was flushed is lost.
+import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { Host } from "../lab/host.js";
+import { LAUNCHER } from "../lab/programs.js";
+import { pause } from "../lab/wait.js";
+import { bootMachine, HOST_ADDRESS, SBD, type VirtualMachine } from "./virtual-machine.js";
+
+const SYSTOLE = `${process.execPath} ${LAUNCHER}`;
+const PATIENCE = { timeout: 360_000, interval: 1000 };
+const NUMBERS = { alpha: 11, bravo: 12 } as const;
+type Name = keyof typeof NUMBERS;
+const NAMES = ["alpha", "bravo"] as const;
+const TIMEOUT_MS = 25_000;
+
+/** Numbers its rows on from the last one, and tells the console of each that is flushed. */
+const WRITER = `#!/bin/bash
+rows() {
+  echo $BASHPID >/run/writer; n=$(tail -1 /srv/rows)
+  while echo $((++n)) >>/srv/rows && sync /srv/rows /srv; do echo "row $n;" >/dev/ttyS0; sleep 0.5; done
+}
+case $1 in
+start) touch /srv/rows; rows >/dev/null 2>&1 & until [ -s /run/writer ]; do sleep 0.1; done ;;
+stop) while "$0" status; do kill -9 "$(cat /run/writer)"; sleep 0.5; done; rm -f /run/writer ;;
+status) grep -qs writer "/proc/$(cat /run/writer 2>/dev/null || echo none)/cmdline" && echo running || { echo stopped; exit 3; } ;;
+esac
+`;
+
+const WITNESS = `plugins:
+  - use: quorum-witness
+    with: { cluster: disks, ttlMs: 20000, witnesses: [{ url: "http://${HOST_ADDRESS}:8470/", key: { file: /etc/systole/witness.key } }] }
+quorum: [witness]
+fencing: { watchdog: true, watchdog-timeout: ${TIMEOUT_MS}ms }`;
+const SHARED_DISK = `plugins: [{ use: fence-sbd, with: { disks: [/dev/vdb] } }]
+fence: [sbd]
+fencing: { watchdog-timeout: ${TIMEOUT_MS}ms }`;
+
+const configuration = (fencing: string): string => `cluster: disks
+timings: { keepalive: 1s, deadtime: 25s, initdead: 180s }
+nodes: { alpha: { address: 192.0.2.11 }, bravo: { address: 192.0.2.12 } }
+media: [{ unicast: { interface: eth0 } }]
+authentication: { method: sha1, key: { file: cluster.key } }
+${fencing}
+defaults: { timeouts: { start: 120s, stop: 30s, monitor: 120s }, monitor: { every: 30s } }
+groups: { files: { resources: [data, writer], failback: manual } }
+resources:
+  data: { agent: "ocf:heartbeat:Filesystem", parameters: { device: /dev/vda, directory: /srv, fstype: ext4 } }
+`;
+
+const machines = new Map<Name, VirtualMachine>();
+let directory: string;
+let host: Host;
+let watcher: NodeJS.Timeout;
+/** The rows that the consoles have shown, in the order of time. */
+let rows: { readonly name: Name; readonly number: number }[];
+
+function machine(name: Name): VirtualMachine {
+  const found = machines.get(name);
+  if (found === undefined) throw new Error(`${name} was never booted`);
+  return found;
+}
+const writer = (): Name => rows.at(-1)?.name ?? "alpha";
+const other = (name: Name): Name => (name === "alpha" ? "bravo" : "alpha");
+const consoleOf = (name: Name): string => join(directory, `${name}.log`);
+
+function readConsoles(): void {
+  for (const name of machines.keys())
+    for (const [, number] of readFileSync(consoleOf(name), "latin1").matchAll(/row (\d+);/g))
+      if (!rows.some((row) => row.name === name && row.number === Number(number)))
+        rows.push({ name, number: Number(number) });
+}
+
+async function boot(name: Name): Promise<void> {
+  const disks = ["data", "sbd"].map((disk) => join(directory, disk));
+  const options = { name, number: NUMBERS[name], disks, consoleLog: consoleOf(name), reachesHost: true };
+  machines.set(name, await bootMachine(host, options));
+  await machine(name).must(`cp -rp ${directory}/etc /etc/systole`);
+}
+
+const startDaemon = (name: Name) =>
+  machine(name).must(
+    `setsid ${SYSTOLE} run --ha-dir /etc/systole --state-dir /run/state >/var/log/systole 2>&1 &`,
+  );
+
+async function open(fencing: string): Promise<void> {
+  rows = [];
+  directory = mkdtempSync(join(tmpdir(), "systole-machines-"));
+  host = await Host.start({ name: "machines", asUser: false, mounts: "" });
+  await host.must(["mkdir", "-p", `${directory}/etc/resource.d`, `${directory}/store`]);
+  const write = (name: string, text: string, mode = 0o600) =>
+    writeFileSync(join(directory, name), text, { mode });
+  write("secret", "0123456789abcdef".repeat(4));
+  const witness = [process.execPath, LAUNCHER, "witness"];
+  const secret = ["--secret-file", `${directory}/secret`];
+  write("etc/witness.key", await host.must([...witness, "key", "disks", ...secret]));
+  host.spawn(
+    [
+      ...witness,
+      "--listen",
+      "127.0.0.1:8470",
+      "--store",
+      `${directory}/store`,
+      "--longest-lease",
+      "20",
+      ...secret,
+    ],
+    "ignore",
+  );
+  write("etc/systole.yaml", configuration(fencing));
+  write("etc/cluster.key", "a-key-of-this-test\n");
+  write("etc/resource.d/writer", WRITER, 0o755);
+  for (const disk of ["data", "sbd"]) {
+    write(disk, "");
+    truncateSync(join(directory, disk), 64 * 1024 * 1024);
+  }
+  await Promise.all(NAMES.map(boot));
+  await machine("alpha").must(`mkfs.ext4 -q /dev/vda && ${SBD} -d /dev/vdb create`);
+  watcher = setInterval(readConsoles, 100);
+  await Promise.all(NAMES.map(startDaemon));
+}
+
+async function close(): Promise<void> {
+  clearInterval(watcher);
+  machines.clear();
+  expect(await host.close()).toEqual([]);
+  rmSync(directory, { recursive: true });
+}
+
+/** Boots what was reset, and waits until either node could take over. */
+async function healed(): Promise<void> {
+  for (const name of NAMES.filter((one) => machine(one).isOff())) {
+    await boot(name);
+    await startDaemon(name);
+  }
+  const status = () => machine(other(writer())).must(`${SYSTOLE} status || :`);
+  await expect.poll(status, PATIENCE).toMatch(/(watchdog armed \(25 s\)[^]*){2}files +started/);
+  const count = rows.length;
+  await expect.poll(() => rows.length, PATIENCE).toBeGreaterThan(count);
+}
+
+/** Returns whether the machine that wrote was off when the other one began. */
+async function takeover(fault: (name: Name) => unknown): Promise<boolean> {
+  const first = writer();
+  await fault(first);
+  await expect.poll(writer, { ...PATIENCE, interval: 100 }).toBe(other(first));
+  return machine(first).isOff();
+}
+
+afterEach(async ({ task }) => {
+  // A second writer would repeat a number, and so would one that finds a flushed row missing.
+  const isOrdered = rows.every(({ number }, index) => number > (rows[index - 1]?.number ?? 0));
+  for (const [name, one] of task.result?.state === "fail" || !isOrdered ? machines : [])
+    process.stderr.write(
+      `${name}\n${one.isOff() ? readFileSync(consoleOf(name), "latin1").slice(-500) : await one.must("tail -60 /var/log/systole")}`,
+    );
+  expect(isOrdered).toBe(true);
+});
+
+const ROUTES = ["192.0.2.0/25", `${HOST_ADDRESS}/32`];
+const blackhole = (verb: "add" | "del"): string =>
+  ROUTES.map((to) => `ip route ${verb} blackhole ${to}`).join(" && ");
+
+describe.each([
+  { kind: "a witness", fencing: WITNESS },
+  { kind: "a disk of SBD", fencing: SHARED_DISK },
+])("two guests with softdog and $kind", ({ fencing }) => {
+  beforeAll(() => open(fencing));
+  afterAll(close);
+
+  it("write on one node, also through a restart of its daemon", async () => {
+    await healed();
+    const first = writer();
+    await machine(first).must(`${SYSTOLE} restart-daemon`);
+    await pause(TIMEOUT_MS);
+    expect([machine(first).isOff(), writer()]).toEqual([false, first]);
+  });
+
+  it.runIf(fencing === WITNESS)("survive a cut, without a reset", async () => {
+    const first = writer();
+    expect(await takeover((name) => machine(name).must(blackhole("add")))).toBe(false);
+    await machine(first).must(blackhole("del"));
+    await healed();
+  });
+
+  it.runIf(fencing === SHARED_DISK)("survive a cut, by a message that Debian's sbd can read", async () => {
+    const first = writer();
+    await machine(first).must(blackhole("add"));
+    await expect.poll(() => machine(other(first)).isOff(), PATIENCE).toBe(true);
+    expect(await machine(first).must(`${SBD} -d /dev/vdb list`)).toContain(
+      `${other(first)}\treset\t${first}`,
+    );
+    await machine(first).must(blackhole("del"));
+    await healed();
+    expect(writer()).toBe(first);
+  });
+
+  it("survive a frozen daemon", async () => {
+    expect(await takeover((name) => machine(name).must("kill -STOP $(pgrep -of 'systole.* run ')"))).toBe(
+      true,
+    );
+    await healed();
+  });
+
+  it("survive a frozen disk, on which the stop hangs", async () => {
+    const freeze = (name: Name) =>
+      machine(name).must(`fsfreeze --freeze /srv && (${SYSTOLE} standby >/dev/null 2>&1 &)`);
+    expect(await takeover(freeze)).toBe(true);
+    await healed();
+  });
+
+  it.runIf(fencing === SHARED_DISK)("obey a message of Debian's sbd", async () => {
+    expect(
+      await takeover((name) => machine(other(name)).must(`${SBD} -d /dev/vdb message ${name} reset`)),
+    ).toBe(true);
+    await healed();
+  });
+
+  it("stay up after an orderly stop", async () => {
+    await Promise.all(NAMES.map((name) => machine(name).must(`${SYSTOLE} stop`)));
+    await pause(2 * TIMEOUT_MS);
+    expect(NAMES.filter((name) => machine(name).isOff())).toEqual([]);
+    await machine("alpha").must("blockdev --flushbufs /dev/vda && e2fsck -fn /dev/vda");
+  });
+});
