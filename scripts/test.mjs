@@ -24,6 +24,7 @@ const SETS = {
     "test:long",
     "sim -- --seeds 500 --fresh 100",
     "sim -- --seeds 24 --placed",
+    "sim -- --seeds 100 --watchdog",
     "test:hosts",
     "test:lab",
     "test:databases",

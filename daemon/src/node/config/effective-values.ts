@@ -153,6 +153,7 @@ function providerValues({ model, systoleYaml }: EffectiveParts): readonly Effect
     ["quorum", quorums.join(", ") || undefined],
     ["isolation", model.isolation],
     ["fence", fenceDevices.join(", ") || undefined],
+    ["fencing", model.fencing?.byWatchdog === true ? "by watchdog" : undefined],
   ];
   return rows.flatMap(([key, value]) => {
     if (value === undefined) return [];

@@ -17,6 +17,29 @@ function problemsOf(systoleYaml: string, files?: Readonly<Record<string, string>
   return load(systoleYaml, files).problems.map(({ line, column, code }) => `${line}:${column} ${code}`);
 }
 
+describe("fencing by watchdog", () => {
+  const codes = (text: string) => load(text).problems.flatMap(({ code, severity }) => (severity === "error" ? code : []));
+  const ON = "fencing: { watchdog: true }\n";
+
+  it("needs no device, and warns where the machine has no watchdog", () => {
+    const { model, problems } = load(`${ON}quorum: [ping, witness]\nresources: { nginx: { on-fail: fence } }\n`);
+    expect(model?.fencing).toMatchObject({ byWatchdog: true, levels: [] });
+    expect(problems.map(({ code }) => code)).toEqual(["watchdog.missing"]);
+  });
+
+  it.each([
+    ON,
+    `${ON}quorum: [ping]`,
+    `${ON}quorum: [ping, "mqtt:broker"]`,
+    `${ON}quorum: [majority]\nisolation: hold`,
+    `${ON}quorum: [majority]\nisolation: freeze`,
+    `${ON}quorum: [majority]\nmembership: swim`,
+    "plugins: [{ use: fence-sbd }]\nfence: [sbd]\nmembership: swim",
+  ])("is refused where both sides could write: %j", (text) => {
+    expect(codes(text)).toEqual(["watchdog.unsafe"]);
+  });
+});
+
 describe("fencing in systole.yaml", () => {
   it("tries the devices of `fence` one after the other", () => {
     const { model } = load("fence: [rack, spare]\n");

@@ -194,6 +194,7 @@ export const PROBLEM_CODES = [
   "uuidfrom.invalid",
   "warntime.too-long",
   "watchdog.duplicate",
+  "watchdog.missing",
   "watchdog.unsafe",
   "yaml.contradiction",
   "yaml.duplicate",

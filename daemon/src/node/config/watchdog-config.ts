@@ -1,25 +1,33 @@
-// Refuses clusters in which fencing by watchdog would let two nodes write. Pure.
+// Refuses clusters in which fencing by watchdog would let two nodes write.
 import type { Problems } from "./problem.js";
 import { writtenIsolation } from "./systole-yaml/isolation.js";
 import type { SystoleSettings } from "./systole-yaml/parse-systole-yaml.js";
 
 /** Quorums that can grant to both sides of a cut. */
 const GRANTS_TO_BOTH = /^(?:ping|mqtt:.*)$/;
+export const DEFAULT_WATCHDOG = "/dev/watchdog";
 const SBD_PLUGIN = /^(?:@systole\/)?fence-sbd$/;
 
 export function checkWatchdog(
   { settings, place }: SystoleSettings,
   deadMs: number,
+  isMissing: (device: string) => boolean,
   problems: Problems,
 ): void {
-  const { fencing = {}, quorum = [], membership = "heartbeat", plugins = [] } = settings;
+  const { watchdog: device = DEFAULT_WATCHDOG, fencing = {}, quorum = [], membership = "heartbeat", plugins = [] } = settings;
   const timeoutMs = fencing["watchdog-timeout"];
   if (timeoutMs !== undefined && timeoutMs < deadMs) {
     const message = `a daemon that is only late, or is being restarted, would reset its machine; write at least \`${Math.ceil(deadMs / 1000)}s\`, or shorten deadtime`;
     problems.error(place("fencing", "watchdog-timeout"), "watchdog.unsafe", message);
   }
   const byQuorum = fencing.watchdog === true;
-  if (membership !== "heartbeat" && (byQuorum || plugins.some(({ use }) => SBD_PLUGIN.test(use)))) {
+  const disk = plugins.findIndex(({ use }) => SBD_PLUGIN.test(use));
+  if (!byQuorum && disk === -1) return;
+  if (isMissing(device)) {
+    const message = `this machine has no device ${device}, so it runs no group that needs fencing; load the driver of its watchdog, or \`modprobe softdog\``;
+    problems.warning(byQuorum ? place("fencing", "watchdog") : place("plugins", disk, "use"), "watchdog.missing", message);
+  }
+  if (membership !== "heartbeat") {
     const message = `fencing by watchdog or shared disk needs each node to hear all others, which the membership ${membership} does not do; delete this key`;
     problems.error(place("membership"), "watchdog.unsafe", message);
   }

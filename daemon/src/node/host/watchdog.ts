@@ -15,7 +15,6 @@ import { errorText, type Logger, type WatchdogState } from "@systole/core/ports"
 import { orUndefined } from "../../kit/or-undefined.js";
 import { disarm, hasNoWayOut, type OpenDevice, openDevice, openFailure } from "./watchdog-device.js";
 
-export const DEFAULT_WATCHDOG = "/dev/watchdog";
 const SYSRQ = "/proc/sysrq-trigger";
 
 export class Watchdog implements WatchdogDevice {
