@@ -30,7 +30,7 @@ export {
 export * from "./runtime/cluster-model.js";
 export { DELIVERY_LIMITS, DeliveryQueue, type Delivered, type Recipient } from "./runtime/delivery-queue.js";
 export type { NotifierQueue, QueuedEvent } from "./runtime/notifications.js";
-export { createCluster, type Cluster, type ClusterEnd } from "./runtime/cluster.js";
+export { createCluster, type Cluster } from "./runtime/cluster.js";
 export { agentsAlone, checkCluster, composeAlone, composePlugins } from "./runtime/compose-node.js";
 export type { ComposedPlugins } from "./runtime/compose-plugins.js";
 export {
@@ -42,6 +42,7 @@ export {
   type RequiredPort,
 } from "./runtime/composition.js";
 export type { Answer } from "./runtime/engine-driver.js";
+export type { ClusterEnd } from "./runtime/cluster-end.js";
 export { EventLog } from "./runtime/event-log.js";
 export type { FenceStep } from "./runtime/fencing/fence-devices.js";
 export type { FenceRecord } from "./runtime/fencing/fence-history.js";

@@ -30,6 +30,7 @@ import { encodeReport, REPORT_FIELD } from "./ownership/claim-report.js";
 import type { LeftGroup } from "./ownership/group-claim.js";
 import { Groups, type Configuration } from "./ownership/groups.js";
 import { Ownership } from "./ownership/ownership.js";
+import { restoredEpochs } from "./ownership/report-publisher.js";
 import { withPastReasons } from "./ownership/view.js";
 import { isLive } from "./ownership/world.js";
 import { HomeStrategy } from "./placement/home.js";
@@ -493,15 +494,4 @@ class Policy implements PolicyMachine {
   private event(name: string, fields: Readonly<Record<string, unknown>>): void {
     this.emit({ kind: "event", event: { name, level: "info", fields } });
   }
-}
-
-/** The epochs that this node saved before it restarted. Invalid entries are ignored. */
-function restoredEpochs(restored: unknown): ReadonlyMap<string, number> {
-  const epochs = new Map<string, number>();
-  if (typeof restored !== "object" || restored === null || !("epochs" in restored)) return epochs;
-  if (typeof restored.epochs !== "object" || restored.epochs === null) return epochs;
-  for (const [key, epoch] of Object.entries(restored.epochs)) {
-    if (Number.isSafeInteger(epoch) && epoch >= 0) epochs.set(key, epoch);
-  }
-  return epochs;
 }

@@ -8,7 +8,6 @@ import {
   type AddressGuardView,
   type ClusterAccess,
   type EngineEvent,
-  type GroupView,
   type KeyReport,
   type KeyRequest,
   type NodeRequest,
@@ -22,6 +21,7 @@ import {
   ResourceAgent,
 } from "../ports/index.js";
 import { Operations, stopAllResources, type OperationView } from "./agent-operations.js";
+import { type ClusterEnd, leftCleanly, leftStuck } from "./cluster-end.js";
 import type { ClusterModel, PluginUse } from "./cluster-model.js";
 import { composeNode, renewedAuthenticator } from "./compose-node.js";
 import type { ComposedPlugins } from "./compose-plugins.js";
@@ -53,13 +53,6 @@ import { nextIdentity, readState, StateWriter, type Identity } from "./saved-sta
 import { SelfWatch } from "./self-watch.js";
 import { predecessorOf, Successor, type Predecessor } from "./succession.js";
 import { UnwelcomeSenders } from "./unwelcome-senders.js";
-
-/** Why the node has stopped. */
-export interface ClusterEnd {
-  /** `left`: all groups were stopped or handed over. `stuck`: a resource could not be stopped. `halted`: an invariant of the engine was violated. */
-  readonly kind: "left" | "stuck" | "halted";
-  readonly reason: string;
-}
 
 /** A running node, as the program that created it uses it. */
 export interface Cluster {
@@ -110,14 +103,6 @@ export interface Cluster {
   depart(): Promise<Answer>;
   /** Resolves when the node has left the cluster and closed everything, after a `stop` request or a violated invariant. */
   readonly ended: Promise<ClusterEnd>;
-}
-
-const leftCleanly: ClusterEnd = { kind: "left", reason: "every group was stopped or handed over" };
-
-/** `groups`: the last view of this node. */
-function leftStuck(groups: readonly GroupView[]): ClusterEnd {
-  const stuck = groups.filter(({ state }) => state === "failed").map(({ why }) => why);
-  return { kind: "stuck", reason: stuck.join("; ") || "a resource could not be stopped; see the log" };
 }
 
 /** Composes a node. Throws a `SystoleError` with all problems in `details.problems`. Opens nothing yet. */

@@ -37,9 +37,9 @@ export class WatchdogStandIn {
 
   private look(): void {
     const written = this.read();
-    if (/[bo]/.test(written)) return this.reset("asked");
+    if (/[bo]/.test(written)) return void this.reset("asked");
     if (written !== "") this.fedAtMs = written.endsWith("V") ? undefined : monotonicMs();
-    if (monotonicMs() > (this.fedAtMs ?? Infinity) + this.timeoutMs) this.reset("starved");
+    if (monotonicMs() > (this.fedAtMs ?? Infinity) + this.timeoutMs) void this.reset("starved");
   }
 
   private read(): string {
@@ -51,12 +51,11 @@ export class WatchdogStandIn {
     }
   }
 
-  private reset(how: "starved" | "asked"): void {
+  private async reset(how: "starved" | "asked"): Promise<void> {
     this.resets.push(how);
-    void this.cutPower().then(() => {
-      this.read();
-      this.fedAtMs = undefined;
-    });
+    this.fedAtMs = undefined;
+    await this.cutPower();
+    this.read();
     this.fedAtMs = undefined;
   }
 }

@@ -44,7 +44,8 @@ ${settings(directory)}
   const standIn = (name: Name) => new WatchdogStandIn(lab.node(name), TIMEOUT_MS, () => lab.cutPower(name));
   const dogs = new Map(armed.map((name) => [name, standIn(name)]));
   onTestFinished(async ({ task }) => {
-    if (task.result?.state === "fail") for (const name of names) console.error(lab.node(name).logTail(40));
+    if (task.result?.state === "fail")
+      for (const name of names) process.stderr.write(`${name}\n${lab.node(name).logTail(40)}\n`);
     for (const dog of dogs.values()) dog.close();
     await lab.close();
     await rm(directory, { recursive: true });

@@ -156,7 +156,7 @@ afterEach(async ({ task }) => {
     process.stderr.write(
       `${name}\n${one.isOff() ? readFileSync(consoleOf(name), "latin1").slice(-500) : await one.must("tail -60 /var/log/systole")}`,
     );
-  expect(isOrdered).toBe(true);
+  if (!isOrdered) throw new Error(`the rows are out of order: ${JSON.stringify(rows)}`);
 });
 
 const ROUTES = ["192.0.2.0/25", `${HOST_ADDRESS}/32`];

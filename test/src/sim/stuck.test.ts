@@ -47,3 +47,12 @@ it("a node that can be fenced is fenced after the first stop that fails", () => 
   expect(cluster.operations.filter((one) => one === "master stop nginx")).toHaveLength(1);
   expect(cluster.node("master").alive).toBe(false);
 });
+
+it("a node is not fenced for the stop of a resource whose agent was missing at its start", () => {
+  const cluster = bootServing({ fencing: true });
+  const missing = { ok: false, kind: "not-here", reason: "there is no script" } as const;
+  for (const action of ["start", "stop"]) cluster.failures.set(`cluster1 nginx ${action}`, missing);
+  cluster.request("master", "standby");
+  cluster.run(10_000);
+  expect([cluster.serving(), cluster.node("cluster1").powered]).toEqual([["master"], true]);
+});

@@ -7,7 +7,9 @@ import { AUTHENTICATOR } from "./simulated-cluster.js";
 const WAIT_MS = 7920;
 const HANGS = { kind: "hangs" } as const;
 let complaints: Complaints;
-afterEach(() => expect(complaints.list()).toEqual([]));
+afterEach(() => {
+  if (complaints.list().length > 0) throw new Error(JSON.stringify(complaints.list()));
+});
 
 function boot(settings: string, prepare?: (cluster: SimulatedCluster) => void): SimulatedCluster {
   const head = `cluster ${settings}, deadtime 1s, keepalive 100ms, auto_failback off`;

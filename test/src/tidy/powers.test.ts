@@ -13,11 +13,12 @@ function files(pattern: RegExp): readonly string[] {
 }
 
 describe("the published code", () => {
-  it("starts a shell only for client commands of ha.cf, those of agent-command and an OCF agent, which are written for a shell", () => {
+  it("starts a shell only for client commands of ha.cf, those of agent-command and an OCF agent, which are written for a shell, and for one fixed pipeline", () => {
     expect(files(/\["\/bin\/sh"|command: "(ba)?sh"/)).toEqual([
       "daemon/src/node/heartbeat/client-programs.ts",
       "plugins/agent-command/src/shell.ts",
       "plugins/agent-ocf/src/run-script.ts",
+      "plugins/fence-sbd/src/sbd-disk.ts",
     ]);
     expect(
       files(/\bshell: (true|["'`])|import \{[^}]*\bexec(Sync)?\b[^}]*\} from "node:child_process"/),

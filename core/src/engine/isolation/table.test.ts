@@ -24,6 +24,11 @@ const CASES: readonly (readonly [string, Partial<Situation>, Expected])[] = [
     ["gave-way", "no", "no"],
   ],
   [
+    "the lease has ended, although all peers are heard",
+    { self: "lapsed", sight: "all" },
+    ["lapsed", "no", "no"],
+  ],
+  [
     "all peers have given way to this node",
     { sight: "left", quorum: "unreachable", isolation: "release" },
     ["left-behind", "yes", "yes"],

@@ -42,3 +42,14 @@ export class ReportPublisher {
     this.published = undefined;
   }
 }
+
+/** The epochs that this node saved before it restarted. Invalid entries are ignored. */
+export function restoredEpochs(restored: unknown): ReadonlyMap<string, number> {
+  const epochs = new Map<string, number>();
+  if (typeof restored !== "object" || restored === null || !("epochs" in restored)) return epochs;
+  if (typeof restored.epochs !== "object" || restored.epochs === null) return epochs;
+  for (const [key, epoch] of Object.entries(restored.epochs)) {
+    if (Number.isSafeInteger(epoch) && epoch >= 0) epochs.set(key, epoch);
+  }
+  return epochs;
+}

@@ -16,6 +16,15 @@ export interface StartFailure {
   readonly reason: string;
 }
 
+/** An agent that was missing at the start, and still is at the stop, has started nothing. Such a stop must not get the node fenced. */
+export function wasNeverHere(
+  member: Member,
+  stop: Pick<StartFailure, "kind">,
+  start: StartFailure | undefined,
+): boolean {
+  return start?.resource === member.name && start.kind === "not-here" && stop.kind === "not-here";
+}
+
 export const UNMONITORED =
   "it was started, and its status has never reported it as running: it is not monitored until it does";
 

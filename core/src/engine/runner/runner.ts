@@ -14,7 +14,7 @@ import { isAmong } from "../lookups.js";
 import { Adoption } from "./adoption.js";
 import { Handover, type Stage } from "./handover.js";
 import { Maintenance, type Wish } from "./maintenance.js";
-import { Member, type StartFailure } from "./member.js";
+import { Member, type StartFailure, wasNeverHere } from "./member.js";
 import { CurrentOperations, groupState, type Operation, type OperationInit } from "./operation.js";
 import { Promotion, type Role } from "./promotion.js";
 import { faultOf, Recovery, stuckText } from "./recovery.js";
@@ -449,6 +449,7 @@ export class Runner {
         this.recovery.monitored(member, result, nowMs);
       return;
     }
+    if (!starts && wasNeverHere(member, result, this.startFailure)) return member.settle("stopped");
     member.state = "failed";
     member.reason = result.reason;
     // A cancelled operation is repeated at once.

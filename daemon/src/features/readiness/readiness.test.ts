@@ -7,6 +7,7 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 
 import { RecentEntries } from "../../node/journal/journal.js";
 import type { DaemonContext } from "../../node/peers/service.js";
 import { degraded } from "../../node/status/alerts.js";
+import type { JournalEntry } from "../../node/journal/journal-entry.js";
 import { FakeCluster } from "../../testkit/fake-cluster.js";
 import { bans } from "./bans.js";
 import { fenceDevices } from "./fence-devices.js";
@@ -70,6 +71,18 @@ describe("a service that runs elsewhere", () => {
   ])("is not asked about if it starts %s", async (_, members, more, asked) => {
     const { obstacles = [] } = await stoppedServices(daemon(refusing, members, more).context).examine(signal);
     expect(obstacles.map(({ resource }) => resource)).toEqual(asked);
+  });
+
+  it("has an obstacle for one examination after its agent has refused a start, once", async () => {
+    const { context } = daemon({ test: async () => undefined });
+    const source = stoppedServices(context);
+    const fields = { resource: "shop", kind: "not-here", reason: "line 1 is wrong" };
+    const counts: unknown[] = [];
+    for (const name of ["resource.start-failed", "other", "resource.start-failed"]) {
+      (context.events as RecentEntries).add({ name, fields } as unknown as JournalEntry);
+      counts.push((await source.examine(signal)).obstacles?.length);
+    }
+    expect(counts).toEqual([1, 0, 0]);
   });
 
   it("is tested again when one of its files appears or a start has failed, and not before", async () => {

@@ -17,6 +17,7 @@ interface Verdict {
 export function stoppedServices(context: DaemonContext): Source {
   // A change of the configuration brings new specifications, which are asked about at once.
   const verdicts = new WeakMap<LocalResource["spec"], Verdict>();
+  const refusals = new Refusals(context);
   // A test must not disturb a start or a stop.
   const isBusy = (): boolean =>
     context.handle.status().operations?.some(({ action }) => action !== "status" && action !== "drain") ===
@@ -43,14 +44,38 @@ export function stoppedServices(context: DaemonContext): Source {
     isCostly: true,
     async examine(signal, isInDoubt = false) {
       for (const resource of stopped()) if (!signal.aborted) await judge(resource, signal, isInDoubt);
-      const obstacles = stopped().flatMap(({ member, spec }): readonly Obstacle[] => {
-        const { reason } = verdicts.get(spec) ?? {};
+      const obstacles = stopped().flatMap(({ member, spec, agent }): readonly Obstacle[] => {
+        const refusal = agent.test === undefined ? undefined : refusals.take(member.name);
+        const reason = verdicts.get(spec)?.reason ?? refusal;
         if (reason === undefined) return [];
         return [{ resource: member.name, reason: `${spec.name} could not start: ${reason}`, ofStart: true }];
       });
       return { obstacles };
     },
   };
+}
+
+/**
+ * Starts that an agent has refused. Such a start is a test that has failed, so it counts as an obstacle for one examination: its failure is then
+ * forgotten even if the cause has gone before that. Only once until the resource starts, or a group would move back and forth.
+ */
+class Refusals {
+  /** By resource. Undefined: it was taken. */
+  private readonly reasons = new Map<unknown, string | undefined>();
+
+  constructor({ events }: Pick<DaemonContext, "events">) {
+    events.listen(({ name, fields: { resource, kind, reason } }) => {
+      if (name === "resource.started") this.reasons.delete(resource);
+      if (name === "resource.start-failed" && kind === "not-here" && !this.reasons.has(resource))
+        this.reasons.set(resource, String(reason));
+    });
+  }
+
+  take(resource: string): string | undefined {
+    const reason = this.reasons.get(resource);
+    if (reason !== undefined) this.reasons.set(resource, undefined);
+    return reason;
+  }
 }
 
 /** Changes when one of the files does. */

@@ -18,11 +18,14 @@ function problemsOf(systoleYaml: string, files?: Readonly<Record<string, string>
 }
 
 describe("fencing by watchdog", () => {
-  const codes = (text: string) => load(text).problems.flatMap(({ code, severity }) => (severity === "error" ? code : []));
+  const codes = (text: string) =>
+    load(text).problems.flatMap(({ code, severity }) => (severity === "error" ? code : []));
   const ON = "fencing: { watchdog: true }\n";
 
   it("needs no device, and warns where the machine has no watchdog", () => {
-    const { model, problems } = load(`${ON}quorum: [ping, witness]\nresources: { nginx: { on-fail: fence } }\n`);
+    const { model, problems } = load(
+      `${ON}quorum: [ping, witness]\nresources: { nginx: { on-fail: fence } }\n`,
+    );
     expect(model?.fencing).toMatchObject({ byWatchdog: true, levels: [] });
     expect(problems.map(({ code }) => code)).toEqual(["watchdog.missing"]);
   });

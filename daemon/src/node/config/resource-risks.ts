@@ -31,8 +31,15 @@ export interface ResourceRisk {
 }
 
 /** With fencing there are none: a node whose daemon is silent is switched off before its groups start elsewhere. */
-export function resourceRisks({ fencing, groups, nodes, resources }: ClusterModel): readonly ResourceRisk[] {
-  if (fencing !== undefined || nodes.length < 2) return [];
+export function resourceRisks({
+  fencing,
+  groups,
+  nodes,
+  providers,
+  resources,
+}: ClusterModel): readonly ResourceRisk[] {
+  if (fencing?.byWatchdog === true || (providers.fenceDevices ?? []).length > 0 || nodes.length < 2)
+    return [];
   const agents = new Map(
     groups.flatMap((one) => one.resources.map(({ name, agent }) => [writtenName(name), agent])),
   );

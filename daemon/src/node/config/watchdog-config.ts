@@ -14,7 +14,13 @@ export function checkWatchdog(
   isMissing: (device: string) => boolean,
   problems: Problems,
 ): void {
-  const { watchdog: device = DEFAULT_WATCHDOG, fencing = {}, quorum = [], membership = "heartbeat", plugins = [] } = settings;
+  const {
+    watchdog: device = DEFAULT_WATCHDOG,
+    fencing = {},
+    quorum = [],
+    membership = "heartbeat",
+    plugins = [],
+  } = settings;
   const timeoutMs = fencing["watchdog-timeout"];
   if (timeoutMs !== undefined && timeoutMs < deadMs) {
     const message = `a daemon that is only late, or is being restarted, would reset its machine; write at least \`${Math.ceil(deadMs / 1000)}s\`, or shorten deadtime`;
@@ -25,7 +31,11 @@ export function checkWatchdog(
   if (!byQuorum && disk === -1) return;
   if (isMissing(device)) {
     const message = `this machine has no device ${device}, so it runs no group that needs fencing; load the driver of its watchdog, or \`modprobe softdog\``;
-    problems.warning(byQuorum ? place("fencing", "watchdog") : place("plugins", disk, "use"), "watchdog.missing", message);
+    problems.warning(
+      byQuorum ? place("fencing", "watchdog") : place("plugins", disk, "use"),
+      "watchdog.missing",
+      message,
+    );
   }
   if (membership !== "heartbeat") {
     const message = `fencing by watchdog or shared disk needs each node to hear all others, which the membership ${membership} does not do; delete this key`;
