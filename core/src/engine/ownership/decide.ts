@@ -11,7 +11,16 @@ import { unprotected } from "../watchdog/protection.js";
 import { runsThere, sameClaim } from "./claim-report.js";
 import type { Director } from "../placement/strategy.js";
 import type { Decision, GroupFacts, NextClaim } from "./group-claim.js";
-import { heardElsewhere, isAlone, isAloneForLong, isLive, type Peer, peerOf, type World } from "./world.js";
+import {
+  heardElsewhere,
+  isAlone,
+  isAloneForLong,
+  isLive,
+  isReady,
+  type Peer,
+  peerOf,
+  type World,
+} from "./world.js";
 
 export function decideGroup(group: GroupFacts, world: World, director: Director): Decision {
   if (!world.active)
@@ -22,7 +31,7 @@ export function decideGroup(group: GroupFacts, world: World, director: Director)
   if (deaf !== undefined) return decideUnheard(group, deaf, world);
   if (group.conflict !== undefined) return decideConflict(group, group.conflict, world);
   if (group.down !== undefined) return { wish: "stop", waiting: because("failed", [], group.down) };
-  const claim = director.nextClaim(group, world);
+  const claim = afterFences(director.nextClaim(group, world), group, world);
   if (claim !== undefined && "owner" in claim) return { claim, wish: group.runningHere ? "run" : "stop" };
   if (group.claim.owner !== world.self || world.leaving) {
     const waiting = group.runningHere ? director.reasonToKeepRunning(group.key) : undefined;
@@ -53,6 +62,21 @@ export function decideGroup(group: GroupFacts, world: World, director: Director)
   }
   if (mustRenew(group, world)) return { renews: true, wish: "stop" };
   return { wish: "run", ...(claim === undefined ? {} : claim) };
+}
+
+/** No group starts while a node must be fenced, and a watchdog takes its time. So a group that is served does not move until then. */
+function afterFences(claim: NextClaim, group: GroupFacts, world: World): NextClaim {
+  const [unfenced] = world.protection === undefined ? [] : world.mustBeFenced;
+  if (unfenced === undefined || claim === undefined || !("owner" in claim) || claim.owner === undefined)
+    return claim;
+  const { owner = "" } = group.claim;
+  const peer = peerOf(world, owner);
+  const isServed =
+    owner === world.self
+      ? group.runningHere && !world.leaving && group.reasonToMove === undefined
+      : peer !== undefined && isReady(peer) && peer.report?.groups.get(group.key)?.state === "started";
+  const stays = isServed && claim.owner !== owner && !world.mustBeFenced.has(owner);
+  return stays ? { waiting: because("fencing", [unfenced], `it moves when ${unfenced} is fenced`) } : claim;
 }
 
 /**
