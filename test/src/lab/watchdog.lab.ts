@@ -1,6 +1,7 @@
 // Fencing by watchdog and by a shared disk, with real daemons and stand-ins for the devices. Real watchdogs are in test/src/machines.
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { expect, it, onTestFinished } from "vitest";
 import { describeInLab } from "./in-lab.js";
 import { PlacementLab } from "./placement-lab.js";
@@ -24,7 +25,7 @@ esac
 `;
 
 async function cluster(names: readonly Name[], settings: (directory: string) => string, armed = names) {
-  const directory = await mkdtemp("/var/tmp/systole-watchdog-");
+  const directory = await mkdtemp(`${tmpdir()}/systole-watchdog-`);
   const rows = `${directory}/rows`;
   const nodes = Object.fromEntries(names.map((name) => [name, ADDRESSES[name]])) as Record<Name, string>;
   const yaml = `timings: { keepalive: 300ms, deadtime: 3s, initdead: 20s }

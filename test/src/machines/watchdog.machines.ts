@@ -14,6 +14,7 @@ const PATIENCE = { timeout: 360_000, interval: 1000 };
 const NUMBERS = { alpha: 11, bravo: 12 } as const;
 type Name = keyof typeof NUMBERS;
 const NAMES = ["alpha", "bravo"] as const;
+const DAEMON = "$(grep -o 'daemon.starting.* pid=[0-9]*' /var/log/systole | sed 's/.*=//')";
 const TIMEOUT_MS = 25_000;
 
 /** Numbers its rows on from the last one, and tells the console of each that is flushed. */
@@ -38,8 +39,8 @@ const SHARED_DISK = `plugins: [{ use: fence-sbd, with: { disks: [/dev/vdb] } }]
 fence: [sbd]
 fencing: { watchdog-timeout: ${TIMEOUT_MS}ms }`;
 
-const configuration = (fencing: string): string => `cluster: disks
-timings: { keepalive: 1s, deadtime: 25s, initdead: 180s }
+const configuration = (fencing: string, deadSeconds: number): string => `cluster: disks
+timings: { keepalive: 1s, deadtime: ${deadSeconds}s, initdead: 240s }
 nodes: { alpha: { address: 192.0.2.11 }, bravo: { address: 192.0.2.12 } }
 media: [{ unicast: { interface: eth0 } }]
 authentication: { method: sha1, key: { file: cluster.key } }
@@ -85,7 +86,7 @@ const startDaemon = (name: Name) =>
     `setsid ${SYSTOLE} run --ha-dir /etc/systole --state-dir /run/state >/var/log/systole 2>&1 &`,
   );
 
-async function open(fencing: string): Promise<void> {
+async function open(fencing: string, deadSeconds = 25): Promise<void> {
   rows = [];
   directory = mkdtempSync(join(tmpdir(), "systole-machines-"));
   host = await Host.start({ name: "machines", asUser: false, mounts: "" });
@@ -109,7 +110,7 @@ async function open(fencing: string): Promise<void> {
     ],
     "ignore",
   );
-  write("etc/systole.yaml", configuration(fencing));
+  write("etc/systole.yaml", configuration(fencing, deadSeconds));
   write("etc/cluster.key", "a-key-of-this-test\n");
   write("etc/resource.d/writer", WRITER, 0o755);
   for (const disk of ["data", "sbd"]) {
@@ -136,7 +137,7 @@ async function healed(): Promise<void> {
     await startDaemon(name);
   }
   const status = () => machine(other(writer())).must(`${SYSTOLE} status || :`);
-  await expect.poll(status, PATIENCE).toMatch(/(watchdog armed \(25 s\)[^]*){2}files +started/);
+  await expect.poll(status, PATIENCE).toMatch(/(watchdog armed[^]*){2}files +started/);
   const count = rows.length;
   await expect.poll(() => rows.length, PATIENCE).toBeGreaterThan(count);
 }
@@ -167,16 +168,8 @@ describe.each([
   { kind: "a witness", fencing: WITNESS },
   { kind: "a disk of SBD", fencing: SHARED_DISK },
 ])("two guests with softdog and $kind", ({ fencing }) => {
-  beforeAll(() => open(fencing));
+  beforeAll(() => open(fencing).then(healed));
   afterAll(close);
-
-  it("write on one node, also through a restart of its daemon", async () => {
-    await healed();
-    const first = writer();
-    await machine(first).must(`${SYSTOLE} restart-daemon`);
-    await pause(TIMEOUT_MS);
-    expect([machine(first).isOff(), writer()]).toEqual([false, first]);
-  });
 
   it.runIf(fencing === WITNESS)("survive a cut, without a reset", async () => {
     const first = writer();
@@ -198,9 +191,7 @@ describe.each([
   });
 
   it("survive a frozen daemon", async () => {
-    expect(await takeover((name) => machine(name).must("kill -STOP $(pgrep -of 'systole.* run ')"))).toBe(
-      true,
-    );
+    expect(await takeover((name) => machine(name).must(`kill -STOP ${DAEMON}`))).toBe(true);
     await healed();
   });
 
@@ -223,5 +214,22 @@ describe.each([
     await pause(2 * TIMEOUT_MS);
     expect(NAMES.filter((name) => machine(name).isOff())).toEqual([]);
     await machine("alpha").must("blockdev --flushbufs /dev/vda && e2fsck -fn /dev/vda");
+  });
+});
+
+// An emulated processor needs half a minute to start a daemon.
+describe("a guest with a long deadtime", () => {
+  beforeAll(() => open(SHARED_DISK.replace(`${TIMEOUT_MS}ms`, "90s"), 90).then(healed));
+  afterAll(close);
+
+  it("writes on when its daemon is killed, and the next one takes the watchdog over", async () => {
+    const first = writer();
+    await machine(first).must(`kill -9 ${DAEMON}; sleep 2`);
+    await startDaemon(first);
+    await pause(100_000);
+    expect([machine(first).isOff(), rows.every(({ name }) => name === first)]).toEqual([false, true]);
+    expect(await machine(first).must("cat /var/log/systole")).toMatch(
+      /daemon\.continues[^]*watchdog\.opened/,
+    );
   });
 });
