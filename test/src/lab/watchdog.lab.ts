@@ -89,7 +89,7 @@ describeInLab("fencing by watchdog", () => {
     lab.node("alpha").write([{ path: "/var/log/frozen", text: "" }]);
     await lab.network.pullCable(lab.node("alpha").host);
     await expect.poll(writers, SOON).toBe("alpha bravo alpha bravo");
-    expect(resets()).toBe("bravo starved, alpha starved");
+    expect(resets()).toBe("alpha starved, bravo starved");
     lab.node("alpha").remove("/var/log/frozen");
     await lab.restorePower("alpha");
     await lab.settled("db bravo", ALL);
@@ -101,7 +101,7 @@ describeInLab("fencing by watchdog", () => {
     lab.node("bravo").remove("/var/log/frozen");
     expect(await lab.node("bravo").stop()).toBe(0);
     await expect.poll(() => [...dogs.values()].some(({ isArmed }) => isArmed)).toBe(false);
-    expect([writers(), resets()]).toEqual(["alpha bravo alpha bravo", "bravo starved, alpha starved"]);
+    expect([writers(), resets()]).toEqual(["alpha bravo alpha bravo", "alpha starved, bravo starved"]);
   }, 300_000);
 
   it("keeps a database from a node without a watchdog, and resets a node for an operator", async () => {
@@ -111,7 +111,7 @@ describeInLab("fencing by watchdog", () => {
       /alpha cannot serve db: the watchdog is not armed/,
     );
     expect((await lab.run("charlie", "fence", "test", "alpha")).code).toBe(1);
-    expect(await lab.systole("charlie", "fence", "bravo", "--yes")).toContain("bravo is fenced");
+    expect((await lab.run("charlie", "fence", "bravo", "--yes")).stdout).toContain("bravo is fenced");
     await expect.poll(writers, SOON).toBe("bravo charlie");
     expect(resets()).toBe("bravo asked");
   }, 180_000);

@@ -168,8 +168,13 @@ describe.each([
   { kind: "a witness", fencing: WITNESS },
   { kind: "a disk of SBD", fencing: SHARED_DISK },
 ])("two guests with softdog and $kind", ({ fencing }) => {
-  beforeAll(() => open(fencing).then(healed));
+  beforeAll(() => open(fencing));
   afterAll(close);
+
+  it("begin to write on one node", async () => {
+    await healed();
+    expect(rows.every(({ name }) => name === writer())).toBe(true);
+  });
 
   it.runIf(fencing === WITNESS)("survive a cut, without a reset", async () => {
     const first = writer();
@@ -219,10 +224,11 @@ describe.each([
 
 // An emulated processor needs half a minute to start a daemon.
 describe("a guest with a long deadtime", () => {
-  beforeAll(() => open(SHARED_DISK.replace(`${TIMEOUT_MS}ms`, "90s"), 90).then(healed));
+  beforeAll(() => open(SHARED_DISK.replace(`${TIMEOUT_MS}ms`, "90s"), 90));
   afterAll(close);
 
   it("writes on when its daemon is killed, and the next one takes the watchdog over", async () => {
+    await healed();
     const first = writer();
     await machine(first).must(`kill -9 ${DAEMON}; sleep 2`);
     await startDaemon(first);
