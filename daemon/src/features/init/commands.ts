@@ -34,6 +34,8 @@ export const commands: Commands = (program, terminal) => {
       "--ping <address>",
       "host that shows whether a node reaches the network; the gateway unless given",
     )
+    .option("--watchdog", "fence by watchdog: a node that hangs is reset; needs three nodes")
+    .option("--no-watchdog", "do not offer that")
     .option("--yes", "ask no questions; fail if an answer is missing")
     .option("--force", "replace an existing systole.yaml; an existing key is kept")
     .addHelpText("after", INIT_HELP)

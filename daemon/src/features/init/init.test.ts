@@ -31,6 +31,7 @@ async function run(
   options: Partial<InitOptions>,
   answers?: readonly (string | undefined)[],
   networks: typeof NETWORKS = [],
+  devices: readonly string[] = [],
 ) {
   const terminal = recordingTerminal();
   const questions: string[] = [];
@@ -41,7 +42,11 @@ async function run(
     expect(answer === undefined ? undefined : judge(answer)).toBeUndefined();
     return answer;
   };
-  const machine = { ...seedMachine(), addressOf: (host: string) => ({ cluster1: "192.0.2.12" })[host] };
+  const machine = {
+    ...seedMachine(),
+    isDevice: (path: string) => devices.includes(path),
+    addressOf: (host: string) => ({ cluster1: "192.0.2.12" })[host],
+  };
   const parts = { machine, ask, isTerminal: answers !== undefined, gateway: "192.0.2.1", networks };
   const code = await init({ haDir, ...options }, terminal, parts);
   return { code, questions, ...terminal.written };
@@ -164,5 +169,48 @@ describe("systole init", () => {
 
   it("names the missing options if there is no terminal on which to ask for them", async () => {
     expect((await run({})).err).toContain("--node NAME=ADDRESS, once for each, --interface, --address");
+  });
+});
+
+describe("systole init and the watchdog", () => {
+  const THREE = { ...FLAGS, node: [...(FLAGS.node ?? []), "charlie=192.0.2.13"], force: true };
+  const withDevice = (options: Partial<InitOptions>, answers?: readonly (string | undefined)[]) =>
+    run(options, answers, [], ["/dev/watchdog"]);
+  const fences = (): boolean | undefined =>
+    loadConfig({ haDirectory: haDir, machine: seedMachine() }).model?.fencing?.byWatchdog;
+
+  it("asks three nodes on a terminal, and follows the answer", async () => {
+    const asking = { ...THREE, yes: false };
+    expect((await withDevice(asking, [undefined])).err).toContain("nothing was written");
+    expect((await withDevice(asking, ["no"])).out).not.toContain("watchdog");
+    expect(fences()).toBeUndefined();
+    expect((await withDevice(asking, ["Yes"])).out).toContain("is good: 0 errors, 0 warnings");
+    expect(fences()).toBe(true);
+  });
+
+  it("does not ask without a device, without a third vote, or after --no-watchdog", async () => {
+    expect((await run({ ...THREE, yes: false }, [])).out).not.toContain("watchdog");
+    expect((await withDevice({ ...FLAGS, yes: false, force: true }, [])).out).toContain("add a witness");
+    expect(await withDevice({ ...THREE, yes: false, watchdog: false }, [])).toMatchObject({
+      code: 0,
+      questions: [],
+    });
+  });
+
+  it("only gives a hint without a terminal, and writes the same file as without a device", async () => {
+    await run(THREE);
+    const usual = readFileSync(join(haDir, "systole.yaml"), "utf8");
+    expect((await withDevice(THREE)).out).toContain("as --watchdog does");
+    expect(readFileSync(join(haDir, "systole.yaml"), "utf8")).toBe(usual);
+  });
+
+  it("refuses --watchdog for two nodes, and follows it for three, also on a machine without one", async () => {
+    expect(await withDevice({ ...FLAGS, watchdog: true })).toMatchObject({
+      code: 1,
+      err: expect.stringContaining("needs a third vote"),
+    });
+    expect(existsSync(join(haDir, "systole.yaml"))).toBe(false);
+    expect((await run({ ...THREE, watchdog: true })).out).toContain("modprobe softdog");
+    expect(fences()).toBe(true);
   });
 });

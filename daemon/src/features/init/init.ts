@@ -7,13 +7,28 @@ import { join } from "node:path";
 import { isCancel, text } from "@clack/prompts";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { Terminal } from "../../kit/terminal.js";
-import { inline, keyText } from "../../kit/yaml-text.js";
-import { INTERFACE_NAME, NODE_NAME } from "../../node/config/cluster-settings.js";
-import { isProxy } from "../../node/config/handover.js";
+import { NODE_NAME } from "../../node/config/cluster-settings.js";
 import { thisMachine, type Machine } from "../../node/config/local-machine.js";
-import { nativeAgent, parseAddressResource } from "../../node/config/resolve-resource.js";
-import { PRESET_NAMES, type PresetName } from "../../node/config/timings.js";
+import type { PresetName } from "../../node/config/timings.js";
+import { DEFAULT_WATCHDOG } from "../../node/host/watchdog.js";
 import { loadCheck } from "../check/index.js";
+import {
+  fileOf,
+  hasMajority,
+  judgeAddress,
+  judgeCluster,
+  judgeInterface,
+  judgeNode,
+  judgePing,
+  judgePreset,
+  judgeTogether,
+  judgeYesOrNo,
+  KEY_FILE,
+  nodeOf,
+  type Answers,
+  type Judge,
+  type NodeAnswer,
+} from "./answers.js";
 
 export interface InitOptions {
   readonly haDir: string;
@@ -26,6 +41,8 @@ export interface InitOptions {
   readonly service?: readonly string[];
   readonly preset?: string;
   readonly ping?: string;
+  /** Fence by watchdog. Undefined: ask where that is possible. */
+  readonly watchdog?: boolean;
   /** Ask no questions; a missing answer is an error. */
   readonly yes?: boolean;
   readonly force?: boolean;
@@ -53,6 +70,7 @@ interface OwnNetwork {
 
 const KEY_BYTES = 32;
 const DEFAULT_HA_DIRECTORY = "/etc/ha.d";
+const CANCELLED = "cancelled; nothing was written";
 
 function processParts(): InitParts {
   const isTerminal = process.stdin.isTTY === true && process.stdout.isTTY === true;
@@ -90,8 +108,11 @@ export async function init(
   if (refused !== undefined) return refuse(refused, terminal);
   const asked = await askFor(options, parts);
   if (typeof asked === "string") return refuse(asked, terminal);
+  const watchdog = options.watchdog ?? (await offerWatchdog(asked, options, parts));
+  if (watchdog === undefined) return refuse(CANCELLED, terminal);
   const answers: Answers = {
     ...asked,
+    watchdog,
     preset: (options.preset ?? "lan") as PresetName,
     ping: options.ping ?? (asked.nodes.length === 2 ? parts.gateway : undefined),
   };
@@ -103,7 +124,8 @@ export async function init(
   const { check } = await loadCheck();
   const machine = parts.isReal ? undefined : parts.machine;
   const code = await check({ haDir: options.haDir, ...(!isHere && { node: self }) }, terminal, machine);
-  if (code === EXIT_CODES.ok) terminal.out.write(nextSteps(options.haDir, answers));
+  if (code === EXIT_CODES.ok)
+    terminal.out.write(watchdogHint(answers, options, parts) + nextSteps(options.haDir, answers));
   return code;
 }
 
@@ -188,9 +210,9 @@ async function askFor(options: InitOptions, parts: InitParts): Promise<Asked | s
   const own = ownNode(parts, options.address);
   const nodes = (options.node ?? []).map(nodeOf);
   const { cluster = "web", interface: device, address: addresses, service: services } = options;
-  if (options.yes !== true && parts.isTerminal) {
+  if (mayAsk(options, parts)) {
     const given = { cluster, nodes, interface: device, addresses, services };
-    return (await askAll(given, own, parts)) ?? "cancelled; nothing was written";
+    return (await askAll(given, own, parts)) ?? CANCELLED;
   }
   const members = nodes.length === 0 && own !== undefined ? [own] : nodes;
   const chosen = device ?? interfaceFor(addresses ?? [], members, parts);
@@ -227,6 +249,29 @@ function writeNew(path: string, text: string, mode: number): void {
   } finally {
     rmSync(temporary, { force: true });
   }
+}
+
+/** Only looks at the device: to open it would arm it. */
+function hasWatchdog({ machine }: InitParts): boolean {
+  return machine.isDevice(DEFAULT_WATCHDOG);
+}
+
+function mayAsk({ yes }: InitOptions, { isTerminal }: InitParts): boolean {
+  return yes !== true && isTerminal;
+}
+
+/** Nothing for an operator who has declined. */
+function watchdogHint({ nodes, watchdog }: Answers, options: InitOptions, parts: InitParts): string {
+  if (watchdog) {
+    const here = hasWatchdog(parts) ? "" : " This machine has none: load its driver, or `modprobe softdog`.";
+    return `\nEvery node needs a ${DEFAULT_WATCHDOG} that no other program uses.${here}\nWhen the cluster runs, \`systole drill --freeze-daemon\` tests it.\n`;
+  }
+  const hasDeclined = options.watchdog === false || (hasMajority(nodes) && mayAsk(options, parts));
+  if (hasDeclined || nodes.length === 1 || !hasWatchdog(parts)) return "";
+  const how = hasMajority(nodes)
+    ? "add `fencing: { watchdog: true }`, as --watchdog does"
+    : "add a witness as the third vote, and `fencing: { watchdog: true }`";
+  return `\nThis machine has a watchdog, which can fence it without a power switch.\nTo use it, ${how} (docs/watchdog.md).\n`;
 }
 
 function nextSteps(haDir: string, { nodes }: Answers): string {
@@ -294,7 +339,7 @@ const askOnTerminal: Ask = async ({ message, judge, initial, placeholder }) => {
   return isCancel(answer) ? undefined : answer.trim();
 };
 
-type Asked = Omit<Answers, "preset" | "ping">;
+type Asked = Omit<Answers, "preset" | "ping" | "watchdog">;
 
 /** Asks for what neither the options nor this machine answer. */
 async function askAll(
@@ -362,128 +407,22 @@ async function askServices(ask: Ask): Promise<readonly string[] | undefined> {
   return written === undefined ? undefined : wordsOf(written);
 }
 
+/** False where the question cannot be asked, or has only one answer. */
+async function offerWatchdog(
+  { nodes }: Asked,
+  options: InitOptions,
+  parts: InitParts,
+): Promise<boolean | undefined> {
+  if (!mayAsk(options, parts) || !hasMajority(nodes) || !hasWatchdog(parts)) return false;
+  const written = await parts.ask({
+    message:
+      "Fence by watchdog? A node that hangs is then reset before another takes over, as shared disks and databases need. Takeovers take longer, and every node needs a watchdog",
+    judge: judgeYesOrNo,
+    initial: "no",
+  });
+  return written === undefined ? undefined : /^y/i.test(written);
+}
+
 function wordsOf(line: string): readonly string[] {
   return line.split(/[\s,]+/).filter((word) => word !== "");
-}
-
-// The answers: their checks, and the file that is made from them.
-
-interface NodeAnswer {
-  readonly name: string;
-  readonly address: string;
-}
-
-interface Answers {
-  readonly cluster: string;
-  /** The first is this node, which the group prefers. */
-  readonly nodes: readonly NodeAnswer[];
-  readonly interface: string;
-  /** With the length of the prefix: `192.0.2.10/24`. */
-  readonly addresses: readonly string[];
-  /** Services, in the order in which they start after the addresses. */
-  readonly services: readonly string[];
-  readonly preset: PresetName;
-  /** A host that shows whether this node reaches the network, usually the gateway. With more than two nodes, a majority decides instead. */
-  readonly ping: string | undefined;
-}
-
-/** Returns a message that says what to write instead, or undefined for a valid answer. */
-type Judge = (text: string) => string | undefined;
-
-const judgeCluster: Judge = (text) =>
-  /^[A-Za-z0-9_.-]{1,64}$/.test(text) ? undefined : "write letters, digits, dots and dashes, such as web";
-
-const judgeInterface: Judge = (text) =>
-  INTERFACE_NAME.test(text) ? undefined : "write an interface's name as `ip link` shows it, such as eth0";
-
-const judgeNode: Judge = (text) => {
-  const [name = "", address = "", ...others] = text.split("=");
-  if (others.length > 0 || address === "") return "write NAME=ADDRESS, such as bravo=192.0.2.12";
-  if (!NODE_NAME.test(name))
-    return `"${name}" is not a valid node name; write what \`uname -n\` prints on that machine`;
-  return isIP(address) === 0 ? `"${address}" is not an IP address; write e.g. ${name}=192.0.2.12` : undefined;
-};
-
-const judgeAddress: Judge = (text) => {
-  const parsed = parseAddressResource(text);
-  if (!parsed.ok) return parsed.message;
-  return text.split("/").length === 2
-    ? undefined
-    : "write an address and the length of its prefix, such as 192.0.2.10/24";
-};
-
-const judgePreset: Judge = (text) =>
-  PRESET_NAMES.some((name) => name === text) ? undefined : `write one of: ${PRESET_NAMES.join(", ")}`;
-
-const judgePing: Judge = (text) =>
-  isIP(text) === 0 ? "write an IP address, such as the gateway's" : undefined;
-
-function nodeOf(text: string): NodeAnswer {
-  const [name = "", address = ""] = text.split("=");
-  return { name: name.toLowerCase(), address };
-}
-
-/** Checks answers against each other. */
-function judgeTogether({ nodes, addresses: held }: Answers): string | undefined {
-  const names = nodes.map(({ name }) => name);
-  const addresses = nodes.map((node) => node.address);
-  if (new Set(names).size < names.length) return "two nodes have the same name; give each its own";
-  if (new Set(addresses).size < addresses.length) return "two nodes have the same address; give each its own";
-  const own = held
-    .map((address) => address.split("/")[0] ?? "")
-    .find((address) => addresses.includes(address));
-  return own === undefined
-    ? undefined
-    : `${own} is already the address of a node; the cluster's address must be another one, because it moves between the nodes`;
-}
-
-const KEY_FILE = "cluster.key";
-
-/** The text of systole.yaml, the same for every node. */
-function fileOf({ cluster, nodes, interface: device, addresses, services, preset, ping }: Answers): string {
-  const names = nodes.map(({ name }) => name);
-  const resources = [...addresses.map((address) => `${address}/${device}`), ...services];
-  return `# Written by \`systole init\`. Every node needs this same file, and the same ${KEY_FILE} beside it.
-# \`systole config explain KEY\` shows what a key means; \`systole check\` checks the file without starting anything.
-cluster: ${inline(cluster)}
-preset: ${preset} # how soon a silent node counts as dead: \`systole config explain preset\`
-nodes:
-${nodes.map(({ name, address: own }) => `  ${keyText(name)}: { address: ${inline(own)} }\n`).join("")}media:
-  - ${names.length === 1 ? "broadcast" : "unicast"}: { interface: ${inline(device)} } # ${names.length === 1 ? "reaches nodes that are added later" : "to the addresses above; add a second medium over another cable if you can"}
-${ping === undefined ? "" : `  - ping: ${inline(ping)} # a node that reaches neither this host nor any peer stops its groups\n`}authentication: { method: sha1, key: { file: ${KEY_FILE} } }
-${names.length > 2 ? majorityLines(names.length) : ""}groups:
-  ${keyText(cluster)}:
-    resources: ${inline(resources)} # started in this order
-    prefer: ${inline(names)} # runs on the first of these nodes that can run it
-    failback: manual # stays where it is when ${names.length === 2 ? "the other node" : "a preferred node"} returns; auto: moves back
-${resourceLines(services)}`;
-}
-
-function resourceLines(services: readonly string[]): string {
-  const others = [...new Set(services)].filter(
-    (text) => nativeAgent(text.split("::")[0] ?? "") === undefined,
-  );
-  const lines = [
-    ...(services.includes("haproxy")
-      ? ["haproxy: { agent: haproxy } # Systole's own agent, not the init script"]
-      : []),
-    ...(others.length > 0 ? [HANDOVER_REMARK] : []),
-    ...others.map((text) => `${keyText(text)}: { handover: ${isProxy(text)} }`),
-  ];
-  return lines.length === 0 ? "" : `resources:\n${lines.map((line) => `  ${line}\n`).join("")}`;
-}
-
-const HANDOVER_REMARK =
-  "# handover: true lets a service run on two nodes for a moment, so that a planned move cuts no connection. Never set it for a disk or a database.";
-
-/** Two nodes have no majority; more have. */
-function majorityLines(nodes: number): string {
-  const isEven = nodes % 2 === 0;
-  const entry = isEven
-    ? "{ use: quorum-majority, with: { tieBreaker: lowest } } # of two equal halves, the one with the alphabetically first node has the quorum"
-    : "{ use: quorum-majority }";
-  return `plugins:
-  - ${entry}
-quorum: [majority] # nodes that are cut off without a majority stop their groups
-`;
 }
