@@ -9,7 +9,7 @@ export const commands: Commands = (program, terminal) => {
     .description("convert a configuration of heartbeat, keepalived or Pacemaker to systole.yaml")
     .argument(
       "[files...]",
-      "keepalived.conf of each node; or cib.xml, the output of `pcs config` or of `crm configure show`, and corosync.conf. Without files: heartbeat's, in --ha-dir",
+      "keepalived.conf of each node; or cib.xml, the output of `pcs config` or of `crm configure show`, with corosync.conf and /etc/sysconfig/sbd or /etc/default/sbd. Without files: heartbeat's, in --ha-dir",
     )
     .option(
       "--nodes <list>",

@@ -34,7 +34,7 @@ export interface Surroundings {
 }
 
 /** The keys of the file, in their order. */
-const KEYS = ["cluster", "timings", "nodes", "media", "authentication", "policy", "plugins", "quorum", "fence", "fencing", "defaults", "groups", "resources", "constraints", "alerts"] as const; // prettier-ignore
+const KEYS = ["cluster", "timings", "watchdog", "nodes", "media", "authentication", "policy", "plugins", "quorum", "fence", "fencing", "defaults", "groups", "resources", "constraints", "alerts"] as const; // prettier-ignore
 const MAX_INLINE = 90;
 
 export class Draft {

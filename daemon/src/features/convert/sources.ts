@@ -1,4 +1,4 @@
-// Recognises files of keepalived, Pacemaker and Corosync by their content, and hands them to their conversion.
+// Recognises files of keepalived, Pacemaker, Corosync and SBD by their content, and hands them to their conversion.
 import { BlockList, isIP, isIPv6 } from "node:net";
 import { networkInterfaces } from "node:os";
 import { resolve } from "node:path";
@@ -14,6 +14,7 @@ import { fromPacemaker } from "./pacemaker/from-pacemaker.js";
 import { parseCib } from "./pacemaker/parse-cib.js";
 import { parseCrm } from "./pacemaker/parse-crm.js";
 import { parsePcs } from "./pacemaker/parse-pcs.js";
+import { parseSbd } from "./pacemaker/sbd.js";
 import { splitAt, Unreadable, type Source } from "./statement.js";
 import type { Converted } from "./to-yaml.js";
 
@@ -22,6 +23,7 @@ const FORMATS = [
   ["cib", /^<(\?xml|!--|cib\b|configuration\b)/],
   ["keepalived", /^(global_defs|vrrp_[a-z_]+|virtual_server|include[a-z]?)\b/],
   ["corosync", /^(totem|nodelist|quorum)\s*(\{|$)/],
+  ["sbd", /^(export\s+)?SBD_[A-Z_]+\s*=/],
   ["pcs", /^(Cluster Name|Corosync Nodes|Pacemaker Nodes|Resources):/],
   ["crm", /^(primitive|property|rsc_defaults)\s/],
 ] as const;
@@ -34,7 +36,7 @@ function formatOf(source: Source): (typeof FORMATS)[number][0] {
   }
   throw refusal(
     source,
-    "this is not keepalived.conf, cib.xml, corosync.conf, or the output of `pcs config` or `crm configure show`; for heartbeat's files use --ha-dir DIRECTORY",
+    "this is not keepalived.conf, cib.xml, corosync.conf, the settings of SBD, or the output of `pcs config` or `crm configure show`; for heartbeat's files use --ha-dir DIRECTORY",
   );
 }
 
@@ -48,19 +50,26 @@ export function convertSources(sources: readonly Source[], around: Surroundings)
   const other = known.find(({ format }) => format !== "keepalived");
   if (other === undefined) return fromKeepalived(sources, around).finish(sources);
   const corosync = known.find(({ format }) => format === "corosync");
-  const [main, surplus] = known.filter((source) => source !== corosync);
+  const sbd = known.find(({ format }) => format === "sbd");
+  const [main, surplus] = known.filter((source) => source !== corosync && source !== sbd);
   if (main === undefined)
     throw refusal(other, "it has no resources; also give the output of `cibadmin --query` as a file");
-  if (surplus !== undefined || main.format === "keepalived" || main.format === "corosync")
+  if (
+    surplus !== undefined ||
+    main.format === "keepalived" ||
+    main.format === "corosync" ||
+    main.format === "sbd"
+  )
     throw refusal(
       surplus ?? main,
-      "the files do not belong together; give the keepalived.conf of each node, or one file of Pacemaker and one corosync.conf",
+      "the files do not belong together; give the keepalived.conf of each node, or one file each of Pacemaker, Corosync and SBD",
     );
-  return fromPacemaker(
-    PACEMAKER_PARSERS[main.format](main),
-    parseCorosync(corosync ?? { path: "corosync.conf", text: "" }),
-    around,
-  ).finish(sources);
+  const trees = {
+    cib: PACEMAKER_PARSERS[main.format](main),
+    corosync: parseCorosync(corosync ?? { path: "corosync.conf", text: "" }),
+    sbd: parseSbd(sbd ?? { path: "sbd", text: "" }),
+  };
+  return fromPacemaker(trees, around).finish(sources);
 }
 
 /** Removes what terminals and web pages add to a text: colours, padding and special blanks. Throws `Unreadable`. */

@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
+import { parse } from "yaml";
 import { recordingTerminal } from "../../testkit/recording-terminal.js";
 import { makeWholeDirectory, SEED_SYSTOLE_YAML } from "../../testkit/seed-files.js";
 import { convert } from "./convert.js";
@@ -37,4 +38,14 @@ it("leaves out the policy and the sites of nodes, with a note", () => {
   expect(err).toContain("note: policy: placement is left out");
   expect(err).toContain("note: `nodes.master.site` is left out");
   expect(readFileSync(join(out, "haresources"), "utf8")).toBe("master 10.10.180.220/24/eth0:0 nginx\n");
+});
+
+it("keeps fencing by watchdog in both directions, and says that heartbeat does not have it", () => {
+  const keys =
+    "plugins: [{ use: quorum-majority }]\nquorum: [majority]\nfencing: { watchdog: true, watchdog-timeout: 40s }\n";
+  const { err } = convertBack(`${SEED_SYSTOLE_YAML}watchdog: /dev/watchdog1\n${keys}`);
+  expect(err).toContain("note: only Systole fences by watchdog");
+  const terminal = recordingTerminal();
+  expect(convert({ haDir: out, node: "master" }, terminal)).toBe(0);
+  expect(parse(terminal.written.out)).toMatchObject({ watchdog: "/dev/watchdog1", ...parse(keys) });
 });

@@ -215,7 +215,7 @@ function remaining(
 }
 
 function conversionNotes(
-  { nodes = {} }: SystoleYaml,
+  { nodes = {}, fencing, plugins = [] }: SystoleYaml,
   groups: readonly WrittenGroup[],
   words: ReadonlyMap<string, string>,
   rest: string,
@@ -230,6 +230,11 @@ function conversionNotes(
         `haresources names the group ${key} after its first resource: ${words.get(first?.text ?? "") ?? ""}; change all nodes at the same time`,
     ),
     ...weighed.map(([name]) => `the weight of ${name} is left out; haresources has no weights`),
+    ...(fencing?.watchdog === true || plugins.some(({ use }) => use.endsWith("fence-sbd"))
+      ? [
+          "only Systole fences by watchdog or shared disk; heartbeat would take over without that, so give it a `stonith` line",
+        ]
+      : []),
     ...(rest === ""
       ? []
       : [

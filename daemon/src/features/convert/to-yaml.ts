@@ -186,6 +186,10 @@ function failbackWord({ failback }: ClusterSettings): string {
 /** The rest of an existing systole.yaml, without the keys that were converted. */
 function remaining({ haCf, authKeys, groups, systoleYaml }: ThreeFiles, notes: string[]): string {
   const document: Document = parseDocument(systoleYaml);
+  if (document.has("watchdog") && haCf.watchdog === undefined)
+    notes.push(
+      "`watchdog` of systole.yaml is left out, because beside ha.cf it had no effect; write it again to use that device",
+    );
   for (const key of REPLACED) if (document.has(key)) document.delete(key);
   if (groups.length === 0) document.setIn(["defaults", "failback"], failbackWord(haCf));
   const signer = authKeys.keys.find(({ index }) => index === authKeys.sign);

@@ -5,14 +5,12 @@ import { numberIn, SECRET_NAME, type Statement } from "../statement.js";
 import type { CibResources, Primitive } from "./cib-resources.js";
 import { type Attributes, parseTime, parseTimeout, roleOf, type NodeAttributes } from "./cib-values.js";
 import type { PacemakerFiles } from "./corosync.js";
+import { addSbd, isSbdDisk, isWatchdog, reliesOnWatchdog, SBD_DEVICE } from "./sbd.js";
 
 /** Agents of management controllers, which switch one machine and take no plug. */
 const WITHOUT_PLUG = /^fence_(ipmilan|ilo(?!_moonshot)|idrac|imm|drac$|redfish|amt|rsa|rsb|alom|hpilo|dummy)/;
 /** Parameters that Pacemaker reads itself. */
 const OF_PACEMAKER = /^(pcmk_|(action|priority|provides|stonith-timeout)$)/;
-
-export const NO_WATCHDOG =
-  "A watchdog does not count as fencing. Set `watchdog: /dev/watchdog`, and use a fence device or a witness.";
 
 function isFencingEnabled({ properties }: PacemakerFiles): boolean {
   return (properties.flag("stonith-enabled") ?? properties.flag("fencing-enabled")) !== false;
@@ -21,10 +19,7 @@ function isFencingEnabled({ properties }: PacemakerFiles): boolean {
 /** Pacemaker starts nothing that requires fencing while it has no means to fence. A text without any property is taken for an excerpt. */
 export function disableUnfenced(files: PacemakerFiles, resources: CibResources): void {
   const { properties } = files;
-  const watchdog = properties.get("stonith-watchdog-timeout", "fencing-watchdog-timeout");
-  watchdog?.report(NO_WATCHDOG);
-  const hasMeans =
-    resources.devices.length > 0 || (watchdog !== undefined && parseTime(watchdog.first) !== "0s");
+  const hasMeans = resources.devices.length > 0 || reliesOnWatchdog(files, []);
   if (!isFencingEnabled(files) || hasMeans || properties.sets.length === 0) return;
   const members = resources.families.flatMap((family) => family.members);
   const fenced = members.filter(({ meta }) => !/^(nothing|quorum)$/.test(meta.get("requires")?.first ?? ""));
@@ -35,48 +30,30 @@ export function addFencing(
   files: PacemakerFiles,
   primitives: readonly Primitive[],
   nodes: NodeAttributes,
-): void {
+): { readonly byDevice: boolean; readonly byWatchdog: boolean } {
   const { properties, draft } = files;
   const isEnabled = isFencingEnabled(files);
-  const usable = primitives.filter(({ element, meta, type }) => {
-    if (!isEnabled || roleOf(meta.get("target-role")?.first) === "stopped")
-      return element.report(
+  const usable = primitives.filter(
+    ({ element, meta }) =>
+      (isEnabled && roleOf(meta.get("target-role")?.first) !== "stopped") ||
+      element.report(
         "Fencing or this device is disabled, so the device was left out. To use it, enable it, and convert again.",
-      );
-    if (type.endsWith("sbd"))
-      draft.todo(
-        "This device fences only a node on which the daemon of SBD runs, and Corosync starts that daemon. Start it on every node without Corosync and Pacemaker (SBD_PACEMAKER=no), and try `systole fence NODE`; or use another device (docs/fencing.md).",
-        element,
-      );
-    return true;
-  });
-  if (usable.length === 0) {
-    if (isEnabled)
-      draft.todo(
-        "Pacemaker required fencing, but no device was converted, so Systole takes over without it. Add a device before you run shared disks or databases (docs/fencing.md).",
-      );
-    for (const [name, keys] of draft.resources) {
-      if (keys["on-fail"] !== "fence") continue;
-      keys["on-fail"] = "stop";
-      draft.todo(
-        `${name} has \`on-fail: stop\`, because there is no fence device. Write \`fence\` again when you have added one.`,
-      );
-    }
-    return;
+      ),
+  );
+  const ofSbd = addSbd(files, usable, nodes, isEnabled);
+  const devices = usable.filter((one) => !isWatchdog(one));
+  const kinds = { byDevice: devices.length > 0, byWatchdog: ofSbd["watchdog"] === true };
+  if (!kinds.byDevice && !kinds.byWatchdog) {
+    doWithoutFencing(files);
+    return kinds;
   }
   const ofNodes = new Map([...nodes.keys()].map((name): [string, Mapping] => [name, {}]));
-  for (const use of ["fence-agents", "fence-stonith"]) {
-    const own = usable.filter(({ type }) => type.startsWith("fence_") === (use === "fence-agents"));
-    if (own.length > 0)
-      draft.plugins.push({
-        use,
-        with: { devices: new Map(own.map((one) => [one.element.first, deviceOf(one, ofNodes, files)])) },
-      });
-  }
-  const names = usable.map(({ element }) => element.first);
-  addLevels(files.cib, names, nodes, ofNodes);
-  draft.settings.fence = names;
+  addDevices(usable, ofNodes, files);
+  const nameOf = (one: Primitive): string => (isSbdDisk(one) ? SBD_DEVICE : one.element.first);
+  addLevels(files.cib, new Map(devices.map((one) => [one.element.first, nameOf(one)])), nodes, ofNodes);
+  draft.settings.fence = unlessEmpty([...new Set(devices.map(nameOf))]);
   draft.settings.fencing = {
+    ...ofSbd,
     action: properties.get("stonith-action", "fencing-action")?.as((text) =>
       new Map([
         ["reboot", "reset"],
@@ -88,6 +65,75 @@ export function addFencing(
     "priority-delay": properties.get("priority-fencing-delay")?.as(parseTimeout),
     nodes: unlessEmpty(Object.fromEntries([...ofNodes].map(([name, keys]) => [name, unlessEmpty(keys)]))),
   };
+  return kinds;
+}
+
+function doWithoutFencing(files: PacemakerFiles): void {
+  const { draft } = files;
+  if (isFencingEnabled(files))
+    draft.todo(
+      "Pacemaker required fencing, but no device was converted, so Systole takes over without it. Add a device before you run shared disks or databases (docs/fencing.md).",
+    );
+  for (const [name, keys] of draft.resources) {
+    if (keys["on-fail"] !== "fence") continue;
+    keys["on-fail"] = "stop";
+    draft.todo(
+      `${name} has \`on-fail: stop\`, because there is no fence device. Write \`fence\` again when you have added one.`,
+    );
+  }
+}
+
+function addDevices(
+  devices: readonly Primitive[],
+  ofNodes: ReadonlyMap<string, Mapping>,
+  files: PacemakerFiles,
+): void {
+  const ofSbd = devices.filter((one) => isSbdDisk(one) || isWatchdog(one));
+  for (const { definitions, attributes } of ofSbd) {
+    for (const op of definitions.flatMap((one) => one.all("op")))
+      op.report(
+        "Each node watches its own watchdog and disks, and `systole status` shows their state.",
+        true,
+      );
+    for (const name of ["power_timeout", "timeout_bypass", "method", "sbd_path"])
+      attributes.get(name)?.report("Systole writes to the disk itself, and waits for its msgwait.", true);
+  }
+  for (const { attributes } of ofSbd.filter(isSbdDisk)) {
+    const slots = [...plugsOf(attributes, undefined)];
+    addDelays(
+      attributes,
+      slots.map(([node]) => node),
+      ofNodes,
+    );
+    if (slots.some(([node, slot]) => node !== slot.toLowerCase()))
+      attributes
+        .get("pcmk_host_map")
+        ?.report(
+          "A node's slot on the disk must have its name under `nodes`. Check it with `sbd -d DISK list`.",
+        );
+  }
+  for (const use of ["fence-agents", "fence-stonith"]) {
+    const own = devices.filter(
+      (one) => !ofSbd.includes(one) && one.type.startsWith("fence_") === (use === "fence-agents"),
+    );
+    if (own.length > 0)
+      files.draft.plugins.push({
+        use,
+        with: { devices: new Map(own.map((one) => [one.element.first, deviceOf(one, ofNodes, files)])) },
+      });
+  }
+}
+
+function addDelays(
+  attributes: Attributes,
+  nodes: readonly string[],
+  ofNodes: ReadonlyMap<string, Mapping>,
+): void {
+  for (const [node, keys] of ofNodes) {
+    if (!nodes.includes(node)) continue;
+    const delay = attributes.get("pcmk_delay_base")?.as(parseTime);
+    if (delay !== undefined && delay !== "0s") keys["delay"] = delay;
+  }
 }
 
 function deviceOf(
@@ -116,10 +162,11 @@ function deviceOf(
       "Check `hosts` of this device: it must name each node that it fences, with one plug (plugins/fence-agents/README.md).",
       element,
     );
-  for (const [node] of hosts) {
-    const delay = attributes.get("pcmk_delay_base")?.as(parseTime);
-    if (delay !== undefined && delay !== "0s") Object.assign(ofNodes.get(node) ?? {}, { delay });
-  }
+  addDelays(
+    attributes,
+    hosts.map(([node]) => node),
+    ofNodes,
+  );
   return {
     agent: type,
     parameters: withSecretFiles(element.first, given, files),
@@ -157,9 +204,10 @@ export function withSecretFiles(
   return unlessEmpty(Object.fromEntries(entries));
 }
 
+/** `known`: the new name of each device, by its id. */
 function addLevels(
   cib: Statement,
-  known: readonly string[],
+  known: ReadonlyMap<string, string>,
   nodes: NodeAttributes,
   ofNodes: ReadonlyMap<string, Mapping>,
 ): void {
@@ -175,8 +223,14 @@ function addLevels(
         ? name === (target?.toLowerCase() ?? name)
         : attributes.get(attribute) === value,
     );
-    const devices = level.value("devices")?.split(",") ?? [""];
-    if (pattern !== undefined || targets.length === 0 || !devices.every((device) => known.includes(device)))
+    const ids = level.value("devices")?.split(",") ?? [""];
+    const devices = ids.flatMap((id) => known.get(id) ?? []);
+    // Pacemaker allows no other name for this device.
+    if (ids.join() === "watchdog" && devices.length === 0)
+      return (
+        level.report("The watchdog needs no level: it fences a node that no device has fenced.", true) ?? []
+      );
+    if (pattern !== undefined || targets.length === 0 || devices.length < ids.length)
       return (
         level.report(
           "This level has a pattern, an unknown node, or a device that was left out. Write it under `fencing.nodes.NAME.levels`.",

@@ -33,6 +33,8 @@ export interface PacemakerFiles {
   readonly cib: Statement;
   /** Empty if the file was not given. */
   readonly corosync: Statement;
+  /** The settings of SBD. Empty if the file was not given. */
+  readonly sbd: Statement;
   readonly properties: Attributes;
   readonly around: Surroundings;
   readonly draft: Draft;
@@ -189,9 +191,20 @@ function addMedia(links: readonly (readonly string[])[], { corosync, around, dra
   });
 }
 
+function quorumOptions({ cib, corosync }: PacemakerFiles): Attributes {
+  return new Attributes([...corosync.all("quorum"), ...cib.all("quorum")]);
+}
+
+/** Whether the converted cluster gets the quorum `majority`. */
+export function hasMajority(files: PacemakerFiles, nodes: number): boolean {
+  const isIgnored = files.properties.get("no-quorum-policy")?.first.toLowerCase() === "ignore";
+  return !isIgnored && nodes >= (quorumOptions(files).flag("auto_tie_breaker") === true ? 2 : 3);
+}
+
 /** Adds the quorum. Returns the value of `no-quorum`. */
-export function addQuorum({ cib, corosync, properties, draft }: PacemakerFiles, nodes: number): string {
-  const options = new Attributes([...corosync.all("quorum"), ...cib.all("quorum")]);
+export function addQuorum(files: PacemakerFiles, nodes: number, mayFreeze: boolean): string {
+  const { properties, draft } = files;
+  const options = quorumOptions(files);
   const policy = properties.get("no-quorum-policy");
   const word = policy?.first.toLowerCase() ?? "stop";
   const hasTieBreaker = options.flag("auto_tie_breaker") === true;
@@ -201,7 +214,7 @@ export function addQuorum({ cib, corosync, properties, draft }: PacemakerFiles, 
     expected.report(
       "Systole expects the votes of all nodes under `nodes`. Check the list, and each `weight`.",
     );
-  if (word === "ignore" || nodes < (hasTieBreaker ? 2 : 3)) {
+  if (!hasMajority(files, nodes)) {
     if (nodes > 1)
       draft.todo(
         "There is no quorum: a node that hears no peer fences it if it can, and serves, also after its own start. Add a witness or a ping node (docs/partitions.md), and remove `no-quorum`.",
@@ -221,9 +234,9 @@ export function addQuorum({ cib, corosync, properties, draft }: PacemakerFiles, 
   };
   draft.plugins.push({ use: "quorum-majority", with: unlessEmpty(given) });
   draft.settings.quorum = ["majority"];
-  if (word === "stop" || (word === "freeze" && draft.settings.fence !== undefined)) return word;
+  if (word === "stop" || (word === "freeze" && mayFreeze)) return word;
   policy?.report(
-    "A node without quorum stops its groups instead. The other choice is `no-quorum: freeze`, which needs a fence device.",
+    "A node without quorum stops its groups instead. The other choice is `no-quorum: freeze`, which needs a fence device, and rules out fencing by watchdog.",
   );
   return "stop";
 }

@@ -4,12 +4,13 @@ import { parseBoolean } from "../../../node/config/config-file.js";
 import { Draft, unlessEmpty, type Mapping, type Surroundings } from "../draft.js";
 import { Unreadable, type AdviceTable, type Statement } from "../statement.js";
 import { Constraints } from "./cib-constraints.js";
-import { addFencing, disableUnfenced, NO_WATCHDOG, withSecretFiles } from "./cib-fencing.js";
+import { addFencing, disableUnfenced, withSecretFiles } from "./cib-fencing.js";
 import { Groups } from "./cib-groups.js";
 import { Locations } from "./cib-locations.js";
 import { CibResources } from "./cib-resources.js";
 import { Attributes, parseScore, parseTimeout } from "./cib-values.js";
 import { addNodes, addQuorum, AGENT_STATE, type PacemakerFiles } from "./corosync.js";
+import { SBD_ADVICE } from "./sbd.js";
 
 const ADVICE: AdviceTable = [
   [
@@ -82,7 +83,7 @@ const ADVICE: AdviceTable = [
     },
   ],
   [/^OCF_CHECK_LEVEL$|^depth$/, { text: "Write OCF_CHECK_LEVEL under `parameters` of the resource." }],
-  [/watchdog/, { text: NO_WATCHDOG }],
+  ...SBD_ADVICE,
   [
     /^provides$/,
     { text: "Systole does not unfence nodes. Run the agent's action `on` before the daemon starts." },
@@ -134,12 +135,15 @@ const UNKNOWN =
 /** Values that say what Systole does anyway. */
 const AS_IN_SYSTOLE: ReadonlyMap<string, string | boolean> = new Map(Object.entries({
   "globally-unique": false, "require-all": true, "allow-migrate": false, ordered: false, influence: true, critical: true,
-  "maintenance-mode": false, "have-watchdog": false, "start-failure-is-fatal": true, "startup-fencing": true, "placement-strategy": "default", "is-managed": true,
+  "maintenance-mode": false, "start-failure-is-fatal": true, "startup-fencing": true, "placement-strategy": "default", "is-managed": true,
   "start-delay": "0", depth: "0", "on-fail": "restart", pcmk_host_check: "static-list", crypto_cipher: "none", secauth: false,
 })); // prettier-ignore
 const MAX_ELEMENTS = 10_000;
 
-export function fromPacemaker(cib: Statement, corosync: Statement, around: Surroundings): Draft {
+export function fromPacemaker(
+  { cib, corosync, sbd }: Pick<PacemakerFiles, "cib" | "corosync" | "sbd">,
+  around: Surroundings,
+): Draft {
   if (cib.children.length > MAX_ELEMENTS)
     throw new Unreadable(
       cib.at,
@@ -147,7 +151,7 @@ export function fromPacemaker(cib: Statement, corosync: Statement, around: Surro
     );
   const draft = new Draft();
   const properties = Attributes.of("cluster_property_set", cib);
-  const files = { cib, corosync, properties, around, draft };
+  const files = { cib, corosync, sbd, properties, around, draft };
   const name = new Attributes([...corosync.all("totem"), ...properties.sets]).get(
     "cluster_name",
     "cluster-name",
@@ -167,18 +171,18 @@ export function fromPacemaker(cib: Statement, corosync: Statement, around: Surro
     nodes: [...nodes.keys()],
     ignoresHealth: strategy === "custom",
   }).write();
-  addFencing(files, resources.devices, nodes);
+  const { byDevice, byWatchdog } = addFencing(files, resources.devices, nodes);
   // Pacemaker's defaults, where those of Systole differ.
   draft.settings.defaults = {
     failback: "auto",
-    "no-quorum": addQuorum(files, nodes.size),
+    "no-quorum": addQuorum(files, nodes.size, byDevice && !byWatchdog),
     monitor: { every: "0s" },
     "migration-threshold": 0,
     "failure-timeout": "0s",
     health: healthOf(strategy, properties),
   };
   for (const alert of cib.all("alert")) addAlert(alert, files);
-  for (const root of [cib, corosync]) {
+  for (const root of [cib, corosync, sbd]) {
     takeAgreeing(root);
     draft.account(root, ADVICE, UNKNOWN);
   }
