@@ -28,6 +28,10 @@ export interface Setup {
   readonly upgradesSystole?: boolean;
   /** `reboot` restarts the daemon and keeps the boot id, as in a container. */
   readonly keepsBootId?: boolean;
+  /** A watchdog resets the machine so long after its daemon was frozen. */
+  readonly watchdogMs?: number;
+  /** The peer takes over at once from a frozen daemon. */
+  readonly isHasty?: boolean;
 }
 
 export type Victim = "worker" | "daemon" | "machine";
@@ -388,6 +392,26 @@ export class JobCluster {
     if (peer.name in this.modes || !peer.isUp) this.violations.add("two nodes are out of service");
   }
 
+  /** A frozen daemon is one that is down until it is thawed. */
+  private signal(node: FakeNode, pid: number, signal: string): void {
+    const { hasSystemd, watchdogMs, isHasty = false } = this.setup;
+    if (signal === "SIGCONT") return this.startDaemon(node);
+    if (pid !== node.daemon?.pid) throw new Error("no such process");
+    this.record(node, "fault");
+    if (signal === "SIGSTOP") {
+      this.killDaemon(node);
+      if (watchdogMs !== undefined)
+        node.cancelStart = this.after(watchdogMs, () => {
+          this.killWorkers(node);
+          // The peer waits longer than the watchdog.
+          this.after(watchdogMs, () => this.reboot(node));
+        });
+      return isHasty ? this.takeOver(node) : undefined;
+    }
+    this.killDaemon(node, hasSystemd ? (node.restartDelayMs ?? RESTART_MS) : undefined);
+    if (!hasSystemd || node.restartDelayMs !== undefined) this.takeOver(node);
+  }
+
   private machineOf(worker: Process): Machine {
     const { node } = worker;
     const { clock, group, setup } = this;
@@ -429,12 +453,7 @@ export class JobCluster {
       delayRestart: async (_, forMs) => void (node.restartDelayMs = forMs),
       resumeUnit: () => startDaemon().then(() => void (node.restartDelayMs = undefined)),
       starterOf: async () => startDaemon,
-      kill: async (pid) => {
-        if (pid !== node.daemon?.pid) throw new Error("no such process");
-        this.record(node, "fault");
-        this.killDaemon(node, setup.hasSystemd ? (node.restartDelayMs ?? RESTART_MS) : undefined);
-        if (!setup.hasSystemd || node.restartDelayMs !== undefined) this.takeOver(node);
-      },
+      kill: async (pid, signal) => this.signal(node, pid, signal),
       stopResource: async () => {
         this.record(node, "fault");
         group.isStopped = true;

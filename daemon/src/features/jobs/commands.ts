@@ -21,7 +21,7 @@ Examples:
 `;
 
 const DRILL_HELP = `
-Without a fault, the group moves to another node and back. The three faults interrupt real users. docs/drill.md is the guide.
+Without a fault, the group moves to another node and back. The faults interrupt real users. docs/drill.md is the guide.
 
 Examples:
   systole drill web
@@ -87,6 +87,7 @@ const addUpdate: Commands = (program, terminal) => {
 const addDrill: Commands = (program, terminal) => {
   const exclusive = [
     new Option("--kill-daemon", "kill the daemon of the node that runs the group"),
+    new Option("--freeze-daemon", "freeze that daemon, to see that the watchdog resets its machine"),
     new Option("--cut-link", "drop all network traffic of that node"),
     new Option("--stop-service", "stop the named resource, or the last service of the group"),
     new Option("--list", "show the reports of earlier drills, and planned drills"),

@@ -23,6 +23,12 @@ const DRILL = {
   faultMs: 2000,
 } as const;
 
+const FREEZE: DrillOrder = {
+  ...DRILL,
+  fault: "freeze-daemon",
+  watchdog: { forecast: "it is reset", resetMs: 6000 },
+};
+
 type Order = UpdateOrder | DrillOrder;
 
 /** Returns the job as `systole update --status` finds it when all is quiet. */
@@ -103,6 +109,7 @@ const JOBS: readonly (readonly [string, Setup, Order, string])[] = [
   ["a stopped service", PLACEMENT, { ...DRILL, fault: "stop-service", resource: "nginx" }, "alpha fault"],
   ["a killed daemon under systemd", PLACEMENT, { ...DRILL, fault: "kill-daemon" }, "alpha fault"],
   ["a killed daemon without systemd", HARESOURCES, { ...DRILL, fault: "kill-daemon" }, "alpha fault"],
+  ["a frozen daemon", { ...PLACEMENT, watchdogMs: 3000 }, FREEZE, "alpha fault"],
 ];
 
 describe("a crash at every point", () => {
@@ -125,5 +132,27 @@ describe("a machine whose boot id does not change", () => {
     const cluster = new JobCluster({ ...PLACEMENT, keepsBootId: true });
     expect(await perform(cluster, UPDATE)).toMatchObject({ state: "stopped", step: "reboot" });
     expect(cluster.actions).toEqual(["alpha command in round 0", "alpha reboot in round 0"]);
+  });
+});
+
+describe("a drill of the watchdog", () => {
+  it("reports the reset, and the takeover after it", async () => {
+    const job = await perform(new JobCluster({ ...PLACEMENT, watchdogMs: 3000 }), FREEZE);
+    expect(job?.problem).toBeUndefined();
+    expect(job?.measured?.reset?.takeoverAfterMs).toBeGreaterThan(job?.measured?.reset?.afterMs ?? Infinity);
+  });
+
+  it.each<readonly [string, Partial<Setup>, boolean, string]>([
+    ["a watchdog that does nothing", {}, false, "did not reset it within 6 s"],
+    ["a takeover before the reset", { watchdogMs: 5000, isHasty: true }, true, "before alpha was reset"],
+  ])("fails with %s", async (_, setup, happened, problem) => {
+    const cluster = new JobCluster({ ...PLACEMENT, ...setup });
+    const job = await perform(cluster, FREEZE);
+    expect(job).toMatchObject({
+      state: "failed",
+      problem: expect.stringContaining(problem),
+      measured: { reset: { happened } },
+    });
+    expect(cluster.remains()).toEqual([]);
   });
 });

@@ -1,6 +1,7 @@
 // Turns an operator's request into the order of a drill, and refuses faults that could damage data or switch a machine off by surprise.
 import { isIPv6 } from "node:net";
 import type { ClusterModel } from "@systole/core";
+import { durationText } from "@systole/core/durations";
 import type { GroupMember, GroupSpec } from "@systole/core/ports";
 import * as v from "valibot";
 import { SERVICE_AGENTS } from "../../node/config/resolve-resource.js";
@@ -25,7 +26,14 @@ const TIMES_MS = { move: 3000, takeover: 10_000, fencing: 60_000, recovery: 60_0
 /** Agents whose resources may run on two nodes at once, while users reach only one. */
 const STATELESS: ReadonlySet<string> = new Set(["ipaddr", ...SERVICE_AGENTS]);
 
-type Target = Pick<DrillOrder, "fault" | "owner"> & { readonly service: GroupMember | undefined };
+/** The device of the plugin fence-sbd, which works through the node's watchdog. */
+const SHARED_DISK = "sbd";
+
+interface Target extends Pick<DrillOrder, "fault" | "owner"> {
+  readonly service: GroupMember | undefined;
+  /** The owner's, if the fault silences it and a fence ends in the watchdog. */
+  readonly watchdog: StatusDocument["nodes"][number]["watchdog"];
+}
 
 /** Throws the reason why there can be no such drill. */
 export function planDrill(request: DrillRequest, model: ClusterModel, status: StatusDocument): DrillOrder {
@@ -41,7 +49,10 @@ export function planDrill(request: DrillRequest, model: ClusterModel, status: St
       `the drill would end an operator's move or ban of ${group.key}; run \`systole clear ${group.key}\` first`,
     );
   const service = fault === "stop-service" ? serviceOf(group, request.name) : undefined;
-  const target = { fault, owner, service };
+  const watchdog = silences(fault) ? status.nodes.find(({ name }) => name === owner)?.watchdog : undefined;
+  const target = { fault, owner, service, watchdog };
+  const faultMs = request.faultMs ?? durationMs(target, model);
+  checkWatchdog(target, faultMs, model);
   requireNone(dangersOf(target, model, status), request.ignore);
   return {
     kind: "drill",
@@ -50,9 +61,10 @@ export function planDrill(request: DrillRequest, model: ClusterModel, status: St
     owner,
     observer: observerOf(request, owner, group.home, status),
     urls: request.url === undefined ? urlsOf(group, model) : [request.url],
-    faultMs: request.faultMs ?? durationMs(target, model),
+    faultMs,
     resource: service?.name,
     maxGapMs,
+    watchdog: watchdog && { forecast: forecastOf(target, model), resetMs: resetMsOf(target) },
   };
 }
 
@@ -79,16 +91,62 @@ function serviceOf({ key, resources }: GroupSpec, name: string | undefined): Gro
   return service;
 }
 
-function hasFencing({ providers }: ClusterModel): boolean {
-  return (providers.fenceDevices ?? []).length > 0;
+function silences(fault: DrillOrder["fault"]): boolean {
+  return fault !== "move" && fault !== "stop-service";
+}
+
+function devicesOf({ providers }: ClusterModel): readonly string[] {
+  return providers.fenceDevices ?? [];
+}
+
+function checkWatchdog({ fault, owner, watchdog }: Target, faultMs: number, { timings }: ClusterModel): void {
+  if (fault === "freeze-daemon" && watchdog?.state !== "armed")
+    throw refusal(
+      watchdog === undefined
+        ? "--freeze-daemon tests fencing by watchdog or shared disk, and this cluster has neither (docs/watchdog.md); use --kill-daemon"
+        : `--freeze-daemon tests the watchdog of ${owner}, which is not armed; \`systole status\` says why`,
+    );
+  if (watchdog !== undefined && faultMs < timings.deadMs + watchdog.waitMs)
+    throw refusal(
+      `the other nodes wait ${durationText(timings.deadMs + watchdog.waitMs)} for the watchdog of ${owner}; give the fault more time with --for`,
+    );
+}
+
+/** The peers count on a reset within twice the timeout, because Linux feeds the device once more when a daemon dies. */
+function resetMsOf({ fault, watchdog }: Target): number | undefined {
+  return fault === "cut-link" || watchdog?.timeoutMs === undefined ? undefined : 2 * watchdog.timeoutMs;
+}
+
+/** What becomes of the owner's machine in a cluster with fencing. */
+function forecastOf({ fault, owner, watchdog }: Target, model: ClusterModel): string {
+  const fenced = `${owner} will be fenced: its machine is reset or switched off`;
+  const devices = devicesOf(model);
+  if (watchdog === undefined || devices.some((name) => name !== SHARED_DISK)) return fenced;
+  if (watchdog.timeoutMs === undefined)
+    return `${owner} will count as fenced but not be reset, because its watchdog is not armed, so its groups may run on two nodes`;
+  const timeout = durationText(watchdog.timeoutMs);
+  if (fault !== "cut-link") return `the watchdog of ${owner} will reset its machine after about ${timeout}`;
+  return devices.length > 0
+    ? fenced
+    : `${owner} will stop its groups and stay up, but is reset if the stop takes longer than ${timeout}`;
+}
+
+function dangersOfFence(target: Target, model: ClusterModel): readonly Obstacle[] {
+  const { fault, owner, watchdog } = target;
+  const fenced = { name: "node-fenced", text: forecastOf(target, model) };
+  // Unlike a power switch, a disk may still be in reach after the cut.
+  const fencesBack = watchdog !== undefined && model.isolation !== "release" && model.isolation !== "freeze";
+  if (fault !== "cut-link" || !fencesBack || !devicesOf(model).includes(SHARED_DISK)) return [fenced];
+  const text = `if ${owner} still reaches the shared disk, it may reset the other nodes first, and no node serves until the cut ends`;
+  return [fenced, { name: "peers-fenced", text }];
 }
 
 function dangersOf(target: Target, model: ClusterModel, { groups }: StatusDocument): readonly Obstacle[] {
   const { fault, owner, service } = target;
-  const silences = fault === "kill-daemon" || fault === "cut-link";
-  if (hasFencing(model) && (silences || service?.rules?.onFail === "fence"))
-    return [{ name: "node-fenced", text: `${owner} will be fenced: its machine is reset or switched off` }];
-  if (!silences) return [];
+  const hasFencing = devicesOf(model).length > 0 || model.fencing?.byWatchdog === true;
+  if (hasFencing && (silences(fault) || service?.rules?.onFail === "fence"))
+    return dangersOfFence(target, model);
+  if (!silences(fault)) return [];
   const dangers: Obstacle[] = [];
   if (fault === "kill-daemon" && model.watchdog !== undefined)
     dangers.push({ name: "node-fenced", text: `the watchdog of ${owner} will reset its machine` });
@@ -130,8 +188,9 @@ function urlsOf({ key, resources }: GroupSpec, model: ClusterModel): readonly st
   return ["http", "https"].map((scheme) => `${scheme}://${isIPv6(address) ? `[${address}]` : address}/`);
 }
 
-function durationMs({ fault, service }: Target, model: ClusterModel): number {
+function durationMs({ fault, service, watchdog }: Target, model: ClusterModel): number {
   if (fault === "move") return TIMES_MS.move;
   if (service !== undefined) return (service.rules?.monitorEveryMs ?? 0) + TIMES_MS.recovery;
-  return model.timings.deadMs + (hasFencing(model) ? TIMES_MS.fencing : TIMES_MS.takeover);
+  const silentMs = model.timings.deadMs + Math.ceil((watchdog?.waitMs ?? 0) / 1000) * 1000;
+  return silentMs + (devicesOf(model).length > 0 ? TIMES_MS.fencing : TIMES_MS.takeover);
 }

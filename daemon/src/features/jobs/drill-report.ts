@@ -6,7 +6,7 @@ import { replaceFile } from "@systole/core/files";
 import * as v from "valibot";
 import { clockText, dayText, jsonText, wideTable, wrappedText, type Output } from "../../kit/terminal.js";
 import type { DaemonContext } from "../../node/peers/service.js";
-import { Fault, Measured, type DrillOrder, type Gap, type Job } from "./job.js";
+import { Fault, Measured, type DrillOrder, type Gap, type Job, type Reset } from "./job.js";
 
 const MAX_REPORTS = 50;
 
@@ -80,12 +80,20 @@ function phaseText({ gapMs, failed, requests, slowestMs }: Gap): string {
   return `${gap}; ${failed} of ${requests} requests failed, slowest answer ${gapText(slowestMs)}`;
 }
 
-export function reportText({ result, problem, measured, observer }: DrillReport): string {
+function resetText({ happened, afterMs = 0, takeoverAfterMs }: Reset, owner: string): string {
+  const machine = happened ? `${owner} was reset after ${gapText(afterMs)}` : `${owner} was not reset`;
+  return takeoverAfterMs === undefined
+    ? machine
+    : `${machine}; the takeover began after ${gapText(takeoverAfterMs)}`;
+}
+
+export function reportText({ result, problem, measured, owner = "", observer }: DrillReport): string {
   const lines = problem === undefined ? [] : [problem];
   if (measured !== undefined) {
-    const { fault, back, takenOverBy } = measured;
+    const { fault, back, reset, takenOverBy } = measured;
     lines.push(`fault:  ${phaseText(fault)}`);
     if (back !== undefined) lines.push(`return: ${phaseText(back)}`);
+    if (reset !== undefined) lines.push(`reset:  ${resetText(reset, owner)}`);
     if (takenOverBy === observer)
       lines.push(
         `The client ran on ${observer}, which took over, so the gap leaves out the time that switches and routers need to follow the address.`,

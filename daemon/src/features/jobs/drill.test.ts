@@ -51,7 +51,7 @@ describe("the measurement of a drill", () => {
 });
 
 describe("the plan of a drill", () => {
-  function plan(request: Partial<DrillRequest>, more: object = {}, rules: object = {}) {
+  function plan(request: Partial<DrillRequest>, more: object = {}, rules: object = {}, watchdog?: object) {
     const resources = [
       { name: "ip", agent: "ipaddr" },
       { name: "disk", agent: "ocf", rules },
@@ -64,7 +64,7 @@ describe("the plan of a drill", () => {
       timings: { deadMs: 1000 },
       ...more,
     };
-    const status = { groups, nodes: ["alpha", "bravo"].map((name) => ({ name, kind: "normal" })) };
+    const status = { groups, nodes: ["alpha", "bravo"].map((name) => ({ name, kind: "normal", watchdog })) };
     return planDrill(
       { fault: "move", ignore: [], ...request },
       model as unknown as ClusterModel,
@@ -89,6 +89,34 @@ describe("the plan of a drill", () => {
     expect(() =>
       plan({ fault: "stop-service" }, { providers: { fenceDevices: ["rack"] } }, { onFail: "fence" }),
     ).toThrow("will be fenced");
+  });
+
+  const ARMED = { state: "armed", timeoutMs: 5000, waitMs: 12_500 };
+  const BY_QUORUM = { fencing: { byWatchdog: true }, isolation: "release" };
+  const BY_DISK = { fencing: {}, providers: { fenceDevices: ["sbd"] }, isolation: "hold" };
+
+  it.each<readonly [DrillRequest["fault"], object, object, string]>([
+    ["kill-daemon", BY_QUORUM, ARMED, "will reset its machine after about 5 s [node-fenced]"],
+    ["freeze-daemon", BY_DISK, ARMED, "will reset its machine after about 5 s [node-fenced]"],
+    ["cut-link", BY_QUORUM, ARMED, "stay up, but is reset if the stop takes longer than 5 s"],
+    ["cut-link", BY_DISK, ARMED, "alpha will be fenced"],
+    ["cut-link", BY_DISK, ARMED, "[peers-fenced]"],
+    ["cut-link", { ...BY_QUORUM, providers: { fenceDevices: ["rack"] } }, ARMED, "reset or switched off"],
+    ["kill-daemon", BY_QUORUM, { state: "not-armed", waitMs: 12_500 }, "but not be reset"],
+    ["freeze-daemon", BY_QUORUM, { state: "not-armed", waitMs: 12_500 }, "which is not armed"],
+  ])("says what %s does to a machine with a watchdog (%#)", (fault, model, watchdog, words) => {
+    expect(() => plan({ fault }, model, {}, watchdog)).toThrow(words);
+  });
+
+  it("allows for the wait for the watchdog, and freezes no daemon without one", () => {
+    const freeze = { fault: "freeze-daemon", ignore: ["node-fenced"] } as const;
+    expect(plan(freeze, BY_QUORUM, {}, ARMED)).toMatchObject({
+      faultMs: 24_000,
+      watchdog: { resetMs: 10_000 },
+    });
+    expect(plan({ ...freeze, fault: "cut-link" }, BY_QUORUM, {}, ARMED).watchdog?.resetMs).toBeUndefined();
+    expect(() => plan({ ...freeze, faultMs: 9000 }, BY_QUORUM, {}, ARMED)).toThrow("wait 13.5 s");
+    expect(() => plan(freeze)).toThrow("use --kill-daemon");
   });
 
   it("refuses an unknown group, a client on the owner, and the stop of an unmonitored service", () => {

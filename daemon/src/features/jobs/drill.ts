@@ -11,11 +11,18 @@ import { askThrough, JobClient } from "./job-client.js";
 
 const EARLIER_SHOWN = 5;
 const START_MS = 60_000;
+const FAULT_OPTIONS = [
+  ["killDaemon", "kill-daemon"],
+  ["freezeDaemon", "freeze-daemon"],
+  ["cutLink", "cut-link"],
+  ["stopService", "stop-service"],
+] as const;
 
 /** Times are milliseconds. */
 export interface DrillOptions {
   readonly runDir: string;
   readonly killDaemon?: boolean;
+  readonly freezeDaemon?: boolean;
   readonly cutLink?: boolean;
   readonly stopService?: boolean;
   readonly url?: string;
@@ -60,8 +67,8 @@ export async function drill(
 }
 
 function requestOf(name: string | undefined, options: DrillOptions): DrillRequest {
-  const { killDaemon = false, cutLink = false, stopService = false, url, from, ignore = [] } = options;
-  const fault = killDaemon ? "kill-daemon" : cutLink ? "cut-link" : stopService ? "stop-service" : "move";
+  const { url, from, ignore = [] } = options;
+  const fault = FAULT_OPTIONS.find(([option]) => options[option] === true)?.[1] ?? "move";
   return { fault, name, url, from, ignore, faultMs: options.for, maxGapMs: options.maxGap };
 }
 

@@ -9,38 +9,49 @@ import { durationText } from "@systole/core/durations";
 import { errorText } from "@systole/core/errors";
 import { refusal, STEP_MS, type DrillOrder } from "./job.js";
 import { ownersIn, SETTLE_MS } from "./machine.js";
+import { ResetWatch } from "./reset-watch.js";
 import type { Steps, Worker } from "./worker.js";
 
 interface Fault {
   /** Follows the name of the node. */
   readonly text: string;
-  /** Resolves when the fault has lasted long enough. */
-  readonly cause: () => Promise<void>;
+  /** Resolves when the fault has lasted long enough. One that silences the node leaves that to `watch`. */
+  readonly cause: (watch: ResetWatch) => Promise<void>;
   /** Idempotent. Also called without `cause`, by the successor of a worker that was killed or fenced. */
   readonly undo: () => Promise<void>;
 }
 
-const FAULTS = { move, "kill-daemon": killDaemon, "cut-link": cutLink, "stop-service": stopService } as const;
+const FAULTS = {
+  move,
+  "kill-daemon": killDaemon,
+  "freeze-daemon": freezeDaemon,
+  "cut-link": cutLink,
+  "stop-service": stopService,
+} as const;
 
 export function faultSteps(worker: Worker, order: DrillOrder): Steps {
-  const { owner, observer, faultMs } = order;
+  const { owner, observer, faultMs, watchdog } = order;
   const fault = FAULTS[order.fault](order, worker);
+  const watch = new ResetWatch(worker, order);
   let hasAnnounced = false;
   return {
     async prepare() {
       hasAnnounced = true;
-      return { step: "fault", withinMs: faultMs + STEP_MS, line: `${owner} ${fault.text}` };
+      const line = `${owner} ${fault.text}${watchdog === undefined ? "" : `; ${watchdog.forecast}`}`;
+      return { step: "fault", withinMs: faultMs + STEP_MS, line };
     },
     async fault() {
       const problems: string[] = [];
       const note = (error: unknown): void => void problems.push(`${owner}: ${errorText(error)}`);
-      if (hasAnnounced) await fault.cause().catch(note);
+      if (hasAnnounced) await fault.cause(watch).catch(note);
       // The observer sees the result of every other fault: another node answers.
       else if (order.fault === "stop-service")
         note("the drill was interrupted, so it has not seen the service recover; try again");
       await worker.cleanUp(fault.undo).catch(note);
+      const { reset, problem } = await watch.outcome();
+      if (problem !== undefined) note(problem);
       const line = `${owner} ${hasAnnounced ? "has ended the fault" : "is back after a restart"}`;
-      return { node: observer, step: "return", problem: problems.join("\n") || undefined, line };
+      return { node: observer, step: "return", problem: problems.join("\n") || undefined, reset, line };
     },
   };
 }
@@ -63,29 +74,48 @@ function move({ group, faultMs }: DrillOrder, worker: Worker): Fault {
 }
 
 /** Cuts every interface: a node that lost only its peers could still reach its ping node and its users, and both sides would serve. */
-function cutLink({ faultMs }: DrillOrder, { machine, jobs }: Worker): Fault {
+function cutLink({ faultMs }: DrillOrder, { machine }: Worker): Fault {
   return {
     text: `drops all its network traffic for ${durationText(faultMs)}`,
-    cause: () => machine.cutLinks(faultMs).then(() => jobs.pause(faultMs)),
+    cause: (watch) => machine.cutLinks(faultMs).then(() => watch.wait()),
     undo: () => machine.restoreLinks(),
   };
 }
 
-function killDaemon({ faultMs }: DrillOrder, { machine, jobs }: Worker): Fault {
+function killDaemon({ faultMs }: DrillOrder, worker: Worker): Fault {
+  const text = `kills its daemon, and keeps it down for ${durationText(faultMs)}`;
+  return { text, ...signalDaemon("SIGKILL", faultMs, worker) };
+}
+
+function freezeDaemon({ faultMs }: DrillOrder, worker: Worker): Fault {
+  return { text: "freezes its daemon", ...signalDaemon("SIGSTOP", faultMs, worker) };
+}
+
+function signalDaemon(
+  signal: "SIGKILL" | "SIGSTOP",
+  faultMs: number,
+  { machine }: Worker,
+): Omit<Fault, "text"> {
   let unit: string | undefined;
   let start: (() => Promise<void>) | undefined;
   return {
-    text: `kills its daemon, and keeps it down for ${durationText(faultMs)}`,
-    async cause() {
+    async cause(watch) {
       const { pid } = await machine.daemon();
       if (pid === 1)
-        throw refusal("the daemon is the first process of its container, and cannot be killed from inside");
+        throw refusal(
+          "the daemon is the first process of its container, and cannot be killed or frozen from inside",
+        );
       unit = await machine.unitOf(pid);
       // Otherwise systemd would start the next daemon at once, which adopts the groups, and no node would take over.
       if (unit !== undefined) await machine.delayRestart(unit, faultMs);
       else start = await machine.starterOf(pid);
-      await machine.kill(pid);
-      await jobs.pause(faultMs);
+      await machine.kill(pid, signal);
+      try {
+        await watch.wait();
+      } finally {
+        // systemd may have killed the frozen daemon.
+        if (signal === "SIGSTOP") await machine.kill(pid, "SIGCONT").catch(() => undefined);
+      }
     },
     async undo() {
       const running = await machine.daemon().catch(() => undefined);

@@ -31,7 +31,7 @@ const UpdateOrder = v.looseObject({
 });
 export type UpdateOrder = v.InferOutput<typeof UpdateOrder>;
 
-export const Fault = v.picklist(["move", "kill-daemon", "cut-link", "stop-service"]);
+export const Fault = v.picklist(["move", "kill-daemon", "freeze-daemon", "cut-link", "stop-service"]);
 
 const DrillOrder = v.looseObject({
   kind: v.literal("drill"),
@@ -46,17 +46,28 @@ const DrillOrder = v.looseObject({
   faultMs: Count,
   resource: v.optional(Text),
   maxGapMs: v.optional(Count),
+  /** The fault silences a node that is fenced by its watchdog. `resetMs`: it must be reset within this time. */
+  watchdog: v.optional(v.looseObject({ forecast: Text, resetMs: v.optional(Count) })),
 });
 export type DrillOrder = v.InferOutput<typeof DrillOrder>;
 
 const Gap = v.looseObject({ gapMs: Count, requests: Count, failed: Count, slowestMs: Count });
 export type Gap = v.InferOutput<typeof Gap>;
 
+/** Times count from the announcement of the fault. `afterMs`: the machine's last sign of life. */
+const Reset = v.looseObject({
+  happened: v.boolean(),
+  afterMs: v.optional(Count),
+  takeoverAfterMs: v.optional(Count),
+});
+export type Reset = v.InferOutput<typeof Reset>;
+
 export const Measured = v.looseObject({
   url: Text,
   takenOverBy: v.optional(Text),
   fault: Gap,
   back: v.optional(Gap),
+  reset: v.optional(Reset),
 });
 export type Measured = v.InferOutput<typeof Measured>;
 
@@ -82,11 +93,13 @@ export const Job = v.looseObject({
   withinMs: Count,
   lines: v.array(v.looseObject({ revision: Count, atMs: Count, text: Text })),
   problem: v.optional(Text),
+  /** The owner's part of `measured`. */
+  reset: v.optional(Reset),
   measured: v.optional(Measured),
 });
 export type Job = v.InferOutput<typeof Job>;
 export type JobChange = Partial<
-  Pick<Job, "state" | "node" | "step" | "withinMs" | "problem" | "measured" | "round" | "ignore">
+  Pick<Job, "state" | "node" | "step" | "withinMs" | "problem" | "reset" | "measured" | "round" | "ignore">
 >;
 
 export const JobRequest = v.variant("action", [

@@ -83,7 +83,7 @@ export function linuxMachine(place: Place): Machine {
     },
     ...FAULTS,
     restoreLinks: () => mustRun("nft", ["-f", "-"], NO_CUT),
-    kill: async (pid) => void process.kill(pid, "SIGKILL"),
+    kill: async (pid, signal) => void process.kill(pid, signal),
     stopResource: (name) => stopResource(place, name),
     startClient,
   };

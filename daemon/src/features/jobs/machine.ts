@@ -41,7 +41,7 @@ export interface Machine {
   resumeUnit(unit: string): Promise<void>;
   /** Returns a function that starts the process again, with its arguments, environment, directory and log. */
   starterOf(pid: number): Promise<() => Promise<void>>;
-  kill(pid: number): Promise<void>;
+  kill(pid: number, signal: "SIGKILL" | "SIGSTOP" | "SIGCONT"): Promise<void>;
   /** Uses an agent of this process, so that the daemon must find out by monitoring. */
   stopResource(name: string): Promise<void>;
   startClient(urls: readonly string[]): Promise<DrillClient>;

@@ -45,6 +45,7 @@ async function observe(worker: Worker, order: DrillOrder, owners: Owners): Promi
   const { target: url, attempts } = client;
   const watching = new AbortController();
   const history = watchGroup(worker, order.group, watching.signal);
+  const takeover = order.watchdog && timeTakeover(worker, order, watching.signal);
   let problem: string | undefined;
   try {
     await worker.jobs.pause(BASELINE_MS);
@@ -57,7 +58,8 @@ async function observe(worker: Worker, order: DrillOrder, owners: Owners): Promi
     await client.stop();
     watching.abort();
   }
-  const measured = { url, ...measure(attempts, await history, order) };
+  const reset = worker.job.reset && { ...worker.job.reset, takeoverAfterMs: await takeover };
+  const measured = { url, ...measure(attempts, await history, order), reset };
   if (attempts.at(-1)?.ok !== true)
     problem ??= `${url} does not answer after the drill; see \`systole status\``;
   problem ??= shortcomingOf(measured, order);
@@ -78,6 +80,24 @@ async function watchGroup(worker: Worker, group: string, signal: AbortSignal): P
   return history;
 }
 
+/** The time from the announcement of the fault until another node begins to start the group. */
+async function timeTakeover(
+  worker: Worker,
+  { group, owner }: DrillOrder,
+  signal: AbortSignal,
+): Promise<number | undefined> {
+  const { clock } = worker.jobs;
+  let announcedMs: number | undefined;
+  while (!signal.aborted) {
+    if (worker.job.step === "fault") announcedMs ??= clock.nowMs();
+    const status = await worker.status().catch(() => undefined);
+    const node = status?.groups.find(({ key }) => key === group)?.owner ?? owner;
+    if (node !== owner && announcedMs !== undefined) return Math.round(clock.nowMs() - announcedMs);
+    await worker.jobs.pause(POLL_MS);
+  }
+  return undefined;
+}
+
 /** Waits until the owner has undone the fault, and moves the groups back. Returns the problem that the owner reports. */
 async function awaitReturn(worker: Worker, order: DrillOrder, owners: Owners): Promise<string | undefined> {
   const { owner, observer, faultMs } = order;
@@ -93,8 +113,13 @@ async function awaitReturn(worker: Worker, order: DrillOrder, owners: Owners): P
   return worker.job.problem;
 }
 
-function shortcomingOf({ takenOverBy, fault, back }: Measured, order: DrillOrder): string | undefined {
-  const { group, faultMs, maxGapMs = Number.POSITIVE_INFINITY } = order;
+function shortcomingOf({ takenOverBy, fault, back, reset }: Measured, order: DrillOrder): string | undefined {
+  const { group, owner, faultMs, watchdog, maxGapMs = Number.POSITIVE_INFINITY } = order;
+  const { afterMs = 0, takeoverAfterMs = Number.POSITIVE_INFINITY } = reset ?? {};
+  if (watchdog?.resetMs !== undefined && takeoverAfterMs <= afterMs)
+    return `another node started ${group} before ${owner} was reset, so it ran on both; see \`systole fence history\``;
+  if (takenOverBy === undefined && reset?.happened === true)
+    return `no other node answered for ${group} before ${owner} was back from its reset; if it boots faster than its peers wait, delay its boot for the drill`;
   if (takenOverBy === undefined && order.fault !== "stop-service")
     return `no other node answered for ${group} within ${durationText(faultMs)}; see \`systole explain ${group}\`, or give it more time with --for`;
   const gapMs = Math.max(fault.gapMs, back?.gapMs ?? 0);

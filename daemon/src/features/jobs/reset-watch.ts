@@ -1,0 +1,60 @@
+// Finds out whether and when a drill's fault resets the owner's machine. The worker writes signs of life to the disk, and its successor reads the last.
+import { durationText } from "@systole/core/durations";
+import * as v from "valibot";
+import { readStored, writeStored, type DrillOrder, type Reset } from "./job.js";
+import { STORED } from "./stored-names.js";
+import type { Worker } from "./worker.js";
+
+const SIGN_EVERY_MS = 200;
+
+/** `isOverdue`: the machine has outlived the time in which its watchdog had to reset it. */
+const SignOfLife = v.object({
+  job: v.string(),
+  bootId: v.string(),
+  afterMs: v.number(),
+  isOverdue: v.boolean(),
+});
+
+export class ResetWatch {
+  private readonly beganMs: number;
+
+  /** Made just before the fault is announced. */
+  constructor(
+    private readonly worker: Worker,
+    private readonly order: DrillOrder,
+  ) {
+    this.beganMs = worker.jobs.clock.nowMs();
+  }
+
+  /** Lets the fault last. It ends early if the watchdog fails, because the peers would soon start groups that still run here. */
+  async wait(): Promise<void> {
+    const { machine, jobs, job } = this.worker;
+    const { faultMs, watchdog } = this.order;
+    if (watchdog === undefined) return jobs.pause(faultMs);
+    const endMs = jobs.clock.nowMs() + (watchdog.resetMs ?? faultMs);
+    const bootId = await machine.bootId();
+    for (;;) {
+      const nowMs = jobs.clock.nowMs();
+      const isOverdue = nowMs >= endMs && watchdog.resetMs !== undefined;
+      const sign = { job: job.id, bootId, afterMs: Math.round(nowMs - this.beganMs), isOverdue };
+      await writeStored(machine.store, STORED.signOfLife, sign);
+      if (nowMs >= endMs) return;
+      await jobs.pause(SIGN_EVERY_MS);
+    }
+  }
+
+  /** Nothing if the fault has not begun. */
+  async outcome(): Promise<{ readonly reset?: Reset; readonly problem?: string }> {
+    const { machine, job } = this.worker;
+    const { watchdog } = this.order;
+    const sign = watchdog && (await readStored(machine.store, STORED.signOfLife, SignOfLife));
+    if (sign?.job !== job.id) return {};
+    const happened = sign.bootId !== (await machine.bootId());
+    const reset = { happened, ...(happened && { afterMs: sign.afterMs }) };
+    if (watchdog?.resetMs === undefined || (happened && !sign.isOverdue)) return { reset };
+    const problem = sign.isOverdue
+      ? `its watchdog did not reset it within ${durationText(watchdog.resetMs)}, so the drill ended the fault. Until the device works, a group can run on two nodes; see docs/watchdog.md`
+      : "the drill was interrupted before the watchdog had reset the machine; try again";
+    return { reset, problem };
+  }
+}
