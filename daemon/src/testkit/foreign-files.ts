@@ -217,12 +217,6 @@ export const conversionTargets = [
     words: ["{", "}", "quorum {", "interface {", "ring1_addr: ::1"],
     beside: ["primitive a Dummy"],
   },
-  {
-    name: "sbd-settings",
-    seeds: ['SBD_DEVICE="/dev/sdb;/dev/sdc"\nSBD_WATCHDOG_TIMEOUT=5\nSBD_OPTS="-n alpha"\n'],
-    words: ["export ", "SBD_WATCHDOG_DEV=", ";", "#", "\\\n"],
-    beside: ["primitive a stonith:external/sbd"],
-  },
 ].map(({ beside = [], words, ...target }) => ({
   ...target,
   seeds: [...target.seeds, "neither format"],

@@ -10,7 +10,7 @@ import type { Terminal } from "../../kit/terminal.js";
 import { NODE_NAME } from "../../node/config/cluster-settings.js";
 import { thisMachine, type Machine } from "../../node/config/local-machine.js";
 import type { PresetName } from "../../node/config/timings.js";
-import { DEFAULT_WATCHDOG } from "../../node/host/watchdog.js";
+import { DEFAULT_WATCHDOG } from "../../node/config/watchdog-config.js";
 import { loadCheck } from "../check/index.js";
 import {
   fileOf,
@@ -262,10 +262,8 @@ function mayAsk({ yes }: InitOptions, { isTerminal }: InitParts): boolean {
 
 /** Nothing for an operator who has declined. */
 function watchdogHint({ nodes, watchdog }: Answers, options: InitOptions, parts: InitParts): string {
-  if (watchdog) {
-    const here = hasWatchdog(parts) ? "" : " This machine has none: load its driver, or `modprobe softdog`.";
-    return `\nEvery node needs a ${DEFAULT_WATCHDOG} that no other program uses.${here}\nWhen the cluster runs, \`systole drill --freeze-daemon\` tests it.\n`;
-  }
+  if (watchdog)
+    return `\nEvery node needs a ${DEFAULT_WATCHDOG} that no other program uses.\nWhen the cluster runs, \`systole drill --freeze-daemon\` tests it.\n`;
   const hasDeclined = options.watchdog === false || (hasMajority(nodes) && mayAsk(options, parts));
   if (hasDeclined || nodes.length === 1 || !hasWatchdog(parts)) return "";
   const how = hasMajority(nodes)

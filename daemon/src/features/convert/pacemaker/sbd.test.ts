@@ -12,7 +12,7 @@ const DISKLESS = "property have-watchdog=true stonith-watchdog-timeout=20";
 const DISK =
   "primitive stonith-sbd stonith:external/sbd params pcmk_delay_max=15 op monitor interval=600\nproperty have-watchdog=true";
 
-/** `tasks`: the comments marked TODO. */
+/** `tasks`: the comments at the top of the file. */
 async function converted(count: number, crm: string, ...more: string[]) {
   const nodes = NAMES.slice(0, count).map((name, index) => ({ name, address: `192.0.2.${11 + index}` }));
   const text = convertTexts([...more, ADDRESS + crm], { nodes }).files[0]?.text ?? "";
