@@ -6,7 +6,7 @@ import { sendSignal } from "./host.js";
 import { MAKE_DOWNLOAD } from "./lasting-connections.js";
 import { PlacementLab } from "./placement-lab.js";
 import { LAUNCHER } from "./programs.js";
-import { LabError } from "./wait.js";
+import { LabError, pause } from "./wait.js";
 
 export const WEB = "10.10.180.20";
 const ADDRESSES = { alpha: "10.10.180.11", bravo: "10.10.180.12", charlie: "10.10.180.13" } as const;
@@ -143,10 +143,17 @@ export class RebootingLab {
     // Like systemd, which does not wait for the daemon before it ends services.
     this.kill(name, "nginx:");
     await node.stop();
+    await this.reset(name);
+  }
+
+  /** Restarts a host without a shutdown. */
+  async reset(name: Name, bootMs = 0): Promise<void> {
+    const node = this.lab.node(name);
     await this.lab.cutPower(name);
     await node.host.must(["nft", "flush", "ruleset"]);
     for (const path of ["/run/systole", "/run/reboot-required", "/run/nginx.pid"]) node.remove(path);
     node.write([{ path: BOOT_ID, text: `${randomUUID()}\n` }]);
+    await pause(bootMs);
     if (this.boots) await this.lab.restorePower(name);
     this.reboots.push(name);
   }
