@@ -8,8 +8,7 @@ import { STAND_IN, WatchdogStandIn } from "./watchdog-stand-in.js";
 vi.setConfig({ testTimeout: 300_000 });
 
 const TIMEOUT_MS = 5000;
-/** `systole simulate` ends before the wait for a watchdog does, and reports the group as unserved. */
-const CONSENT = ["--ignore", "node-fenced,group-unserved"] as const;
+const CONSENT = ["--ignore", "node-fenced"] as const;
 
 describeInLab("a drill with fencing by watchdog", () => {
   let cluster: RebootingLab;

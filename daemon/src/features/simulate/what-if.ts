@@ -142,7 +142,7 @@ class Play {
     while (cluster.nowMs < untilMs) {
       cluster.run(STEP_MS);
       const now = situation(cluster);
-      if (now !== before || !cluster.stable()) this.changedMs = cluster.nowMs;
+      if (now !== before || !cluster.stable() || isFencing(cluster)) this.changedMs = cluster.nowMs;
       before = now;
       if (cluster.nowMs - this.changedMs >= this.quietMs) return true;
     }
@@ -198,4 +198,11 @@ function befallStep(cluster: SimulatedCluster, { deed, names }: TimedStep): void
     case "standby":
       if (node?.alive === true) cluster.request(first, "standby");
   }
+}
+
+/** Nothing changes while a watchdog is waited for. */
+function isFencing({ nodes }: SimulatedCluster): boolean {
+  return [...nodes.values()]
+    .flatMap(({ alive, frozen, engine }) => (alive && !frozen ? (engine.view().fencing ?? []) : []))
+    .some(({ phase, nextInMs }) => (phase === "under-way" || phase === "delayed") && nextInMs !== 0);
 }

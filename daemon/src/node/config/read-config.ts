@@ -286,9 +286,12 @@ function checked(reading: Reading, written: Written): LoadedConfig {
     checkParameterFiles(systoleYaml, resolutions, found);
     const isExecutableFile = (path: string): boolean => machine.isExecutableFile(path);
     checkFencing(systoleYaml, { self: self.name, cluster, isExecutableFile }, found);
-    const isMissing = (device: string): boolean =>
-      options.isElsewhere !== true && !machine.isDevice(cluster.watchdog?.value ?? device);
-    checkWatchdog(systoleYaml, timings?.deadMs ?? 0, isMissing, found);
+    const isMissing = (device: string): boolean => options.isElsewhere !== true && !machine.isDevice(device);
+    checkWatchdog(
+      systoleYaml,
+      { deadMs: timings?.deadMs ?? 0, device: cluster.watchdog?.value, isMissing },
+      found,
+    );
     if (options.isElsewhere !== true) checkSealing(sealing, self.name, cluster, systoleYaml.place, found);
     checkReaders(systoleYaml, machine, found);
     for (const [one, value] of settingsIn(settings)) {

@@ -8,19 +8,19 @@ const GRANTS_TO_BOTH = /^(?:ping|mqtt:.*)$/;
 export const DEFAULT_WATCHDOG = "/dev/watchdog";
 const SBD_PLUGIN = /^(?:@systole\/)?fence-sbd$/;
 
+interface Surroundings {
+  readonly deadMs: number;
+  /** Of ha.cf, if there is one. Undefined: none is named. */
+  readonly device: string | undefined;
+  readonly isMissing: (device: string) => boolean;
+}
+
 export function checkWatchdog(
   { settings, place }: SystoleSettings,
-  deadMs: number,
-  isMissing: (device: string) => boolean,
+  { deadMs, device, isMissing }: Surroundings,
   problems: Problems,
 ): void {
-  const {
-    watchdog: device = DEFAULT_WATCHDOG,
-    fencing = {},
-    quorum = [],
-    membership = "heartbeat",
-    plugins = [],
-  } = settings;
+  const { watchdog: named, fencing = {}, quorum = [], membership = "heartbeat", plugins = [] } = settings;
   const timeoutMs = fencing["watchdog-timeout"];
   if (timeoutMs !== undefined && timeoutMs < deadMs) {
     const message = `a daemon that is only late, or is being restarted, would reset its machine; write at least \`${Math.ceil(deadMs / 1000)}s\`, or shorten deadtime`;
@@ -29,8 +29,11 @@ export function checkWatchdog(
   const byQuorum = fencing.watchdog === true;
   const disk = plugins.findIndex(({ use }) => SBD_PLUGIN.test(use));
   if (!byQuorum && disk === -1) return;
-  if (isMissing(device)) {
-    const message = `this machine has no device ${device}, so it runs no group that needs fencing; load the driver of its watchdog, or \`modprobe softdog\``;
+  if (named !== undefined && device === undefined) {
+    const message = `beside ha.cf the device must be named there; add the line \`watchdog ${named}\` to it`;
+    problems.error(place("watchdog"), "yaml.contradiction", message);
+  } else if (isMissing(device ?? DEFAULT_WATCHDOG)) {
+    const message = `this machine has no device ${device ?? DEFAULT_WATCHDOG}, so it runs no group that needs fencing; load the driver of its watchdog, or \`modprobe softdog\``;
     problems.warning(
       byQuorum ? place("fencing", "watchdog") : place("plugins", disk, "use"),
       "watchdog.missing",
