@@ -24,7 +24,7 @@ const simulated = [
 
 /** Left out where they would run together with the project `gate`, so that `npm test` stays under ten minutes. */
 const slowBesidePrograms =
-  "**/{planned-move,stores,agent-reload,agent-drain,udp-namespaces,ocf-catalogue}.real.test.ts";
+  "**/{planned-move,stores,agent-reload,agent-drain,udp-namespaces,ocf-catalogue,packaged}.real.test.ts";
 
 const inOneProcess = {
   // All files of a worker share the modules that they import: most of the time went into loading them again.
@@ -95,12 +95,7 @@ export default defineConfig({
           ...patient,
           // Simulated clusters by the hundred.
           name: "long",
-          include: [
-            "test/src/sim/**/*.long.test.ts",
-            "daemon/src/**/*.long.test.ts",
-            "test/src/sim/found.test.ts",
-          ],
-          env: { SYSTOLE_WHOLE_PEACE: "1" },
+          include: ["test/src/sim/**/*.long.test.ts", "daemon/src/**/*.long.test.ts"],
           isolate: false,
           testTimeout: 60_000,
         },

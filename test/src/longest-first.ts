@@ -18,7 +18,7 @@ export const LONG: readonly string[] = [
   "test/src/gate/machine.gate.ts",
   "test/src/gate/daemon.gate.ts",
   "test/src/gate/update.gate.ts",
-  "test/src/sim/found.test.ts",
+  "test/src/sim/found.long.test.ts",
   "test/src/interop/gate.interop.ts",
   "test/src/released/stored-data.gate.ts",
   "test/src/gate/installed.gate.ts",

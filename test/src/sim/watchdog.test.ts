@@ -200,6 +200,18 @@ describe("two nodes with a shared disk", () => {
     expect(cluster.resets).toEqual([]);
   });
 
+  it("a node that finds an old message serves when an operator confirms that its sender is off", () => {
+    const cluster = boot(ON_DISK);
+    cluster.cut("alpha", "bravo");
+    cluster.until(() => cluster.resets.length > 0, 5000, "a reset");
+    cluster.kill("alpha", true);
+    cluster.start("bravo");
+    cluster.run(10_000);
+    expect(cluster.view("bravo").watchdogs?.[0]?.reason).toContain("systole fence confirm alpha");
+    cluster.fenceBy("bravo", "fence-confirm", "alpha");
+    takeoverMs(cluster, 3000);
+  });
+
   it("a node that was reset and comes back behind the cut does not fence the one that serves", () => {
     const cluster = boot(ON_DISK);
     cluster.cut("alpha", "bravo");

@@ -28,10 +28,10 @@ export class FencedNodes {
     this.done.delete(node);
   }
 
-  /** Forgets all fenced nodes and returns their names. */
-  forgetAll(): readonly string[] {
-    const names = [...this.done.keys()];
-    this.done.clear();
+  /** Forgets the nodes that were fenced before that time, and returns their names. */
+  forgetAll(beforeMs: number): readonly string[] {
+    const names = [...this.done].flatMap(([name, { atMs }]) => (atMs < beforeMs ? name : []));
+    for (const name of names) this.done.delete(name);
     return names;
   }
 

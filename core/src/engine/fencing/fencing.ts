@@ -172,8 +172,8 @@ export class FencingCases {
   }
 
   /** This node was suspended, and fenced nodes may have come back meanwhile. Returns the nodes that no longer count as fenced. */
-  forgetFenced(): readonly string[] {
-    return this.fenced.forgetAll();
+  forgetFenced(beforeMs = Infinity): readonly string[] {
+    return this.fenced.forgetAll(beforeMs);
   }
 
   /** Drops the cases of nodes that an operator has deleted. */

@@ -57,7 +57,6 @@ export class WatchdogFencing {
   /** The other nodes at the last full step, and those of them that were off. */
   private peers: readonly string[] = [];
   private off: readonly string[] = [];
-
   private readonly outputs: PolicyOutput[] = [];
 
   /** Undefined: no fence ends in the watchdog. */
@@ -106,7 +105,10 @@ export class WatchdogFencing {
       this.own.reset("reset", `${peer} has counted this node as fenced while it stood still`);
   }
 
-  /** A message that is there from the start was meant for an earlier daemon. It stays until its sender or most nodes hear this node, which would otherwise fence them in return. */
+  /**
+   * A message that is there from the start was meant for an earlier daemon. It stays until its sender or most nodes hear this node, which would
+   * otherwise fence them in return.
+   */
   private mailboxRead(content: MailboxContent, beganAtMs: number, nowMs: number): void {
     this.mailbox = content;
     this.wasMailboxEmpty ||= content.kind === "empty";
@@ -131,7 +133,8 @@ export class WatchdogFencing {
     if (gapMs !== undefined) {
       // In that time a peer with another timeout could have waited for this node.
       if (gapMs >= this.longestTimeoutMs && gapMs < Infinity) this.receipts.forgetWaits();
-      cases.forgetFenced();
+      // A node that an operator has just confirmed as off has had no time to wait for this one.
+      cases.forgetFenced(nowMs - Math.min(gapMs, this.leaseMs));
       for (const node of peersIn(nodes)) if (node.state === "dead") suspect(node);
     }
     if (!this.lease.isHeld(nowMs)) return;

@@ -7,8 +7,8 @@ import { AUTHENTICATOR } from "./simulated-cluster.js";
 
 type Found = Pick<LifeInit, "scene" | "schedule" | "seed"> & { readonly what: string };
 
-/** `test:long` gives each cluster the longest time, in which a problem can come back. */
-const wholePeace = process.env["SYSTOLE_WHOLE_PEACE"] === "1";
+/** Each cluster gets the longest time, in which a problem can come back. */
+const wholePeace = true;
 const DIRECTORY = fileURLToPath(new URL("found/", import.meta.url));
 
 it.each(readdirSync(DIRECTORY))("%s", (file) => {
