@@ -160,9 +160,16 @@ afterEach(async ({ task }) => {
   if (!isOrdered) throw new Error(`the rows are out of order: ${JSON.stringify(rows)}`);
 });
 
-const ROUTES = ["192.0.2.0/25", `${HOST_ADDRESS}/32`];
-const blackhole = (verb: "add" | "del"): string =>
-  ROUTES.map((to) => `ip route ${verb} blackhole ${to}`).join(" && ");
+/** Frames between the node and all others go to a hardware address that no machine has. The links stay up. */
+async function cut(name: Name, verb: "replace" | "del" = "replace"): Promise<void> {
+  const line = (to: string, device: string): string =>
+    `ip neighbour ${verb} ${to} dev ${device} lladdr 02:00:00:00:00:99 nud permanent`;
+  const peerOf = (one: Name): string => line(`192.0.2.${NUMBERS[other(one)]}`, "eth0");
+  await Promise.all([
+    machine(name).must(`${peerOf(name)} && ${line(HOST_ADDRESS, "eth1")}`),
+    machine(other(name)).isOff() || machine(other(name)).must(peerOf(other(name))),
+  ]);
+}
 
 describe.each([
   { kind: "a witness", fencing: WITNESS },
@@ -178,19 +185,19 @@ describe.each([
 
   it.runIf(fencing === WITNESS)("survive a cut, without a reset", async () => {
     const first = writer();
-    expect(await takeover((name) => machine(name).must(blackhole("add")))).toBe(false);
-    await machine(first).must(blackhole("del"));
+    expect(await takeover(cut)).toBe(false);
+    await cut(first, "del");
     await healed();
   });
 
   it.runIf(fencing === SHARED_DISK)("survive a cut, by a message that Debian's sbd can read", async () => {
     const first = writer();
-    await machine(first).must(blackhole("add"));
+    await cut(first);
     await expect.poll(() => machine(other(first)).isOff(), PATIENCE).toBe(true);
     expect(await machine(first).must(`${SBD} -d /dev/vdb list`)).toContain(
       `${other(first)}\treset\t${first}`,
     );
-    await machine(first).must(blackhole("del"));
+    await cut(first, "del");
     await healed();
     expect(writer()).toBe(first);
   });
