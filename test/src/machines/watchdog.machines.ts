@@ -160,13 +160,12 @@ afterEach(async ({ task }) => {
   if (!isOrdered) throw new Error(`the rows are out of order: ${JSON.stringify(rows)}`);
 });
 
-/** Frames between the node and all others go to a hardware address that no machine has. The links stay up. */
+/** Frames between the guests go to a hardware address that no machine has, so their links stay up. The witness has no route. */
 async function cut(name: Name, verb: "replace" | "del" = "replace"): Promise<void> {
-  const line = (to: string, device: string): string =>
-    `ip neighbour ${verb} ${to} dev ${device} lladdr 02:00:00:00:00:99 nud permanent`;
-  const peerOf = (one: Name): string => line(`192.0.2.${NUMBERS[other(one)]}`, "eth0");
+  const peerOf = (one: Name): string =>
+    `ip neighbour ${verb} 192.0.2.${NUMBERS[other(one)]} dev eth0 lladdr 02:00:00:00:00:99 nud permanent`;
   await Promise.all([
-    machine(name).must(`${peerOf(name)} && ${line(HOST_ADDRESS, "eth1")}`),
+    machine(name).must(`${peerOf(name)} && ip route ${verb} blackhole ${HOST_ADDRESS}/32`),
     machine(other(name)).isOff() || machine(other(name)).must(peerOf(other(name))),
   ]);
 }
