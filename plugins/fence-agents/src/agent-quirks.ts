@@ -38,7 +38,7 @@ export const QUIRKS: Readonly<Record<string, Quirks>> = {
   fence_heuristics_ping: { unusable: "its success means that a host answers a ping, not that a node is off" },
   fence_legacy: { unusable: "it is a helper of Pacemaker; use the plugin fence-stonith instead" },
   fence_watchdog: {
-    unusable: "it does nothing outside of Pacemaker; write `fencing: { watchdog: true }` instead",
+    unusable: "it does nothing outside of Pacemaker; use `fencing: { watchdog: true }` instead",
   },
   fence_compute: NOVA,
   fence_evacuate: NOVA,

@@ -91,13 +91,19 @@ function knownThen(directory: string): object {
   const said = (name: string): Status =>
     JSON.parse(readFileSync(join(directory, "says", name), "utf8")) as Status;
   const { maintenance, attributes, agreedConfiguration } = said("status.json").record ?? {};
-  return { record: { maintenance, attributes, agreedConfiguration }, drills: said("drills.json") };
+  return { record: { maintenance, attributes, agreedConfiguration }, drills: drillsIn(said("drills.json")) };
+}
+
+/** A stored plan becomes a report when its time has passed, so both count alike. */
+function drillsIn(answer: object): readonly string[] {
+  const { planned, reports } = answer as Record<"planned" | "reports", Record<string, string>[]>;
+  return [...reports, ...planned].map(({ at, beganAt, fault, group }) => `${at ?? beganAt} ${fault} ${group}`);
 }
 
 async function knownNow(node: LabNode<string>, directory: string): Promise<object> {
   if (!existsSync(join(directory, "says"))) return {};
   const { record } = JSON.parse(await run(node, "status", "--json")) as Status;
-  return { record, drills: JSON.parse(await run(node, "drill", "--list", "--json")) as unknown };
+  return { record, drills: drillsIn(JSON.parse(await run(node, "drill", "--list", "--json")) as object) };
 }
 
 describeInLab("data of the releases", () => {

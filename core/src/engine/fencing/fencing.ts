@@ -276,9 +276,9 @@ export class FencingCases {
     const { watchdog } = this.init;
     return openCases(this.cases).map((one) => {
       const view = caseView(one, this.rules, nowMs);
-      return watchdog?.isOnlyWay === true
-        ? { ...view, ...watchdog.verdicts.progress(one.node, nowMs) }
-        : view;
+      if (watchdog?.isOnlyWay === true) return { ...view, ...watchdog.verdicts.progress(one.node, nowMs) };
+      const isHeldBack = view.nextInMs !== undefined && this.isWaiting(one);
+      return isHeldBack ? { ...view, waitsFor: "this node fences no peer until it may take over groups" } : view;
     });
   }
 

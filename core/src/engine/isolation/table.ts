@@ -178,7 +178,7 @@ export const ROWS: readonly Row[] = [
     when: ALONE,
     serve: "yes",
     take: "yes",
-    why: "this node hears no peer, and `isolation` is `hold`: it serves, and another node may serve too",
+    why: "this node hears no peer, and `isolation` is `hold`: it serves, and so may a peer that is not fenced",
   },
 ];
 

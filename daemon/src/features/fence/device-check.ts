@@ -42,7 +42,7 @@ function fenceFindings(
       name: "fence-device-failed",
       text: `the fence device ${name} failed at its last use on ${day}: ${last.reason ?? "it gave no reason"}`,
       matters: "if it fails again, the groups of a silent node do not start elsewhere",
-      advice: `remove the cause, and run ${test}`,
+      advice: `remove the cause, and run ${test}; the finding ends with the next fence that succeeds, such as a drill's`,
     };
   });
 }

@@ -77,7 +77,7 @@ export function judgeTogether({ nodes, addresses: held, watchdog }: Answers): st
   if (new Set(names).size < names.length) return "two nodes have the same name; give each its own";
   if (new Set(addresses).size < addresses.length) return "two nodes have the same address; give each its own";
   if (watchdog && !hasMajority(nodes))
-    return "--watchdog needs a third vote, or both sides of a cut would count the other as fenced; name three nodes, or leave it out and add a witness later (docs/watchdog.md)";
+    return "--watchdog needs a third vote, or both sides of a cut would count the other as fenced; name three nodes, or leave it out and add a witness or a shared disk later (docs/watchdog.md)";
   const own = held
     .map((address) => address.split("/")[0] ?? "")
     .find((address) => addresses.includes(address));

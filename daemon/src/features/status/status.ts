@@ -162,9 +162,9 @@ function watchdogText({ state, timeoutMs = 0, reason }: NonNullable<Node["watchd
 }
 
 /** The node's watchdog, how it protects its frames, and the weight and site that an operator gave it. */
-function nodeRemark({ weight, site, frames, watchdog }: Node): readonly Sentence[] {
+function nodeRemark({ state, weight, site, frames, watchdog }: Node): readonly Sentence[] {
   const said = [
-    ...(watchdog === undefined ? [] : [watchdogText(watchdog)]),
+    ...(watchdog === undefined || state === "dead" ? [] : [watchdogText(watchdog)]),
     ...(frames === undefined || frames === "nothing" ? [] : [`sends ${frames} frames`]),
     ...(weight === undefined ? [] : [`weight ${weight}`]),
     ...(site === undefined ? [] : [`site ${site}`]),
