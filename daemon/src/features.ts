@@ -20,6 +20,7 @@ import { report } from "./features/report/index.js";
 import { simulate } from "./features/simulate/index.js";
 import { status } from "./features/status/index.js";
 import { sync } from "./features/sync/index.js";
+import { units } from "./features/units/index.js";
 import { web } from "./features/web/index.js";
 import { wire } from "./features/wire/index.js";
 import { witness } from "./features/witness/index.js";
@@ -28,5 +29,5 @@ import { registerFeatures } from "./node/feature.js";
 // prettier-ignore
 registerFeatures([
   init, convert, check, config, simulate, status, doctor, explain, report, apply, operate, sync,
-  jobs, fence, keys, alerts, web, witness, agents, plugin, wire, compat, completion, readiness,
+  jobs, fence, keys, alerts, web, witness, agents, plugin, wire, compat, completion, readiness, units,
 ]);

@@ -14,6 +14,7 @@ import {
   errnoOf,
   waitFor,
 } from "../ports/index.js";
+import { runInScope, serviceOf } from "./systemd.js";
 
 const SEARCH_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 const DEFAULT_KILL_GRACE_MS = 1000;
@@ -78,7 +79,15 @@ export class NodeProcesses implements Processes {
     return this.watchByKernel?.(pid, ended) ?? watchByTimer(pid, ended);
   }
 
-  async run(request: ProcessRequest, signal: AbortSignal): Promise<ProcessResult> {
+  run(request: ProcessRequest, signal: AbortSignal): Promise<ProcessResult> {
+    const run = (program: ProcessRequest): Promise<ProcessResult> => this.runHere(program, signal);
+    const { scope } = request;
+    return scope === undefined || serviceOf(process.pid) === undefined
+      ? run(request)
+      : runInScope(request, scope, run);
+  }
+
+  private async runHere(request: ProcessRequest, signal: AbortSignal): Promise<ProcessResult> {
     const startedAt = performance.now();
     if (signal.aborted) {
       return { exitCode: null, signal: null, stdout: "", stderr: "", timedOut: true, elapsedMs: 0 };

@@ -99,6 +99,11 @@ export interface ProcessRequest {
   readonly killGraceMs?: number;
   /** Number of bytes kept of stdout and of stderr; the rest is discarded. Default 65536. */
   readonly maxOutputBytes?: number;
+  /**
+   * For a program that starts a service: the name of its resource. Under systemd the program then gets a scope of its own, so that the service does
+   * not share the fate of the daemon's unit.
+   */
+  readonly scope?: string;
 }
 
 export interface ProcessResult {

@@ -188,6 +188,11 @@ export interface ResourceAgent {
   /** The absolute paths of the directories that the service writes to, such as those of its logs. Every node checks that they can be written. */
   directories?(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]>;
   /**
+   * The full name of the unit of systemd that runs the service on this node, also while it is stopped. The daemon keeps systemd from stopping it first
+   * at shutdown, so `stop` must use `SystemdUnits`, and reports it if it runs without the cluster. Undefined: it has none.
+   */
+  unit?(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined>;
+  /**
    * Why the service could not start with its files as they are on disk. Undefined: it could. Changes nothing, and also works while it is stopped and
    * its addresses are elsewhere: nodes that do not run it ask from time to time. Absent: they ask `validate`.
    */

@@ -86,7 +86,8 @@ export async function composeCluster(model: ClusterModel, options: ComposeOption
       plugins,
       clock,
       companions,
-      { ...options, succession },
+      // A daemon that is stopped while it starts must still stop the groups of its predecessor.
+      { ...options, succession, ...(!isFirst && { signal: new AbortController().signal }) },
       watcher,
     );
     companions.attach(cluster);

@@ -233,7 +233,7 @@ function attach(
   restart: DaemonRequests["restart"],
   reloads: Reloads,
   { haDir, stateDir, runDir }: RunOptions,
-  { journal, outbox, log }: EventOutputs,
+  { opened, journal, outbox, log }: EventOutputs,
 ): DaemonServices {
   handle.problemSources.add(() =>
     outbox
@@ -249,7 +249,15 @@ function attach(
   );
   const directories = { ha: resolve(haDir), state: resolve(stateDir), run: resolve(runDir) };
   const model = () => reloads.configuration.model;
-  const requests = { ...reloads.requests(handle), restart };
+  const { reload, ...others } = reloads.requests(handle);
+  const requests: DaemonRequests = {
+    ...others,
+    restart,
+    reload: () => {
+      opened.reopen();
+      return reload();
+    },
+  };
   const daemon = { handle, requests, model, directories, log, events: journal.recent };
   const services = new DaemonServices(daemon, features(), () => reloads.crcWatch());
   sockets.attach(handle, requests, services);

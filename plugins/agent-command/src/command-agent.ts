@@ -19,7 +19,7 @@ export class CommandAgent implements ResourceAgent {
     if (!before.ok || before.state === "running") return before;
     // A start that fails may have done a part of its work, which `stop` must undo.
     this.states.write(resource, "starting");
-    const failure = await this.shell.run(resource.parameters["start"], signal);
+    const failure = await this.shell.run(resource.parameters["start"], signal, { scope: resource.name });
     if (failure !== undefined) return failure;
     this.states.write(resource, "started");
     await this.shell.notify(resource, "on-start");

@@ -6,6 +6,7 @@ import {
   Mutex,
   type OperationResult,
   type Processes,
+  type ProcessRequest,
   type ResourceSpec,
   waitFor,
   withoutSecrets,
@@ -33,7 +34,7 @@ export class Shell {
   async run(
     text: string | undefined,
     signal: AbortSignal,
-    timeoutMs = LONGEST_MS,
+    options: Partial<Pick<ProcessRequest, "timeoutMs" | "scope">> = {},
   ): Promise<Failure | undefined> {
     if (signal.aborted) return ABORTED;
     if (text === undefined) return undefined;
@@ -44,7 +45,7 @@ export class Shell {
       env: { SYSTOLE_COMMAND: text },
     };
     try {
-      const result = await this.processes.run({ ...request, timeoutMs }, signal);
+      const result = await this.processes.run({ ...request, timeoutMs: LONGEST_MS, ...options }, signal);
       if (result.timedOut) return { ok: false, kind: "timeout", reason: "the command did not end in time" };
       if (result.exitCode === 0) return undefined;
       const end = `the command ended with ${result.signal ?? `exit code ${result.exitCode}`}`;
@@ -62,7 +63,7 @@ export class Shell {
   async notify({ name, parameters }: ResourceSpec, parameter: string): Promise<void> {
     if (parameters[parameter] === undefined) return;
     const run = async (): Promise<void> => {
-      const failure = await this.run(parameters[parameter], new AbortController().signal);
+      const failure = await this.run(parameters[parameter], new AbortController().signal, { scope: name });
       if (failure !== undefined)
         this.log.warn("command.notification-failed", { resource: name, parameter, reason: failure.reason });
     };

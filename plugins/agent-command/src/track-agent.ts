@@ -309,7 +309,7 @@ export class TrackAgent implements ResourceAgent {
     if (http !== undefined)
       return requestProblem({ http, expectStatus, expectBody }, timeoutMs, clock, signal);
     if (tcp !== undefined) return requestProblem({ tcp }, timeoutMs, clock, signal);
-    if (check.interface === undefined) return (await shell.run(check.command, signal, timeoutMs))?.reason;
+    if (check.interface === undefined) return (await shell.run(check.command, signal, { timeoutMs }))?.reason;
     const found = (await links.list()).find(({ name }) => name === check.interface);
     return found?.up === true && found.running ? undefined : `${check.interface} has no link`;
   }

@@ -9,10 +9,20 @@ import {
   type FailedOperation,
   type Processes,
   runAgentProgram,
+  type Logger,
   pause,
+  timeLimit,
 } from "@systole/sdk";
-import { isAlive, type RunningProcess, removeNote, replaceFile } from "@systole/sdk/node";
-import { digestOf, type Proxy, statsSockets } from "./proxy.js";
+import {
+  isAlive,
+  type RunningProcess,
+  removeNote,
+  replaceFile,
+  samePath,
+  serviceOf,
+  SystemdUnits,
+} from "@systole/sdk/node";
+import { digestOf, type Proxy, statsSockets, valuesOf } from "./proxy.js";
 import {
   ownPath,
   pidsOf,
@@ -27,6 +37,9 @@ import {
 
 type Outcome = Promise<FailedOperation | undefined>;
 
+const UNIT = "haproxy.service";
+/** How long a stop waits for systemd. It ends the processes itself, so it succeeds without an answer too. */
+const UNIT_STOP_MS = 5000;
 const POLL_MS = 10;
 /** An HAProxy ends within a few milliseconds. */
 const ENDED_POLL_MS = 1;
@@ -49,10 +62,28 @@ export const ABORTED: FailedOperation = {
 const failed = (reason: string): FailedOperation => ({ ok: false, kind: "error", reason });
 
 export class Control {
+  readonly units: SystemdUnits;
+
   constructor(
     private readonly processes: Processes,
     private readonly clock: Clock,
-  ) {}
+    log: Logger,
+  ) {
+    this.units = new SystemdUnits(processes, clock, log);
+  }
+
+  /** The unit of HAProxy's package, if it runs this binary with all the options of the resource. */
+  async unitOf(
+    { binary, config, options, pidFile }: Proxy,
+    signal: AbortSignal,
+  ): Promise<string | undefined> {
+    const [program, ...args] = await this.units.commandOf(UNIT, signal);
+    const isSame =
+      samePath(program ?? "", binary) &&
+      samePath(valuesOf(args, "-f")[0] ?? "", config) &&
+      samePath(valuesOf(args, "-p")[0] ?? pidFile, pidFile);
+    return isSame && options.slice(2).every((option) => args.includes(option)) ? UNIT : undefined;
+  }
 
   /** Runs `haproxy -c`, which needs none of the addresses in the configuration. */
   async test(proxy: Proxy, signal: AbortSignal): Outcome {
@@ -64,12 +95,15 @@ export class Control {
   /** Ends the remains of an earlier HAProxy, and starts a new one. Leaves nothing after a failure, because another node may start its own. */
   async start(proxy: Proxy, signal: AbortSignal): Outcome {
     // The test takes as long as the start. It comes first only if a refusal must leave processes alone.
-    const testsFirst = proxy.problems.length > 0 || (await processesOf(proxy)).length > 0;
-    const obstacle =
-      (testsFirst ? await this.test(proxy, signal) : undefined) ?? (await this.end(proxy, signal, 0));
-    if (obstacle !== undefined) return obstacle;
+    const [unit, remains] = await Promise.all([this.unitOf(proxy, signal), processesOf(proxy)]);
+    const testsFirst = proxy.problems.length > 0 || remains.length > 0;
+    if (testsFirst) {
+      const obstacle = (await this.test(proxy, signal)) ?? (await this.end(proxy, signal, 0));
+      if (obstacle !== undefined) return obstacle;
+    } else await removeFiles(proxy);
     const failure =
-      (await this.launch(proxy, [], signal)) ?? (await this.newWorker(proxy, undefined, signal));
+      (await (unit === undefined ? this.launch(proxy, [], signal) : this.startUnit(unit, signal))) ??
+      (await this.newWorker(proxy, undefined, signal));
     if (failure === undefined) return undefined;
     await this.end(proxy, NEVER, 0);
     return (testsFirst ? undefined : await this.test(proxy, signal)) ?? failure;
@@ -90,13 +124,14 @@ export class Control {
    * Ends kept connections between two requests, while a second HAProxy takes the listening sockets and the new connections.
    *
    * A reload would close at once each connection that waits for its next request, which may be on its way. `shutdown frontend` leaves those alone, and
-   * adds `Connection: close` to the next answer. A reload must do where there is no command socket, or where systemd watches the master.
+   * adds `Connection: close` to the next answer. A reload must do where there is no command socket.
    */
   async renew(proxy: Proxy, before: Running, signal: AbortSignal): Outcome {
     const { worker, master } = before;
     const hasOwnSocket = worker.args.includes(ownPath(proxy, "cfg"));
     const path = hasOwnSocket ? ownPath(proxy, "sock") : statsSockets(proxy, "admin")[0];
-    if (path === undefined || worker.args.includes("-Ws")) return this.reload(proxy, before, signal);
+    if (path === undefined) return this.reload(proxy, before, signal);
+    if (worker.args.includes("-Ws")) return this.renewInUnit(proxy, before, path, signal);
     const frontends = await frontendsAt(path, signal);
     // Opened now, because the path will lead to the new worker.
     const old = await connected(path, signal);
@@ -106,7 +141,7 @@ export class Control {
         (await this.newWorker(proxy, before, signal));
       // Even an aborted launch may have left a new worker.
       if (!isReplaced(await survey(proxy), before)) return failure;
-      old.write(`${frontends.map((name) => `shutdown frontend ${name}`).join(";")}\n`);
+      old.write(shutdownOf(frontends));
       await pause(this.clock, BUSY_FOR_MS, signal);
       send(master ?? worker, "SIGUSR1");
       return undefined;
@@ -115,16 +150,30 @@ export class Control {
     }
   }
 
+  /** systemd allows no second master. So only an HAProxy that gets no new connections can close its frontends, which the reload opens again. */
+  private async renewInUnit(proxy: Proxy, before: Running, path: string, signal: AbortSignal): Outcome {
+    if ((await readRecord(proxy))?.idle !== true) return this.reload(proxy, before, signal);
+    const frontends = await frontendsAt(path, signal);
+    const socket = await connected(path, signal);
+    socket.write(shutdownOf(frontends));
+    await pause(this.clock, BUSY_FOR_MS, signal);
+    socket.destroy();
+    return this.reload(proxy, before, NEVER);
+  }
+
   /** Ends every process, also old workers, and removes their files. */
   async end(proxy: Proxy, signal: AbortSignal, graceMs = GRACE_MS): Outcome {
-    // systemd would start its HAProxy again. The init script leaves the start to systemd too.
-    const unit = await unitOf(await processesOf(proxy));
-    if (unit !== undefined)
-      await runAgentProgram(
-        this.processes,
-        { command: "systemctl", args: ["stop", "--no-block", unit] },
-        signal,
-      );
+    // systemd would start its HAProxy again.
+    const limit = timeLimit(UNIT_STOP_MS, signal);
+    const unit = watchingUnit(await processesOf(proxy)) ?? (await this.unitOf(proxy, limit));
+    const [left] = await Promise.all([
+      this.endAll(proxy, signal, graceMs),
+      unit && this.units.stop(unit, limit),
+    ]);
+    return left;
+  }
+
+  private async endAll(proxy: Proxy, signal: AbortSignal, graceMs: number): Outcome {
     const beganMs = this.clock.nowMs();
     for (;;) {
       const processes = await processesOf(proxy);
@@ -146,6 +195,11 @@ export class Control {
     return undefined;
   }
 
+  private async startUnit(unit: string, signal: AbortSignal): Outcome {
+    const started = await this.units.start(unit, signal);
+    return started.ok ? undefined : started;
+  }
+
   private async launch(proxy: Proxy, further: readonly string[], signal: AbortSignal): Outcome {
     const { options, pidFile } = proxy;
     // After a boot, only HAProxy's init script or systemd would create /run/haproxy.
@@ -157,7 +211,9 @@ export class Control {
       () => ["-f", addition],
       () => [],
     );
-    return this.run(proxy, ["-W", "-D", ...options, ...own, "-p", pidFile, ...further], signal);
+    return this.run(proxy, ["-W", "-D", ...options, ...own, "-p", pidFile, ...further], signal, {
+      scope: "haproxy",
+    });
   }
 
   private async newWorker(proxy: Proxy, before: Running | undefined, signal: AbortSignal): Outcome {
@@ -172,8 +228,17 @@ export class Control {
     }
   }
 
-  private async run({ binary, environment }: Proxy, args: readonly string[], signal: AbortSignal): Outcome {
-    const run = await runAgentProgram(this.processes, { command: binary, args, env: environment }, signal);
+  private async run(
+    { binary, environment }: Proxy,
+    args: readonly string[],
+    signal: AbortSignal,
+    scope: { readonly scope?: string } = {},
+  ): Outcome {
+    const run = await runAgentProgram(
+      this.processes,
+      { command: binary, args, env: environment, ...scope },
+      signal,
+    );
     if (!run.ran) return run.answer;
     if (run.result.exitCode === 0) return undefined;
     const lines = `${run.result.stderr}\n${run.result.stdout}`.trim().split("\n");
@@ -200,10 +265,14 @@ function isReplaced(now: Survey, before: Running | undefined): boolean {
 }
 
 /** The unit that runs these processes with `-Ws`, if there is one. */
-async function unitOf(processes: readonly RunningProcess[]): Promise<string | undefined> {
+function watchingUnit(processes: readonly RunningProcess[]): string | undefined {
   const watched = processes.find(({ args }) => args.includes("-Ws"));
-  const groups = watched && (await readFile(`/proc/${watched.pid}/cgroup`, "utf8").catch(() => ""));
-  return /\/(haproxy[\w@.-]{0,200}\.service)$/m.exec(groups ?? "")?.[1];
+  const unit = watched && serviceOf(watched.pid);
+  return unit?.startsWith("haproxy") === true ? unit : undefined;
+}
+
+function shutdownOf(frontends: readonly string[]): string {
+  return `${frontends.map((name) => `shutdown frontend ${name}`).join(";")}\n`;
 }
 
 function send(target: RunningProcess, signal: NodeJS.Signals): void {

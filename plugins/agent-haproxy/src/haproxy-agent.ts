@@ -30,7 +30,7 @@ const STOPPED: OperationResult = { ok: true, state: "stopped" };
 export class HaproxyAgent implements ResourceAgent {
   readonly supports = { announce: false, handover: true };
   readonly #control: Control;
-  /** By resource: a renewal under way. A stop waits for it, because it starts processes. */
+  /** By resource: a renewal under way. A start and a stop wait for it, because it replaces processes. */
   readonly #renewals = new Map<string, Promise<unknown>>();
   /** By resource: the last changed configuration that was reported. */
   readonly #reported = new Map<string, { readonly digest: string; readonly atMs: number }>();
@@ -43,7 +43,7 @@ export class HaproxyAgent implements ResourceAgent {
     private readonly clock: Clock,
     private readonly defaultsFile = DEFAULTS_FILE,
   ) {
-    this.#control = new Control(processes, clock);
+    this.#control = new Control(processes, clock, log);
   }
 
   start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
@@ -83,7 +83,7 @@ export class HaproxyAgent implements ResourceAgent {
 
   status(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     return this.#with(resource, signal, async (proxy) => {
-      const found = await this.#settled(proxy, signal);
+      const found = await this.#afterUnit(proxy, await this.#settled(proxy, signal), signal);
       if (signal.aborted) return ABORTED;
       if (found.state === "stopped") return STOPPED;
       if ((await readRecord(proxy))?.idle === true) return { ...STOPPED, idle: true };
@@ -131,6 +131,15 @@ export class HaproxyAgent implements ResourceAgent {
     return refusal === undefined ? [] : [refusal.reason];
   }
 
+  async unit(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {
+    return this.#control.unitOf(await proxyOf(resource, this.defaultsFile), signal);
+  }
+
+  async remarks(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
+    const unit = await this.unit(resource, signal);
+    return unit === undefined ? [] : this.#control.units.remarks(unit, signal);
+  }
+
   async #with(
     resource: ResourceSpec,
     signal: AbortSignal,
@@ -162,6 +171,17 @@ export class HaproxyAgent implements ResourceAgent {
     }
   }
 
+  /** `systemctl restart` is no failure: if HAProxy does not work, this waits for its unit and looks again. */
+  async #afterUnit(proxy: Proxy, found: Survey, signal: AbortSignal): Promise<Survey> {
+    const unit = found.state === "running" ? undefined : await this.#control.unitOf(proxy, signal);
+    const ofUnit = unit === undefined ? undefined : await this.#control.units.status(unit, signal);
+    if (ofUnit?.ok !== true || ofUnit.state === "stopped") return found;
+    if (ofUnit.state === "failed")
+      return { processes: found.processes, state: "failed", reason: ofUnit.reason ?? "" };
+    this.#mains.delete(proxy.pidFile);
+    return this.#settled(proxy, signal);
+  }
+
   /** One that was idle loads changed files first, as a new one would. If it refuses them, it serves with the old ones. */
   async #bringUp(
     resource: ResourceSpec,
@@ -169,6 +189,7 @@ export class HaproxyAgent implements ResourceAgent {
     role: Role,
     signal: AbortSignal,
   ): Promise<OperationResult> {
+    await this.#renewals.get(resource.name);
     const found = await this.#settled(proxy, signal);
     if (found.state === "running") {
       const wasIdle = (await readRecord(proxy))?.idle === true;

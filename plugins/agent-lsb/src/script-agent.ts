@@ -121,8 +121,11 @@ export class ScriptAgent implements ResourceAgent {
     if (start.result.exitCode !== 0) {
       return { ok: false, kind: "error", reason: failureReason(resource, "start", start.result) };
     }
-    const isDown = ({ state, sure }: Verdict): boolean => state !== "running" && sure;
-    // Some scripts exit with 0 although the service did not start.
+    return this.awaitStart(resource, signal);
+  }
+
+  /** Some scripts exit with 0 although the service did not start. */
+  async awaitStart(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     const after = await this.#askWhile(isDown, resource, signal, this.#settlesWithinMs);
     if (!after.ran) return after.answer;
     if (!isDown(after.verdict)) return { ok: true, state: "running" };
@@ -160,6 +163,14 @@ export class ScriptAgent implements ResourceAgent {
     const { state } = status.verdict;
     if (state !== "failed" && !isDenied(status.verdict)) return { ok: true, state };
     return { ok: true, state, reason: failureReason(resource, "status", status.result) };
+  }
+
+  /** For a service that counts as started: it has failed only if `status` clearly says so. */
+  async confirm(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+    const status = await this.#askWhile(isDown, resource, signal, DENIED_FOR_MS);
+    if (!status.ran) return status.answer;
+    if (!isDown(status.verdict) && status.verdict.state !== "failed") return { ok: true, state: "running" };
+    return { ok: true, state: "failed", reason: failureReason(resource, "status", status.result) };
   }
 
   async validate(resource: ResourceSpec, _signal: AbortSignal): Promise<readonly string[]> {
@@ -204,6 +215,7 @@ export class ScriptAgent implements ResourceAgent {
         command: script.path,
         args,
         env: action === "status" ? { ...this.#environment, ...IN_ENGLISH } : this.#environment,
+        ...(action === "start" && { scope: resource.name }),
       },
       signal,
     );
@@ -211,6 +223,10 @@ export class ScriptAgent implements ResourceAgent {
     this.#log.debug("script.ran", { script: script.path, action, outcome });
     return run;
   }
+}
+
+function isDown({ state, sure }: Verdict): boolean {
+  return state !== "running" && sure;
 }
 
 function failureReason(resource: ResourceSpec, action: Action, result: ProcessResult): string {

@@ -48,12 +48,25 @@ const USAGE =
 
 function verdictFromText({ stdout, stderr, exitCode }: StatusAnswer): Verdict | undefined {
   const lines = linesOf(stdout);
+  const ofUnit = verdictOfUnit(lines);
+  if (ofUnit !== undefined) return ofUnit;
   const matches = (pattern: RegExp): boolean => lines.some((line) => pattern.test(line));
   if (matches(USAGE) || linesOf(stderr).some((line) => USAGE.test(line))) return unsure("stopped");
   if (matches(NOT_RUNNING)) return { state: "stopped", sure: true };
   if (matches(RUNNING_DENIED)) return unsure("stopped");
   if (matches(RUNNING)) return { state: "running", sure: exitCode === 0 && !isStoppedToHeartbeat(lines) };
   return matches(DOWN) ? { state: "stopped", sure: true } : undefined;
+}
+
+/** The output of `systemctl status` ends with lines of the service's log, which may say anything. */
+function verdictOfUnit(lines: readonly string[]): Verdict | undefined {
+  if (!lines.some((line) => /^ +Loaded: /.test(line))) return undefined;
+  const states = lines.flatMap((line) => /^ +Active: (\w+)/.exec(line)?.[1] ?? []);
+  if (states.length === 0) return undefined;
+  if (states.every((state) => state === "inactive" || state === "failed"))
+    return { state: "stopped", sure: true };
+  const runs = states.every((state) => state === "active" || state === "reloading");
+  return runs ? { state: "running", sure: true } : unsure("failed");
 }
 
 function linesOf(output: string): readonly string[] {

@@ -15,6 +15,8 @@ export interface NginxProcess extends RunningProcess {
 }
 
 const MASTER_TITLE = "nginx: master process";
+/** Part of the title of an old worker that finishes its requests. */
+export const RETIRING = "is shutting down";
 
 /** Returns the process if it is a running nginx in the namespaces of this process. */
 export function nginxProcess(pid: number): NginxProcess | undefined {

@@ -28,6 +28,8 @@ import {
   timeout,
   writeRecord,
 } from "./nginx-state.js";
+import { unitOf } from "./nginx-unit.js";
+import { LoadedConfigurations } from "./loaded-configurations.js";
 
 /** Time limit for the checks to pass after nginx has started, and the pause between attempts. */
 const CHECKS_PASS_WITHIN_MS = 10_000;
@@ -123,7 +125,11 @@ export class NginxAgent implements ResourceAgent {
     return this.#located(resource, signal, async (located) => {
       const observed = await this.#observe(located);
       if (!observed.forGroup) return located.parameters.warm || observed.state === "stopped" ? STOPPED : IDLE;
-      const checked = await this.#withChecks(located, observed, signal);
+      const checked = await this.#afterUnit(
+        located,
+        await this.#withChecks(located, observed, signal),
+        signal,
+      );
       if (signal.aborted) return timeout("the checks of nginx did not end in time");
       if (checked.state === "stopped") return STOPPED;
       if (checked.state === "failed") return { ok: true, state: "failed", reason: checked.why };
@@ -218,6 +224,16 @@ export class NginxAgent implements ResourceAgent {
     ];
   }
 
+  async unit(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {
+    const located = await locate(resource, this.#finder, signal);
+    return located.ok ? unitOf(located.site, this.#control.units, signal) : undefined;
+  }
+
+  async remarks(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
+    const unit = await this.unit(resource, signal);
+    return unit === undefined ? [] : this.#control.units.remarks(unit, signal);
+  }
+
   #located(
     resource: ResourceSpec,
     signal: AbortSignal,
@@ -262,6 +278,18 @@ export class NginxAgent implements ResourceAgent {
     return why === undefined ? observed : { ...observed, state: "failed", why };
   }
 
+  /** `systemctl restart` is no failure: if nginx does not work, this waits for its unit and looks again. */
+  async #afterUnit(located: Located, found: Observation, signal: AbortSignal): Promise<Observation> {
+    const unit =
+      found.state === "running" ? undefined : await unitOf(located.site, this.#control.units, signal);
+    const ofUnit = unit === undefined ? undefined : await this.#control.units.status(unit, signal);
+    if (ofUnit?.ok !== true || ofUnit.state === "stopped") return found;
+    if (ofUnit.state === "failed")
+      return { ...found, state: "failed", why: found.why || (ofUnit.reason ?? "") };
+    const isSame = found.masters.some(({ pid }) => pid === ofUnit.pid);
+    return isSame ? found : this.#withChecks(located, await this.#observe(located), signal);
+  }
+
   /** Waits until the checks pass. Returns the state then, or the failure. */
   async #waitForChecks(located: Located, signal: AbortSignal): Promise<Observation | OperationResult> {
     const until = this.#clock.nowMs() + CHECKS_PASS_WITHIN_MS;
@@ -292,89 +320,4 @@ function runningAs({ masters: [master] }: Survey): OperationResult {
 function reasonNotToReload({ site }: Located, { record }: Observation): string | undefined {
   const isChanged = record !== undefined && record.loaded !== site.configuration.digest;
   return isChanged ? "its configuration was changed and not loaded yet" : undefined;
-}
-
-/** A configuration that is refused or not loaded is reported again after this time. */
-const REPORT_INTERVAL_MS = 60_000;
-/** Number of configuration files that are remembered. With more, all are forgotten. */
-const MAX_REMEMBERED = 64;
-
-type Running = Survey & { readonly record: SiteRecord | undefined };
-
-/**
- * Compares the configuration on disk with the one that nginx has loaded, and loads it if the resource requires that. A configuration that nginx
- * refuses never stops the running nginx.
- */
-class LoadedConfigurations {
-  readonly #control: SiteControl;
-  readonly #log: Logger;
-  readonly #clock: Clock;
-  /** For each file the digest when nginx was first observed. Used for an nginx that this agent has not started. */
-  readonly #firstSeen = new Map<string, string>();
-  /** For each file the last configuration that was reported. */
-  readonly #reported = new Map<string, { readonly digest: string; readonly atMs: number }>();
-
-  constructor(control: SiteControl, log: Logger, clock: Clock) {
-    this.#control = control;
-    this.#log = log;
-    this.#clock = clock;
-  }
-
-  /** For an nginx that serves: reports a changed configuration, or loads it with `reload=on-change`. */
-  async handleChange(located: Located, running: Running, signal: AbortSignal): Promise<void> {
-    const { file, digest } = located.site.configuration;
-    if (this.#loadedIn(located, running) === digest || this.#wasReported(file, digest)) return;
-    if (located.parameters.reloadOnChange) {
-      await this.#load(located, running, signal);
-      return;
-    }
-    const advice = "load it with nginx -s reload, or set reload=on-change";
-    this.#log.info("nginx.configuration-changed", { resource: located.name, file, advice });
-  }
-
-  /**
-   * For an nginx that does not serve for the group yet: loads the configuration from disk, as a new start would. Returns the digest of the loaded
-   * configuration.
-   */
-  async update(located: Located, running: Running, signal: AbortSignal): Promise<string> {
-    const { digest } = located.site.configuration;
-    const loaded = this.#loadedIn(located, running);
-    return loaded === digest || (await this.#load(located, running, signal)) ? digest : loaded;
-  }
-
-  /** Returns the digest of the loaded configuration. If that is unknown, the one on disk is assumed to be loaded. */
-  #loadedIn({ site: { configuration } }: Located, { record }: Running): string {
-    const { file, digest } = configuration;
-    const loaded = record?.loaded ?? this.#firstSeen.get(file);
-    if (loaded === undefined) remember(this.#firstSeen, file, digest);
-    return loaded ?? digest;
-  }
-
-  /** Returns whether this configuration was reported recently. If not, it counts as reported now. */
-  #wasReported(file: string, digest: string): boolean {
-    const last = this.#reported.get(file);
-    const nowMs = this.#clock.nowMs();
-    if (last?.digest === digest && nowMs - last.atMs < REPORT_INTERVAL_MS) return true;
-    remember(this.#reported, file, { digest, atMs: nowMs });
-    return false;
-  }
-
-  async #load(located: Located, running: Running, signal: AbortSignal): Promise<boolean> {
-    const { name, site, problems } = located;
-    const { file, digest } = site.configuration;
-    const refusal =
-      problems.length > 0 ? notHere(problems.join("; ")) : await this.#control.reload(site, running, signal);
-    if (refusal !== undefined && !refusal.ok) {
-      this.#log.warn("nginx.reload-refused", { resource: name, file, why: refusal.reason });
-      return false;
-    }
-    this.#log.info("nginx.reloaded", { resource: name, file });
-    await writeRecord(site.configuration, { serving: running.record?.serving ?? false, loaded: digest });
-    return true;
-  }
-}
-
-function remember<Value>(map: Map<string, Value>, key: string, value: Value): void {
-  if (map.size >= MAX_REMEMBERED) map.clear();
-  map.set(key, value);
 }

@@ -1,6 +1,14 @@
 // Starts, reloads, drains and ends one nginx. The agent decides when to do so.
 import { lstat, readFile, rm } from "node:fs/promises";
-import { type Clock, type Logger, type OperationResult, type Processes, pause } from "@systole/sdk";
+import {
+  type Clock,
+  type Logger,
+  type OperationResult,
+  type Processes,
+  pause,
+  timeLimit,
+} from "@systole/sdk";
+import { SystemdUnits } from "@systole/sdk/node";
 import type { NginxConfiguration } from "./configuration.js";
 import { listenText, isOnThisNode, type Listen } from "./listen.js";
 import {
@@ -10,6 +18,7 @@ import {
   type NginxProcess,
   nginxProcess,
   openSockets,
+  RETIRING,
   serves,
   socketInodesOf,
 } from "./listening-processes.js";
@@ -27,6 +36,7 @@ import {
   timeout,
   outputOf,
 } from "./nginx-state.js";
+import { unitOf } from "./nginx-unit.js";
 
 /** Time limits of nginx's own commands, for operations without a time limit. */
 const TEST_TIMEOUT_MS = 60_000;
@@ -37,9 +47,12 @@ const TITLE_WITHIN_MS = 50;
 const STOP_ROUNDS = 3;
 /** How long a stop waits after SIGQUIT, and again after SIGTERM. This is short, because long requests were drained before. */
 const GRACE_MS = 100;
+/** How long a stop waits for systemd. It ends the processes itself, so it succeeds without an answer too. */
+const UNIT_STOP_MS = 5000;
 
-/** Controls the processes of one nginx. */
+/** Controls the processes of one nginx, and its unit if it has one. */
 export class SiteControl {
+  readonly units: SystemdUnits;
   readonly #processes: Processes;
   readonly #log: Logger;
   readonly #clock: Clock;
@@ -48,15 +61,21 @@ export class SiteControl {
     this.#processes = processes;
     this.#log = log;
     this.#clock = clock;
+    this.units = new SystemdUnits(processes, clock, log);
   }
 
   /** Tests the configuration, ends the remains of an earlier nginx and starts a new one. Returns undefined when it accepts connections. */
   async bringUp(site: Site, before: Survey, signal: AbortSignal): Promise<OperationResult | undefined> {
-    return (
-      (await this.#test(site, signal)) ??
-      (await this.#endLeftovers(site, before, signal)) ??
-      (await this.#launch(site, signal))
-    );
+    const unit = await unitOf(site, this.units, signal);
+    // The unit has a test of its own, so this one is only needed to leave processes alone, or to learn the reason.
+    const testsFirst = unit === undefined || before.state !== "stopped";
+    const obstacle =
+      (testsFirst ? await this.#test(site, signal) : undefined) ??
+      (await this.#endLeftovers(site, before, signal));
+    if (obstacle !== undefined) return obstacle;
+    const failure = await this.#launch(site, unit, signal);
+    if (failure === undefined || testsFirst || signal.aborted) return failure;
+    return (await this.#test(site, signal)) ?? failure;
   }
 
   /** Makes nginx load the configuration from disk. Returns undefined on success. After a failure nginx keeps the old configuration. */
@@ -90,6 +109,17 @@ export class SiteControl {
 
   /** Ends every process of the site, beginning with the signal `first`. Returns undefined when none is left. */
   async end(site: Site, signal: AbortSignal, first: EndingSignal): Promise<OperationResult | undefined> {
+    const limit = timeLimit(UNIT_STOP_MS, signal);
+    const unit = await unitOf(site, this.units, limit);
+    // The unit alone would wait seconds for long requests, and does not know an nginx that was started outside of it.
+    const [left] = await Promise.all([
+      this.#endAll(site, signal, first),
+      unit && this.units.stop(unit, limit),
+    ]);
+    return left;
+  }
+
+  async #endAll(site: Site, signal: AbortSignal, first: EndingSignal): Promise<OperationResult | undefined> {
     let pids = "";
     for (let round = 0; round <= STOP_ROUNDS; round += 1) {
       const roots = await rootsOf(site);
@@ -143,18 +173,20 @@ export class SiteControl {
     return foreign === undefined ? undefined : failed(await foreignSocketProblem(foreign));
   }
 
-  async #launch(site: Site, signal: AbortSignal): Promise<OperationResult | undefined> {
-    const { build, configuration } = site;
-    const launch = await this.#processes.run(
-      { command: build.binary, args: ["-c", configuration.file], timeoutMs: LAUNCH_TIMEOUT_MS },
-      signal,
-    );
-    if (!launch.timedOut && launch.exitCode !== 0) {
+  async #launch(
+    site: Site,
+    unit: string | undefined,
+    signal: AbortSignal,
+  ): Promise<OperationResult | undefined> {
+    const launch = await (unit === undefined
+      ? this.#runBinary(site, signal)
+      : this.units.start(unit, signal));
+    if (!launch.ok && launch.kind !== "timeout") {
       const [foreign] = (await survey(site)).foreign;
-      const reason = outputOf(launch);
-      return failed(foreign === undefined ? reason : `${reason}; ${await foreignSocketProblem(foreign)}`);
+      const cause = foreign === undefined ? "" : `; ${await foreignSocketProblem(foreign)}`;
+      return failed(`${launch.reason}${cause}`);
     }
-    const ready = launch.timedOut ? "aborted" : await waitUntilReady(site, this.#clock, signal);
+    const ready = launch.ok ? await waitUntilReady(site, this.#clock, signal) : "aborted";
     if (ready === "ready") return undefined;
     // `undo` would not find a master that has not set its title yet.
     if (ready === "aborted") await pause(this.#clock, TITLE_WITHIN_MS, new AbortController().signal);
@@ -164,6 +196,20 @@ export class SiteControl {
         ? timeout("nginx was not ready in time, and was ended")
         : failed(`${ready.reason}; see the error log of nginx`),
     );
+  }
+
+  async #runBinary({ build, configuration }: Site, signal: AbortSignal): Promise<OperationResult> {
+    const launch = await this.#processes.run(
+      {
+        command: build.binary,
+        args: ["-c", configuration.file],
+        timeoutMs: LAUNCH_TIMEOUT_MS,
+        scope: "nginx",
+      },
+      signal,
+    );
+    if (launch.timedOut) return timeout("nginx did not start in time");
+    return launch.exitCode === 0 ? { ok: true, state: "running" } : failed(outputOf(launch));
   }
 
   /** Ends a started nginx even after the caller's signal has aborted, because another node may be about to start its own. */
@@ -223,8 +269,6 @@ async function missingSockets(master: NginxProcess, { configuration }: Site): Pr
 /** Time limit for a master to begin to replace its workers. After that it has refused the configuration, or it hangs. */
 const REPLACES_WITHIN_MS = 3000;
 const REPLACED_POLL_MS = 2;
-/** Part of the title of an old worker that finishes its requests. */
-const RETIRING = "is shutting down";
 
 /**
  * Makes a master replace its workers. New workers serve new requests, the old ones finish theirs. nginx loads a configuration in this way, and a stop

@@ -25,6 +25,15 @@ export type ActionRun =
   | { readonly ran: true; readonly result: ProcessResult; readonly reason: string }
   | { readonly ran: false; readonly answer: FailedOperation };
 
+/** A database is restarted to promote or demote it. */
+const STARTS_PROCESSES: ReadonlySet<string> = new Set([
+  "start",
+  "promote",
+  "demote",
+  "reload",
+  "reload-agent",
+]);
+
 /** For each action the configured timeout that applies to it. */
 const TIMEOUTS = {
   start: "start",
@@ -97,7 +106,12 @@ export class OcfActions {
     );
     const secrets = [...Object.values(values), ...secretsOfResource(resource)];
     const services = { programs, processes: hidingSecrets(processes, secrets) };
-    const script = { command: file.path, args: [action], env };
+    const script = {
+      command: file.path,
+      args: [action],
+      env,
+      ...(STARTS_PROCESSES.has(action) && { scope: resource.name }),
+    };
     if (action !== "validate-all") await this.#createTemporaryDirectory();
     const run = (await (action === "validate-all" ? tryScript : runScript)(services, script, signal)) ?? {
       ran: true,

@@ -1,8 +1,8 @@
 /** The resource agent `systemd`, which runs systemd units. @packageDocumentation */
 import { AgentCatalogue, Clock, definePlugin, Logger, Processes, ResourceAgent } from "@systole/sdk";
+import { Systemctl, SystemdUnits } from "@systole/sdk/node";
 import * as v from "valibot";
 import { UnitAgent, UnitCatalogue } from "./unit-agent.js";
-import { Systemctl } from "./systemctl.js";
 
 const SystemdConfig = v.optional(
   v.strictObject({
@@ -21,11 +21,11 @@ const plugin = definePlugin({
     host.provide(ResourceAgent, "systemd", {
       inject: [Processes, Clock, Logger],
       create: (processes, clock, log) =>
-        new UnitAgent(new Systemctl(config.systemctl, processes), clock, log),
+        new UnitAgent(new SystemdUnits(processes, clock, log, config.systemctl)),
     });
     host.provide(AgentCatalogue, "systemd", {
       inject: [Processes],
-      create: (processes) => new UnitCatalogue(new Systemctl(config.systemctl, processes)),
+      create: (processes) => new UnitCatalogue(new Systemctl(processes, config.systemctl)),
     });
   },
 });

@@ -1,10 +1,11 @@
 // Tests the agent with a scripted systemctl: the contract for resource agents, failures and states of units.
 import { NodeClock, NodeProcesses } from "@systole/core/node";
 import type { OperationResult, ResourceSpec } from "@systole/sdk";
+import { Systemctl, SystemdUnits } from "@systole/sdk/node";
 import { caseApplies, contractFor, RecordingLogger, runCase } from "@systole/sdk/testkit";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { UnitAgent, UnitCatalogue } from "./unit-agent.js";
-import { Systemctl, unitName } from "./systemctl.js";
+import { unitName } from "./unit-name.js";
 import { openScriptedSystemctl, type ScriptedSystemctl } from "./testing/scripted-systemctl.js";
 
 const contract = contractFor("resource-agent");
@@ -19,7 +20,7 @@ let log: RecordingLogger;
 
 function agentOf({ program }: ScriptedSystemctl): UnitAgent {
   log = new RecordingLogger();
-  return new UnitAgent(new Systemctl(program, new NodeProcesses()), new NodeClock(), log);
+  return new UnitAgent(new SystemdUnits(new NodeProcesses(), new NodeClock(), log, program));
 }
 
 beforeEach(async () => {
@@ -148,7 +149,7 @@ describe("status", () => {
     ["maintenance:maintenance", "failed"],
   ])("reports %s as %s", async (active, state) => {
     await systemctl.set("active", active);
-    expect(await agent.status(web, live())).toEqual({ ok: true, state });
+    expect(await agent.status(web, live())).toMatchObject({ ok: true, state });
   });
 
   it("waits while a unit is changing its state", async () => {
@@ -172,12 +173,12 @@ it("reports that systemd does not run on this machine", async () => {
     expect(result).toMatchObject({ ok: false, kind: "not-here" });
     expect(reasonOf(result)).toContain("not been booted with systemd");
   }
-  const catalogue = new UnitCatalogue(new Systemctl(systemctl.program, new NodeProcesses()));
+  const catalogue = new UnitCatalogue(new Systemctl(new NodeProcesses(), systemctl.program));
   expect(await catalogue.list(live())).toEqual([]);
 });
 
 it("lists services without templates, and describes a service", async () => {
-  const catalogue = new UnitCatalogue(new Systemctl(systemctl.program, new NodeProcesses()));
+  const catalogue = new UnitCatalogue(new Systemctl(new NodeProcesses(), systemctl.program));
   expect(await catalogue.list(live())).toEqual(["systemd:alias.service", "systemd:web.service"]);
   expect(await catalogue.describe(["web"], live())).toMatchObject({
     ok: true,

@@ -1,7 +1,10 @@
-/** For plugins on a Linux node: files, secrets, processes, listening sockets, and requests that check a service. @packageDocumentation */
+/** For plugins on a Linux node: files, secrets, processes, listening sockets, units of systemd, and requests that check a service. @packageDocumentation */
 export { replaceFile, type ReplaceOptions } from "@systole/core/files";
 export * from "./local-secrets.js";
 export * from "./notes.js";
 export * from "./open-sockets.js";
 export * from "./process-table.js";
 export * from "./service-request.js";
+export { hasSystemd, serviceOf } from "@systole/core/systemd";
+export { type Answered, Systemctl } from "./systemd/systemctl.js";
+export { SystemdUnits } from "./systemd/systemd-units.js";

@@ -34,6 +34,8 @@ TimeoutStopSec=3
 ExecStart=
 ExecStart=${process.execPath} ${LAUNCHER} run --ha-dir ${WORLD}/ha.d --state-dir ${WORLD}/state --run-dir ${WORLD}/run --node alone
 ExecStopPost=
+ExecReload=
+ExecReload=${process.execPath} ${LAUNCHER} reload --run-dir ${WORLD}/run
 StateDirectory=
 StandardError=append:${WORLD}/stderr
 Environment=NODE_OPTIONS=--require=${WORLD}/without-koffi.cjs

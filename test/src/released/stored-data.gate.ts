@@ -97,7 +97,9 @@ function knownThen(directory: string): object {
 /** A stored plan becomes a report when its time has passed, so both count alike. */
 function drillsIn(answer: object): readonly string[] {
   const { planned, reports } = answer as Record<"planned" | "reports", Record<string, string>[]>;
-  return [...reports, ...planned].map(({ at, beganAt, fault, group }) => `${at ?? beganAt} ${fault} ${group}`);
+  return [...reports, ...planned].map(
+    ({ at, beganAt, fault, group }) => `${at ?? beganAt} ${fault} ${group}`,
+  );
 }
 
 async function knownNow(node: LabNode<string>, directory: string): Promise<object> {

@@ -278,7 +278,9 @@ export class FencingCases {
       const view = caseView(one, this.rules, nowMs);
       if (watchdog?.isOnlyWay === true) return { ...view, ...watchdog.verdicts.progress(one.node, nowMs) };
       const isHeldBack = view.nextInMs !== undefined && this.isWaiting(one);
-      return isHeldBack ? { ...view, waitsFor: "this node fences no peer until it may take over groups" } : view;
+      return isHeldBack
+        ? { ...view, waitsFor: "this node fences no peer until it may take over groups" }
+        : view;
     });
   }
 

@@ -13,6 +13,7 @@ interface Meaning {
 
 const FEWER_NODES = "a node that is not there cannot take over any group";
 const LAST_LINK = "if the remaining links fail too, the nodes take each other for dead";
+const RUNS_TWICE = "a service that runs on two nodes can damage its data";
 const FAILS_AGAIN = "a group that fails for the same reason on the next node is served by none";
 
 /** By the name of an alert. docs/troubleshooting.md lists them. */
@@ -40,6 +41,8 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   },
   "not-heard": { matters: "a node that is not heard is taken for dead, and gets no group" },
   "certificate-expired": { matters: "clients refuse the service when this node serves it" },
+  "starts-at-boot": { matters: RUNS_TWICE },
+  "runs-unmanaged": { matters: RUNS_TWICE },
   "resource-failed": { matters: FAILS_AGAIN },
   "copy-failed": { matters: "there is one copy less that can take over" },
   "node-silent": { matters: FEWER_NODES },

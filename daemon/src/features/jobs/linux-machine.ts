@@ -8,6 +8,7 @@ import { secretsIn, specOf } from "@systole/core";
 import { durationText } from "@systole/core/durations";
 import { FileStore, NodeProcesses } from "@systole/core/node";
 import { timeLimit, type ProcessResult, withoutSecrets } from "@systole/core/ports";
+import { serviceOf } from "@systole/core/systemd";
 import * as v from "valibot";
 import { orUndefined } from "../../kit/or-undefined.js";
 import { runSystole } from "../../kit/run-systole.js";
@@ -42,6 +43,7 @@ const TOLERATED: readonly string[] = [
   "files-not-copied",
   "alerts-not-delivered",
   "certificate-expired",
+  "program-replaced",
 ];
 
 const Finding = v.object({ name: v.string(), text: v.string(), node: v.optional(v.string()) });
@@ -194,9 +196,8 @@ const FAULTS: Pick<Machine, "cutLinks" | "unitOf" | "delayRestart" | "resumeUnit
     await mustRun("nft", ["-f", "-"], rules);
   },
   async unitOf(pid) {
-    const read = (name: string): Promise<string> => readFile(`/proc/${pid}/${name}`, "utf8").catch(() => "");
-    if (!(await read("environ")).split("\0").includes(`SYSTEMD_EXEC_PID=${pid}`)) return undefined;
-    return /\/([^/\n]+\.service)$/m.exec(await read("cgroup"))?.[1];
+    const environment = await readFile(`/proc/${pid}/environ`, "utf8").catch(() => "");
+    return environment.split("\0").includes(`SYSTEMD_EXEC_PID=${pid}`) ? serviceOf(pid) : undefined;
   },
   async delayRestart(unit, forMs) {
     await mkdir(dirname(dropInOf(unit)), { recursive: true });

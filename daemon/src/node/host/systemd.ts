@@ -1,8 +1,8 @@
 // Reports the daemon's state to systemd (sd_notify): ready, reloading, stopping, and a watchdog keep-alive at each pulse of the engine. When the
 // engine hangs, the keep-alives cease and systemd kills the daemon.
 import { execFile } from "node:child_process";
-import { readFileSync } from "node:fs";
 import type { Logger } from "@systole/core/ports";
+import { serviceOf } from "@systole/core/systemd";
 import { loadKoffi } from "../../kit/koffi.js";
 import { orUndefined } from "../../kit/or-undefined.js";
 import { openDatagramSocket } from "./datagram-socket.js";
@@ -97,7 +97,7 @@ const SYSTEMCTL_MS = 2000;
 
 /** Whether systemd stops this service only to start it again. */
 export function isRestartJob(): Promise<boolean> {
-  const unit = /\/([^/\n]+\.service)$/m.exec(readFileSync("/proc/self/cgroup", "utf8"))?.[1];
+  const unit = serviceOf(process.pid);
   return new Promise((resolve) => {
     if (unit === undefined) return resolve(false);
     execFile("systemctl", ["list-jobs", "--no-legend"], { timeout: SYSTEMCTL_MS }, (error, jobs) => {

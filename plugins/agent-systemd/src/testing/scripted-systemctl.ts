@@ -17,6 +17,7 @@ echo "$@" >> "$here/calls"
 }
 for unit; do :; done
 show() {
+  echo "Id=$unit"
   printf 'LoadState=%s\\nActiveState=%s\\nSubState=%s\\nResult=%s\\n' "$1" "$2" "$3" "$4"
   printf 'UnitFileState=%s\\nDescription=%s\\nFragmentPath=%s\\nLoadError=\\n' "$5" "$6" "$7"
   group=; [ "$2" = active ] || [ -e "$here/has-survivors" ] && group=/system.slice/web.service

@@ -10,6 +10,7 @@ import {
   type Logger,
   scopedAddress,
 } from "@systole/sdk";
+import { serviceOf } from "@systole/sdk/node";
 import { loadLibc } from "../libc.js";
 import type { NetLinuxConfig } from "../linux-network.js";
 import {
@@ -289,11 +290,6 @@ export function judgeEnd(endsMs: readonly number[], nowMs: number): GuardRestart
   };
 }
 
-/** The systemd service of a process, from its `/proc/PID/cgroup`. Undefined if it was not started by a service. */
-export function serviceOf(cgroups: string): string | undefined {
-  return /^(?:0:|\d+:name=systemd):\/(?:.*\/)?([^/]+\.service)$/m.exec(cgroups)?.[1];
-}
-
 /**
  * The words to put before a command so that it runs in a systemd unit of its own. Empty if this process is not in a service or is not root. The
  * separate unit is needed because systemd kills all processes in the control group of a service that dies, usually before the guard could remove the
@@ -301,10 +297,8 @@ export function serviceOf(cgroups: string): string | undefined {
  */
 function toOwnUnit(): readonly string[] {
   if (process.getuid?.() !== 0) return [];
-  const service = serviceOf(readFileSync("/proc/self/cgroup", "utf8"));
-  // A container may see its host's cgroups, but the host's systemd does not know the container's process ids.
-  const isSystemds = readFileSync("/proc/1/comm", "utf8").trim() === "systemd";
-  if (service === undefined || !isSystemds) return [];
+  const service = serviceOf(process.pid);
+  if (service === undefined) return [];
   return [
     "systemd-run",
     "--scope",

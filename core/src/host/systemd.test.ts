@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { serviceOf } from "./process-guard.js";
+import { serviceIn } from "./systemd.js";
 
 it.each([
   ["0::/system.slice/systole.service\n", "systole.service"],
@@ -10,5 +10,5 @@ it.each([
   ["0::/user.slice/user-0.slice/user@0.service/app.slice/run-1.scope\n", undefined],
   ["0::/\n", undefined],
 ])("the control group %j belongs to the service %s", (cgroups, service) => {
-  expect(serviceOf(cgroups)).toBe(service);
+  expect(serviceIn(cgroups)).toBe(service);
 });

@@ -1,0 +1,136 @@
+// Looks at the units of resources again and again. It orders them before the daemon, so that a shutdown is a planned move, and reports those that
+// could run on two nodes.
+import { specOf } from "@systole/core";
+import { NodeClock, NodeProcesses } from "@systole/core/node";
+import { errorText, timeLimit } from "@systole/core/ports";
+import { hasSystemd, serviceOf, SystemdUnits } from "@systole/sdk/node";
+import { posixSpawn } from "../../kit/posix-spawn.js";
+import { pause } from "../../kit/until-interrupted.js";
+import type { DaemonContext, DaemonTask } from "../../node/peers/service.js";
+import { degraded } from "../../node/status/alerts.js";
+import type { Alert } from "../../node/status/status-schema.js";
+
+/** The pause between two looks: at least this long, and this many times as long as a look. */
+const PAUSE = { leastMs: 5000, factor: 30, longestMs: 60_000 } as const;
+const LOOK_MS = 120_000;
+
+interface UsedUnit {
+  readonly unit: string;
+  readonly group: string;
+  /** It must never run on two nodes. */
+  readonly isExclusive: boolean;
+}
+
+export class UnitWatch implements DaemonTask {
+  private readonly stopping = new AbortController();
+  private readonly units: SystemdUnits;
+  private readonly loop: Promise<void>;
+  private alerts: readonly Alert[] = [];
+  /** What the last look has found. */
+  private strays: readonly string[] = [];
+  private orderProblems: readonly string[] = [];
+
+  constructor(private readonly context: DaemonContext) {
+    this.units = new SystemdUnits(new NodeProcesses(posixSpawn()), new NodeClock(), context.log);
+    context.handle.problemSources.add(() => this.alerts);
+    this.loop = hasSystemd() ? this.run() : Promise.resolve();
+  }
+
+  async stop(): Promise<void> {
+    this.stopping.abort();
+    await this.loop;
+  }
+
+  private async run(): Promise<void> {
+    const { signal } = this.stopping;
+    while (!signal.aborted) {
+      const beganMs = performance.now();
+      await this.look(timeLimit(LOOK_MS, signal)).catch((error: unknown) => {
+        this.context.log.error("daemon.service.failed", { service: "units", reason: errorText(error) });
+      });
+      const pauseMs = Math.min(PAUSE.longestMs, PAUSE.factor * (performance.now() - beganMs));
+      await pause(Math.max(PAUSE.leastMs, pauseMs), signal);
+    }
+  }
+
+  private async look(signal: AbortSignal): Promise<void> {
+    const used = await usedUnits(this.context, signal);
+    await this.order([...new Set(used.map(({ unit }) => unit))], signal);
+    const exclusive = used.filter(({ isExclusive }) => isExclusive);
+    const alerts = [
+      ...(await this.strayAlerts(exclusive, signal)),
+      ...(await this.bootAlerts(exclusive, signal)),
+    ];
+    if (!signal.aborted) this.alerts = alerts;
+  }
+
+  private async order(names: readonly string[], signal: AbortSignal): Promise<void> {
+    const service = serviceOf(process.pid);
+    const problems = service === undefined ? [] : await this.units.orderBefore(names, service, signal);
+    if (signal.aborted) return;
+    for (const problem of problems.filter((one) => !this.orderProblems.includes(one)))
+      this.context.log.warn("systemd.not-ordered", { problem });
+    this.orderProblems = problems;
+  }
+
+  private async bootAlerts(used: readonly UsedUnit[], signal: AbortSignal): Promise<readonly Alert[]> {
+    const { self } = this.context.model();
+    const alerts: Alert[] = [];
+    for (const { unit, group } of used) {
+      const advice = await this.units.bootAdvice(unit, signal);
+      const text = `systemd starts ${unit} when ${self} boots, also while another node runs it`;
+      if (advice !== undefined)
+        alerts.push(degraded("starts-at-boot", [group, unit], text, `on ${self}, ${advice}`));
+    }
+    return alerts;
+  }
+
+  /** Only what two looks in a row have found, because a group may have been on its way. */
+  private async strayAlerts(used: readonly UsedUnit[], signal: AbortSignal): Promise<readonly Alert[]> {
+    const idle = expectedStopped(this.context, used);
+    const shown = await this.units.systemctl.show(
+      idle.map(({ unit }) => unit),
+      ["ActiveState"],
+      signal,
+    );
+    const running = idle.filter((_, index) => shown.ok && shown.value[index]?.ActiveState === "active");
+    const confirmed = running.filter(({ unit }) => this.strays.includes(unit));
+    this.strays = running.map(({ unit }) => unit);
+    const { self } = this.context.model();
+    return confirmed.map(({ unit, group }) => {
+      const text = `${unit} runs on ${self}, although its group ${group} does not`;
+      return degraded("runs-unmanaged", [group, unit], text, `on ${self}, run \`systemctl stop ${unit}\``);
+    });
+  }
+}
+
+async function usedUnits(
+  { handle, model }: DaemonContext,
+  signal: AbortSignal,
+): Promise<readonly UsedUnit[]> {
+  const used: UsedUnit[] = [];
+  for (const { key: group, resources } of model().groups)
+    for (const { name, agent: agentName, canHandOver } of resources) {
+      const agent = handle.agent?.(agentName);
+      const spec = agent?.unit && specOf(model(), name);
+      const unit = spec && (await agent.unit?.(spec, signal));
+      const mayRunTwice = (canHandOver ?? agent?.supports.handover) === true || spec?.clone !== undefined;
+      if (unit !== undefined) used.push({ unit, group, isExclusive: !mayRunTwice });
+    }
+  return used;
+}
+
+/** The units that no group needs on this node, and that no operator has taken into maintenance. */
+function expectedStopped({ handle, model }: DaemonContext, used: readonly UsedUnit[]): readonly UsedUnit[] {
+  // A status takes long with hundreds of addresses.
+  if (used.length === 0) return [];
+  const { self } = model();
+  const { policy, operations = [] } = handle.status();
+  const { maintenance = [], modes = {} } = policy.record ?? {};
+  const isBusy = operations.some(({ action }) => action === "start" || action === "stop");
+  if (isBusy || maintenance === "cluster" || modes[self] === "maintenance") return [];
+  const here = policy.groups.flatMap(({ key, copyOf = key, owner }) => (owner === self ? copyOf : []));
+  const allowed = new Set([...here, ...maintenance]);
+  const needed = new Set(used.flatMap(({ unit, group }) => (allowed.has(group) ? unit : [])));
+  return used.filter(({ unit }) => !needed.has(unit));
+}

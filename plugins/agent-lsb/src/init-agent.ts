@@ -1,0 +1,73 @@
+// Runs init scripts. Under systemd most of them only call `systemctl`, and such a script is run as the unit that it stands for.
+import { readFile, realpath } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
+import type { OperationResult, ResourceAgent, ResourceSpec } from "@systole/sdk";
+import { hasSystemd, type SystemdUnits } from "@systole/sdk/node";
+import type { ScriptAgent } from "./script-agent.js";
+
+/** The libraries that turn the actions of a script into calls of `systemctl`. */
+const REDIRECTS = /^[^#\n]*\/lib\/lsb\/init-functions|\/lib\/init\/init-d-script/m;
+
+export class InitAgent implements ResourceAgent {
+  readonly supports = { announce: false, silentStatus: true };
+
+  constructor(
+    private readonly directory: string,
+    private readonly scripts: ScriptAgent,
+    /** Runs the scripts so that they do not call `systemctl`. */
+    private readonly unredirected: ScriptAgent,
+    private readonly units: SystemdUnits,
+  ) {}
+
+  async start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+    const unit = await this.unit(resource);
+    if (unit === undefined) return this.scripts.start(resource, signal);
+    const started = await this.units.start(unit, signal);
+    return (await this.onlyScriptKnows(unit, started, signal))
+      ? this.unredirected.awaitStart(resource, signal)
+      : started;
+  }
+
+  async stop(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+    const unit = await this.unit(resource);
+    return unit === undefined ? this.scripts.stop(resource, signal) : this.units.stop(unit, signal);
+  }
+
+  async status(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+    const unit = await this.unit(resource);
+    if (unit === undefined) return this.scripts.status(resource, signal);
+    const found = await this.units.status(unit, signal);
+    return (await this.onlyScriptKnows(unit, found, signal))
+      ? this.unredirected.confirm(resource, signal)
+      : found;
+  }
+
+  validate(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
+    return this.scripts.validate(resource, signal);
+  }
+
+  async remarks(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
+    const unit = await this.unit(resource);
+    return unit === undefined ? [] : this.units.remarks(unit, signal);
+  }
+
+  async unit({ args: [name, ...others] }: ResourceSpec): Promise<string | undefined> {
+    if (name === undefined || name !== basename(name) || others.length > 0 || !hasSystemd()) return undefined;
+    const path = join(this.directory, name);
+    const [real, text, inits] = await Promise.all([
+      realpath(path),
+      readFile(path, "utf8"),
+      realpath("/etc/init.d"),
+    ]).catch(() => []);
+    if (real === undefined || dirname(real) !== inits) return undefined;
+    const isRedirected = REDIRECTS.test(text ?? "") && text?.includes("SKIP_REDIRECT") === false;
+    return isRedirected ? `${basename(real, ".sh")}.service` : undefined;
+  }
+
+  /** A unit that systemd has generated from a script stays active when its service dies. */
+  private async onlyScriptKnows(unit: string, found: OperationResult, signal: AbortSignal): Promise<boolean> {
+    if (!found.ok || found.state !== "running" || found.pid !== undefined) return false;
+    const shown = await this.units.systemctl.show([unit], ["SourcePath"], signal);
+    return shown.ok && shown.value.some(({ SourcePath }) => SourcePath !== "");
+  }
+}

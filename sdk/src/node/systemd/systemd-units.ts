@@ -1,0 +1,209 @@
+// Starts, stops and monitors units of systemd for resource agents. A start or stop is judged by the state that the unit has afterwards.
+import { readlinkSync } from "node:fs";
+import { hasSystemd } from "@systole/core/systemd";
+import {
+  type Clock,
+  type Logger,
+  type OperationResult,
+  pause,
+  type Processes,
+  type ProcessResult,
+  timeLimit,
+} from "@systole/core/ports";
+import { endingOf, type FailedOperation, quotedWords } from "../../agent-program.js";
+import { bootAdvice } from "./dependencies.js";
+import { orderBefore, orderProblem, waitsForDaemon } from "./shutdown-order.js";
+import { type Answered, Systemctl } from "./systemctl.js";
+import { commandOf } from "./unit-command.js";
+import {
+  hasRun,
+  hasSurvivors,
+  isAboutToStart,
+  isChanging,
+  isRestarting,
+  loadProblem,
+  readUnit,
+  resultOf,
+  stateOf,
+  stateText,
+  type Unit,
+  type UnitWithParts,
+} from "./unit-state.js";
+
+/** The pause between two looks at a unit that is changing its state doubles from the first to the longest. */
+const POLL_MS = { first: 10, longest: 100 } as const;
+/** Number of times that a stop checks for processes that have survived SIGKILL, before it fails. */
+const SURVIVOR_CHECKS = 20;
+/** Time limit for the request that cancels an aborted start. */
+const CANCEL_START_MS = 2000;
+
+const failed = (kind: FailedOperation["kind"], reason: string): FailedOperation => ({
+  ok: false,
+  kind,
+  reason,
+});
+
+/**
+ * Units of systemd, by their full names, for agents whose services have one. A unit without a process of its own, such as `postgresql.service` or a
+ * target, runs only while the services do that it starts and stops. No method rejects.
+ */
+export class SystemdUnits {
+  readonly systemctl: Systemctl;
+
+  /** `program`: the path of `systemctl`, or a name in PATH. */
+  constructor(
+    private readonly processes: Processes,
+    private readonly clock: Clock,
+    private readonly log: Logger,
+    program?: string,
+  ) {
+    this.systemctl = new Systemctl(processes, program);
+  }
+
+  /** The words of the command that the unit runs. Empty if it is missing or masked, or if no systemd runs it in the network of this process. */
+  async commandOf(name: string, signal: AbortSignal): Promise<readonly string[]> {
+    return hasSystemd() && sharesNetworkWithSystemd() ? commandOf(this.systemctl, name, signal) : [];
+  }
+
+  /** After an abort systemd is asked to stop the unit, so that it does not start later. */
+  async start(name: string, signal: AbortSignal): Promise<OperationResult> {
+    const before = await this.settled(name, signal);
+    if (!before.ok) return before.answer;
+    if (resultOf(before.value).state === "running") return resultOf(before.value);
+    const problem = loadProblem(name, before.value[0]);
+    if (problem !== undefined) return failed("not-here", problem);
+    if (before.value[0].UnitFileState === "enabled") {
+      const advice = `run systemctl disable ${name}, because the cluster starts it`;
+      this.log.warn("systemd.enabled-at-boot", { unit: name, advice });
+    }
+    // The cluster has its own limit for restarts, and planned moves are no failures. This clears systemd's count of starts.
+    if (before.value.some(hasRun))
+      await this.systemctl.run(["reset-failed", "--", ...before.value.map(({ Id }) => Id)], signal);
+    const order = await this.systemctl.run(["start", "--", name], signal);
+    if (!order.ran) return await this.cancelStart(name, order.answer);
+    const after = await this.settled(name, signal, isAboutToStart);
+    if (!after.ok)
+      return after.answer.kind === "timeout" ? this.cancelStart(name, after.answer) : after.answer;
+    if (resultOf(after.value).state === "running") return resultOf(after.value);
+    return failed("error", failureReason("start", order.result, after.value));
+  }
+
+  /** Also cancels a start that waits. A `failed` unit is reset to `inactive`, unless some of its processes have survived. */
+  async stop(name: string, signal: AbortSignal): Promise<OperationResult> {
+    const [before, isShutdown] = await Promise.all([
+      readUnit(this.systemctl, name, signal),
+      waitsForDaemon(this.systemctl, name, signal),
+    ]);
+    if (!before.ok) return before.answer;
+    if (resultOf(before.value).state === "stopped") return resultOf(before.value);
+    const names = before.value.map(({ Id }) => Id);
+    // At shutdown systemd has a stop of its own, which waits for the daemon. The state tells when the stop is over, because D-Bus may end first.
+    const options = isShutdown ? ["--job-mode=ignore-dependencies", "--no-block"] : [];
+    const order = await this.systemctl.run(["stop", ...options, "--", ...names], signal);
+    if (!order.ran) return order.answer;
+    const after = await this.ended(name, signal, ({ Job }) => order.result.exitCode === 0 && Job !== "");
+    if (!after.ok) return after.answer;
+    const left = after.value.find(hasSurvivors)?.Id;
+    if (left !== undefined)
+      return failed("error", `processes of ${left} have survived its stop: see systemctl status ${left}`);
+    const states = after.value.map(stateOf);
+    if (states.includes("running") || order.result.exitCode !== 0)
+      return failed("error", failureReason("stop", order.result, after.value));
+    if (states.includes("failed")) await this.systemctl.run(["reset-failed", "--", ...names], signal);
+    return { ok: true, state: "stopped" };
+  }
+
+  /** Waits for the end of a start, stop or restart. A unit whose first start still waits, as at boot, has `failed`, so that a stop follows. */
+  async status(name: string, signal: AbortSignal): Promise<OperationResult> {
+    const unit = await this.settled(name, signal);
+    return unit.ok ? resultOf(unit.value) : unit.answer;
+  }
+
+  /** Why the unit cannot be started on this node. */
+  async problem(name: string, signal: AbortSignal): Promise<string | undefined> {
+    const unit = await readUnit(this.systemctl, name, signal);
+    return unit.ok ? loadProblem(name, unit.value[0]) : unit.answer.reason;
+  }
+
+  /** The services that a unit without a process of its own stands for. */
+  async partsOf(name: string, signal: AbortSignal): Promise<readonly string[]> {
+    const unit = await readUnit(this.systemctl, name, signal);
+    return unit.ok ? unit.value.slice(1).map(({ Id }) => Id) : [];
+  }
+
+  /** What to do so that systemd does not start the unit at boot. Undefined: it does not. */
+  bootAdvice(name: string, signal: AbortSignal): Promise<string | undefined> {
+    return bootAdvice(this.systemctl, name, signal);
+  }
+
+  /** For `ResourceAgent.remarks`: what systemd does with the unit at boot and shutdown against the cluster. */
+  async remarks(name: string, signal: AbortSignal): Promise<readonly string[]> {
+    const advice = await this.bootAdvice(name, signal);
+    return [
+      advice && `systemd starts ${name} at boot, also while another node runs it; ${advice}`,
+      await orderProblem(this.systemctl, name, "systole.service", signal),
+    ].filter((remark) => remark !== undefined);
+  }
+
+  /** From now until the next boot, systemd stops these units at shutdown only after `service`. Returns the problems. */
+  orderBefore(names: readonly string[], service: string, signal: AbortSignal): Promise<readonly string[]> {
+    return orderBefore({ systemctl: this.systemctl, processes: this.processes }, names, service, signal);
+  }
+
+  /** Waits until no unit is changing its state or `isPending`. */
+  private async settled(
+    name: string,
+    signal: AbortSignal,
+    isPending: (unit: Unit) => boolean = isRestarting,
+  ): Promise<Answered<UnitWithParts>> {
+    for (let pauseMs: number = POLL_MS.first; ; pauseMs = Math.min(2 * pauseMs, POLL_MS.longest)) {
+      const read = await readUnit(this.systemctl, name, signal);
+      const busy = read.ok ? read.value.find((unit) => isChanging(unit) || isPending(unit)) : undefined;
+      if (busy === undefined) return read;
+      await pause(this.clock, pauseMs, signal);
+      if (signal.aborted)
+        return { ok: false, answer: failed("timeout", `${busy.Id} was still ${busy.ActiveState}`) };
+    }
+  }
+
+  /** As `settled`, and gives killed processes some time to go. */
+  private async ended(
+    name: string,
+    signal: AbortSignal,
+    isPending: (unit: Unit) => boolean,
+  ): Promise<Answered<UnitWithParts>> {
+    for (let checks = 1; ; checks += 1) {
+      const read = await this.settled(name, signal, isPending);
+      if (!read.ok || !read.value.some(hasSurvivors) || checks === SURVIVOR_CHECKS) return read;
+      await pause(this.clock, POLL_MS.longest, signal);
+    }
+  }
+
+  private async cancelStart(name: string, answer: FailedOperation): Promise<FailedOperation> {
+    const cancellation = await this.systemctl.run(
+      ["stop", "--no-block", "--", name],
+      timeLimit(CANCEL_START_MS),
+    );
+    if (!cancellation.ran)
+      this.log.error("systemd.start-not-withdrawn", { unit: name, reason: cancellation.answer.reason });
+    return answer;
+  }
+}
+
+/** Assumed without the permission to look. */
+function sharesNetworkWithSystemd(): boolean {
+  try {
+    return readlinkSync("/proc/1/ns/net") === readlinkSync("/proc/self/ns/net");
+  } catch {
+    return process.getuid?.() !== 0;
+  }
+}
+
+function failureReason(verb: string, result: ProcessResult, units: UnitWithParts): string {
+  const now = units.map(stateText).join(", and ");
+  if (result.exitCode !== 0) return `systemctl ${verb} ${endingOf(result)}, and ${now}${quotedWords(result)}`;
+  const [{ Id, ActiveState }] = units;
+  return verb === "start" && ActiveState === "inactive"
+    ? `${Id} ended right after its start, but a resource must keep running: set RemainAfterExit=yes if it has Type=oneshot`
+    : `after systemctl ${verb}, ${now}`;
+}

@@ -1,0 +1,105 @@
+// Reads the state of a unit together with the services that it stands for, and judges it as a resource.
+import type { OperationResult, ResourceState } from "@systole/core/ports";
+import { type Answered, type Systemctl, wordsOf } from "./systemctl.js";
+
+const PROPERTIES = [
+  "Id",
+  "LoadState",
+  "LoadError",
+  "UnitFileState",
+  "ActiveState",
+  "SubState",
+  "Result",
+  "Job",
+  "InactiveExitTimestampMonotonic",
+  "ConditionResult",
+  "ConditionTimestampMonotonic",
+  "ControlGroup",
+  "MainPID",
+  "Type",
+  "ConsistsOf",
+  "Wants",
+  "Requires",
+] as const;
+
+export type Unit = Readonly<Record<(typeof PROPERTIES)[number], string>>;
+/** A unit, and then the services that it starts and stops if it has no process itself, as `postgresql.service` does. */
+export type UnitWithParts = readonly [Unit, ...Unit[]];
+
+export async function readUnit(
+  systemctl: Systemctl,
+  name: string,
+  signal: AbortSignal,
+): Promise<Answered<UnitWithParts>> {
+  const shown = await systemctl.show([name], PROPERTIES, signal);
+  if (!shown.ok) return shown;
+  const [unit] = shown.value as UnitWithParts;
+  const started = new Set(wordsOf(`${unit.Wants} ${unit.Requires}`));
+  const hasNoProcess = unit.Type === "oneshot" || name.endsWith(".target");
+  const names = hasNoProcess ? wordsOf(unit.ConsistsOf).filter((part) => started.has(part)) : [];
+  const parts = await systemctl.show(names, PROPERTIES, signal);
+  return parts.ok ? { ok: true, value: [unit, ...parts.value.filter(mustKeepRunning)] } : parts;
+}
+
+function mustKeepRunning(part: Unit): boolean {
+  const wasSkipped = part.ConditionResult === "no" && Number(part.ConditionTimestampMonotonic) > 0;
+  return part.LoadState === "loaded" && part.Type !== "oneshot" && !wasSkipped;
+}
+
+/** A service that systemd restarts again and again is not changing: it has failed. */
+export function isChanging({ ActiveState, SubState }: Unit): boolean {
+  if (ActiveState === "activating") return !SubState.startsWith("auto-restart");
+  return ActiveState === "deactivating";
+}
+
+/** It does not run, and systemd has a job for it that waits for other units. */
+export function isAboutToStart(unit: Unit): boolean {
+  return unit.Job !== "" && (unit.ActiveState === "inactive" || unit.ActiveState === "failed");
+}
+
+/** As between the two halves of `systemctl restart`. */
+export function isRestarting(unit: Unit): boolean {
+  return isAboutToStart(unit) && hasRun(unit);
+}
+
+export function hasRun({ InactiveExitTimestampMonotonic }: Unit): boolean {
+  return Number(InactiveExitTimestampMonotonic) > 0;
+}
+
+/** systemd has given up a stop, because a process cannot be killed. */
+export function hasSurvivors({ ActiveState, ControlGroup }: Unit): boolean {
+  return ActiveState === "failed" && ControlGroup !== "";
+}
+
+export function stateOf(unit: Unit): ResourceState {
+  if (["active", "reloading", "refreshing"].includes(unit.ActiveState)) return "running";
+  return unit.ActiveState === "inactive" && unit.Job === "" ? "stopped" : "failed";
+}
+
+export function resultOf(units: UnitWithParts): Extract<OperationResult, { ok: true }> {
+  if (units.every((unit) => stateOf(unit) === "stopped")) return { ok: true, state: "stopped" };
+  if (units.some((unit) => stateOf(unit) !== "running"))
+    return { ok: true, state: "failed", reason: units.map(stateText).join(", and ") };
+  const pid = units.map(({ MainPID }) => Number(MainPID)).find((one) => one > 0);
+  return { ok: true, state: "running", ...(pid !== undefined && { pid }) };
+}
+
+export function stateText(unit: Unit): string {
+  const { Id, ActiveState, SubState, Result } = unit;
+  if (isAboutToStart(unit)) return `systemd is about to start ${Id}`;
+  return `${Id} is ${ActiveState} (${SubState}${Result === "" ? "" : `, ${Result}`})`;
+}
+
+/** Why the unit cannot be started on this node. */
+export function loadProblem(name: string, { LoadState, LoadError }: Unit): string | undefined {
+  switch (LoadState) {
+    case "loaded":
+      return undefined;
+    case "not-found":
+      return `there is no unit ${name}: install its package, or see systemctl list-unit-files`;
+    case "masked":
+      return `${name} is masked: run systemctl unmask ${name}`;
+    default:
+      return `${name} cannot be loaded (${LoadState}${LoadError === "" ? "" : `: ${LoadError}`}): see systemctl status ${name}`;
+  }
+}
