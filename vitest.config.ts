@@ -172,6 +172,17 @@ export default defineConfig({
         ...shared,
         test: {
           ...patient,
+          // The packages on machines that boot Debian with systemd, and in containers.
+          name: "systemd",
+          include: ["test/src/systemd/*.systemd.ts"],
+          testTimeout: 300_000,
+          hookTimeout: 600_000,
+        },
+      },
+      {
+        ...shared,
+        test: {
+          ...patient,
           name: "safety",
           include: ["test/src/lab/safety/*.safety.ts"],
           testTimeout: 240_000,
