@@ -25,7 +25,9 @@ function compile() {
   const program = ts.createProgram(
     // The ports are listed by path, because the compiler emits no declarations for files that it finds in node_modules.
     [
-      ...["ports/index", "http/index", "host/replace-file"].map((name) => `${root}core/src/${name}.ts`),
+      ...["ports/index", "http/index", "host/replace-file", "host/systemd"].map(
+        (name) => `${root}core/src/${name}.ts`,
+      ),
       ...entries.map(({ file }) => file),
     ],
     {

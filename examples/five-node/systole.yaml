@@ -38,7 +38,7 @@ constraints:
   - { start: web, after: db } # web needs the data
   - { apart: [db, copy], by: site } # a fire at one place does not destroy both
 
-resources: # scripts in /etc/ha.d/resource.d; yours may be systemd units: `store: { agent: "systemd:postgresql.service" }`
+resources: # scripts in /etc/ha.d/resource.d; yours may be systemd units: `store: { agent: "systemd:postgresql@15-main" }`
   store: { agent: "heartbeat:store", monitor: { every: 5s } }
   copy: { agent: "heartbeat:copy" }
   exporter: { agent: "heartbeat:exporter" }

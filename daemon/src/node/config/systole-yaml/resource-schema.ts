@@ -117,7 +117,7 @@ export const Resource = mapping({
     .min(1, NAME)
     .optional()
     .describe(
-      "Agent that starts, stops and monitors the resource: `ipaddr`, `nginx`, `haproxy`, a class and a name (`ocf:heartbeat:Filesystem`, `systemd:postgresql.service`, `lsb:apache2`, `heartbeat:drbddisk`), or an agent of a plugin. Without it, the name of the resource is read as in haresources.",
+      "Agent that starts, stops and monitors the resource: `ipaddr`, `nginx`, `haproxy`, a class and a name (`ocf:heartbeat:Filesystem`, `systemd:postgresql@15-main`, `lsb:apache2`, `heartbeat:drbddisk`), or an agent of a plugin. Without it, the name of the resource is read as in haresources.",
     ),
   arguments: z
     .array(Parameter, LIST)

@@ -1,0 +1,156 @@
+// Services that must never run twice, with Debian's defaults: units, an init script and a command, in one group.
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { eventsDuring, PATIENCE, runsOn, startPair, statusOf } from "./pair.js";
+import { Site, type Machine } from "./site.js";
+
+const unit = (name: string, stopSeconds: number): string => `[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=/bin/true
+ExecStop=/bin/sh -c "sleep ${stopSeconds}; echo ${name} >> /root/stopped"
+[Install]
+WantedBy=multi-user.target
+`;
+/** It has no unit, and what it logs sounds like a status. */
+const INIT_SCRIPT = `#!/bin/sh
+. /lib/lsb/init-functions
+case $1 in
+start) echo "not running as a member"; start-stop-daemon --start --background --make-pidfile --pidfile /run/old.pid --exec /bin/sleep -- 7777 ;;
+stop) start-stop-daemon --stop --oknodo --retry 5 --remove-pidfile --pidfile /run/old.pid; sleep 1; echo old >> /root/stopped ;;
+status) status_of_proc -p /run/old.pid /bin/sleep old ;;
+esac
+`;
+/** A script of heartbeat, whose service has no unit. */
+const SCRIPT = `#!/bin/sh
+case $1 in
+start) setsid /usr/local/bin/worker 8888 >/dev/null 2>&1 & ;;
+stop) sleep 2; pkill -x worker && echo worker >> /root/stopped; : ;;
+status) pgrep -x worker >/dev/null && echo running || echo stopped ;;
+esac
+`;
+const SERVICES = ["systemd:storage", "systemd:postgresql", "lsb:old", "worker", "systemd:shop"];
+
+let site: Site;
+let alpha: Machine;
+let bravo: Machine;
+
+const said = async (machine: Machine, command: string): Promise<string> =>
+  (await machine.run(`systole ${command} 2>&1`)).stdout.replaceAll(/\s+/g, " ");
+
+beforeAll(async () => {
+  site = await Site.open();
+  [alpha, bravo] = await startPair(
+    site,
+    SERVICES.map((name) => `--service ${name}`).join(" "),
+    async (machine) => {
+      await machine.install("postgresql");
+      await machine.write("/etc/systemd/system/storage.service", unit("storage", 0));
+      await machine.write("/etc/systemd/system/shop.service", unit("shop", 3));
+      await machine.write("/etc/init.d/old", INIT_SCRIPT);
+      await machine.write("/etc/ha.d/resource.d/worker", SCRIPT);
+      await machine.must(
+        "chmod +x /etc/init.d/old /etc/ha.d/resource.d/worker; cp /bin/sleep /usr/local/bin/worker",
+      );
+      await machine.must("systemctl daemon-reload");
+    },
+  );
+});
+
+afterAll(() => site.close());
+
+it("reports a unit that Debian has enabled, until it is disabled", async () => {
+  const advice = "run `systemctl disable postgresql.service`";
+  expect(await said(bravo, "check")).toContain(advice);
+  await expect.poll(() => said(bravo, "status"), PATIENCE).toContain(advice);
+  expect(await said(alpha, "doctor")).toContain("systemd starts postgresql.service when bravo boots");
+  expect((await bravo.run("pgrep postgres")).stdout).toBe("");
+  await Promise.all([alpha, bravo].map((machine) => machine.must("systemctl disable postgresql")));
+  await expect.poll(() => statusOf(bravo), PATIENCE).toContain("bravo is stable");
+});
+
+it("says which instance to write for a unit that only runs /bin/true", async () => {
+  expect(await said(alpha, "check")).toMatch(
+    /only runs \/bin\/true.* write systemd:postgresql@\d+-main\.service/,
+  );
+});
+
+it.each([
+  {
+    what: "a database behind such a unit",
+    kill: "kill -9 $(pgrep -o postgres)",
+    reason: /postgresql@\d+-main/,
+    runs: "pgrep postgres",
+  },
+  {
+    what: "the service of an init script",
+    kill: "kill $(cat /run/old.pid)",
+    reason: /old is not running/,
+    runs: "pgrep -f 'sleep [7]777'",
+  },
+])("notices the death of $what", async ({ kill, reason, runs }) => {
+  const events = await eventsDuring(alpha, async () => {
+    await alpha.must(kill);
+    await expect.poll(() => statusOf(alpha), PATIENCE).toContain("failed");
+    await runsOn(alpha);
+  });
+  expect(events).toMatch(reason);
+  await alpha.must(`${runs}; systole cleanup`);
+});
+
+it("reports a unit that was started by hand on the other node", async () => {
+  await bravo.must("systemctl start storage");
+  await expect
+    .poll(() => said(bravo, "status"), PATIENCE)
+    .toContain("storage.service runs on bravo, although");
+  await bravo.must("systemctl stop storage");
+  await expect.poll(() => statusOf(bravo), PATIENCE).toContain("bravo is stable");
+});
+
+it("runs what a script starts in a scope, and tells when its program was replaced", async () => {
+  expect(await alpha.must("cat /proc/$(pgrep -x worker)/cgroup")).toMatch(/\/systole-worker-\w+\.scope$/);
+  expect(await said(alpha, "doctor")).not.toContain("was replaced");
+  await alpha.must("cp --remove-destination /bin/sleep /usr/local/bin/worker");
+  expect(await said(alpha, "doctor")).toContain("/usr/local/bin/worker was replaced");
+});
+
+it("fails `systemctl reload` for a wrong file, and goes on", async () => {
+  await alpha.must("systemctl reload systole; echo 'bogus: 1' >> /etc/ha.d/systole.yaml");
+  expect((await alpha.run("systemctl reload systole")).code).toBe(1);
+  await alpha.must("sed -i /^bogus/d /etc/ha.d/systole.yaml; systemctl is-active systole");
+});
+
+it("has a daemon after many quick restarts", async () => {
+  await alpha.must("for _ in $(seq 8); do systemctl restart systole; done; systemctl is-active systole");
+  await runsOn(alpha);
+});
+
+it("stops the group in its order when the machine reboots", async () => {
+  await alpha.must(": > stopped");
+  await alpha.reboot();
+  expect((await alpha.must("cat stopped")).split("\n")).toEqual(["shop", "worker", "old", "storage"]);
+  expect(await alpha.must("journalctl -b -1 -o cat")).not.toMatch(
+    /ordering cycle|timed out|resource\.(stop-)?failed/,
+  );
+  await runsOn(alpha);
+});
+
+it("cancels a start that systemd has planned at boot", async () => {
+  await bravo.write("/etc/systemd/system/slow.service", "[Service]\nType=oneshot\nExecStart=/bin/sleep 15\n");
+  await bravo.write(
+    "/etc/systemd/system/storage.service.d/late.conf",
+    "[Unit]\nWants=slow.service\nAfter=slow.service\n",
+  );
+  await bravo.must("systemctl enable storage");
+  await bravo.reboot();
+  expect(await bravo.must("systemctl show -P InactiveExitTimestampMonotonic storage")).toBe("0");
+  await expect
+    .poll(() => said(bravo, "status"), PATIENCE)
+    .toContain("run `systemctl disable storage.service`");
+  expect(await statusOf(bravo)).not.toContain("failed");
+});
+
+it("says that a unit which waits for the end of the boot cannot be handed over at shutdown", async () => {
+  await bravo.write("/etc/systemd/system/shop.service.d/last.conf", "[Unit]\nAfter=multi-user.target\n");
+  await bravo.must("systemctl daemon-reload");
+  expect(await said(bravo, "check")).toContain("remove `After=multi-user.target` from the unit");
+});
