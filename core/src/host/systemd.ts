@@ -42,8 +42,15 @@ export async function runInScope(
   run: (request: ProcessRequest) => Promise<ProcessResult>,
 ): Promise<ProcessResult> {
   const words = [request.command, ...request.args];
-  const unit = `systole-${name.replaceAll(/[^\w.-]/g, "_").slice(0, 100)}-${randomBytes(4).toString("hex")}`;
-  const scope = ["--scope", "--collect", `--unit=${unit}`, "--description=Resource of Systole", ...SCOPE];
+  const plainName = name.replaceAll(/[^\w.-]/g, "_").slice(0, 100);
+  const unit = `systole-${plainName}-${randomBytes(4).toString("hex")}`;
+  const scope = [
+    "--scope",
+    "--collect",
+    `--unit=${unit}`,
+    `--description=${plainName}, a resource of Systole`,
+    ...SCOPE,
+  ];
   // Only versions that know this option expand variables in the arguments.
   const choices = words.some((word) => word.includes("$")) ? [["--expand-environment=no"], []] : [[]];
   for (const options of choices) {

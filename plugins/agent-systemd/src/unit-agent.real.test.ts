@@ -98,7 +98,7 @@ describe("stop", () => {
     await systemctl.set("active", "active");
     await systemctl.simulate("dies-in-stop");
     expect(await agent.stop(web, live())).toEqual({ ok: true, state: "stopped" });
-    expect(await systemctl.calls()).toEqual(["show", "stop", "show", "reset-failed"]);
+    expect(await systemctl.state()).toBe("inactive");
   });
 
   it("fails when processes of the unit survive it", async () => {

@@ -1,5 +1,5 @@
 // Two machines with the package, which `systole init` has made a cluster. alpha is the home of its group, with the address 192.0.2.10.
-import { expect } from "vitest";
+import { waitFor } from "../lab/wait.js";
 import type { Machine, Site } from "./site.js";
 
 export const ADDRESS = "192.0.2.10";
@@ -34,10 +34,16 @@ export const statusOf = async (machine: Machine): Promise<string> =>
 /** Waits until the group runs on this machine, and both nodes are active. */
 export async function runsOn(machine: Machine): Promise<void> {
   const settled = new RegExp(`( active [^]*){2}^  web +started +on ${machine.name}`, "m");
-  await expect.poll(() => statusOf(machine), PATIENCE).toMatch(settled);
+  let status = "";
+  const isSettled = async (): Promise<boolean> => settled.test((status = await statusOf(machine)));
+  await waitFor(`the group to run on ${machine.name}`, isSettled, {
+    timeoutMs: PATIENCE.timeout,
+    everyMs: PATIENCE.interval,
+    describe: () => status,
+  });
 }
 
-/** The names of the events that this machine has logged after `act` began. */
+/** The events that this machine has logged during `act`, as lines of JSON. */
 export async function eventsDuring(machine: Machine, act: () => Promise<unknown>): Promise<string> {
   const count = Number(await machine.must("systole events --json | wc -l"));
   await act();

@@ -85,7 +85,8 @@ describe.each([
     const fromMs = monotonicMs();
     const visit = await visitors.during(async () => {
       await alpha.reboot();
-      await runsOn(alpha);
+      await runsOn(bravo);
+      await alpha.must("systole takeover");
       await visitors.servedBy("alpha");
     });
     kept.close();
@@ -94,7 +95,7 @@ describe.each([
   });
 
   it("serves again after its main process was killed", async () => {
-    await alpha.must(`kill -9 ${await mainPid()}; sleep 1`);
+    await alpha.must(`systemctl kill --kill-who=main --signal=KILL ${server}; sleep 1`);
     await visitors.servedBy("alpha");
     await runsOn(alpha);
     expect(await alpha.must(`systemctl is-active ${server}`)).toBe("active");

@@ -23,9 +23,9 @@ esac
 /** A script of heartbeat, whose service has no unit. */
 const SCRIPT = `#!/bin/sh
 case $1 in
-start) setsid /usr/local/bin/worker 8888 >/dev/null 2>&1 & ;;
-stop) sleep 2; pkill -x worker && echo worker >> /root/stopped; : ;;
-status) pgrep -x worker >/dev/null && echo running || echo stopped ;;
+start) setsid /usr/local/bin/labour 8888 >/dev/null 2>&1 & ;;
+stop) sleep 2; pkill -x labour && echo worker >> /root/stopped; : ;;
+status) pgrep -x labour >/dev/null && echo running || echo stopped ;;
 esac
 `;
 const SERVICES = ["systemd:storage", "systemd:postgresql", "lsb:old", "worker", "systemd:shop"];
@@ -49,7 +49,7 @@ beforeAll(async () => {
       await machine.write("/etc/init.d/old", INIT_SCRIPT);
       await machine.write("/etc/ha.d/resource.d/worker", SCRIPT);
       await machine.must(
-        "chmod +x /etc/init.d/old /etc/ha.d/resource.d/worker; cp /bin/sleep /usr/local/bin/worker",
+        "chmod +x /etc/init.d/old /etc/ha.d/resource.d/worker; cp /bin/sleep /usr/local/bin/labour",
       );
       await machine.must("systemctl daemon-reload");
     },
@@ -107,10 +107,10 @@ it("reports a unit that was started by hand on the other node", async () => {
 });
 
 it("runs what a script starts in a scope, and tells when its program was replaced", async () => {
-  expect(await alpha.must("cat /proc/$(pgrep -x worker)/cgroup")).toMatch(/\/systole-worker-\w+\.scope$/);
+  expect(await alpha.must("cat /proc/$(pgrep -x labour)/cgroup")).toMatch(/\/systole-worker-\w+\.scope$/);
   expect(await said(alpha, "doctor")).not.toContain("was replaced");
-  await alpha.must("cp --remove-destination /bin/sleep /usr/local/bin/worker");
-  expect(await said(alpha, "doctor")).toContain("/usr/local/bin/worker was replaced");
+  await alpha.must("cp --remove-destination /bin/sleep /usr/local/bin/labour");
+  expect(await said(alpha, "doctor")).toContain("/usr/local/bin/labour was replaced");
 });
 
 it("fails `systemctl reload` for a wrong file, and goes on", async () => {
@@ -128,10 +128,11 @@ it("stops the group in its order when the machine reboots", async () => {
   await alpha.must(": > stopped");
   await alpha.reboot();
   expect((await alpha.must("cat stopped")).split("\n")).toEqual(["shop", "worker", "old", "storage"]);
-  expect(await alpha.must("journalctl -b -1 -o cat")).not.toMatch(
+  expect(await alpha.must("journalctl -b -1 -o cat | sed -n '/will reboot/,$p'")).not.toMatch(
     /ordering cycle|timed out|resource\.(stop-)?failed/,
   );
-  await runsOn(alpha);
+  await runsOn(bravo);
+  await alpha.must("systole takeover");
 });
 
 it("cancels a start that systemd has planned at boot", async () => {

@@ -11,7 +11,7 @@ import { degraded } from "../../node/status/alerts.js";
 import type { Alert } from "../../node/status/status-schema.js";
 
 /** The pause between two looks: at least this long, and this many times as long as a look. */
-const PAUSE = { leastMs: 5000, factor: 30, longestMs: 60_000 } as const;
+const PAUSE = { leastMs: 5000, factor: 10, longestMs: 60_000 } as const;
 const LOOK_MS = 120_000;
 
 interface UsedUnit {
@@ -25,6 +25,7 @@ export class UnitWatch implements DaemonTask {
   private readonly stopping = new AbortController();
   private readonly units: SystemdUnits;
   private readonly loop: Promise<void>;
+  private endPause = new AbortController();
   private alerts: readonly Alert[] = [];
   /** What the last look has found. */
   private strays: readonly string[] = [];
@@ -36,8 +37,13 @@ export class UnitWatch implements DaemonTask {
     this.loop = hasSystemd() ? this.run() : Promise.resolve();
   }
 
+  reconfigured(): void {
+    this.endPause.abort();
+  }
+
   async stop(): Promise<void> {
     this.stopping.abort();
+    this.endPause.abort();
     await this.loop;
   }
 
@@ -45,11 +51,12 @@ export class UnitWatch implements DaemonTask {
     const { signal } = this.stopping;
     while (!signal.aborted) {
       const beganMs = performance.now();
+      this.endPause = new AbortController();
       await this.look(timeLimit(LOOK_MS, signal)).catch((error: unknown) => {
         this.context.log.error("daemon.service.failed", { service: "units", reason: errorText(error) });
       });
       const pauseMs = Math.min(PAUSE.longestMs, PAUSE.factor * (performance.now() - beganMs));
-      await pause(Math.max(PAUSE.leastMs, pauseMs), signal);
+      await pause(Math.max(PAUSE.leastMs, pauseMs), this.endPause.signal);
     }
   }
 
