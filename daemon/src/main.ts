@@ -11,6 +11,9 @@ const LINGER_MS = 2000;
 async function main(): Promise<void> {
   const args = process.argv.slice(2);
   if (args[0] === "run") {
+    // bin/systole has chosen the runtime of the package, but a daemon of a package without one has started this process with its own.
+    if (process.execPath !== process.argv[0])
+      (await import("./node/host/replace-daemon.js")).loadExecute()?.(process.env);
     raisePriority();
     prepareV8();
   }

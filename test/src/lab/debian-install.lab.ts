@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { describeInLab } from "./in-lab.js";
-import { makeDebianPackage, run } from "./debian-package.js";
+import { makePackage, run, VERSION } from "./linux-package.js";
 import { mayBootSystemd, SystemdHost } from "./systemd-host.js";
 import { waitFor } from "./wait.js";
 
@@ -55,7 +55,6 @@ END
 systemctl daemon-reload
 systemctl restart systole-web`;
 
-let made: ReturnType<typeof makeDebianPackage>;
 let directory: string;
 let host: SystemdHost | undefined;
 
@@ -84,13 +83,13 @@ function formerPackage(file: string): string {
 }
 
 beforeAll(async () => {
-  made = makeDebianPackage();
   if (!mayBootSystemd) return;
+  const file = makePackage("deb");
   // The host has a /tmp of its own, in which it sees only the checkout.
-  directory = mkdtempSync(join(dirname(made.file), "former-"));
-  const former = formerPackage(made.file);
+  directory = mkdtempSync(join(dirname(file), "former-"));
+  const former = formerPackage(file);
   host = await SystemdHost.boot(`mkdir /run/packages
-cp '${made.file}' /run/packages/new.deb
+cp '${file}' /run/packages/new.deb
 cp '${former}' /run/packages/former.deb
 ${PREPARE}`);
 }, 600_000);
@@ -103,7 +102,7 @@ afterAll(async () => {
 describeInLab("the Debian package", () => {
   it.runIf(mayBootSystemd)("installs the program, its manual and units, and starts nothing", () => {
     apt("install", "/run/packages/former.deb");
-    expect(must("systole", "--version").trim()).toBe(made.version);
+    expect(must("systole", "--version").trim()).toBe(VERSION);
     expect(must("systemd-analyze", "verify", ...UNITS)).toBe("");
     expect(must("sh", "-c", "man 8 systole; man 1 systole; man systole.yaml; man 5systole ha.cf")).toContain(
       "restart-daemon",
@@ -131,7 +130,7 @@ describeInLab("the Debian package", () => {
   it.runIf(mayBootSystemd)("leaves the daemon alone when it is upgraded", () => {
     const pid = show("MainPID");
     const configuration = must("cat", "/etc/ha.d/systole.yaml", "/etc/ha.d/cluster.key");
-    expect(must("dpkg", "--install", "/run/packages/new.deb")).toContain("systole restart-daemon");
+    expect(must("sh", "-c", "dpkg --install /run/packages/new.deb 2>&1")).toContain("systole restart-daemon");
     for (const module of FORMER_MODULES) must("test", "-e", `/${module}`);
     expect(show("MainPID")).toBe(pid);
     expect(holdsAddress()).toBe(true);
@@ -183,6 +182,7 @@ describeInLab("the Debian package with a witness", () => {
       expect(holdsAddress()).toBe(false);
       must("test", "-s", "/etc/ha.d/systole.yaml", "-a", "-d", "/var/lib/systole/journal");
       must("sh", "-c", "! test -e /usr/lib/systole");
+      must("sh", "-c", "echo systole systole/purge boolean true | debconf-set-selections");
       apt("purge", "systole");
       expect(must("ls", "/etc/ha.d").trim()).toBe("haresources");
       must("sh", "-c", "! test -e /var/lib/systole && ! test -e /etc/systole");

@@ -42,8 +42,11 @@ describeInLab("the README's set-up for two machines", () => {
   });
 
   it("names a systemd unit of the package, whose commands work", async () => {
-    const [, path = ""] = /\/build\/systole\/(systemd\/\S+)"\n/.exec(block("unit")) ?? [];
-    const unit = readFileSync(fileURLToPath(new URL(`../../../packaging/${path}`, import.meta.url)), "utf8");
+    const [, name = ""] = /enable --now (\S+)\n/.exec(block("unit")) ?? [];
+    const unit = readFileSync(
+      fileURLToPath(new URL(`../../../packaging/systemd/${name}.service`, import.meta.url)),
+      "utf8",
+    );
     expect(unit).toContain("ExecStart=systole run\n");
     const [, afterwards = ""] = /^ExecStopPost=(.*)$/m.exec(unit) ?? [];
     expect(afterwards).toBe("systole reap");

@@ -10,6 +10,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { PROGRAMS, type ClusterProgram } from "../lab/programs.js";
@@ -68,6 +69,22 @@ async function build(commit: string, directory: string): Promise<void> {
 
 export async function releasedLauncher(release: Release): Promise<string> {
   return join(await releasedCheckout(COMMITS[release]), "bin/systole");
+}
+
+/** The Debian package of 1.0.0, as that release builds it. It has no runtime. */
+export async function releasedDebianPackage(): Promise<string> {
+  const finished = join(CACHE, "systole_1.0.0_all.deb");
+  if (existsSync(finished)) return finished;
+  mkdirSync(CACHE, { recursive: true });
+  // Outside the checkout, whose npm packages the build would find.
+  const directory = mkdtempSync(join(tmpdir(), "systole-released-"));
+  try {
+    const script = `git archive ${COMMITS["1.0.0"]} | tar -x -C "$0" && cd "$0" && npm run package:deb && mv build/*.deb "$1"`;
+    await execute("sh", ["-c", script, directory, finished], { cwd: ROOT, timeout: TIMEOUT_MS });
+    return finished;
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
 }
 
 export function programAt(launcher: string): ClusterProgram {

@@ -40,6 +40,7 @@ export class Site {
 mount -t overlay -o 'lowerdir=${CACHE}/machine,upperdir=upper,workdir=work,redirect_dir=on' overlay root
 echo ${name} > root/etc/hostname
 echo 127.0.0.1 localhost > root/etc/hosts
+echo 'APT::Install-Recommends "false";' > root/etc/apt/apt.conf.d/offered-only
 printf '[Match]\\nName=eth0\\n[Network]\\nAddress=${machine.address}/24\\nLinkLocalAddressing=no\\n' > root/etc/systemd/network/eth0.network`;
     await this.host.must(["sh", "-ec", disk]);
     const power = [MACHINE, "power", name, join(this.cgroup, name), String(number)];
@@ -88,7 +89,7 @@ export class Machine {
   /** Installs files of the machine that runs the tests, and packages that scripts/prepare-systemd.sh offers. Returns what apt has printed. */
   async install(...packages: readonly string[]): Promise<string> {
     const words = await Promise.all(packages.map((name) => (name.includes("/") ? this.receive(name) : name)));
-    return this.must(`apt-get -qy --no-install-recommends --reinstall install ${words.join(" ")} 2>&1`);
+    return this.must(`apt-get -qy --reinstall install ${words.join(" ")} 2>&1`);
   }
 
   /** Resolves when the machine has booted again. */

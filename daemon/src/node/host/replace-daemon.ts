@@ -56,7 +56,7 @@ const F_SETFD = 2;
 type Execute = (environment: Replacement["environment"]) => void;
 
 /** The function that replaces this process. It returns only when that has failed. */
-function loadExecute(): Execute | undefined {
+export function loadExecute(): Execute | undefined {
   try {
     const library = loadKoffi().load("libc.so.6");
     const execve = library.func("int execve(const char *path, const char **argv, const char **envp)");

@@ -1,0 +1,58 @@
+# What the Debian package and the RPM do when they are installed and removed. scripts/package-linux.mjs puts this in place of #SCRIPTLETS#.
+program=/usr/lib/systole
+# On Debian the administrator can forbid packages to start and stop services.
+control_units=$(command -v deb-systemd-invoke || echo systemctl)
+
+has_systemd() { [ -d /run/systemd/system ]; }
+
+# The daemon continues to run during and after an upgrade, and loads parts of its program when it first needs them. They are set aside before the
+# files are replaced.
+save_modules() (
+	forget_modules
+	cd "$program"
+	mkdir .former
+	find node_modules/@systole -type f -path '*/dist/bundle/*js' -exec cp --link --parents -t .former {} +
+)
+
+# Adds what the former version had and this one lacks, and lists it in former-files.
+restore_modules() (
+	cd "$program/.former" 2>/dev/null || return 0
+	find . -type f -printf '%P\n' | while read -r file; do
+		[ -e "../$file" ] || { cp --link --parents "$file" .. && echo "$file" >>../former-files; }
+	done
+	rm -rf "$program/.former"
+)
+
+# Plugins of the administrator stay.
+forget_modules() (
+	cd "$program" 2>/dev/null || return 0
+	[ ! -e former-files ] || xargs -d '\n' rm -f <former-files
+	rm -rf former-files .former
+	[ ! -d node_modules ] || find node_modules -depth -type d -empty -delete
+)
+
+after_installation() {
+	restore_modules
+	# Its members may see the status, if systole.yaml says so.
+	getent group systole-readers >/dev/null || groupadd --system systole-readers
+	has_systemd || return 0
+	systemctl daemon-reload || true
+	if systemctl --quiet is-active systole-web.service; then $control_units try-restart systole-web.service || true; fi
+	if systemctl --quiet is-active systole.service; then
+		echo "systole: the daemon still runs the former version. Replace it, without moving its groups: systole restart-daemon"
+	fi
+}
+
+# The daemon hands its groups to other nodes. It needs the units that order its services until it has ended.
+before_removal() {
+	has_systemd || return 0
+	$control_units stop systole.service systole-web.service systole-witness.service || true
+	systemctl --quiet is-active systole.service || systemctl stop 'systole-order-*.service' || true
+}
+
+after_removal() {
+	forget_modules
+	rmdir "$program" 2>/dev/null || true
+	rm -rf /var/cache/systole
+	if has_systemd; then systemctl daemon-reload || true; fi
+}

@@ -1,0 +1,113 @@
+// Each package on a new machine: it is installed, serves an address, and is removed.
+import { join } from "node:path";
+import { afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { makePackage, run, VERSION } from "../lab/linux-package.js";
+import { Site, type Machine } from "./site.js";
+import { ADDRESS, documented, RUNTIME, runtimesOf } from "./web-cluster.js";
+
+const KEY = "/etc/ha.d/cluster.key";
+const INIT = `systole init --yes --address ${ADDRESS} --preset vm`;
+
+let site: Site;
+let machine: Machine;
+
+beforeEach(async () => {
+  site = await Site.open();
+  machine = await site.boot("alpha");
+});
+
+afterEach(() => site.close());
+
+const addresses = (): Promise<string> => machine.must("ip -brief address show dev eth0");
+/** The files outside the databases of package managers that have to do with Systole. */
+const traces = (): Promise<string> =>
+  machine.must(
+    `find /etc /usr /opt /var /run -path /run/systemd -prune -o \\( -name '*systole*' -o -name ha.d \\) -prune -print | sort`,
+  );
+
+async function serve(): Promise<void> {
+  await machine.must(`${INIT} && systemctl enable --now systole`);
+  await expect.poll(addresses).toContain(ADDRESS);
+}
+
+describe("the Debian package", () => {
+  let deb: string;
+  beforeAll(() => void (deb = makePackage("deb")));
+
+  /** `script` gives dpkg a terminal. */
+  const purgeAnswering = (answer: string): Promise<string> =>
+    machine.must("DEBIAN_FRONTEND=teletype script -qec 'dpkg --purge systole' /dev/null", `${answer}\n`);
+
+  it("stops the units that order services after the daemon, and leaves nothing when purge is told yes", async () => {
+    await machine.install("nftables");
+    await machine.must(`dpkg --install ${await machine.receive(deb)}`);
+    await serve();
+    const note = "systemctl is-active systole > /root/daemon-then";
+    await machine.must(`systemd-run --unit systole-order-x -p 'ExecStop=-/bin/sh -c "${note}"' sleep 600`);
+    await machine.must("touch /etc/ha.d/allow-updates");
+    await expect.poll(traces).toContain("/var/cache/systole");
+    expect(await purgeAnswering("yes")).toContain("Delete the cluster's configuration");
+    expect(await machine.must("cat daemon-then")).toBe("inactive");
+    expect(await addresses()).not.toContain(ADDRESS);
+    expect(await traces()).toBe("");
+    expect(await machine.must("cat /etc/group")).not.toContain("systole");
+  });
+
+  it("keeps the key when purge is told no, or cannot ask", async () => {
+    const purges = [
+      () => purgeAnswering("no"),
+      () => machine.must("apt-get -y purge systole 2>&1"),
+      () => machine.must("env -u DEBIAN_FRONTEND dpkg --purge systole 2>&1"),
+    ];
+    for (const purge of purges) {
+      await machine.install(deb);
+      await machine.must(`${INIT} --force`);
+      expect(await purge()).toContain(`were kept. To delete them: rm -r ${KEY}`);
+      await machine.must(`test -s ${KEY}`);
+    }
+  });
+});
+
+it("the RPM is installed, upgraded under its daemon, and removed", async () => {
+  await machine.install("rpm", "nftables");
+  const file = await machine.receive(makePackage("rpm"));
+  const needs = (await machine.must(`rpm -qp --requires ${file}`)).split("\n");
+  const ofTheSystem = /^(rpmlib|rtld|config)\(|^(ld-linux\S*|lib(c|m|dl|pthread|gcc_s|stdc\+\+))\.so/;
+  expect(new Set(needs.filter((name) => !ofTheSystem.test(name)))).toEqual(
+    new Set(["/bin/sh", "coreutils", "findutils", "iproute", "nftables", "shadow-utils"]),
+  );
+  // rpm does not know what dpkg has installed.
+  const rpm = "rpm --force-debian --nodeps";
+  await machine.must(`${rpm} --install ${file} && getent group systole-readers`);
+  await serve();
+  expect(await machine.must(`${rpm} --upgrade --force ${file}`)).toContain("systole restart-daemon");
+  await machine.must("systole restart-daemon");
+  expect(await runtimesOf(machine)).toEqual([RUNTIME, RUNTIME]);
+  await machine.must(`${rpm} --erase systole`);
+  expect(await addresses()).not.toContain(ADDRESS);
+  expect(await traces()).toBe("/etc/ha.d\n/run/systole\n/var/lib/systole");
+});
+
+it("the archive runs where it is unpacked, and is upgraded there", async () => {
+  await machine.install("nftables");
+  const file = await machine.receive(makePackage("archive"));
+  const commands = documented("docs/install.md", "archive").replace(/systole-\S+\.tar\.gz/, file);
+  await machine.must(commands);
+  await serve();
+  await machine.must(`${commands.split("\n")[0]}\nsystole restart-daemon`);
+  expect(await runtimesOf(machine)).toEqual(["/opt/systole/runtime/node", "/opt/systole/runtime/node"]);
+  expect(await machine.must("head -n 1 /opt/systole/runtime/LICENSE")).toContain("Node.js is licensed");
+});
+
+it("the npm package names the Node.js that it needs, where Debian's is too old", async () => {
+  await machine.install("nodejs");
+  run(process.execPath, "scripts/package.mjs");
+  const file = await machine.receive(join(import.meta.dirname, `../../../build/systole-${VERSION}.tgz`));
+  expect(await machine.run(`tar -xf ${file} && package/build/systole/bin/systole init`)).toEqual({
+    code: 78,
+    stdout: "",
+    stderr: expect.stringMatching(
+      /^systole: needs Node.js 20.19 or later, but \/usr\/bin\/node is v18\.[\d.]+\.\n$/,
+    ),
+  });
+});

@@ -1,0 +1,48 @@
+// From the Debian package of 1.0.0, which runs on the machine's Node.js, to this one and back, while the node serves.
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { makePackage } from "../lab/linux-package.js";
+import { releasedDebianPackage } from "../released/released-program.js";
+import { Site } from "./site.js";
+import { RUNTIME, runtimesOf, startWebCluster, type WebCluster } from "./web-cluster.js";
+
+const OWN_NODE = "/usr/local/bin/node";
+
+let site: Site;
+let cluster: WebCluster;
+let deb: string;
+
+beforeAll(async () => {
+  deb = makePackage("deb");
+  site = await Site.open();
+  cluster = await startWebCluster(site, await releasedDebianPackage(), async (machine) =>
+    machine.must(`cp ${await machine.receive(process.execPath)} ${OWN_NODE}`),
+  );
+});
+
+afterAll(() => site.close());
+
+it("is upgraded in place, and then needs the machine's Node.js no more", async () => {
+  const { alpha, visitors } = cluster;
+  await alpha.must("systemctl start systole-web");
+  await expect.poll(() => runtimesOf(alpha)).toEqual([OWN_NODE, OWN_NODE, OWN_NODE]);
+  const visit = await visitors.during(async () => {
+    await alpha.install(deb);
+    // The former daemon loads modules for this only now.
+    await alpha.must("systole reload");
+    await alpha.must("systole restart-daemon");
+    expect(await runtimesOf(alpha)).toEqual([RUNTIME, RUNTIME, RUNTIME]);
+    await alpha.must(
+      `rm ${OWN_NODE} && systole restart-daemon && /usr/lib/systole/bin/compat/cl_status hbstatus`,
+    );
+  });
+  expect(visit).toEqual({ lost: [], servers: ["alpha"] });
+});
+
+it("goes back in the same way", async () => {
+  const { alpha, visitors } = cluster;
+  await alpha.must(`cp node ${OWN_NODE}`);
+  const visit = await visitors.during(() =>
+    alpha.must("dpkg --install systole_1.0.0_all.deb && systole restart-daemon"),
+  );
+  expect(visit).toEqual({ lost: [], servers: ["alpha"] });
+});
