@@ -5,7 +5,7 @@
 set -eu
 cd "$(dirname "$0")/.."
 cache=$PWD/node_modules/.cache/systole-systemd
-TOOLS="debootstrap systemd-container dpkg-dev rpm podman buildah runc iproute2"
+TOOLS="debootstrap systemd-container dpkg-dev rpm podman buildah crun iproute2"
 # What a test may install on a machine.
 OFFERED="nftables nginx haproxy postgresql logrotate resource-agents curl nodejs rpm"
 export DEBIAN_FRONTEND=noninteractive LC_ALL=C

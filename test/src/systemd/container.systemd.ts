@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { CommandResult } from "../lab/host.js";
 import { makePackage } from "../lab/linux-package.js";
+import { waitFor } from "../lab/wait.js";
 import { CACHE, Site, type Machine } from "./site.js";
 import { Visitors, writePages } from "./visitors.js";
 import { ADDRESS, documented } from "./web-cluster.js";
@@ -41,8 +42,9 @@ async function runContainer({ name }: Machine, options = ""): Promise<void> {
     .replace("systole:/var", `${name}:/var`)
     .replace("/etc/systole.key", "/run/podman/systole.key");
   await must(`hostname ${name}\n${command}`, ["nsenter", `--net=/run/netns/${name}`, "unshare", "--uts"]);
-  const check = async (): Promise<unknown> => (await shell(`podman exec ${name} systole status`)).code;
-  await expect.poll(check, { timeout: 60_000 }).toBe(0);
+  const answers = async (): Promise<boolean> =>
+    (await shell(`podman exec ${name} systole status`)).code === 0;
+  await waitFor(`the daemon in ${name}`, answers, { timeoutMs: 60_000, everyMs: 500 });
 }
 
 const holds = async (machine: Machine): Promise<boolean> =>
@@ -99,7 +101,8 @@ it("has lost the address before the other node takes over, when it is killed", a
 });
 
 it("removes the address and ends when its daemon dies", async () => {
-  const pid = await must("podman top bravo hpid args | awk '/systole run/ { print $1 }'");
-  expect(await must(`kill -KILL ${Number(pid)}; podman wait bravo`)).toBe("137");
+  // The command may end with the container.
+  await shell("podman exec bravo sh -c 'kill -KILL $(cat /proc/1/task/1/children)'");
+  expect(await must("podman wait bravo")).toBe("137");
   expect(await holds(bravo)).toBe(false);
 });

@@ -9,7 +9,10 @@ import { LabError, waitFor } from "../lab/wait.js";
 
 export const CACHE = fileURLToPath(new URL("../../../node_modules/.cache/systole-systemd", import.meta.url));
 const MACHINE = fileURLToPath(new URL("machine", import.meta.url));
-const NETWORK = `mount -t tmpfs -o mode=755 none /run
+/** The site has only the unified hierarchy of control groups, as today's distributions have. */
+const SET_UP = `mount -t tmpfs -o mode=755 none /run
+umount --recursive /sys/fs/cgroup
+mount -t cgroup2 none /sys/fs/cgroup
 ip link add br0 up address 02:00:00:00:00:64 type bridge
 ip address add 192.0.2.100/24 dev br0`;
 const COMMAND_MS = 240_000;
@@ -21,21 +24,22 @@ export class Site {
   private constructor(
     /** The switch, and the place of clients: 192.0.2.100. It has the programs of the machine that runs the tests. */
     readonly host: Host,
+    /** Relative to the root of the hierarchy. */
     private readonly cgroup: string,
   ) {}
 
   static async open(): Promise<Site> {
     if (!existsSync(join(CACHE, "made-by"))) throw new LabError("run scripts/prepare-systemd.sh first");
-    const host = await Host.start({ name: "site", asUser: false, mounts: NETWORK });
-    const [, mount = ""] = / (\S+) cgroup2 /.exec(readFileSync("/proc/self/mounts", "utf8")) ?? [];
+    const host = await Host.start({ name: "site", asUser: false, mounts: SET_UP });
     const [, own = ""] = /^0::(.*)$/m.exec(readFileSync("/proc/self/cgroup", "utf8")) ?? [];
-    return new Site(host, join(mount, own, `systole-site-${host.pid}`));
+    return new Site(host, join(own, `systole-site-${host.pid}`));
   }
 
   /** Boots a new machine. The first has 192.0.2.1 on eth0, the second 192.0.2.2, and so on. */
   async boot(name: string): Promise<Machine> {
     const number = this.names.push(name);
-    const machine = new Machine(name, `192.0.2.${number}`, this.host, join(this.cgroup, name));
+    const cgroup = join("/sys/fs/cgroup", this.cgroup, name);
+    const machine = new Machine(name, `192.0.2.${number}`, this.host, cgroup);
     const disk = `mkdir -p /run/disks/${name} && cd /run/disks/${name} && mkdir root upper work
 mount -t overlay -o 'lowerdir=${CACHE}/machine,upperdir=upper,workdir=work,redirect_dir=on' overlay root
 echo ${name} > root/etc/hostname
@@ -43,7 +47,7 @@ echo 127.0.0.1 localhost > root/etc/hosts
 echo 'APT::Install-Recommends "false";' > root/etc/apt/apt.conf.d/offered-only
 printf '[Match]\\nName=eth0\\n[Network]\\nAddress=${machine.address}/24\\nLinkLocalAddressing=no\\n' > root/etc/systemd/network/eth0.network`;
     await this.host.must(["sh", "-ec", disk]);
-    const power = [MACHINE, "power", name, join(this.cgroup, name), String(number)];
+    const power = [MACHINE, "power", name, cgroup, String(number)];
     this.host.spawn(["sh", "-c", `exec "$@" > /run/disks/${name}/console 2>&1`, "sh", ...power], "ignore");
     await machine.booted();
     return machine;
@@ -52,7 +56,9 @@ printf '[Match]\\nName=eth0\\n[Network]\\nAddress=${machine.address}/24\\nLinkLo
   /** Cuts the power of all machines. */
   async close(): Promise<void> {
     await this.host.close();
-    if (existsSync(this.cgroup)) execFileSync("find", [this.cgroup, "-depth", "-type", "d", "-delete"]);
+    const [, mount = ""] = / (\S+) cgroup2 /.exec(readFileSync("/proc/self/mounts", "utf8")) ?? [];
+    const cgroup = join(mount, this.cgroup);
+    if (existsSync(cgroup)) execFileSync("find", [cgroup, "-depth", "-type", "d", "-delete"]);
   }
 }
 
