@@ -38,7 +38,8 @@ async function must(script: string, enter?: readonly string[]): Promise<string> 
 /** All containers share one podman, so each is named after its host, like its volume. */
 async function runContainer({ name }: Machine, options = ""): Promise<void> {
   const command = documented(PAGE, "run")
-    .replace("--name systole --restart always", `--name ${name} --replace ${options}`)
+    .replace("--name systole --restart always", `--name ${name} --replace`)
+    .replace(/systole$/, `${options} systole`)
     .replace("systole:/var", `${name}:/var`)
     .replace("/etc/systole.key", "/run/podman/systole.key");
   await must(`hostname ${name}\n${command}`, ["nsenter", `--net=/run/netns/${name}`, "unshare", "--uts"]);
@@ -77,30 +78,35 @@ it("says what is wrong with its variables", async () => {
   });
 });
 
-it("hands the address over when it is stopped, and loses nothing", async () => {
-  await must("podman cp alpha:/etc/ha.d ha.d");
-  expect(await visitors.during(() => must("podman stop alpha"))).toEqual({
-    lost: [],
-    servers: ["alpha", "bravo"],
+it("loses nothing when one container after the other is replaced by one with a further address", async () => {
+  const visit = await visitors.during(async () => {
+    for (const machine of [alpha, bravo]) {
+      expect(await must(`podman stop ${machine.name} >/dev/null && podman wait ${machine.name}`)).toBe("0");
+      await runContainer(machine, `--env SYSTOLE_ADDRESSES="${ADDRESS}/24 192.0.2.11/24"`);
+      await expect.poll(() => must(`podman logs ${machine.name} 2>&1`)).toContain("reason=joined");
+    }
   });
-  expect(await must("podman wait alpha")).toBe("0");
+  expect(visit).toEqual({ lost: [], servers: ["alpha", "bravo"] });
+  expect(await alpha.must("ip address show dev eth0")).toContain("192.0.2.11/");
 });
 
 it("prefers a mounted configuration to its variables", async () => {
+  await must("podman cp alpha:/etc/ha.d ha.d && podman stop alpha");
   await must("sed -i 's/^preset: .*/&\\ntimings: { warntime: 2345ms }/' ha.d/systole.yaml");
   await runContainer(alpha, "--volume /run/podman/ha.d:/etc/ha.d");
   expect(await must("podman exec alpha systole config show")).toContain("2345");
-  await must("podman exec alpha systole move web alpha");
-  await visitors.servedBy("alpha");
 });
 
 it("has lost the address before the other node takes over, when it is killed", async () => {
+  await must("podman exec alpha systole move web alpha");
+  await visitors.servedBy("alpha");
   await must("podman kill alpha");
   await visitors.servedBy("bravo");
   expect(await holds(alpha)).toBe(false);
 });
 
 it("removes the address and ends when its daemon dies", async () => {
+  expect(await holds(bravo)).toBe(true);
   // The command may end with the container.
   await shell("podman exec bravo sh -c 'kill -KILL $(cat /proc/1/task/1/children)'");
   expect(await must("podman wait bravo")).toBe("137");
