@@ -1,8 +1,9 @@
 // Two machines with the package, which `systole init` has made a cluster. alpha is the home of its group, with the address 192.0.2.10.
+import { makePackage } from "../lab/linux-package.js";
 import { waitFor } from "../lab/wait.js";
 import type { Machine, Site } from "./site.js";
+import { ADDRESS } from "./web-cluster.js";
 
-export const ADDRESS = "192.0.2.10";
 export const PATIENCE = { timeout: 90_000, interval: 500 };
 
 /** `prepare` runs on each machine before the cluster starts. `options`: those of `systole init`. */
@@ -11,12 +12,12 @@ export async function startPair(
   options: string,
   prepare: (machine: Machine) => Promise<unknown>,
 ): Promise<readonly [Machine, Machine]> {
+  const deb = makePackage("deb");
   const pair = await Promise.all([site.boot("alpha"), site.boot("bravo")]);
   const [alpha, bravo] = pair;
   await Promise.all(
     pair.map(async (machine) => {
-      await machine.must(`mv ${await machine.receive(process.execPath)} /usr/local/bin/node`);
-      await machine.install("nftables", "/tmp/lead/s.deb");
+      await machine.install(deb);
       await prepare(machine);
     }),
   );

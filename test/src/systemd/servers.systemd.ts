@@ -2,9 +2,10 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { LastingConnections } from "../lab/lasting-connections.js";
 import { monotonicMs, pause } from "../lab/wait.js";
-import { ADDRESS, eventsDuring, PATIENCE, runsOn, startPair } from "./pair.js";
+import { eventsDuring, PATIENCE, runsOn, startPair } from "./pair.js";
 import { Site, type Machine } from "./site.js";
 import { Visitors, writePages } from "./visitors.js";
+import { ADDRESS } from "./web-cluster.js";
 
 /** nginx serves the pages behind HAProxy, outside the cluster, and outlasts the daemon at shutdown. */
 const BEHIND_HAPROXY = `sed -i 's/\\b80 default/8080 default/' /etc/nginx/sites-available/default
