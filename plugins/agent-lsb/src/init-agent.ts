@@ -6,7 +6,7 @@ import { hasSystemd, type SystemdUnits } from "@systole/sdk/node";
 import type { ScriptAgent } from "./script-agent.js";
 
 /** The libraries that turn the actions of a script into calls of `systemctl`. */
-const REDIRECTS = /^[^#\n]*\/lib\/lsb\/init-functions|\/lib\/init\/init-d-script/m;
+const REDIRECTS = /^[^#\n]{0,200}\/lib\/lsb\/init-functions|\/lib\/init\/init-d-script/m;
 
 export class InitAgent implements ResourceAgent {
   readonly supports = { announce: false, silentStatus: true };
@@ -20,7 +20,7 @@ export class InitAgent implements ResourceAgent {
   ) {}
 
   async start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
-    const unit = await this.unit(resource);
+    const unit = await this.unit(resource, signal);
     if (unit === undefined) return this.scripts.start(resource, signal);
     const started = await this.units.start(unit, signal);
     return (await this.onlyScriptKnows(unit, started, signal))
@@ -29,12 +29,12 @@ export class InitAgent implements ResourceAgent {
   }
 
   async stop(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
-    const unit = await this.unit(resource);
+    const unit = await this.unit(resource, signal);
     return unit === undefined ? this.scripts.stop(resource, signal) : this.units.stop(unit, signal);
   }
 
   async status(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
-    const unit = await this.unit(resource);
+    const unit = await this.unit(resource, signal);
     if (unit === undefined) return this.scripts.status(resource, signal);
     const found = await this.units.status(unit, signal);
     return (await this.onlyScriptKnows(unit, found, signal))
@@ -47,21 +47,17 @@ export class InitAgent implements ResourceAgent {
   }
 
   async remarks(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
-    const unit = await this.unit(resource);
+    const unit = await this.unit(resource, signal);
     return unit === undefined ? [] : this.units.remarks(unit, signal);
   }
 
-  async unit({ args: [name, ...others] }: ResourceSpec): Promise<string | undefined> {
+  async unit({ args: [name, ...others] }: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {
     if (name === undefined || name !== basename(name) || others.length > 0 || !hasSystemd()) return undefined;
-    const path = join(this.directory, name);
-    const [real, text, inits] = await Promise.all([
-      realpath(path),
-      readFile(path, "utf8"),
-      realpath("/etc/init.d"),
-    ]).catch(() => []);
-    if (real === undefined || dirname(real) !== inits) return undefined;
-    const isRedirected = REDIRECTS.test(text ?? "") && text?.includes("SKIP_REDIRECT") === false;
-    return isRedirected ? `${basename(real, ".sh")}.service` : undefined;
+    const unit = await unitBehind(join(this.directory, name)).catch(() => undefined);
+    if (unit === undefined) return undefined;
+    // A script that systemd does not know yet makes it read the scripts again.
+    const shown = await this.units.systemctl.show([unit], ["LoadState"], signal);
+    return shown.ok && shown.value[0]?.LoadState === "not-found" ? undefined : unit;
   }
 
   /** A unit that systemd has generated from a script stays active when its service dies. */
@@ -70,4 +66,13 @@ export class InitAgent implements ResourceAgent {
     const shown = await this.units.systemctl.show([unit], ["SourcePath"], signal);
     return shown.ok && shown.value.some(({ SourcePath }) => SourcePath !== "");
   }
+}
+
+async function unitBehind(script: string): Promise<string | undefined> {
+  const path = await realpath(script);
+  if (dirname(path) !== (await realpath("/etc/init.d"))) return undefined;
+  const text = await readFile(path, "utf8");
+  return REDIRECTS.test(text) && !text.includes("SKIP_REDIRECT")
+    ? `${basename(path, ".sh")}.service`
+    : undefined;
 }

@@ -24,6 +24,15 @@ describe("the rule of class lsb", () => {
     },
   );
 
+  it.each([
+    ["active (running)", 0, "note: not running as a member", "running"],
+    ["inactive (dead)", 3, "worker is running", "stopped"],
+    ["failed (Result: exit-code)", 3, "OK", "stopped"],
+  ])("reads `systemctl status` by its line Active: %s, not by the log", (active, exitCode, line, state) => {
+    const stdout = `* app.service\n     Loaded: loaded (/etc/init.d/app)\n     Active: ${active}\n\napp[7]: ${line}\n`;
+    expect(lsbConvention({ stdout, stderr: "", exitCode })).toEqual({ state, sure: true });
+  });
+
   it("is unsure when text and exit code contradict each other, and without text unless the exit code is 3", () => {
     const sure = (stdout: string, exitCode: number) => lsbConvention({ stdout, stderr: "", exitCode }).sure;
     expect([sure("kv is running", 0), sure("kv is running", 1), sure("kv is running", 3)]).toEqual([

@@ -15,27 +15,31 @@ systemctl daemon-reload
 systemctl restart nginx
 printf 'listen web\\n bind :80\\n server local 127.0.0.1:8080\\n' >> /etc/haproxy/haproxy.cfg`;
 
-describe.each([
+const SERVERS = [
   { server: "nginx", file: "/etc/nginx/nginx.conf", prepare: ":" },
   { server: "haproxy", file: "/etc/haproxy/haproxy.cfg", prepare: BEHIND_HAPROXY },
-])("$server under systemd", ({ server, file, prepare }) => {
-  let site: Site;
-  let alpha: Machine;
-  let bravo: Machine;
-  let visitors: Visitors;
-  const mainPid = (): Promise<string> => alpha.must(`systemctl show -P MainPID ${server}`);
+];
 
-  beforeAll(async () => {
-    site = await Site.open();
-    [alpha, bravo] = await startPair(site, `--service ${server}`, async (machine) => {
-      await machine.install("nginx", server, "logrotate", "curl");
-      await writePages(machine);
-      await machine.must(`systemctl enable --now nginx; ${prepare}; systemctl disable --now ${server}`);
-    });
-    visitors = new Visitors(site, ADDRESS);
-    await visitors.servedBy("alpha");
+let site: Site;
+let alpha: Machine;
+let bravo: Machine;
+let visitors: Visitors;
+
+async function open(server: string, prepare: string): Promise<void> {
+  site = await Site.open();
+  [alpha, bravo] = await startPair(site, `--service ${server}`, async (machine) => {
+    await machine.install("nginx", server);
+    await writePages(machine);
+    await machine.must(`systemctl enable --now nginx; ${prepare}; systemctl disable --now ${server}`);
   });
+  visitors = new Visitors(site, ADDRESS);
+  await visitors.servedBy("alpha");
+}
 
+const mainPid = (server: string): Promise<string> => alpha.must(`systemctl show -P MainPID ${server}`);
+
+describe.each(SERVERS)("$server under systemd", ({ server, file, prepare }) => {
+  beforeAll(() => open(server, prepare));
   afterAll(() => site.close());
 
   it("is the unit of its package, and only where it serves", async () => {
@@ -52,13 +56,13 @@ describe.each([
   });
 
   it("takes `systemctl reload` and `restart` for no failure", async () => {
-    const pid = await mainPid();
+    const pid = await mainPid(server);
     const events = await eventsDuring(alpha, async () => {
       await alpha.must(`echo '# edited' >> ${file}; systemctl reload ${server}; sleep 12`);
       await alpha.must(`systemctl restart ${server}; sleep 12`);
     });
     expect(events).not.toMatch(/resource\.|configuration-changed/);
-    expect(await mainPid()).not.toBe(pid);
+    expect(await mainPid(server)).not.toBe(pid);
     await visitors.servedBy("alpha");
   });
 
@@ -68,16 +72,21 @@ describe.each([
     await expect.poll(binary, PATIENCE).toBe(`/usr/sbin/${server}`);
     await visitors.servedBy("alpha");
   });
+});
+
+describe.each(SERVERS)("$server in trouble under systemd", ({ server, prepare }) => {
+  beforeAll(() => open(server, prepare));
+  afterAll(() => site.close());
 
   it("is not touched by a restart or the death of the daemon", async () => {
-    const pid = await mainPid();
+    const pid = await mainPid(server);
     const { lost } = await visitors.during(async () => {
       await alpha.must(
         "systemctl restart systole; sleep 2; kill -9 $(systemctl show -P MainPID systole); sleep 3",
       );
       await runsOn(alpha);
     });
-    expect([lost, await mainPid()]).toEqual([[], pid]);
+    expect([lost, await mainPid(server)]).toEqual([[], pid]);
   });
 
   it("loses no request, download or kept connection when its machine reboots", async () => {
@@ -108,5 +117,6 @@ describe.each([
     await alpha.write(limit, "[Unit]\nStartLimitIntervalSec=1h\nStartLimitBurst=1\n");
     await alpha.must("systemctl daemon-reload; for _ in 1 2 3; do systole standby; systole takeover; done");
     await runsOn(alpha);
+    expect(await alpha.must(`systemctl is-active ${server}`)).toBe("active");
   });
 });

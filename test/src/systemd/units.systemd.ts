@@ -45,7 +45,11 @@ beforeAll(async () => {
     async (machine) => {
       await machine.install("postgresql");
       await machine.write("/etc/systemd/system/storage.service", unit("storage", 0));
-      await machine.write("/etc/systemd/system/shop.service", unit("shop", 3));
+      await machine.write(
+        "/etc/systemd/system/shop.service",
+        `[Unit]\nRequires=shop.socket\n${unit("shop", 3)}`,
+      );
+      await machine.write("/etc/systemd/system/shop.socket", "[Socket]\nListenStream=7070\n");
       await machine.write("/etc/init.d/old", INIT_SCRIPT);
       await machine.write("/etc/ha.d/resource.d/worker", SCRIPT);
       await machine.must(
@@ -120,7 +124,8 @@ it("fails `systemctl reload` for a wrong file, and goes on", async () => {
 });
 
 it("has a daemon after many quick restarts", async () => {
-  await alpha.must("for _ in $(seq 8); do systemctl restart systole; done; systemctl is-active systole");
+  await alpha.must("for _ in $(seq 8); do systemctl restart systole; done");
+  expect(await alpha.must("systemctl is-active systole")).toBe("active");
   await runsOn(alpha);
 });
 
@@ -133,6 +138,11 @@ it("stops the group in its order when the machine reboots", async () => {
   );
   await runsOn(bravo);
   await alpha.must("systole takeover");
+});
+
+it("leaves no socket that would start a service again", async () => {
+  await runsOn(alpha);
+  expect((await bravo.run("systemctl is-active shop.socket shop")).stdout).toBe("inactive\ninactive\n");
 });
 
 it("cancels a start that systemd has planned at boot", async () => {

@@ -104,10 +104,12 @@ export class UnitWatch implements DaemonTask {
     const confirmed = running.filter(({ unit }) => this.strays.includes(unit));
     this.strays = running.map(({ unit }) => unit);
     const { self } = this.context.model();
-    return confirmed.map(({ unit, group }) => {
+    const alerts = confirmed.map(async ({ unit, group }) => {
       const text = `${unit} runs on ${self}, although its group ${group} does not`;
-      return degraded("runs-unmanaged", [group, unit], text, `on ${self}, run \`systemctl stop ${unit}\``);
+      const names = [unit, ...(await this.units.partsOf(unit, signal))].join(" ");
+      return degraded("runs-unmanaged", [group, unit], text, `on ${self}, run \`systemctl stop ${names}\``);
     });
+    return Promise.all(alerts);
   }
 }
 

@@ -118,8 +118,8 @@ describe("the shared configuration", () => {
     agreement();
     await expect.poll(() => cluster.followed, { timeout: 10_000 }).toEqual([GIVEN.text]);
     await expect.poll(() => file("systole.yaml.agreed")).toBe(GIVEN.text);
+    await expect.poll(() => logged).toContain("warn daemon.configuration.not-applied");
     expect(file()).toBe(edited);
-    expect(logged).toContain("warn daemon.configuration.not-applied");
     expect(cluster.reconfigured.at(-1)?.groups.map(({ key }) => key)).toEqual(["web", "other"]);
   });
 

@@ -125,7 +125,7 @@ export class SystemdUnits {
     return unit.ok ? loadProblem(name, unit.value[0]) : unit.answer.reason;
   }
 
-  /** The services that a unit without a process of its own stands for. */
+  /** The units that are started, watched and stopped with it: its sockets, and the services that a unit without a process stands for. */
   async partsOf(name: string, signal: AbortSignal): Promise<readonly string[]> {
     const unit = await readUnit(this.systemctl, name, signal);
     return unit.ok ? unit.value.slice(1).map(({ Id }) => Id) : [];

@@ -18,12 +18,16 @@ const PROPERTIES = [
   "MainPID",
   "Type",
   "ConsistsOf",
+  "TriggeredBy",
   "Wants",
   "Requires",
 ] as const;
 
 export type Unit = Readonly<Record<(typeof PROPERTIES)[number], string>>;
-/** A unit, and then the services that it starts and stops if it has no process itself, as `postgresql.service` does. */
+/**
+ * A unit, and then those that it starts and that belong to it: sockets, which would start it again, and the services of a unit without a process, such
+ * as `postgresql.service`.
+ */
 export type UnitWithParts = readonly [Unit, ...Unit[]];
 
 export async function readUnit(
@@ -36,7 +40,8 @@ export async function readUnit(
   const [unit] = shown.value as UnitWithParts;
   const started = new Set(wordsOf(`${unit.Wants} ${unit.Requires}`));
   const hasNoProcess = unit.Type === "oneshot" || name.endsWith(".target");
-  const names = hasNoProcess ? wordsOf(unit.ConsistsOf).filter((part) => started.has(part)) : [];
+  const own = new Set(wordsOf(`${unit.TriggeredBy} ${hasNoProcess ? unit.ConsistsOf : ""}`));
+  const names = [...own].filter((part) => started.has(part));
   const parts = await systemctl.show(names, PROPERTIES, signal);
   return parts.ok ? { ok: true, value: [unit, ...parts.value.filter(mustKeepRunning)] } : parts;
 }
