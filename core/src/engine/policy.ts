@@ -146,11 +146,10 @@ class Policy implements PolicyMachine {
     if (this.stepAtRest(input, nodes)) return this.outputs.splice(0);
     this.#cached = {};
     this.decide(input, nodes, nowMs);
-    const outputs = this.announcements.inOrder(
-      this.outputs.splice(0),
-      this.placement.published(),
-      this.placement.persisted(),
-    );
+    const outputs = this.announcements.inOrder(this.outputs.splice(0), this.placement.published(), {
+      ...this.watchdog?.persisted(),
+      ...this.placement.persisted(),
+    });
     this.considerRest(input, nodes, outputs);
     return outputs;
   }
@@ -161,7 +160,7 @@ class Policy implements PolicyMachine {
     if (!rest.lasts(nodes, nowMs) || !this.isRoutine(input) || !rest.knows(input)) return false;
     if (!rest.monitor(nowMs) || !outputs.every(isQuestion)) return false;
     const isSame = rest.standsAsBefore(this.ownership.judgeIsolation(nodes, nowMs));
-    return isSame && outputs.every(isQuestion) && this.watchdog?.lease.hasGap() !== true;
+    return isSame && outputs.every(isQuestion) && this.watchdog?.needsFullStep() !== true;
   }
 
   private isRoutine(input: PolicyInput): boolean {

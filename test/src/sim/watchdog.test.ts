@@ -86,6 +86,19 @@ describe.each([TWO, THREE])("%s", (settings) => {
     expect(takeoverMs(cluster)).toBeGreaterThan(24_000);
   });
 
+  it("a new daemon waits as long as the last one, although its own configuration has a shorter timeout", () => {
+    const cluster = boot(settings);
+    cluster.isolate("alpha");
+    for (const name of cluster.names.filter((one) => one !== "alpha")) {
+      cluster.kill(name);
+      const saved = cluster.node(name).disk.read("policy") as { watchdogWaitMs: Record<string, number> };
+      expect(saved.watchdogWaitMs["alpha"]).toBe(WAIT_MS);
+      cluster.node(name).disk.write("policy", { ...saved, watchdogWaitMs: { alpha: 200_000 } });
+      cluster.start(name);
+    }
+    expect(takeoverMs(cluster, 300_000)).toBeGreaterThan(200_000);
+  });
+
   it("a guest that was paused with its watchdog resets itself before it does anything else", () => {
     const cluster = boot(settings);
     cluster.watchdogOf("alpha").behaviour = "paused";

@@ -20,11 +20,12 @@ stop) start-stop-daemon --stop --oknodo --retry 5 --remove-pidfile --pidfile /ru
 status) status_of_proc -p /run/old.pid /bin/sleep old ;;
 esac
 `;
-/** A script of heartbeat, whose service has no unit. */
+/** A script of heartbeat, whose services have no unit. One of them runs in a session of logind. */
 const SCRIPT = `#!/bin/sh
 case $1 in
-start) setsid /usr/local/bin/labour 8888 >/dev/null 2>&1 & ;;
-stop) sleep 2; pkill -x labour && echo worker >> /root/stopped; : ;;
+start) setsid /usr/local/bin/labour 8888 >/dev/null 2>&1 &
+  su -c "setsid /usr/local/bin/session 9999 >/dev/null 2>&1 &" ;;
+stop) sleep 2; pkill -x labour && pkill -x session && echo worker >> /root/stopped; : ;;
 status) pgrep -x labour >/dev/null && echo running || echo stopped ;;
 esac
 `;
@@ -43,7 +44,7 @@ beforeAll(async () => {
     site,
     SERVICES.map((name) => `--service ${name}`).join(" "),
     async (machine) => {
-      await machine.install("postgresql");
+      await machine.install("postgresql", "libpam-systemd");
       await machine.write("/etc/systemd/system/storage.service", unit("storage", 0));
       await machine.write(
         "/etc/systemd/system/shop.service",
@@ -53,7 +54,7 @@ beforeAll(async () => {
       await machine.write("/etc/init.d/old", INIT_SCRIPT);
       await machine.write("/etc/ha.d/resource.d/worker", SCRIPT);
       await machine.must(
-        "chmod +x /etc/init.d/old /etc/ha.d/resource.d/worker; cp /bin/sleep /usr/local/bin/labour",
+        "chmod +x /etc/init.d/old /etc/ha.d/resource.d/worker; cp /bin/sleep /usr/local/bin/labour; cp /bin/sleep /usr/local/bin/session",
       );
       await machine.must("systemctl daemon-reload");
     },
@@ -101,14 +102,24 @@ it.each([
   await alpha.must(`${runs}; systole cleanup`);
 });
 
-it("reports a unit that was started by hand on the other node", async () => {
-  await bravo.must("systemctl start storage");
-  await expect
-    .poll(() => said(bravo, "status"), PATIENCE)
-    .toContain("storage.service runs on bravo, although");
-  await bravo.must("systemctl stop storage");
-  await expect.poll(() => statusOf(bravo), PATIENCE).toContain("bravo is stable");
+it("sees no failure while systemd executes itself again", async () => {
+  const events = await eventsDuring(alpha, () =>
+    alpha.must("for _ in $(seq 60); do systemctl daemon-reexec || :; sleep 0.2; done"),
+  );
+  expect(events).not.toContain("resource.");
 });
+
+it.each(["storage", "postgresql@15-main"])(
+  "reports that %s was started by hand on the other node",
+  async (name) => {
+    await bravo.must(`systemctl start ${name}`);
+    await expect
+      .poll(() => said(bravo, "status"), PATIENCE)
+      .toContain(`${name}.service runs on bravo, although`);
+    await bravo.must(`systemctl stop ${name}`);
+    await expect.poll(() => statusOf(bravo), PATIENCE).toContain("bravo is stable");
+  },
+);
 
 it("runs what a script starts in a scope, and tells when its program was replaced", async () => {
   expect(await alpha.must("cat /proc/$(pgrep -x labour)/cgroup")).toMatch(/\/systole-worker-\w+\.scope$/);
@@ -130,7 +141,12 @@ it("has a daemon after many quick restarts", async () => {
 });
 
 it("stops the group in its order when the machine reboots", async () => {
-  await alpha.must(": > stopped");
+  expect(await alpha.must(": > stopped; cat /proc/$(pgrep -x session)/cgroup")).toMatch(
+    /session-c\d+\.scope$/,
+  );
+  await expect
+    .poll(() => alpha.must("systemctl list-units 'systole-order-*'"), PATIENCE)
+    .toContain("session");
   await alpha.reboot();
   expect((await alpha.must("cat stopped")).split("\n")).toEqual(["shop", "worker", "old", "storage"]);
   expect(await alpha.must("journalctl -b -1 -o cat | sed -n '/will reboot/,$p'")).not.toMatch(

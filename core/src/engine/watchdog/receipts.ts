@@ -27,8 +27,15 @@ export class Receipts {
   private readonly heard = new Map<string, Heard>();
   private startedAtMs: number | undefined;
 
-  /** `keptMs`: an older confirmation is of no use. */
-  constructor(private readonly keptMs: number) {}
+  /**
+   * `keptMs`: an older confirmation is of no use. `assumedWaitMs`: the wait for a node whose timeout is not known. `lastWaits`: what each node has
+   * reported last, which outlives the daemon, because that node may be configured with a longer timeout than this one would assume.
+   */
+  constructor(
+    private readonly keptMs: number,
+    private readonly assumedWaitMs: number,
+    public lastWaits: Readonly<Record<string, number>>,
+  ) {}
 
   sent(status: Message, nowMs: number): void {
     this.startedAtMs ??= nowMs;
@@ -59,7 +66,14 @@ export class Receipts {
       fencedAfter: before?.generation === numbers.generation ? before.fencedAfter : 0,
       waitMs: note?.waitMs ?? 0,
     });
+    if (note !== undefined && note.waitMs > 0 && note.waitMs !== this.lastWaits[from])
+      this.lastWaits = { ...this.lastWaits, [from]: note.waitMs };
     return receipt;
+  }
+
+  /** How long the node must have been silent. */
+  waitMsOf(node: string): number {
+    return this.heard.get(node)?.waitMs || Math.max(this.assumedWaitMs, Number(this.lastWaits[node]) || 0);
   }
 
   of(node: string): Heard | undefined {
@@ -78,9 +92,9 @@ export class Receipts {
   }
 
   receiptFor(node: string, verdict: Receipt["verdict"], nowMs: number): Receipt {
-    const { generation = 0, sequence = 0, waitMs = 0, fencedAfter = 0 } = this.heard.get(node) ?? {};
+    const { generation = 0, sequence = 0, fencedAfter = 0 } = this.heard.get(node) ?? {};
     const silentMs = Math.floor(nowMs - this.silentSinceMs(node, nowMs));
-    return { generation, sequence, silentMs, waitMs, fencedAfter, verdict };
+    return { generation, sequence, silentMs, waitMs: this.waitMsOf(node), fencedAfter, verdict };
   }
 
   noteFenced(node: string): void {

@@ -7,8 +7,6 @@ import type { Receipts } from "./receipts.js";
 export interface VerdictsInit {
   readonly rules: WatchdogRules;
   readonly leaseMs: number;
-  /** The wait for a node whose timeout is not known. */
-  readonly longestWaitMs: number;
   readonly receipts: Receipts;
   readonly lease: Lease;
 }
@@ -21,12 +19,12 @@ export class Verdicts {
 
   /** How long the node must have been silent. */
   waitMsOf(node: string): number {
-    return this.init.receipts.of(node)?.waitMs || this.init.longestWaitMs;
+    return this.init.receipts.waitMsOf(node);
   }
 
   /** There must be one period, as long as the wait, in which this side had the quorum and none of its nodes has heard the node. */
   byQuorum(node: string, nowMs: number): Countdown {
-    const { rules, receipts, lease, longestWaitMs } = this.init;
+    const { rules, receipts, lease } = this.init;
     const heard = receipts.of(node);
     if (!rules.byQuorum || (heard !== undefined && heard.note?.byQuorum !== true))
       return { obstacle: `${node} does not fence by watchdog` };
@@ -41,7 +39,7 @@ export class Verdicts {
       const receipt = note?.peers.get(node);
       if (receipt === undefined) return { obstacle: `${peer} does not report when it has heard ${node}` };
       sinceMs = Math.max(sinceMs, atMs - receipt.silentMs);
-      waitMs = Math.max(waitMs, receipt.waitMs || longestWaitMs);
+      waitMs = Math.max(waitMs, receipt.waitMs);
     }
     const untilMs = Math.max(sinceMs, receipts.confirmedBy(grant.side, nowMs));
     return { leftMs: sinceMs + waitMs - untilMs, waitMs };

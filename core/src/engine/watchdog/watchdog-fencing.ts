@@ -28,6 +28,8 @@ export interface WatchdogFencingInit {
   readonly keepaliveMs: number;
   readonly deadMs: number;
   readonly cases: () => FencingCases;
+  /** What `persisted` has returned in an earlier daemon. */
+  readonly restored: unknown;
 }
 
 /** What runs on this node. `lost`: a resource is out of control. */
@@ -38,6 +40,11 @@ export interface LeftWatchdog {
   readonly leaseLeftMs: number;
   readonly state: WatchdogState | undefined;
   readonly emptyAtSequence: number;
+}
+
+/** What is saved to the disk: the wait that each peer has reported last. */
+export interface PersistedWatchdog {
+  readonly watchdogWaitMs: Readonly<Record<string, number>>;
 }
 
 export class WatchdogFencing {
@@ -57,14 +64,17 @@ export class WatchdogFencing {
   /** The other nodes at the last full step, and those of them that were off. */
   private peers: readonly string[] = [];
   private off: readonly string[] = [];
+  private savedWaits: PersistedWatchdog["watchdogWaitMs"] | undefined;
   private readonly outputs: PolicyOutput[] = [];
 
   /** Undefined: no fence ends in the watchdog. */
   static of(
-    { self, watchdog: rules, keepaliveMs, deadMs }: PolicyInit,
+    { self, watchdog: rules, keepaliveMs, deadMs, restored }: PolicyInit,
     cases: () => FencingCases,
   ): WatchdogFencing | undefined {
-    return rules && deadMs ? new WatchdogFencing({ self, rules, keepaliveMs, deadMs, cases }) : undefined;
+    return rules && deadMs
+      ? new WatchdogFencing({ self, rules, keepaliveMs, deadMs, cases, restored })
+      : undefined;
   }
 
   private constructor(private readonly init: WatchdogFencingInit) {
@@ -73,10 +83,12 @@ export class WatchdogFencing {
     // A confirmation is up to two keepalives old when it arrives. With this length no lease ends before its node is dead for its peers.
     const leaseMs = (this.leaseMs = deadMs + 2 * keepaliveMs);
     const longestTimeoutMs = (this.longestTimeoutMs = Math.max(LIMITS.longestWatchdogMs, rules.timeoutMs));
-    const receipts = (this.receipts = new Receipts(2 * leaseMs));
+    const { watchdogWaitMs } = (init.restored ?? {}) as Partial<PersistedWatchdog>;
+    const receipts = (this.receipts = new Receipts(2 * leaseMs, this.waitMsFor(longestTimeoutMs), {
+      ...watchdogWaitMs,
+    }));
     const lease = (this.lease = new Lease({ rules, leaseMs, deadMs, receipts }));
-    const longestWaitMs = this.waitMsFor(longestTimeoutMs);
-    this.verdicts = new Verdicts({ rules, leaseMs, longestWaitMs, receipts, lease });
+    this.verdicts = new Verdicts({ rules, leaseMs, receipts, lease });
     const feedEveryMs = Math.min(keepaliveMs, LIMITS.feedEveryMs);
     this.own = new OwnWatchdog({ feedEveryMs, longestTimeoutMs, emit });
   }
@@ -184,6 +196,15 @@ export class WatchdogFencing {
     const usesGrace = this.graceUntilMs(nodes) > Math.max(nowMs, lease.untilMs + this.leaseMs);
     const note = { ...this.ownNote(), ...(usesGrace && { waitMs: 0 }), peers: new Map(peers) };
     return { [NOTE_FIELD]: encodeNote(note) };
+  }
+
+  /** Called at the end of a full step, which saves the result. */
+  persisted(): PersistedWatchdog {
+    return { watchdogWaitMs: (this.savedWaits = this.receipts.lastWaits) };
+  }
+
+  needsFullStep(): boolean {
+    return this.lease.hasGap() || this.savedWaits !== this.receipts.lastWaits;
   }
 
   protection(nowMs: number): Protection {

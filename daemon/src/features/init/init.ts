@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync 
 import { BlockList, isIP } from "node:net";
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
+import { hasSystemd } from "@systole/core/systemd";
 import { isCancel, text } from "@clack/prompts";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { Terminal } from "../../kit/terminal.js";
@@ -274,7 +275,12 @@ function watchdogHint({ nodes, watchdog }: Answers, options: InitOptions, parts:
 
 function nextSteps(haDir: string, { nodes }: Answers): string {
   const [, ...others] = nodes.map(({ name }) => name);
-  const start = haDir === DEFAULT_HA_DIRECTORY ? "systole run" : `systole run --ha-dir ${haDir}`;
+  // The Debian package and the RPM have installed the unit.
+  const usual =
+    hasSystemd() && process.execPath.startsWith("/usr/lib/systole/")
+      ? "systemctl enable --now systole"
+      : "systole run";
+  const start = haDir === DEFAULT_HA_DIRECTORY ? usual : `systole run --ha-dir ${haDir}`;
   if (others.length === 0)
     return `\nNext: start the daemon:\n  ${start}\n\n\`systole node add\` adds the node that takes over.\n`;
   const files = `${join(haDir, "systole.yaml")} ${join(haDir, KEY_FILE)}`;

@@ -4,5 +4,7 @@ import type { Feature } from "../../node/feature.js";
 export const units: Feature = {
   name: "units",
   task: (context) => import("./unit-watch.js").then(({ UnitWatch }) => new UnitWatch(context)),
-  checks: () => [{ examine: async () => (await import("./replaced-programs.js")).replacedPrograms() }],
+  checks: () => [
+    { examine: async (signal) => (await import("./replaced-programs.js")).replacedPrograms(signal) },
+  ],
 };

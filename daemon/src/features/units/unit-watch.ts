@@ -13,6 +13,7 @@ import type { Alert } from "../../node/status/status-schema.js";
 /** The pause between two looks: at least this long, and this many times as long as a look. */
 const PAUSE = { leastMs: 5000, factor: 10, longestMs: 60_000 } as const;
 const LOOK_MS = 120_000;
+const NEVER_RUN_SU: ReadonlySet<string> = new Set(["ipaddr", "systemd", "nginx", "haproxy"]);
 
 interface UsedUnit {
   readonly unit: string;
@@ -29,6 +30,7 @@ export class UnitWatch implements DaemonTask {
   private alerts: readonly Alert[] = [];
   /** What the last look has found. */
   private strays: readonly string[] = [];
+  private sessions: readonly string[] = [];
   private orderProblems: readonly string[] = [];
 
   constructor(private readonly context: DaemonContext) {
@@ -62,7 +64,10 @@ export class UnitWatch implements DaemonTask {
 
   private async look(signal: AbortSignal): Promise<void> {
     const used = await usedUnits(this.context, signal);
-    await this.order([...new Set(used.map(({ unit }) => unit))], signal);
+    await this.order(
+      [...new Set(used.map(({ unit }) => unit)), ...(await this.lastingSessions(signal))],
+      signal,
+    );
     const exclusive = used.filter(({ isExclusive }) => isExclusive);
     const alerts = [
       ...(await this.strayAlerts(exclusive, signal)),
@@ -94,22 +99,32 @@ export class UnitWatch implements DaemonTask {
 
   /** Only what two looks in a row have found, because a group may have been on its way. */
   private async strayAlerts(used: readonly UsedUnit[], signal: AbortSignal): Promise<readonly Alert[]> {
-    const idle = expectedStopped(this.context, used);
-    const shown = await this.units.systemctl.show(
-      idle.map(({ unit }) => unit),
-      ["ActiveState"],
-      signal,
-    );
-    const running = idle.filter((_, index) => shown.ok && shown.value[index]?.ActiveState === "active");
-    const confirmed = running.filter(({ unit }) => this.strays.includes(unit));
-    this.strays = running.map(({ unit }) => unit);
     const { self } = this.context.model();
-    const alerts = confirmed.map(async ({ unit, group }) => {
-      const text = `${unit} runs on ${self}, although its group ${group} does not`;
-      const names = [unit, ...(await this.units.partsOf(unit, signal))].join(" ");
-      return degraded("runs-unmanaged", [group, unit], text, `on ${self}, run \`systemctl stop ${names}\``);
-    });
-    return Promise.all(alerts);
+    const alerts: Alert[] = [];
+    for (const { unit, group } of expectedStopped(this.context, used)) {
+      const running = await this.units.runningOf(unit, signal);
+      const text = `${running[0]} runs on ${self}, although its group ${group} does not`;
+      const advice = `on ${self}, run \`systemctl stop ${running.join(" ")}\``;
+      if (running.length > 0) alerts.push(degraded("runs-unmanaged", [group, unit], text, advice));
+    }
+    const before = this.strays;
+    this.strays = alerts.map(({ text }) => text);
+    return alerts.filter(({ text }) => before.includes(text));
+  }
+
+  /**
+   * An agent that runs `su` starts its service in a session of logind, outside the agent's scope. Nothing tells whose session it is, so this returns
+   * all that services have opened and that have lasted since the last look. The others only end a little later.
+   */
+  private async lastingSessions(signal: AbortSignal): Promise<readonly string[]> {
+    const agents = this.context
+      .model()
+      .groups.flatMap(({ resources }) => resources.map(({ agent }) => agent));
+    if (agents.every((agent) => NEVER_RUN_SU.has(agent))) return [];
+    const shown = await this.units.systemctl.ask(["show", "--property=Id", "session-c*.scope"], signal);
+    const before = this.sessions;
+    this.sessions = (shown.ok && shown.value.match(/session-c\d+\.scope/g)) || [];
+    return this.sessions.filter((name) => before.includes(name));
   }
 }
 

@@ -55,6 +55,8 @@ export async function orderBefore(
       ...read.value.map(({ Id }) => `After=${Id.replaceAll("\\", "\\\\")}`),
       `Before=${service} shutdown.target`,
       "Conflicts=shutdown.target",
+      // A scope never comes back.
+      ...(unit.endsWith(".scope") ? [`BindsTo=${unit}`] : []),
       "DefaultDependencies=no",
       "Type=oneshot",
       "RemainAfterExit=yes",

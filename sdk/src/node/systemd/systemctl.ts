@@ -1,5 +1,7 @@
 // Runs `systemctl`, and reads the properties that it shows.
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Processes } from "@systole/core/ports";
+import { hasSystemd } from "@systole/core/systemd";
 import {
   endingOf,
   type FailedOperation,
@@ -16,6 +18,11 @@ export type Answered<Value> =
 /** Matches the messages of systemctl on a machine where systemd does not run. */
 const NO_SYSTEMD =
   /not been booted with systemd|Failed to connect to (system scope )?bus|Failed to connect to system/;
+
+/** Matches them while systemd executes itself again or D-Bus restarts, as in an upgrade. They say nothing about a unit. */
+const UNREACHABLE =
+  /disconnected|onnection (reset by peer|timed out|refused|terminated)|Transport endpoint|not provided by any|not activatable|bus: No such file/;
+const RETRY = { everyMs: 100, forMs: 60_000 } as const;
 
 /** Runs `systemctl`. No method rejects. */
 export class Systemctl {
@@ -49,8 +56,21 @@ export class Systemctl {
     return { ok: false, answer: { ok: false, kind, reason } };
   }
 
-  /** Runs a command, such as `["start", "--", "nginx.service"]`. */
-  run([verb = "", ...others]: readonly string[], signal: AbortSignal): Promise<ProgramRun> {
+  /** Runs a command, such as `["start", "--", "nginx.service"]`. It is repeated for up to a minute while systemd cannot be reached. */
+  async run(args: readonly string[], signal: AbortSignal): Promise<ProgramRun> {
+    // Other users need D-Bus, which a machine may lack.
+    const isPatient = hasSystemd() && process.getuid?.() === 0;
+    let untilMs: number | undefined;
+    for (;;) {
+      const run = await this.runOnce(args, signal);
+      const isUnreachable = run.ran && run.result.exitCode !== 0 && UNREACHABLE.test(run.result.stderr);
+      untilMs ??= performance.now() + RETRY.forMs;
+      if (!isUnreachable || !isPatient || performance.now() > untilMs) return run;
+      await sleep(RETRY.everyMs);
+    }
+  }
+
+  private runOnce([verb = "", ...others]: readonly string[], signal: AbortSignal): Promise<ProgramRun> {
     return runAgentProgram(
       this.processes,
       {

@@ -131,6 +131,12 @@ export class SystemdUnits {
     return unit.ok ? unit.value.slice(1).map(({ Id }) => Id) : [];
   }
 
+  /** Those of the unit and its parts that run now. */
+  async runningOf(name: string, signal: AbortSignal): Promise<readonly string[]> {
+    const unit = await readUnit(this.systemctl, name, signal);
+    return unit.ok ? unit.value.flatMap((one) => (stateOf(one) === "running" ? one.Id : [])) : [];
+  }
+
   /** What to do so that systemd does not start the unit at boot. Undefined: it does not. */
   bootAdvice(name: string, signal: AbortSignal): Promise<string | undefined> {
     return bootAdvice(this.systemctl, name, signal);
