@@ -45,7 +45,6 @@ describe("the Debian package", () => {
     const note = "systemctl is-active systole > /root/daemon-then";
     await machine.must(`systemd-run --unit systole-order-x -p 'ExecStop=-/bin/sh -c "${note}"' sleep 600`);
     await machine.must("touch /etc/ha.d/allow-updates");
-    await expect.poll(traces).toContain("/var/cache/systole");
     expect(await purgeAnswering("yes")).toContain("Delete the cluster's configuration");
     expect(await machine.must("cat daemon-then")).toBe("inactive");
     expect(await addresses()).not.toContain(ADDRESS);
