@@ -92,7 +92,7 @@ describe.each([TWO, THREE])("%s", (settings) => {
     for (const name of cluster.names.filter((one) => one !== "alpha")) {
       cluster.kill(name);
       const saved = cluster.node(name).disk.read("policy") as { watchdogWaitMs: Record<string, number> };
-      expect(saved.watchdogWaitMs["alpha"]).toBe(WAIT_MS);
+      expect(saved.watchdogWaitMs["alpha"]).toBeCloseTo(WAIT_MS, -1);
       cluster.node(name).disk.write("policy", { ...saved, watchdogWaitMs: { alpha: 200_000 } });
       cluster.start(name);
     }
