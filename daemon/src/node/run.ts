@@ -305,7 +305,7 @@ function successionOf(handle: ClusterHandle, reloads: Reloads, journal: Journal)
   return {
     obstacle: () => reloads.obstacleToRestart(),
     depart: () => handle.depart(),
-    writeFinalEntry: () => journal.writeFinalEntry("daemon.replaced", {}),
+    writeFinalEntry: () => journal.writeFinalEntry("daemon.replaced", {}, "info"),
   };
 }
 

@@ -124,7 +124,9 @@ export class Ownership {
 
   view(nodes: readonly NodeView[], nowMs: number): PolicyView {
     const world = this.world(nodes, nowMs);
-    return viewOf(this.groups, this.reports.byName(), world, this.init.isolation.view());
+    return viewOf(this.groups, this.reports.byName(), world, this.init.isolation.view(), (group) =>
+      this.init.director.isMaintained(group),
+    );
   }
 
   /** A node that runs a group, and does not stop it, although a higher claim names another owner is in an inconsistent state. */

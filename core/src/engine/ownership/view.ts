@@ -21,8 +21,11 @@ export function viewOf(
   reports: Reports,
   world: World,
   isolation: IsolationView,
+  isMaintained: (group: GroupClaim) => boolean,
 ): PolicyView {
-  const unrest = world.active ? firstUnrest(groups, reports, world) : "this node has not joined yet";
+  const unrest = world.active
+    ? firstUnrest(groups, reports, world, isMaintained)
+    : "this node has not joined yet";
   const waiting = groups.find(
     ({ waiting: why, claim, elsewhere }) =>
       why !== undefined && (claim.owner !== undefined || elsewhere.answer?.held !== undefined),
@@ -55,7 +58,12 @@ export function withPastReasons(view: PolicyView, nodes: readonly NodeView[]): P
 }
 
 /** The first reason why the cluster is not stable, as a sentence. */
-function firstUnrest(groups: readonly GroupClaim[], reports: Reports, world: World): string | undefined {
+function firstUnrest(
+  groups: readonly GroupClaim[],
+  reports: Reports,
+  world: World,
+  isMaintained: (group: GroupClaim) => boolean,
+): string | undefined {
   if (world.leaving) return "this node is leaving";
   for (const group of groups) {
     const { key } = group.spec;
@@ -75,7 +83,7 @@ function firstUnrest(groups: readonly GroupClaim[], reports: Reports, world: Wor
     const runs = stateOn(group.claim.owner, group, reports, world);
     const hasFailed = reports.get(group.claim.owner ?? "")?.groups.get(key)?.failed === true;
     if (runs !== "started" && group.waiting === undefined && !hasFailed)
-      return `${key} is about to start on ${group.claim.owner}`;
+      return `${key} ${isMaintained(group) ? "waits for the end of the maintenance" : "is about"} to start on ${group.claim.owner}`;
   }
   return undefined;
 }

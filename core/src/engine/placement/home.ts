@@ -126,6 +126,7 @@ export function homeDirector(): Director {
     runBlocker: () => undefined,
     reasonToKeepRunning: () => undefined,
     newOwnerWaits: () => false,
+    isMaintained: () => false,
     handoverTerms: () => UNCONSTRAINED,
   };
 }

@@ -154,6 +154,10 @@ export class ScoredDirector implements Director {
     return claim.owner !== undefined && claim.owner !== self && !maintenance.includes(spec.copyOf ?? key);
   }
 
+  isMaintained(group: GroupClaim): boolean {
+    return this.order()?.isMaintained(group, group.claim.owner ?? "") === true;
+  }
+
   stopBlocker(key: string): Reason | undefined {
     const group = this.find(key);
     return group && (this.order()?.stopBlocker(group) ?? this.#handoverOrder?.holdsCopy(group));

@@ -32,6 +32,8 @@ export interface Director extends Followers {
   reasonToKeepRunning(key: string): Reason | undefined;
   /** The group's new owner is another node, which waits for this one to stop it, although this node is in maintenance. */
   newOwnerWaits(key: string): boolean;
+  /** Nothing starts or stops the group on its owner. */
+  isMaintained(group: GroupClaim): boolean;
   /** What the constraints between groups demand of a planned change. */
   handoverTerms(): HandoverTerms;
 }

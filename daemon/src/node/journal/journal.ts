@@ -64,10 +64,10 @@ export class Journal {
   }
 
   /** Writes a last entry synchronously, for a process that is about to exit. Never throws. */
-  writeFinalEntry(name: string, fields: LogFields): void {
+  writeFinalEntry(name: string, fields: LogFields, level: "info" | "error" = "error"): void {
     if (this.isClosed || this.seq === undefined) return;
     this.isClosed = true;
-    const line = lineOf(this.next({ level: "error", name, fields }), JOURNAL_LIMITS.entryBytes);
+    const line = lineOf(this.next({ level, name, fields }), JOURNAL_LIMITS.entryBytes);
     const lines = [...this.waiting.splice(0), line];
     const [path = ""] = journalFiles(this.init.directory);
     try {
