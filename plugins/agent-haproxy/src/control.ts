@@ -158,7 +158,10 @@ export class Control {
     socket.write(shutdownOf(frontends));
     await pause(this.clock, BUSY_FOR_MS, signal);
     socket.destroy();
-    return this.reload(proxy, before, NEVER);
+    const failure = await this.reload(proxy, before, timeLimit(LISTENS_WITHIN_MS));
+    // Without its frontends it must not be taken for one that could serve again.
+    if (failure !== undefined) await this.end(proxy, NEVER);
+    return failure;
   }
 
   /** Ends every process, also old workers, and removes their files. */

@@ -178,6 +178,15 @@ describe("a daemon that starts during a maintenance", () => {
     expect(whereabouts(cluster, "web")).toEqual({ web: "bravo" });
   });
 
+  it("of a group: one that the node has stopped is not called about to start", () => {
+    record({ kind: "maintenance", group: "web", on: true });
+    cluster.stop("alpha");
+    cluster.run(3000);
+    cluster.start("alpha");
+    cluster.run(5000);
+    expect(cluster.view("bravo").why).toContain("web waits for the end of the maintenance");
+  });
+
   it("of a group: it leaves the group as it is, and starts one that must be apart from it", () => {
     cluster = booted({
       nodes: ["alpha", "bravo", "charlie"],
