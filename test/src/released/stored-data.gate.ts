@@ -148,7 +148,7 @@ describeInLab("data of the releases", () => {
         const generation = status.nodes.find(({ name }) => name === node.name)?.generation;
         expect(generation).toBeGreaterThan(Number(stored(from, "generation")));
         expect(node.read(`${STATE}/uuid`)).toBe(readFileSync(join(from, "state/uuid"), "utf8"));
-        expect(await knownNow(node, from)).toMatchObject(knownThen(from));
+        await expect.poll(() => knownNow(node, from)).toMatchObject(knownThen(from));
       }
     },
     300_000,

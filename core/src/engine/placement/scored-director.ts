@@ -2,7 +2,6 @@
 // node enforces the order of starts and stops itself.
 import type {
   ClusterRecord,
-  GroupSpec,
   PlacementRules,
   PolicyOutput,
   RecordChange,
@@ -10,7 +9,6 @@ import type {
 } from "../../ports/index.js";
 import type { Claim } from "../ownership/claim-report.js";
 import { because, joined, type Reason } from "../reason.js";
-import { type Index, indexOf } from "../lookups.js";
 import { ownerGone } from "../ownership/decide.js";
 import type { Director } from "./strategy.js";
 import type { GroupClaim, GroupFacts, NextClaim } from "../ownership/group-claim.js";
@@ -23,16 +21,11 @@ import {
   peerOf,
   type World,
 } from "../ownership/world.js";
-import {
-  place,
-  type PlacedInstance,
-  type Placement,
-  type PlacementAction,
-  type PlacementState,
-} from "./rules/index.js";
+import { place, type PlacementAction, type PlacementState } from "./rules/index.js";
 import { isMust } from "./rules/dependencies.js";
 import { type Situation, situationOf } from "./rules/situation.js";
-import { placeOf, promotedBy } from "./copies.js";
+import { promotedBy } from "./copies.js";
+import { type Assigned, assignmentOf } from "./assignment.js";
 import { assignmentBlocker, isReadyNode, type Known, stateOf } from "./cluster-facts.js";
 import { obstacleTo } from "./recorded-wishes.js";
 import type { Elections } from "./election.js";
@@ -431,74 +424,4 @@ function hearersIn(world: World): ReadonlyMap<string, readonly string[]> {
 function livingBy(world: World, hearers: ReadonlyMap<string, readonly string[]>): ReadonlySet<string> {
   const all = [...hearers.values()];
   return new Set(world.order.filter((name) => all.some((unheard) => !unheard.includes(name))));
-}
-
-/** The owner that a claim should have according to the placement. */
-interface Assigned {
-  /** Undefined: no node. */
-  readonly owner: string | undefined;
-  readonly why: Reason;
-  /** The group is in maintenance or cannot be reached: its claim stays as it is. */
-  readonly leftAlone: boolean;
-}
-
-/** By the key of each claim. */
-function assignmentOf(
-  groups: readonly GroupClaim[],
-  { instances }: Placement,
-): ReadonlyMap<string, Assigned> {
-  const byGroup = indexOf(instances, ({ group }) => [group]);
-  const promotions = groups.filter(({ spec }) => promotedBy(spec.key) !== undefined);
-  const raisedFor = (group: GroupClaim): readonly PlacedInstance[] =>
-    byGroup(promotedBy(group.spec.key) ?? "").filter((one) => one.role === "promoted");
-  const isOwn =
-    ({ claim }: GroupClaim) =>
-    ({ node }: PlacedInstance): boolean =>
-      node === claim.owner;
-  // A claim on a promotion keeps its owner while that node stays promoted.
-  const kept = promotions.filter((group) => raisedFor(group).some(isOwn(group)));
-  const others = promotions.filter((group) => !kept.includes(group));
-  const taken = new Set<PlacedInstance>();
-  return new Map([
-    ...groups
-      .filter((group) => !promotions.includes(group))
-      .map((group) => assigned(group, placesFor(group, byGroup), byGroup, new Set())),
-    ...kept.map((group) => assigned(group, raisedFor(group).filter(isOwn(group)), byGroup, taken)),
-    ...others.map((group) => assigned(group, raisedFor(group), byGroup, taken)),
-  ]);
-}
-
-/** For a copy only the instances on its own node count: the second copy gets the second instance. */
-function placesFor({ spec }: GroupClaim, byGroup: Index<PlacedInstance>): readonly PlacedInstance[] {
-  const { key, copyOf, home } = spec;
-  const own = byGroup(copyOf ?? key);
-  return copyOf === undefined ? own : own.filter(({ node }) => node === home).slice(placeOf(spec) - 1);
-}
-
-/** Takes the first instance that no other claim has taken. */
-function assigned(
-  { spec }: GroupClaim,
-  fitting: readonly PlacedInstance[],
-  byGroup: Index<PlacedInstance>,
-  taken: Set<PlacedInstance>,
-): readonly [string, Assigned] {
-  const one = fitting.find((instance) => !taken.has(instance));
-  if (one !== undefined) taken.add(one);
-  const why = one === undefined ? whyNot(spec, byGroup) : reasonOf(one);
-  return [spec.key, { owner: one?.node, leftAlone: one?.leftAlone === true, why }];
-}
-
-function reasonOf({ cause, about, why }: PlacedInstance): Reason {
-  return { cause, about, text: why };
-}
-
-/** Why a claim has no owner, even though other copies of the group may run. */
-function whyNot({ key, copyOf }: GroupSpec, byGroup: Index<PlacedInstance>): Reason {
-  const promotes = promotedBy(key);
-  const own = byGroup(promotes ?? copyOf ?? key);
-  const unfit = promotes === undefined ? undefined : own.find((one) => one.whyNotPromoted !== undefined);
-  if (unfit?.whyNotPromoted !== undefined) return because("placement", [], unfit.whyNotPromoted);
-  const nowhere = own.find(({ node }) => node === undefined);
-  if (nowhere !== undefined) return reasonOf(nowhere);
-  return because("placement", [], "enough copies of it run on other nodes");
 }
