@@ -1,7 +1,7 @@
 // Today's program on what the releases left on disk: keys, configuration, the cluster record, lists of nodes and journals.
 import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { describeInLab } from "../lab/in-lab.js";
 import type { LabNode } from "../lab/lab-node.js";
@@ -91,21 +91,26 @@ function knownThen(directory: string): object {
   const said = (name: string): Status =>
     JSON.parse(readFileSync(join(directory, "says", name), "utf8")) as Status;
   const { maintenance, attributes, agreedConfiguration } = said("status.json").record ?? {};
-  return { record: { maintenance, attributes, agreedConfiguration }, drills: drillsIn(said("drills.json")) };
+  return {
+    record: { maintenance, attributes, agreedConfiguration },
+    drills: drillsIn(said("drills.json"), basename(directory)),
+  };
 }
 
-/** A stored plan becomes a report when its time has passed, so both count alike. */
-function drillsIn(answer: object): readonly string[] {
+/** The drills of this node. A stored plan becomes a report when its time has passed, which only that node lists. */
+function drillsIn(answer: object, self: string): readonly string[] {
   const { planned, reports } = answer as Record<"planned" | "reports", Record<string, string>[]>;
-  return [...reports, ...planned].map(
-    ({ at, beganAt, fault, group }) => `${at ?? beganAt} ${fault} ${group}`,
-  );
+  const own = [...reports, ...planned.filter(({ node }) => node === self)];
+  return own.map(({ at, beganAt, fault, group }) => `${at ?? beganAt} ${fault} ${group}`);
 }
 
 async function knownNow(node: LabNode<string>, directory: string): Promise<object> {
   if (!existsSync(join(directory, "says"))) return {};
   const { record } = JSON.parse(await run(node, "status", "--json")) as Status;
-  return { record, drills: drillsIn(JSON.parse(await run(node, "drill", "--list", "--json")) as object) };
+  return {
+    record,
+    drills: drillsIn(JSON.parse(await run(node, "drill", "--list", "--json")) as object, node.name),
+  };
 }
 
 describeInLab("data of the releases", () => {
