@@ -67,6 +67,11 @@ export async function descendantsOf(ancestor: NginxProcess): Promise<readonly Ng
   return [...children, ...deeper.flat()];
 }
 
+/** Returns the children of a master without the old workers that finish their requests. */
+export async function currentWorkersOf(master: NginxProcess): Promise<readonly NginxProcess[]> {
+  return (await descendantsOf(master)).filter(({ title }) => !title.includes(RETIRING));
+}
+
 async function childrenOf(parent: number): Promise<readonly NginxProcess[]> {
   try {
     const pids = readFileSync(`/proc/${parent}/task/${parent}/children`, "utf8").trim();

@@ -2,7 +2,7 @@
 import { stat } from "node:fs/promises";
 import { uptime } from "node:os";
 import type { Clock, Logger } from "@systole/sdk";
-import { descendantsOf, RETIRING } from "./listening-processes.js";
+import { currentWorkersOf } from "./listening-processes.js";
 import type { Located } from "./locate-nginx.js";
 import type { SiteControl } from "./nginx-control.js";
 import { notHere, type SiteRecord, type Survey, writeRecord } from "./nginx-state.js";
@@ -39,13 +39,10 @@ export class LoadedConfigurations {
 
   /** For an nginx that serves: reports a changed configuration, or loads it with `reload=on-change`. */
   async handleChange(located: Located, running: Running, signal: AbortSignal): Promise<void> {
-    const { file, digest } = located.site.configuration;
-    const hasNewWorkers = await this.#hasNewWorkers(file, running);
+    const { file, files, digest } = located.site.configuration;
+    const reloadedAt = await this.#newWorkersSince(file, running);
     if (this.#loadedIn(located, running) === digest) return;
-    if (
-      hasNewWorkers &&
-      (await areOlder(located.site.configuration.files, this.#workersSince.get(file) ?? 0))
-    )
+    if (reloadedAt !== undefined && (await areOlder(files, reloadedAt)))
       return writeRecord(located.site.configuration, { serving: true, loaded: digest });
     if (this.#wasReported(file, digest)) return;
     if (located.parameters.reloadOnChange) {
@@ -66,17 +63,14 @@ export class LoadedConfigurations {
     return loaded === digest || (await this.#load(located, running, signal)) ? digest : loaded;
   }
 
-  /** As after an operator's reload or restart. */
-  async #hasNewWorkers(file: string, { masters: [master] }: Running): Promise<boolean> {
-    const workers = (master ? await descendantsOf(master) : []).filter(
-      ({ title }) => !title.includes(RETIRING),
-    );
-    const [before, since] = [
-      this.#workersSince.get(file),
-      Math.min(...workers.map(({ startedAt }) => Number(startedAt))),
-    ];
-    if (workers.length > 0) remember(this.#workersSince, file, since);
-    return workers.length > 0 && before !== undefined && since > before;
+  /** The start time of the oldest worker, if all were replaced since the last look, as by an operator's reload or restart. */
+  async #newWorkersSince(file: string, { masters: [master] }: Running): Promise<number | undefined> {
+    const workers = master ? await currentWorkersOf(master) : [];
+    if (workers.length === 0) return undefined;
+    const before = this.#workersSince.get(file);
+    const since = Math.min(...workers.map(({ startedAt }) => Number(startedAt)));
+    remember(this.#workersSince, file, since);
+    return before !== undefined && since > before ? since : undefined;
   }
 
   /** Returns the digest of the loaded configuration. If that is unknown, the one on disk is assumed to be loaded. */

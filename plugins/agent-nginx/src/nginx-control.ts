@@ -13,6 +13,7 @@ import type { NginxConfiguration } from "./configuration.js";
 import { listenText, isOnThisNode, type Listen } from "./listen.js";
 import {
   accepts,
+  currentWorkersOf,
   descendantsOf,
   isAlive,
   type NginxProcess,
@@ -279,7 +280,7 @@ async function replaceWorkers(
   clock: Clock,
   signal: AbortSignal,
 ): Promise<readonly NginxProcess[] | undefined> {
-  const before = (await descendantsOf(master)).filter(({ title }) => !title.includes(RETIRING));
+  const before = await currentWorkersOf(master);
   const until = clock.nowMs() + REPLACES_WITHIN_MS;
   try {
     process.kill(master.pid, "SIGHUP");

@@ -66,7 +66,7 @@ beforeAll(async () => {
 
 afterAll(() => site.close());
 
-it("says what is wrong with its variables", async () => {
+it("names the variable that is missing or wrong", async () => {
   expect(await shell("podman run --rm systole")).toMatchObject({
     code: 6,
     stderr: expect.stringContaining("set SYSTOLE_NODES"),
