@@ -9,7 +9,7 @@ export {
   type EngineInput,
 } from "./engine.js";
 export { DEFAULT_RULES as DEFAULT_FENCING_RULES } from "./fencing/fence-case.js";
-export { LIMITS, PLACEMENT_LIMITS, TRANSFER_LIMITS } from "./limits.js";
+export { LIMITS, PLACEMENT_LIMITS } from "./limits.js";
 export { RECOVERY_DEFAULTS } from "./runner/member.js";
 export { heartbeatMembership } from "./membership/heartbeat.js";
 export { SeededRandom } from "./membership/random.js";

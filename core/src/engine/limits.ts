@@ -1,11 +1,11 @@
-// All bounds of the engine. docs/limits.md explains them.
+// All bounds of the engine. docs/limits.md repeats those that an operator can meet.
 
 export const LIMITS = {
-  /** Sent messages that are kept for retransmission, as many as in heartbeat 3.0.6. */
+  /** Sent messages that are kept for retransmission, as many as in heartbeat 3.0.6. A peer that asks for an older one is told that it is gone. */
   history: 500,
   /** A larger gap in a peer's sequence numbers starts its tracking anew. */
   lostMessages: 250,
-  /** Messages that are sent again for one retransmission request. */
+  /** Messages that are sent again for one retransmission request. The rest goes with the next. */
   retransmissionsPerRequest: 50,
   /** The same message is not sent again within this time. */
   retransmitPauseMs: 240,
@@ -15,7 +15,7 @@ export const LIMITS = {
   nodeListRetryMs: 1000,
   /** Normal nodes, both configured and joined. */
   nodes: 100,
-  /** Deleted nodes whose names are remembered. */
+  /** Deleted nodes whose names are remembered; the oldest is forgotten. */
   deletedNodes: 100,
   /** Problems among the nodes that are shown at once, and how long each is shown after it was seen last. */
   troubles: 32,
@@ -28,7 +28,7 @@ export const LIMITS = {
   stuckStopRetryMs: 30_000,
   /** In a planned change, the old node waits at most this long for the new one to prepare the group, beyond the time limits of its starts, and again to start it. */
   handoverMs: 60_000,
-  /** A node that leaves waits at most this long for the coordinator to give its groups to other nodes. */
+  /** A node that leaves waits at most this long for the coordinator to give its groups to other nodes, and so does a group that could not be prepared. */
   claimMs: 5000,
   /** A claim that takes a group from a node with Systole 1.0 waits at most this long for the new node to prepare the group. */
   olderOwnerMs: 10_000,
@@ -54,7 +54,10 @@ export const LIMITS = {
   fencedEchoMs: 2000,
   /** After a partition has healed, a group's home node may wait this long for its ping nodes to answer before it gives the group up. */
   settleMs: 500,
-  /** A claim that was heard only from other nodes protects its owner for this long, although this node considers the owner dead. */
+  /**
+   * A claim that was heard only from other nodes protects its owner for this long, although this node considers the owner dead. Nodes that hear each
+   * other only through a third would otherwise claim without end. The wait ends early when another peer dies or leaves.
+   */
   secondHandClaimMs: 10_000,
   /** A node that has never heard a peer asks the network whether a group's address is in use. If it is, the node asks again after this time … */
   elsewhereAgainMs: 3000,
@@ -63,7 +66,7 @@ export const LIMITS = {
   /** The quorum is asked every quarter of `deadtime`, but within these bounds. */
   shortestQuorumPauseMs: 250,
   longestQuorumPauseMs: 5000,
-  /** Interval at which a kernel repeats its question for a neighbour's hardware address. */
+  /** Interval at which a kernel repeats its question for a neighbour's hardware address. A node that has stopped its groups waits longer for its peers. */
   neighbourMs: 1000,
   /** How long this node's worst delay is shown. */
   latenessShownMs: 300_000,
@@ -73,7 +76,7 @@ export const LIMITS = {
   longestReportBytes: 4_000_000,
   /** Bytes of the names of unheard nodes that every status message carries. A longer list is only in the report. */
   briefBytes: 300,
-  /** Rounds of decisions for one input. Needing more means that two rules contradict each other. */
+  /** Rounds of decisions for one input. Needing more means that two rules contradict each other: the last result holds until the next input. */
   decisionRounds: 8,
   /** Requests of operators that may be waiting at once. */
   pendingRequests: 16,
@@ -93,7 +96,7 @@ export const TRANSFER_LIMITS = {
   /** A request is repeated after twice the time that the last one took, but within these bounds. */
   shortestWaitMs: 50,
   longestWaitMs: 1000,
-  /** Reports and long messages that are kept for peers, and for how long after their last use. The latest of each stays. */
+  /** Reports and long messages that are kept for peers, and for how long after their last use. The latest of each stays. Then a report is sent whole, and a message is lost. */
   reports: 16,
   messages: 64,
   keptMs: 30_000,
@@ -117,7 +120,7 @@ export const PLACEMENT_LIMITS = {
   /** Length of the value of an attribute, and bytes of all attributes that one node keeps until its reboot. */
   attributeCharacters: 4096,
   nodeAttributeBytes: 256_000,
-  /** Versions that the cluster record skips when a node is lost. */
+  /** Versions that the cluster record skips when a node is lost. A node without quorum that has written more unconfirmed ones would win. */
   skippedVersions: 1000,
   /** Changes of the cluster record that one node has requested and that are not answered yet. */
   recordChanges: 64,
