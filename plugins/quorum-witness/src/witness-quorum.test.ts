@@ -166,8 +166,10 @@ describe("a witness that grants shorter leases than configured", () => {
     const { alpha } = await pair(1, { ttlMs: 120_000, marginMs: 1000 });
     const cut = () => alpha.log.entries.find(({ event }) => event === "witness.lease-cut")?.fields;
     await expect.poll(cut).toMatchObject({ longestTtlMs: 60_000, ttlMs: 120_000 });
+    const askedAtMs = performance.now();
     const answer = await ask(alpha, "alpha");
-    expect(answer.kind === "granted" && answer.forMs).toBeLessThanOrEqual(59_000 + 5);
+    const answeredAfterMs = performance.now() - askedAtMs;
+    expect(answer.kind === "granted" && answer.forMs).toBeLessThanOrEqual(59_000 + answeredAfterMs);
   });
 });
 
