@@ -22,7 +22,7 @@ class Links implements NetworkLinks {
 
   async list(): Promise<readonly NetworkInterface[]> {
     if (this.fails) throw new Error("netlink refused");
-    return [link("eth0", true), link("eth1", true)];
+    return [link("eth0", true), link("eth1", true), { ...link("lo", true), loopback: true }];
   }
 
   async routeTo(): Promise<Route | undefined> {
@@ -68,6 +68,14 @@ describe("observing the own host", () => {
         ],
       },
     ]);
+    watch.close();
+  });
+
+  it("does not take loopback for a way out", async () => {
+    const links = Object.assign(new Links(), { route: { interface: "lo" } });
+    const { watch } = await watching(links, ["eth0"]);
+    links.change(link("eth0", false));
+    expect(watch.isCutOff()).toBe(true);
     watch.close();
   });
 

@@ -26,8 +26,8 @@ interface SelfWatchInit {
   readonly observed: (observed: SelfObserved) => void;
 }
 
-/** Addresses for documentation, which no host uses, so the route to them is the default route. Nothing is sent there. */
-const ELSEWHERE = ["192.0.2.1", "2001:db8::1"] as const;
+/** Addresses for documentation, so the route to them is the default route, unless this machine has one of them. Nothing is sent there. */
+const ELSEWHERE = ["203.0.113.1", "192.0.2.1", "2001:db8::1"] as const;
 
 /** The default route can change without an event of its interface. */
 const WAY_OUT_EVERY_MS = 10_000;
@@ -90,7 +90,7 @@ export class SelfWatch {
     this.wayOutAtMs = this.init.clock.nowMs();
     for (const address of ELSEWHERE) {
       const route = await links.routeTo(address);
-      if (route === undefined) continue;
+      if (route === undefined || this.interfaces.get(route.interface)?.loopback === true) continue;
       this.wayOut = route.interface;
       return;
     }

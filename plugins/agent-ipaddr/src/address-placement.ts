@@ -71,7 +71,7 @@ export function placeAddress(wanted: WantedAddress, host: HostView, route: Route
   if (name === undefined) {
     return {
       ok: false,
-      reason: `no interface of this node is in the network of ${wanted.address}; name an interface, such as ${wanted.address}/${wanted.prefixLength ?? 24}/eth0`,
+      reason: `no interface of this node is in the network of ${wanted.address}; check the links, or name an interface, such as ${wanted.address}/${wanted.prefixLength ?? 24}/eth0`,
     };
   }
   const link = host.interfaces.find((one) => one.name === name);
