@@ -244,7 +244,7 @@ function attach(
           "alerts-not-delivered",
           [name],
           `${name} does not accept alerts: ${reason}`,
-          "repair it, try it with `systole alerts test`, then run `systole reload`",
+          "repair it, try it with `systole alerts test`, then run `systole reload` on each node",
         ),
       ),
   );

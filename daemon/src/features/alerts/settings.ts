@@ -87,13 +87,14 @@ function checkAlerts(alerts: AlertsYaml, { place, machine }: SettingsSurrounding
   const warn = (at: readonly PropertyKey[], message: string): void =>
     problems.warning(place(...at), "yaml.program-missing", message);
   for (const [position, { program, mail, webhook, headers = {} }] of alerts.entries()) {
-    for (const secret of [webhook, ...Object.values(headers)])
+    const secrets = Object.entries(headers).map(([name, secret]) => ({ at: ["headers", name], secret }));
+    for (const { at, secret } of [{ at: ["webhook"], secret: webhook }, ...secrets])
       if (
         typeof secret === "object" &&
         !machine.namesIn(dirname(secret.file)).includes(basename(secret.file))
       )
         warn(
-          [position, "webhook"],
+          [position, ...at],
           `this machine has no file ${secret.file}, so its alerts fail; write it here too`,
         );
     if (program !== undefined && !machine.isExecutableFile(program))

@@ -87,7 +87,7 @@ function alertsOf(message: Message, nowMs: number): readonly object[] {
   if (incident === undefined || isTest) {
     const event = { event: entry.name, node: entry.node, seq: String(entry.seq) };
     const labels = { alertname: isTest ? "SystoleTest" : "SystoleEvent", cluster, severity, ...event };
-    return [{ labels, annotations, endsAt: firingUntil }];
+    return [{ labels, annotations, startsAt: entry.time, endsAt: firingUntil }];
   }
   const firing = entry.name === "incident.closed" ? undefined : incident.severity;
   return incident.severities.map((one) => ({

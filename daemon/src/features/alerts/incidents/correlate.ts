@@ -61,7 +61,7 @@ export function correlate(before: readonly Incident[], seen: Observation): reado
   const waitedFor = new Set(
     open.flatMap(({ effects }) => effects.filter(isUnserved).map(({ group }) => group)),
   );
-  const others = seen.changes.filter(({ group }) => !waitedFor.has(group));
+  const others = seen.changes.filter(({ group, held }) => held === undefined && !waitedFor.has(group));
   return [...closed, ...open.map((one) => withChanges(one, one === active ? others : [], seen))];
 }
 
@@ -109,12 +109,16 @@ function hostFor({ subject }: Fault, open: readonly Incident[], nowMs: number): 
 function newIncident(
   { subject }: Fault,
   closed: readonly Incident[],
-  { self, nowMs }: Observation,
+  { self, nowMs, changes }: Observation,
 ): Incident {
   const repeats = closed.filter(({ faults }) => faults.some((one) => one.subject === subject)).length;
+  // Users have waited before the fault was noticed.
+  const waits = changes.flatMap(({ waitedMs, held }) =>
+    held === undefined && waitedMs < INCIDENT_LIMITS.joinMs ? waitedMs : [],
+  );
   return {
     id: `${new Date(nowMs).toISOString().replaceAll(/[-:]|\.\d+/g, "")}-${self}`,
-    beganMs: nowMs,
+    beganMs: nowMs - Math.max(0, ...waits),
     grownMs: nowMs,
     activeMs: nowMs,
     calmMs: Math.min(INCIDENT_LIMITS.firstCalmMs * 4 ** repeats, INCIDENT_LIMITS.longestCalmMs),
@@ -145,13 +149,15 @@ function withChanges(
 }
 
 function changed(effect: Effect | undefined, change: GroupChange, nowMs: number): Effect {
-  const { group, from, to } = change;
+  const { group, from, to, held } = change;
   const {
     path = from === "" ? [] : [from],
     waitedMs = 0,
     unservedSinceMs = nowMs - change.waitedMs,
   } = effect ?? {};
-  if (to === undefined) return { group, path, waitedMs, unservedSinceMs };
+  if (held === "disabled")
+    return { group, path, waitedMs: Math.max(waitedMs, nowMs - unservedSinceMs), held };
+  if (to === undefined) return { group, path, waitedMs, unservedSinceMs, held };
   // A planned move may have brought it to `from` since the last change.
   const isKnown = path.at(-1) === to && (from === "" || from === to || path.at(-2) === from);
   const steps = from === "" || from === to || path.at(-1) === from ? [to] : [from, to];

@@ -4,6 +4,7 @@ import type { JournalEntry } from "../../../node/journal/journal-entry.js";
 import { UnservedSpans } from "../../../node/journal/unserved.js";
 import type { StatusDocument } from "../../../node/status/status-schema.js";
 import { RESOURCE_FAILURE } from "./findings.js";
+import { Held } from "./ledger.js";
 
 /** A change is offered for this long, so that the fault that has caused it can be reported first. */
 const OFFERED_MS = 15_000;
@@ -16,6 +17,8 @@ export const GroupChange = v.object({
   /** Equal to `from`: it was restarted there. Absent: it is not served yet. */
   to: v.optional(v.string()),
   waitedMs: v.number(),
+  /** Such a change concerns only an incident that has left the group unserved. */
+  held: v.optional(Held),
 });
 export type GroupChange = v.InferOutput<typeof GroupChange>;
 
@@ -81,10 +84,11 @@ export class GroupChanges {
   all({ groups, record }: StatusDocument, nowMs: number): readonly GroupChange[] {
     const changes = new Map(this.offered(nowMs).map(({ change }) => [change.group, change]));
     const { maintenance = [] } = record ?? {};
-    for (const { key, copyOf: group = key, unservedMs } of groups) {
-      const from = this.justBefore(group, nowMs)?.change.from ?? this.servers.get(group);
-      if (unservedMs === undefined || maintenance === "cluster" || maintenance.includes(group)) continue;
-      changes.set(group, { group, from: from ?? "", waitedMs: unservedMs });
+    for (const { key, copyOf: group = key, unservedMs, disabledBy } of groups) {
+      const from = this.justBefore(group, nowMs)?.change.from ?? this.servers.get(group) ?? "";
+      const held = maintenance === "cluster" || maintenance.includes(group) ? "maintenance" : undefined;
+      if (disabledBy !== undefined) changes.set(group, { group, from, waitedMs: 0, held: "disabled" });
+      else if (unservedMs !== undefined) changes.set(group, { group, from, waitedMs: unservedMs, held });
     }
     return [...changes.values()];
   }

@@ -66,7 +66,8 @@ function titleOf(incident: Incident, teller: Teller): string {
       : `${shortened(cause, MAX_CLAUSE_CHARACTERS)}${more > 0 ? ` (and ${more} more)` : ""}`;
   if (closedMs !== undefined) return `Resolved: ${what}`;
   const prefix = severityOf(incident) === "critical" ? "Outage: " : told === undefined ? "" : "Update: ";
-  const outcome = causes.length === 0 ? undefined : outcomeOf(effects);
+  const outcome =
+    causes.length === 0 ? undefined : outcomeOf(effects.filter(({ held }) => held !== "disabled"));
   return `${prefix}${what}${outcome === undefined ? "" : `; ${outcome}`}`;
 }
 
@@ -158,6 +159,8 @@ function effectLines({ effects, faults }: Incident, nowMs: number): readonly str
 
 function fateOf(effect: Effect): string {
   const [first, ...later] = effect.path;
+  if (effect.held === "disabled") return "not started again, because it is disabled";
+  if (effect.held === "maintenance") return "not served, and in maintenance";
   if (isUnserved(effect)) return `not served${first === undefined ? "" : `, last on ${effect.path.at(-1)}`}`;
   if (first === undefined) return "served again";
   return later.length === 0 ? `restarted on ${first}` : `moved from ${first} to ${later.join(", then to ")}`;

@@ -22,6 +22,8 @@ let problems: Map<string, readonly Alert[]>;
 let hasOpenJob: boolean;
 let mayServeAlone: boolean;
 let hasWitness: boolean;
+/** Replaces parts of every status. */
+let shown: object;
 
 const hears = (one: string, other: string): boolean => one === other || (!away.has(one) && !away.has(other));
 const running = (): readonly string[] => NODES.filter((name) => !/off|stopped/.test(away.get(name) ?? ""));
@@ -55,6 +57,7 @@ function statusOf(node: string): StatusDocument {
     },
     health: { lateMs: 0, lateTimes: 0, cutOff: away.get(node) === "unplugged", carriers: [] },
     counters: { framesRefused: {}, framesSent: 0, framesReceived: 0 },
+    ...shown,
   };
   return { ...status, alerts: alertsOf(status, problems.get(node)) };
 }
@@ -116,7 +119,7 @@ beforeEach(async () => {
   nowMs = Date.parse("2026-03-02T14:00:00Z");
   messages = [];
   [daemons, disks, away, problems] = [new Map(), new Map(), new Map(), new Map()];
-  hasOpenJob = false;
+  [hasOpenJob, shown] = [false, {}];
   [mayServeAlone, hasWitness] = [false, false];
   NODES.forEach(startDaemon);
   await pass(3);
@@ -133,6 +136,13 @@ describe("a lost node", () => {
       expect(titles()).toEqual(["bravo: alpha is not heard", "bravo: Resolved: alpha is not heard"]);
     },
   );
+
+  it("that has no network is silent, even if its media do not show that", async () => {
+    shown = { health: undefined };
+    place("alpha", "unplugged");
+    await pass(2 * MINUTE);
+    expect(titles()).toEqual(["bravo: alpha is not heard"]);
+  });
 
   it("that is apart speaks too, but what it could not deliver is superseded when it is back", async () => {
     place("alpha", "apart");
@@ -237,6 +247,49 @@ describe("planned work", () => {
       happens(name, "drill.failed", { group: "web", result: "failed", reason: "no answer" });
     await pass(10);
     expect(titles()).toEqual(["alpha: the drill of web has failed"]);
+  });
+});
+
+describe("an outage", () => {
+  const show = (web: object, maintenance: string[] = []): void => {
+    const groups = [
+      { key: "web", home: "bravo", owner: null, state: "stopped", why: "", resources: [], ...web },
+    ];
+    shown = { groups, record: { maintenance, modes: {}, wishes: [] } };
+  };
+  const STARTED = { owner: "bravo", state: "started" };
+  let failedMs: number;
+
+  beforeEach(async () => {
+    show(STARTED);
+    await pass(MINUTE);
+    failedMs = nowMs - 4000;
+    crash("alpha");
+    show({ unservedMs: 5000 });
+    await pass(MINUTE);
+  });
+
+  it("begins when users began to wait", () => {
+    expect(messages).toMatchObject([
+      { fields: { severity: "critical", began: new Date(failedMs).toISOString() } },
+    ]);
+  });
+
+  it("does not end with maintenance, but when the group is served", async () => {
+    show({ unservedMs: 65_000 }, ["web"]);
+    await pass(5 * MINUTE);
+    expect(messages).toHaveLength(1);
+    show(STARTED);
+    await pass(MINUTE);
+    expect(messages.map(({ name }) => name)).toEqual(["incident.opened", "incident.closed"]);
+  });
+
+  it("ends when the group is disabled, and says so", async () => {
+    show({ disabledBy: "web" });
+    await pass(MINUTE);
+    expect(messages.slice(1)).toMatchObject([
+      { name: "incident.closed", fields: { text: expect.stringContaining("web: not started again") } },
+    ]);
   });
 });
 

@@ -81,7 +81,10 @@ export class Incidents {
     peers.use(others.filter(({ state }) => state === "up" || state === "active"));
     this.changes.catchUp(status, nowMs, host.clock.wallMs());
     this.found = this.findings.read(status, nowMs);
-    if (status.health?.cutOff === true) this.cutOff = { lastMs: nowMs, hasNetwork: host.hasNetwork() };
+    // The status does not know the link of every medium, such as a broker.
+    const isUnplugged = others.length > 0 && peers.size === 0 && !host.hasNetwork();
+    if (status.health?.cutOff === true || isUnplugged)
+      this.cutOff = { lastMs: nowMs, hasNetwork: host.hasNetwork() };
     else if (peers.size > 0 || nowMs - (this.cutOff?.lastMs ?? 0) > RECONNECT_MS) this.cutOff = undefined;
     const isStarting = nowMs - this.startedMs < START_MS && others.some(({ state }) => state === "init");
     const isInformed = peers.areKnown && !isStarting;
@@ -158,7 +161,9 @@ export class Incidents {
       cluster: nameOfCluster(status),
       nodes: this.host.model().nodes,
       isSettled: status.stable && !isApart && !isMoreLikely,
-      isServed: changes.every(({ to }) => to !== undefined) && !findings.some(({ isOutage }) => isOutage),
+      isServed:
+        changes.every(({ to, held }) => to !== undefined || held === "disabled") &&
+        !findings.some(({ isOutage }) => isOutage),
     };
     const results = correlated.map((one) => (this.isReady ? announce(one, now) : ([one] as const)));
     const incidents = results.map(([incident]) => incident);

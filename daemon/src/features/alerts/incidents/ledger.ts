@@ -53,6 +53,9 @@ export type Finding = v.InferOutput<typeof Finding>;
 const Fault = v.object({ ...described, times: v.number(), endedMs: v.optional(v.number()) });
 export type Fault = v.InferOutput<typeof Fault>;
 
+/** The request of an operator that keeps a group from being started. */
+export const Held = v.picklist(["maintenance", "disabled"]);
+
 /** What an incident has done to a group. */
 const Effect = v.object({
   group: v.string(),
@@ -60,8 +63,9 @@ const Effect = v.object({
   path: v.array(v.string()),
   /** The longest time without service that has ended. */
   waitedMs: v.number(),
-  /** Absent: it is served. */
+  /** Absent: it is served, or disabled. */
   unservedSinceMs: v.optional(v.number()),
+  held: v.optional(Held),
 });
 export type Effect = v.InferOutput<typeof Effect>;
 
