@@ -94,7 +94,10 @@ export function Stories({
     RENEW_MS,
     ANSWER_MS,
   );
-  const [shown, more] = useFirst(answer?.value?.stories.toReversed() ?? [], 5);
+  const stories = answer?.value?.stories ?? [];
+  // A mark is told from its beginning, and states its gap itself.
+  const isMark = period?.["to"] !== undefined;
+  const [shown, more] = useFirst(isMark ? stories : stories.toReversed(), 5);
   if (answer?.value === undefined) return <Missing answer={answer} meanwhile="Asking all nodes" />;
   return (
     <>
@@ -104,7 +107,7 @@ export function Stories({
         <article key={index}>
           <h3>
             {timeText(beganMs)}{" "}
-            {unservedMs > 0 && <Badge state={[`outage of ${durationText(unservedMs)}`, "warn"]} />}
+            {!isMark && unservedMs > 0 && <Badge state={[`outage of ${durationText(unservedMs)}`, "warn"]} />}
           </h3>
           <Timeline
             lines={steps.map((step) => ({

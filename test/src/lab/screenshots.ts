@@ -36,7 +36,7 @@ try {
     .getByRole("listitem", { name: "web" })
     .getByRole("link", { name: /^failover/ })
     .click();
-  await page.getByText("outage of").first().waitFor();
+  await page.getByText("From the journals of").first().waitFor();
   await save("story");
 } finally {
   await close();

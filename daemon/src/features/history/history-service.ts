@@ -10,7 +10,8 @@ import type { DaemonContext, DaemonTask, Service } from "../../node/peers/servic
 import { Correction, NodeHistory, since } from "./node-history.js";
 import { Recorder } from "./recorder.js";
 
-const MAY_CHANGE = /^(group\.seen|node\.changed|isolation\.|self\.(cut-off|reconnected)|update\.|drill\.)/;
+const MAY_CHANGE =
+  /^(group\.seen|(node|record)\.changed|isolation\.|self\.(cut-off|reconnected)|update\.|drill\.)/;
 /** The journal leaves out events of one name for up to 10 s, so the status is read again and again for that long. */
 const BUSY = { everyMs: 500, forMs: 11_000 } as const;
 const IDLE_EVERY_MS = 15_000;

@@ -117,6 +117,16 @@ describe("the history", () => {
     expect(one.told(1000)).toEqual([FAILOVER]);
   });
 
+  it("counts the whole gap of a node that has stopped its groups half-way to deadtime", () => {
+    const one = cluster();
+    one.see(NODES, 0, { groups: { web: "alpha" } });
+    one.see(["alpha"], 102.7, { groups: { web: undefined }, isCutOff: true });
+    one.lose(["alpha"], 105, ["bravo", "charlie"]);
+    failOver(one, 100);
+    one.see(NODES, 300, { groups: { web: "bravo" } });
+    expect(one.told(1000)).toEqual([FAILOVER]);
+  });
+
   it("shows the outage of a last node that has no quorum", () => {
     const { see, lose, restart, told } = cluster();
     see(NODES, 0, { groups: { web: "alpha" } });

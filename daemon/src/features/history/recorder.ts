@@ -59,7 +59,7 @@ export class Recorder {
     const { name, node, fields } = entry;
     const group = String(fields["group"]);
     if (name === "node.changed" && fields["to"] === "dead" && fields["reason"] !== "stopped")
-      this.lastHeardMs.set(String(fields["node"]), wallMsOf(entry) - (Number(fields["silentMs"]) || 0));
+      this.noteLoss(String(fields["node"]), wallMsOf(entry) - (Number(fields["silentMs"]) || 0));
     if (name === "group.handover" && fields["stage"] === "offered") this.handingOver.add(group);
     if (ENDS_HANDOVER.has(name)) this.handingOver.delete(group);
     if (/^resource\.(.*-)?failed$/.test(name) && entry.level === "error")
@@ -116,6 +116,15 @@ export class Recorder {
   /** The daemon has ended. Returns the entry that says so, unless there is one. */
   end(atMs: number): Watch | undefined {
     return this.noteView("none", atMs);
+  }
+
+  private noteLoss(node: string, heardMs: number): void {
+    this.lastHeardMs.set(node, heardMs);
+    // A node gives up serving before it declares its peers dead, and only then knows since when it was alone.
+    const [before, last] = this.watch.slice(-2);
+    if (before?.view !== "whole" || last?.view !== "cut-off") return;
+    last.atMs = Math.max(before.atMs, Math.min(last.atMs, heardMs));
+    this.revision += 1;
   }
 
   private noteView(view: Watch["view"], nowMs: number): Watch | undefined {

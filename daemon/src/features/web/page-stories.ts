@@ -16,6 +16,7 @@ const EXPLAIN_MS = 60_000;
 const MAX_EXPLANATION_BYTES = 64 * 1024 * 1024;
 const MAX_EVENTS = 500;
 const MAX_STORIES = 50;
+const ACTS = /^(resource\.|group\.claimed)/;
 
 const Since = v.pipe(v.string(), v.regex(/^\d{1,3}[hd]$/, "write hours or days, such as 1h or 7d"));
 /** Milliseconds since 1970. */
@@ -100,13 +101,16 @@ export class Journals {
         stderr.trim() || "the journals were not read in time; run `systole explain` in a terminal",
       );
     const found = document as ExplainDocument;
-    const stories = found.stories.slice(-MAX_STORIES).map(({ began, unserved, steps, leftOut = 0 }) => ({
+    // Of a mark, the stories in which nodes only watch are left out, unless the journals have no others.
+    const acts = found.stories.filter(({ steps }) => steps.some((step) => ACTS.test(step.name)));
+    const wanted = to === undefined || acts.length === 0 ? found.stories : acts;
+    const stories = wanted.slice(-MAX_STORIES).map(({ began, unserved, steps, leftOut = 0 }) => ({
       beganMs: Date.parse(began),
       unservedMs: Math.max(0, ...unserved.map(({ ms }) => ms)),
       steps: steps.map(shownEventOf),
       leftOut,
     }));
-    const leftOut = (found.storiesLeftOut ?? 0) + found.stories.length - stories.length;
+    const leftOut = (found.storiesLeftOut ?? 0) + wanted.length - stories.length;
     return { seenBy: found.seenBy, missing: gapsOf(found, leftOut), stories };
   }
 }
