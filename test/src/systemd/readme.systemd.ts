@@ -59,6 +59,13 @@ describe.each(["nginx", "haproxy"])("three machines with %s", (service) => {
     expect(await site.host.must(["curl", "-s", ADDRESS])).toMatch(/^this is (alpha|bravo|charlie)!/);
   });
 
+  it("the page needs only its unit", async () => {
+    await bravo.must("systemctl enable --now systole-web");
+    const health =
+      "exec 3<>/dev/tcp/127.0.0.1/9664; printf 'GET /health HTTP/1.0\\r\\nHost: localhost\\r\\n\\r\\n' >&3; cat <&3";
+    await expect.poll(async () => (await bravo.run(health)).stdout, { timeout: 30_000 }).toContain("200 OK");
+  });
+
   it.runIf(service === "nginx")(
     "loses no request when each reboots, and when one is deleted and joins again",
     async () => {

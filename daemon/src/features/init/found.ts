@@ -7,6 +7,7 @@ import { timeLimit } from "@systole/core/ports";
 import { confirmation } from "../../kit/questions.js";
 import type { Terminal } from "../../kit/terminal.js";
 import { STOP_OR_HANGUP, untilInterrupted } from "../../kit/until-interrupted.js";
+import { thisMachine } from "../../node/config/local-machine.js";
 import { isGood, readConfig } from "../../node/config/read-config.js";
 import { SERVICE_AGENTS } from "../../node/config/resolve-resource.js";
 import { agentsOf, quorumProblem } from "../../node/plugins/lone-providers.js";
@@ -26,6 +27,8 @@ export interface FoundOptions extends NodePlaces {
 
 const SERVE_MS = 60_000;
 const ASK_MS = 10_000;
+/** The packages create this group for systole-web.service. */
+const READERS = "systole-readers";
 
 export function found(answers: Answers, options: FoundOptions, terminal: Terminal): Promise<Outcome> {
   return untilInterrupted(async (signal) => {
@@ -105,7 +108,10 @@ async function suitedFile(
   options: FoundOptions,
   { out }: Terminal,
 ): Promise<string> {
-  const systoleYaml = { path: join(options.haDir, "systole.yaml"), text: firstNodeFile(answers, []) };
+  const systoleYaml = {
+    path: join(options.haDir, "systole.yaml"),
+    text: firstNodeFile(answers, { paths: [] }),
+  };
   const { model } = await readConfig({ haDirectory: options.haDir, node, systoleYaml, isElsewhere: true });
   if (model === undefined) return systoleYaml.text;
   const silent = await quorumProblem(model, "ping", timeLimit(ASK_MS));
@@ -117,7 +123,10 @@ async function suitedFile(
     out.write(`the gateway ${answers.ping} does not answer a ping, so it is not used\n`);
   return firstNodeFile(
     { ...answers, ...(silent !== undefined && { ping: undefined }) },
-    await servicePaths(model),
+    {
+      paths: await servicePaths(model),
+      readers: thisMachine().groupId(READERS) === undefined ? undefined : READERS,
+    },
   );
 }
 

@@ -6,8 +6,16 @@ import { type Answers, hasMajority } from "./answers.js";
 
 export const KEY_FILE = "cluster.key";
 
-/** The text of systole.yaml for a cluster that other machines join. It needs no change for any number of them. `paths`: the files of the services. */
-export function firstNodeFile(answers: Answers, paths: readonly string[]): string {
+/** What `init` has found out about the machine. */
+interface Found {
+  /** The files of the services. */
+  readonly paths: readonly string[];
+  /** The group under which `systole web` reads the state. */
+  readonly readers?: string | undefined;
+}
+
+/** The text of systole.yaml for a cluster that other machines join. It needs no change for any number of them. */
+export function firstNodeFile(answers: Answers, { paths, readers }: Found): string {
   const { cluster, nodes, interface: device, addresses, isLocal, services, preset, watchdog } = answers;
   const resources = [
     ...addresses.map((address) => (isLocal ? address : onInterface(address, device))),
@@ -20,7 +28,7 @@ export function firstNodeFile(answers: Answers, paths: readonly string[]): strin
 cluster: ${inline(cluster)}
 preset: ${preset ?? "lan"} # how soon a silent node counts as dead
 ${preset === undefined ? "timings: { deadtime: 4s } # long enough to replace a daemon while its groups keep running\n" : ""}policy: placement
-security: { mode: enforce } # messages are encrypted, and each node has its own key
+security: { mode: enforce${readers === undefined ? "" : `, readers: ${readers}`} } # messages are encrypted, and each node has its own key
 nodes: # \`systole join\` and \`systole node delete\` change this list
 ${nodes.map(({ name, address }) => `  ${keyText(name)}: { address: ${inline(address)} }\n`).join("")}media:
   - unicast: { interface: ${inline(device)} } # to the addresses above
