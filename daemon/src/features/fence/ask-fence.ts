@@ -124,7 +124,7 @@ function statusTable({ cases, questions }: FenceDocumentOf<"status">, output: Ou
 
 function testTable({ node, ok, devices }: FenceDocumentOf<"test">, output: Output): string {
   const rows = devices.map(({ device, level, lists, status, problem }) => {
-    const said = problem ?? (lists ? `knows it, status ${status}` : "does not know it");
+    const said = problem?.replace(/^it /, "") ?? (lists ? `knows it, status ${status}` : "does not know it");
     const row = wrappedText(`level ${level}: ${device} ${said}`, "  ");
     return problem === undefined ? row : paint(output, "red", row);
   });

@@ -250,7 +250,7 @@ function invalidOcfName(message: string): Resolution {
 function ocfAgentNotFound(text: string, provider: string, type: string, lookup: ResourceLookup): Resolution {
   const providers = lookup.namesIn(lookup.ocfDirectory);
   const message = `there is no agent for "${text}": there is no `;
-  const advice = "install its package (Debian: resource-agents)";
+  const advice = "install its package (Debian has most agents in resource-agents)";
   const answer = (reason: string): Resolution => {
     return { ok: false, code: "resource.not-found", message: `${message}${reason}` };
   };

@@ -109,8 +109,7 @@ describe("systole.yaml", () => {
   });
 
   it("reports each repeated key, in blocks and in braces", () => {
-    const repeated =
-      "yaml.syntax this is not valid YAML: this key is there twice; correct the line, and indent it with spaces, not tabs";
+    const repeated = "yaml.syntax this is not valid YAML: line 2 has this key already; merge the two";
     expect(
       problemsOf("groups:\n  web: { resources: [a], resources: [b] }\n  web: { resources: [c] }\n"),
     ).toEqual([`3:3 ${repeated}`, `2:26 ${repeated}`]);

@@ -185,14 +185,17 @@ function hasRepeatedKey(document: Document, places: YamlPlaces, problems: Proble
   let isRepeated = false;
   visit(document, {
     Map(_, { items }) {
-      const seen = new Set<unknown>();
+      const seen = new Map<unknown, number>();
       for (const { key } of items) {
         if (!isScalar(key)) continue;
-        if (seen.has(key.value)) {
-          isRepeated = true;
-          problems.error(places.at(key.range?.[0] ?? 0), "yaml.syntax", sentence("this key is there twice"));
+        const [first, offset] = [seen.get(key.value), key.range?.[0] ?? 0];
+        if (first === undefined) {
+          seen.set(key.value, offset);
+          continue;
         }
-        seen.add(key.value);
+        isRepeated = true;
+        const message = `this is not valid YAML: line ${places.at(first).line} has this key already; merge the two`;
+        problems.error(places.at(offset), "yaml.syntax", message);
       }
     },
   });
