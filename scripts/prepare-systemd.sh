@@ -7,7 +7,7 @@ cd "$(dirname "$0")/.."
 cache=$PWD/node_modules/.cache/systole-systemd
 TOOLS="debootstrap systemd-container dpkg-dev rpm podman buildah crun iproute2"
 # What a test may install on a machine.
-OFFERED="nftables nginx haproxy postgresql libpam-systemd logrotate resource-agents curl nodejs rpm resource-agents-paf fence-agents ipmitool etcd-server"
+OFFERED="nftables nginx haproxy postgresql libpam-systemd logrotate resource-agents curl nodejs rpm resource-agents-paf fence-agents ipmitool etcd-server ansible-core openssh-server"
 export DEBIAN_FRONTEND=noninteractive LC_ALL=C
 
 if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then

@@ -64,9 +64,9 @@ describeInLab("a cluster made by init and join", () => {
     });
     return { ended };
   };
-  const kill = (name: Name, words: RegExp) => {
+  const kill = (name: Name, words: RegExp, signal: NodeJS.Signals = "SIGKILL") => {
     for (const { pid, commandLine } of lab.node(name).host.processes())
-      if (words.test(commandLine)) sendSignal(pid, "SIGKILL");
+      if (words.test(commandLine)) sendSignal(pid, signal);
   };
 
   beforeAll(async () => {
@@ -167,6 +167,18 @@ describeInLab("a cluster made by init and join", () => {
     askAnew();
   });
 
+  it("withdraws a join that is interrupted while the nodes take its configuration", LONG, async () => {
+    const states = () => Promise.all((["mike", "bravo", "charlie"] as const).map(stateOf));
+    const before = await states();
+    await invite();
+    const ended = join("charlie");
+    const hasKey = () => lab.node("mike").has("/etc/ha.d/keys/charlie.pub");
+    await waitFor("the key of charlie", hasKey, { timeoutMs: 60_000, everyMs: 5 });
+    kill("charlie", /^systole join/, "SIGINT");
+    expect(await ended).toMatchObject({ code: 1, reason: "interrupted" });
+    await expect.poll(states, { timeout: 30_000 }).toEqual(before);
+  });
+
   it("withdraws a join whose inviting daemon is killed", LONG, async () => {
     const before = await stateOf("bravo");
     await invite();
@@ -216,6 +228,14 @@ describeInLab("a cluster made by init and join", () => {
     await lab.systole("mike", "move", "web", "charlie");
     await expect.poll(() => lab.holdersOf(ADDRESS), { timeout: 40_000 }).toEqual(["spare"]);
     expect(lost()).toEqual([]);
+  });
+
+  it("takes a replaced machine with its old files, also with the token on standard input", LONG, async () => {
+    await lab.systole("bravo", "stop");
+    ({ token } = await json("mike", "node", "replace", "bravo"));
+    const command = [process.execPath, LAUNCHER, "join", NODES.mike];
+    expect((await lab.node("bravo").host.run(command, token, 200_000)).stdout).toContain("bravo has joined");
+    await healthy("mike", "bravo", "spare");
   });
 
   it("lets only the majority of three serve", LONG, async () => {

@@ -62,6 +62,14 @@ it("replicates, asks for the password, and switches over", async () => {
   await expectStandbys(alpha, charlie);
 });
 
+it("keeps the unit disabled when a play repeats init and join", async () => {
+  const [alpha, bravo] = all;
+  expect(await alpha.must(`systole init --address ${ADDRESS} --json`)).toContain('"changed":false');
+  expect(await bravo.must(`systole join ${alpha.address} --json`)).toContain('"changed":false');
+  for (const machine of all)
+    expect((await machine.run("systemctl is-enabled systole")).stdout).toBe("disabled\n");
+});
+
 it("asks for the start of Systole when an update reboots a node", async () => {
   const [alpha, bravo, charlie] = all;
   await Promise.all(all.map(healthy));

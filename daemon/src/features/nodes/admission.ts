@@ -102,9 +102,11 @@ export class Admission {
     if (!parsed.success) return;
     const { node, addresses, mode } = parsed.output;
     try {
-      const isListed = this.context.model().nodes.includes(node);
+      const isListed = this.isListed(node);
       if (addresses === undefined && isListed)
         await this.edit({ edit: { kind: "delete", nodes: [node] }, stop: true });
+      // No daemon starts while its configuration has a node whose key is neither there nor revoked.
+      if (addresses === undefined && this.isListed(node)) throw new Error("the configuration still has it");
       await this.trustOnPeers({ ask: "trust", node, keys: [] });
       if (addresses !== undefined && isListed) {
         await this.list(node, addresses);
@@ -118,6 +120,25 @@ export class Admission {
     }
     await rm(this.pendingPath, { force: true });
     this.context.log.info("join.withdrawn", { node });
+  }
+
+  /** Whether the cluster has this node and its key. One that waits to be replaced has no key. */
+  hasJoined(name: string): boolean {
+    const { self, nodes } = this.context.model();
+    const peers = this.context.handle.status().keys?.peers ?? [];
+    return (
+      name === self ||
+      (nodes.includes(name) && peers.some(({ node, keys }) => node === name && keys.length > 0))
+    );
+  }
+
+  /** Also in an agreed configuration that this node does not use yet. */
+  private isListed(node: string): boolean {
+    const { handle, model } = this.context;
+    return (
+      model().nodes.includes(node) ||
+      addressesIn(handle.status().policy.record?.configuration ?? "").has(node)
+    );
   }
 
   /** This node's file. Throws if no machine can join with it. */
@@ -146,16 +167,13 @@ export class Admission {
       );
     if (!hasQuorum(model()) && !model().nodes.includes(name))
       throw new Error("the cluster needs a quorum before it grows; `systole invite` on a node adds one");
-    const { nodes, keys } = handle.status();
+    const { nodes } = handle.status();
     const state = nodes.find((node) => node.name === name)?.state;
     if (state === "up" || state === "active")
       throw new Error(
         `the cluster has a running node ${name}; give this machine another host name, or add --node NAME`,
       );
-    if (
-      model().nodes.includes(name) &&
-      keys?.peers.some((peer) => peer.node === name && peer.keys.length > 0)
-    )
+    if (this.hasJoined(name))
       throw new Error(
         `the cluster has a node ${name} already; if this machine takes its place, run \`systole node replace ${name}\` on a node`,
       );

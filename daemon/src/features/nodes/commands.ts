@@ -74,6 +74,7 @@ export const commands: Commands = (program, terminal) => {
     );
   withTokenOptions(program.command("invite"))
     .description("make a token, and print the line with which one more machine joins")
+    .option("--unless-joined <node>", "make none if the cluster has the key of this node already")
     .option("--revoke", "end all tokens of this node instead")
     .action(async (options: InviteOptions) => (await members()).invite(options, terminal));
   nodeCommands(

@@ -22,6 +22,7 @@ export interface InviteOptions {
   /** Milliseconds. */
   readonly for?: number;
   readonly revoke?: boolean;
+  readonly unlessJoined?: string;
 }
 
 export async function statusOf(runDir: string): Promise<StatusDocument> {
@@ -60,6 +61,9 @@ export function invite(options: InviteOptions, terminal: Terminal): Promise<numb
       const ended = await askOwnDaemon<number>(options.runDir, { ask: "revoke" });
       return { changed: ended > 0, sentences: ["No token of this node is valid any more."] };
     }
+    const node = options.unlessJoined?.toLowerCase();
+    if (node !== undefined && (await askOwnDaemon<boolean>(options.runDir, { ask: "has-joined", node })))
+      return { changed: false, sentences: [`${node} is a node of this cluster already.`] };
     const tokens = await givenTokens(options);
     const added = await addMajority(options.runDir);
     const invited = await invitation(options, tokens);

@@ -71,16 +71,17 @@ export function joinCluster(
     // The files of a machine that was replaced or deleted while it was off still name it. The node makes an offer only if it has no key of that name.
     let mayBeMember = await isMember(name, target, options);
     const hasDaemon = !new NewcomerFile(options.stateDir).exists() && (await node.hasDaemon());
-    if (mayBeMember && (hasDaemon || given === undefined)) return stay();
+    if (mayBeMember && hasDaemon) return stay();
     if (hasDaemon)
       throw new Error(
         "a daemon runs on this machine; remove this node from its cluster, or stop it with `systole stop`",
       );
+    const typed = given ?? (await askForToken(options));
     const onOffer = (): void => void (mayBeMember = false);
     try {
       const waitMs = mayBeMember ? 0 : (options.wait ?? 0);
-      const { socket, channel } = await reach(target, await tokenOf(given, options), waitMs, signal);
-      const init = { name, node, channel, options, invitesNext: given !== undefined, onOffer, signal };
+      const { socket, channel } = await reach(target, await tokenOf(typed, options), waitMs, signal);
+      const init = { name, node, channel, options, invitesNext: typed !== undefined, onOffer, signal };
       return await new Join(init).run().finally(() => socket.destroy());
     } catch (error) {
       if (mayBeMember && !signal.aborted) return stay();
@@ -128,10 +129,16 @@ function ownerOfKey(directory: KeyDirectory): string | undefined {
   return [...nodes].find(([, keys]) => keys.some(({ id }) => id === own[0]?.public.id))?.[0];
 }
 
-async function tokenOf(given: string | undefined, { tokenFile }: JoinOptions): Promise<string> {
-  if (given !== undefined) return checkedToken(given, "the second argument");
-  if (tokenFile === undefined && process.stdin.isTTY)
-    return checkedToken((await askSecret("Token")) ?? "", "that");
+/** Undefined: the token is in a file, or on standard input. */
+async function askForToken({ tokenFile }: JoinOptions): Promise<string | undefined> {
+  if (tokenFile !== undefined || !process.stdin.isTTY) return undefined;
+  const answer = await askSecret("Token");
+  if (answer === undefined) throw new Error("cancelled");
+  return checkedToken(answer, "that");
+}
+
+async function tokenOf(typed: string | undefined, { tokenFile }: JoinOptions): Promise<string> {
+  if (typed !== undefined) return checkedToken(typed, "the second argument");
   const [token = "", ...others] = await tokensIn(tokenFile ?? "-");
   if (others.length > 0) throw new Error("there are several tokens; give each machine one of its own");
   return token;
@@ -172,7 +179,7 @@ interface JoinInit {
   readonly node: NewNode;
   readonly channel: JoinChannel<FromMachine>;
   readonly options: JoinOptions;
-  /** The operator has pasted a line, and gets the next one. */
+  /** The operator has pasted a line or a token, and gets the next one. */
   readonly invitesNext: boolean;
   /** Called when the node has room for this machine, before anything is changed. */
   readonly onOffer: () => void;

@@ -84,8 +84,9 @@ export class NewNode {
     for (const name of ["systole.yaml", "systole.yaml.agreed", "keys"]) await this.setAside(haDir, name);
     for (const name of state.filter((one) => !KEPT_STATE.test(one))) await this.setAside(stateDir, name);
     this.undoing.push(() => this.clearState());
-    if (existsSync(join(haDir, this.former)))
-      this.say(`moved the former configuration to ${join(haDir, this.former)}`);
+    if (!existsSync(join(haDir, this.former))) return;
+    this.say(`moved the former configuration to ${join(haDir, this.former)}`);
+    this.undoing.push(async () => this.say("putting the former configuration back"));
   }
 
   /** `name`: below the directory of the configuration. */
@@ -128,17 +129,17 @@ export class NewNode {
     this.say(`took ${list} out of systemd's boot`);
   }
 
-  /** Starts the daemon: as the unit if there is one, else in the background. Returns whether that has changed anything. */
+  /** Starts the daemon, unless one runs: as the unit if there is one, else in the background. Returns whether it has. */
   async start(): Promise<boolean> {
-    const [runs, unit] = [await this.hasDaemon(), await this.ownUnit()];
-    if (unit !== undefined) {
-      if (!runs) await this.systemctl("start", [UNIT], "stop");
+    if (await this.hasDaemon()) return false;
+    const unit = await this.ownUnit();
+    if (unit === undefined) await this.startInBackground();
+    else {
       if (unit !== "enabled") await this.systemctl("enable", [UNIT], "disable");
-      if (!runs) this.say(`started ${UNIT}, which also starts at boot`);
-      return !runs || unit !== "enabled";
+      await this.systemctl("start", [UNIT], "stop");
+      this.say(`started ${UNIT}, which also starts at boot`);
     }
-    if (!runs) await this.startInBackground();
-    return !runs;
+    return true;
   }
 
   /** Resolves to the status that `isReached` accepts, or to the last one after `withinMs`. Throws if no daemon has answered. */
@@ -266,7 +267,8 @@ export class NewNode {
   }
 
   private async clearState(): Promise<void> {
-    const { stateDir } = this.places;
+    const { haDir, stateDir } = this.places;
+    await rm(join(haDir, "systole.yaml.agreed"), { force: true });
     for (const name of await readdir(stateDir).catch(() => []))
       if (!KEPT_STATE.test(name)) await rm(join(stateDir, name), { recursive: true, force: true });
   }

@@ -20,6 +20,8 @@ const Question = v.variant("ask", [
   v.object({ ask: v.literal("invite"), tokens: v.array(v.string()), forMs: v.number() }),
   /** Refused as `invite` would be. Answered with whether the cluster has a quorum. */
   v.object({ ask: v.literal("may-invite") }),
+  /** Answered with a boolean. */
+  v.object({ ask: v.literal("has-joined"), node: v.string() }),
   /** Answered with the number of tokens that have ended. */
   v.object({ ask: v.literal("revoke") }),
   /** Answered with `Members`. */
@@ -39,6 +41,7 @@ export const nodesService: Service<NodesQuestion> = {
       return receptionOf(context)
         .admission.systoleYaml()
         .then(() => hasQuorum(context.model()));
+    if (question.ask === "has-joined") return receptionOf(context).admission.hasJoined(question.node);
     if (question.ask === "revoke") return receptionOf(context).invitations.revoke();
     if (question.ask === "quorum") return quorumSentence(context.model());
     const active = context.handle

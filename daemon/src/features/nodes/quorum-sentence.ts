@@ -13,7 +13,7 @@ export function hasQuorum({ providers }: ClusterModel): boolean {
 }
 
 export function quorumSentence({ nodes, providers, plugins }: ClusterModel): string {
-  const { quorums = [] } = providers;
+  const { quorums = [], fenceDevices = [] } = providers;
   const { twoNodes, tieBreaker } = (plugins.find(({ use }) => use.endsWith("quorum-majority"))?.with ??
     {}) as MajoritySettings;
   const count = nodes.length;
@@ -27,8 +27,9 @@ export function quorumSentence({ nodes, providers, plugins }: ClusterModel): str
         : ` Two nodes may both serve while they cannot hear each other; ${THIRD_VOTE}.`;
     return `With one node nothing can take over.${two}`;
   }
+  const risk = fenceDevices.length > 0 ? "each tries to fence the other" : "both may serve";
   if (count === 2 && !isDecided && (twoNodes !== undefined || !hasVotes))
-    return `With two nodes either can fail, but both may serve while they cannot hear each other; ${THIRD_VOTE}.`;
+    return `With two nodes either can fail, but ${risk} while they cannot hear each other; ${THIRD_VOTE}.`;
   if (!hasVotes && !isDecided)
     return `The ${count} nodes have no quorum, so several may serve while they cannot hear each other; docs/partitions.md shows how to add one.`;
   if (!hasVotes) return `The quorum ${quorums.join(" and ")} decides which of the ${count} nodes may serve.`;

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { asciiJson, type ClusterModel, everyNodeBut, firstOnes, tooLongFor } from "@systole/core";
 import { errorText } from "@systole/core/errors";
-import { textField, textMessage, type Logger, type Message, parsedJson } from "@systole/core/ports";
+import { textField, textMessage, type Logger, type Message, parsedJson, waitFor } from "@systole/core/ports";
 import { timeLimit } from "@systole/sdk";
 import * as v from "valibot";
 import { errorsAmong, sentenceOf } from "../config/problem.js";
@@ -148,6 +148,7 @@ export class Agreement {
     const answer = await this.joint.agreed(text, async (remarks) => {
       const recorded = await handle.request(request, signal);
       if (!recorded.ok) return recorded;
+      await waitFor(configuration.settled(), { signal });
       const { ok, reason } = this.outcome(change, members);
       return { ...recorded, ok, reason: [reason, ...firstOnes(remarks)].join("; ") };
     });
@@ -251,7 +252,12 @@ export class JointCheck {
       if (word?.say === "check")
         void this.answer(word.ask, from, word.text).then(({ problems, remark }) =>
           access.send(
-            checkMessage({ say: "checked", ask: word.ask, problems: problemTexts(problems), remark }),
+            checkMessage({
+              say: "checked",
+              ask: word.ask,
+              problems: problemTexts(problems),
+              remark: remark?.slice(0, MAX_SENTENCE),
+            }),
             from,
           ),
         );

@@ -32,6 +32,7 @@ export class NodeEdits {
   ): Promise<Answer> {
     if (edit.kind === "weight" || edit.kind === "site") return this.tell(edit);
     const names = [...new Set(edit.nodes.map((name) => name.toLowerCase()))];
+    await this.init.configuration.settled();
     const before = this.listed();
     const answer = await (edit.kind === "add"
       ? this.add(names, addresses, isShared, signal)

@@ -60,6 +60,11 @@ export class RunningConfiguration {
     return this.running.isWhole;
   }
 
+  /** Resolves when the changes that have begun are complete. The engine has a new configuration before `model` and the file do. */
+  settled(): Promise<void> {
+    return this.changes.run(async () => undefined);
+  }
+
   /** Examines the files of this node, with another systole.yaml if one is given. Changes nothing. */
   consider(
     systoleYaml?: GivenFile,
@@ -108,8 +113,11 @@ export class RunningConfiguration {
     const problems = (examined.change?.needsRestart ?? errorsAmong(examined.problems)).map(sentenceOf);
     if (examined.isReadOnly === true)
       return { problems, remark: `${this.path} stays as it is, because it cannot be written` };
-    const missing = examined.problems.find(({ code }) => code === "yaml.program-missing");
-    if (examined.hasUnagreed !== true) return { problems, remark: missing?.message };
+    const missing = examined.problems.flatMap(({ code, message }) =>
+      code === "yaml.program-missing" ? message : [],
+    );
+    if (examined.hasUnagreed !== true)
+      return { problems, remark: firstOnes(missing).join("; ") || undefined };
     return { problems, remark: `${this.path} stays as it is, because it has edits that were not applied` };
   }
 

@@ -1,0 +1,55 @@
+// The play of docs/cluster.md, run by Debian's Ansible over ssh.
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { makePackage } from "../lab/linux-package.js";
+import { documented } from "../lab/page-steps.js";
+import { bootThree, explainFailures, type Three } from "./guide.js";
+import { Site } from "./site.js";
+import { healthy } from "./web-cluster.js";
+
+let site: Site;
+let all: Three;
+
+/** Resolves to the number of changed tasks of each machine. */
+async function play(): Promise<number[]> {
+  const hosts = all.map(({ address }) => address).join();
+  const said = await all[0].must(
+    `LC_ALL=C.UTF-8 ANSIBLE_HOST_KEY_CHECKING=false ansible-playbook -i ${hosts} play.yml </dev/null 2>&1 | cat`,
+  );
+  return [...said.matchAll(/ changed=(\d+)/g)].map(([, count]) => Number(count));
+}
+
+beforeAll(async () => {
+  const deb = makePackage("deb");
+  site = await Site.open();
+  all = await bootThree(site, deb);
+  await Promise.all(all.map((machine) => machine.install(deb, "nginx", "openssh-server", "python3")));
+  const [alpha] = all;
+  await alpha.install("ansible-core");
+  const key = await alpha.must(
+    "mkdir -p .ssh && ssh-keygen -qt ed25519 -N '' -f .ssh/id_ed25519 && cat .ssh/*.pub",
+  );
+  for (const machine of all) await machine.write("/root/.ssh/authorized_keys", key);
+  await alpha.write("/root/play.yml", documented("docs/cluster.md", "play"));
+});
+afterAll(() => site.close());
+explainFailures(() => all);
+
+it("makes a cluster, and changes nothing the second time", async () => {
+  expect(await play()).toEqual([2, 2, 2]);
+  await Promise.all(all.map(healthy));
+  expect(await play()).toEqual([0, 0, 0]);
+});
+
+it("leaves no token open, and none in a log", async () => {
+  expect(await all[0].must("ss -Hltn sport 694")).toBe("");
+  for (const machine of all)
+    expect(await machine.must("journalctl -o cat")).not.toMatch(/stdin=[0-9a-f]{32}/);
+});
+
+it("lets a replaced machine join again", async () => {
+  const [alpha, bravo] = all;
+  await bravo.must("systemctl stop systole");
+  await alpha.must("systole node replace bravo");
+  expect(await play()).toEqual([0, 2, 0]);
+  await Promise.all(all.map(healthy));
+});
