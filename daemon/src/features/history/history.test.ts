@@ -182,6 +182,20 @@ describe("the history", () => {
     ]);
   });
 
+  it("does not blame a failover on the outage of another group", () => {
+    const { see, hear, lose, told } = cluster();
+    const others = ["bravo", "charlie"];
+    see(NODES, 0, { groups: { web: "alpha", db: "bravo" } });
+    hear(["bravo"], 60, "resource.failed", { group: "db", resource: "store" });
+    see(NODES, 60, { groups: { web: "alpha", db: undefined } });
+    lose(others, 105, ["alpha"]);
+    see(others, 106, { groups: { web: "bravo", db: undefined }, dead: ["alpha"] });
+    expect(told(150, { silent: ["alpha"] })).toEqual([
+      expect.stringMatching(/^outage: store failed/),
+      FAILOVER,
+    ]);
+  });
+
   it("adds up the gaps of a group that fails again at once", () => {
     const { see, hear, told } = cluster();
     see(NODES, 0, { groups: { db: "alpha" } });

@@ -76,7 +76,7 @@ function simultaneous(changes: readonly Change[]): readonly (readonly Change[])[
   const sets: Change[][] = [];
   let [lastMs, latestMs] = [Number.NEGATIVE_INFINITY, 0];
   for (const change of changes.toSorted((one, other) => one.fromMs - other.fromMs)) {
-    if (change.fromMs > Math.min(lastMs, latestMs)) {
+    if (change.fromMs > Math.min(lastMs, latestMs) || isAnotherFault(change, sets.at(-1) ?? [])) {
       sets.push([]);
       [lastMs, latestMs] = [0, change.fromMs + TOGETHER.withinMs];
     }
@@ -84,6 +84,13 @@ function simultaneous(changes: readonly Change[]): readonly (readonly Change[])[
     lastMs = Math.max(lastMs, change.toMs + TOGETHER.afterMs);
   }
   return sets;
+}
+
+/** Whether it has a cause of its own, and only happens while those changes last. */
+function isAnotherFault({ group, fault, fromMs }: Change, earlier: readonly Change[]): boolean {
+  const isRelated = (one: Change): boolean =>
+    one.group === group || one.fault === fault || fromMs - one.fromMs <= TOGETHER.afterMs;
+  return fault !== undefined && !earlier.some(isRelated);
 }
 
 function endOf({ result, atMs }: Job, period: Period): number {
