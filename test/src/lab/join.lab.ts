@@ -205,7 +205,17 @@ describeInLab("a cluster made by init and join", () => {
 
   it("removes a node with its key and its requests, and the machine then serves nothing", LONG, async () => {
     await lab.systole("mike", "ban", "web", "spare");
+    const edit = "defaults: { failure-timeout: 7m }";
+    lab.node("charlie").write([{ path: FILE, text: `${lab.node("charlie").read(FILE)}${edit}\n` }]);
     expect(await json("bravo", "node", "delete", "spare")).toMatchObject({ code: 0, changed: true });
+    // A file with an edit that was not applied keeps that, and loses the node.
+    await expect.poll(() => lab.node("charlie").read(FILE), { timeout: 30_000 }).not.toContain("spare");
+    expect(await lab.systole("charlie", "apply")).not.toContain("spare");
+    await expect.poll(() => lab.node("mike").read(FILE), { timeout: 30_000 }).toContain(edit);
+    expect(await json("spare", ...INIT)).toMatchObject({
+      code: 1,
+      reason: expect.stringContaining("deleted"),
+    });
     expect(await json("bravo", "node", "delete", "spare")).toMatchObject({ code: 0, changed: false });
     expect(await json("bravo", "node", "delete", "sprae")).toMatchObject({ code: 1 });
     for (const name of ["mike", "bravo", "charlie"] as const)
@@ -237,6 +247,27 @@ describeInLab("a cluster made by init and join", () => {
     expect((await lab.node("bravo").host.run(command, token, 200_000)).stdout).toContain("bravo has joined");
     await healthy("mike", "bravo", "spare");
   });
+
+  it(
+    "takes a machine again that was deleted while it was cut off, and does not call it a node",
+    LONG,
+    async () => {
+      await lab.network.pullCable(lab.node("bravo").host);
+      expect(await json("mike", "node", "delete", "bravo")).toMatchObject({ code: 0 });
+      await lab.network.plugCable(lab.node("bravo").host);
+      const heard = async () =>
+        (await lab.statusOn("bravo"))?.nodes.filter(({ state }) => state === "active");
+      await expect.poll(heard, { timeout: 30_000 }).toHaveLength(1);
+      await lab.systole("mike", "invite", "--revoke");
+      expect(await join("bravo")).toMatchObject({
+        code: 1,
+        reason: expect.stringContaining("no other node"),
+      });
+      await invite();
+      expect(await join("bravo")).toMatchObject({ code: 0, changed: true });
+      await healthy("mike", "bravo", "spare");
+    },
+  );
 
   it("lets only the majority of three serve", LONG, async () => {
     await lab.network.cutBeyondSwitch(lab.node("spare").host);

@@ -10,6 +10,7 @@ import { STOP_OR_HANGUP, untilInterrupted } from "../../kit/until-interrupted.js
 import { thisMachine } from "../../node/config/local-machine.js";
 import { isGood, readConfig } from "../../node/config/read-config.js";
 import { SERVICE_AGENTS } from "../../node/config/resolve-resource.js";
+import { NewcomerFile } from "../../node/host/newcomer-file.js";
 import { agentsOf, quorumProblem } from "../../node/plugins/lone-providers.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { loadFounding, type NodePlaces, type Outcome } from "../nodes/index.js";
@@ -90,6 +91,10 @@ export async function foundAlready(
     cluster === undefined || effective.some(({ key, value }) => key === "cluster" && value === cluster);
   const wanted = [...address.map((one) => one.split("/")[0]), ...service];
   if (!isNamed || !wanted.every((one) => written.includes(one))) return undefined;
+  if (new NewcomerFile(options.stateDir).exists())
+    throw new Error(
+      `${model.self} was deleted from this cluster, or has not finished joining it; run \`systole join\`, or make a new cluster with --force`,
+    );
   const { NewNode } = await loadFounding();
   const changed =
     options.start !== false && (await new NewNode(options, terminal, timeLimit(SERVE_MS)).start());

@@ -18,6 +18,7 @@ import { thisMachine } from "../../node/config/local-machine.js";
 import { selfName } from "../../node/config/read-config.js";
 import { keyDirectory } from "../../node/config/security.js";
 import { NewcomerFile } from "../../node/host/newcomer-file.js";
+import { askNodes } from "../../node/peers/ask-nodes.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { loadTrustedKeys } from "../keys/index.js";
 import { type JoinChannel, openChannel } from "./join-channel.js";
@@ -44,6 +45,8 @@ const CONNECT_MS = 10_000;
 const RETRY_MS = 2000;
 /** How long the new daemon has to hear all nodes. */
 const HEARD_MS = 20_000;
+/** How long a daemon with old files has to reach a peer. After the shortest `initdead` of the presets it could serve alone. */
+const ACCEPTED_MS = 8000;
 /** The node may be busy with other machines for long. */
 const SILENCE_MS = 900_000;
 
@@ -64,15 +67,12 @@ export function joinCluster(
     const node = new NewNode(options, terminal, signal);
     const { name } = selfName(options.haDir, options.node, thisMachine());
     const target = targetOf(address);
-    const stay = async (): Promise<Outcome> => ({
-      changed: await node.start(),
-      sentences: [`${name} is a node of this cluster already.`],
-    });
+    const sentences = [`${name} is a node of this cluster already.`];
     // The files of a machine that was replaced or deleted while it was off still name it. The node makes an offer only if it has no key of that name.
     let mayBeMember = await isMember(name, target, options);
     const hasDaemon = !new NewcomerFile(options.stateDir).exists() && (await node.hasDaemon());
-    if (mayBeMember && hasDaemon) return stay();
-    if (hasDaemon)
+    if (mayBeMember && hasDaemon && (await isAccepted(options.runDir))) return { changed: false, sentences };
+    if (!mayBeMember && hasDaemon)
       throw new Error(
         "a daemon runs on this machine; remove this node from its cluster, or stop it with `systole stop`",
       );
@@ -84,8 +84,14 @@ export function joinCluster(
       const init = { name, node, channel, options, invitesNext: typed !== undefined, onOffer, signal };
       return await new Join(init).run().finally(() => socket.destroy());
     } catch (error) {
-      if (mayBeMember && !signal.aborted) return stay();
-      throw error;
+      if (!mayBeMember || signal.aborted) throw error;
+      const changed = await node.start();
+      if (await isAcceptedSoon(options.runDir, signal)) return { changed, sentences };
+      await node.undo();
+      throw new Error(
+        `${name} has the files of this cluster, but no other node answers it, so it may have been deleted or replaced. It cannot join anew: ${errorText(error)}`,
+        { cause: error },
+      );
     }
   };
   return report("join", options, shown, (terminal) =>
@@ -121,6 +127,21 @@ async function isMember(
   const owner = orUndefined(() => ownerOfKey(new KeyDirectory(keyDirectory(haDir)))) ?? name;
   if (owner === name) return true;
   throw new Error(`${haDir} has the files of ${owner}, as on a copy of its disk; --force moves them aside`);
+}
+
+/** Whether another node answers the daemon of this machine, and so has its key. Also true if there is no other. */
+async function isAccepted(runDir: string): Promise<boolean> {
+  const answers = await askNodes(runDir, "nodes", { ask: "members" }).catch(() => []);
+  return answers.length === 1 || answers.filter(({ ok }) => ok).length > 1;
+}
+
+async function isAcceptedSoon(runDir: string, signal: AbortSignal): Promise<boolean> {
+  const limit = timeLimit(ACCEPTED_MS, signal);
+  while (!(await isAccepted(runDir))) {
+    if (limit.aborted) return false;
+    await pause(RETRY_MS, limit);
+  }
+  return true;
 }
 
 /** The node whose secret key the directory has. */

@@ -41,6 +41,22 @@ export function agreedFile({ self, own, agreed, before }: AgreedFileInit): strin
   return mine.toString({ lineWidth: 0 });
 }
 
+/**
+ * Gives a file with edits that were not applied the agreed list of nodes. The next daemon would otherwise start with the old list, and the next
+ * `apply` would bring it back. Undefined: the list has not changed, or is among the edits.
+ */
+export function withAgreedNodes(
+  { own, agreed, before }: Record<"own" | "agreed" | "before", string>,
+  hasPlacement: boolean,
+): string | undefined {
+  if (isAlikeIn(["nodes"], before, agreed) || !isAlikeIn(["nodes"], before, own)) return undefined;
+  const theirs = parseDocument(agreed);
+  const deleted = namesIn(parseDocument(before)).filter((name) => !namesIn(theirs).includes(name));
+  const mine = parseDocument(withListedNodes(own, { delete: deleted }, hasPlacement));
+  copy(theirs, mine, ["nodes"]);
+  return mine.toString({ lineWidth: 0 });
+}
+
 /** Whether two files have the same values for the settings that nodes agree on, however they are written. */
 export function isAgreedAlike(one: string, other: string): boolean {
   return isAlikeIn(agreedKeys(), one, other);

@@ -45,7 +45,13 @@ import {
   type KeysRead,
   type Running,
 } from "./configuration-change.js";
-import { agreedFile, isAgreedAlike, isAlikeIn, withListedNodes } from "./edit-systole-yaml.js";
+import {
+  agreedFile,
+  isAgreedAlike,
+  isAlikeIn,
+  withAgreedNodes,
+  withListedNodes,
+} from "./edit-systole-yaml.js";
 import { agreedPath } from "./running-configuration.js";
 
 /** Agents are asked for this long whether their resources could run; the remaining ones are not asked. */
@@ -66,8 +72,9 @@ export async function examine(request: ExamineRequest, machine?: Machine): Promi
 async function examineFiles(request: ExamineRequest, machine: Machine | undefined): Promise<Examined> {
   const { options, running, systoleYaml, isForAll, wasAsked, nodes } = request;
   const { systoleYamlText: own = "" } = running;
+  const hasPlacement = running.model.placement !== undefined;
   if (nodes !== undefined) {
-    const text = withListedNodes(own, nodes, running.model.placement !== undefined);
+    const text = withListedNodes(own, nodes, hasPlacement);
     const given = { path: join(options.haDirectory, "systole.yaml"), text };
     return examined({ options, running, systoleYaml: given }, machine);
   }
@@ -85,7 +92,11 @@ async function examineFiles(request: ExamineRequest, machine: Machine | undefine
     !isAgreedAlike(there.text, before) &&
     !isAgreedAlike(there.text, text);
   const found = await examined({ options, running, systoleYaml: { path, text } }, machine, wasAsked !== true);
-  if (hasUnagreed || !there.ok) return { ...found, hasUnagreed };
+  if (!there.ok) return { ...found, hasUnagreed };
+  if (hasUnagreed) {
+    const file = withAgreedNodes({ own: there.text, agreed: text, before }, hasPlacement);
+    return { ...found, hasUnagreed, ...(file !== undefined && { file, hasOtherNodes: true }) };
+  }
   // Keys in the file may be newer than the running ones. A file that means the same stays as its author wrote it.
   const isUpToDate = isAgreedAlike(there.text, text);
   const file = isUpToDate

@@ -118,7 +118,8 @@ export class RunningConfiguration {
     );
     if (examined.hasUnagreed !== true)
       return { problems, remark: firstOnes(missing).join("; ") || undefined };
-    return { problems, remark: `${this.path} stays as it is, because it has edits that were not applied` };
+    const fate = examined.file === undefined ? "stays as it is" : "gets only the new list of nodes";
+    return { problems, remark: `${this.path} ${fate}, because it has edits that were not applied` };
   }
 
   /**
