@@ -258,6 +258,9 @@ describeInLab("a cluster made by init and join", () => {
       const heard = async () =>
         (await lab.statusOn("bravo"))?.nodes.filter(({ state }) => state === "active");
       await expect.poll(heard, { timeout: 30_000 }).toHaveLength(1);
+      await expect
+        .poll(() => lab.systole("mike", "status"), { timeout: 30_000 })
+        .toContain("was deleted or replaced");
       await lab.systole("mike", "invite", "--revoke");
       expect(await join("bravo")).toMatchObject({
         code: 1,

@@ -9,6 +9,7 @@ import { directories } from "./directories.js";
 import { fenceDevices } from "./fence-devices.js";
 import { interfaces } from "./interfaces.js";
 import { problemEvents } from "./problem-events.js";
+import { revokedSenders } from "./revoked-senders.js";
 import type { Findings, Source } from "./source.js";
 import { stoppedServices } from "./stopped-services.js";
 
@@ -57,6 +58,7 @@ export function startReadiness(context: DaemonContext): DaemonTask {
     fenceDevices,
     certificates,
     bans,
+    revokedSenders,
     problemEvents,
   };
   const readiness = new Readiness(context);

@@ -1,0 +1,23 @@
+// Finds a machine that was deleted or replaced while it was away, and runs its daemon again. It cannot be told, because no node seals frames for it.
+import type { DaemonContext } from "../../node/peers/service.js";
+import { degraded } from "../../node/status/alerts.js";
+import type { Source } from "./source.js";
+
+const ALERT = degraded(
+  "node-problem",
+  [],
+  "a machine that was deleted or replaced still runs Systole, and may serve the groups too",
+  "run `systole stop` there, and disable its unit; `systole events` has its address (frame.refused, revoked-key)",
+);
+
+export function revokedSenders({ handle, model }: DaemonContext): Source {
+  let refused = 0;
+  return {
+    everyMs: Math.max(5000, model().timings.deadMs),
+    async examine() {
+      const before = refused;
+      refused = handle.status().counters.framesRefused["revoked-key"] ?? 0;
+      return { alerts: refused > before ? [ALERT] : [] };
+    },
+  };
+}
