@@ -148,7 +148,7 @@ describe("the end of the previous process", () => {
   it("is reported once by the next process, if the previous one did not log its end", async () => {
     await runProcess("daemon.configured", "daemon.starting", "group.claimed");
     const last = [...readJournal(directory)].at(-1);
-    await runProcess("daemon.configured", "daemon.starting", "daemon.stopped");
+    await runProcess("daemon.configured", "daemon.starting", "daemon.stopped", "group.seen");
     await runProcess("daemon.configured", "daemon.starting", "daemon.failed");
     await runProcess("daemon.configured");
     const deaths = entries().filter(({ name }) => name === "daemon.died");

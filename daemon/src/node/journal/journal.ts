@@ -39,12 +39,15 @@ export class Journal {
   private dropped = 0;
   private failureLoggedAtMs = Number.NEGATIVE_INFINITY;
   private isClosed = false;
+  /** The next daemon would take an entry after `daemon.stopped` for the last sign of one that has crashed. */
+  private hasStopped = false;
 
   /** Does not touch the disk before the first entry, which continues the numbers of the existing journal. */
   constructor(private readonly init: JournalInit) {
     this.file = new AppendedFile(journalFiles(init.directory), JOURNAL_LIMITS.fileBytes);
     this.logger = loggerOf((level, name, fields) => {
-      if (!this.isClosed) this.add({ level, name, fields });
+      if (!this.isClosed && !this.hasStopped) this.add({ level, name, fields });
+      this.hasStopped ||= name === "daemon.stopped";
     });
     this.bounded = new EventLog(this.logger, init.clock, JOURNAL_LIMITS.perName);
   }
