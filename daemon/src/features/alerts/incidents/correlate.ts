@@ -57,12 +57,18 @@ export function correlate(before: readonly Incident[], seen: Observation): reado
     if (open.includes(host)) open[open.indexOf(host)] = grown;
     else open.push(grown);
   }
-  const active = open.findLast(({ activeMs }) => elapsedMs(activeMs, nowMs) < INCIDENT_LIMITS.joinMs);
+  const active = open.findLast((one) => mayChangeGroups(one, nowMs));
   const waitedFor = new Set(
     open.flatMap(({ effects }) => effects.filter(isUnserved).map(({ group }) => group)),
   );
   const others = seen.changes.filter(({ group, held }) => held === undefined && !waitedFor.has(group));
   return [...closed, ...open.map((one) => withChanges(one, one === active ? others : [], seen))];
+}
+
+/** One that only waits for its calm to pass has not caused what happens now. */
+function mayChangeGroups({ activeMs, faults }: Incident, nowMs: number): boolean {
+  const { joinMs, firstCalmMs } = INCIDENT_LIMITS;
+  return elapsedMs(activeMs, nowMs) < (faults.some(isPresent) ? joinMs : firstCalmMs);
 }
 
 export const isUnserved = ({ unservedSinceMs }: Effect): boolean => unservedSinceMs !== undefined;

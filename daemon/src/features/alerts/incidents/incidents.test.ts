@@ -284,6 +284,19 @@ describe("an outage", () => {
     expect(messages.map(({ name }) => name)).toEqual(["incident.opened", "incident.closed"]);
   });
 
+  it("that waits for a longer calm does not take in a later move", async () => {
+    show(STARTED);
+    await pass(MINUTE);
+    crash("alpha");
+    await pass(MINUTE);
+    show({ ...STARTED, owner: "charlie" });
+    await pass(3 * MINUTE);
+    expect(messages.at(-1)).toMatchObject({
+      name: "incident.closed",
+      fields: { text: expect.not.stringContaining("to charlie") },
+    });
+  });
+
   it("ends when the group is disabled, and says so", async () => {
     show({ disabledBy: "web" });
     await pass(MINUTE);
