@@ -3,6 +3,7 @@ import { basename } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { documented } from "../lab/page-steps.js";
 import { makePackage } from "../lab/linux-package.js";
+import { bootThree, type Three } from "./guide.js";
 import { type Machine, Site } from "./site.js";
 import { Visitors, writePages } from "./visitors.js";
 import { ADDRESS, healthy } from "./web-cluster.js";
@@ -12,25 +13,26 @@ const HAPROXY = `frontend web
   http-request return status 200 content-type text/plain lf-string "this is %[hostname]!"
 `;
 
+let deb: string;
+beforeAll(() => void (deb = makePackage("deb")));
+
 describe.each(["nginx", "haproxy"])("three machines with %s", (service) => {
   let site: Site;
-  let all: Machine[];
+  let all: Three;
   let alpha: Machine;
   let bravo: Machine;
 
   beforeAll(async () => {
     site = await Site.open();
-    [alpha, bravo] = [await site.boot("alpha"), await site.boot("bravo")];
-    all = [alpha, bravo, await site.boot("charlie")];
+    all = await bootThree(site, deb);
+    [alpha, bravo] = all;
   });
   afterAll(() => site.close());
 
   it("are a cluster after install, init and two joins", async () => {
-    const deb = makePackage("deb");
     const commands = documented("README.md", "start").replace(/systole_\S+\.deb/, basename(deb));
     const [install = "", init = "", join = ""] = commands.replaceAll("nginx", service).split("\n");
     for (const machine of all) {
-      await machine.receive(deb);
       await writePages(machine);
       await machine.must(install, "y\n");
     }
@@ -44,26 +46,21 @@ describe.each(["nginx", "haproxy"])("three machines with %s", (service) => {
       expect((await machine.run(`systemctl is-enabled systole ${service}`)).stdout).toBe(
         "enabled\ndisabled\n",
       );
-    const { findings } = JSON.parse((await bravo.run("systole doctor --json")).stdout) as {
-      findings: { name: string }[];
-    };
+    const findings: { name: string }[] = JSON.parse(
+      (await bravo.run("systole doctor --json")).stdout,
+    ).findings;
     // The machines have the clock of their host.
     expect(findings.filter(({ name }) => name !== "clock-unsynchronised")).toEqual([]);
   });
 
-  it("sync, maintenance, update and drill work at once", async () => {
+  it("the page, sync, maintenance, update and drill work at once", async () => {
+    await bravo.must("apt-get -qy install curl && systemctl enable --now systole-web");
+    await bravo.must("curl -fsS --retry 5 --retry-connrefused http://127.0.0.1:9664/health");
     await alpha.must(`echo '# changed' >> /etc/${service}/${service}.c*f* && systemctl reload ${service}`);
     await bravo.must("systole sync web && systole diff && systole maintenance on && systole maintenance off");
     await bravo.must("systole update -- true && systole drill");
     await Promise.all(all.map(healthy));
     expect(await site.host.must(["curl", "-s", ADDRESS])).toMatch(/^this is (alpha|bravo|charlie)!/);
-  });
-
-  it("the page needs only its unit", async () => {
-    await bravo.must("systemctl enable --now systole-web");
-    const health =
-      "exec 3<>/dev/tcp/127.0.0.1/9664; printf 'GET /health HTTP/1.0\\r\\nHost: localhost\\r\\n\\r\\n' >&3; cat <&3";
-    await expect.poll(async () => (await bravo.run(health)).stdout, { timeout: 30_000 }).toContain("200 OK");
   });
 
   it.runIf(service === "nginx")(
