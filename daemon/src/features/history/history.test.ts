@@ -257,6 +257,15 @@ describe("the history", () => {
     expect(read(1000)).toMatchObject({ groups: [{ spans }], marks: [] });
   });
 
+  it("counts an outage through the maintenance in which it is repaired", () => {
+    const { see, read } = cluster();
+    see(NODES, 0, { groups: { web: "alpha" } });
+    see(NODES, 100, { groups: { web: undefined } });
+    see(NODES, 145, { groups: { web: undefined }, maintenance: ["web"] });
+    see(NODES, 215, { groups: { web: "alpha" } });
+    expect(read(1000).groups).toMatchObject([{ unservedMs: 115_000 }]);
+  });
+
   it("counts a group with copies as served by any, or by the promoted one", () => {
     const { see, told } = cluster();
     const copies = (started: string[], promoted: string): Record<string, object> =>

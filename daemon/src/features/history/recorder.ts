@@ -91,9 +91,12 @@ export class Recorder {
       this.withdrawLost(track, nowMs, most);
       const before = entryAt(track, nowMs);
       if (isCutOff && before?.nodes.includes(self)) this.faults.set(name, `${self} was cut off`);
-      const now = isLeftAlone(name, copies, policy.record)
-        ? OFF
-        : this.servingOf(name, copies, before, { self, dead });
+      // Maintenance does not end a gap.
+      const isInGap = before?.nodes.length === 0 && before.isOff !== true;
+      const now =
+        !isInGap && isLeftAlone(name, copies, policy.record)
+          ? OFF
+          : this.servingOf(name, copies, before, { self, dead });
       if (before !== undefined && before.isOff === now.isOff && before.nodes.join() === now.nodes.join())
         continue;
       insert(track, { atMs: nowMs, ...now }, most);

@@ -16,6 +16,8 @@ const EXPLAIN_MS = 60_000;
 const MAX_EXPLANATION_BYTES = 64 * 1024 * 1024;
 const MAX_EVENTS = 500;
 const MAX_STORIES = 50;
+/** A step that is this much older than a mark belongs to an earlier one. */
+const CAUSE_MS = 15_000;
 const ACTS = /^(resource\.|group\.claimed)/;
 
 const Since = v.pipe(v.string(), v.regex(/^\d{1,3}[hd]$/, "write hours or days, such as 1h or 7d"));
@@ -101,9 +103,8 @@ export class Journals {
         stderr.trim() || "the journals were not read in time; run `systole explain` in a terminal",
       );
     const found = document as ExplainDocument;
-    // Of a mark, the stories in which nodes only watch are left out, unless the journals have no others.
-    const acts = found.stories.filter(({ steps }) => steps.some((step) => ACTS.test(step.name)));
-    const wanted = to === undefined || acts.length === 0 ? found.stories : acts;
+    const wanted =
+      to === undefined ? found.stories : storiesOfMark(found.stories, Date.parse(from ?? "") || 0);
     const stories = wanted.slice(-MAX_STORIES).map(({ began, unserved, steps, leftOut = 0 }) => ({
       beganMs: Date.parse(began),
       unservedMs: Math.max(0, ...unserved.map(({ ms }) => ms)),
@@ -113,6 +114,18 @@ export class Journals {
     const leftOut = (found.storiesLeftOut ?? 0) + wanted.length - stories.length;
     return { seenBy: found.seenBy, missing: gapsOf(found, leftOut), stories };
   }
+}
+
+/** In the order in which they began. Those in which nodes only watch are left out, unless the journals have no others. */
+export function storiesOfMark(all: ExplainDocument["stories"], fromMs: number): ExplainDocument["stories"] {
+  const stories = all
+    .map((story) => {
+      const steps = story.steps.filter(({ time }) => Date.parse(time) >= fromMs - CAUSE_MS);
+      return { ...story, steps, began: steps[0]?.time ?? story.began };
+    })
+    .toSorted((one, other) => Date.parse(one.began) - Date.parse(other.began));
+  const acts = stories.filter(({ steps }) => steps.some(({ name }) => ACTS.test(name)));
+  return acts.length > 0 ? acts : stories;
 }
 
 function gapsOf(

@@ -1,0 +1,28 @@
+// Tests which stories a mark of the history opens.
+import { expect, it } from "vitest";
+import { storiesOfMark } from "./page-stories.js";
+
+/** Each story maps seconds to the names of its steps. The mark begins at 100 s. */
+function shown(...stories: Record<number, string>[]): string[][] {
+  const all = stories.map((story) => ({
+    steps: Object.entries(story).map(([at, name]) => ({
+      name,
+      time: new Date(1000 * Number(at)).toISOString(),
+    })),
+  }));
+  return storiesOfMark(all as never, 100_000).map(({ steps }) => steps.map(({ name }) => name));
+}
+
+it("tells what nodes have done in its order, without the causes of earlier marks", () => {
+  expect(
+    shown(
+      { 103: "resource.stopped" },
+      { 104: "drill.passed" },
+      { 10: "node.changed", 98: "link.changed", 105: "group.claimed" },
+    ),
+  ).toEqual([["link.changed", "group.claimed"], ["resource.stopped"]]);
+});
+
+it("tells what a node has seen if the nodes that have acted do not answer", () => {
+  expect(shown({ 101: "group.seen" })).toEqual([["group.seen"]]);
+});
