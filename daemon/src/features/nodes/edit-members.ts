@@ -148,6 +148,7 @@ export function deleteNodes(
     const parts = [
       answer.reason,
       revoked === true ? `the key of ${names.join(" and of ")} is revoked` : revoked,
+      revoked === true && "run `systemctl disable systole` there",
       keys.ok &&
         unaware.length > 0 &&
         `${unaware.join(" and ")} could not be told, and must never start Systole with its old files`,

@@ -84,9 +84,8 @@ export class NewNode {
     for (const name of ["systole.yaml", "systole.yaml.agreed", "keys"]) await this.setAside(haDir, name);
     for (const name of state.filter((one) => !KEPT_STATE.test(one))) await this.setAside(stateDir, name);
     this.undoing.push(() => this.clearState());
-    if (!existsSync(join(haDir, this.former))) return;
-    this.say(`moved the former configuration to ${join(haDir, this.former)}`);
-    this.undoing.push(async () => this.say("putting the former configuration back"));
+    if (existsSync(join(haDir, this.former)))
+      this.say(`moved the former configuration to ${join(haDir, this.former)}`);
   }
 
   /** `name`: below the directory of the configuration. */
@@ -180,6 +179,7 @@ export class NewNode {
 
   /** Undoes all steps, the last first. Never rejects. */
   async undo(): Promise<void> {
+    if (this.undoing.length > 0) this.say("undoing the changes on this machine");
     for (const step of this.undoing.splice(0).toReversed())
       await step().catch((error: unknown) => this.terminal.err.write(`not undone: ${errorText(error)}\n`));
   }

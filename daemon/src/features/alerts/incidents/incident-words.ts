@@ -151,7 +151,7 @@ function effectLines({ effects, faults }: Incident, nowMs: number): readonly str
     const users = those.some(isUnserved)
       ? `; users have waited ${wait} so far`
       : longestMs > 0
-        ? `; users waited ${wait}${isRepeated ? " in the longest of several gaps" : ""}`
+        ? `; users waited ${wait}${isRepeated ? " in the longest gap" : ""}`
         : "";
     return `${namesText(those.map(({ group }) => group))}: ${fate}${users}`;
   });

@@ -144,6 +144,16 @@ describe("a lost node", () => {
     expect(titles()).toEqual(["bravo: alpha is not heard"]);
   });
 
+  it("that was deleted, and is started again, reports nothing", async () => {
+    away.set("bravo", "off").set("charlie", "off");
+    shown = {
+      nodes: statusOf("alpha").nodes.map((one) => ({ ...one, state: one.name === "alpha" ? "up" : "init" })),
+    };
+    problems.set("alpha", [EXPIRED]);
+    await pass(5 * MINUTE, 5);
+    expect(titles()).toEqual([]);
+  });
+
   it("that is apart speaks too, but what it could not deliver is superseded when it is back", async () => {
     place("alpha", "apart");
     await pass(MINUTE);
