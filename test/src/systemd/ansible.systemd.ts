@@ -24,7 +24,7 @@ beforeAll(async () => {
   all = await bootThree(site, deb);
   await Promise.all(all.map((machine) => machine.install(deb, "nginx", "openssh-server", "python3")));
   const [alpha] = all;
-  await alpha.install("ansible-core");
+  await alpha.install("ansible-core", "curl");
   const key = await alpha.must(
     "mkdir -p .ssh && ssh-keygen -qt ed25519 -N '' -f .ssh/id_ed25519 && cat .ssh/*.pub",
   );
