@@ -165,8 +165,9 @@ function ofEvent(entry: JournalEntry): Described | undefined {
   }
   if (name === "daemon.died")
     return finding(idOf(name, self, self), subjectOfNode(self), { node: self, advice: explain(self) });
+  // It is a part of the loss of this node, which the new owner has reported.
   if (name === "group.yielded" && typeof fields["to"] === "string")
-    return finding(idOf(name, fields["to"], self), subjectOfNode(fields["to"]), {
+    return finding(idOf(name, fields["to"], self), subjectOfNode(self), {
       node: self,
       text: safe(
         `${self} and ${fields["to"]} have both run groups, such as ${group}, while they did not hear each other`,

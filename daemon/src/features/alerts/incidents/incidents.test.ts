@@ -219,6 +219,16 @@ describe("a lost node", () => {
     expect(titles()).toEqual(["alpha: all nodes were down"]);
   });
 
+  it("that gives its groups up when its cable is back is no further message", async () => {
+    mayServeAlone = true;
+    place("alpha", "unplugged");
+    await pass(MINUTE);
+    place("alpha");
+    happens("alpha", "group.yielded", { group: "web", to: "bravo" });
+    await pass(2 * MINUTE);
+    expect(titles()).toEqual(["bravo: alpha is not heard", "bravo: Resolved: alpha is not heard"]);
+  });
+
   it("that has served beside its peers is named as such", async () => {
     mayServeAlone = true;
     place("alpha", "apart");

@@ -87,7 +87,7 @@ export class Incidents {
       this.cutOff = { lastMs: nowMs, hasNetwork: host.hasNetwork() };
     else if (peers.size > 0 || nowMs - (this.cutOff?.lastMs ?? 0) > RECONNECT_MS) this.cutOff = undefined;
     const isStarting = nowMs - this.startedMs < START_MS && others.some(({ state }) => state === "init");
-    // A node that was deleted never gets further.
+    // The daemon of a deleted node stays in this state, and must report nothing.
     const isJoining = status.nodes.some(({ name, state }) => name === status.node && state === "up");
     const isInformed = peers.areKnown && !isStarting && !isJoining;
     // A mail of a node without a network would arrive after its return, when the others have told the same.
