@@ -28,7 +28,7 @@ export const LIMITS = {
   stuckStopRetryMs: 30_000,
   /** In a planned change, the old node waits at most this long for the new one to prepare the group, beyond the time limits of its starts, and again to start it. */
   handoverMs: 60_000,
-  /** A node that leaves waits at most this long for the coordinator to give its groups to other nodes, and so does a group that could not be prepared. */
+  /** A node that leaves waits at most this long for the coordinator to give its groups to other nodes. After the same time, a group moves to a node that could not prepare it. */
   claimMs: 5000,
   /** A claim that takes a group from a node with Systole 1.0 waits at most this long for the new node to prepare the group. */
   olderOwnerMs: 10_000,
@@ -96,7 +96,7 @@ export const TRANSFER_LIMITS = {
   /** A request is repeated after twice the time that the last one took, but within these bounds. */
   shortestWaitMs: 50,
   longestWaitMs: 1000,
-  /** Reports and long messages that are kept for peers, and for how long after their last use. The latest of each stays. Then a report is sent whole, and a message is lost. */
+  /** Reports and long messages that are kept for peers, and for how long after their last use. The latest of each stays. Beyond these bounds a report is sent whole, and a message is lost. */
   reports: 16,
   messages: 64,
   keptMs: 30_000,

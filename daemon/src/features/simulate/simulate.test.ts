@@ -95,8 +95,7 @@ describe("systole simulate with requested faults", () => {
     const { exitCode, out, err } = await simulated({}, { steps: ["kill master"] });
     expect([exitCode, err]).toEqual([0, ""]);
     const [, shown] = /```text\n\$ systole simulate --kill master\n([\s\S]*?)```/.exec(page()) ?? [];
-    expect(out.replace(/(?<=When everything is put back\n).*/s, "…\n")).toBe(shown);
-    expect(out).toMatch(/master \(master is its home node\); not served for 3 ms\n$/);
+    expect(out).toBe(shown);
   });
 
   it("moves the group to the third node when two of three nodes fail", async () => {

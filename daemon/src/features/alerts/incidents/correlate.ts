@@ -65,7 +65,7 @@ export function correlate(before: readonly Incident[], seen: Observation): reado
   return [...closed, ...open.map((one) => withChanges(one, one === active ? others : [], seen))];
 }
 
-/** One that only waits for its calm to pass has not caused what happens now. */
+/** An incident whose faults have ended stays open for a while, but causes no further moves. */
 function mayChangeGroups({ activeMs, faults }: Incident, nowMs: number): boolean {
   const { joinMs, firstCalmMs } = INCIDENT_LIMITS;
   return elapsedMs(activeMs, nowMs) < (faults.some(isPresent) ? joinMs : firstCalmMs);
