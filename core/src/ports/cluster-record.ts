@@ -41,6 +41,55 @@ export interface ClusterRecord extends RecordStamp {
    * applied this text and passed it as `Reconfigured.agreed`.
    */
   readonly configuration?: string;
+  /** The nodes of the cluster, by name. Votes are counted from this list alone. Absent: it is not recorded yet, and the configured nodes count. */
+  readonly members?: Readonly<Record<string, RecordedMember>>;
+  /** Nodes that were deleted and have not joined again, with the keys that they had. Absent: none. */
+  readonly deleted?: Readonly<Record<string, RecordedMember>>;
+  /** See `ClusterValues`. Absent: none. */
+  readonly values?: Readonly<Record<string, { readonly value: string; readonly version: number }>>;
+  /** Settings that two sides of a cluster have changed differently, by the name of the setting. Absent: none. */
+  readonly conflicts?: Readonly<Record<string, RecordConflict>>;
+}
+
+export interface RecordedMember {
+  /** Public keys. Empty: they are revoked, and another machine may join under this name. Absent: they are not recorded. */
+  readonly keys?: readonly string[];
+}
+
+/** It ends with a change of the kind `choose`, or when the setting is changed. */
+export interface RecordConflict {
+  /** The value in force, and the node that recorded it. Without `value`, that node has removed the setting. */
+  readonly kept: { readonly by: string; readonly value?: unknown };
+  readonly other: { readonly by: string; readonly value?: unknown };
+  /** Of the setting `configuration`: the text from which both were derived. Absent: it is not known. */
+  readonly base?: string;
+}
+
+/** A change of `ClusterRecord.members`. All its parts take effect together, or none. */
+export interface MemberChange {
+  readonly add?: readonly string[];
+  /** Adds a node with its key, in standby. Refused if a member of that name has another key. */
+  readonly join?: { readonly node: string; readonly key: string };
+  /** Replaces the keys of members. */
+  readonly keys?: Readonly<Record<string, readonly string[]>>;
+  /** Also ends the modes, moves, bans, attributes and failure counts that name these nodes. */
+  readonly delete?: readonly string[];
+  /** The operator vouches that the nodes under `delete` are off. The change then needs all other members instead of a majority. */
+  readonly force?: boolean;
+}
+
+/** How the nodes agree on the record. docs/record.md states the guarantees. */
+export interface AgreementView {
+  /** `consensus`: a change needs a majority of the voters. `merge`: each side that serves accepts changes, which are merged when the sides meet. */
+  readonly by: "consensus" | "merge";
+  /** With `merge`: why there is no consensus, as a sentence. */
+  readonly why?: string;
+  /** Nodes and witnesses. Empty with `merge`. */
+  readonly voters: readonly string[];
+  /** The node that writes the record. Absent: this node cannot have it changed now. */
+  readonly leader?: string;
+  /** What an operator must mend, as a sentence. Absent: nothing. */
+  readonly problem?: string;
 }
 
 /** A change of the record. A change that has no effect creates no new version. */
@@ -70,7 +119,21 @@ export type RecordChange =
       readonly untilReboot?: boolean;
     }
   | { readonly kind: "failures"; readonly node: string; readonly counts: Readonly<Record<string, number>> }
-  | { readonly kind: "configuration"; readonly text: string };
+  | {
+      readonly kind: "configuration";
+      readonly text: string;
+      /** The change is refused unless the record has this text, or `text`. Empty: the record has none. Absent: any text is replaced. */
+      readonly base?: string;
+      /** How the nodes in `text` differ from those in `base`. Absent: not known. */
+      readonly members?: MemberChange;
+    }
+  | { readonly kind: "members"; readonly members: MemberChange }
+  /** Ends a conflict. */
+  | { readonly kind: "choose"; readonly setting: string; readonly side: "kept" | "other" }
+  /** Sets or deletes one of `values`, if it has this version. Needs consensus. */
+  | { readonly kind: "value"; readonly key: string; readonly version: number; readonly value?: string }
+  /** Changes nothing. When it is done, this node has every change that was done before, and no earlier request of this node can still take effect. */
+  | { readonly kind: "barrier" };
 
 export const EMPTY_RECORD: ClusterRecord = {
   version: 0,

@@ -37,6 +37,40 @@ export interface Quorum {
    * or return anything. Absent: this can only be found out by asking.
    */
   check?(signal: AbortSignal): Promise<string | undefined>;
+  /** Who votes on changes of the cluster record. Of several quorums, the first that has it counts. Absent: this quorum has no voters. */
+  readonly voting?: Voting;
+}
+
+/** Chosen so that a side that is granted the quorum also has a majority of the voters. */
+export interface Voting {
+  /** Votes by the name of the node. Other nodes have one. */
+  readonly weights?: Readonly<Record<string, number>>;
+  /** The node that decides between equal halves: the one with the lowest name, or the first member in the list. */
+  readonly tieBreaker?: "lowest" | readonly string[];
+  /** Missing nodes lose their votes until they return. */
+  readonly shrinks?: boolean;
+  readonly witnesses?: readonly WitnessRegister[];
+  /**
+   * `tie`: the witnesses decide between equal halves. `pair`: the same, but only in a cluster of two nodes. `any`: they make a majority with any one
+   * node. `only`: the nodes have no votes. Default `tie`.
+   */
+  readonly witnessRole?: "tie" | "pair" | "any" | "only";
+  /** Either of two nodes may serve alone, so that a cluster of two has no voters. */
+  readonly splitsInTwo?: boolean;
+}
+
+/** One text outside the nodes, in which a witness remembers its vote and the encrypted record. Both methods are linearizable, and throw if they fail. */
+export interface WitnessRegister {
+  /** For people, and the same on every node: `witness 192.0.2.9:8470`. It contains a space, so that no node has this name. */
+  readonly name: string;
+  /** The record is encrypted with this secret. Absent: with one that the nodes keep in their state. */
+  secret?(): Promise<Uint8Array>;
+  /** `text` is undefined before the first write. `unsupported`: the witness answers, but keeps only leases. */
+  read(
+    signal: AbortSignal,
+  ): Promise<{ readonly text: string | undefined; readonly version: string } | "unsupported">;
+  /** Resolves to true when the ASCII text is durable, and to false if the register no longer has the `version` that was read. */
+  write(text: string, version: string, signal: AbortSignal): Promise<boolean>;
 }
 
 /** Whether a quorum would answer, with the name of its provider. */

@@ -1,6 +1,6 @@
 // The resource policy decides which node runs which group. It is a state machine without I/O, on top of membership and agents.
 import type { AttributesView } from "./attributes.js";
-import type { ClusterRecord, RecordChange } from "./cluster-record.js";
+import type { AgreementView, ClusterRecord, RecordChange } from "./cluster-record.js";
 import type { FenceCaseView, FenceResult, FencingRules } from "./fencing.js";
 import type { EngineEvent, FormerDaemon, NodeState, NodeView, SelfJudgement } from "./membership.js";
 import type { Message } from "./message.js";
@@ -385,6 +385,8 @@ export interface PolicyView {
   readonly byHome?: true;
   /** The cluster record. Absent: this policy has none, or it is suspended. */
   readonly record?: ClusterRecord;
+  /** Absent: this policy has no cluster record. */
+  readonly agreement?: AgreementView;
   /** A record that is not in force, because a peer would not obey it. `why` is a sentence that names the peer. */
   readonly suspended?: { readonly record: ClusterRecord; readonly why: string };
   /** Absent: this policy has none. */

@@ -83,6 +83,8 @@ export interface Cluster {
    * applied.
    */
   reconfigure(model: ClusterModel, plugins: readonly Plugin[], agreed?: string): Promise<void>;
+  /** Calls `listener` whenever the cluster record may have changed. Returns a function that ends that. */
+  onRecord(listener: () => void): () => void;
   /** Access to the cluster as for a companion. */
   readonly access: ClusterAccess;
   /**
@@ -136,6 +138,7 @@ export async function createCluster(
 class RunningCluster implements Cluster {
   readonly ended: Promise<ClusterEnd>;
   readonly access: ClusterAccess;
+  readonly onRecord: Cluster["onRecord"] = (listener) => this.services.access.onRecord(listener);
   readonly checkQuorums: Cluster["checkQuorums"] = () => this.quorums.check();
   readonly setObstacles: Cluster["setObstacles"] = (reasons) => this.obstacles.setOfHost(reasons);
   readonly renewTransports: Cluster["renewTransports"] = (renewal) => this.transports.renew(renewal);

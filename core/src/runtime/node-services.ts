@@ -3,8 +3,8 @@ import type { Engine } from "../engine/index.js";
 import {
   Attributes,
   Clock,
-  NO_ATTRIBUTES,
   ClusterAccess,
+  ClusterValues,
   Confirmations,
   Logger,
   NodeProblems,
@@ -13,20 +13,18 @@ import {
   SelfReset,
   Store,
   SystoleError,
-  type AttributeChange,
   type ClusterHappening,
   type ClusterSituation,
   type EngineEvent,
   type Message,
   type OperatorRequest,
-  type RecordChange,
   type RuntimeName,
   type SelfObserved,
-  waitFor,
 } from "../ports/index.js";
 import type { PluginLog } from "./agent-text.js";
 import { hostService, type HostService } from "./composition.js";
 import type { Answer, Driver } from "./engine-driver.js";
+import { attributesOf, valuesOf } from "./record-services.js";
 import type { ConfirmationDesk } from "./fencing/node-fencing.js";
 import type { WatchdogDevice } from "./fencing/watchdog-driver.js";
 import type { NotifierQueue } from "./notifications.js";
@@ -106,26 +104,11 @@ export function pluginServices(
     ...servicesOf({ ...host, logger: log.logger }),
     hostService(ClusterAccess, access),
     hostService(Attributes, attributesOf(access)),
+    hostService(ClusterValues, valuesOf(access)),
     hostService(Confirmations, confirmations),
     hostService(NodeProblems, problems),
     hostService(Pulse, pulse),
   ];
-}
-
-function attributesOf(access: ClusterAccess): Attributes {
-  return {
-    view: () => access.view().attributes ?? NO_ATTRIBUTES,
-    write: async (change, signal) => {
-      const request = { kind: "record", change: recordChangeOf(change), recordOnly: true } as const;
-      const answer = signal.aborted ? undefined : await waitFor(access.request(request), { signal });
-      return answer ?? { ok: false, reason: `${change.name} was not written in time` };
-    },
-  };
-}
-
-function recordChangeOf({ node, lifetime, ...attribute }: AttributeChange): RecordChange {
-  if (node === undefined) return { kind: "cluster-attribute", ...attribute };
-  return { kind: "attribute", node, ...attribute, ...(lifetime === "reboot" && { untilReboot: true }) };
 }
 
 interface RunningNode {
@@ -141,6 +124,7 @@ type Listener = (happening: ClusterHappening) => void;
 export class CompanionAccess implements ClusterAccess {
   private node: RunningNode | undefined;
   private readonly listeners = new Set<Listener>();
+  private readonly recordListeners = new Set<() => void>();
 
   constructor(private readonly log: Logger) {}
 
@@ -158,6 +142,22 @@ export class CompanionAccess implements ClusterAccess {
         this.log.error("companion.failed", { happening: happening.kind, reason: String(error) });
       }
     }
+  }
+
+  /** The engine has another version of the cluster record. */
+  recordChanged(): void {
+    for (const listener of this.recordListeners) {
+      try {
+        listener();
+      } catch (error) {
+        this.log.error("companion.failed", { happening: "record.changed", reason: String(error) });
+      }
+    }
+  }
+
+  onRecord(listener: () => void): () => void {
+    this.recordListeners.add(listener);
+    return () => void this.recordListeners.delete(listener);
   }
 
   view(): ClusterSituation {

@@ -175,6 +175,10 @@ function outcomeOf(change: RecordChange, groups: readonly GroupView[], absent: r
     case "attribute":
     case "cluster-attribute":
     case "failures":
+    case "members":
+    case "choose":
+    case "value":
+    case "barrier":
     case "configuration":
       return { ok: true, reason: `it is recorded on ${everyNodeBut(absent)}` };
   }
@@ -320,6 +324,10 @@ export function judgeChange(
     }
     case "cluster-attribute":
     case "failures":
+    case "members":
+    case "choose":
+    case "value":
+    case "barrier":
     case "configuration":
       return change;
   }

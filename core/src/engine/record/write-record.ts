@@ -247,6 +247,8 @@ export function changedRecord(record: ClusterRecord, change: RecordChange): Clus
     }
     case "configuration":
       return withPart(record, "configuration", change.text);
+    default:
+      return record;
   }
 }
 
@@ -337,6 +339,8 @@ function changeText(change: RecordChange): string {
       return `the failures on ${change.node} are counted`;
     case "configuration":
       return "another configuration was agreed on";
+    default:
+      return change.kind;
   }
 }
 
