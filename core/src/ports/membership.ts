@@ -38,8 +38,8 @@ export interface NodeView {
 /** An operator's change to the list of nodes, or to the weight or site of a node. */
 export type NodeRequest =
   | { readonly kind: "add"; readonly nodes: readonly string[] }
-  /** Only nodes that are dead, and only while all other nodes are alive. */
-  | { readonly kind: "delete"; readonly nodes: readonly string[] }
+  /** Only nodes that are dead, and only while all other nodes are alive. `isDecided`: the configuration or the cluster record no longer has them, so nothing is checked. */
+  | { readonly kind: "delete"; readonly nodes: readonly string[]; readonly isDecided?: boolean }
   | { readonly kind: "weight"; readonly node: string; readonly weight: number }
   | { readonly kind: "site"; readonly node: string; readonly site: string };
 

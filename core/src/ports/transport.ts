@@ -58,6 +58,8 @@ export interface Transport extends Startable {
    * addresses can then answer nodes whose address they did not know.
    */
   heardFrom?(node: string, from: string): void;
+  /** As `send`, to the machine that a frame came `from`, which need not be a node. Absent: `send` is used. */
+  reply?(frame: Uint8Array, from: string): Promise<void>;
 }
 
 export const Transport: Token<Transport> = token<Transport>("transport", 1);
@@ -98,6 +100,8 @@ export type SealRefusal =
   /** The key that sealed it belongs to no node of this cluster. */
   | "unknown-key"
   | "revoked-key"
+  /** An authentic and fresh answer of a peer, which says that it has revoked the key of this node. */
+  | "own-key-revoked"
   /** A peer sealed it, but not for this node, because the peer does not have this node's key. */
   | "not-for-us"
   | "mismatch"
@@ -120,7 +124,8 @@ export interface OpenedMessage {
  */
 export type Opening =
   | { readonly ok: true; readonly messages: readonly OpenedMessage[] }
-  | { readonly ok: false; readonly reason: SealRefusal };
+  /** `reply`: a frame for the sender. */
+  | { readonly ok: false; readonly reason: SealRefusal; readonly reply?: Uint8Array };
 
 /** How far the change of this node's own key has progressed. */
 export type KeyStep = "steady" | "add" | "activate";

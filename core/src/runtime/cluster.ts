@@ -208,7 +208,7 @@ class RunningCluster implements Cluster {
     this.media = mediaOf(model, composed, {
       received: (link, message) => this.driver.input({ kind: "frame.received", link, message }),
       hinted: (link, node) => this.driver.input({ kind: "link.hinted", link, node }),
-      isNode: (name) => this.nodeNames.has(name),
+      isNode: (name) => this.nodeNames.has(name) || name in (this.engine.view().record?.deleted ?? {}),
       event: (event) => this.sift(event, (sifted) => this.record(sifted)),
     });
     this.transports = new RunningTransports({ model, plugins, host, composed, media: this.media });

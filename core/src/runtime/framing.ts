@@ -44,7 +44,7 @@ export interface FramingInit {
 /** The result of opening a frame. */
 export type Opened =
   | { readonly ok: true; readonly link: string; readonly message: Message }
-  | { readonly ok: false; readonly reason: string };
+  | { readonly ok: false; readonly reason: string; readonly reply?: Uint8Array };
 
 interface AddressedFrame<C extends Carrier> {
   readonly to: C;
@@ -102,7 +102,7 @@ export class Framing {
     if (bytes === undefined) return [];
     if (typeof bytes === "string") return [{ ok: false, reason: bytes }];
     const unsealed = this.sealing?.open(bytes, carrier);
-    if (unsealed?.kind === "refused") return [{ ok: false, reason: unsealed.reason }];
+    if (unsealed?.kind === "refused") return [unsealed.refusal];
     if (unsealed?.kind === "opened") return unsealed.messages;
     const { authenticator } = this;
     if (authenticator === undefined || this.sealing?.believesSigned === false)
@@ -229,7 +229,7 @@ function roughBytes(message: Message): number {
 /** The result of unsealing a frame. */
 type Unsealed =
   | { readonly kind: "not-sealed" }
-  | { readonly kind: "refused"; readonly reason: string }
+  | { readonly kind: "refused"; readonly refusal: Opened }
   | { readonly kind: "opened"; readonly messages: readonly UnsealedMessage[] };
 
 type UnsealedMessage =
@@ -289,7 +289,7 @@ class Sealing {
     const frame = claimsSealed(bytes) ? bytes : withoutArmour(bytes);
     if (frame === undefined) return { kind: "not-sealed" };
     const opening = this.sealer.open(frame, medium);
-    if (!opening.ok) return { kind: "refused", reason: opening.reason };
+    if (!opening.ok) return { kind: "refused", refusal: opening };
     const messages = opening.messages.map(({ node, link, bytes: plain }): UnsealedMessage => {
       const decoded = decodeMessage(plain);
       const opened = decoded.ok ? unwrapPayload(decoded.message) : decoded;

@@ -33,7 +33,7 @@ export interface Counters {
 export interface MediaInit extends FramingInit {
   readonly transports: readonly Transport[];
   readonly received: (link: string, message: Message) => void;
-  /** Whether a node is a member of the cluster. Absent: media are not told the addresses of nodes. */
+  /** Whether a node is a member of the cluster, or must be told of its deletion. Absent: media are not told the addresses of nodes. */
   readonly isNode?: undefined | ((name: string) => boolean);
   /** A medium reports that a node seems to have disconnected. */
   readonly hinted?: undefined | ((link: string, node: string) => void);
@@ -158,7 +158,14 @@ export class Media {
     for (const opened of this.framing.open(bytes, transport)) {
       if (opened.ok) this.believe(transport, opened, from);
       else refuse(opened.reason);
+      if (!opened.ok && opened.reply !== undefined)
+        this.reply(transport, inFormOf(transport, opened.reply), from);
     }
+  }
+
+  /** A reply that is lost is made again for a later frame. */
+  private reply(transport: Transport, frame: Uint8Array, from: string): void {
+    (transport.reply?.(frame, from) ?? transport.send(frame)).catch(() => undefined);
   }
 
   private believe(

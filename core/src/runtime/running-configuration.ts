@@ -44,7 +44,7 @@ export class RunningConfiguration {
     const deleted = before.filter((name) => !after.includes(name));
     const edits = [
       { kind: "add", nodes: added },
-      { kind: "delete", nodes: deleted },
+      { kind: "delete", nodes: deleted, isDecided: true },
     ] as const;
     return edits.filter(({ nodes }) => nodes.length > 0);
   }

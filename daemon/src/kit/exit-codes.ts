@@ -21,7 +21,7 @@ export const EXIT_CODES = {
   disconnected: 102,
   /** `run`: a daemon runs already. */
   alreadyRunning: 108,
-  /** The request was not done in time, and may still take effect. */
+  /** The outcome is unknown, or the request is recorded and not carried out. */
   timeout: 124,
   /** `status --check`: every group is served, and an operator should act before the next fault. */
   degraded: 190,
@@ -47,4 +47,9 @@ export function exitCodeOf(error: unknown): number {
   const { exitCode } = error.details;
   if (typeof exitCode === "number") return exitCode;
   return BY_ERROR[error.code] ?? EXIT_CODES.error;
+}
+
+/** The failure of a command that may have taken effect. The message must say how to find out. */
+export function unknownOutcome(message: string): SystoleError {
+  return new SystoleError("CONTROL_REFUSED", message, { details: { exitCode: EXIT_CODES.timeout } });
 }

@@ -31,13 +31,16 @@ export async function askSecret(message: string): Promise<string | undefined> {
 }
 
 /** The answer is yes with these options, and without a terminal. */
-export function confirmation(options: {
-  readonly yes?: boolean;
-  readonly json?: boolean;
-}): (message: string) => Promise<boolean | undefined> {
+export function confirmation(
+  options: {
+    readonly yes?: boolean;
+    readonly json?: boolean;
+  },
+  initialValue = true,
+): (message: string) => Promise<boolean | undefined> {
   return async (message) => {
     if (options.yes === true || options.json === true || !hasTerminal()) return true;
-    const answer = await confirm({ message });
+    const answer = await confirm({ message, initialValue });
     return isCancel(answer) ? undefined : answer;
   };
 }

@@ -230,7 +230,16 @@ function handleOf(
     preview: (placement) => cluster.preview(placement),
     planRequest: (request) => cluster.plan(request),
     reconfigure,
-    onAgreed: (listener) => watcher.on("configuration.agreed", listener),
+    onRecord: (listener) => {
+      cluster.onRecord(() => void setImmediate(listener));
+      watcher.on("configuration.agreed", listener);
+    },
+    onExpelled: (listener) => {
+      watcher.on("node.expelled", listener);
+      watcher.on("frame.refused", () => {
+        if ("own-key-revoked" in cluster.view().counters.framesRefused) listener();
+      });
+    },
     access: cluster.access,
     renewKeys: (use) => cluster.renewAuthenticator(use),
     renewTransports: (renewal) => cluster.renewTransports(renewal),

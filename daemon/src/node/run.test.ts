@@ -119,12 +119,12 @@ describe("systole run", () => {
     expect(cluster.requests).toEqual([{ kind: "stop" }]);
   });
 
-  it("reports a stop without a result as failed, because the groups may still run", async () => {
+  it("reports a stop without a result as unknown, because the groups may still run", async () => {
     const fault = cluster.done.then(() => Promise.reject(new Error("ended by a fault")));
     const running = start(() => Promise.resolve(Object.assign(cluster, { done: fault })));
     await untilAnswering();
     const client = recordingTerminal();
-    expect(await operate({ command: "stop" }, CLIENT, client)).toBe(1);
+    expect(await operate({ command: "stop" }, CLIENT, client)).toBe(124);
     expect(client.written.err).toContain("did not report whether its groups have stopped");
     await expect(running).rejects.toThrow("ended by a fault");
   });

@@ -1,9 +1,11 @@
 // `systole run`: runs the daemon in the foreground, from reading the configuration to the last line of the log.
+import { rmSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { type ClusterModel, firstOnes } from "@systole/core";
+import type { ClusterModel } from "@systole/core";
 import { FileStore, NodeClock } from "@systole/core/node";
 import type { Logger } from "@systole/core/ports";
 import { EXIT_CODES } from "../kit/exit-codes.js";
+import { orUndefined } from "../kit/or-undefined.js";
 import type { Terminal } from "../kit/terminal.js";
 import { daemonVersion } from "../kit/version.js";
 import { composeCluster, type ComposeOptions } from "./compose.js";
@@ -14,6 +16,7 @@ import { isGood, readConfig, type GoodConfig, type LoadedConfig } from "./config
 import type { Answer, ClusterHandle, DaemonRequests } from "./control/cluster-handle.js";
 import { ControlSockets } from "./control/control-server.js";
 import { features } from "./feature.js";
+import { answerToStop, StopSignals } from "./host/daemon-stop.js";
 import { openLog, type LogOptions, type OpenLog } from "./host/log.js";
 import { NewcomerFile } from "./host/newcomer-file.js";
 import { keepPriority } from "./host/priority.js";
@@ -31,9 +34,10 @@ import type { LoadedPlugin } from "./plugins/load-plugins.js";
 import { PluginGuard } from "./plugins/plugin-guard.js";
 import { runningBy, type ExamineRequest } from "./reconfigure/configuration-change.js";
 import { examineInSubprocess } from "./reconfigure/examine-subprocess.js";
+import { quorumPath } from "./reconfigure/lineage.js";
 import { Reloads } from "./reconfigure/reload.js";
 import { RunningConfiguration } from "./reconfigure/running-configuration.js";
-import type { ClusterStatus } from "./status/status-document.js";
+import { startingConfiguration, type StartingConfiguration } from "./reconfigure/starting-configuration.js";
 
 export interface RunOptions {
   readonly haDir: string;
@@ -155,8 +159,10 @@ function modelToRun({ model }: GoodConfig, { clientApi }: RunOptions): ClusterMo
   };
 }
 
+type Started = GoodConfig & Omit<StartingConfiguration, "loaded">;
+
 async function serve(
-  loaded: GoodConfig,
+  loaded: Started,
   options: RunOptions,
   parts: RunParts,
   outputs: EventOutputs,
@@ -250,7 +256,7 @@ function attach(
   );
   const directories = { ha: resolve(haDir), state: resolve(stateDir), run: resolve(runDir) };
   const model = () => reloads.configuration.model;
-  const { reload, ...others } = reloads.requests(handle, new NewcomerFile(stateDir));
+  const { reload, ...others } = reloads.requests(handle, new NewcomerFile(stateDir), stateDir);
   const requests: DaemonRequests = {
     ...others,
     restart,
@@ -267,7 +273,7 @@ function attach(
 }
 
 function reloadsOf(
-  loaded: GoodConfig,
+  loaded: Started,
   options: RunOptions,
   { machine }: RunParts,
   outputs: EventOutputs,
@@ -276,7 +282,9 @@ function reloadsOf(
   const { journal, outbox, log } = outputs;
   const configuration = new RunningConfiguration({
     options: loadOptions(options),
-    running: runningBy(loaded),
+    running: { ...runningBy(loaded), agreed: loaded.agreed },
+    lineage: loaded.lineage,
+    stateDirectory: options.stateDir,
     examine:
       machine === undefined
         ? examineInSubprocess
@@ -306,7 +314,13 @@ async function stopCluster(
 function successionOf(handle: ClusterHandle, reloads: Reloads, journal: Journal) {
   return {
     obstacle: () => reloads.obstacleToRestart(),
-    depart: () => handle.depart(),
+    depart: async () => {
+      await reloads.configuration.settled();
+      const answer = await handle.depart();
+      // Replacing the daemon is how an operator applies other quorum settings.
+      if (answer.ok) orUndefined(() => rmSync(quorumPath(dirname(reloads.configuration.path))));
+      return answer;
+    },
     writeFinalEntry: () => journal.writeFinalEntry("daemon.replaced", {}, "info"),
   };
 }
@@ -369,7 +383,11 @@ export async function run(
   terminal: Terminal,
   parts: RunParts = PROCESS_PARTS,
 ): Promise<number> {
-  const loaded = await readConfig({ ...loadOptions(options), machine: parts.machine });
+  const load = { ...loadOptions(options), machine: parts.machine };
+  // What a deleted node remembers is void, and it serves nothing before its peers accept it.
+  const { loaded, ...shared }: StartingConfiguration = new NewcomerFile(options.stateDir).exists()
+    ? { loaded: await readConfig(load) }
+    : await startingConfiguration(load, options.stateDir);
   if (!isGood(loaded))
     return refuseConfiguration(loaded, terminal.err, "the daemon was not started, because ");
   const outputs = openOutputs(loaded, options, parts);
@@ -387,7 +405,7 @@ export async function run(
   process.on("uncaughtException", crashed);
   try {
     logWarnings(loaded, opened.log);
-    const exitCode = await serve(loaded, options, parts, outputs, (plugins) => {
+    const exitCode = await serve({ ...loaded, ...shared }, options, parts, outputs, (plugins) => {
       guard.watch(plugins);
       thirdParty = plugins.filter(({ sdkRange }) => sdkRange !== undefined).map(({ plugin }) => plugin.name);
     });
@@ -427,71 +445,4 @@ export function openResources(): OpenResources {
 export function leftOpen(before: OpenResources, now: OpenResources): Readonly<Record<string, number>> {
   const more = [...now].map(([kind, count]) => [kind, count - (before.get(kind) ?? 0)] as const);
   return Object.fromEntries(more.filter(([, count]) => count > 0));
-}
-
-/** One Ctrl-C may arrive twice, from the terminal and from a parent process. Signals within this time count as one. */
-const SAME_SIGNAL_MS = 500;
-
-/** Ends the daemon at a second signal, even if an agent hangs. The log then names the resources that did not stop. */
-class StopSignals {
-  readonly #given: Promise<void>;
-  #give: () => void = () => undefined;
-  #firstAtMs: number | undefined;
-
-  constructor(private readonly nowMs: () => number = () => performance.now()) {
-    this.#given = new Promise((resolve) => (this.#give = resolve));
-  }
-
-  /** Resolves when the daemon has stopped cleanly, or at the second signal. */
-  endOf(cluster: Pick<ClusterHandle, "done" | "status">): ClusterHandle["done"] {
-    return Promise.race([cluster.done, this.#given.then(() => endByForce(cluster.status()))]);
-  }
-
-  received(): void {
-    this.#firstAtMs ??= this.nowMs();
-    if (this.nowMs() - this.#firstAtMs >= SAME_SIGNAL_MS) this.#give();
-  }
-}
-
-/** The answer to `systole stop`, such as `web runs on bravo; alpha has stopped`. */
-function answerToStop(
-  { self, policy: { groups } }: ClusterStatus,
-  { exitCode, reason }: Awaited<ClusterHandle["done"]>,
-): Answer {
-  if (exitCode !== EXIT_CODES.ok)
-    return { ok: false, reason: `the daemon has stopped, but not cleanly: ${reason}` };
-  const names = [...new Set(groups.map(({ key, copyOf = key }) => copyOf))];
-  const states = names.map((name) => {
-    const instances = groups.filter(({ key, copyOf = key }) => copyOf === name);
-    const running = instances.filter(({ owner }) => owner !== undefined && owner !== self);
-    const nodes = running.map(({ owner, state }) => (state === "started" ? owner : `${owner} (${state})`));
-    return nodes.length > 0
-      ? `${name} runs on ${nodes.join(", ")}`
-      : `${name} runs on no node now: ${instances[0]?.why}`;
-  });
-  return { ok: true, reason: [...firstOnes(states), `${self} has stopped`].join("; ") };
-}
-
-/** The exit code and reason after a second signal. */
-function endByForce({ policy, operations = [] }: ClusterStatus): {
-  readonly exitCode: number;
-  readonly reason: string;
-} {
-  const left = policy.groups
-    .flatMap(({ resources }) => resources)
-    .filter(({ state }) => state !== "stopped")
-    .map(({ name }) => {
-      const current = operations.find(({ resource }) => resource === name);
-      return current === undefined
-        ? name
-        : `${name} (${current.action} running for ${Math.round(current.forMs / 1000)} s)`;
-    });
-  const rest =
-    left.length === 0
-      ? "all its resources had stopped"
-      : `these resources did not stop: ${left.join(", ")}. Stop them by hand, because another node may start them`;
-  return {
-    exitCode: left.length === 0 ? EXIT_CODES.ok : EXIT_CODES.error,
-    reason: `a second signal ended it at once; ${rest}`,
-  };
 }

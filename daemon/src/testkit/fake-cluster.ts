@@ -146,6 +146,7 @@ export class FakeCluster implements ClusterHandle {
   readonly reconfigured: ClusterModel[] = [];
   /** The texts of the agreed configurations that it was given, in order. */
   readonly followed: string[] = [];
+  expelled: () => void = () => undefined;
   agreed: () => void = () => undefined;
   access: ClusterHandle["access"] = { watch: () => () => undefined, send: () => undefined };
   /** The result of `preview`. Undefined: the cluster has no placement. */
@@ -202,8 +203,13 @@ export class FakeCluster implements ClusterHandle {
     return Promise.resolve();
   }
 
-  onAgreed(listener: () => void): void {
-    this.agreed = listener;
+  onExpelled(listener: () => void): void {
+    this.expelled = listener;
+  }
+
+  onRecord(listener: () => void): void {
+    const others = this.agreed;
+    this.agreed = () => (others(), listener());
   }
 
   renewTransports(): Promise<void> {

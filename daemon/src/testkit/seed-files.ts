@@ -112,6 +112,7 @@ export function runningIn(haDirectory: string, log: Logger = SILENT, by = examin
   return new RunningConfiguration({
     options,
     running: runningBy(loaded),
+    stateDirectory: haDirectory,
     examine: (request) => by(request, machine),
     log,
     holds: () => undefined,

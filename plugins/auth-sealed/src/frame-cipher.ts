@@ -98,12 +98,15 @@ function slotAt(frame: Buffer, at: number): Slot {
 const MODES: readonly SealMode[] = ["off", "receive-only", "permissive", "enforce"];
 const MODE_BITS = 0x0f;
 const WANTS_ANSWER = 0x80;
+const REVOKES = 0x40;
 
 /** What a node reports about itself in every sealed frame, before the message. */
 export interface Notice {
   readonly mode: SealMode;
   /** The sender asks the receivers for a greeting, to find out whether they can open its frames. */
   readonly wantsAnswer: boolean;
+  /** The sender has revoked the key for which it has sealed this frame. */
+  readonly revokes?: boolean;
   /** All valid public keys of the sender, the newest last. */
   readonly keys: readonly Uint8Array[];
 }
@@ -112,8 +115,8 @@ export function noticeBytes(keys: number): number {
   return 2 + keys * KEY_BYTES;
 }
 
-export function writeNotice({ mode, wantsAnswer, keys }: Notice): Uint8Array {
-  const first = MODES.indexOf(mode) | (wantsAnswer ? WANTS_ANSWER : 0);
+export function writeNotice({ mode, wantsAnswer, revokes, keys }: Notice): Uint8Array {
+  const first = MODES.indexOf(mode) | (wantsAnswer ? WANTS_ANSWER : 0) | (revokes === true ? REVOKES : 0);
   return Buffer.concat([Uint8Array.of(first, keys.length), ...keys]);
 }
 
@@ -127,7 +130,10 @@ export function readNotice(text: Uint8Array): { notice: Notice; message: Uint8Ar
     Uint8Array.from(text.subarray(noticeBytes(index), noticeBytes(index + 1))),
   );
   const wantsAnswer = (first & WANTS_ANSWER) !== 0;
-  return { notice: { mode, wantsAnswer, keys }, message: Uint8Array.from(text.subarray(end)) };
+  return {
+    notice: { mode, wantsAnswer, keys, ...((first & REVOKES) !== 0 && { revokes: true }) },
+    message: Uint8Array.from(text.subarray(end)),
+  };
 }
 
 interface Receiver {

@@ -136,7 +136,13 @@ describe("a revoked key", () => {
       ok: true,
     });
     const frame = stolen.seal(Buffer.from("I am cluster1"), "peers");
+    const refusal = cluster.give("master", frame);
+    const reply = (refusal.ok ? undefined : refusal.reply) ?? new Uint8Array();
+    expect(refusal).toMatchObject({ ok: false, reason: "revoked-key" });
+    // Its owner is told, at a limited rate, and the answer counts only for the daemon that has caused it.
+    expect(stolen.open(reply, "eth0")).toEqual({ ok: false, reason: "own-key-revoked" });
     expect(cluster.give("master", frame)).toEqual({ ok: false, reason: "revoked-key" });
+    expect((await cluster.start("cluster1")).open(reply, "eth0")).toEqual({ ok: false, reason: "replayed" });
     const toOthers = cluster.node("master").seal(Buffer.from("a secret"), "peers");
     expect(cluster.give("cluster1", toOthers)).toEqual({ ok: false, reason: "not-for-us" });
     const [{ key: revoked = "" } = {}] = cluster.node("master").keys().revoked;

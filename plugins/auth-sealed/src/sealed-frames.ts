@@ -13,6 +13,7 @@ import {
   type Startable,
   SystoleError,
   errorText,
+  sameBytes,
 } from "@systole/sdk";
 import * as v from "valibot";
 import {
@@ -32,7 +33,7 @@ import { KeyDirectory } from "./key-directory.js";
 import { OwnKeys, PeerKeys, type RotationState } from "./key-rotation.js";
 import { EPOCH_BYTES, KeyRing, type PublicKey, type SecretKey } from "./node-keys.js";
 import { obstacleTo, PeerRecord, ReplayWindow } from "./peer-session.js";
-import { GREETING_BURST, GREETING_PAUSE_MS, MAX_PEERS } from "./sealed-limits.js";
+import { GREETING_BURST, GREETING_PAUSE_MS, MAX_PEERS, REVOKED_PAUSE_MS } from "./sealed-limits.js";
 
 const Path = v.pipe(v.string("must be a path"), v.startsWith("/", "must be an absolute path"));
 
@@ -64,6 +65,8 @@ export class SealedFrames implements Sealer, Startable {
   readonly #epoch = randomBytes(EPOCH_BYTES);
   readonly #echoes = new ReplayWindow();
   readonly #records = new Map<string, PeerRecord>();
+  /** By the id of a revoked key: when its owner was last told. */
+  readonly #toldAtMs = new Map<string, number>();
   #ring: KeyRing;
   #cipher: FrameCipher;
   #mode: SealMode;
@@ -144,8 +147,7 @@ export class SealedFrames implements Sealer, Startable {
     const own = this.#ring.ownKey(frame.sender);
     if (own !== undefined) return this.#openOwn(frame, own, link);
     const owner = this.#ring.ownerOf(frame.sender);
-    if (owner === undefined)
-      return refused(this.#ring.revokedNode(frame.sender) === undefined ? "unknown-key" : "revoked-key");
+    if (owner === undefined) return this.#refuseStranger(frame);
     if (this.#record(owner.node).session.isKnown(frame.epoch, frame.counter)) return refused("replayed");
     return this.#openOf(owner.node, owner.key, frame, link);
   }
@@ -205,6 +207,33 @@ export class SealedFrames implements Sealer, Startable {
     return { ok: true, reason: `${announced}; the mode is now ${mode}` };
   }
 
+  /** Tells the owner of a revoked key so, because it would take the silent cluster for dead, and serve. */
+  #refuseStranger(frame: FrameParts): Opening {
+    if (this.#ring.revokedNode(frame.sender) === undefined) return refused("unknown-key");
+    const nowMs = this.#clock.nowMs();
+    if (nowMs < (this.#toldAtMs.get(frame.sender) ?? -Infinity) + REVOKED_PAUSE_MS)
+      return refused("revoked-key");
+    const key = this.#ring.revoked.find((one) => one.key.id === frame.sender)?.key;
+    const slot = frame.slots.find(({ receiver }) => this.#ring.ownKey(receiver) !== undefined);
+    const own = slot && this.#ring.ownKey(slot.receiver);
+    const opened = key && slot && own && this.#cipher.open(frame, slot, key, own);
+    if (key === undefined || own === undefined || opened === undefined) return refused("revoked-key");
+    this.#toldAtMs.set(frame.sender, nowMs);
+    this.#counter += 1;
+    const notice = writeNotice({
+      mode: this.#mode,
+      wantsAnswer: false,
+      revokes: true,
+      keys: [own.public.bytes],
+    });
+    const receiver = { key, echo: opened.challenge, challenge: NO_CHALLENGE };
+    return {
+      ok: false,
+      reason: "revoked-key",
+      reply: this.#cipher.seal(own, this.#counter, [receiver], [notice]),
+    };
+  }
+
   #openOf(node: string, sender: PublicKey, frame: FrameParts, link: string): Opening {
     const slot = frame.slots.find(({ receiver }) => this.#ring.ownKey(receiver) !== undefined);
     const own = slot === undefined ? undefined : this.#ring.ownKey(slot.receiver);
@@ -214,6 +243,8 @@ export class SealedFrames implements Sealer, Startable {
     const read = readNotice(opened.text);
     if (read === undefined) return refused("malformed");
     const record = this.#record(node);
+    if (read.notice.revokes === true)
+      return refused(sameBytes(opened.echo, record.session.challenge) ? "own-key-revoked" : "replayed");
     const isGreeting = read.message.length === 0;
     const judgement = record.session.judge({
       epoch: frame.epoch,

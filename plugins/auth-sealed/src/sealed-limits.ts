@@ -23,3 +23,5 @@ export const HEARD_MS = 10_000;
 export const RETIRE_AFTER_MS = 10_000;
 /** How long a change of mode waits for answers of the peers. */
 export const ANSWER_MS = 2000;
+/** The least time between two answers to frames with the same revoked key. */
+export const REVOKED_PAUSE_MS = 500;

@@ -136,6 +136,10 @@ export class UdpTransport implements Transport {
     }
   }
 
+  async reply(frame: Uint8Array, from: string): Promise<void> {
+    await this.#running?.writer.send(frame, from.replaceAll(/^\[|\]?:\d+$/g, ""));
+  }
+
   heardFrom(node: string, from: string): void {
     this.#running?.reader.heardFrom(node, from);
   }

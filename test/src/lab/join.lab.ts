@@ -184,7 +184,7 @@ describeInLab("a cluster made by init and join", () => {
     await invite();
     const { ended } = await beginJoin("charlie");
     await lab.node("mike").killHard();
-    expect(await ended).toMatchObject({ code: 1 });
+    expect(await ended).toMatchObject({ code: 124, mayStillHappen: true });
     await lab.node("mike").start();
     await expect.poll(() => stateOf("bravo"), { timeout: 90_000 }).toEqual(before);
   });
@@ -255,16 +255,11 @@ describeInLab("a cluster made by init and join", () => {
       await lab.network.pullCable(lab.node("bravo").host);
       expect(await json("mike", "node", "delete", "bravo")).toMatchObject({ code: 0 });
       await lab.network.plugCable(lab.node("bravo").host);
-      const heard = async () =>
-        (await lab.statusOn("bravo"))?.nodes.filter(({ state }) => state === "active");
-      await expect.poll(heard, { timeout: 30_000 }).toHaveLength(1);
-      await expect
-        .poll(() => lab.systole("mike", "status"), { timeout: 30_000 })
-        .toContain("was deleted or replaced");
+      await expect.poll(() => lab.statusOn("bravo"), { timeout: 30_000 }).toBeUndefined();
       await lab.systole("mike", "invite", "--revoke");
       expect(await join("bravo")).toMatchObject({
         code: 1,
-        reason: expect.stringContaining("no other node"),
+        reason: expect.stringContaining("no open invitation"),
       });
       await invite();
       expect(await join("bravo")).toMatchObject({ code: 0, changed: true });

@@ -24,7 +24,7 @@ import {
 } from "./identity.js";
 import { type JudgingContext, NodeRecord, ownLatenessMs, Roster } from "./roster.js";
 import { CONTINUED, leftMembership, restoreNodes } from "./continuation.js";
-import { NodeList } from "./node-list.js";
+import { DELETED, NodeList } from "./node-list.js";
 import { type Instant, isUnsequenced, numberField, Outbox, Pulse } from "./outbox.js";
 import { SeededRandom } from "./random.js";
 import { Reliability, SequenceTracker } from "./reliability.js";
@@ -280,6 +280,8 @@ class HeartbeatMembership implements MembershipMachine {
         return this.reliability.refused(node, message);
       case "repnodes":
         return this.heardNodeList(node.name, message);
+      case DELETED:
+        return this.expelled(node.name);
       default:
         if (this.nodes.heard(type, node.name, message, now)) return;
         if (type === "shutdone") this.saidGoodbye(node);
@@ -290,6 +292,10 @@ class HeartbeatMembership implements MembershipMachine {
   private heardNodeList(from: string, message: Message): void {
     if (!this.joining.isAsking()) return;
     if (this.nodes.adopt(from, message)) return this.joining.told();
+    this.expelled(from);
+  }
+
+  private expelled(from: string): void {
     this.troubles.note(
       "expelled",
       `${from} says that this node was deleted from the cluster (hb_addnode brings it back)`,

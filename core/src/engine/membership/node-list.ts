@@ -17,6 +17,9 @@ export interface EditResult {
   readonly reason: string;
 }
 
+/** The message that tells a node that it was deleted. */
+export const DELETED = "NS_systole_deleted";
+
 export class NodeList {
   /** Names of deleted nodes, which are sent to nodes that come back. */
   private deleted: readonly string[] = [];
@@ -24,6 +27,8 @@ export class NodeList {
   private readonly reinstated: readonly string[];
   /** Nodes that were removed from this node's configuration. A peer that still has them must not add them again. */
   private unconfigured: readonly string[] = [];
+  /** Since when each deleted node is heard again. */
+  private readonly heardDeleted = new Map<string, number>();
 
   constructor(
     private readonly init: MembershipInit,
@@ -60,9 +65,10 @@ export class NodeList {
     )
       return { ok: true, reason: `nothing to do: ${lower.nodes.join(", ")} was deleted before` };
     const objection = objectionTo(lower, this.roster);
-    if (objection !== undefined) return { ok: false, reason: objection };
+    const isDecided = lower.kind === "delete" && lower.isDecided === true;
+    if (objection !== undefined && !isDecided) return { ok: false, reason: objection };
     this.apply(lower, this.init.self, now);
-    this.outbox.send(messageOf(lower), now);
+    if (objection === undefined) this.outbox.send(messageOf(lower), now);
     return { ok: true, reason: "done; the other nodes are informed" };
   }
 
@@ -74,6 +80,12 @@ export class NodeList {
     }
     if (type !== "addnode" && type !== "delnode" && type !== "setweight" && type !== "setsite") return false;
     const request = requestOf(type, message);
+    if (
+      request?.kind === "delete" &&
+      request.nodes.length > 0 &&
+      request.nodes.every((name) => this.deleted.includes(name))
+    )
+      return true;
     const objection = request === undefined ? "the request is not valid" : objectionTo(request, this.roster);
     if (request !== undefined && objection === undefined) this.apply(request, from, now);
     else this.outbox.event("nodes.edit-refused", "warn", { by: from, type, reason: objection });
@@ -104,10 +116,11 @@ export class NodeList {
 
   /**
    * Handles a message from an unknown node. If nodes may join by themselves it becomes a member, and its next message counts. A deleted node is told
-   * so when it asks for the list.
+   * so.
    */
   heardUnknownNode(name: string, type: string, now: Instant): "joined" | "told" | "foreign" {
     if (this.deleted.includes(name)) {
+      if (type === "status") this.dismiss(name, now);
       if (type !== "reqnodes") return "foreign";
       this.sendList(name, now);
       return "told";
@@ -135,6 +148,15 @@ export class NodeList {
       kind: "nodes.persist",
       state: savedNodes({ nodes, deleted, ...(unconfigured.length > 0 && { unconfigured }) }),
     });
+  }
+
+  /** Waits for one deadtime, in which a node that was away learns whether the other was added again. */
+  private dismiss(name: string, now: Instant): void {
+    const sinceMs = this.heardDeleted.get(name) ?? now.nowMs;
+    this.heardDeleted.set(name, sinceMs);
+    if (this.roster.own.state !== "active" || now.nowMs - sinceMs < this.init.timings.deadMs) return;
+    if (now.nowMs - sinceMs > 2 * this.init.timings.deadMs) this.heardDeleted.set(name, now.nowMs);
+    else this.outbox.send(textMessage({ t: DELETED }), now, name);
   }
 
   private sendList(to: string, now: Instant): void {
@@ -174,7 +196,11 @@ export class NodeList {
   }
 
   private remove(nodes: readonly string[]): void {
-    for (const name of nodes) this.roster.remove(name);
+    for (const name of nodes) {
+      const node = this.roster.find(name);
+      if (node?.isLive() === true) this.roster.change(node, "dead", "silent", this.outbox);
+      this.roster.remove(name);
+    }
     const others = this.deleted.filter((name) => !nodes.includes(name));
     this.deleted = [...others, ...nodes].slice(-LIMITS.deletedNodes);
   }
@@ -279,5 +305,7 @@ function objectionToDeleting(nodes: readonly string[], roster: Roster): string |
       return `${name} is not dead; stop it first`;
   }
   const absent = roster.peers.find((peer) => !nodes.includes(peer.name) && !peer.isLive());
-  return absent === undefined ? undefined : `${absent.name} cannot be informed; start it, or delete it too`;
+  return absent === undefined
+    ? undefined
+    : `${absent.name} is not heard, and cannot be informed; start it, or restore the connection`;
 }

@@ -8,11 +8,15 @@ Exit codes: 0 nothing to do · 2 something to do · 6 the file has errors · 1 r
   102 no daemon answers
 `;
 
+const OVERWRITE =
+  "where the file conflicts with a change that was applied meanwhile, use the version of the file";
+
 export const commands: Commands = (program, terminal) => {
   program
     .command("plan")
     .description("show what a changed configuration would start, stop and move; changes nothing")
     .argument("[file]", "path of a systole.yaml; unless given, the one that the daemon reads")
+    .option("--overwrite", OVERWRITE)
     .option("--json", "print JSON")
     .addOption(runDir())
     .addHelpText("after", PLAN_HELP)
@@ -23,10 +27,11 @@ export const commands: Commands = (program, terminal) => {
     .command("apply")
     .description("apply a changed configuration on every node; if one node refuses it, none applies it")
     .argument("[file]", "path of a systole.yaml; unless given, the one that the daemon reads")
+    .option("--overwrite", OVERWRITE)
     .addOption(runDir())
     .addOption(timeout())
     .addOption(jsonAnswer())
-    .action(async (file: string | undefined, options: OperateOptions) =>
+    .action(async (file: string | undefined, options: OperateOptions & PlanOptions) =>
       (await import("./plan-and-apply.js")).apply(file, options, terminal),
     );
   program

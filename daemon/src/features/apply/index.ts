@@ -5,5 +5,10 @@ import { commands } from "./commands.js";
 export const apply: Feature = {
   name: "apply",
   commands,
+  calls: { "written-quorum": async () => (await import("./unapplied-edits.js")).writtenQuorumService },
+  task: (context) =>
+    context.requests.acceptsApply?.() === true
+      ? import("./unapplied-edits.js").then(({ watchEdits }) => watchEdits(context))
+      : undefined,
   examples: { "plan new.yaml": "show what a changed file would do; `systole apply` applies it" },
 };

@@ -7,12 +7,13 @@ import { PROBLEM_CODES, type Problem, hasErrors } from "../../node/config/proble
 import { formatProblem, summary } from "../../node/config/problem-text.js";
 import type { PlanDocument, PlanStep } from "../../node/control/answer-schema.js";
 import { askDaemon } from "../../node/control/control-client.js";
-import { operate, type OperateOptions } from "../../node/control/operate.js";
+import { operate, printResult, type OperateOptions } from "../../node/control/operate.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
 
 export interface PlanOptions {
   readonly runDir: string;
   readonly json?: boolean;
+  readonly overwrite?: boolean;
 }
 
 /** Long, because a plan may have to load every plugin. */
@@ -21,10 +22,10 @@ const TIMEOUT_MS = 60_000;
 /** Resolves to the exit code: 0 when there is nothing to do. */
 export async function plan(
   file: string | undefined,
-  { runDir, json }: PlanOptions,
+  { json, ...options }: PlanOptions,
   terminal: Terminal,
 ): Promise<number> {
-  const planned = await askPlan(file, runDir);
+  const planned = await askPlan(file, options);
   if ("refused" in planned) {
     terminal.err.write(`systole plan: ${sanitize(planned.refused)}\n`);
     return planned.exitCode;
@@ -39,10 +40,17 @@ interface Refusal {
   readonly exitCode: number;
 }
 
-async function askPlan(file: string | undefined, runDir: string): Promise<PlanDocument | Refusal> {
+async function askPlan(
+  file: string | undefined,
+  { runDir, overwrite }: PlanOptions,
+): Promise<PlanDocument | Refusal> {
   const given = file === undefined ? undefined : givenFile(file);
   if (typeof given === "string") return { refused: given, exitCode: EXIT_CODES.notConfigured };
-  const question = { command: "plan", ...(given !== undefined && { systoleYaml: given }) } as const;
+  const question = {
+    command: "plan",
+    overwrite,
+    ...(given !== undefined && { systoleYaml: given }),
+  } as const;
   const answer = await askDaemon(controlSocketPath(runDir), question, { timeoutMs: TIMEOUT_MS });
   if (answer.ok && answer.plan !== undefined) return answer.plan;
   return { refused: answer.reason ?? "the daemon gave no reason", exitCode: EXIT_CODES.error };
@@ -51,12 +59,12 @@ async function askPlan(file: string | undefined, runDir: string): Promise<PlanDo
 /** Applies the file on every node, or on none. Resolves to the exit code when the cluster is stable again. */
 export async function apply(
   file: string | undefined,
-  options: OperateOptions,
+  options: OperateOptions & PlanOptions,
   terminal: Terminal,
 ): Promise<number> {
-  const planned = await askPlan(file, options.runDir);
+  const planned = await askPlan(file, options);
   if ("refused" in planned) {
-    terminal.err.write(`systole apply: ${sanitize(planned.refused)}\n`);
+    await printResult("apply", async () => ({ ok: false, reason: planned.refused }), options, terminal);
     return planned.exitCode;
   }
   const isPossible = planned.needsRestart.length === 0 && !hasErrors(planned.problems);
@@ -65,7 +73,7 @@ export async function apply(
     return hasErrors(planned.problems) ? EXIT_CODES.notConfigured : EXIT_CODES.error;
   const given = file === undefined ? undefined : givenFile(file);
   const systoleYaml = typeof given === "object" ? { systoleYaml: given } : {};
-  return operate({ command: "apply", ...systoleYaml }, options, terminal);
+  return operate({ command: "apply", overwrite: options.overwrite, ...systoleYaml }, options, terminal);
 }
 
 /** Its text; or why it cannot be read, as a sentence. */

@@ -65,6 +65,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     advice: "start enough nodes for the quorum",
   },
   "alerts-not-delivered": { matters: "nobody hears of the next failure" },
+  "configuration-not-applied": { matters: "the edits have no effect, also after a reboot" },
   "update-stopped": { matters: "its node may be in standby, or half updated" },
   "files-not-copied": {
     matters: "after a failover the service may run with another configuration, certificate or content",

@@ -109,7 +109,7 @@ export class JobClient {
       else if (this.clock.nowMs() - heardAtMs > job.withinMs)
         throw refusal(
           `the daemon of this node does not answer; run \`systole ${job.order.kind} --follow\` on another node`,
-          EXIT_CODES.disconnected,
+          EXIT_CODES.timeout,
         );
     }
   }

@@ -39,6 +39,7 @@ const TOLERATED: readonly string[] = [
   "node-standby",
   "clocks-differ",
   "versions-differ",
+  "configuration-not-applied",
   "files-differ",
   "files-not-copied",
   "alerts-not-delivered",

@@ -1,10 +1,12 @@
 // `systole keys rotate`: replaces the key of this node, those of all nodes, or the key that all nodes share.
 import { setTimeout as pause } from "node:timers/promises";
+import { errorText } from "@systole/core/errors";
+import { unknownOutcome } from "../../kit/exit-codes.js";
 import type { Terminal } from "../../kit/terminal.js";
 import type { KeyDocument } from "../../node/control/answer-schema.js";
 import type { Answer } from "../../node/control/cluster-handle.js";
 import { askDaemon } from "../../node/control/control-client.js";
-import { printResult, type OperateOptions } from "../../node/control/operate.js";
+import { failureOf, printResult, type OperateOptions } from "../../node/control/operate.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
 import { inSteps, StepFailure } from "../../node/peers/every-node.js";
 import { describeStep } from "./key-status.js";
@@ -35,11 +37,19 @@ export function rotateKey(options: RotateOptions, terminal: Terminal): Promise<n
 /** Shows each step when it is reached, and resolves when the old key is removed. */
 async function rotateOwn(options: OperateOptions, show: (step: string) => void): Promise<Answer> {
   const path = controlSocketPath(options.runDir);
-  const begun = await askDaemon(path, { command: "keys-rotate" }, { timeoutMs: ASK_TIMEOUT_MS });
-  if (!begun.ok) return { ok: false, reason: begun.reason, changed: false };
+  const begun = await askDaemon(
+    path,
+    { command: "keys-rotate" },
+    { timeoutMs: ASK_TIMEOUT_MS, changes: true },
+  );
+  if (!begun.ok) return { ...failureOf(begun), changed: false };
   let shown = "";
   return untilDone(options, async () => {
-    const own = await ownKeys(options);
+    const own = await ownKeys(options).catch((error: unknown) => {
+      throw unknownOutcome(
+        `${errorText(error)}; the rotation has begun, and \`systole keys status\` shows its progress`,
+      );
+    });
     const step = own === undefined ? shown : describeStep(own);
     if (own?.step === "steady") return step;
     if (step !== shown) show((shown = step));

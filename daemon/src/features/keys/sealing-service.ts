@@ -7,7 +7,8 @@ import * as v from "valibot";
 import type { Service, ServiceContext } from "../../node/peers/service.js";
 import { checkOwnFiles } from "../../node/reconfigure/check-own-files.js";
 import { setIn, withSettings } from "../../node/reconfigure/edit-settings.js";
-import { keyDirectoryOf, keyText, trustedIn } from "./trusted-keys.js";
+import { keyDirectoryOf, keyText } from "../../node/reconfigure/member-keys.js";
+import { trustedIn } from "./trusted-keys.js";
 
 /** Nodes in neighbouring modes understand each other. */
 export const MODES = ["off", "receive-only", "permissive", "enforce"] as const;

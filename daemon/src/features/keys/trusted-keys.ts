@@ -1,11 +1,11 @@
 // The service `trusted-keys`: lists and changes the public keys of a node's key directory, so that one command can do that on all nodes.
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { KeyDirectory, PublicKey } from "@systole/auth-sealed/keys";
+import type { KeyDirectory } from "@systole/auth-sealed/keys";
 import * as v from "valibot";
-import type { SealingChoice } from "../../node/config/security.js";
-import type { DaemonContext, Service } from "../../node/peers/service.js";
+import type { Service } from "../../node/peers/service.js";
 import { recordWeakKey } from "../../node/peers/weak-key.js";
+import { keyChanges, keyDirectoryOf, keyIn, keyText } from "../../node/reconfigure/member-keys.js";
 
 const Key = v.pipe(v.string(), v.base64());
 const NodeKeys = v.object({ node: v.string(), keys: v.array(Key) });
@@ -32,7 +32,7 @@ export const trustedKeysService: Service<TrustQuestion> = {
     if (question.node === context.model().self)
       throw new Error("a node changes its own key only by a rotation");
     if (question.ask === "trust") await recordWeakKey(context);
-    const changed = await change(question, directory);
+    const changed = await keyChanges.run(() => change(question, directory));
     const mode = context.handle.status().keys?.mode ?? "off";
     const answer = await context.handle.changeKeys({ kind: "reload", mode });
     if (!answer.ok) throw new Error(answer.reason);
@@ -42,28 +42,12 @@ export const trustedKeysService: Service<TrustQuestion> = {
   },
 };
 
-export function keyDirectoryOf({ model }: Pick<DaemonContext, "model">): KeyDirectory {
-  const sealer = model().plugins.find(({ use }) => use === "auth-sealed");
-  if (sealer === undefined) throw new Error("it runs without the plugin auth-sealed, so it has no keys");
-  const { directory, credential } = sealer.with as SealingChoice;
-  return new KeyDirectory(directory, credential);
-}
-
 export function trustedIn(directory: KeyDirectory): TrustedKeys {
   const { nodes, revoked } = directory.readPublic();
   return {
     nodes: [...nodes].map(([node, keys]) => ({ node, keys: keys.map(keyText) })),
     revoked: revoked.map(({ node, key }) => ({ node, keys: [keyText(key)] })),
   };
-}
-
-export function keyText({ bytes }: PublicKey): string {
-  return Buffer.from(bytes).toString("base64");
-}
-
-/** Throws a TypeError if the text is not a usable key. */
-export function keyIn(text: string): PublicKey {
-  return new PublicKey(Buffer.from(text, "base64"));
 }
 
 async function change(

@@ -9,7 +9,8 @@ import type { ServiceContext } from "../../node/peers/service.js";
 import { distrustOfPeers } from "../../node/peers/weak-key.js";
 import { STEPS } from "./shared-key-files.js";
 import { sharedKeyService } from "./shared-key.js";
-import { keyText, trustedKeysService } from "./trusted-keys.js";
+import { keyText } from "../../node/reconfigure/member-keys.js";
+import { trustedKeysService } from "./trusted-keys.js";
 
 const LONG = "0123456789abcdef".repeat(2);
 const SHORT = LONG.slice(1);

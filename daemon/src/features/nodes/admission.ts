@@ -5,19 +5,28 @@ import { readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { isNodeName } from "@systole/auth-sealed/keys";
 import { replaceFile } from "@systole/core/files";
-import { errorText, type NodeMode, parsedJson, timeLimit } from "@systole/core/ports";
+import {
+  errorText,
+  type MemberChange,
+  type NodeMode,
+  parsedJson,
+  type RecordChange,
+  timeLimit,
+} from "@systole/core/ports";
 import * as v from "valibot";
 import { pause } from "../../kit/until-interrupted.js";
 import { checked, unansweredAmong, unansweredSentences } from "../../node/control/call-answers.js";
 import type { Answer, NodeEdit } from "../../node/control/cluster-handle.js";
 import type { DaemonContext } from "../../node/peers/service.js";
 import { checkOwnFiles, ownFile } from "../../node/reconfigure/check-own-files.js";
+import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
+import { keyDirectoryOf } from "../../node/reconfigure/member-keys.js";
 import { hasOpenJob } from "../jobs/index.js";
 import { loadTrustedKeys, type TrustQuestion } from "../keys/index.js";
 import { loadFirstCopy } from "../sync/index.js";
 import type { Guest } from "./invitations.js";
 import { expected, FromMachine, type Hello, type Invitation } from "./join-messages.js";
-import { addressesIn, offerFor } from "./offer.js";
+import { offerFor } from "./offer.js";
 import { hasQuorum } from "./quorum-sentence.js";
 
 /** Time limit for each change of the cluster. */
@@ -25,7 +34,12 @@ const STEP_MS = 60_000;
 const LOOK_EVERY_MS = 100;
 
 /** How a node sees the others. */
-export const Members = v.object({ configured: v.array(v.string()), active: v.array(v.string()) });
+export const Members = v.object({
+  configured: v.array(v.string()),
+  active: v.array(v.string()),
+  /** Absent: the node is of an earlier release, and does not take keys from the cluster record. */
+  followsRecord: v.optional(v.boolean()),
+});
 export type Members = v.InferOutput<typeof Members>;
 
 /** What must be known to withdraw a join. It is kept in the file `joining` of the state directory while the join is under way. */
@@ -34,6 +48,8 @@ const Pending = v.object({
   /** Absent: the configuration did not have the node. */
   addresses: v.optional(v.array(v.string())),
   mode: v.picklist(["online", "standby", "maintenance"]),
+  /** Absent: the key was sent to each node, because one of them is of an earlier release. */
+  isKeyRecorded: v.optional(v.boolean()),
 });
 type Pending = v.InferOutput<typeof Pending>;
 
@@ -70,10 +86,16 @@ export class Admission {
       channel.send(offer);
       expected("ready", await channel.receive(FromMachine));
       const mode = handle.status().policy.record?.modes[name] ?? "online";
-      const pending: Pending = { node: name, addresses: addressesIn(systoleYaml).get(name)?.slice(), mode };
+      const isKeyRecorded = (await this.membersOnPeers(name)).every(({ followsRecord }) => followsRecord);
+      const pending: Pending = {
+        isKeyRecorded,
+        node: name,
+        addresses: addressesIn(systoleYaml).get(name)?.slice(),
+        mode,
+      };
       await replaceFile(this.pendingPath, JSON.stringify(pending), { mode: 0o600 });
       await this.enter(hello, addresses, pending);
-      const { trustedIn, keyDirectoryOf } = await loadTrustedKeys();
+      const { trustedIn } = await loadTrustedKeys();
       const generation = handle.status().nodes.find((node) => node.name === name)?.generation ?? 0;
       channel.send({ say: "admitted", ...trustedIn(keyDirectoryOf(this.context)), generation });
       expected("started", await channel.receive(FromMachine));
@@ -90,7 +112,7 @@ export class Admission {
       );
       const reason = errorText(error) + left;
       log.warn("join.failed", { node: name, from: source, reason });
-      channel.send({ say: "failed", reason });
+      channel.send({ say: "failed", reason, isPending: left !== "" });
       return false;
     }
   }
@@ -100,16 +122,22 @@ export class Admission {
     const text = await readFile(this.pendingPath, "utf8").catch(() => "");
     const parsed = v.safeParse(Pending, parsedJson(text));
     if (!parsed.success) return;
-    const { node, addresses, mode } = parsed.output;
+    const { node, addresses, mode, isKeyRecorded = false } = parsed.output;
+    const members = { keys: { [node]: [] } };
     try {
-      const isListed = this.isListed(node);
-      if (addresses === undefined && isListed)
-        await this.edit({ edit: { kind: "delete", nodes: [node] }, stop: true });
-      // No daemon starts while its configuration has a node whose key is neither there nor revoked.
-      if (addresses === undefined && this.isListed(node)) throw new Error("the configuration still has it");
-      await this.trustOnPeers({ ask: "trust", node, keys: [] });
+      // A join whose outcome was unknown must not take effect after its withdrawal.
+      if (this.context.handle.status().policy.agreement?.by === "consensus")
+        await this.record({ kind: "barrier" });
+      await this.context.requests.shared?.followed();
+      const isListed = this.context.model().nodes.includes(node);
+      if (addresses === undefined && isListed) {
+        // The machine serves nothing, and the cluster may have no majority without it.
+        const force = this.context.model().nodes.length === 2;
+        await this.edit({ edit: { kind: "delete", nodes: [node] }, stop: true, members, force });
+      }
+      if (!isKeyRecorded) await this.trustOnPeers({ ask: "trust", node, keys: [] });
       if (addresses !== undefined && isListed) {
-        await this.list(node, addresses);
+        await this.list(node, addresses, members);
         await this.setMode(node, mode);
       }
     } catch (error) {
@@ -132,15 +160,6 @@ export class Admission {
     );
   }
 
-  /** Also in an agreed configuration that this node does not use yet. */
-  private isListed(node: string): boolean {
-    const { handle, model } = this.context;
-    return (
-      model().nodes.includes(node) ||
-      addressesIn(handle.status().policy.record?.configuration ?? "").has(node)
-    );
-  }
-
   /** This node's file. Throws if no machine can join with it. */
   async systoleYaml(): Promise<string> {
     const { directories, isSealed, model } = this.context;
@@ -156,7 +175,7 @@ export class Admission {
     return ownFile(this.context).text;
   }
 
-  /** Throws unless the name is free, and all other nodes can learn the key. */
+  /** Throws unless the name is free, and all other nodes answer. */
   private async expectRoomFor(name: string): Promise<void> {
     const { handle, model } = this.context;
     if (!isNodeName(name))
@@ -180,9 +199,18 @@ export class Admission {
     await this.membersOnPeers(name);
   }
 
-  private async enter({ name, key }: Hello, addresses: readonly string[], former: Pending): Promise<void> {
-    await this.trustOnPeers({ ask: "trust", node: name, keys: [key] });
-    if (former.addresses?.join() !== addresses.join()) await this.list(name, addresses);
+  private async enter(
+    { name, key }: Hello,
+    addresses: readonly string[],
+    { isKeyRecorded }: Pending,
+  ): Promise<void> {
+    if (isKeyRecorded !== true) await this.trustOnPeers({ ask: "trust", node: name, keys: [key] });
+    await this.list(name, addresses, { join: { node: name, key } });
+    // Each node answers when it has followed the record.
+    await this.until(`not all nodes know ${name}`, async () =>
+      (await this.membersOnPeers(name)).every(({ configured }) => configured.includes(name)),
+    );
+    if (isKeyRecorded === true) return;
     // The write is confirmed only when the new node has it too, or has been silent for initdead.
     const isRecorded = async (): Promise<boolean> =>
       this.context.handle.status().policy.record?.modes[name] === "standby";
@@ -204,11 +232,11 @@ export class Admission {
   }
 
   /** Gives the node these addresses in the configuration of all nodes. */
-  private list(node: string, addresses: readonly string[]): Promise<void> {
+  private list(node: string, addresses: readonly string[], members: MemberChange): Promise<void> {
     return this.edit({
       edit: { kind: "add", nodes: [node] },
       addresses: { [node]: addresses },
-      isShared: true,
+      members,
     });
   }
 
@@ -216,8 +244,11 @@ export class Admission {
     expectOk(await this.context.requests.editNodes(edit, timeLimit(STEP_MS, this.signal)));
   }
 
-  private async setMode(node: string, mode: NodeMode): Promise<void> {
-    const change = { kind: "mode", node, mode } as const;
+  private setMode(node: string, mode: NodeMode): Promise<void> {
+    return this.record({ kind: "mode", node, mode });
+  }
+
+  private async record(change: RecordChange): Promise<void> {
     expectOk(await this.context.handle.request({ kind: "record", change, recordOnly: true }, this.signal));
   }
 
@@ -247,12 +278,12 @@ export class Admission {
     const { call, model } = this.context;
     const nodes = model().nodes.filter((node) => node !== but);
     const answers = await Promise.all(
-      nodes.map(async (node) => checked(await call(node, service, input), schema)),
+      nodes.map(async (node) => checked(await call(node, service, input, { timeoutMs: STEP_MS }), schema)),
     );
     const missing = unansweredSentences(unansweredAmong(answers));
     if (missing.length === 0) return answers.flatMap((answer) => (answer.ok ? [answer.value] : []));
     throw new Error(
-      `${missing.join("; ")}; every node must learn the key of a new one, so start or update it; for a machine that is gone, run \`systole node replace\` or \`systole node delete\` first`,
+      `${missing.join("; ")}; a new node must hear every other one, so start it, or restore the connection`,
     );
   }
 }

@@ -11,7 +11,7 @@ import {
   stateDir,
 } from "../../kit/options.js";
 import { operate, type OperateOptions } from "../../node/control/operate.js";
-import type { InviteOptions } from "./edit-members.js";
+import type { DeleteOptions, InviteOptions } from "./edit-members.js";
 import type { JoinOptions } from "./join.js";
 
 const JOIN_HELP = `
@@ -92,13 +92,11 @@ const nodeCommands: Commands = (node, terminal) => {
     .action(async (name: string, options: InviteOptions) =>
       (await members()).replaceNode(name, options, terminal),
     );
-  addOperation(
-    node,
-    "delete",
-    "stop nodes for good, and remove them with their keys; all other nodes must be running",
-  )
+  addOperation(node, "delete", "stop nodes for good, and remove them with their keys")
     .argument("<node...>", "names as `systole status` shows them")
-    .action(async (names: readonly string[], options: OperateOptions) =>
+    .option("--force", "go on without a majority; only for machines that you know to be off for good")
+    .option("--yes", "ask no questions")
+    .action(async (names: readonly string[], options: DeleteOptions) =>
       (await members()).deleteNodes(names, options, terminal),
     );
   addOperation(node, "add", "add nodes whose files you copy yourself; `systole invite` needs no copies")

@@ -1,5 +1,7 @@
 // `systole invite`, `systole node replace` and `systole node delete`: the commands on a node that change who is a member.
 import { errorText } from "@systole/core/errors";
+import { unknownOutcome } from "../../kit/exit-codes.js";
+import { confirmation } from "../../kit/questions.js";
 import type { Terminal } from "../../kit/terminal.js";
 import { type NodeAnswer, unansweredAmong, unansweredSentences } from "../../node/control/call-answers.js";
 import type { Answer } from "../../node/control/cluster-handle.js";
@@ -9,6 +11,7 @@ import { controlSocketPath } from "../../node/control/run-directory.js";
 import { askNode, askNodes } from "../../node/peers/ask-nodes.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { loadRollingEdit } from "../rolling-edit/index.js";
+import type { Members } from "./admission.js";
 import type { Invited, NodesQuestion } from "./nodes-service.js";
 import { type Outcome, report } from "./outcome.js";
 import { TOKEN_MS, tokensIn } from "./tokens.js";
@@ -74,8 +77,7 @@ export function invite(options: InviteOptions, terminal: Terminal): Promise<numb
       ...(added ? ["The cluster had no quorum; it has a majority now."] : []),
       await askOwnDaemon<string>(options.runDir, { ask: "quorum" }),
       ...dead.map(
-        ({ name }) =>
-          `No further node can join while ${name} is dead; start it, or run \`systole node replace ${name}\` or \`systole node delete ${name}\`.`,
+        ({ name }) => `No further node can join while ${name} is dead; start it, or restore the connection.`,
       ),
     ];
     return { changed: added || invited.changed, sentences, invitation: invited };
@@ -87,11 +89,12 @@ async function addMajority(runDir: string): Promise<boolean> {
   const hasQuorum = await askOwnDaemon<boolean>(runDir, { ask: "may-invite" });
   const { editAllNodes } = await loadRollingEdit();
   // Also if this node has a quorum, because an interrupted run may have left another without it.
-  const { ok, reason, changed } = await editAllNodes(
+  const { ok, reason, changed, mayStillHappen } = await editAllNodes(
     { name: "majority" },
     { runDir, timeout: ANSWER_MS / 1000 },
   );
   if (ok || hasQuorum) return changed === true;
+  if (mayStillHappen === true) throw unknownOutcome(reason);
   throw new Error(`the cluster needs a quorum before it grows, and none was added: ${reason}`);
 }
 
@@ -114,58 +117,96 @@ export function replaceNode(written: string, options: InviteOptions, terminal: T
         `${name} is not fenced, so it may still run its groups; make sure that it is off, and run \`systole fence confirm ${name}\``,
       );
     const others = members.flatMap((node) => (node.name === name ? [] : node.name));
-    expectAll(
-      await askNodes(options.runDir, "nodes", { ask: "members" }, { nodes: others }),
-      "start it first, or delete both nodes and let both machines join",
-    );
+    const answers = await askNodes(options.runDir, "nodes", { ask: "members" }, { nodes: others });
+    expectAll(answers, "the new machine must hear every other node, so start it, or restore the connection");
     const invited = await invitation(options, await givenTokens(options));
-    const isRevoked = await revokeKeys([name], options.runDir, others);
+    const isRevoked = await vacate(name, answers, options.runDir);
     const sentences = [
-      `The key of ${name} is revoked; the old machine must never start Systole again.`,
+      `The key of ${name} is revoked; the old machine stops serving if it reaches a node.`,
       `The new one needs the host name ${name}, or --node ${name}.`,
     ];
     return { changed: isRevoked || invited.changed, sentences, invitation: invited };
   });
 }
 
+function followsRecord(answer: NodeAnswer): boolean {
+  return answer.ok && (answer.value as Members).followsRecord === true;
+}
+
+/** Revokes the key of a member, and resolves to whether it had one. `peers`: what the other members have answered to `members`. */
+async function vacate(node: string, peers: readonly NodeAnswer[], runDir: string): Promise<boolean> {
+  const nodes = peers.map((peer) => peer.node);
+  const unknown = (error: unknown): never => {
+    throw unknownOutcome(
+      `${errorText(error)}; \`systole keys status\` shows whether the key of ${node} is revoked`,
+    );
+  };
+  if (!peers.every(followsRecord)) return revokeKeys([node], runDir, nodes).catch(unknown);
+  const hadKey = await askOwnDaemon<boolean>(runDir, { ask: "has-joined", node });
+  const { ok, reason, mayStillHappen } = await askOwnDaemon<Answer>(runDir, { ask: "vacate", node }).catch(
+    unknown,
+  );
+  if (!ok) throw mayStillHappen === true ? unknown(reason) : new Error(reason);
+  await askNodes(runDir, "nodes", { ask: "members" }, { nodes }).catch(() => undefined);
+  return hadKey;
+}
+
+export interface DeleteOptions extends OperateOptions {
+  readonly force?: boolean;
+  readonly yes?: boolean;
+}
+
 export function deleteNodes(
   written: readonly string[],
-  options: OperateOptions,
+  options: DeleteOptions,
   terminal: Terminal,
 ): Promise<number> {
-  const { runDir } = options;
+  const { runDir, force, yes = false } = options;
   const names = written.map((name) => name.toLowerCase());
   const work = async (): Promise<Answer> => {
+    const question = `If ${names.join(" or ")} still runs, two clusters will serve the same groups, and what was changed there is lost. Have you made sure that each is off?`;
+    if (force === true && (await confirmation({ yes }, false)(question)) !== true)
+      return { ok: false, reason: "cancelled; nothing was changed", changed: false };
     const { nodes } = await statusOf(runDir);
-    const request = { command: "node", edit: { kind: "delete", nodes: names }, stop: true } as const;
+    const keys = await askDaemon(controlSocketPath(runDir), { command: "keys" }, { timeoutMs: ANSWER_MS });
+    const request = { command: "node", edit: { kind: "delete", nodes: names }, stop: true, force } as const;
     const answer = await requestOperation(request, options, terminal);
     if (!answer.ok) return answer;
-    const keys = await askDaemon(controlSocketPath(runDir), { command: "keys" }, { timeoutMs: ANSWER_MS });
-    const revoked = keys.ok && (await revokeKeys(names, runDir).catch(errorText));
-    const unaware = nodes.flatMap(({ name, state }) =>
-      names.includes(name) && state === "dead" ? name : [],
-    );
+    const heard = nodes.flatMap(({ name, state }) => (state === "active" ? name : []));
+    // Nodes of earlier releases, with heartbeat's files or in another mode than `enforce` do not take keys from the record.
+    const revoked =
+      keys.ok &&
+      (await revokeKeys(
+        names,
+        runDir,
+        heard.filter((name) => !names.includes(name)),
+      ).catch(errorText));
+    const changed = answer.changed !== false || revoked === true;
+    const unaware = names.filter((name) => !heard.includes(name));
     const parts = [
       answer.reason,
-      revoked === true ? `the key of ${names.join(" and of ")} is revoked` : revoked,
-      revoked === true && "run `systemctl disable systole` there",
+      typeof revoked === "string"
+        ? revoked
+        : keys.ok &&
+          changed &&
+          `the key of ${names.join(" and of ")} is revoked; run \`systemctl disable systole\` there`,
       keys.ok &&
+        changed &&
         unaware.length > 0 &&
-        `${unaware.join(" and ")} could not be told, and must never start Systole with its old files`,
+        `${unaware.join(" and ")} could not be told, and stops serving only when it reaches a node`,
     ];
     // A daemon of an earlier release has no such service.
     const quorum = await askOwnDaemon<string>(runDir, { ask: "quorum" }).catch(() => "");
-    const reason = `${parts.filter(Boolean).join("; ")}. ${quorum}`.trimEnd();
-    return { ok: true, reason, changed: answer.changed !== false || revoked === true };
+    return { ok: true, reason: `${parts.filter(Boolean).join("; ")}. ${quorum}`.trimEnd(), changed };
   };
   return printResult("node delete", work, options, terminal);
 }
 
-/** On `nodes`, or on all. Resolves to whether any of them had a key. */
+/** Resolves to whether any of `nodes` had a key. */
 async function revokeKeys(
   names: readonly string[],
   runDir: string,
-  nodes?: readonly string[],
+  nodes: readonly string[],
 ): Promise<boolean> {
   let hadKey = false;
   for (const node of names) {

@@ -15,7 +15,8 @@ const RelativePath = v.pipe(
   v.string(),
   v.check((path) => !path.split("/").some((part) => part === "" || part === "..")),
 );
-const Failed = v.object({ say: v.literal("failed"), reason: v.string() });
+/** `isPending`: the cluster may still have the new node. */
+const Failed = v.object({ say: v.literal("failed"), reason: v.string(), isPending: v.optional(v.boolean()) });
 
 const OwnAddress = v.object({
   interface: Name,

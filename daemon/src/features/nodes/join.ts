@@ -9,6 +9,7 @@ import { KeyDirectory, SecretKey } from "@systole/auth-sealed/keys";
 import { type ClusterModel, secretsIn } from "@systole/core";
 import { FileStore } from "@systole/core/node";
 import { errnoOf, errorText, timeLimit, waitFor } from "@systole/core/ports";
+import { unknownOutcome } from "../../kit/exit-codes.js";
 import { orUndefined } from "../../kit/or-undefined.js";
 import { askSecret, confirmation } from "../../kit/questions.js";
 import type { Terminal } from "../../kit/terminal.js";
@@ -20,11 +21,12 @@ import { keyDirectory } from "../../node/config/security.js";
 import { NewcomerFile } from "../../node/host/newcomer-file.js";
 import { askNodes } from "../../node/peers/ask-nodes.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import { loadTrustedKeys } from "../keys/index.js";
+import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
+import { keyIn, keyText } from "../../node/reconfigure/member-keys.js";
 import { type JoinChannel, openChannel } from "./join-channel.js";
 import { type Admitted, expected, type FromMachine, FromNode, type OwnAddress } from "./join-messages.js";
 import { NewNode, type NodePlaces } from "./new-node.js";
-import { addressesIn, firstMedium } from "./offer.js";
+import { firstMedium } from "./offer.js";
 import { type Outcome, report } from "./outcome.js";
 import { quorumSentence } from "./quorum-sentence.js";
 import { checkedToken, tokensIn } from "./tokens.js";
@@ -213,6 +215,8 @@ class Join {
   /** The node's next message, while it is awaited. */
   private next: Promise<FromNode> | undefined;
   private hasEnded = false;
+  /** The cluster may have this node. */
+  private isPending = false;
 
   constructor(private readonly init: JoinInit) {}
 
@@ -226,13 +230,15 @@ class Join {
       // The node answers when it has undone its part.
       const limit = timeLimit(SILENCE_MS);
       while (!this.hasEnded && !limit.aborted) await this.receive(limit).catch(() => undefined);
-      throw error;
+      if (!this.isPending) throw error;
+      throw unknownOutcome(
+        `${errorText(error)}; this machine is as it was, but the cluster may list ${this.init.name} until the inviting node has undone the join; see \`systole status\` there`,
+      );
     }
   }
 
   private async steps(): Promise<Outcome> {
     const { name, node, channel, options, invitesNext, signal } = this.init;
-    const { keyText } = await loadTrustedKeys();
     const own = {
       name,
       key: keyText(this.key.public),
@@ -249,6 +255,7 @@ class Join {
     const model = await node.check(systoleYaml, name);
     await node.takeUnits(model, confirmation(options), true);
     channel.send({ say: "ready" });
+    this.isPending = true;
     node.say(`waiting for every node to check and take the configuration with ${name}`);
     const admitted = expected("admitted", await this.receive(signal));
     await this.install(model, admitted);
@@ -275,7 +282,6 @@ class Join {
   }
 
   private async writeKeys(directory: KeyDirectory, { nodes, revoked }: Admitted): Promise<void> {
-    const { keyIn } = await loadTrustedKeys();
     await directory.writeSecret(this.init.name, [this.key]);
     for (const { node, keys } of revoked) {
       await directory.writePublic(node, keys.map(keyIn));
@@ -288,11 +294,13 @@ class Join {
   private async receive(signal: AbortSignal): Promise<FromNode> {
     this.next ??= this.init.channel.receive(FromNode).catch((error: unknown) => ({
       say: "failed",
+      isPending: this.isPending,
       reason: `the connection to the inviting node was lost: ${errorText(error)}`,
     }));
     const message = await waitFor(this.next, { signal });
     if (message === undefined) throw new Error("interrupted");
     this.next = undefined;
+    if (message.say === "failed") this.isPending &&= message.isPending === true;
     this.hasEnded = message.say === "failed" || message.say === "joined";
     return message;
   }

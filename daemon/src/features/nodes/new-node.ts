@@ -22,7 +22,7 @@ import { controlSocketPath } from "../../node/control/run-directory.js";
 import { agentsOf } from "../../node/plugins/lone-providers.js";
 import { missingSecrets, refusals, unfitResources } from "../../node/plugins/plugin-problems.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import { loadTrustedKeys } from "../keys/index.js";
+import { keyDirectoryOf } from "../../node/reconfigure/member-keys.js";
 import { statusOf } from "./edit-members.js";
 
 export interface NodePlaces {
@@ -39,6 +39,7 @@ const STEP_MS = 180_000;
 const LOOK_EVERY_MS = 100;
 /** What a machine keeps when it joins another cluster. */
 const KEPT_STATE = /^(journal|generation|former-|systole\.log)/;
+const AGREED_FILES = ["systole.yaml.agreed", "quorum.agreed"];
 
 export class NewNode {
   private readonly undoing: (() => Promise<unknown>)[] = [];
@@ -81,7 +82,7 @@ export class NewNode {
   async setAsideFormerCluster(): Promise<void> {
     const { haDir, stateDir } = this.places;
     const state = await readdir(stateDir).catch(() => []);
-    for (const name of ["systole.yaml", "systole.yaml.agreed", "keys"]) await this.setAside(haDir, name);
+    for (const name of ["systole.yaml", ...AGREED_FILES, "keys"]) await this.setAside(haDir, name);
     for (const name of state.filter((one) => !KEPT_STATE.test(one))) await this.setAside(stateDir, name);
     this.undoing.push(() => this.clearState());
     if (existsSync(join(haDir, this.former)))
@@ -99,7 +100,7 @@ export class NewNode {
 
   /** The empty directory for the keys of this configuration. */
   async keyDirectory(model: ClusterModel): Promise<KeyDirectory> {
-    const { path } = (await loadTrustedKeys()).keyDirectoryOf({ model: () => model });
+    const { path } = keyDirectoryOf({ model: () => model });
     await this.setAside(dirname(path), basename(path));
     this.undoing.push(() => rm(path, { recursive: true, force: true }));
     return new KeyDirectory(path);
@@ -268,7 +269,7 @@ export class NewNode {
 
   private async clearState(): Promise<void> {
     const { haDir, stateDir } = this.places;
-    await rm(join(haDir, "systole.yaml.agreed"), { force: true });
+    for (const name of AGREED_FILES) await rm(join(haDir, name), { force: true });
     for (const name of await readdir(stateDir).catch(() => []))
       if (!KEPT_STATE.test(name)) await rm(join(stateDir, name), { recursive: true, force: true });
   }

@@ -6,10 +6,11 @@ import * as v from "valibot";
 import { pause } from "../../kit/until-interrupted.js";
 import { DEFAULT_UDP_PORT } from "../../node/config/cluster-settings.js";
 import type { DaemonContext, Service } from "../../node/peers/service.js";
+import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
 import { Admission, type Members } from "./admission.js";
 import { type Guest, Invitations, newToken } from "./invitations.js";
 import type { Invitation } from "./join-messages.js";
-import { addressesIn, firstMedium } from "./offer.js";
+import { firstMedium } from "./offer.js";
 import { hasQuorum, quorumSentence } from "./quorum-sentence.js";
 import { TOKEN_MS } from "./tokens.js";
 
@@ -26,6 +27,8 @@ const Question = v.variant("ask", [
   v.object({ ask: v.literal("revoke") }),
   /** Answered with `Members`. */
   v.object({ ask: v.literal("members") }),
+  /** Revokes the keys of a member in the cluster record. Answered with an `Answer`. */
+  v.object({ ask: v.literal("vacate"), node: v.string() }),
   /** Answered with a sentence. */
   v.object({ ask: v.literal("quorum") }),
 ]);
@@ -35,7 +38,7 @@ export type Invited = Invitation & { readonly changed: boolean };
 export const nodesService: Service<NodesQuestion> = {
   input: Question,
   forReaders: () => false,
-  answer: (question, context) => {
+  answer: async (question, context) => {
     if (question.ask === "invite") return receptionOf(context).invite(question.tokens, question.forMs);
     if (question.ask === "may-invite")
       return receptionOf(context)
@@ -44,10 +47,15 @@ export const nodesService: Service<NodesQuestion> = {
     if (question.ask === "has-joined") return receptionOf(context).admission.hasJoined(question.node);
     if (question.ask === "revoke") return receptionOf(context).invitations.revoke();
     if (question.ask === "quorum") return quorumSentence(context.model());
+    if (question.ask === "vacate") {
+      const change = { kind: "members", members: { keys: { [question.node]: [] } } } as const;
+      return context.handle.request({ kind: "record", change, recordOnly: true }, context.signal);
+    }
+    await context.requests.shared?.followed();
     const active = context.handle
       .status()
       .nodes.flatMap(({ name, state }) => (state === "active" ? name : []));
-    return { configured: [...context.model().nodes], active } satisfies Members;
+    return { configured: [...context.model().nodes], active, followsRecord: true } satisfies Members;
   },
 };
 

@@ -5,11 +5,11 @@ import { relative, resolve } from "node:path";
 import { type Document, parseDocument } from "yaml";
 import { DEFAULT_UDP_PORT } from "../../node/config/cluster-settings.js";
 import type { SystoleYaml } from "../../node/config/systole-yaml/schema.js";
-import { withListedNodes } from "../../node/reconfigure/edit-systole-yaml.js";
+import { addressesIn, withListedNodes } from "../../node/reconfigure/edit-systole-yaml.js";
 import type { Hello, Offer, OwnAddress } from "./join-messages.js";
 
 /** As they are written in a systole.yaml without errors. */
-type Written = Pick<SystoleYaml, "nodes" | "media">;
+type Written = Pick<SystoleYaml, "media">;
 
 const MAX_FILE_BYTES = 256 * 1024;
 /** The keys whose values can be the paths of secrets and certificates. */
@@ -20,17 +20,6 @@ function holds({ address: own, prefix }: OwnAddress, address: string | undefined
   const network = new BlockList();
   network.addSubnet(own, prefix, family);
   return address !== undefined && network.check(address, family);
-}
-
-/** By the name of the node: its addresses, one for each network. */
-export function addressesIn(systoleYaml: string): ReadonlyMap<string, readonly string[]> {
-  const { nodes = {} } = (parseDocument(systoleYaml).toJS() ?? {}) as Written;
-  return new Map(
-    Object.entries(nodes).map(([name, node]) => [
-      name.toLowerCase(),
-      [node?.address ?? [], node?.addresses ?? []].flat(),
-    ]),
-  );
 }
 
 /** The first UDP medium. Machines join on the TCP port of the same number. */

@@ -37,7 +37,8 @@ export async function report(
     }
     return EXIT_CODES.ok;
   } catch (error) {
-    if (json === true) printJson({ ok: false, changed: false, reason: errorText(error) });
+    const outcome = exitCodeOf(error) === EXIT_CODES.timeout ? { mayStillHappen: true } : { changed: false };
+    if (json === true) printJson({ ok: false, ...outcome, reason: errorText(error) });
     err.write(`systole ${command}: ${sanitize(errorText(error))}\n`);
     return exitCodeOf(error);
   }

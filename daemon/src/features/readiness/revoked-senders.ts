@@ -1,4 +1,4 @@
-// Finds a machine that was deleted or replaced while it was away, and runs its daemon again. It cannot be told, because no node seals frames for it.
+// Finds a machine that was deleted or replaced while it was away, and runs its daemon again. It is told so, but an earlier release ignores that.
 import type { DaemonContext } from "../../node/peers/service.js";
 import { degraded } from "../../node/status/alerts.js";
 import type { Source } from "./source.js";

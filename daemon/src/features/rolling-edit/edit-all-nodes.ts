@@ -69,7 +69,7 @@ async function undone(
     );
   if (failures.length === 0) return { ok: false, reason: `${why}; the edit was undone`, changed: false };
   const reason = `${why}; the edit could not be undone everywhere (${failures.join("; ")}); run the command again when all nodes are up`;
-  return { ok: false, reason, changed: true };
+  return { ok: false, reason, changed: true, mayStillHappen: true };
 }
 
 /** Resolves when the node runs with its edited or restored file, and still has its groups. */

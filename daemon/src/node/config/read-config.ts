@@ -61,6 +61,8 @@ export interface LoadOptions {
   readonly insecure?: boolean | undefined;
   /** The configuration is read for another node, whose secret key is not on this machine. */
   readonly isElsewhere?: boolean;
+  /** A node whose key comes with this configuration. */
+  readonly joining?: string | undefined;
   readonly machine?: Machine | undefined;
   /** Replaces the systole.yaml of the directory. */
   readonly systoleYaml?: GivenFile;
@@ -273,6 +275,7 @@ function checked(reading: Reading, written: Written): LoadedConfig {
     machine,
   });
   const sealing = sealingChoice(systoleYaml, haDirectory, machine);
+  const keyless = [self.name, options.joining ?? self.name];
   const authKeys = written.readKeys();
   keysFile.check((found) => checkCrc(authKeys, security.allowsCrc || sealing.mode === "enforce", found));
   const lookup = lookupOn(machine, haDirectory);
@@ -292,7 +295,7 @@ function checked(reading: Reading, written: Written): LoadedConfig {
       { deadMs: timings?.deadMs ?? 0, device: cluster.watchdog?.value, isMissing },
       found,
     );
-    if (options.isElsewhere !== true) checkSealing(sealing, self.name, cluster, systoleYaml.place, found);
+    if (options.isElsewhere !== true) checkSealing(sealing, keyless, cluster, systoleYaml.place, found);
     checkReaders(systoleYaml, machine, found);
     for (const [one, value] of settingsIn(settings)) {
       const place = (...path: readonly PropertyKey[]): Position => systoleYaml.place(one.key, ...path);

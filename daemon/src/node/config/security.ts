@@ -40,10 +40,10 @@ export function keyDirectory(haDirectory: string): string {
   return join(haDirectory, "keys");
 }
 
-/** Checks that there is a key of every node, and that others can neither read nor replace the files. */
+/** Checks that there is a key of every node that is not `exempt`, and that others can neither read nor replace the files. */
 export function checkSealing(
   choice: SealingChoice,
-  self: string,
+  exempt: readonly string[],
   { nodes }: Pick<ClusterSettings, "nodes">,
   place: SystoleSettings["place"],
   problems: Problems,
@@ -60,7 +60,9 @@ export function checkSealing(
     () => directory.readSecret(),
     (message) => problems.error(at, "keys.own-invalid", message),
   );
-  const missing = nodes.map(({ value }) => value).filter((node) => node !== self && !known.nodes.has(node));
+  const missing = nodes
+    .map(({ value }) => value)
+    .filter((node) => !exempt.includes(node) && !known.nodes.has(node));
   for (const node of missing) {
     const advice = `copy ${node}.pub from ${node} to ${choice.directory}`;
     if (known.revoked.some((one) => one.node === node)) {

@@ -3,6 +3,7 @@ import type { ClusterModel, FenceDesk, PluginUse, TransportRenewal } from "@syst
 import type {
   ClusterAccess,
   KeyRequest,
+  MemberChange,
   NodeRequest,
   OperatorRequest,
   PlacementRules,
@@ -21,7 +22,7 @@ export interface Answer {
   readonly ok: boolean;
   /** A sentence for people. */
   readonly reason: string;
-  /** The request may still take effect later. Absent: it will not. */
+  /** The request may have taken effect, in whole or in part, or may do so later. Absent: it never does. */
   readonly mayStillHappen?: boolean;
   /** False: everything was as requested already. Absent: the request does not tell. */
   readonly changed?: boolean;
@@ -59,8 +60,10 @@ export interface ClusterHandle {
    * `agreed`: the configuration text in the cluster record that this change applies.
    */
   reconfigure(model: ClusterModel, agreed?: string): Promise<void>;
-  /** Calls `listener` when the cluster record has a new configuration. */
-  onAgreed(listener: () => void): void;
+  /** Calls `listener` when the cluster record may have changed. */
+  onRecord(listener: () => void): void;
+  /** Calls `listener` when a peer says that it has deleted this node, or revoked its key. */
+  onExpelled(listener: () => void): void;
   /** Messages from and to the daemons of the other nodes. */
   readonly access: Pick<ClusterAccess, "watch" | "send">;
   /**
@@ -84,10 +87,16 @@ export interface ClusterHandle {
 export interface DaemonRequests {
   /** A peer can `apply` a configuration to this node, and so run programs here. Absent: false. */
   readonly acceptsApply?: () => boolean;
+  readonly shared?: {
+    /** As `RunningConfiguration.unapplied`. */
+    unapplied(): Promise<"shared" | "quorum" | undefined>;
+    /** Resolves when this node uses the configuration and the keys in its record. */
+    followed(): Promise<void>;
+  };
   /** Returns what another configuration would change. Changes nothing. */
-  plan(systoleYaml: PlanQuestion["systoleYaml"]): Promise<PlanDocument>;
-  /** Applies another configuration on every node, or on none. */
-  apply(systoleYaml: PlanQuestion["systoleYaml"], signal: AbortSignal): Promise<Answer>;
+  plan(systoleYaml: PlanQuestion["systoleYaml"], overwrite?: boolean): Promise<PlanDocument>;
+  /** Applies another configuration on every node, or on none. `overwrite`: the file wins where it conflicts with another change. */
+  apply(systoleYaml: PlanQuestion["systoleYaml"], signal: AbortSignal, overwrite?: boolean): Promise<Answer>;
   /** Adds or deletes nodes, or changes weight or site of one, on all nodes. */
   editNodes(edit: NodeEdit, signal: AbortSignal): Promise<Answer>;
   /** Reads the configuration and the keys again. */
@@ -104,8 +113,10 @@ export interface NodeEdit {
   readonly edit: NodeRequest;
   /** Of nodes that are added, by name. */
   readonly addresses?: undefined | Readonly<Record<string, readonly string[]>>;
-  /** The nodes agree on a configuration with the change, even if they have not shared one so far. */
-  readonly isShared?: boolean;
+  /** Recorded in the same change. The nodes then agree on a configuration, even if they have not shared one so far. */
+  readonly members?: MemberChange;
+  /** The operator vouches that the nodes to delete are off. */
+  readonly force?: undefined | boolean;
   /** Nodes that are deleted, and still run, are stopped first. */
   readonly stop?: undefined | boolean;
 }

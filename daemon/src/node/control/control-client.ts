@@ -24,6 +24,16 @@ interface AskOptions {
   readonly timeoutMs: number;
   /** After `stop`: wait until the daemon has ended and closes the connection. */
   readonly untilClosed?: boolean;
+  /** The request changes something, so that its outcome is unknown without an answer. */
+  readonly changes?: boolean;
+}
+
+function interrupted(path: string, cause: Error): SystoleError {
+  const message = `the connection to the daemon at ${path} ended without an answer; the request may still take effect, see \`systole status\` on any node`;
+  return new SystoleError("CONTROL_UNREACHABLE", message, {
+    cause,
+    details: { exitCode: EXIT_CODES.timeout },
+  });
 }
 
 function unreachable(path: string, error: Error): SystoleError {
@@ -143,11 +153,15 @@ function exchange(
       tooLong: () => settle(() => reject(unreachable(path, new Error("its answer is too long")))),
     });
     socket.on("data", (bytes) => lines.push(bytes));
-    socket.on("error", (error) => settle(() => reject(unreachable(path, error))));
+    let isSent = false;
+    const lost = (error: Error): SystoleError =>
+      isSent && options.changes === true ? interrupted(path, error) : unreachable(path, error);
+    socket.on("connect", () => (isSent = true));
+    socket.on("error", (error) => settle(() => reject(lost(error))));
     socket.on("close", () => {
       const answer = response;
       if (answer !== undefined) settle(() => resolve(answer));
-      else settle(() => reject(unreachable(path, new Error("it closed the connection without an answer"))));
+      else settle(() => reject(lost(new Error("it closed the connection without an answer"))));
     });
     socket.write(`${JSON.stringify(request)}\n`);
   });

@@ -179,7 +179,7 @@ export class ControlServer {
           : { ...good, answers };
       }
       if (request.command === "plan")
-        return { ...good, plan: await attached.requests.plan(request.systoleYaml) };
+        return { ...good, plan: await attached.requests.plan(request.systoleYaml, request.overwrite) };
       if (isFenceQuestion(request)) {
         const fence = await fenceDocument(handle, request);
         return fence === undefined ? failure("refused", unknownPeer(handle)) : { ...good, fence };
@@ -316,7 +316,7 @@ function perform(
     case "restart-daemon":
       return requests.restart();
     case "apply":
-      return requests.apply(operation.systoleYaml, signal);
+      return requests.apply(operation.systoleYaml, signal, operation.overwrite);
     case "node":
       return requests.editNodes(operation, signal);
     case "stop":

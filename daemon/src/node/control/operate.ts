@@ -1,6 +1,7 @@
 // Commands that request an operation from the running daemon, such as `systole standby`. Each returns when the operation is done.
 import { durationText } from "@systole/core/durations";
-import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { errorText } from "@systole/core/errors";
+import { EXIT_CODES, exitCodeOf } from "../../kit/exit-codes.js";
 import { sanitize, widthOf, type Output, type Terminal } from "../../kit/terminal.js";
 import type { StatusDocument } from "../status/status-schema.js";
 import type { ControlResponse } from "./answer-schema.js";
@@ -40,16 +41,25 @@ export async function requestOperation(
     return askOperating(
       options.runDir,
       { ...request, timeoutMs },
-      { timeoutMs: timeoutMs + CLIENT_GRACE_MS, untilClosed: endsDaemon(request) },
+      { timeoutMs: timeoutMs + CLIENT_GRACE_MS, untilClosed: endsDaemon(request), changes: true },
     ).finally(endProgress);
   };
   const answer = await (request.command === "restart-daemon"
     ? restartDaemon(ask, options.runDir, timeoutMs)
     : ask());
-  if (!answer.ok) return { ok: false, reason: answer.reason, mayStillHappen: answer.code === "timeout" };
-  if (answer.resultFollows === true) return { ok: false, reason: ENDED };
+  if (!answer.ok) return failureOf(answer);
+  if (answer.resultFollows === true) return { ok: false, reason: ENDED, mayStillHappen: true };
   const { reason = "done", changed } = answer;
   return { ok: true, reason, ...(changed !== undefined && { changed }) };
+}
+
+/** A daemon that stops or fails during an operation does not know its outcome. */
+export function failureOf({ code, reason }: ControlResponse & { readonly ok: false }): Answer {
+  if (code !== "timeout" && code !== "stopping" && code !== "internal") return { ok: false, reason };
+  const advice = reason.includes("`systole ")
+    ? ""
+    : "; `systole status` on any node shows whether it has taken effect";
+  return { ok: false, reason: reason + advice, mayStillHappen: true };
 }
 
 /** Does the work of a command, prints its answer as a sentence or as JSON, and returns the exit code. */
@@ -60,9 +70,14 @@ export async function printResult(
   terminal: Terminal,
 ): Promise<number> {
   const beganMs = performance.now();
-  const { ok, reason, changed, mayStillHappen } = await work();
+  const { ok, reason, changed, mayStillHappen } = await work().catch((error: unknown): Answer => {
+    if (exitCodeOf(error) !== EXIT_CODES.timeout) throw error;
+    return { ok: false, reason: errorText(error), mayStillHappen: true };
+  });
   const tookMs = Math.round(performance.now() - beganMs);
-  if (json === true) terminal.out.write(`${JSON.stringify({ ok, reason, tookMs, changed })}\n`);
+  const outcome =
+    !ok && mayStillHappen === true ? { changed: changed || undefined, mayStillHappen } : { changed };
+  if (json === true) terminal.out.write(`${JSON.stringify({ ok, reason, tookMs, ...outcome })}\n`);
   else if (ok) terminal.out.write(`${sanitize(reason)}\n`);
   if (ok) return EXIT_CODES.ok;
   terminal.err.write(`systole ${command}: ${sanitize(reason)}\n`);

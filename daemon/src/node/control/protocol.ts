@@ -98,11 +98,12 @@ export type RecordOperation = v.InferOutput<typeof RecordOperation>;
 
 /** A configuration in place of the systole.yaml that the daemon reads. Absent: that file. */
 const systoleYaml = v.optional(v.object({ path: text(MAX_PATH), text: v.string() }));
-const PlanQuestion = v.object({ command: v.literal("plan"), systoleYaml });
+const overwrite = v.optional(v.boolean());
+const PlanQuestion = v.object({ command: v.literal("plan"), systoleYaml, overwrite });
 export type PlanQuestion = v.InferOutput<typeof PlanQuestion>;
 
 const CHANGE_OPERATIONS = [
-  v.object({ command: v.literal("apply"), systoleYaml, timeoutMs }),
+  v.object({ command: v.literal("apply"), systoleYaml, overwrite, timeoutMs }),
   v.object({ command: v.literal("reload"), timeoutMs }),
 ] as const;
 
@@ -161,6 +162,7 @@ export const ControlRequest = v.variant("command", [
     edit: NodeEdit,
     addresses: v.optional(v.record(Name, v.pipe(v.array(ResourceName), v.maxLength(MAX_ADDRESSES)))),
     stop: v.optional(v.boolean()),
+    force: v.optional(v.boolean()),
     timeoutMs,
   }),
   v.object({ command: v.literal("stop"), timeoutMs }),

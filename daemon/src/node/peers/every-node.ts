@@ -1,18 +1,12 @@
 // For commands that change all nodes step by step: a step counts only when every node has done it.
+import { SystoleError } from "@systole/core/errors";
 import type * as v from "valibot";
 import { checked, unansweredAmong, unansweredSentences } from "../control/call-answers.js";
 import type { Answer } from "../control/cluster-handle.js";
 import { askNodes, type AskNodesOptions } from "./ask-nodes.js";
 
 /** Why such a command cannot go on. */
-export class StepFailure extends Error {
-  constructor(
-    message: string,
-    readonly mayStillHappen = false,
-  ) {
-    super(message);
-  }
-}
+export class StepFailure extends Error {}
 
 /** Returns the answers by node, this node's first. Throws `StepFailure` if a node refuses or does not answer, and what `askNodes` throws. */
 export async function askEveryNode<Value>(
@@ -29,10 +23,7 @@ export async function askEveryNode<Value>(
     ...unansweredSentences(missing.filter(({ code }) => code !== "failed")),
     ...missing.flatMap(({ node, code, reason }) => (code === "failed" ? `${node}: ${reason}` : [])),
   ];
-  throw new StepFailure(
-    sentences.join("; "),
-    missing.some(({ code }) => code === "timeout"),
-  );
+  throw new StepFailure(sentences.join("; "));
 }
 
 /** Turns a `StepFailure` into a refusal. `work` calls `begin` before its first change, so that the refusal can say what is left to do. */
@@ -41,9 +32,9 @@ export async function inSteps(work: (begin: () => void) => Promise<Answer>): Pro
   try {
     return await work(() => (hasBegun = true));
   } catch (error) {
-    if (!(error instanceof StepFailure)) throw error;
-    const { message, mayStillHappen } = error;
+    if (!(error instanceof StepFailure || (hasBegun && error instanceof SystoleError))) throw error;
+    const { message } = error;
     if (!hasBegun) return { ok: false, reason: `nothing was changed: ${message}`, changed: false };
-    return { ok: false, reason: `${message}; run the command again to finish`, mayStillHappen };
+    return { ok: false, reason: `${message}; run the command again to finish`, mayStillHappen: true };
   }
 }

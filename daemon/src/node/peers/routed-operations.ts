@@ -46,7 +46,7 @@ export async function route(
   );
   if (answer.ok) return { ...answer.value, reason: `on ${node}: ${answer.value.reason}` };
   const reason = `no answer from ${node}: ${answer.reason}`;
-  if (answer.code === "lost")
+  if (answer.code === "lost" || answer.code === "timeout")
     return { ok: false, reason: `${reason}; \`systole status\` shows the result`, mayStillHappen: true };
   const runs = answer.code !== "dead" && answer.code !== "unknown-node";
   return { ok: false, reason: runs ? `${reason}; run the command on ${node}` : reason };

@@ -54,7 +54,12 @@ function record(configuration?: string): void {
 
 function agreement(by = examine): Agreement {
   const log = loggerOf((level, name) => void logged.push(`${level} ${name}`));
-  return new Agreement({ handle: cluster, configuration: runningIn(made.path, log, by), log });
+  return new Agreement({
+    handle: cluster,
+    configuration: runningIn(made.path, log, by),
+    log,
+    followKeys: async () => undefined,
+  });
 }
 
 async function applied(given: GivenFile | undefined): Promise<Answer> {
@@ -72,13 +77,24 @@ describe("systole apply", () => {
       reason: "every node except cluster1 (not heard) uses the new configuration: other added",
     });
     expect(cluster.requests).toEqual([
-      { kind: "record", change: { kind: "configuration", text: GIVEN.text } },
+      { kind: "record", change: { kind: "configuration", text: GIVEN.text, base: "", members: {} } },
     ]);
     expect(await applied({ ...GIVEN, text: GIVEN.text.replace("nginx", "nginy") })).toMatchObject({
       ok: false,
       reason: expect.stringMatching(/^nothing was changed: \/new.yaml:7: there is no agent for "nginy"/),
     });
     expect(cluster.requests).toHaveLength(1);
+  });
+
+  it("is refused if another configuration was recorded since the file was examined", async () => {
+    record();
+    const [proposal, nodes] = [await runningIn(made.path).consider(GIVEN), agreement()];
+    record(FILE);
+    expect(await nodes.apply(proposal, SIGNAL)).toEqual({
+      ok: false,
+      reason: expect.stringContaining("meanwhile"),
+    });
+    expect(cluster.requests).toEqual([]);
   });
 
   it("is refused in a cluster without a record, and the answer says to copy the files", async () => {
@@ -168,6 +184,30 @@ describe("the shared configuration", () => {
     const { isPossible } = agreement((...request) => ((isExamined = true), examine(...request)));
     await expect.poll(() => cluster.followed).toEqual([GIVEN.text]);
     expect([isPossible, isExamined, cluster.stops]).toEqual([false, false, 0]);
+  });
+
+  it.each([
+    ["is recorded by the leader", "", 1],
+    ["is left to the operator if they conflict", MORE.replace("221", "228"), 0],
+  ])("of two sides runs the groups of both, and %s", async (_what, more, requests) => {
+    record();
+    const other = {
+      by: "cluster1",
+      value: `${FILE}${more}  third: { resources: [10.10.180.229/24/eth0] }\n`,
+    };
+    const conflicts = { configuration: { kept: { by: "master", value: GIVEN.text }, other, base: FILE } };
+    const shared = {
+      record: { ...EMPTY_RECORD, configuration: GIVEN.text, conflicts },
+      agreement: { by: "merge", voters: [], leader: "master" },
+    } as const;
+    cluster.current = { ...cluster.current, policy: { ...cluster.current.policy, ...shared } };
+    const nodes = agreement();
+    await nodes.caughtUp();
+    await nodes.recordUnited(SIGNAL);
+    expect(cluster.reconfigured.map(({ groups }) => groups.length)).toEqual([3]);
+    expect(cluster.requests).toMatchObject(
+      [{ change: { text: file(), base: GIVEN.text } }].slice(0, requests),
+    );
   });
 
   it("stops a node that cannot use it", async () => {

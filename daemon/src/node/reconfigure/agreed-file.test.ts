@@ -19,13 +19,13 @@ groups: { web: { resources: [nginx, cache] } }
 resources: { cache: { agent: "systemd:cache" } }
 `;
 
-const init = { self: "alpha", own: OWN, agreed: AGREED, before: undefined };
+const init = { own: OWN, agreed: AGREED };
 
 it("replaces groups and their resources, and keeps other settings with their comments", () => {
   const merged = agreedFile(init);
   expect(parse(merged)).toEqual({
     preset: "vm",
-    nodes: { alpha: { address: "192.0.2.1" }, bravo: { site: "south" } },
+    nodes: { alpha: { address: "198.51.100.1" }, bravo: { site: "south" } },
     groups: { web: { resources: ["nginx", "cache"] } },
     resources: { cache: { agent: "systemd:cache" } },
   });
@@ -46,16 +46,13 @@ it("uses the shared text unchanged if only groups and nodes differ", () => {
   expect(agreedFile({ ...init, own })).toBe(AGREED);
 });
 
-it("adds and deletes shared nodes, and keeps nodes that an operator has added to the file", () => {
+it("adds and deletes shared nodes, and keeps only those of the file that it is told to", () => {
   const [three, four] = [AGREED, AGREED.replace("bravo:", "delta: , bravo:")];
   const nodesOf = (changes: Partial<Parameters<typeof agreedFile>[0]>): readonly string[] =>
     Object.keys((parse(agreedFile({ ...init, ...changes })) as { nodes: object }).nodes);
-  expect(nodesOf({ own: three, agreed: four, before: three })).toContain("delta");
-  expect(nodesOf({ own: four, agreed: three, before: four })).not.toContain("delta");
-  expect(nodesOf({ own: four, agreed: three, before: three })).toContain("delta");
-  expect(nodesOf({ own: four, agreed: three })).toContain("delta");
-  // A node cannot use a configuration that does not contain it.
-  expect(nodesOf({ self: "delta", own: four, agreed: three, before: four })).toContain("delta");
+  expect(nodesOf({ own: three, agreed: four })).toContain("delta");
+  expect(nodesOf({ own: four, agreed: three })).not.toContain("delta");
+  expect(nodesOf({ own: four, agreed: three, kept: ["delta"] })).toContain("delta");
 });
 
 it("treats files as equal if they differ only in comments, formatting or keys", () => {

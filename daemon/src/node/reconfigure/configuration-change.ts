@@ -8,7 +8,7 @@ import {
   type PluginUse,
   type TransportRenewal,
 } from "@systole/core";
-import type { SealMode } from "@systole/core/ports";
+import type { NodeView, SealMode } from "@systole/core/ports";
 import type { GivenFile } from "../config/config-file.js";
 import type { EffectiveValue } from "../config/effective-values.js";
 import { withoutSettings } from "../config/feature-settings.js";
@@ -17,7 +17,8 @@ import type { GoodConfig, LoadedConfig, LoadOptions } from "../config/read-confi
 import type { UsableKeys } from "../config/signing-keys.js";
 import type { ClusterHandle } from "../control/cluster-handle.js";
 import type { ListedNodes } from "./edit-systole-yaml.js";
-import type { GroupChange } from "./examine.js";
+import type { GroupChange } from "./group-changes.js";
+import type { Lineage } from "./lineage.js";
 
 /** The configuration that a daemon runs with. */
 export interface Running {
@@ -27,6 +28,8 @@ export interface Running {
   readonly systoleYamlText?: string;
   /** It is the whole configuration; there is no ha.cf. */
   readonly isWhole: boolean;
+  /** The agreed text whose shared settings it has. */
+  readonly agreed?: string | undefined;
 }
 
 export interface ExamineRequest {
@@ -40,6 +43,14 @@ export interface ExamineRequest {
   readonly nodes?: ListedNodes;
   /** This node took part in the check: `running` was the agreed configuration until now. */
   readonly wasAsked?: boolean;
+  /** A node whose key comes with this configuration. */
+  readonly joining?: string | undefined;
+  /** With `isForAll`: the text that the other side of a partition has agreed on. Its changes are taken too, except where they conflict. */
+  readonly rival?: { readonly text: string; readonly base: string } | undefined;
+  /** The file is an operator's, and is merged with what was applied since its base. Says what a conflict does. */
+  readonly onConflict?: "refuse" | "overwrite";
+  /** Absent: the nodes have agreed on nothing yet, or the daemon is of an earlier release. */
+  readonly lineage?: Lineage | undefined;
   /** When the daemon started, by the wall clock. Absent: it looks for new code of its plugins itself. */
   readonly startedAtMs?: number;
 }
@@ -65,8 +76,17 @@ export interface Examined {
   readonly change?: Change;
   /** The new text of this node's systole.yaml when it follows the agreement. Absent: the file stays. */
   readonly file?: string;
-  /** `file` has other nodes or addresses than the running configuration. */
+  /** The text that `file` replaces, and whether that has edits. */
+  readonly fileBefore?: string;
+  readonly isEdited?: boolean;
+  /** The quorum settings with which this node follows the agreement. */
+  readonly quorum?: unknown;
+  /** For daemons of earlier releases: `file` is to be written even if no group changes. */
   readonly hasOtherNodes?: boolean;
+  /** The agreed text with the changes of `rival`. */
+  readonly united?: { readonly text: string; readonly hasConflicts: boolean };
+  /** The operator's file lacked changes that were applied since its base. */
+  readonly wasMerged?: boolean;
   /** The file that is there has changes that were never agreed on. */
   readonly hasUnagreed?: boolean;
   /** `file` differs from the one that is there, and cannot be written. */
@@ -164,8 +184,10 @@ export function obstaclesInCluster(
   const living = nodes.filter(({ kind, state }) => kind === "normal" && state !== "dead");
   const added = model.nodes.filter((name) => !running.nodes.includes(name));
   const deleted = running.nodes.filter((name) => !model.nodes.includes(name));
+  // An active node has waited for all its peers, except those that were added since.
+  const isNeverHeard = ({ state }: NodeView): boolean => state === "init" && nodes[0]?.state === "active";
   const inSettings = new Problems(settingsPath);
-  for (const name of deleted.filter((one) => living.some((node) => node.name === one)))
+  for (const name of deleted.filter((one) => living.some((node) => node.name === one && !isNeverHeard(node))))
     inSettings.error(
       WHOLE_FILE,
       "change.needs-restart",

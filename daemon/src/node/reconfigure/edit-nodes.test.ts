@@ -63,13 +63,13 @@ function nodes(states: Readonly<Record<string, NodeView["state"]>>, hasRecord = 
 
 function edit(request: NodeEdit): ReturnType<NodeEdits["edit"]> {
   const [handle, configuration, log] = [cluster, runningIn(made.path), recordingLogger()];
-  const agreement = new Agreement({ handle, configuration, log });
+  const agreement = new Agreement({ handle, configuration, log, followKeys: async () => undefined });
   return new NodeEdits({
     handle,
     configuration,
     agreement,
     log,
-    newcomer: { write: async () => undefined },
+    newcomer: { exists: () => false, write: async () => undefined },
   }).edit(request, SIGNAL);
 }
 
@@ -85,6 +85,8 @@ it("adds a new node with its address to the shared configuration", async () => {
   });
   const change = {
     kind: "configuration",
+    base: "",
+    members: { add: ["delta"] },
     text: FILE.replace(".222 }\n", ".222 }\n  delta: { address: 10.10.180.9 }\n"),
   };
   expect(cluster.requests).toEqual([{ kind: "record", change }]);
@@ -111,22 +113,30 @@ it("stops a running node before it deletes it, also from the shared configuratio
   nodes({ master: "active", cluster1: "active" });
   const answer = edit({ edit: { kind: "delete", nodes: ["cluster1"] }, stop: true });
   await expect.poll(() => sent.map(({ to }) => to)).toEqual(["cluster1"]);
-  expect(cluster.edits).toEqual([]);
-  cluster.answerEdit = () => {
-    nodes({ master: "active" });
-    return { ok: true, reason: "deleted" };
-  };
+  expect(cluster.requests).toEqual([]);
   nodes({ master: "active", cluster1: "dead" });
-  expect(await answer).toMatchObject({ ok: true, changed: true });
-  expect(cluster.edits).toEqual([{ kind: "delete", nodes: ["cluster1"] }]);
-  const [request] = cluster.requests;
-  expect(JSON.stringify(request)).not.toContain("cluster1");
+  expect(await answer).toMatchObject({ ok: true });
+  const change = { text: expect.not.stringContaining("cluster1"), members: { delete: ["cluster1"] } };
+  expect([cluster.requests, cluster.edits]).toMatchObject([[{ change }], []]);
+});
+
+it("deletes nodes without a majority only by force, and does not advise that", async () => {
+  nodes({ master: "active", cluster1: "dead" });
+  cluster.current = {
+    ...cluster.current,
+    policy: { ...cluster.current.policy, agreement: { by: "consensus", voters: [] } },
+  };
+  cluster.answer = async (request) => ({ ok: JSON.stringify(request).includes('"force":true'), reason: "" });
+  const request = { edit: { kind: "delete", nodes: ["cluster1"] }, stop: true } as const;
+  expect(await edit(request)).toMatchObject({ ok: false, reason: expect.not.stringMatching(/force|delete/) });
+  expect([cluster.requests, cluster.edits]).toMatchObject([[{ change: { kind: "barrier" } }], []]);
+  expect(await edit({ ...request, force: true })).toMatchObject({ ok: true });
 });
 
 it("refuses to delete a node while another node is down, and refuses to delete this node", async () => {
   nodes({ master: "active", cluster1: "active", third: "dead" });
   const { reason } = await edit({ edit: { kind: "delete", nodes: ["cluster1"] }, stop: true });
-  expect(reason).toMatch(/^third does not run/);
+  expect(reason).toMatch(/needs third, which is not heard/);
   expect(sent).toEqual([]);
   expect((await edit({ edit: { kind: "delete", nodes: ["master"] }, stop: true })).reason).toContain(
     "this node",
@@ -142,7 +152,7 @@ it("stops the daemon of a deleted node when it is asked to", async () => {
   expect(textField(request.message, "t")).toBe("systole_stop");
   expect(cluster.stops).toBe(0);
   tell({ kind: "message.heard", from: "cluster1", message: request.message });
-  expect(cluster.stops).toBe(1);
+  await expect.poll(() => cluster.stops).toBe(1);
   nodes({ master: "active" });
   await asking;
 });

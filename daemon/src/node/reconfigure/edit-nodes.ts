@@ -1,5 +1,14 @@
 // `systole node add` and `systole node delete` on a running cluster: changes the cluster and the systole.yaml that all nodes agree on.
-import { textField, textMessage, type Logger, type NodeRequest } from "@systole/core/ports";
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  textField,
+  textMessage,
+  timeLimit,
+  type Logger,
+  type MemberChange,
+  type NodeRequest,
+  type RecordChange,
+} from "@systole/core/ports";
 import { errorsAmong, sentenceOf } from "../config/problem.js";
 import type { Answer, ClusterHandle, NodeEdit } from "../control/cluster-handle.js";
 import { type Agreement, unheardNodes } from "./agree-on-configuration.js";
@@ -11,32 +20,54 @@ interface NodeEditsInit {
   readonly configuration: RunningConfiguration;
   readonly agreement: Agreement;
   readonly log: Logger;
-  readonly newcomer: { write(): Promise<void> };
+  readonly newcomer: { exists(): boolean; write(): Promise<void> };
 }
 
 /** The message that asks a daemon to stop its groups and end. */
 const STOP_WORD = "systole_stop";
 const LOOK_EVERY_MS = 200;
+/** An election takes less. */
+const LEADER_MS = 10_000;
 
 export class NodeEdits {
+  private isRetiring = false;
+  private wasDeleted = false;
+
   constructor(private readonly init: NodeEditsInit) {
     init.handle.access.watch((happening) => {
       if (happening.kind !== "message.heard" || textField(happening.message, "t") !== STOP_WORD) return;
       void this.retire(happening.from);
     });
+    init.handle.onExpelled(() => {
+      if (!init.newcomer.exists()) void this.retire("a peer");
+    });
   }
 
-  async edit(
-    { edit, addresses = {}, stop = false, isShared = false }: NodeEdit,
-    signal: AbortSignal,
-  ): Promise<Answer> {
+  /** Ends this node if the record has deleted it, and forgets deleted nodes that a peer's older list has brought back. */
+  followRecord(): void {
+    const { handle, agreement, configuration, newcomer } = this.init;
+    const { self, nodes, policy } = handle.status();
+    if (agreement.agreed === undefined) return;
+    const deleted = Object.keys(policy.record?.deleted ?? {});
+    // A machine that is added again starts with the record in which it was deleted.
+    if (!deleted.includes(self)) this.wasDeleted = false;
+    else if (!(this.wasDeleted ||= newcomer.exists())) void this.retire("the cluster record");
+    const stale = nodes.filter(
+      ({ name }) => deleted.includes(name) && !configuration.model.nodes.includes(name),
+    );
+    if (stale.length > 0)
+      void handle.editNodes({ kind: "delete", nodes: stale.map(({ name }) => name), isDecided: true });
+  }
+
+  async edit(request: NodeEdit, signal: AbortSignal): Promise<Answer> {
+    const { edit } = request;
     if (edit.kind === "weight" || edit.kind === "site") return this.tell(edit);
     const names = [...new Set(edit.nodes.map((name) => name.toLowerCase()))];
-    await this.init.configuration.settled();
+    await this.init.agreement.caughtUp();
     const before = this.listed();
     const answer = await (edit.kind === "add"
-      ? this.add(names, addresses, isShared, signal)
-      : this.delete(names, stop, signal));
+      ? this.add(names, request, signal)
+      : this.delete(names, request, signal));
     return { ...answer, changed: this.listed() !== before };
   }
 
@@ -47,15 +78,17 @@ export class NodeEdits {
     return JSON.stringify([handle.status().nodes.map(({ name }) => name), nodes, providers.transports]);
   }
 
-  /** With sealed frames the peers cannot tell this node later that it was deleted, because they no longer accept its key. */
+  /** Stops this node. It serves nothing from then on until its peers accept it again. */
   private async retire(by: string): Promise<void> {
     const { handle, log, newcomer } = this.init;
-    const advice = "this node was deleted from the cluster; to add it again, run `systole invite` on a node";
+    if (this.isRetiring) return;
+    this.isRetiring = true;
+    const advice =
+      "this node was deleted from the cluster, or its key was revoked; to add it again, run `systole invite` on a node";
     log.warn("daemon.deleted", { by, advice });
-    if (handle.status().keys !== undefined)
-      await newcomer
-        .write()
-        .catch((error: unknown) => log.error("state.write-failed", { name: "newcomer", error }));
+    await newcomer
+      .write()
+      .catch((error: unknown) => log.error("state.write-failed", { name: "newcomer", error }));
     await handle.stop();
   }
 
@@ -75,41 +108,168 @@ export class NodeEdits {
 
   private async add(
     names: readonly string[],
-    addresses: NonNullable<NodeEdit["addresses"]>,
-    isShared: boolean,
+    { addresses = {}, members }: NodeEdit,
     signal: AbortSignal,
   ): Promise<Answer> {
     const { agreement, configuration } = this.init;
-    if (!agreement.isWhole && !isShared)
+    if (!agreement.isWhole && members === undefined) {
+      const { deleted = {} } = this.init.handle.status().policy.record ?? {};
+      const again = names.filter((name) => Object.hasOwn(deleted, name));
+      const recorded =
+        again.length > 0
+          ? await this.record({ kind: "members", members: { add: again } }, signal)
+          : undefined;
+      if (recorded?.ok === false) return recorded;
       return withAdvice(
         await this.tell({ kind: "add", nodes: names }),
         "also add it to the configuration files of every node",
       );
+    }
     const add = Object.fromEntries(names.map((name) => [name, addresses[name] ?? []]));
     const next = `copy ${configuration.path} and the key to the new node, start its daemon, and see in \`systole status\` whether it joins`;
-    return withAdvice(await this.agreeOn({ add }, signal), next);
+    return withAdvice(await this.agreeOn({ add }, members ?? {}, signal), next);
   }
 
-  private async delete(names: readonly string[], stop: boolean, signal: AbortSignal): Promise<Answer> {
-    const refusal = (await this.whyNeeded(names)) ?? (stop ? await this.stopped(names, signal) : undefined);
+  private async delete(names: readonly string[], request: NodeEdit, signal: AbortSignal): Promise<Answer> {
+    const { self } = this.init.handle.status();
+    if (names.includes(self))
+      return { ok: false, reason: `${self} is this node; run the command on another node` };
+    const all = this.members();
+    const unknown = names.filter((name) => !all.includes(name));
+    if (unknown.length > 0) {
+      const answer = await this.tell({ kind: "delete", nodes: unknown });
+      if (!answer.ok || unknown.length === names.length) return answer;
+    }
+    const gone = names.filter((name) => all.includes(name));
+    const needed = await this.whyNeeded(gone);
+    if (needed !== undefined) return { ok: false, reason: needed };
+    // Running nodes go one at a time, so that the others never lose their majority.
+    const running = this.heard(gone);
+    const [first = [], ...others] = [
+      gone.filter((name) => !running.includes(name)),
+      ...running.map((name) => [name]),
+    ].filter(({ length }) => length > 0);
+    let answer = await this.deleteTogether(first, request, signal);
+    for (const next of answer.ok ? others : []) {
+      const { ok, reason } = await this.deleteTogether(next, request, signal);
+      if (!ok)
+        return { ok, reason: `${answer.reason}; but for ${next.join()} ${reason}`, mayStillHappen: true };
+      answer = { ok, reason: `${answer.reason}; ${next.join()} is deleted too` };
+    }
+    return answer;
+  }
+
+  private async deleteTogether(
+    gone: readonly string[],
+    request: NodeEdit,
+    signal: AbortSignal,
+  ): Promise<Answer> {
+    const { handle, agreement, configuration } = this.init;
+    const { policy } = handle.status();
+    const isShared = agreement.isWhole && gone.some((name) => configuration.model.nodes.includes(name));
+    const isRecorded = isShared || gone.some((name) => Object.hasOwn(policy.record?.members ?? {}, name));
+    const running = request.stop === true ? this.heard(gone) : [];
+    const refusal =
+      (isRecorded && request.force !== true ? await this.whyNoLeader(signal) : undefined) ??
+      this.whyTooFew(gone, isShared);
     if (refusal !== undefined) return { ok: false, reason: refusal };
-    const answer = await this.tell({ kind: "delete", nodes: names });
-    if (!answer.ok || !this.init.agreement.isWhole)
-      return withAdvice(answer, "also delete it from the configuration files of every node");
-    if (!names.some((name) => this.init.configuration.model.nodes.includes(name))) return answer;
-    const agreed = await this.agreeOn({ delete: names }, signal);
-    if (agreed.ok) return agreed;
+    for (const name of running) handle.access.send(textMessage({ t: STOP_WORD }), name);
+    if (!(await until(() => this.heard(running).length === 0, signal)))
+      return {
+        ok: false,
+        reason: `${running.join(", ")} has not stopped in time; stop its daemon, and run the command again`,
+      };
+    const members = { ...request.members, ...(this.isForced(gone, running, request) && { force: true }) };
+    const answer = await (isShared
+      ? this.agreeOn({ delete: gone }, members, signal)
+      : this.deleteUnshared(gone, isRecorded ? members : undefined, signal));
+    if (answer.ok || running.length === 0) return answer;
     return {
-      ok: false,
-      reason: `${names.join(", ")}: deleted, but still in systole.yaml: ${agreed.reason}`,
+      ...answer,
+      reason: `${answer.reason}; ${running.join(", ")} was told to stop, so start its daemon if it is to stay`,
     };
   }
 
-  private async agreeOn(nodes: ListedNodes, signal: AbortSignal): Promise<Answer> {
+  /** `members`: absent if the record does not have these nodes. */
+  private async deleteUnshared(
+    nodes: readonly string[],
+    members: MemberChange | undefined,
+    signal: AbortSignal,
+  ): Promise<Answer> {
+    const isDecided = members !== undefined && this.heard(nodes).length === 0;
+    if (isDecided) {
+      const change = { kind: "members", members: { ...members, delete: nodes } } as const;
+      const recorded = await this.record(change, signal);
+      if (!recorded.ok) return recorded;
+    }
+    return withAdvice(
+      await this.tell({ kind: "delete", nodes, ...(isDecided && { isDecided }) }),
+      "also delete it from the configuration files of every node",
+    );
+  }
+
+  private record(change: RecordChange, signal: AbortSignal): Promise<Answer> {
+    return this.init.handle.request({ kind: "record", change, recordOnly: true }, signal);
+  }
+
+  private members(): readonly string[] {
+    const { handle, configuration, agreement } = this.init;
+    const { nodes, policy } = handle.status();
+    const listed = nodes.flatMap(({ kind, name }) => (kind === "normal" ? name : []));
+    const configured = agreement.isWhole ? configuration.model.nodes : [];
+    return [...new Set([...listed, ...configured, ...Object.keys(policy.record?.members ?? {})])];
+  }
+
+  private heard(names: readonly string[]): readonly string[] {
+    const unheard = unheardNodes(this.init.handle.status(), names);
+    return names.filter((name) => !unheard.includes(name));
+  }
+
+  /** Nodes that have confirmed their stop need no operator to vouch for it, and may have taken the majority with them. */
+  private isForced(gone: readonly string[], told: readonly string[], { force }: NodeEdit): boolean {
+    const rest = this.members().filter((name) => !gone.includes(name));
+    if (this.heard(rest).length < rest.length) return false;
+    const { nodes } = this.init.handle.status();
+    const hasStopped = (name: string): boolean =>
+      nodes.some((node) => node.name === name && node.reason === "stopped");
+    return force === true || (rest.length <= gone.length && told.length > 0 && told.every(hasStopped));
+  }
+
+  private async whyNoLeader(signal: AbortSignal): Promise<string | undefined> {
+    const { handle } = this.init;
+    const view = () => handle.status().policy.agreement;
+    // A node that was cut off a moment ago still names its leader.
+    const hasLeader =
+      view()?.by === "consensus"
+        ? (await this.record({ kind: "barrier" }, signal)).ok
+        : await until(
+            () => view() === undefined || view()?.leader !== undefined,
+            timeLimit(LEADER_MS, signal),
+          );
+    if (hasLeader) return undefined;
+    const unheard = unheardNodes(handle.status(), this.members()).join(", ");
+    return unheard === ""
+      ? "nothing was changed: the cluster record cannot be written now; `systole status` shows why"
+      : `nothing was changed: this node has no majority. It does not hear ${unheard}, which may still run and serve; restore the connection, or run the command there`;
+  }
+
+  /** A node that is away learns of the change from the record, if there is consensus and the configuration is in it. */
+  private whyTooFew(gone: readonly string[], isShared: boolean): string | undefined {
+    const status = this.init.handle.status();
+    const all = this.members();
+    const absent = unheardNodes(status, all).filter((name) => !gone.includes(name));
+    const isMajority = 2 * (all.length - gone.length - absent.length) > all.length;
+    if (absent.length === 0 || (isShared && isMajority && status.policy.agreement?.by === "consensus"))
+      return undefined;
+    return `nothing was changed: this needs ${absent.join(", ")}, which is not heard; start it, or restore the connection`;
+  }
+
+  private async agreeOn(nodes: ListedNodes, members: MemberChange, signal: AbortSignal): Promise<Answer> {
     const { configuration, agreement } = this.init;
-    const examined = await configuration.consider(undefined, { nodes });
+    await agreement.caughtUp();
+    const examined = await configuration.consider(undefined, { nodes, joining: members.join?.node });
     const lacking = errorsAmong(examined.problems).find(({ code }) => code === "medium.incomplete");
-    if (lacking === undefined) return agreement.apply(examined, signal);
+    if (lacking === undefined) return agreement.apply(examined, signal, members);
     const [name = "NODE"] = Object.keys(nodes.add ?? {});
     return {
       ok: false,
@@ -120,35 +280,17 @@ export class NodeEdits {
   /** Why the shared configuration could not do without these nodes. Asked before they are stopped. */
   private async whyNeeded(names: readonly string[]): Promise<string | undefined> {
     const { agreement, configuration } = this.init;
-    if (!agreement.isWhole || names.includes(configuration.model.self)) return undefined;
+    if (!agreement.isWhole) return undefined;
     const { change, problems } = await configuration.consider(undefined, { nodes: { delete: names } });
     const errors = change?.needsRestart ?? errorsAmong(problems);
     return errors.length === 0 ? undefined : `nothing was changed: ${errors.map(sentenceOf).join("; ")}`;
   }
+}
 
-  /** Returns why the nodes cannot be deleted; undefined: each of them has stopped. */
-  private async stopped(names: readonly string[], signal: AbortSignal): Promise<string | undefined> {
-    const { handle } = this.init;
-    const { self, nodes } = handle.status();
-    if (names.includes(self)) return `${self} is this node; run the command on another node`;
-    const peers = nodes.filter(({ kind, name }) => kind === "normal" && name !== self);
-    const absent = peers.find(
-      ({ name, state }) => !names.includes(name) && state !== "up" && state !== "active",
-    );
-    if (absent !== undefined)
-      return `${absent.name} does not run, so it would not learn of the change; start it, or delete it too`;
-    const running = (): readonly string[] => {
-      const living = handle.status().nodes.filter(({ state }) => state === "up" || state === "active");
-      return names.filter((name) => living.some((node) => node.name === name));
-    };
-    for (const name of running()) handle.access.send(textMessage({ t: STOP_WORD }), name);
-    while (running().length > 0) {
-      if (signal.aborted)
-        return `${running().join(", ")} has not stopped in time; stop its daemon, and run the command again`;
-      await new Promise((resolve) => setTimeout(resolve, LOOK_EVERY_MS));
-    }
-    return undefined;
-  }
+/** Resolves to false if the signal aborts first. */
+async function until(isDone: () => boolean, signal: AbortSignal): Promise<boolean> {
+  while (!isDone() && !signal.aborted) await sleep(LOOK_EVERY_MS);
+  return isDone();
 }
 
 function withAdvice(answer: Answer, advice: string): Answer {

@@ -2,6 +2,7 @@
 import { isSameData } from "@systole/core";
 import { isRecord } from "@systole/core/ports";
 import { isMap, isNode, isPair, isScalar, isSeq, parseDocument, type Document } from "yaml";
+import { orUndefined } from "../../kit/or-undefined.js";
 import { featureSettings } from "../config/feature-settings.js";
 
 /** Taken over from the agreed text as a whole. */
@@ -12,39 +13,76 @@ const sharedKeys = (): readonly string[] => [
   "defaults",
   ...featureSettings().map(({ key }) => key),
 ];
-const agreedKeys = (): readonly string[] => ["nodes", ...sharedKeys()];
+export const agreedKeys = (): readonly string[] => ["nodes", ...sharedKeys()];
 
-interface AgreedFileInit {
-  /** This node's name, lower-case. */
-  readonly self: string;
-  /** The configuration by which this node runs. */
-  readonly own: string;
-  readonly agreed: string;
-  /** The agreed text to which `own` was last synchronised. Undefined: not known. */
-  readonly before: string | undefined;
+export type Settings = Readonly<Record<string, unknown>>;
+
+/** Undefined: the text is no valid mapping, as while it is being written. */
+export function settingsOf(text: string): Settings | undefined {
+  const document = parseDocument(text);
+  return document.errors.length === 0 && isMap(document.contents)
+    ? orUndefined(() => jsonOf(document))
+    : undefined;
 }
 
-/** Returns this node's file with the agreed settings merged into it. */
-export function agreedFile({ self, own, agreed, before }: AgreedFileInit): string {
-  const [mine, theirs] = [parseDocument(own), parseDocument(agreed)];
-  // A node that was added to the files of all nodes, with a restart of each daemon, is not in the agreed text; then the own list stays.
-  const isInStep = [agreed, before ?? agreed].some((text) =>
-    isSameData(partOf(own, ["nodes"]), partOf(text, ["nodes"])),
+/** By the name of the node: its addresses, one for each network. */
+export function addressesIn(text: string): ReadonlyMap<string, readonly string[]> {
+  return new Map(
+    Object.entries(settingsOf(text)?.["nodes"] ?? {}).map(([name, node]) => [
+      name.toLowerCase(),
+      isRecord(node) ? [node["address"] ?? [], node["addresses"] ?? []].flat().map(String) : [],
+    ]),
   );
-  const takesNodes = isInStep && namesIn(theirs).includes(self);
-  const isOtherwise = !isSameData(restOf(mine), restOf(theirs));
-  if (takesNodes && !isOtherwise) return agreed;
-  for (const key of sharedKeys()) copy(theirs, mine, [key]);
-  if (theirs.has("policy")) copy(theirs, mine, ["policy"]);
-  if (takesNodes) copy(theirs, mine, ["nodes"]);
-  else copySites(theirs, mine);
+}
+
+interface AgreedFileInit {
+  readonly own: string;
+  readonly agreed: string;
+  /** Nodes that stay as `own` has them. */
+  readonly kept?: readonly string[];
+  readonly onlyNodes?: boolean;
+}
+
+/** Returns this node's file with the agreed settings in it. */
+export function agreedFile({ own, agreed, kept = [], onlyNodes = false }: AgreedFileInit): string {
+  const [mine, theirs] = [parseDocument(own), parseDocument(agreed)];
+  const [written, listed] = [mine, theirs].map((one) => (jsonOf(one)["nodes"] ?? {}) as Settings);
+  const differing = kept
+    .flatMap((name) => listedAs(mine, name) ?? [])
+    .filter((key) => !isSameData(written?.[key], listed?.[key]));
+  if (!onlyNodes && differing.length === 0 && isSameData(restOf(mine), restOf(theirs))) return agreed;
+  for (const key of differing) copy(mine, theirs, ["nodes", key]);
+  for (const key of onlyNodes ? ["nodes"] : agreedKeys()) copy(theirs, mine, [key]);
+  if (!onlyNodes && theirs.has("policy")) copy(theirs, mine, ["policy"]);
   return mine.toString({ lineWidth: 0 });
 }
 
-/**
- * Gives a file with edits that were not applied the agreed list of nodes. The next daemon would otherwise start with the old list, and the next
- * `apply` would bring it back. Undefined: the list has not changed, or is among the edits.
- */
+/** The settings that decide which side of a partition serves. */
+export function quorumIn(text: string): Settings {
+  const { quorum, isolation, plugins = [] } = settingsOf(text) ?? {};
+  return { quorum, isolation, plugins: [plugins].flat().filter(isQuorumPlugin) };
+}
+
+function isQuorumPlugin(entry: unknown): boolean {
+  return isRecord(entry) && String(entry["use"]).includes("quorum");
+}
+
+/** `text` with the quorum settings of `other`, if that has a quorum. */
+export function withQuorum(text: string, other = ""): string {
+  const wanted = quorumIn(other);
+  if (wanted["quorum"] === undefined || isSameData(wanted, quorumIn(text))) return text;
+  const document = parseDocument(text);
+  const others = [jsonOf(document)["plugins"] ?? []].flat().filter((entry) => !isQuorumPlugin(entry));
+  for (const [key, value] of Object.entries<unknown>({
+    ...wanted,
+    plugins: [others, wanted["plugins"]].flat(),
+  }))
+    if (value === undefined) document.delete(key);
+    else document.set(key, document.createNode(value));
+  return document.toString({ lineWidth: 0 });
+}
+
+/** Gives a file with edits that were not applied the agreed list of nodes. Undefined: the list has not changed, or is among the edits. */
 export function withAgreedNodes(
   { own, agreed, before }: Record<"own" | "agreed" | "before", string>,
   hasPlacement: boolean,
@@ -64,14 +102,12 @@ export function isAgreedAlike(one: string, other: string): boolean {
 
 /** A key may be a path, as in `security.readers`. */
 export function isAlikeIn(keys: readonly string[], one: string, other: string): boolean {
-  return isSameData(partOf(one, keys), partOf(other, keys));
+  return one === other || isSameData(partOf(one, keys), partOf(other, keys));
 }
 
 function partOf(text: string, keys: readonly string[]): unknown {
-  const document = parseDocument(text);
-  // A file that is being written is incomplete.
-  if (document.errors.length > 0) return text;
-  const json = jsonOf(document);
+  const json = settingsOf(text);
+  if (json === undefined) return text;
   return keys.map((key) =>
     key.split(".").reduce<unknown>((part, name) => (isRecord(part) ? part[name] : undefined), json),
   );
@@ -90,24 +126,9 @@ function namesIn(document: Document): readonly string[] {
   return isMap(nodes) ? nodes.items.map(({ key }) => String(key).toLowerCase()) : [];
 }
 
-function copySites(from: Document, to: Document): void {
-  const nodes = from.get("nodes");
-  if (!isMap(nodes)) return;
-  for (const { key } of nodes.items) {
-    if (!to.hasIn(["nodes", String(key)])) continue;
-    for (const part of ["site", "attributes"]) {
-      const path = ["nodes", String(key), part];
-      if (to.hasIn(path) || from.hasIn(path)) copy(from, to, path);
-    }
-  }
-}
-
 /** Comments are preserved. */
 function copy(from: Document, to: Document, path: readonly string[]): void {
   if (!from.hasIn(path)) return void to.deleteIn(path);
-  const above = path.slice(0, -1);
-  // `bravo:` alone has no value to add a key to.
-  if (above.length > 0 && !isMap(to.getIn(above))) to.setIn(above, to.createNode({}));
   to.setIn(path, from.getIn(path, true));
 }
 

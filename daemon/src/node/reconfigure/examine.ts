@@ -1,25 +1,10 @@
 // Examines another configuration for a running daemon: the checks of `systole check`, the keys, and what differs from the running one. Plain data
 // in, plain data out, because a process of its own does it.
-import { access, constants } from "node:fs/promises";
-import { join } from "node:path";
-import {
-  firstOnes,
-  isSameData,
-  isSameResource,
-  predecessors,
-  specOf,
-  undisturbed,
-  type ClusterModel,
-} from "@systole/core";
-import {
-  SystoleError,
-  type GroupMember,
-  type GroupSpec,
-  type PlacementRules,
-  errorText,
-} from "@systole/core/ports";
+import { access, constants, realpath, stat } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import { isSameResource, predecessors, specOf } from "@systole/core";
+import { SystoleError, errorText } from "@systole/core/ports";
 import { ConfigFile, readConfigFile, type GivenFile } from "../config/config-file.js";
-import { featureSettings } from "../config/feature-settings.js";
 import { thisMachine, type Machine } from "../config/local-machine.js";
 import { hasErrors, Problems, WHOLE_FILE, type Parsed, type Problem } from "../config/problem.js";
 import {
@@ -46,13 +31,18 @@ import {
   type Running,
 } from "./configuration-change.js";
 import {
+  addressesIn,
   agreedFile,
   isAgreedAlike,
   isAlikeIn,
+  quorumIn,
   withAgreedNodes,
   withListedNodes,
 } from "./edit-systole-yaml.js";
-import { agreedPath } from "./running-configuration.js";
+import { changedGroups, changedRules, memberOf } from "./group-changes.js";
+import { agreedPath } from "./lineage.js";
+import { mergeConfigurations } from "./merge-configurations.js";
+import { rebaseFile } from "./rebase-file.js";
 
 /** Agents are asked for this long whether their resources could run; the remaining ones are not asked. */
 const AGENTS_MS = 10_000;
@@ -70,44 +60,125 @@ export async function examine(request: ExamineRequest, machine?: Machine): Promi
 }
 
 async function examineFiles(request: ExamineRequest, machine: Machine | undefined): Promise<Examined> {
-  const { options, running, systoleYaml, isForAll, wasAsked, nodes } = request;
-  const { systoleYamlText: own = "" } = running;
-  const hasPlacement = running.model.placement !== undefined;
+  const { options, running, systoleYaml, isForAll, nodes, rival } = request;
   if (nodes !== undefined) {
-    const text = withListedNodes(own, nodes, hasPlacement);
-    const given = { path: join(options.haDirectory, "systole.yaml"), text };
-    return examined({ options, running, systoleYaml: given }, machine);
+    const text = withListedNodes(running.systoleYamlText ?? "", nodes, running.model.placement !== undefined);
+    return examined(
+      { ...request, systoleYaml: { path: join(options.haDirectory, "systole.yaml"), text } },
+      machine,
+    );
   }
-  if (systoleYaml === undefined) return examined(request, machine);
+  if (systoleYaml === undefined) return examineEdited(request, machine);
   if (isForAll !== true)
-    return withoutDroppedKeys(await examined(request, machine), systoleYaml, options.haDirectory);
-  const { path, text: agreed } = systoleYaml;
-  const kept = readConfigFile(agreedPath(path));
-  const before = kept.ok ? kept.text : wasAsked === true ? own : undefined;
-  const text = agreedFile({ self: running.model.self, own, agreed, before });
-  const there = readConfigFile(path);
-  const hasUnagreed =
-    before !== undefined &&
-    there.ok &&
-    !isAgreedAlike(there.text, before) &&
-    !isAgreedAlike(there.text, text);
-  const found = await examined({ options, running, systoleYaml: { path, text } }, machine, wasAsked !== true);
-  if (!there.ok) return { ...found, hasUnagreed };
-  if (hasUnagreed) {
-    const file = withAgreedNodes({ own: there.text, agreed: text, before }, hasPlacement);
-    return { ...found, hasUnagreed, ...(file !== undefined && { file, hasOtherNodes: true }) };
+    return withoutDroppedKeys(await examineEdited(request, machine), systoleYaml, options.haDirectory);
+  if (rival !== undefined) {
+    const { text, conflicts } = mergeConfigurations({
+      base: rival.base,
+      ours: systoleYaml.text,
+      theirs: rival.text,
+    });
+    const found = await examineAgreed(request, { ...systoleYaml, text }, machine);
+    if (found.change?.needsRestart.length === 0)
+      return { ...found, united: { text, hasConflicts: conflicts.length > 0 } };
   }
+  return examineAgreed(request, systoleYaml, machine);
+}
+
+/** An operator's file, with what others have applied since its base. */
+async function examineEdited(request: ExamineRequest, machine: Machine | undefined): Promise<Examined> {
+  const { options, running, systoleYaml, lineage, onConflict } = request;
+  const {
+    path,
+    text: written,
+    file,
+  } = new ConfigFile(resolve(options.haDirectory), "systole.yaml", true, systoleYaml);
+  if (onConflict === undefined || lineage === undefined || running.agreed === undefined || !file.ok)
+    return examined(request, machine);
+  const real = (one: string): Promise<string> => realpath(one).catch(() => one);
+  const ownPath = resolve(options.haDirectory, "systole.yaml");
+  const { text, conflicts } = rebaseFile({
+    file: { path: (await real(path)) === (await real(ownPath)) ? ownPath : path, text: written },
+    writtenMs: await stat(path).then(
+      (found) => (found.isFile() ? found.ctimeMs : Infinity),
+      () => Infinity,
+    ),
+    ownPath,
+    running: running.systoleYamlText ?? "",
+    lineage,
+  });
+  const wasMerged = text !== written;
+  const found = await examined(wasMerged ? { ...request, systoleYaml: { path, text } } : request, machine);
+  const [notes, refused] = [new Problems(path), new Problems(path)];
+  if (wasMerged)
+    notes.warning(
+      WHOLE_FILE,
+      "change.merged",
+      "the configuration has changed since this file was made; those changes are kept",
+    );
+  for (const conflict of onConflict === "refuse" ? conflicts : [])
+    refused.error(
+      WHOLE_FILE,
+      "change.conflict",
+      `${conflict}; write the cluster's version into the file, or run \`systole apply --overwrite\``,
+    );
+  const [lines, writtenLines] = [text.split("\n"), written.split("\n")];
+  const asWritten = (problem: Problem): Problem =>
+    wasMerged && problem.line > 0
+      ? { ...problem, line: writtenLines.indexOf(lines[problem.line - 1] ?? "") + 1 }
+      : problem;
+  const change = found.change && {
+    ...found.change,
+    needsRestart: [...refused.found, ...found.change.needsRestart.map(asWritten)],
+  };
+  return {
+    ...found,
+    wasMerged,
+    problems: [...notes.found, ...found.problems.map(asWritten)],
+    ...(change && { change }),
+  };
+}
+
+/** A text for all nodes, and what becomes of this node's file. */
+async function examineAgreed(
+  request: ExamineRequest,
+  { path, text: agreed }: GivenFile,
+  machine: Machine | undefined,
+): Promise<Examined> {
+  const { options, running, wasAsked, lineage } = request;
+  const { systoleYamlText: own = "", model } = running;
+  // With the same text, the nodes are those with which the daemon has started. A text without this node is followed only until it has stopped.
+  const kept = agreed === running.agreed || !addressesIn(agreed).has(model.self) ? model.nodes : [];
+  const text = agreedFile({ own, agreed, kept });
+  const checked = await examined({ ...request, systoleYaml: { path, text } }, machine, wasAsked !== true);
+  const there = readConfigFile(path);
+  const found = { ...checked, quorum: quorumIn(text), ...(there.ok && { fileBefore: there.text }) };
+  if (!there.ok) return found;
+  const last = readConfigFile(agreedPath(path));
+  const before = running.agreed === undefined && last.ok ? last.text : own;
+  const base = lineage === undefined || isAgreedAlike(there.text, before) ? before : lineage.base;
   // Keys in the file may be newer than the running ones. A file that means the same stays as its author wrote it.
-  const isUpToDate = isAgreedAlike(there.text, text);
-  const file = isUpToDate
-    ? there.text
-    : agreedFile({ self: running.model.self, own: there.text, agreed, before });
-  const isWritable = await access(options.haDirectory, constants.W_OK).then(
-    () => true,
+  if (isAgreedAlike(there.text, text)) return { ...found, file: there.text };
+  const isEdited = base === undefined || !isAgreedAlike(there.text, base);
+  if (isEdited && !isAgreedAlike(mergeConfigurations({ base, ours: there.text, theirs: text }).text, text)) {
+    const file = withAgreedNodes({ own: there.text, agreed: text, before }, model.placement !== undefined);
+    return {
+      ...found,
+      hasUnagreed: true,
+      isEdited,
+      ...(file !== undefined && { file, hasOtherNodes: true }),
+    };
+  }
+  const isReadOnly = await access(options.haDirectory, constants.W_OK).then(
     () => false,
+    () => true,
   );
-  const hasOtherNodes = !isAlikeIn(["nodes"], own, file);
-  return { ...found, file, hasOtherNodes, ...(!isWritable && !isUpToDate && { isReadOnly: true }) };
+  return {
+    ...found,
+    file: agreedFile({ own: there.text, agreed: text }),
+    hasOtherNodes: true,
+    isEdited,
+    isReadOnly,
+  };
 }
 
 /** `apply` leaves keys and access as each node has them, so a file that changes them is refused. */
@@ -126,12 +197,13 @@ function withoutDroppedKeys(found: Examined, given: GivenFile, haDirectory: stri
 }
 
 async function examined(
-  { options, running, systoleYaml }: ExamineRequest,
+  { options, running, systoleYaml, joining }: ExamineRequest,
   machine: Machine | undefined,
   isAgreed = false,
 ): Promise<Examined> {
   const asked = {
     ...options,
+    joining,
     ...(systoleYaml !== undefined && { systoleYaml }),
     ...(machine !== undefined && { machine }),
   };
@@ -274,170 +346,4 @@ function sealingMode(
 
 function withErrors(path: string): { readonly refused: string } {
   return { refused: `${path} has errors; \`systole check\` shows them` };
-}
-
-export interface GroupChange {
-  readonly group: string;
-  /** The group's previous name. Absent: it is unchanged. */
-  readonly before?: string;
-  readonly kind: "added" | "removed" | "changed";
-  /** Resources that are stopped on its node, and then those that are started, each in order. */
-  readonly stops: readonly string[];
-  readonly starts: readonly string[];
-  /** A sentence. */
-  readonly why: string;
-}
-
-/** In the order of the new configuration, with removed groups last. Unchanged groups are left out. */
-function changedGroups(
-  running: ClusterModel,
-  after: ClusterModel,
-  reloaded: readonly string[],
-): readonly GroupChange[] {
-  // A resource that is reloaded counts as having its new definition already.
-  const resources = running.resources.map(
-    (spec) => (reloaded.includes(spec.name) && specOf(after, spec.name)) || spec,
-  );
-  const before = { ...running, resources };
-  const origins = predecessors(before.groups, after.groups);
-  const continued = new Set(origins.values());
-  const gone = before.groups.filter((group) => !continued.has(group));
-  return [
-    ...after.groups.flatMap((group): readonly GroupChange[] => {
-      const origin = origins.get(group.key);
-      const names = group.resources.map(({ name }) => name);
-      if (origin === undefined)
-        return [{ group: group.key, kind: "added", stops: [], starts: names, why: "it is new" }];
-      const reloads = names.filter((name) => reloaded.includes(name));
-      const why = `the agent reloads ${reloads.join(", ")} with its new parameters`;
-      const reload = { group: group.key, kind: "changed", stops: [], starts: [], why } as const;
-      return [...(changeOf(group, origin, before, after) ?? []), ...(reloads.length > 0 ? [reload] : [])];
-    }),
-    ...gone.map(({ key, resources }): GroupChange => {
-      const stops = resources.map(({ name }) => name).toReversed();
-      return {
-        group: key,
-        kind: "removed",
-        stops,
-        starts: [],
-        why: "it is not in the new configuration",
-      };
-    }),
-  ];
-}
-
-/** Changes of nodes, failback, placement rules and the settings of features, as a sentence; undefined: none. */
-function changedRules(before: ClusterModel, after: ClusterModel): string | undefined {
-  const [one, other] = [before.placement, after.placement];
-  const added = after.nodes.filter((name) => !before.nodes.includes(name));
-  const deleted = before.nodes.filter((name) => !after.nodes.includes(name));
-  const isFailbackOther = after.placement === undefined && before.failback !== after.failback;
-  const said = [
-    ...(before.cluster === after.cluster ? [] : ["the name of the cluster changed"]),
-    ...(added.length > 0 ? [`new nodes: ${added.join(", ")}`] : []),
-    ...(deleted.length > 0 ? [`deleted nodes: ${deleted.join(", ")}`] : []),
-    ...(isFailbackOther ? [`failback changed from ${before.failback} to ${after.failback}`] : []),
-    ...(isSameData(one?.constraints, other?.constraints) ? [] : ["constraints changed"]),
-    ...(isSameData(rulesOf(one, after), rulesOf(other, before))
-      ? []
-      : ["weights, sites or attributes of nodes changed"]),
-    ...(isSameData(before.requests, after.requests) ? [] : ["requests that monitor resources changed"]),
-    ...featureSettings().flatMap(({ key }) =>
-      isSameData(Reflect.get(before, key), Reflect.get(after, key)) ? [] : [`${key} changed`],
-    ),
-  ];
-  return said.length === 0 ? undefined : said.join("; ");
-}
-
-/** Only the rules for nodes that `model` has too. */
-function rulesOf(
-  placement: PlacementRules | undefined,
-  { nodes }: ClusterModel,
-): PlacementRules["nodes"] | undefined {
-  return placement?.nodes.filter(({ name }) => nodes.includes(name));
-}
-
-function changeOf(
-  group: GroupSpec,
-  origin: GroupSpec,
-  before: ClusterModel,
-  after: ClusterModel,
-): readonly GroupChange[] | undefined {
-  const named = group.key === origin.key ? {} : { before: origin.key };
-  const isSame = (former: GroupMember, member: GroupMember): boolean =>
-    differenceOf(member, former, before, after) === undefined;
-  const kept = undisturbed(withAddresses(origin), withAddresses(group), isSame);
-  const added = group.resources.filter(({ name }) => !kept.has(name));
-  const starts = added.map(({ name }) => name);
-  const stops = origin.resources.flatMap(({ name }) => (kept.has(name) ? [] : [name])).toReversed();
-  if (stops.length > 0 || starts.length > 0) {
-    const removed = stops.filter((name) => !starts.includes(name)).toReversed();
-    const why = [
-      ...(removed.length > 0 ? [`${firstOnes(removed).join(", ")} was removed from the group`] : []),
-      ...firstOnes(
-        added.flatMap((member) => differenceOf(member, memberOf(origin, member), before, after) ?? []),
-      ),
-    ].join("; ");
-    return [{ group: group.key, ...named, kind: "changed", stops, starts, why: why || "its order changed" }];
-  }
-  const why = changesWithoutRestart(group, origin, before, after);
-  return why === undefined
-    ? undefined
-    : [{ group: group.key, ...named, kind: "changed", stops: [], starts: [], why }];
-}
-
-function withAddresses({ resources }: GroupSpec): readonly GroupMember[] {
-  return resources.map((member) => ({ ...member, isAddress: member.agent === "ipaddr" }));
-}
-
-function memberOf({ resources }: GroupSpec, { name }: GroupMember): GroupMember | undefined {
-  return resources.find((member) => member.name === name);
-}
-
-/** Why a resource must be restarted; undefined: it continues. */
-function differenceOf(
-  { name, agent }: GroupMember,
-  former: GroupMember | undefined,
-  before: ClusterModel,
-  after: ClusterModel,
-): string | undefined {
-  if (former === undefined) return `${name} was added to the group`;
-  if (former.agent !== agent) return `the agent of ${name} changed`;
-  const [one, other] = [before, after].map((model) => specOf(model, name));
-  if (one === undefined || other === undefined || isSameResource(one, other)) return undefined;
-  const changed = (["parameters", "parameterFiles"] as const).flatMap((kind) =>
-    Object.keys({ ...one[kind], ...other[kind] }).filter((key) => one[kind]?.[key] !== other[kind]?.[key]),
-  );
-  return changed.length === 0
-    ? `the arguments of ${name} changed`
-    : `${changed.join(", ")} of ${name} changed`;
-}
-
-/** Describes the changes of a group that stop no resource; undefined: none. */
-function changesWithoutRestart(
-  group: GroupSpec,
-  origin: GroupSpec,
-  before: ClusterModel,
-  after: ClusterModel,
-): string | undefined {
-  const tuned = group.resources.filter(
-    (member) => !isSameData(member.rules, memberOf(origin, member)?.rules),
-  );
-  const handed = group.resources.filter((one) => one.canHandOver !== memberOf(origin, one)?.canHandOver);
-  const [one, other] = [
-    before.placement?.groups.find(({ name }) => name === origin.key),
-    after.placement?.groups.find(({ name }) => name === group.key),
-  ];
-  const isPlacedOtherwise = !isSameData({ ...one, resources: [] }, { ...other, resources: [] });
-  const said = [
-    ...(tuned.length > 0
-      ? [`rules for monitoring and recovery of ${tuned.map(({ name }) => name).join(", ")} changed`]
-      : []),
-    ...handed.map(({ name }) => `handover of ${name} changed`),
-    ...(isPlacedOtherwise ? ["its placement rules changed"] : []),
-    ...(after.placement === undefined && group.home !== origin.home
-      ? [`its home node is now ${group.home}`]
-      : []),
-  ];
-  return said.length === 0 ? undefined : said.join("; ");
 }

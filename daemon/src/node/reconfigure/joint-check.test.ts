@@ -2,7 +2,7 @@
 import type { ClusterHappening, Message, NodeView } from "@systole/core/ports";
 import { beforeEach, describe, expect, it } from "vitest";
 import { sampleStatus } from "../../testkit/fake-cluster.js";
-import { JointCheck } from "./agree-on-configuration.js";
+import { JointCheck } from "./joint-check.js";
 
 const NAMES = ["alpha", "bravo", "charlie"];
 type Listener = (happening: ClusterHappening) => void;

@@ -44,7 +44,7 @@ it("keeps the policy that only the third node has implied", () => {
   const three =
     "nodes: { a: {}, b: {}, c: {} }\ngroups: { web: { resources: [nginx], prefer: [a, b, c] } }\n";
   const agreed = withListedNodes(three, { delete: ["c"] }, true);
-  expect(agreedFile({ self: "b", own: three, agreed, before: three })).toContain("policy: placement");
+  expect(agreedFile({ own: three, agreed })).toContain("policy: placement");
 });
 
 it("gives a listed node another address, and keeps its other settings", () => {

@@ -4,7 +4,7 @@ import type { GroupView, PlannedAction } from "@systole/core/ports";
 import type { PlanDocument, PlanStep } from "../control/answer-schema.js";
 import type { ClusterHandle } from "../control/cluster-handle.js";
 import { obstaclesInCluster, type Change, type Examined } from "./configuration-change.js";
-import type { GroupChange } from "./examine.js";
+import type { GroupChange } from "./group-changes.js";
 
 export function planOf(examined: Examined, running: ClusterModel, handle: ClusterHandle): PlanDocument {
   const { settingsPath, problems, change } = examined;

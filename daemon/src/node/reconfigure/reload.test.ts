@@ -24,9 +24,11 @@ function edited(name: string, text: string): ReturnType<Reloads["requests"]> {
   const loaded = loadConfig({ haDirectory: made.path, node: "master", machine: seedMachine() });
   if (!isGood(loaded)) throw new Error("the configuration has errors");
   const cluster = new FakeCluster();
-  const requests = new Reloads(recordingLogger(), loaded, runningIn(made.path)).requests(cluster, {
-    write: async () => undefined,
-  });
+  const requests = new Reloads(recordingLogger(), loaded, runningIn(made.path)).requests(
+    cluster,
+    { exists: () => false, write: async () => undefined },
+    made.path,
+  );
   const record = { ...EMPTY_RECORD, configuration: FILE };
   cluster.current = { ...cluster.current, policy: { ...cluster.current.policy, record } };
   writeFileSync(join(made.path, name), text);

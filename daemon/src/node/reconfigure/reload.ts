@@ -1,4 +1,5 @@
 // Handles SIGHUP, and the requests that concern the configuration of a running daemon, such as `systole plan`, `apply` and `reload`.
+import { setTimeout as sleep } from "node:timers/promises";
 import { errorText } from "@systole/core/errors";
 import type { Logger } from "@systole/core/ports";
 import type { GivenFile } from "../config/config-file.js";
@@ -8,8 +9,13 @@ import type { Answer, ClusterHandle, DaemonRequests } from "../control/cluster-h
 import { Agreement } from "./agree-on-configuration.js";
 import { changesSomething, type Examined, type KeysRead } from "./configuration-change.js";
 import { NodeEdits } from "./edit-nodes.js";
+import { MemberKeys } from "./member-keys.js";
 import type { KeyReload } from "./reload-keys.js";
-import { nothingChanged, type RunningConfiguration } from "./running-configuration.js";
+import { nothingChanged, type Proposal, type RunningConfiguration } from "./running-configuration.js";
+
+/** How often a node looks for keys and merges that it must record, and its pause after a merge was refused. */
+const UPKEEP_MS = 1000;
+const REFUSED_MS = 15_000;
 
 export class Reloads {
   private keys: KeyReload | undefined;
@@ -70,19 +76,36 @@ export class Reloads {
   }
 
   /** The operations of the control socket that concern the configuration. */
-  requests(handle: ClusterHandle, newcomer: { write(): Promise<void> }): Omit<DaemonRequests, "restart"> {
+  requests(
+    handle: ClusterHandle,
+    newcomer: { exists(): boolean; write(): Promise<void> },
+    stateDirectory: string,
+  ): Omit<DaemonRequests, "restart"> {
     const { configuration, log } = this;
-    const agreement = new Agreement({ handle, configuration, log });
+    const keys = new MemberKeys({ handle, model: () => configuration.model, stateDirectory, log });
+    const agreement = new Agreement({ handle, configuration, log, followKeys: () => keys.follow() });
     const nodes = new NodeEdits({ handle, configuration, agreement, log, newcomer });
     this.agreement = agreement;
+    if (agreement.isPossible) void this.upkeep(handle, agreement, nodes, keys);
     return {
       acceptsApply: () => agreement.isPossible,
-      plan: async (systoleYaml) => {
-        const { planOf } = await import("./plan-document.js");
-        return planOf(await this.withPendingKeys(handle, systoleYaml), configuration.model, handle);
+      shared: {
+        unapplied: () => configuration.unapplied(),
+        followed: async () => void (await Promise.all([keys.follow(), agreement.caughtUp()])),
       },
-      apply: async (systoleYaml, signal) =>
-        agreement.apply(await this.withPendingKeys(handle, systoleYaml, agreement.isPossible), signal),
+      plan: async (systoleYaml, overwrite) => {
+        const { planOf } = await import("./plan-document.js");
+        return planOf(
+          await this.withPendingKeys(handle, systoleYaml, overwrite),
+          configuration.model,
+          handle,
+        );
+      },
+      apply: async (systoleYaml, signal, overwrite) => {
+        const proposal = await this.withPendingKeys(handle, systoleYaml, overwrite, agreement.isPossible);
+        configuration.propose(proposal);
+        return agreement.apply(proposal, signal);
+      },
       editNodes: (edit, signal) => nodes.edit(edit, signal),
       editFile: (edit, options) => configuration.editFile(edit, options),
       reload: () => this.all(handle),
@@ -90,13 +113,44 @@ export class Reloads {
     };
   }
 
+  /** Keeps this node and the cluster record in step, until the node has left. */
+  private async upkeep(
+    handle: ClusterHandle,
+    agreement: Agreement,
+    nodes: NodeEdits,
+    keys: MemberKeys,
+  ): Promise<void> {
+    const ended = new AbortController();
+    const { signal } = ended;
+    void Promise.allSettled([handle.done]).then(() => ended.abort());
+    const follow = (): void => {
+      nodes.followRecord();
+      void keys.follow();
+    };
+    handle.onRecord(follow);
+    while (!signal.aborted) {
+      follow();
+      await keys.record(signal);
+      const { ok = true, reason } =
+        (await agreement
+          .recordUnited(signal)
+          .catch((error: unknown) => ({ ok: false, reason: errorText(error) }))) ?? {};
+      if (!ok) this.log.warn("daemon.configuration.not-merged", { reason });
+      await sleep(ok ? UPKEEP_MS : REFUSED_MS, undefined, { ref: false });
+    }
+  }
+
   /** Examines a configuration, and adds its keys that the daemon does not use yet. `reload` takes them over, but `apply` does not. */
   private async withPendingKeys(
     handle: ClusterHandle,
     systoleYaml: GivenFile | undefined,
+    overwrite = false,
     isShared = this.agreement?.agreed !== undefined,
-  ): Promise<Examined> {
-    const examined = await this.configuration.consider(systoleYaml);
+  ): Promise<Proposal> {
+    await this.agreement?.caughtUp();
+    const examined = await this.configuration.consider(systoleYaml, {
+      onConflict: overwrite ? "overwrite" : "refuse",
+    });
     const { change, settingsPath } = examined;
     const pending = (await this.keyReload()).pending(handle, examined.keys);
     if (change === undefined || pending === undefined) return examined;

@@ -1,7 +1,7 @@
 // The configuration that this daemon uses, and its replacement while the daemon runs: completely, or not at all.
 import { readFile, rm, stat } from "node:fs/promises";
-import { join } from "node:path";
-import { type ClusterModel, firstOnes, secretsIn } from "@systole/core";
+import { resolve } from "node:path";
+import { type ClusterModel, firstOnes, isSameData, secretsIn } from "@systole/core";
 import { errorText } from "@systole/core/errors";
 import { replaceFile } from "@systole/core/files";
 import { type Logger, Mutex } from "@systole/core/ports";
@@ -18,11 +18,14 @@ import {
   type ExamineRequest,
   type Running,
 } from "./configuration-change.js";
-import type { GroupChange } from "./examine.js";
+import type { GroupChange } from "./group-changes.js";
+import { agreedPath, type Lineage, quorumPath, type Version, withVersion, writeLineage } from "./lineage.js";
 
 interface RunningConfigurationInit {
   readonly options: ExamineRequest["options"];
   readonly running: Running;
+  readonly stateDirectory: string;
+  readonly lineage?: Lineage | undefined;
   readonly examine: (request: ExamineRequest) => Promise<Examined>;
   readonly log: Logger;
   /** Called after each replacement of the configuration. */
@@ -37,14 +40,30 @@ export interface Checked {
   readonly remark?: string | undefined;
 }
 
+/** `base`: the text in the cluster record that this node followed when it was examined. Empty: none. */
+export type Proposal = Examined & { readonly base: string };
+
+/** A longer file is not parsed in the daemon, which would delay its status messages. */
+const MAX_PARSED_CHARACTERS = 32_000;
+
 export class RunningConfiguration {
   private running: Running;
   /** The last configuration that another node asked this one to check. */
   private asked: string | undefined;
+  private recorded = "";
+  private lineage: Lineage | undefined;
+  /** The last text that an operator has applied on this node. */
+  private proposed: Omit<Version, "sinceMs"> | undefined;
   private readonly changes = new Mutex();
 
   constructor(private readonly init: RunningConfigurationInit) {
     this.running = init.running;
+    this.lineage = init.lineage;
+  }
+
+  /** The agreed text by which this node runs. */
+  get agreed(): string | undefined {
+    return this.running.agreed;
   }
 
   get model(): ClusterModel {
@@ -52,7 +71,7 @@ export class RunningConfiguration {
   }
 
   get path(): string {
-    return join(this.init.options.haDirectory, "systole.yaml");
+    return resolve(this.init.options.haDirectory, "systole.yaml");
   }
 
   /** Whether systole.yaml is the whole configuration, without heartbeat's files. */
@@ -66,14 +85,44 @@ export class RunningConfiguration {
   }
 
   /** Examines the files of this node, with another systole.yaml if one is given. Changes nothing. */
-  consider(
+  async consider(
     systoleYaml?: GivenFile,
-    how: Pick<ExamineRequest, "isForAll" | "wasAsked" | "nodes"> = {},
-  ): Promise<Examined> {
-    const { running, init } = this;
+    how: Omit<ExamineRequest, "options" | "running"> = {},
+  ): Promise<Proposal> {
+    const { running, init, lineage, recorded: base } = this;
     const given = systoleYaml === undefined ? {} : { systoleYaml };
     const startedAtMs = performance.timeOrigin;
-    return init.examine({ options: init.options, running, startedAtMs, ...how, ...given });
+    return {
+      ...(await init.examine({ options: init.options, running, lineage, startedAtMs, ...how, ...given })),
+      base,
+    };
+  }
+
+  /** Remembers from which file a text comes, in case the nodes agree on it. */
+  propose({ change, settingsPath: path, wasMerged = false }: Examined): void {
+    // This node's own file gets the changes with which it was merged.
+    const source = { path, wasMerged: wasMerged && path !== this.path };
+    this.proposed = { text: change?.next.systoleYamlText ?? "", source };
+  }
+
+  /** Which settings in this node's file were edited and are not in effect. A file that has caught up becomes the base of further edits. */
+  unapplied(): Promise<"shared" | "quorum" | undefined> {
+    return this.changes.run(async () => {
+      const { systoleYamlText: own = "", agreed } = this.running;
+      const { lineage } = this;
+      if (lineage === undefined || agreed === undefined) return undefined;
+      const text = await readFile(this.path).then(
+        (bytes) => decode(bytes).text,
+        () => own,
+      );
+      if (text.length > MAX_PARSED_CHARACTERS)
+        return text === own || text === lineage.base ? undefined : "shared";
+      const { isAgreedAlike, quorumIn } = await import("./edit-systole-yaml.js");
+      const isUpToDate = isAgreedAlike(text, own);
+      if (!isUpToDate && !isAgreedAlike(text, lineage.base ?? own)) return "shared";
+      if (isUpToDate && text !== lineage.base) await this.remember({ ...lineage, base: text });
+      return text === own || isSameData(quorumIn(text), quorumIn(own)) ? undefined : "quorum";
+    });
   }
 
   /** Applies the configuration in the files, completely or not at all. Never rejects. `first` is called before, with the examined configuration. */
@@ -89,27 +138,37 @@ export class RunningConfiguration {
    * Applies the systole.yaml on which all nodes have agreed, and writes it to this node's file, unless that has edits that were not applied. Keys,
    * and settings that need a restart, stay as they are in this node's file. `mayStillHappen`: the check did not finish, so another may pass.
    */
-  follow(handle: ClusterHandle, text: string): Promise<Answer> {
+  follow(
+    handle: ClusterHandle,
+    text: string,
+    rival?: ExamineRequest["rival"],
+  ): Promise<Answer & Pick<Examined, "united">> {
     return this.inTurn(async () => {
       const before = this.running.systoleYamlText ?? "";
-      const wasAsked = this.asked === text;
-      const examined = await this.consider(this.fileWith(text), { isForAll: true, wasAsked }).catch(
-        errorText,
-      );
+      const how = { isForAll: true, wasAsked: this.asked === text, rival };
+      const examined = await this.consider(this.fileWith(text), how).catch(errorText);
       if (typeof examined === "string") return { ok: false, reason: examined, mayStillHappen: true };
+      const sinceMs = Date.now();
       const answer = await this.goOn(handle, examined, text);
       if (!answer.ok) return answer;
-      const isNew = changesSomething(examined.change) || examined.hasOtherNodes === true;
-      await this.write(text, isNew ? examined.file : undefined, before);
-      if (examined.hasUnagreed === true) this.logUnagreed();
-      return answer;
+      const { united, hasUnagreed } = examined;
+      const version = { text: united?.text ?? text, sinceMs };
+      await this.write(
+        { ...version, ...(this.proposed?.text === version.text && this.proposed) },
+        examined,
+        before,
+      );
+      this.recorded = text;
+      if (hasUnagreed === true) this.logUnagreed();
+      return { ...answer, ...(united && { united }) };
     });
   }
 
   /** Checks a configuration that is proposed for all nodes. Changes nothing. */
-  async check(text: string): Promise<Checked> {
+  async check(text: string, joining?: string): Promise<Checked> {
     this.asked = text;
-    const examined = await this.consider(this.fileWith(text), { isForAll: true, wasAsked: true });
+    await this.settled();
+    const examined = await this.consider(this.fileWith(text), { isForAll: true, wasAsked: true, joining });
     const problems = (examined.change?.needsRestart ?? errorsAmong(examined.problems)).map(sentenceOf);
     if (examined.isReadOnly === true)
       return { problems, remark: `${this.path} stays as it is, because it cannot be written` };
@@ -162,7 +221,11 @@ export class RunningConfiguration {
     // The cluster's model keeps the media with which it has started.
     await handle.reconfigure(withMediaOf(this.init.running.model, model), agreed);
     const isReached = await this.reachNodesOf(model, handle);
-    this.running = { ...change.next, model: isReached ? model : withMediaOf(this.model, model) };
+    this.running = {
+      ...change.next,
+      agreed: examined.united?.text ?? agreed,
+      model: isReached ? model : withMediaOf(this.model, model),
+    };
     if (!changesSomething(change)) return { ok: true, reason: nothingChanged(examined) };
     const { groups, rules } = change;
     this.init.holds(model);
@@ -190,16 +253,41 @@ export class RunningConfiguration {
   }
 
   /** Logs a failure to write only as a warning, because the cluster record has the text too. */
-  private async write(agreed: string, file: string | undefined, before: string): Promise<void> {
-    const { log } = this.init;
+  private async write(
+    version: Version,
+    { file, fileBefore, hasUnagreed, isEdited, quorum, change }: Examined,
+    before: string,
+  ): Promise<void> {
+    const { log, options } = this.init;
     const { path } = this;
+    const { versions, ...lineage } = this.lineage ?? {
+      base: before,
+      versions: [{ text: before, sinceMs: 0 }],
+    };
+    const isNew = changesSomething(change);
     try {
-      const former = file === undefined ? undefined : await replaceConfiguration(path, file, before);
-      if (former !== undefined) log.info("daemon.configuration.written", { path, former });
-      await replaceFile(agreedPath(path), agreed, { mode: 0o600 });
+      // An operator may have saved the file since it was examined.
+      if (file !== undefined && decode(await readFile(path)).text === fileBefore) {
+        const former =
+          isNew || file !== fileBefore ? await replaceConfiguration(path, file, before, isEdited) : undefined;
+        if (former !== undefined) log.info("daemon.configuration.written", { path, former });
+        if (hasUnagreed !== true) lineage.base = file;
+      }
+      await replaceFile(agreedPath(path), version.text, { mode: 0o600 });
+      await replaceFile(quorumPath(options.haDirectory), `${JSON.stringify(quorum ?? {})}\n`, {
+        mode: 0o600,
+      });
     } catch (error) {
       log.warn("daemon.configuration.not-written", { path, error });
     }
+    await this.remember({ ...lineage, versions: withVersion(versions, version) });
+  }
+
+  private async remember(lineage: Lineage): Promise<void> {
+    this.lineage = lineage;
+    await writeLineage(this.init.stateDirectory, lineage).catch((error: unknown) =>
+      this.init.log.error("state.write-failed", { name: "configurations", error }),
+    );
   }
 
   private logUnagreed(): void {
@@ -236,17 +324,18 @@ function summaryOf(changes: readonly GroupChange[]): string {
 
 /**
  * Replaces a configuration file, and saves its former text as `PATH.former`. `before` is the text that the daemon has used so far; it is saved if the
- * file already has the new text, because an operator has edited it. Returns the path of the saved text, or undefined if nothing has changed. A file
+ * file already has the new text, or `isEdited`. Returns the path of the saved text, or undefined if nothing has changed. A file
  * that every user can read becomes private when it gets a secret. Throws errors of the file system.
  */
 export async function replaceConfiguration(
   path: string,
   text: string,
   before: string,
+  isEdited = false,
 ): Promise<string | undefined> {
   const there = await stat(path).catch(() => undefined);
   const found = there?.isFile() === true ? decode(await readFile(path)).text : "";
-  const former = found === text ? before : found;
+  const former = found === text || isEdited ? before : found;
   if (former === text) return undefined;
   const backup = `${path}.former`;
   const usual = (there?.mode ?? 0o600) & 0o777;
@@ -256,9 +345,4 @@ export async function replaceConfiguration(
   if (former !== "") await replaceFile(backup, former, { mode });
   if (found !== text) await replaceFile(path, text, { mode });
   return backup;
-}
-
-/** Returns the path of the file with the text on which all nodes have agreed last. */
-export function agreedPath(path: string): string {
-  return `${path}.agreed`;
 }

@@ -1,0 +1,38 @@
+// Tests that a command tells a refusal from an unknown outcome.
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { recordingTerminal } from "../../testkit/recording-terminal.js";
+import { operate } from "./operate.js";
+import { controlSocketPath } from "./run-directory.js";
+
+const refusal = (code: string): string => `${JSON.stringify({ ok: false, code, reason: "no" })}\n`;
+const NEVER = { exitCode: 1, reason: "no" };
+const UNKNOWN = { exitCode: 124, mayStillHappen: true, reason: expect.stringContaining("`systole status`") };
+
+it.each([
+  ["refuses", refusal("refused"), NEVER],
+  ["is starting", refusal("starting"), NEVER],
+  ["has no result in time", refusal("timeout"), UNKNOWN],
+  ["stops", refusal("stopping"), UNKNOWN],
+  ["fails", refusal("internal"), UNKNOWN],
+  ["dies", "", UNKNOWN],
+])("answers honestly when the daemon %s", async (_what, answer, expected) => {
+  const runDir = mkdtempSync(join(tmpdir(), "systole-operate-"));
+  const server = createServer((socket) => socket.once("data", () => socket.end(answer)));
+  onTestFinished(() => {
+    server.close();
+    rmSync(runDir, { recursive: true });
+  });
+  await once(server.listen(controlSocketPath(runDir)), "listening");
+  const terminal = recordingTerminal();
+  const exitCode = await operate({ command: "clear" }, { runDir, timeout: 5, json: true }, terminal);
+  expect({ exitCode, ...JSON.parse(terminal.written.out) }).toEqual({
+    ok: false,
+    tookMs: expect.any(Number),
+    ...expected,
+  });
+});

@@ -1,0 +1,221 @@
+// The first phase of `systole apply`: every living node checks a configuration on its own machine.
+import { randomUUID } from "node:crypto";
+import { asciiJson } from "@systole/core";
+import { type MemberChange, type Message, parsedJson, textField, textMessage } from "@systole/core/ports";
+import { timeLimit } from "@systole/sdk";
+import * as v from "valibot";
+import type { ClusterHandle } from "../control/cluster-handle.js";
+import type { Checked } from "./running-configuration.js";
+
+/** Time limit for a node to examine the configuration with all its plugins. A timeout counts as a refusal. */
+const CHECK_MS = 30_000;
+/** A node gets one more second for so many characters, which must travel to it. */
+const CHARACTERS_PER_SECOND = 100_000;
+/** A node's reservation for one configuration expires after this time if no `done` arrives. */
+const PROMISE_MS = 180_000;
+
+/** The messages by which nodes check a configuration together. */
+const TYPE = "systole_check";
+/** Sentences of one answer, and characters of each: they fit into one message with room to spare. */
+const MAX_PROBLEMS = 20;
+const MAX_SENTENCE = 1000;
+const Ask = v.pipe(v.string(), v.minLength(1), v.maxLength(100));
+
+const Word = v.variant("say", [
+  /** Can this node run with it? Until `done`, or for `PROMISE_MS`, the node refuses any other one. */
+  v.object({ say: v.literal("check"), ask: Ask, text: v.string(), joining: v.optional(v.string()) }),
+  v.object({
+    say: v.literal("checked"),
+    ask: Ask,
+    problems: v.pipe(v.array(v.pipe(v.string(), v.maxLength(MAX_SENTENCE))), v.maxLength(MAX_PROBLEMS)),
+    remark: v.optional(v.pipe(v.string(), v.maxLength(MAX_SENTENCE))),
+  }),
+  v.object({ say: v.literal("done"), ask: Ask }),
+]);
+type CheckWord = v.InferOutput<typeof Word>;
+type Question = Extract<CheckWord, { say: "check" }>;
+
+function checkMessage(word: CheckWord): Message {
+  return textMessage({ t: TYPE, word: asciiJson(word) });
+}
+
+/** Undefined: another message, or an invalid one. */
+function readCheckWord(message: Message): CheckWord | undefined {
+  if (textField(message, "t") !== TYPE) return undefined;
+  const parsed = v.safeParse(Word, parsedJson(textField(message, "word") ?? ""));
+  return parsed.success ? parsed.output : undefined;
+}
+
+function problemTexts(problems: readonly string[]): string[] {
+  return problems.slice(0, MAX_PROBLEMS).map((problem) => problem.slice(0, MAX_SENTENCE));
+}
+
+interface JointCheckInit {
+  readonly handle: Pick<ClusterHandle, "access" | "status">;
+  readonly check: (text: string, joining?: string) => Promise<Checked>;
+  readonly nowMs?: () => number;
+}
+
+interface Promised {
+  readonly ask: string;
+  readonly by: string;
+  readonly untilMs: number;
+}
+
+/** A round of questions that is not complete: the nodes that have not answered, and the problems of the others. */
+interface Open {
+  readonly ask: string;
+  readonly missing: Set<string>;
+  readonly problems: string[];
+  readonly complete: () => void;
+}
+
+/**
+ * The prepare phase: every living node checks a configuration on its own machine. The coordinator is asked first and holds one reservation at a time,
+ * so of two operators who apply at once, one succeeds and the other is refused.
+ */
+export class JointCheck {
+  private promised: Promised | undefined;
+  private open: Open | undefined;
+  /** An operator's request on this node is being checked. */
+  private isAsking = false;
+  /** The remarks of the nodes about that request. */
+  private remarks: string[] = [];
+  private readonly nowMs: () => number;
+
+  constructor(private readonly init: JointCheckInit) {
+    this.nowMs = init.nowMs ?? (() => performance.now());
+    const { access } = init.handle;
+    access.watch((happening) => {
+      if (happening.kind === "node.changed" && happening.to === "dead") this.lost(happening.node);
+      if (happening.kind !== "message.heard") return;
+      const { from, message } = happening;
+      const word = readCheckWord(message);
+      if (word?.say === "done" && this.promised?.ask === word.ask) this.promised = undefined;
+      if (word?.say === "checked") this.answered(from, word.ask, word);
+      if (word?.say === "check")
+        void this.answer(word, from).then(({ problems, remark }) =>
+          access.send(
+            checkMessage({
+              say: "checked",
+              ask: word.ask,
+              problems: problemTexts(problems),
+              remark: remark?.slice(0, MAX_SENTENCE),
+            }),
+            from,
+          ),
+        );
+    });
+  }
+
+  /**
+   * Runs `then` with their remarks when every living node can run with `text`; no other configuration is accepted meanwhile. Otherwise returns the problems, each
+   * with its node.
+   */
+  async agreed<Value>(
+    text: string,
+    then: (remarks: readonly string[]) => Promise<Value>,
+    { join, force, delete: gone = [] }: MemberChange = {},
+  ): Promise<Value | readonly string[]> {
+    const { self, policy, nodes } = this.init.handle.status();
+    const living = nodes
+      .filter(
+        ({ kind, state, name }) =>
+          kind === "normal" && state !== "dead" && ![join?.node, ...gone].includes(name),
+      )
+      .map(({ name }) => name);
+    const first = policy.coordinator ?? (force === true ? self : undefined);
+    if (first === undefined)
+      return [
+        "the cluster has no coordinator now, which must check the configuration; `systole status` shows the reason",
+      ];
+    if (this.isAsking) return [busy(self)];
+    this.isAsking = true;
+    this.remarks = [];
+    const ask = randomUUID();
+    try {
+      for (const round of [[first], living.filter((name) => name !== first)]) {
+        const problems = await this.round({ say: "check", ask, text, joining: join?.node }, round, self);
+        if (problems.length > 0) return problems;
+      }
+      return await then(this.remarks.toSorted());
+    } finally {
+      this.isAsking = false;
+      if (this.promised?.ask === ask) this.promised = undefined;
+      this.init.handle.access.send(checkMessage({ say: "done", ask }));
+    }
+  }
+
+  private async round(
+    question: Question,
+    nodes: readonly string[],
+    self: string,
+  ): Promise<readonly string[]> {
+    const { ask, text } = question;
+    const others = nodes.filter((name) => name !== self);
+    const lost = this.init.handle.status().nodes.filter(({ state }) => state === "dead");
+    const [gone] = others.filter((name) => lost.some((node) => node.name === name));
+    if (gone !== undefined) return [`${gone}: ${SILENT}`];
+    const answers = this.answersOf(
+      ask,
+      others,
+      CHECK_MS + 1000 * Math.floor(text.length / CHARACTERS_PER_SECOND),
+    );
+    for (const name of others) this.init.handle.access.send(checkMessage(question), name);
+    const own = nodes.includes(self) ? this.noted(self, await this.answer(question, self)) : [];
+    return [...own, ...(await answers)];
+  }
+
+  /** Keeps the node's remark, and returns its problems. */
+  private noted(node: string, { problems, remark }: Checked): readonly string[] {
+    if (remark !== undefined) this.remarks.push(`${node}: ${remark}`);
+    return problems.map((problem) => `${node}: ${problem}`);
+  }
+
+  private answersOf(ask: string, nodes: readonly string[], withinMs: number): Promise<readonly string[]> {
+    const missing = new Set(nodes);
+    const problems: string[] = [];
+    if (missing.size === 0) return Promise.resolve([]);
+    return new Promise((resolve) => {
+      const complete = (): void => {
+        this.open = undefined;
+        const seconds = withinMs / 1000;
+        resolve([...problems, ...[...missing].map((name) => `${name}: no answer within ${seconds} s`)]);
+      };
+      this.open = { ask, missing, problems, complete };
+      timeLimit(withinMs).addEventListener("abort", () => {
+        if (this.open?.ask === ask && this.open.missing === missing) complete();
+      });
+    });
+  }
+
+  private answered(from: string, ask: string, checked: Checked): void {
+    const { open } = this;
+    if (open?.ask !== ask || !open.missing.delete(from)) return;
+    open.problems.push(...this.noted(from, checked));
+    if (open.missing.size === 0) open.complete();
+  }
+
+  private lost(node: string): void {
+    if (this.promised?.by === node) this.promised = undefined;
+    const { open } = this;
+    if (open !== undefined && open.missing.has(node)) this.answered(node, open.ask, { problems: [SILENT] });
+  }
+
+  private async answer({ ask, text, joining }: Question, by: string): Promise<Checked> {
+    const { promised } = this;
+    // A node asks for one configuration at a time, so an earlier reservation is that of a daemon that has been replaced.
+    if (promised !== undefined && promised.by !== by && this.nowMs() < promised.untilMs)
+      return { problems: [busy(promised.by)] };
+    this.promised = { ask, by, untilMs: this.nowMs() + PROMISE_MS };
+    const checked = await this.init.check(text, joining);
+    if (checked.problems.length > 0 && this.promised?.ask === ask) this.promised = undefined;
+    return checked;
+  }
+}
+
+const SILENT = "the node fell silent during the check";
+
+function busy(node: string): string {
+  return `${node} is applying another configuration; check its result, and try again`;
+}
