@@ -137,6 +137,13 @@ const SENTENCES: Readonly<Record<string, (fields: EventFields, self: string) => 
   "group.removed": ({ group }) => `removes ${text(group)} from its configuration`,
   "record.changed": ({ version, what }) =>
     `records for the whole cluster: ${text(what)} (version ${text(version)})`,
+  "record.voters": ({ by, voters }) =>
+    by === "consensus"
+      ? `the voters on the cluster record are ${text(voters)}`
+      : "the cluster record has no voters any more",
+  "record.recovered": ({ without }) => `the cluster record goes on without the votes of ${text(without)}`,
+  "record.conflict": ({ settings }) => `two sides of the cluster have changed ${text(settings)} differently`,
+  // Only in the journals of earlier releases.
   "record.replaced": ({ by, version, lost, instead }) =>
     `takes the newer cluster record of ${text(by)} (version ${text(version)}); lost: ${text(lost) || "nothing"}; new: ${text(instead) || "nothing"}`,
   "sync.received": ({ group, from, changes }) =>

@@ -21,6 +21,7 @@ import type {
   QuorumAnswer,
   QuorumQuestion,
   ResourceAction,
+  VotingRule,
   WatchdogRules,
 } from "@systole/core/ports";
 import { createHeartbeat } from "./heartbeat-node/heartbeat-node.js";
@@ -61,6 +62,8 @@ export interface NodePlan {
 /** Decides which part of a cluster may serve. It may call `report` later, or never. */
 export interface SimulatedQuorum {
   ask(question: QuorumQuestion, report: (answer: QuorumAnswer) => void): void;
+  /** Answers `witness.call`. Absent: it is no voter. */
+  vote?(from: string, call: unknown, report: (answer: unknown) => void): void;
 }
 
 export interface ClusterPlan {
@@ -129,6 +132,10 @@ export interface Design {
   readonly isolation?: IsolationPolicy;
   /** Default: no quorums. */
   readonly quorums?: ReadonlyMap<string, SimulatedQuorum>;
+  /** Who votes on the cluster record. Default: nobody. */
+  readonly voting?: VotingRule;
+  /** Saving takes `SimNode.flushMs`, and a daemon that ends meanwhile loses the write. Default false. */
+  readonly slowDisks?: boolean;
   /** Placement rules. Default: each group has a home node. */
   readonly placement?: PlacementRules;
   /** See `ClusterPlan.guardAfterMs`. */
@@ -290,6 +297,9 @@ function systoleEngine(design: Design, self: string, life: NodeLife, carriers: r
     quorum: quorums.size > 0,
     ...(placement !== undefined && { placement }),
     restored: life.policy,
+    entropy: life.seed.toString(16),
+    confirmsSaves: design.slowDisks === true,
+    ...(design.voting !== undefined && { voting: design.voting }),
     ...(left !== undefined && { continues: { state: left.policy, atMs } }),
   });
   if (design.frames?.longReports === true) lengthenReports(policy);

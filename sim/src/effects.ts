@@ -36,7 +36,11 @@ export function performEffect(cluster: SimulatedCluster, node: SimNode, effect: 
     case "happened":
       return;
     case "state.persist":
-      return node.disk.write("policy", effect.state);
+      return save(cluster, node, effect);
+    case "witness.call":
+      return cluster.plan.quorums
+        .get(effect.witness)
+        ?.vote?.(node.name, effect.call, answerTo(cluster, node, effect.id));
     case "nodes.persist":
       return node.disk.write("nodes", effect.state);
     case "operator.answered": {
@@ -63,6 +67,33 @@ export function performEffect(cluster: SimulatedCluster, node: SimNode, effect: 
     case "halt":
       return cluster.halt(node, effect.violations);
   }
+}
+
+/** One write at a time, and of those that wait only the last, as in the daemon. */
+function save(
+  cluster: SimulatedCluster,
+  node: SimNode,
+  next: { readonly state: unknown; readonly receipt?: unknown },
+): void {
+  const { disk, daemons: daemon } = node;
+  if (disk.writing?.daemon === daemon) return void (disk.writing.next = next);
+  if (next.receipt === undefined) return disk.write("policy", next.state);
+  const writing = (disk.writing = { daemon, next });
+  const isFull = node.flushMs === Infinity;
+  cluster.later(isFull ? cluster.plan.deadMs : node.flushMs, () => {
+    if (!node.alive || node.daemons !== daemon) return;
+    disk.writing = undefined;
+    if (!isFull) disk.write("policy", JSON.parse(JSON.stringify(next.state)));
+    if (isFull || writing.next !== next) save(cluster, node, writing.next);
+    if (!isFull) cluster.offer(node, { kind: "state.saved", receipt: next.receipt });
+  });
+}
+
+function answerTo(cluster: SimulatedCluster, node: SimNode, id: number): (answer: unknown) => void {
+  const { daemons } = node;
+  return (answer) => {
+    if (node.daemons === daemons) cluster.offer(node, { kind: "witness.answered", id, answer });
+  };
 }
 
 function transmit(

@@ -50,6 +50,8 @@ export class SimNode {
   private left: Continuation | undefined;
   /** The longest time for which the daemon does not get the processor. 0: it always runs. */
   slowMs = 0;
+  /** How long the disk takes for a state whose engine waits for it. Infinity: the disk is full. */
+  flushMs = 5;
   /** When a slow daemon gets the processor again. */
   busyUntilMs = 0;
   /** When the engine must be woken next, in simulated time. */
@@ -169,6 +171,10 @@ type DiskPart = "policy" | "nodes";
  */
 class Disk {
   generation = 0;
+  /** What a daemon writes next, while one of its writes is under way. */
+  writing:
+    | { readonly daemon: number; next: { readonly state: unknown; readonly receipt?: unknown } }
+    | undefined;
   private readonly parts = new Map<DiskPart, unknown>();
 
   write(part: DiskPart, state: unknown): void {

@@ -1,4 +1,5 @@
 // Quorums for simulated clusters: a majority of the nodes, a host that a node must reach, and a witness.
+import { calledWitness } from "@systole/core/engine";
 import type { QuorumAnswer, QuorumQuestion } from "@systole/core/ports";
 import { decide, type LeaseRecord, type Moment } from "@systole/witness";
 import type { SimulatedCluster } from "./cluster.js";
@@ -67,6 +68,7 @@ export class SimulatedWitness implements SimulatedQuorum {
   /** The lease of each node, as the node itself counts it. */
   private readonly leases = new Map<string, { readonly epoch: number; readonly untilMs: number }>();
   private date = 0;
+  private voter: Parameters<typeof calledWitness>[0] | undefined;
 
   /** The witness has already known the cluster for `ttlMs`, so it grants leases immediately. */
   constructor(private readonly timings: WitnessTimings) {
@@ -82,6 +84,21 @@ export class SimulatedWitness implements SimulatedQuorum {
   /** Deletes the store of the witness. */
   wipe(): void {
     this.record = undefined;
+    this.voter = undefined;
+  }
+
+  vote(from: string, call: unknown, report: (answer: unknown) => void): void {
+    const { name = "witness", patienceMs } = this.timings;
+    const { world } = this;
+    const fail = (): void => world?.later(patienceMs, () => report({ failure: "it did not answer" }));
+    world?.later(1 + world.random() * 40, () => {
+      if (this.away || world.cuts.has(`${from}>${name}`)) return fail();
+      const before = this.voter ?? { id: `${name}/${Math.round(world.nowMs)}`, term: 0, vote: "" };
+      const voter = (this.voter = calledWitness(before, call as Parameters<typeof calledWitness>[1]));
+      world.later(1 + world.random() * 40, () =>
+        world.cuts.has(`${name}>${from}`) ? fail() : report({ voter }),
+      );
+    });
   }
 
   /** The question or its answer may get lost. Then the node gets the answer `unreachable` after `patienceMs`. */

@@ -1,5 +1,6 @@
 // Joins what ownership and placement publish in status messages and save to the disk. When either part changes, both are sent and saved.
 import type { PolicyOutput } from "../ports/index.js";
+import type { PlacementStrategy } from "./placement/strategy.js";
 
 export class Announcements {
   private report: Extract<PolicyOutput, { kind: "publish" }> = { kind: "publish", fields: {} };
@@ -11,9 +12,11 @@ export class Announcements {
   /** Sorts the outputs of a step: first what must be saved, then what is published, then the rest. */
   inOrder(
     outputs: readonly PolicyOutput[],
-    published: Readonly<Record<string, string>>,
-    persisted: Readonly<Record<string, unknown>>,
+    placement: Pick<PlacementStrategy, "published" | "persisted" | "receipt">,
+    ofWatchdog: object | undefined,
   ): readonly PolicyOutput[] {
+    const [published, receipt] = [placement.published(), placement.receipt()];
+    const persisted = { ...ofWatchdog, ...placement.persisted() };
     const text = JSON.stringify(published);
     const parts = Object.values(persisted);
     let publishes = text !== this.published;
@@ -31,7 +34,15 @@ export class Announcements {
       } else others.push(output);
     }
     return [
-      ...(persists ? [{ kind: "state.persist", state: { ...this.state, ...persisted } } as const] : []),
+      ...(persists
+        ? [
+            {
+              kind: "state.persist",
+              state: { ...this.state, ...persisted },
+              ...(receipt !== undefined && { receipt }),
+            } as const,
+          ]
+        : []),
       ...(publishes ? [{ ...this.report, fields: { ...this.report.fields, ...published } }] : []),
       ...others,
     ];

@@ -40,7 +40,7 @@ export type EngineInput =
   | { readonly kind: "link.hinted"; readonly link: string; readonly node: string }
   /** Results of what the policy requested, and requests of operators; passed to the policy unchanged. */
   | Extract<PolicyInput, { readonly id: number }>
-  | Extract<PolicyInput, { readonly kind: "watchdog.reported" | "mailbox.read" }>
+  | Extract<PolicyInput, { readonly kind: "watchdog.reported" | "mailbox.read" | "state.saved" }>
   | ObstaclesChanged
   | ProcessEnded
   | Reconfigured
@@ -60,6 +60,7 @@ type PolicyEffectKind =
   | "watchdog.reset"
   | "mailbox.clear"
   | "quorum.ask"
+  | "witness.call"
   | "state.persist"
   | "operator.answered"
   | "event";
@@ -225,6 +226,8 @@ class ComposedEngine implements Engine {
       case "reconfigured":
       case "watchdog.reported":
       case "mailbox.read":
+      case "state.saved":
+      case "witness.answered":
         this.policy(input, now);
         break;
       case "self.observed": {

@@ -8,6 +8,7 @@ export {
   type EngineInit,
   type EngineInput,
 } from "./engine.js";
+export { calledWitness } from "./consensus/witnesses.js";
 export { DEFAULT_RULES as DEFAULT_FENCING_RULES } from "./fencing/fence-case.js";
 export { LIMITS, PLACEMENT_LIMITS } from "./limits.js";
 export { RECOVERY_DEFAULTS } from "./runner/member.js";
@@ -41,9 +42,9 @@ export type {
   PromotionScore,
   RunningInstance,
 } from "./placement/rules/situation.js";
-export { asciiJson } from "./record/read-record.js";
+export { asciiJson } from "./read-json.js";
 export { everyNodeBut, firstOnes } from "./reason.js";
-export { tooLongFor } from "./record/write-record.js";
+export { tooLongFor } from "./record/record-size.js";
 export { undisturbed } from "./runner/replacement.js";
 export { predecessors, strays } from "./ownership/groups.js";
 // `claimsPolicy` is the old name of `haresourcesPolicy`, for programs that were written for version 0.1.0.

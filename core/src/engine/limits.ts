@@ -120,14 +120,34 @@ export const PLACEMENT_LIMITS = {
   /** Length of the value of an attribute, and bytes of all attributes that one node keeps until its reboot. */
   attributeCharacters: 4096,
   nodeAttributeBytes: 256_000,
-  /** Versions that the cluster record skips when a node is lost. A node without quorum that has written more unconfirmed ones would win. */
-  skippedVersions: 1000,
   /** Changes of the cluster record that one node has requested and that are not answered yet. */
   recordChanges: 64,
-  /** An unanswered request for a change, or for the record, is repeated after this time. */
-  recordRetryMs: 500,
+} as const;
+
+/** Bounds of the agreement on the cluster record. */
+export const RECORD_LIMITS = {
+  /** Nodes and witnesses that vote. */
+  voters: 7,
+  /** An unanswered request, and an election, are repeated after this time. */
+  retryMs: 500,
   /** A later record that a peer announces usually arrives by itself. It is requested after this time. */
-  recordOnItsWayMs: 50,
-  /** A change is confirmed to the operator when another node has stored it, or after this time. */
-  recordEchoMs: 3000,
+  onItsWayMs: 50,
+  /** A new coordinator seeks election after this time, or as soon as there is a change to make. */
+  electionAfterMs: 2000,
+  /** A change is given up when no node could write the record for this time. */
+  noWriterMs: 10_000,
+  /** A voter that is missing for this time gives its seat to another node, if there is one. */
+  goneAfterMs: 10_000,
+  /** A disk that needs longer for a write counts as failing. */
+  diskMs: 5000,
+  /** Time limit for a call to a witness, and the pauses between calls: while something waits for it, after a failure, and otherwise. */
+  witnessCallMs: 5000,
+  witnessUrgentMs: 1000,
+  witnessRetryMs: 15_000,
+  witnessIdleMs: 600_000,
+  /** For merging: settings whose last change is remembered while a node is away, daemons that have written, and replaced configurations. */
+  marks: 10_000,
+  authors: 32,
+  formerTexts: 4,
+  formerTextCharacters: 1_000_000,
 } as const;

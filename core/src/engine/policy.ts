@@ -96,7 +96,7 @@ class Policy implements PolicyMachine {
     this.watchdog = WatchdogFencing.of(init, () => this.fencing);
     const watchdog = this.watchdog && { verdicts: this.watchdog.verdicts, isOnlyWay: !given.fencing };
     this.fencing = new FencingCases({ self, configured, watchdog, rules, nextId, emit });
-    this.isolation = isolationOf(configuration, nextId, emit, this.watchdog?.lease);
+    this.isolation = isolationOf(configuration, this.placement.members, nextId, emit, this.watchdog?.lease);
     const { director } = this.placement;
     this.restarts = new Restarts({
       groups: configuration.groups,
@@ -146,10 +146,11 @@ class Policy implements PolicyMachine {
     if (this.stepAtRest(input, nodes)) return this.outputs.splice(0);
     this.#cached = {};
     this.decide(input, nodes, nowMs);
-    const outputs = this.announcements.inOrder(this.outputs.splice(0), this.placement.published(), {
-      ...this.watchdog?.persisted(),
-      ...this.placement.persisted(),
-    });
+    const outputs = this.announcements.inOrder(
+      this.outputs.splice(0),
+      this.placement,
+      this.watchdog?.persisted(),
+    );
     this.considerRest(input, nodes, outputs);
     return outputs;
   }

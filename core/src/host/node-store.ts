@@ -43,6 +43,7 @@ export class FileStore implements Store {
   readonly #directory: string;
   readonly #onDamage: (path: string) => void;
   readonly #mutex = new Mutex();
+  readonly #outdated = new Set<string>();
 
   constructor(directory: string, onDamage: (path: string) => void = () => undefined) {
     this.#directory = directory;
@@ -58,9 +59,15 @@ export class FileStore implements Store {
       if (previous.kind === "later") throw writtenLater(`${path}.prev`);
       if (current.kind === "absent" && previous.kind === "absent") return undefined;
       if (previous.kind !== "value") throw damaged(path);
-      if (current.kind === "damaged") this.#onDamage(path);
+      if (current.kind === "absent") return previous.bytes;
+      this.#outdated.add(name);
+      this.#onDamage(path);
       return previous.bytes;
     });
+  }
+
+  isOutdated(name: string): boolean {
+    return this.#outdated.has(name);
   }
 
   write(name: string, bytes: Uint8Array): Promise<void> {

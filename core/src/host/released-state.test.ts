@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { readSavedNodes } from "../engine/index.js";
-import { decodeRecord } from "../engine/record/record-copies.js";
+import { decodeRecord } from "../engine/record/kept-record.js";
 import { FenceHistory } from "../runtime/fencing/fence-history.js";
 import { nextIdentity, readState } from "../runtime/saved-state.js";
 import { FileStore } from "./node-store.js";

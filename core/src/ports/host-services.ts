@@ -80,6 +80,8 @@ export interface Store {
   write(name: string, bytes: Uint8Array): Promise<void>;
   /** Removes the value. A missing one is not an error. */
   remove(name: string): Promise<void>;
+  /** Whether `read` has returned an earlier value because the last one was damaged. Absent: it never does. */
+  isOutdated?(name: string): boolean;
 }
 
 export const Store: Token<Store> = token<Store>("store", 1);

@@ -59,6 +59,9 @@ export interface Voting {
   readonly splitsInTwo?: boolean;
 }
 
+/** `Voting` as plain data, with the names of the witnesses. */
+export type VotingRule = Omit<Voting, "witnesses"> & { readonly witnesses?: readonly string[] };
+
 /** One text outside the nodes, in which a witness remembers its vote and the encrypted record. Both methods are linearizable, and throw if they fail. */
 export interface WitnessRegister {
   /** For people, and the same on every node: `witness 192.0.2.9:8470`. It contains a space, so that no node has this name. */

@@ -6,7 +6,7 @@ import type { EngineEvent, FormerDaemon, NodeState, NodeView, SelfJudgement } fr
 import type { Message } from "./message.js";
 import type { PlacementRules } from "./placement-rules.js";
 import { token, type Token } from "./plugin.js";
-import type { NamedQuorumAnswer, QuorumQuestion } from "./quorum.js";
+import type { NamedQuorumAnswer, QuorumQuestion, VotingRule } from "./quorum.js";
 import type {
   AgentAction,
   OperationOptions,
@@ -120,6 +120,14 @@ export interface PolicyInit {
   readonly placement?: PlacementRules;
   /** What this node saved before it restarted, if that could be read. */
   readonly restored?: unknown;
+  /** `restored` may be older than what was saved last. Absent: false. */
+  readonly mayBeOutdated?: boolean;
+  /** The host answers with `state.saved`. Absent: a state is durable before the outputs that follow it take effect. */
+  readonly confirmsSaves?: boolean;
+  /** Who votes on the cluster record. Needs `entropy`. Absent: there are no voters. */
+  readonly voting?: VotingRule;
+  /** Secret random bytes in hexadecimal, at least 32, and others at each start. */
+  readonly entropy?: string;
   /** Set when this daemon goes on where another one has ended: the policy adopts the groups that run. */
   readonly continues?: FormerDaemon;
 }
@@ -162,6 +170,9 @@ export type PolicyInput =
   | { readonly kind: "watchdog.reported"; readonly state: WatchdogState }
   /** This node's mailbox, about every second. The read began `tookMs` ago, or later. */
   | { readonly kind: "mailbox.read"; readonly content: MailboxContent; readonly tookMs: number }
+  /** The state that came with this receipt would survive a power failure. Of several states, the host may save only the last. */
+  | { readonly kind: "state.saved"; readonly receipt: unknown }
+  | { readonly kind: "witness.answered"; readonly id: number; readonly answer: unknown }
   | ObstaclesChanged
   | ProcessEnded
   | Reconfigured;
@@ -246,7 +257,10 @@ export type PolicyOutput =
   | { readonly kind: "mailbox.clear" }
   /** Answered by `quorum.reported` with the same id. */
   | { readonly kind: "quorum.ask"; readonly id: number; readonly question: QuorumQuestion }
-  | { readonly kind: "state.persist"; readonly state: unknown }
+  /** With a `receipt`, it is answered by `state.saved`. */
+  | { readonly kind: "state.persist"; readonly state: unknown; readonly receipt?: unknown }
+  /** Only for the policies of the core. Answered by `witness.answered` with the same id. */
+  | { readonly kind: "witness.call"; readonly id: number; readonly witness: string; readonly call: unknown }
   | {
       readonly kind: "operator.answered";
       readonly id: number;

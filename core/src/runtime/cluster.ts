@@ -2,7 +2,6 @@
 import { DEFAULT_FENCING_RULES, type ClusterView, type Engine } from "../engine/index.js";
 import {
   Notifier,
-  Quorum,
   textField,
   type AddressGuard,
   type AddressGuardView,
@@ -38,7 +37,10 @@ import {
   mediaOf,
   mediumNames,
   networkOf,
+  quorumsOf,
   resourcesOf,
+  restoredFrom,
+  SEED_BYTES,
   sealerOf,
   storeOf,
   type Restored,
@@ -50,7 +52,7 @@ import { Quorums } from "./quorums.js";
 import { ResultBatches } from "./result-batches.js";
 import { RunningAgents, RunningConfiguration } from "./running-configuration.js";
 import { RunningTransports, type TransportRenewal } from "./running-transports.js";
-import { nextIdentity, readState, StateWriter, type Identity } from "./saved-state.js";
+import { nextIdentity, StateWriter, type Identity } from "./saved-state.js";
 import { SelfWatch } from "./self-watch.js";
 import { predecessorOf, Successor, type Predecessor } from "./succession.js";
 import { UnwelcomeSenders } from "./unwelcome-senders.js";
@@ -127,11 +129,7 @@ export async function createCluster(
     nameForUuid,
     predecessor?.generation,
   );
-  const restored = {
-    policy: await readState(store, "policy"),
-    nodes: await readState(store, "nodes"),
-    fencing: await readState(store, "fencing"),
-  };
+  const restored = await restoredFrom(store);
   return new RunningCluster(model, plugins, host, composed, identity, restored, services, predecessor);
 }
 
@@ -188,7 +186,9 @@ class RunningCluster implements Cluster {
       predecessor,
       awaitsPeers: host.awaitsPeers,
       fits: (message, whole) => this.media.fits(message, whole),
-      seedBytes: host.randomBytes(4),
+      seedBytes: host.randomBytes(SEED_BYTES),
+      quorums: quorumsOf(model, composed),
+      confirmsSaves: true,
     });
     this.successor = this.composeSuccessor(identity);
     this.nodeNames = namesOf(this.engine.view());
@@ -375,7 +375,11 @@ class RunningCluster implements Cluster {
       fence: (id, node, why, waitMs) => this.fencingOthers.request(id, node, why, waitMs),
       watchdog: (effect) => this.watchdog?.perform(effect),
       askQuorum: (id, question) => this.quorums.ask(id, question),
-      persist: (state) => this.state.save(state),
+      callWitness: (witness, call) => this.quorums.witnesses.call(witness, call),
+      persist: (state, onSaved) => {
+        this.state.save(state, onSaved);
+        if (onSaved !== undefined) this.services.access.recordChanged();
+      },
       persistNodes: (state) => {
         this.nodeNames = namesOf(this.engine.view());
         this.nodeState.save(state);
@@ -396,9 +400,7 @@ class RunningCluster implements Cluster {
     const { model, composed, host } = this;
     return new Quorums({
       clock: host.clock,
-      quorums: (model.providers.quorums ?? []).map((name) => {
-        return { name, quorum: composed.get(Quorum, name) };
-      }),
+      quorums: quorumsOf(model, composed),
       deadMs: model.timings.deadMs,
       report: (id, answers) => this.driver.input({ kind: "quorum.reported", id, answers }),
     });

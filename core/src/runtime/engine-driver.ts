@@ -22,7 +22,9 @@ export interface EffectHandlers {
   /** Absent: no fence ends in the watchdog. */
   watchdog?(effect: WatchdogEffect): void;
   askQuorum(id: number, question: QuorumQuestion): void;
-  persist(state: unknown): void;
+  /** Never rejects. */
+  callWitness(witness: string, call: unknown): Promise<unknown>;
+  persist(state: unknown, onSaved: (() => void) | undefined): void;
   persistNodes(state: unknown): void;
   event(event: EngineEvent): void;
   happened(happening: ClusterHappening): void;
@@ -44,6 +46,9 @@ const LATE_MS = 20;
 
 /** A policy without a cluster record would not answer such a request. */
 const NOTHING_LASTS = "the policy of this cluster has no cluster record, which would keep this setting";
+
+const LEFT_MEANWHILE =
+  "this node has left; `systole record` and `systole status` on another node show whether the request took effect";
 
 export class Driver {
   private cancelTimer: (() => void) | undefined;
@@ -69,7 +74,8 @@ export class Driver {
   stop(): void {
     this.stopped = true;
     this.cancelTimer?.();
-    for (const resolve of this.answers.values()) resolve({ ok: false, reason: "this node has left" });
+    for (const resolve of this.answers.values())
+      resolve({ ok: false, reason: LEFT_MEANWHILE, mayStillHappen: true });
     this.answers.clear();
   }
 
@@ -131,6 +137,13 @@ export class Driver {
     this.cancelTimer = this.clock.wakeAt(nowMs + 1, () => this.input({ kind: "tick" }));
   }
 
+  private persist(state: unknown, receipt: unknown): void {
+    this.handlers.persist(
+      state,
+      receipt === undefined ? undefined : () => this.input({ kind: "state.saved", receipt }),
+    );
+  }
+
   private perform(effect: EngineEffect): void {
     switch (effect.kind) {
       case "frame.send":
@@ -155,7 +168,11 @@ export class Driver {
       case "quorum.ask":
         return this.handlers.askQuorum(effect.id, effect.question);
       case "state.persist":
-        return this.handlers.persist(effect.state);
+        return this.persist(effect.state, effect.receipt);
+      case "witness.call":
+        return void this.handlers
+          .callWitness(effect.witness, effect.call)
+          .then((answer) => this.input({ kind: "witness.answered", id: effect.id, answer }));
       case "nodes.persist":
         return this.handlers.persistNodes(effect.state);
       case "event":

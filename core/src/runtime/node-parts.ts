@@ -29,6 +29,7 @@ import {
   type Message,
   type Plugin,
   type ResourceSpec,
+  type PolicyInit,
   type RuntimeName,
 } from "../ports/index.js";
 import type { OperationsInit } from "./agent-operations.js";
@@ -45,7 +46,8 @@ import {
 import type { NamedFenceDevice } from "./fencing/fence-devices.js";
 import { watchdogRulesOf } from "./fencing/watchdog-driver.js";
 import { Media, type MediaInit } from "./media.js";
-import type { Identity } from "./saved-state.js";
+import { type NamedQuorum, votingOf } from "./quorums.js";
+import { type Identity, readState } from "./saved-state.js";
 import type { Predecessor } from "./succession.js";
 
 /** Throws `PLUGIN_MISSING` with all configured plugins that the host does not have. */
@@ -235,6 +237,17 @@ export interface Restored {
   readonly policy: unknown;
   readonly nodes: unknown;
   readonly fencing: unknown;
+  /** `policy` was damaged, and is the state before it. */
+  readonly isOutdated?: boolean;
+}
+
+export async function restoredFrom(store: Store): Promise<Restored> {
+  return {
+    policy: await readState(store, "policy"),
+    nodes: await readState(store, "nodes"),
+    fencing: await readState(store, "fencing"),
+    isOutdated: store.isOutdated?.("policy") === true,
+  };
 }
 
 interface EngineParts {
@@ -248,8 +261,15 @@ interface EngineParts {
   readonly awaitsPeers?: boolean | undefined;
   /** Whether every medium can carry the message. `whole`: without fragments. */
   readonly fits: (message: Message, whole: boolean) => boolean;
+  /** `SEED_BYTES` random bytes. */
   readonly seedBytes: Uint8Array;
+  /** They name the voters. Absent: there are none. */
+  readonly quorums?: readonly NamedQuorum[];
+  /** As in `PolicyInit`. */
+  readonly confirmsSaves?: boolean;
 }
+
+export const SEED_BYTES = 40;
 
 /** Creates the engine with the configured membership and policy. */
 export function composeEngine(parts: EngineParts): Engine {
@@ -266,7 +286,7 @@ export function composeEngine(parts: EngineParts): Engine {
     hopFudge: model.hopFudge,
     generation: identity.generation,
     uuid: identity.uuid,
-    seed: seedBytes.reduce((seed, byte) => seed * 256 + byte, 0),
+    seed: seedBytes.slice(0, 4).reduce((seed, byte) => seed * 256 + byte, 0),
     published: {},
     ...(model.autoJoin !== undefined && { autoJoin: model.autoJoin }),
     restored: restored.nodes,
@@ -289,12 +309,32 @@ export function composeEngine(parts: EngineParts): Engine {
     ...(isolation !== undefined && { isolation }),
     quorum: (providers.quorums ?? []).length > 0,
     ...(model.placement !== undefined && { placement: model.placement }),
-    restored: restored.policy,
+    ...recordInit(parts),
     ...(predecessor !== undefined && { continues: predecessor.policy }),
   });
   const formerStatusAtMs = predecessor?.statusAtMs;
   const engine: Engine = createEngine({ self, membership, policy, timings, formerStatusAtMs });
   return engine;
+}
+
+function recordInit({
+  quorums = [],
+  restored,
+  seedBytes,
+  confirmsSaves = false,
+}: EngineParts): Partial<PolicyInit> {
+  const voting = votingOf(quorums);
+  return {
+    restored: restored.policy,
+    mayBeOutdated: restored.isOutdated === true,
+    confirmsSaves,
+    entropy: Array.from(seedBytes, (byte) => byte.toString(16).padStart(2, "0")).join(""),
+    ...(voting && { voting: { ...voting, witnesses: (voting.witnesses ?? []).map(({ name }) => name) } }),
+  };
+}
+
+export function quorumsOf({ providers }: ClusterModel, composed: ComposedPlugins): readonly NamedQuorum[] {
+  return (providers.quorums ?? []).map((name) => ({ name, quorum: composed.get(Quorum, name) }));
 }
 
 /** Names of the media except ping media, in the order of the configuration. */

@@ -6,8 +6,10 @@ import type {
   QuorumAnswer,
   QuorumCheck,
   QuorumQuestion,
+  Voting,
 } from "../ports/index.js";
 import { aborted, boundedCall, isQuorumAnswer, noAnswer, reasonOf } from "./plugin-call.js";
+import { WitnessVoters } from "./witness-voters.js";
 
 const QUORUM_LIMITS = {
   /** Time limit for an answer. A shorter deadtime applies instead. */
@@ -18,7 +20,7 @@ const QUORUM_LIMITS = {
   releaseMs: 1000,
 } as const;
 
-interface NamedQuorum {
+export interface NamedQuorum {
   readonly name: string;
   readonly quorum: Quorum;
 }
@@ -40,12 +42,23 @@ interface Line {
   hangs: boolean;
 }
 
+export function votingOf(quorums: readonly NamedQuorum[]): Voting | undefined {
+  return quorums.find(({ quorum }) => quorum.voting !== undefined)?.quorum.voting;
+}
+
 export class Quorums {
+  readonly witnesses: WitnessVoters;
   private readonly ended = new AbortController();
   private readonly lines = new Map<string, Line>();
   private readonly known = new Map<string, QuorumCheck>();
 
-  constructor(private readonly init: QuorumsInit) {}
+  constructor(private readonly init: QuorumsInit) {
+    this.witnesses = new WitnessVoters(
+      votingOf(init.quorums)?.witnesses ?? [],
+      init.clock,
+      this.ended.signal,
+    );
+  }
 
   /** Asks all quorums. Answered by `report` with the same id, exactly once. */
   ask(id: number, question: QuorumQuestion): void {

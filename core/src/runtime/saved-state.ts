@@ -34,8 +34,7 @@ function unreadable(name: StateName, why: string, remedy: string): SystoleError 
  * repeated.
  */
 export class StateWriter {
-  private waiting: unknown;
-  private hasWaiting = false;
+  private waiting: { readonly state: unknown; readonly onSaved: (() => void) | undefined } | undefined;
   private writing: Promise<void> | undefined;
   private cancelRetry = (): void => undefined;
 
@@ -46,9 +45,9 @@ export class StateWriter {
     private readonly clock: Clock,
   ) {}
 
-  save(state: unknown): void {
-    this.waiting = state;
-    this.hasWaiting = true;
+  /** `onSaved` is called when this state is durable, and not if a later one takes its place. */
+  save(state: unknown, onSaved?: () => void): void {
+    this.waiting = { state, onSaved };
     this.writing ??= this.drain();
   }
 
@@ -59,18 +58,20 @@ export class StateWriter {
   }
 
   private async drain(): Promise<void> {
-    while (this.hasWaiting) {
-      const state = this.waiting;
-      this.hasWaiting = false;
+    while (this.waiting !== undefined) {
+      const { state, onSaved } = this.waiting;
+      this.waiting = undefined;
       this.cancelRetry();
       try {
         await this.store.write(this.name, new TextEncoder().encode(JSON.stringify(state)));
       } catch (error) {
         this.log.error("state.write-failed", { name: this.name, reason: String(error) });
         this.cancelRetry = this.clock.wakeAt(this.clock.nowMs() + WRITE_AGAIN_MS, () => {
-          this.save(state);
+          this.save(state, onSaved);
         });
+        continue;
       }
+      onSaved?.();
     }
     this.writing = undefined;
   }

@@ -365,6 +365,8 @@ export function clusterOf(
     heartbeats,
     authenticator,
     quorums,
+    ...(around === "majority" && { voting: {} }),
+    ...(around === "witness" && { voting: { witnesses: ["witness"], witnessRole: "any" } }),
     guardAfterMs: guardAfterMs(scene),
     pingNodes: around === "ping" ? ["gateway"] : [],
     fencing: around === "fencing" || byMailbox,

@@ -9,6 +9,7 @@ import type {
   PlacementRules,
   QuorumAnswer,
   QuorumQuestion,
+  VotingRule,
   WatchdogRules,
 } from "@systole/core/ports";
 import {
@@ -53,6 +54,7 @@ export interface SimOptions {
   readonly quorum?: (question: QuorumQuestion, nowMs: number) => QuorumAnswer | undefined;
   /** Instead of `quorum`: a witness, whose connections to the nodes can be cut under the name `witness`. */
   readonly witness?: SimulatedWitness;
+  readonly voting?: VotingRule;
   /** Placement rules; absent: groups have home nodes. */
   readonly placement?: PlacementRules;
   /** Nodes have an address guard with this delay. */

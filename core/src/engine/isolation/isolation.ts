@@ -28,6 +28,8 @@ export interface Standing {
 export interface IsolationInit {
   readonly self: string;
   readonly nodes: readonly string[];
+  /** The members in the cluster record. Their votes count in place of those of `nodes`. */
+  readonly members?: () => readonly string[] | undefined;
   readonly isolation: IsolationPolicy;
   readonly keepaliveMs: number;
   /** Undefined: isolation is not judged, and nothing is restricted. */
@@ -63,7 +65,8 @@ export class IsolationWatch {
 
   constructor(private readonly init: IsolationInit) {
     const { self, nextId, emit, deadMs = 0 } = init;
-    const nodes = (): readonly string[] => init.nodes.filter((name) => name !== this.newcomer);
+    const nodes = (): readonly string[] =>
+      (init.members?.() ?? init.nodes).filter((name) => name !== this.newcomer);
     this.patience = patienceOf(init.keepaliveMs, deadMs, init.quorum);
     const answerWithinMs = this.patience.silentAfterMs - this.patience.askAfterMs;
     const isCutOff = (): boolean => this.cutOff;
@@ -239,12 +242,24 @@ function returnAfterMs(keepaliveMs: number, deadMs: number): number {
 /** Creates the watch from the settings of the policy. */
 export function isolationOf(
   policy: PolicyInit,
+  members: () => readonly string[] | undefined,
   nextId: () => number,
   emit: (output: PolicyOutput) => void,
   lease?: Lease,
 ): IsolationWatch {
   const { self, nodes, keepaliveMs, deadMs, isolation = "hold", quorum = false } = policy;
-  return new IsolationWatch({ self, nodes, isolation, keepaliveMs, deadMs, quorum, lease, nextId, emit });
+  return new IsolationWatch({
+    self,
+    nodes,
+    members,
+    isolation,
+    keepaliveMs,
+    deadMs,
+    quorum,
+    lease,
+    nextId,
+    emit,
+  });
 }
 
 // Determines which nodes this node hears. Strict: only recent messages count, only those received while this node's own network could be trusted, and

@@ -11,7 +11,7 @@ import {
 } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import type { Reason } from "../reason.js";
-import { isCount } from "../record/read-record.js";
+import { isCount } from "../read-json.js";
 
 /** `owner` is undefined for a group that was never claimed (epoch 0), and when a claim says that no node may run the group. */
 export interface Claim {

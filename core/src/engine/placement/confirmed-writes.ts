@@ -5,6 +5,7 @@ import { PLACEMENT_LIMITS } from "../limits.js";
 import type { Answer } from "../operator-requests.js";
 import { isAloneForLong, type Peer, type World } from "../ownership/world.js";
 import { everyNodeBut } from "../reason.js";
+import { membersIn } from "../record/change-record.js";
 import type { RecordKeeper } from "../record/record-keeper.js";
 import type { Calls } from "./calls.js";
 import { isGone } from "./cluster-facts.js";
@@ -64,14 +65,13 @@ export class ConfirmedWrites {
   }
 
   advance(world: World): void {
-    const { keeper, attributes, calls, requests } = this.init;
+    const { attributes, calls, requests } = this.init;
     this.open = this.open.filter((write) => {
       const outcome =
         "call" in write ? attributes.outcome(write.call, write.node, world) : this.recorded(write, world);
       const answer = outcome ?? (world.nowMs < write.untilMs ? undefined : LATE);
       if (answer === undefined) return true;
       if ("call" in write) calls.end(write.call);
-      else keeper.withdraw(write.ticket);
       const { id, request, untilMs, changed = true } = write;
       const stamp = "ticket" in write && answer.ok && request.recordOnly !== true ? write.stamp : undefined;
       if (stamp === undefined) this.answer(id, answer, changed);
@@ -86,21 +86,25 @@ export class ConfirmedWrites {
 
   private recorded(write: Extract<Write, { readonly ticket: number }>, world: World): Answer | undefined {
     const { keeper } = this.init;
+    const { standing, peers } = world;
+    const { change } = write.request;
+    // It must not wait for the partition to heal, and then replace what the other side has written meanwhile.
+    const isOutvoted =
+      standing.take === "no" &&
+      peers.some(({ state }) => state === "dead") &&
+      membersIn(change) === undefined;
+    const noQuorum = `this node has no quorum: ${standing.why}`;
+    if (isOutvoted) keeper.giveUp(write.ticket, noQuorum);
     const outcome = write.stamp === undefined ? keeper.outcome(write.ticket) : undefined;
     if (outcome?.ok === false) return outcome;
     if (outcome?.stamp !== undefined)
       [write.stamp, write.changed] = [outcome.stamp, outcome.changed === true];
     const { stamp } = write;
-    const { standing, peers } = world;
-    // It must not wait for the partition to heal, and then replace what the other side has written meanwhile.
-    if (standing.take === "no" && peers.some(({ state }) => state === "dead"))
-      return { ok: false, reason: `this node has no quorum: ${standing.why}`, mayStillHappen: true };
-    if (stamp === undefined || keeper.mustOvertake()) return undefined;
-    if (!keeper.contains(stamp))
-      return {
-        ok: false,
-        reason: "the record of another part of the cluster has replaced it; write it again",
-      };
+    if (stamp === undefined) return undefined;
+    // Their guarantee rests on the voters alone.
+    if (change.kind === "value" || change.kind === "barrier" || membersIn(change) !== undefined)
+      return { ok: true, reason: "it is recorded" };
+    if (isOutvoted) return { ok: false, reason: `it is recorded, but ${noQuorum}`, mayStillHappen: true };
     const isSafe = (peer: Peer): boolean =>
       keeper.isAt(peer.name, stamp) || isGone(peer, world) || isAloneForLong(peer, world);
     if (!peers.every(isSafe)) return undefined;

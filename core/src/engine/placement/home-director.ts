@@ -18,20 +18,19 @@ import { type HandoverTerms, UNCONSTRAINED } from "../ownership/planned-change.j
 import { hasLookedFor, heardElsewhere, isJoining, isReady, peerOf, type World } from "../ownership/world.js";
 import { because, cannotServe, joined, type Reason } from "../reason.js";
 import { coordinatorOf, writerOf } from "./coordinator.js";
-import { newOwnerWaits } from "./record-applier.js";
+import { LACKS_RECORD, newOwnerWaits } from "./record-applier.js";
 import { disabledText } from "./rules/allocation.js";
 import type { Director } from "./strategy.js";
 
 export interface HomeDirectorInit {
   readonly record: () => ClusterRecord;
-  /** A peer that this node reaches has a later record. */
+  /** This node may lack confirmed changes of the record. */
   readonly lacksRecord: (world: World) => boolean;
   /** The node has this record, and uses the configuration in it. */
   readonly follows: (node: string) => boolean;
 }
 
 const LEFT_ALONE = because("node-mode", [], "it is in maintenance: it is left as it is");
-const LACKS_RECORD = because("configuration", [], "this node fetches the cluster record from a peer");
 const LACKS_CONFIGURATION = because(
   "configuration",
   [],

@@ -17,8 +17,8 @@ import {
   textField,
 } from "../../ports/index.js";
 import { decodeReport } from "../ownership/claim-report.js";
-import { isReached, isReady, type World } from "../ownership/world.js";
-import { changedRecord } from "../record/write-record.js";
+import { isReady, type World } from "../ownership/world.js";
+import { changedRecord } from "../record/change-record.js";
 import type { OperationInit } from "../runner/operation.js";
 import { Runner } from "../runner/runner.js";
 import { HomeDirector } from "./home-director.js";
@@ -59,9 +59,7 @@ export class HomeStrategy extends RecordStrategy implements PlacementStrategy {
     this.moves = new OperatorMoves(emit);
     this.director = new HomeDirector({
       record: () => this.record(),
-      lacksRecord: ({ peers }) =>
-        this.suspension === undefined &&
-        this.keeper.isBehind(peers.filter(isReached).map(({ name }) => name)),
+      lacksRecord: (world) => this.suspension === undefined && this.lacksRecord(world),
       follows: (node) =>
         node === init.self
           ? !this.agreed.isBehind()
@@ -153,11 +151,6 @@ export class HomeStrategy extends RecordStrategy implements PlacementStrategy {
 
   protected writer(): string | undefined {
     return this.suspension === undefined ? this.director.writer : undefined;
-  }
-
-  /** A cluster that has never used its record writes none when it loses a node. */
-  protected override lost(world: World): readonly string[] {
-    return this.record().version === 0 ? [] : super.lost(world);
   }
 
   /** An owner moves a group only to a node that follows the record, so its claims are complete when all nodes do. */

@@ -4,8 +4,9 @@ import type { AttributeValues, RecordChange } from "../../ports/index.js";
 import { PLACEMENT_LIMITS } from "../limits.js";
 import type { Answer } from "../operator-requests.js";
 import { isLive, peerOf, type World } from "../ownership/world.js";
-import { asciiJson, attempt, readAttribute } from "../record/read-record.js";
-import { withEntry } from "../record/write-record.js";
+import { asciiJson, attempt } from "../read-json.js";
+import { readAttribute } from "../record/read-record.js";
+import { withEntry } from "../record/change-record.js";
 import type { Calls } from "./calls.js";
 import { isGone } from "./cluster-facts.js";
 

@@ -3,7 +3,6 @@ import {
   type AttributeValues,
   type Message,
   NOTIFIED_ACTIONS,
-  type RecordStamp,
   textField,
   isRecord,
   parsedJson,
@@ -12,6 +11,7 @@ import { LIMITS } from "../limits.js";
 import {
   asciiJson,
   attempt,
+  ifValid,
   isCount,
   listOf,
   mapOf,
@@ -19,15 +19,14 @@ import {
   object,
   oneOf,
   type Read,
-  readAttribute,
   text,
-} from "../record/read-record.js";
+} from "../read-json.js";
+import { readAttribute } from "../record/read-record.js";
+import { encodeRecordStatus, type PeerRecord, readRecordStatus } from "../record/record-status.js";
 import type { Call, CallsStatus, OpenCall } from "./calls.js";
 import type { CopyRole } from "./transitions.js";
 
-export interface PlacementStatus {
-  /** The version of the cluster record that the node has. */
-  readonly stamp: RecordStamp;
+export interface PlacementStatus extends PeerRecord {
   /**
    * The version of the record according to which the node has made all its claims. 0: it has not, or another node
    * decides.
@@ -49,9 +48,24 @@ export interface AgentsStatus extends CallsStatus {
 }
 
 /** Empty parts are left out. */
-export function encodePlacementStatus({ stamp, settled, scores, follows, agents }: PlacementStatus): string {
+export function encodePlacementStatus({
+  stamp,
+  settled,
+  scores,
+  follows,
+  agents,
+  status,
+}: PlacementStatus): string {
   const filled = Object.entries(agents ?? {}).filter(([, part]) => Object.keys(part).length > 0);
-  return asciiJson([stamp.version, stamp.by, settled, scores, follows, Object.fromEntries(filled)]);
+  return asciiJson([
+    stamp.version,
+    stamp.by,
+    settled,
+    scores,
+    follows,
+    Object.fromEntries(filled),
+    status && encodeRecordStatus(status),
+  ]);
 }
 
 /** Undefined when the message has no such field, or an invalid one. */
@@ -59,9 +73,18 @@ export function readPlacementStatus(message: Message, field: string): PlacementS
   const written = textField(message, field);
   if (written === undefined || written.length > LIMITS.longestReportBytes) return undefined;
   const parsed = parsedJson(written);
-  const [version, by, settled, scores, follows, agents]: unknown[] = Array.isArray(parsed) ? parsed : [];
+  const [version, by, settled, scores, follows, agents, status]: unknown[] = Array.isArray(parsed)
+    ? parsed
+    : [];
   if (!isCount(version) || typeof by !== "string" || !isCount(settled) || !isCount(follows)) return undefined;
-  return { stamp: { version, by }, settled, scores: wholeNumbers(scores), follows, agents: agentsIn(agents) };
+  return {
+    stamp: { version, by },
+    settled,
+    scores: wholeNumbers(scores),
+    follows,
+    agents: agentsIn(agents),
+    status: ifValid(readRecordStatus, status),
+  };
 }
 
 /** Undefined: the value is missing or invalid. */

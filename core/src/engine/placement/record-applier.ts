@@ -1,9 +1,17 @@
 // Applies the cluster record to the groups of this node: sets maintenance, and forgets deleted nodes. Placement by rules also keeps
 // its failure counts there.
-import type { ClusterRecord, RecordChange } from "../../ports/index.js";
+import type { ClusterRecord } from "../../ports/index.js";
 import type { GroupClaim } from "../ownership/group-claim.js";
+import { because, type Reason } from "../reason.js";
+import { removalsOf } from "../record/change-record.js";
 import type { RecordKeeper } from "../record/record-keeper.js";
 import { type OwnGroups, promotedBy } from "./copies.js";
+
+export const LACKS_RECORD: Reason = because(
+  "configuration",
+  [],
+  "this node fetches the cluster record from a peer",
+);
 
 /** See `Director.newOwnerWaits`. */
 export function newOwnerWaits(
@@ -35,7 +43,7 @@ export class RecordApplier {
     this.isLeaving = true;
   }
 
-  /** Removes all about these nodes from the record, where it would apply to the next node of the same name. */
+  /** Removes all about nodes that have left the configuration without a change of the members. */
   forget(nodes: readonly string[]): void {
     if (nodes.length > 0) this.deleted = nodes;
   }
@@ -83,16 +91,4 @@ export class RecordApplier {
     );
     return Object.fromEntries(counts);
   }
-}
-
-function removalsOf(
-  node: string,
-  { wishes, modes, attributes, failures }: ClusterRecord,
-): readonly RecordChange[] {
-  return [
-    ...wishes.filter((wish) => wish.node === node).map((wish) => ({ kind: "revoke", wish }) as const),
-    ...(node in modes ? [{ kind: "mode", node, mode: "online" } as const] : []),
-    ...Object.keys(attributes[node] ?? {}).map((name) => ({ kind: "attribute", node, name }) as const),
-    ...(node in failures ? [{ kind: "failures", node, counts: {} } as const] : []),
-  ];
 }

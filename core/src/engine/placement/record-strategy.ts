@@ -13,13 +13,12 @@ import {
   type PolicyView,
   type RecordChange,
 } from "../../ports/index.js";
-import { livingOf } from "../fencing/race.js";
 import { LIMITS } from "../limits.js";
 import { isReached, type World } from "../ownership/world.js";
+import { changedRecord } from "../record/change-record.js";
 import { RecordKeeper } from "../record/record-keeper.js";
-import { readRecordMessage } from "../record/record-messages.js";
-import { changedRecord, overfull } from "../record/write-record.js";
-import { isGone } from "./cluster-facts.js";
+import { isAboutRecord } from "../record/record-messages.js";
+import { overfull } from "../record/record-size.js";
 import { isWrite } from "./confirmed-writes.js";
 import { Cooperation } from "./cooperation.js";
 import { withOperatorSettings } from "./operator-views.js";
@@ -60,7 +59,7 @@ export abstract class RecordStrategy {
   constructor(protected readonly init: RecordStrategyInit) {
     const { self, restored, requestTimeoutMs: timeoutMs, names, emit } = init;
     const keeper = (this.keeper = new RecordKeeper({
-      self,
+      ...init,
       restored: isRecord(restored) ? restored[names.saved] : undefined,
       timeoutMs,
       emit,
@@ -94,9 +93,16 @@ export abstract class RecordStrategy {
     return this.keeper.record();
   }
 
-  /** The peers that this side of the cluster goes on without. */
-  protected lost(world: World): readonly string[] {
-    return world.peers.filter((peer) => peer.stopped !== true && isGone(peer, world)).map(({ name }) => name);
+  readonly members = (): readonly string[] | undefined => {
+    const { members } = this.keeper.record();
+    return members && Object.keys(members);
+  };
+
+  /** This node may lack confirmed changes, so it must decide nothing. */
+  protected lacksRecord({ peers, standing }: World): boolean {
+    // With these rules the operator has chosen to serve although the quorum does not answer.
+    const reliesOnQuorum = standing.take !== "no" && standing.rule !== "held" && standing.rule !== "fencing";
+    return (reliesOnQuorum && this.keeper.mustCatchUp()) || this.keeper.isBehind(reachedAmong(peers));
   }
 
   protected scores(): PlacementStatus["scores"] {
@@ -110,8 +116,8 @@ export abstract class RecordStrategy {
 
   protected configureRecord({ nodes, groups, placement }: Configured): void {
     this.upkeep.forget(this.nodes.filter((name) => !nodes.includes(name)));
-    this.nodes = [...nodes];
     this.rules = placement ?? rulesFor(nodes, groups);
+    this.nodes = acrossSites(nodes, this.rules);
   }
 
   /** Requests the change that `request` stands for. */
@@ -134,17 +140,24 @@ export abstract class RecordStrategy {
         if (told === undefined) return input;
         this.told.set(input.from, told);
         this.cooperation.hear(input.from, told.agents);
-        this.keeper.heardStamp(input.from, told.stamp, nowMs);
+        this.keeper.heard(input.from, { stamp: told.stamp, status: told.status });
         return input;
       }
       case "node.changed":
         if (input.to !== "dead" || input.node === this.init.self) return input;
         this.told.delete(input.node);
+        this.keeper.heard(input.node, undefined);
         this.cooperation.died(input.node);
         return input;
       case "message.delivered":
         this.keeper.delivered(input.from, input.message, nowMs);
         return input;
+      case "state.saved":
+        this.keeper.saved(input.receipt, nowMs);
+        return { kind: "tick" };
+      case "witness.answered":
+        this.keeper.witnessAnswered(input.id, input.answer, nowMs);
+        return { kind: "tick" };
       case "operator.requested":
         if (input.request.kind === "stop") this.upkeep.leave();
         return this.requested(input.id, input.request, owned, nowMs) ? { kind: "tick" } : input;
@@ -160,17 +173,17 @@ export abstract class RecordStrategy {
 
   prepare(owned: Owned, nodes: readonly NodeView[], nowMs: number): void {
     this.olderNode = nodes.find(({ older }) => older)?.name;
-    this.keeper.step(this.writer(), livingOf(nodes, this.nodes, this.init.self), nowMs);
+    this.keeper.step(nowMs);
     this.upkeep.step(this.record(), owned.groups, nowMs);
   }
 
   conclude(owned: Owned, nowMs: number): void {
     const world = owned.world();
-    this.keeper.lose(this.lost(world));
     this.cooperation.advance(owned.groups, world);
     const { here, everywhere: settled } = this.settledVersions(world);
     this.settled = here;
     this.follows = this.agreed.step();
+    this.observe(world);
     const heldUntilMs = this.changesHeldUntilMs ?? Infinity;
     if (heldUntilMs < Infinity && (settled >= this.follows || nowMs >= heldUntilMs))
       this.holdChanges(owned, undefined, nowMs);
@@ -188,12 +201,18 @@ export abstract class RecordStrategy {
 
   rests(input: PolicyInput, _nowMs: number): boolean {
     if (this.cooperation.isBusy()) return false;
-    return input.kind !== "message.delivered" || readRecordMessage(input.message) === undefined;
+    return input.kind !== "message.delivered" || !isAboutRecord(input.message);
   }
 
   published(): Readonly<Record<string, string>> {
     const { settled, follows } = this;
-    const said = { stamp: this.keeper.stamp(), settled, scores: this.scores(), follows };
+    const said = {
+      stamp: this.keeper.stamp(),
+      status: this.keeper.status(),
+      settled,
+      scores: this.scores(),
+      follows,
+    };
     return {
       [this.init.names.field]: encodePlacementStatus({ ...said, agents: this.cooperation.published() }),
     };
@@ -202,6 +221,10 @@ export abstract class RecordStrategy {
   persisted(): Readonly<Record<string, unknown>> {
     const saved = this.keeper.persisted();
     return saved === undefined ? {} : { [this.init.names.saved]: saved };
+  }
+
+  receipt(): unknown {
+    return this.keeper.receipt();
   }
 
   left(): unknown {
@@ -219,12 +242,32 @@ export abstract class RecordStrategy {
   protected withRecord(seen: PolicyView): PolicyView & Required<Pick<PolicyView, "attributes" | "record">> {
     const record = this.keeper.record();
     const groups = withOperatorSettings(seen.groups, this.rules, this.record());
-    return { ...seen, groups, attributes: this.cooperation.attributesView(this.rules, record), record };
+    return {
+      ...seen,
+      groups,
+      attributes: this.cooperation.attributesView(this.rules, record),
+      record,
+      agreement: this.keeper.view(),
+    };
   }
 
   deadline(): number {
     const { keeper, requests, cooperation, changesHeldUntilMs = Infinity } = this;
     return Math.min(changesHeldUntilMs, keeper.deadline(), requests.deadline(), cooperation.deadline());
+  }
+
+  private observe({ peers, active, standing, mustBeFenced, rivals }: World): void {
+    const isAsking = standing.serves && (standing.rule === "asked" || standing.rule === "in-part-asked");
+    this.keeper.observe({
+      coordinator: this.writer(),
+      nodes: this.nodes,
+      reached: reachedAmong(peers),
+      isActive: active,
+      awaitsFence: mustBeFenced.size + rivals.size > 0,
+      isApart: !active || (standing.take === "no" && !isAsking),
+      follows: this.follows,
+      hasSmallFrames: this.olderNode !== undefined,
+    });
   }
 
   private holdChanges({ groups }: Owned, untilMs: number | undefined, nowMs: number): void {
@@ -242,6 +285,21 @@ export abstract class RecordStrategy {
       overfull(record, next, this.olderNode) ?? (this.#owned && this.obstacleTo(judged, next, this.#owned));
     return obstacle === undefined ? judged : { refused: obstacle };
   }
+}
+
+function reachedAmong(peers: World["peers"]): readonly string[] {
+  return peers.filter(isReached).map(({ name }) => name);
+}
+
+/** The first node of each site, then the second of each, and so on, so that no site has most of the voters. */
+function acrossSites(nodes: readonly string[], rules: PlacementRules): readonly string[] {
+  const places = new Map(
+    rules.nodes.map(({ name, site }, index) => [
+      name,
+      rules.nodes.slice(0, index).filter((one) => one.site === site).length,
+    ]),
+  );
+  return nodes.toSorted((one, other) => (places.get(one) ?? 0) - (places.get(other) ?? 0));
 }
 
 /** Default rules when none are configured: each group prefers its home node. */

@@ -89,9 +89,7 @@ export class RecordRequests {
     if (wanted.stamp === undefined) {
       const outcome = this.init.keeper.outcome(wanted.ticket);
       if (outcome === undefined) return undefined;
-      // The change may have been recorded even though the answer did not arrive in time.
-      if (!outcome.ok || outcome.stamp === undefined)
-        return { ok: outcome.ok, reason: outcome.reason, mayStillHappen: isLate };
+      if (outcome.stamp === undefined) return outcome;
       wanted.stamp = outcome.stamp;
       wanted.changed = outcome.changed === true;
     }

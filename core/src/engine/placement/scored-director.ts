@@ -20,7 +20,7 @@ import { promotedBy } from "./copies.js";
 import { type Assigned, assignmentOf } from "./assignment.js";
 import { assignmentBlocker, isReadyNode, type Known, stateOf } from "./cluster-facts.js";
 import { coordinatorOf, writerOf } from "./coordinator.js";
-import { newOwnerWaits } from "./record-applier.js";
+import { LACKS_RECORD, newOwnerWaits } from "./record-applier.js";
 import { obstacleTo } from "./recorded-wishes.js";
 import type { Elections } from "./election.js";
 import { Order } from "./order.js";
@@ -37,6 +37,8 @@ export interface DirectorInit {
   readonly emit: (output: PolicyOutput) => void;
   /** This node does not use the configuration in the cluster record yet, so it neither starts groups nor decides. */
   readonly isBehind: () => boolean;
+  /** This node may lack confirmed changes of the record, with the same consequences. */
+  readonly lacksRecord: (world: World) => boolean;
 }
 
 const RESTARTED = because("operator", [], "an operator restarts it");
@@ -46,6 +48,7 @@ export class ScoredDirector implements Director {
   /** Groups on this node that an operator restarts, each after the groups that start after it have stopped. */
   readonly restarts = new Map<string, "waits" | "begun">();
   private groups: readonly GroupClaim[] = [];
+  private lacksRecord = false;
   private world: World | undefined;
   private readonly readySinceMs = new Map<string, number>();
   /** Nodes that cannot serve some group. */
@@ -76,7 +79,8 @@ export class ScoredDirector implements Director {
       this.init.emit({ kind: "event", event: { name: "coordinator.changed", level: "info", fields } });
     }
     const mayDecide = world.standing.take !== "no" && !this.init.isBehind() && !world.peers.some(isUnknown);
-    const decides = coordinator === world.self && mayDecide;
+    this.lacksRecord = this.init.lacksRecord(world);
+    const decides = coordinator === world.self && mayDecide && !this.lacksRecord;
     this.decided = decides ? this.decide(groups, order, world) : undefined;
     if (!decides) this.init.elections.resign();
   }
@@ -122,6 +126,7 @@ export class ScoredDirector implements Director {
     if (group === undefined) return undefined;
     if (!group.runningHere() && this.init.isBehind())
       return because("configuration", [], "the configuration of the cluster is being read here");
+    if (!group.runningHere() && this.lacksRecord) return LACKS_RECORD;
     const waits = this.restarts.get(key) === "waits";
     return waits || this.isCopyToRestart(key) ? RESTARTED : this.order()?.runBlocker(group);
   }
@@ -220,6 +225,7 @@ export class ScoredDirector implements Director {
     if (owner === undefined && epoch > 0 && why !== undefined) return { waiting: why };
     const gone = ownerGone(group, world);
     if (gone === undefined) return undefined;
+    if (this.lacksRecord) return { waiting: joined(`${gone.text}; ${LACKS_RECORD.text}`, gone) };
     const who = this.coordinator;
     if (owner === undefined && who !== undefined && this.find(group.key)?.spec.copyOf !== undefined)
       return { waiting: because("placement", [], `${who} decides, and has placed no copy there`) };

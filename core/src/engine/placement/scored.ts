@@ -14,7 +14,7 @@ import type {
   RecordChange,
 } from "../../ports/index.js";
 import type { GroupClaim } from "../ownership/group-claim.js";
-import { changedRecord } from "../record/write-record.js";
+import { changedRecord } from "../record/change-record.js";
 import type { OperationInit } from "../runner/operation.js";
 import type { Runner } from "../runner/runner.js";
 import { attributesForever } from "./cooperation.js";
@@ -51,6 +51,7 @@ export class ScoredStrategy extends RecordStrategy implements PlacementStrategy 
       elections: this.cooperation.elections,
       emit,
       isBehind: () => this.agreed.isBehind(),
+      lacksRecord: (world) => this.lacksRecord(world),
     });
   }
 

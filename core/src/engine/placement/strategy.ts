@@ -81,6 +81,10 @@ export interface PlacementStrategy {
   published(): Readonly<Record<string, string>>;
   /** What placement saves to the disk. */
   persisted(): Readonly<Record<string, unknown>>;
+  /** For the `state.persist` that saves it. */
+  receipt(): unknown;
+  /** The members in the cluster record. Undefined: it has none. */
+  readonly members: () => readonly string[] | undefined;
   /** What placement leaves to the next daemon of this node, which gets it in `adopt`. Undefined: nothing. */
   left(): unknown;
   adopt(left: unknown): void;

@@ -1,7 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { EMPTY_RECORD, type ClusterRecord, type RecordChange, type RecordedWish } from "../../ports/index.js";
 import { PLACEMENT_LIMITS } from "../limits.js";
-import { changedRecord, obstacle, overfull } from "./write-record.js";
+import { changedRecord, obstacle } from "./change-record.js";
+import { overfull } from "./record-size.js";
 import { readChange } from "./read-record.js";
 
 function after(...changes: readonly RecordChange[]): ClusterRecord {

@@ -1,7 +1,6 @@
-// Random losses, delays, partitions and restarts: in the end every node has the same record. Each confirmed change is in it, unless an event reported
-// that it was replaced.
+// Random losses, delays, partitions and restarts: in the end every node has the same record. Each confirmed change is in it.
 import { expect, it } from "vitest";
-import { isLater } from "./record-copies.js";
+import { isLater } from "./kept-record.js";
 import { Keepers } from "./testkit/keepers.js";
 
 const NODES = ["alpha", "bravo", "charlie", "delta"];
@@ -71,14 +70,8 @@ it.each(SEEDS)("all nodes end with the same record after random faults: seed %i"
   settle(nodes);
   const record = nodes.keeper("alpha").record();
   for (const name of NODES) expect(nodes.keeper(name).record()).toEqual(record);
-  const replaced = nodes.events
-    .filter(({ name }) => name === "record.replaced")
-    .flatMap(({ fields }) => fields["lost"] as readonly string[])
-    .join("\n");
   const recorded = new Set(Object.values(record.attributes).flatMap((named) => Object.keys(named)));
-  const lost = nodes.answers.filter(
-    ({ ok, label }) => ok && label !== "" && !recorded.has(label) && !replaced.includes(`${label} of `),
-  );
+  const lost = nodes.answers.filter(({ ok, label }) => ok && label !== "" && !recorded.has(label));
   expect(lost).toEqual([]);
   expect(nodes.unanswered()).toBe(0);
 });

@@ -1,6 +1,27 @@
 // Parses a cluster record, and changes to it, from a disk or from another node. Invalid data is refused with the place of the error.
-import { type ClusterRecord, type RecordChange, type RecordedWish, isRecord } from "../../ports/index.js";
+import type {
+  ClusterRecord,
+  MemberChange,
+  RecordChange,
+  RecordConflict,
+  RecordedMember,
+  RecordedWish,
+} from "../../ports/index.js";
 import { PLACEMENT_LIMITS } from "../limits.js";
+import {
+  count,
+  fields,
+  flag,
+  listOf,
+  mapOf,
+  name,
+  object,
+  oneOf,
+  optional,
+  type Read,
+  refuse,
+  text,
+} from "../read-json.js";
 
 const maintenance: Read<"cluster" | readonly string[]> = (value, place) =>
   value === "cluster" ? value : listOf(name)(value, place);
@@ -21,6 +42,31 @@ const duration: Read<number> = (value, place) => {
   return wholeMs > 0 ? wholeMs : refuse(place, "a time of 1 ms or more");
 };
 
+const member: Read<RecordedMember> = (value, place) => optional("keys", listOf(text), object(value, place));
+
+const versioned = fields({ value: text, version: count });
+
+const side: Read<RecordConflict["kept"]> = (value, place) => {
+  const from = object(value, place);
+  return { by: text(from["by"], `${place}.by`), ...optional("value", (any) => any, from) };
+};
+
+const conflict: Read<RecordConflict> = (value, place) => ({
+  ...fields({ kept: side, other: side })(value, place),
+  ...optional("base", text, object(value, place)),
+});
+
+const memberChange: Read<MemberChange> = (value, place) => {
+  const from = object(value, place);
+  return {
+    ...optional("add", listOf(name), from),
+    ...optional("join", fields({ node: name, key: text }), from),
+    ...optional("keys", mapOf(listOf(text)), from),
+    ...optional("delete", listOf(name), from),
+    ...optional("force", flag, from),
+  };
+};
+
 /** Reads schema 1. Throws Misshapen. */
 export function readRecord(value: unknown): ClusterRecord {
   const from = object(value, "the record");
@@ -35,24 +81,34 @@ export function readRecord(value: unknown): ClusterRecord {
     ...optional("disabled", listOf(name), from),
     failures: mapOf(mapOf(count))(from["failures"], "failures"),
     ...optional("configuration", text, from),
+    ...optional("members", mapOf(member), from),
+    ...optional("deleted", mapOf(member), from),
+    ...optional("values", mapOf(versioned), from),
+    ...optional("conflicts", mapOf(conflict, text), from),
   };
 }
+
+const kindOfChange = oneOf(
+  "mode",
+  "maintenance",
+  "wish",
+  "clear",
+  "revoke",
+  "disable",
+  "attribute",
+  "cluster-attribute",
+  "failures",
+  "configuration",
+  "members",
+  "choose",
+  "value",
+  "barrier",
+);
 
 export function readChange(value: unknown): RecordChange {
   const from = object(value, "the change");
   const node = (): string => name(from["node"], "node");
-  const kind = oneOf(
-    "mode",
-    "maintenance",
-    "wish",
-    "clear",
-    "revoke",
-    "disable",
-    "attribute",
-    "cluster-attribute",
-    "failures",
-    "configuration",
-  )(from["kind"], "the kind of change");
+  const kind = kindOfChange(from["kind"], "the kind of change");
   switch (kind) {
     case "mode":
       return { kind, node: node(), mode: oneOf("online", "standby", "maintenance")(from["mode"], "mode") };
@@ -72,7 +128,29 @@ export function readChange(value: unknown): RecordChange {
     case "failures":
       return { kind, node: node(), counts: mapOf(count)(from["counts"], "counts") };
     case "configuration":
-      return { kind, text: text(from["text"], "the configuration") };
+      return {
+        kind,
+        text: text(from["text"], "the configuration"),
+        ...optional("base", text, from),
+        ...optional("members", memberChange, from),
+      };
+    case "members":
+      return { kind, members: memberChange(from["members"], "members") };
+    case "choose":
+      return {
+        kind,
+        setting: text(from["setting"], "setting"),
+        side: oneOf("kept", "other")(from["side"], "side"),
+      };
+    case "value":
+      return {
+        kind,
+        key: name(from["key"], "the key"),
+        version: count(from["version"], "version"),
+        ...optional("value", attributeValue, from),
+      };
+    case "barrier":
+      return { kind };
   }
 }
 
@@ -84,92 +162,3 @@ const attributeValue: Read<string> = (value, place) =>
   typeof value === "string" && value.length <= PLACEMENT_LIMITS.attributeCharacters
     ? value
     : refuse(place, `a text of at most ${PLACEMENT_LIMITS.attributeCharacters} characters`);
-
-/**
- * Parses a value of unknown type. Throws Misshapen, which names the place of the error, because the data comes from a disk or from a node of another
- * version.
- */
-export type Read<Value> = (value: unknown, place: string) => Value;
-
-/** Says what is wrong, and where. */
-class Misshapen extends Error {
-  override readonly name = "Misshapen";
-}
-
-const LONGEST_NAME = 255;
-
-function refuse(place: string, wanted: string): never {
-  throw new Misshapen(`${place} is not ${wanted}`);
-}
-
-export function isCount(value: unknown): value is number {
-  return typeof value === "number" && Number.isSafeInteger(value) && value >= 0;
-}
-
-/** A short text without control characters. */
-export const name: Read<string> = (value, place) =>
-  typeof value === "string" && value.length <= LONGEST_NAME && /^\P{Cc}+$/u.test(value)
-    ? value
-    : refuse(place, `a text of 1 to ${LONGEST_NAME} printable characters`);
-
-export const text: Read<string> = (value, place) =>
-  typeof value === "string" ? value : refuse(place, "a text");
-
-export const count: Read<number> = (value, place) =>
-  typeof value === "number" && Number.isSafeInteger(value) && value >= 0
-    ? value
-    : refuse(place, "a whole number, 0 or more");
-
-export function oneOf<Word extends string>(...words: readonly Word[]): Read<Word> {
-  return (value, place) =>
-    words.find((word) => word === value) ?? refuse(place, `one of ${words.join(", ")}`);
-}
-
-export function listOf<Item>(item: Read<Item>): Read<readonly Item[]> {
-  return (value, place) =>
-    Array.isArray(value)
-      ? value.map((one, index) => item(one, `${place}[${index}]`))
-      : refuse(place, "a list");
-}
-
-export function mapOf<Item>(item: Read<Item>): Read<Readonly<Record<string, Item>>> {
-  return (value, place) =>
-    Object.fromEntries(
-      Object.entries(object(value, place)).map(([key, one]) => [
-        name(key, `a name in ${place}`),
-        item(one, `${place}.${key}`),
-      ]),
-    );
-}
-
-export const object: Read<Readonly<Record<string, unknown>>> = (value, place) =>
-  isRecord(value) ? value : refuse(place, "an object");
-
-/** As properties to spread: none when the value is absent. */
-function optional<Key extends string, Value>(
-  key: Key,
-  read: Read<Value>,
-  from: Readonly<Record<string, unknown>>,
-): { readonly [name in Key]?: Value } {
-  return from[key] === undefined
-    ? {}
-    : ({ [key]: read(from[key], key) } as { readonly [name in Key]: Value });
-}
-
-/** The parsed value, or why it is invalid. */
-export function attempt<Value>(read: () => Value): { readonly value: Value } | { readonly why: string } {
-  try {
-    return { value: read() };
-  } catch (error) {
-    if (error instanceof Misshapen) return { why: error.message };
-    throw error;
-  }
-}
-
-/** JSON in printable ASCII, because fields of messages are byte strings, and some media carry them as lines. */
-export function asciiJson(value: unknown): string {
-  return JSON.stringify(value).replaceAll(
-    /[\x7f-\uffff]/g,
-    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
-  );
-}

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { EMPTY_RECORD, textMessage, type PolicyOutput } from "../../ports/index.js";
 import { writeState, readState } from "../whole-state.js";
 import { RecordKeeper } from "./record-keeper.js";
-import { Keepers } from "./testkit/keepers.js";
+import { Keepers, stepAmong } from "./testkit/keepers.js";
 
 const NODES = ["alpha", "bravo", "charlie"];
 const standby = (node: string) => ({ kind: "mode", node, mode: "standby" }) as const;
@@ -40,7 +40,7 @@ describe("the cluster record", () => {
   it("contains on every node a change that was requested on any of them", () => {
     const nodes = running();
     nodes.change("charlie", standby("bravo"));
-    nodes.run(100);
+    nodes.run(200);
     expect(nodes.answers).toMatchObject([{ node: "charlie", ok: true, stamp: { version: 1, by: "alpha" } }]);
     for (const name of NODES)
       expect(nodes.keeper(name).record()).toMatchObject({
@@ -138,17 +138,17 @@ describe("the cluster record", () => {
     nodes.run(100);
     const record = nodes.sent.at(-1) ?? textMessage({});
     const { keeper, outputs } = alone();
-    keeper.heardStamp("bravo", { version: 1, by: "alpha" }, 100);
+    keeper.heard("bravo", { stamp: { version: 1, by: "alpha" }, status: undefined });
     const ticket = keeper.change(standby("bravo"), 100);
-    for (const atMs of [100, 150]) keeper.step("alpha", ["alpha", "bravo"], atMs);
+    for (const atMs of [100, 150]) stepAmong(keeper, "alpha", ["alpha", "bravo"], atMs);
     expect(outputs).toEqual([{ kind: "message.send", message: expect.anything(), to: "bravo" }]);
     expect(keeper.stamp().version).toBe(0);
     keeper.delivered("bravo", record, 160);
-    keeper.step("alpha", ["alpha", "bravo"], 160);
+    stepAmong(keeper, "alpha", ["alpha", "bravo"], 160);
     expect(keeper.record()).toMatchObject({ version: 2, modes: { bravo: "standby", charlie: "standby" } });
     expect(keeper.outcome(ticket)).toBeUndefined();
-    keeper.heardStamp("bravo", keeper.stamp(), 170);
-    keeper.step("alpha", ["alpha", "bravo"], 170);
+    keeper.heard("bravo", { stamp: keeper.stamp(), status: undefined });
+    stepAmong(keeper, "alpha", ["alpha", "bravo"], 170);
     expect(keeper.outcome(ticket)).toMatchObject({ ok: true, stamp: { version: 2, by: "alpha" } });
   });
 
@@ -163,19 +163,18 @@ describe("the cluster record", () => {
     nodes.run(500);
     for (const name of ["bravo", "charlie"]) nodes.start(name);
     nodes.run(1000);
-    expect(versions(nodes)).toEqual([1, 1, 1]);
-    const record = nodes.keeper("alpha").record();
-    for (const name of NODES) expect(nodes.keeper(name).record()).toEqual(record);
-    expect(nodes.events.map(({ name }) => name)).toContain("record.replaced");
+    expect(versions(nodes)).toEqual([2, 2, 2]);
+    for (const name of NODES)
+      expect(nodes.keeper(name).record().modes).toEqual({ bravo: "standby", charlie: "standby" });
   });
 
   it("answers a request in time when no node may change the record", () => {
     const { keeper, outputs } = alone();
     const ticket = keeper.change(standby("alpha"), 100);
-    keeper.step(undefined, ["alpha"], 100);
+    stepAmong(keeper, undefined, ["alpha"], 100);
     expect(keeper.outcome(ticket)).toBeUndefined();
     expect(keeper.deadline()).toBe(2100);
-    keeper.step(undefined, ["alpha"], 2100);
+    stepAmong(keeper, undefined, ["alpha"], 2100);
     expect(keeper.outcome(ticket)).toMatchObject({
       ok: false,
       reason: expect.stringMatching("cannot be changed"),
@@ -183,7 +182,7 @@ describe("the cluster record", () => {
     expect(outputs).toEqual([]);
   });
 
-  it("reports which changes were lost when a partition heals", () => {
+  it("has the changes of both sides when a partition heals", () => {
     const nodes = running();
     nodes.cut("alpha", "bravo");
     nodes.cut("alpha", "charlie");
@@ -195,18 +194,12 @@ describe("the cluster record", () => {
     nodes.run(1000);
     nodes.heal();
     nodes.run(1000);
-    expect(versions(nodes)).toEqual([2, 2, 2]);
-    expect(nodes.events.filter(({ name }) => name === "record.replaced")).toMatchObject([
-      {
-        node: "alpha",
-        level: "warn",
-        fields: {
-          by: "bravo",
-          lost: ["charlie is in standby"],
-          instead: ["alpha is in standby", "web is in maintenance"],
-        },
-      },
-    ]);
+    for (const name of NODES)
+      expect(nodes.keeper(name).record()).toMatchObject({
+        version: 3,
+        modes: { alpha: "standby", charlie: "standby" },
+        maintenance: ["web"],
+      });
   });
 
   it("ignores other messages, and messages of the node itself", () => {

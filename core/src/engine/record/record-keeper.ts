@@ -1,70 +1,96 @@
-// The cluster record on one node: settings of operators for the whole cluster, of which every node has a copy. Only the coordinator changes it, and
-// sends each version to all nodes; a node that learns of a later version than its own requests it. Like the policy, it does no I/O.
-import type { ClusterRecord, Message, PolicyOutput, RecordChange, RecordStamp } from "../../ports/index.js";
-import { type Decision, settingsOnlyIn, Writer } from "./write-record.js";
+// The cluster record on one node: what the cluster must not forget. Read this file first. The nodes agree on it in one of two ways, and change between
+// them by themselves: by-consensus.ts where there is a majority, by-merging.ts elsewhere. docs/record.md states what each guarantees.
 import {
-  type ChangeId,
-  descendsFrom,
-  isLater,
-  isSame,
-  type KeptRecord,
-  OtherCopies,
-  OwnCopy,
-  stampOf,
-  decodeRecord,
-  type DecodedRecord,
-} from "./record-copies.js";
-import {
-  ASK_MESSAGE,
-  changeMessage,
-  readRecordMessage,
-  recordMessage,
-  type RecordMessage,
-} from "./record-messages.js";
-import { attempt, readChange } from "./read-record.js";
-import { PLACEMENT_LIMITS } from "../limits.js";
+  type AgreementView,
+  type ClusterRecord,
+  type Message,
+  type PolicyInit,
+  type PolicyOutput,
+  type RecordChange,
+  type RecordStamp,
+  textField,
+} from "../../ports/index.js";
+import { CONSENSUS_MESSAGE } from "../consensus/replica.js";
+import { newVoter } from "../consensus/rules.js";
+import type { WitnessAnswer } from "../consensus/witnesses.js";
+import { RECORD_LIMITS } from "../limits.js";
+import { attempt, ifValid } from "../read-json.js";
+import { ByConsensus } from "./by-consensus.js";
+import { ByMerging, WRITTEN_LATER } from "./by-merging.js";
+import { membersIn } from "./change-record.js";
+import type { Judge } from "./draft.js";
+import { decodeRecord, isLater } from "./kept-record.js";
+import { type Outcome, OwnChanges, type Recorded } from "./own-changes.js";
+import { OwnCopy } from "./own-copy.js";
+import { readChange } from "./read-record.js";
+import { type Receipt, RecordDisk } from "./record-disk.js";
+import { readRecordMessage } from "./record-messages.js";
+import type { PeerRecord, RecordStatus } from "./record-status.js";
+import { byName, entryOf, sameData } from "./settings.js";
+import { type Situation, Surroundings } from "./surroundings.js";
+import { nameOfVoter, readVotingRule, voterId } from "./voters.js";
 
-export interface RecordKeeperInit {
-  readonly self: string;
+export interface RecordKeeperInit extends Pick<
+  PolicyInit,
+  "self" | "voting" | "entropy" | "confirmsSaves" | "mayBeOutdated"
+> {
   /** The value of `persisted()` before the restart, or anything else. */
   readonly restored: unknown;
   /** Time limit for answering a change. */
   readonly timeoutMs: number;
   readonly emit: (output: PolicyOutput) => void;
-  /** Returns the change in the form in which it is recorded, for example with a group's name instead of a resource's, or why it is refused. */
-  readonly judge: (
-    change: RecordChange,
-    record: ClusterRecord,
-  ) => RecordChange | { readonly refused: string };
+  readonly judge: Judge;
 }
 
-const WRITTEN_LATER = "a later version of Systole has written it, so this node must be updated";
+/** So many characters of the entropy name a life. The others are the secret. */
+const LIFE_CHARACTERS = 10;
 
 export class RecordKeeper {
   private readonly copy = new OwnCopy();
-  private readonly others = new OtherCopies();
+  private readonly disk = new RecordDisk();
+  private readonly around: Surroundings;
   private readonly own: OwnChanges;
-  private readonly writer: Writer;
-  /** Distinguishes requests of this process from those before a restart. Empty before the first step. */
-  private life = "";
-  private coordinator: string | undefined;
-  private live: readonly string[] = [];
-  private lost: readonly string[] = [];
-  /** An input has arrived that the next step must process. */
-  private news = true;
+  private readonly merging: ByMerging;
+  private readonly consensus: ByConsensus;
+  private readonly ruleText: string;
+  /** See `RecordStatus`. */
+  private configured = "";
+  private conflicts: readonly string[] = [];
+  /** From when on the lack of a leader is a problem for the operator. */
+  private stalledAtMs = Infinity;
+  private nowMs = 0;
+  private dueMs = 0;
 
   constructor(private readonly init: RecordKeeperInit) {
-    const { self, timeoutMs, emit, judge, restored } = init;
-    const { copy, others } = this;
+    const { self, timeoutMs, emit, judge, restored, entropy = "", voting } = init;
+    this.around = new Surroundings(self);
     this.own = new OwnChanges({ timeoutMs });
-    this.writer = new Writer({ self, copy, others, emit, judge });
+    const parts = { around: this.around, copy: this.copy, own: this.own, judge, emit };
+    const sorted = voting && {
+      ...voting,
+      weights: byName(Object.entries(voting.weights ?? {})),
+      witnesses: voting.witnesses?.toSorted(),
+    };
+    const rule = ifValid(readVotingRule, sorted);
+    this.ruleText = JSON.stringify(rule ?? null);
+    const merging = (this.merging = new ByMerging(parts));
+    const consensus = (this.consensus = new ByConsensus({
+      ...parts,
+      merging,
+      rule,
+      secret: entropy.slice(LIFE_CHARACTERS),
+    }));
     const known = decodeRecord(restored);
-    if (known.kind === "kept") copy.restore(known.kept, restored);
-    if (known.kind !== "later") return;
-    // The saved record stays on the disk for the version that can read it, until a peer sends one that this version can read.
-    copy.saved = restored;
-    others.heard(self, known.stamp);
-    others.sentUnreadable(self, "later");
+    if (known.kind !== "broken") this.disk.state = restored;
+    // It stays on the disk for the release that can read it, until a peer sends one that this release can read.
+    if (known.kind === "later") merging.unreadable.set(self, known.stamp);
+    if (known.kind !== "kept") return;
+    this.copy.restore(known.kept);
+    const { voter = newVoter(""), stray } = this.disk.restore(known.kept);
+    // A copy of another node's disk, or an earlier state of this one, may have forgotten a vote.
+    const isOwn = nameOfVoter(voter.id) === self && init.mayBeOutdated !== true;
+    consensus.replica.voter = isOwn ? voter : { ...voter, id: "" };
+    [consensus.taken, consensus.stray] = [voter.committed, stray];
   }
 
   /** The record without expired moves and bans. */
@@ -72,40 +98,89 @@ export class RecordKeeper {
     return this.copy.current;
   }
 
-  /** The record as every node with this version has it: an expired move or ban stays until the coordinator has removed it. */
+  /** The record as every node with this version has it: an expired move or ban stays until the writer has removed it. */
   written(): ClusterRecord {
     return this.copy.kept.record;
   }
 
-  /** One of these nodes has a later version than this node. */
+  /** One of these peers has changes that this node lacks, or this node was deleted. */
   isBehind(nodes: readonly string[]): boolean {
-    return this.others.ahead(this.stamp(), nodes).length > 0;
+    const { consensus, merging } = this;
+    if (this.isDeleted(this.init.self) || consensus.isOutdated(nodes)) return true;
+    return !consensus.isInForce() && merging.ahead(nodes).length > 0;
   }
 
-  /** Published in every status message. */
+  /** This node has been apart, and does not know yet what was committed meanwhile. */
+  mustCatchUp(): boolean {
+    return this.consensus.mustCatchUp();
+  }
+
+  /** Published in every status message, like `status`. */
   stamp(): RecordStamp {
     return this.copy.stamp();
   }
 
-  /** Called for every status message of a peer. */
-  heardStamp(from: string, stamp: RecordStamp, _nowMs: number): void {
-    if (this.others.heard(from, stamp)) this.news = true;
+  status(): RecordStatus {
+    const { disk, configured } = this;
+    const { isCurrent, supports, isSupported, taken: committed, replica } = this.consensus;
+    const own = { saved: disk.saved.stamp, isFailing: disk.isFailing(this.nowMs), configured };
+    return this.votes()
+      ? { ...own, isCurrent, supports, isSupported, committed, report: replica.saved }
+      : own;
+  }
+
+  /** Called for every status message of a peer, and with undefined when it has died. */
+  heard(from: string, peer: PeerRecord | undefined): void {
+    const { peers } = this.around;
+    if (this.isDeleted(from) || sameData(peers.get(from), peer)) return;
+    if (peer === undefined) peers.delete(from);
+    else peers.set(from, peer);
+    this.dueMs = 0;
   }
 
   /** Called for every message. Others than those of the record are ignored. */
   delivered(from: string, message: Message, nowMs: number): void {
-    const word = from === this.init.self ? undefined : readRecordMessage(message);
-    if (word === undefined) return;
-    this.news = true;
-    this.listen(from, word, nowMs);
+    const { consensus, merging } = this;
+    const isConsensus = textField(message, "t") === CONSENSUS_MESSAGE;
+    const word = readRecordMessage(message);
+    if (from === this.init.self || (word === undefined && !isConsensus)) return;
+    this.begin(nowMs);
+    this.dueMs = 0;
+    if (word?.kind === "ask") return merging.send(from);
+    // A deleted node may only learn that it is.
+    if (this.isDeleted(from) && textField(message, "fetch") === undefined) return;
+    if (word === undefined) consensus.replica.delivered(from, message);
+    else if (consensus.isInForce()) consensus.listen(from, word);
+    else merging.listen(from, word, nowMs);
+  }
+
+  witnessAnswered(id: number, answer: unknown, nowMs: number): void {
+    this.consensus.replica.witnessAnswered(id, answer as WitnessAnswer, nowMs);
+    this.dueMs = 0;
+  }
+
+  /** The state that came with this `receipt()` is on the disk. */
+  saved(receipt: unknown, nowMs: number): void {
+    this.disk.confirm(receipt as Receipt, nowMs);
+    this.dueMs = 0;
+  }
+
+  observe(situation: Situation): void {
+    if (sameData(situation, this.around.situation)) return;
+    this.around.situation = situation;
+    this.configured = checksum(`${situation.nodes.toSorted().join()} ${this.ruleText}`);
+    this.dueMs = 0;
   }
 
   /** Requests a change. Returns a ticket for `outcome`. */
   change(change: RecordChange, nowMs: number): number {
-    this.news = true;
-    const ticket = this.own.add(change, nowMs);
+    const { own } = this;
+    this.dueMs = 0;
+    if (membersIn(change)?.force === true && this.writer() === undefined)
+      for (const { number } of own.open) own.giveUp(number, this.whyNot());
+    const ticket = own.add(change, nowMs);
     const read = attempt(() => readChange(change));
-    if ("why" in read) this.own.refused(ticket, read.why);
+    if ("why" in read) own.refuse(ticket, read.why);
     return ticket;
   }
 
@@ -114,314 +189,198 @@ export class RecordKeeper {
     return this.own.take(ticket);
   }
 
-  /** Gives up a change. It may have been made already. */
-  withdraw(ticket: number): void {
-    this.own.refused(ticket, "");
-    this.own.take(ticket);
+  /** Ends the wait for a change, whose `outcome` then tells whether it can still take effect. */
+  giveUp(ticket: number, why: string): void {
+    this.own.giveUp(ticket, why);
+    this.dueMs = 0;
   }
 
-  /** This node's record is that version, or was derived from it. */
-  contains(stamp: RecordStamp): boolean {
-    return descendsFrom(this.copy.kept.line, stamp);
-  }
-
-  /** The node has that version, or a later one. */
+  /** The peer has that version, or a later one. */
   isAt(node: string, stamp: RecordStamp): boolean {
-    return this.others.have(stamp, [node]);
+    return this.around.reached([node]).some((peer) => !isLater(stamp, peer.stamp));
   }
 
-  /** Sets the nodes that fell silent, and that this side of the cluster goes on without. */
-  lose(nodes: readonly string[]): void {
-    this.news ||= !sameItems(nodes, this.lost);
-    this.lost = nodes;
-  }
-
-  /** A lost node may have written a later version than this node's. One that is known to have a later one may keep it: this node has missed changes. */
-  mustOvertake(): boolean {
-    if (this.coordinator !== this.init.self || this.hindrance() !== undefined) return false;
-    const { version } = this.stamp();
-    return this.lost.some((node) => {
-      const lead = version - (this.others.versionOf(node) ?? Infinity);
-      return lead >= 0 && lead < PLACEMENT_LIMITS.skippedVersions;
-    });
-  }
-
-  /** Called once in each step of the policy, after the inputs. `coordinator`: undefined while no node may change the record. */
-  step(coordinator: string | undefined, live: readonly string[], nowMs: number): void {
-    const isOld = coordinator === this.coordinator && sameItems(live, this.live);
-    if (isOld && nowMs < this.deadline()) return;
-    if (this.life === "") this.begin(nowMs);
-    this.coordinator = coordinator;
-    this.live = live;
-    this.copy.tick(nowMs);
-    const { self, emit } = this.init;
-    const others = live.filter((node) => node !== self);
-    const ahead = this.others.ahead(this.stamp(), others);
-    const asked = this.others.toAsk(ahead, nowMs);
-    if (asked !== undefined) emit({ kind: "message.send", message: ASK_MESSAGE, to: asked });
-    if (coordinator !== self) this.askCoordinator(nowMs);
-    // A node that knows of a later version must get that one before it writes.
-    else if (ahead.length === 0) this.coordinate(others, nowMs);
-    this.own.conclude((stamp) => this.others.have(stamp, others), this.whyNot(), nowMs);
-    this.news = false;
+  /** Called once in each step of the policy, after the inputs. */
+  step(nowMs: number): void {
+    if (nowMs < this.dueMs) return;
+    const { around, copy, own, disk, consensus, merging } = this;
+    const { replica } = consensus;
+    this.begin(nowMs);
+    this.nowMs = nowMs;
+    copy.tick(nowMs);
+    replica.saved = disk.saved.report?.id === replica.voter.id ? disk.saved.report : undefined;
+    consensus.hear(disk.isFailing(nowMs), nowMs);
+    for (const name of around.peers.keys()) if (this.isDeleted(name)) around.peers.delete(name);
+    if (!consensus.isInForce())
+      merging.step(consensus.hasBegun() ? undefined : this.writer(), this.filesAgree(), nowMs);
+    consensus.act(this.filesAgree(), nowMs);
+    const lacksWriter = around.situation.isActive && this.writer() === undefined;
+    const next = own.next();
+    own.conclude(
+      (recorded) => this.isDurable(recorded),
+      lacksWriter,
+      () => this.whyNot(),
+      nowMs,
+    );
+    this.stalledAtMs =
+      lacksWriter || consensus.mustCatchUp()
+        ? Math.min(this.stalledAtMs, nowMs + RECORD_LIMITS.noWriterMs)
+        : Infinity;
+    this.reportConflicts();
+    this.dueMs = own.next() === next ? this.nextStepAtMs() : 0;
+    this.save(nowMs);
   }
 
   deadline(): number {
-    if (this.news) return 0;
-    const { coordinator, copy, others, own } = this;
-    const to = coordinator === this.init.self ? undefined : coordinator;
-    return Math.min(copy.deadline(), others.deadline(), own.deadline(to));
+    return this.dueMs;
   }
 
   /** The value to be saved. It is another object only when it has changed. */
   persisted(): unknown {
-    return this.copy.saved;
+    return this.disk.state;
+  }
+
+  /** Undefined: nothing waits for the disk. */
+  receipt(): unknown {
+    return this.disk.awaited;
+  }
+
+  view(): AgreementView {
+    const { consensus } = this;
+    const why = consensus.isInForce()
+      ? undefined
+      : (consensus.whyNotBegun(this.filesAgree()) ?? "consensus is about to begin");
+    const [leader, problem] = [this.writer(), this.problem()];
+    return {
+      ...consensus.view(),
+      ...(why && { why }),
+      ...(leader && { leader }),
+      ...(problem && { problem }),
+    };
   }
 
   private begin(nowMs: number): void {
-    this.life = String(nowMs);
+    const {
+      around,
+      init,
+      consensus: { replica },
+    } = this;
+    if (around.life !== "") return;
+    around.life = init.entropy?.slice(0, LIFE_CHARACTERS) ?? String(nowMs);
+    if (replica.voter.id === "") replica.voter = { ...replica.voter, id: voterId(init.self, around.life) };
     this.copy.learn(nowMs);
-    const { restored } = this.init;
-    const known = decodeRecord(restored);
-    if (restored === undefined || known.kind === "kept") return;
+    const known = decodeRecord(init.restored);
+    if (init.restored === undefined || known.kind === "kept") return;
     const why = known.kind === "broken" ? known.why : WRITTEN_LATER;
     const advice =
       "this node takes the record of its peers; if there is none, set standby and maintenance again";
-    this.event("record.unusable", "warn", { why, advice });
+    init.emit({ kind: "event", event: { name: "record.unusable", level: "warn", fields: { why, advice } } });
   }
 
-  private listen(from: string, word: RecordMessage, nowMs: number): void {
-    switch (word.kind) {
-      case "ask":
-        return this.init.emit({ kind: "message.send", message: recordMessage(this.copy.kept), to: from });
-      case "record":
-        return this.received(from, word.record, nowMs);
-      case "change":
-        return this.writer.request({ from, id: word.id, change: word.change });
-      case "verdict": {
-        const { id, verdict } = word;
-        if (id.life !== this.life) return;
-        if (verdict.kind === "refused") return this.own.refused(id.number, verdict.reason);
-        // The change counts only once this node has the record that contains it. If that record is lost together with the coordinator, this node
-        // repeats its request.
-        this.others.heard(from, verdict.stamp);
-        if (descendsFrom(this.copy.kept.line, verdict.stamp)) this.own.found(id.number, verdict, nowMs);
-      }
-    }
+  private nextStepAtMs(): number {
+    const { copy, own, consensus, merging, stalledAtMs, nowMs } = this;
+    const fetchAtMs = consensus.isInForce() ? Infinity : merging.deadline();
+    return Math.min(
+      copy.deadline(),
+      own.deadline(nowMs),
+      consensus.deadline(),
+      fetchAtMs,
+      stalledAtMs > nowMs ? stalledAtMs : Infinity,
+    );
   }
 
-  private received(from: string, sent: DecodedRecord, nowMs: number): void {
-    if (sent.kind === "kept") {
-      this.others.heard(from, sent.kept.record);
-      return this.take(from, sent.kept, nowMs);
-    }
-    if (sent.kind === "later") this.others.heard(from, sent.stamp);
-    if (!this.others.sentUnreadable(from, sent.kind)) return;
-    const why = sent.kind === "later" ? WRITTEN_LATER : sent.why;
-    this.event("record.refused", "error", { from, why });
+  private save(nowMs: number): void {
+    const { disk, copy, consensus, merging, init } = this;
+    if (merging.unreadable.has(init.self) && consensus.taken === undefined) return;
+    disk.save(
+      { kept: copy.kept, voter: this.votes() ? consensus.replica.voter : undefined, stray: consensus.stray },
+      nowMs,
+    );
+    if (init.confirmsSaves !== true && disk.awaited !== undefined) this.saved(disk.awaited, nowMs);
+    this.dueMs = Math.min(this.dueMs, disk.deadline(nowMs));
   }
 
-  private take(from: string, kept: KeptRecord, nowMs: number): void {
-    const { copy, init, life } = this;
-    const mine = copy.kept;
-    const twin = isSame(kept.record, mine.record) ? compareSameStamp(kept, mine) : 0;
-    // Two different records have the same stamp. The node with the one that loses takes the other.
-    if (twin < 0) init.emit({ kind: "message.send", message: recordMessage(mine), to: from });
-    if (twin <= 0 && !isLater(kept.record, mine.record)) return;
-    if (twin > 0 || !descendsFrom(kept.line, mine.record)) {
-      const lost = settingsOnlyIn(mine.record, kept.record);
-      const instead = settingsOnlyIn(kept.record, mine.record);
-      const { version, by } = kept.record;
-      if (lost.length + instead.length > 0)
-        this.event("record.replaced", "warn", { version, by, from, lost, instead });
-    }
-    copy.replace(kept, nowMs);
-    this.writer.showAgain();
-    this.others.forget(init.self);
-    const applied = copy.lastOf(init.self);
-    this.own.compare(kept, applied?.life === life ? applied : undefined, nowMs);
+  private votes(): boolean {
+    return this.init.voting !== undefined || this.consensus.replica.voter.term > 0;
   }
 
-  private askCoordinator(nowMs: number): void {
-    const { coordinator: to, life } = this;
-    this.writer.forget();
-    const next = to === undefined ? undefined : this.own.toSend(to, nowMs);
-    if (to === undefined || next === undefined) return;
-    const message = changeMessage({ life, number: next.number }, next.change);
-    this.init.emit({ kind: "message.send", message, to });
+  private isDeleted(node: string): boolean {
+    return entryOf(this.copy.current.deleted, node) !== undefined;
   }
 
-  private coordinate(others: readonly string[], nowMs: number): void {
-    const { copy, writer, own, init, life } = this;
-    const before = copy.kept;
-    const whyUnwritable = this.hindrance();
-    if (this.mustOvertake()) writer.overtake(nowMs);
-    if (whyUnwritable === undefined) writer.endWishes(nowMs);
-    writer.answerRequests(whyUnwritable, nowMs);
-    for (const { number, change } of own.missing()) {
-      const asked = { from: init.self, id: { life, number }, change };
-      const decision =
-        whyUnwritable === undefined
-          ? writer.decide(asked, nowMs)
-          : ({ kind: "refused", reason: whyUnwritable } as const);
-      if (decision.kind === "refused") own.refused(number, decision.reason);
-      else own.found(number, decision, nowMs);
-    }
-    if (copy.kept !== before) init.emit({ kind: "message.send", message: recordMessage(copy.kept) });
-    else writer.show(others);
+  /** The node that takes this node's changes. */
+  private writer(): string | undefined {
+    const { consensus, around } = this;
+    if (consensus.hasBegun()) return consensus.writer();
+    const coordinator = consensus.mustCatchUp() ? undefined : around.situation.coordinator;
+    return coordinator ?? (consensus.isForcing() ? around.self : undefined);
   }
 
-  /** Why this node cannot change the record although it is the coordinator. */
-  private hindrance(): string | undefined {
-    const who = this.others.writtenLater(this.stamp());
-    return who === undefined
-      ? undefined
-      : `${this.init.self} coordinates and cannot read the record of ${who}: ${WRITTEN_LATER}`;
+  private isDurable({ stamp, position }: Recorded): boolean {
+    const { consensus, merging, around, copy } = this;
+    if (consensus.isInForce()) return consensus.stray === undefined && consensus.isDurable(position);
+    // A node without a quorum cannot tell what the serving side does meanwhile.
+    const isHeeded = this.writer() !== undefined || around.lacking(around.members(copy.current)).length === 0;
+    return isHeeded && merging.isDurable(stamp, this.status());
+  }
+
+  /** All configured nodes run with the same nodes and voting rule, which are those of the configuration in the record. */
+  private filesAgree(): boolean {
+    const { around, copy, configured } = this;
+    const others = around.lacking(
+      around.configured(copy.current),
+      ({ status }) => status?.configured === configured,
+    );
+    return around.situation.follows === copy.current.version && others.length === 0;
+  }
+
+  private reportConflicts(): void {
+    const conflicts = Object.keys(this.copy.current.conflicts ?? {});
+    const settings = conflicts.filter((name) => !this.conflicts.includes(name));
+    this.conflicts = conflicts;
+    if (settings.length === 0) return;
+    const fields = { settings, advice: "`systole record` shows both versions, and how to choose" };
+    this.init.emit({ kind: "event", event: { name: "record.conflict", level: "warn", fields } });
   }
 
   private whyNot(): string {
-    const { coordinator, init } = this;
-    if (coordinator === undefined) return "the cluster record cannot be changed now; see `systole status`";
-    if (coordinator === init.self) return "another node has a newer cluster record and does not send it";
-    return `${coordinator} coordinates the cluster record and has not answered; \`systole status\` shows whether it was recorded`;
+    const { consensus, disk, nowMs, init } = this;
+    const writer = this.writer();
+    const troubles = [
+      ...(disk.isFailing(nowMs) ? [`${init.self} cannot write to its state directory`] : []),
+      ...(this.around.situation.awaitsFence ? ["a node waits to be fenced"] : []),
+      ...consensus.troubles(),
+    ];
+    const lack = consensus.hasBegun()
+      ? "this node does not reach a majority of the voters"
+      : "the cluster record cannot be changed now";
+    const what =
+      writer === undefined
+        ? lack
+        : `${writer} writes the cluster record, and the change was not confirmed in time`;
+    return `${what} (${troubles.join(", ") || "see `systole status`"})`;
   }
 
-  private event(name: string, level: "warn" | "error", fields: Readonly<Record<string, unknown>>): void {
-    this.init.emit({ kind: "event", event: { name, level, fields } });
-  }
-}
-
-function sameItems(one: readonly string[], other: readonly string[]): boolean {
-  return one.length === other.length && one.every((item, index) => item === other[index]);
-}
-
-/** Compares two different records with the same stamp, which a node wrote after it had lost the first one. Positive when `one` wins. */
-function compareSameStamp({ record: one }: KeptRecord, { record: other }: KeptRecord): number {
-  const [text, otherText] = [JSON.stringify(one), JSON.stringify(other)];
-  return text === otherText ? 0 : text > otherText ? 1 : -1;
-}
-
-/**
- * Changes that this node has requested and that are not answered. They are sent to the coordinator one at a time, so that they are applied in order,
- * and repeated until the record contains them. A change that a later record has undone before it was answered is requested again.
- */
-interface Outcome {
-  readonly ok: boolean;
-  readonly reason: string;
-  /** The first version of the record that contains the change. */
-  readonly stamp?: RecordStamp;
-  /** False: the record was as requested already. */
-  readonly changed?: boolean;
-}
-
-interface OwnChange {
-  readonly number: number;
-  readonly change: RecordChange;
-  readonly untilMs: number;
-  /** The version of the record that contains the change, and since when this node has it. */
-  readonly found?: { readonly in: RecordStamp; readonly atMs: number; readonly changed: boolean };
-}
-
-class OwnChanges {
-  private open: readonly OwnChange[] = [];
-  private readonly outcomes = new Map<number, Outcome>();
-  private last = 0;
-  private sent: { readonly number: number; readonly to: string; readonly atMs: number } | undefined;
-
-  constructor(private readonly init: { readonly timeoutMs: number }) {}
-
-  add(change: RecordChange, nowMs: number): number {
-    this.last += 1;
-    const number = this.last;
-    if (this.open.length >= PLACEMENT_LIMITS.recordChanges)
-      this.answer(number, {
-        ok: false,
-        reason: "too many changes are waiting; try again when they are done",
-      });
-    else this.open = [...this.open, { number, change, untilMs: nowMs + this.init.timeoutMs }];
-    return number;
-  }
-
-  /** Returns each outcome once. */
-  take(number: number): Outcome | undefined {
-    const outcome = this.outcomes.get(number);
-    this.outcomes.delete(number);
-    return outcome;
-  }
-
-  /** Changes that this node's record does not contain yet. */
-  missing(): readonly OwnChange[] {
-    return this.open.filter(({ found }) => found === undefined);
-  }
-
-  refused(number: number, reason: string): void {
-    if (this.open.some((one) => one.number === number)) this.answer(number, { ok: false, reason });
-  }
-
-  found(number: number, { kind, stamp }: Exclude<Decision, { kind: "refused" }>, nowMs: number): void {
-    const found = { in: stampOf(stamp), atMs: nowMs, changed: kind === "made" };
-    this.open = this.open.map((one) => (one.number === number ? { ...one, found } : one));
-  }
-
-  /** Looks for the changes in this node's present record. */
-  compare({ record, line }: KeptRecord, applied: ChangeId | undefined, nowMs: number): void {
-    this.open = this.open.map(({ found, ...one }) => {
-      if (found !== undefined && descendsFrom(line, found.in)) return { ...one, found };
-      const isIn = applied !== undefined && one.number <= applied.number;
-      return isIn ? { ...one, found: { in: stampOf(record), atMs: nowMs, changed: true } } : one;
-    });
-  }
-
-  /** The change to send to the coordinator now, if any. */
-  toSend(to: string, nowMs: number): OwnChange | undefined {
-    const [first] = this.missing();
-    if (first === undefined || nowMs < this.sendAgainAtMs(first, to)) return undefined;
-    this.sent = { number: first.number, to, atMs: nowMs };
-    return first;
-  }
-
-  /** Answers changes. `isSafe`: another node has that version of the record too. `why`: the reason if a change cannot be made in time. */
-  conclude(isSafe: (stamp: RecordStamp) => boolean, why: string, nowMs: number): void {
-    for (const { number, found, untilMs } of this.open) {
-      if (found !== undefined && (isSafe(found.in) || nowMs >= patientUntilMs(found.atMs, untilMs)))
-        this.answer(number, {
-          ok: true,
-          reason: `recorded in version ${found.in.version}`,
-          stamp: found.in,
-          changed: found.changed,
-        });
-      else if (found === undefined && nowMs >= untilMs) this.answer(number, { ok: false, reason: why });
-    }
-  }
-
-  /** `to`: the coordinator, if that is another node. */
-  deadline(to: string | undefined): number {
-    const [first] = this.missing();
-    const sendAtMs =
-      first === undefined || to === undefined ? Number.POSITIVE_INFINITY : this.sendAgainAtMs(first, to);
-    const ends = this.open.map(({ found, untilMs }) =>
-      found === undefined ? untilMs : patientUntilMs(found.atMs, untilMs),
+  private problem(): string | undefined {
+    const { consensus, around, nowMs } = this;
+    // A node without a quorum says so already.
+    if (around.situation.isApart) return undefined;
+    if (nowMs >= this.stalledAtMs && consensus.mustCatchUp())
+      return `this node may have missed changes of the cluster record, so it starts no group: ${this.whyNot()}; bring a missing voter back, or see docs/record.md`;
+    if (nowMs >= this.stalledAtMs && consensus.hasBegun())
+      return `no setting can be changed: ${this.whyNot()}; bring a missing voter back, or see docs/record.md`;
+    const witness = consensus.replica.witnesses.all.find(
+      ({ name, failure }) => failure !== undefined && consensus.view().voters.includes(name),
     );
-    return Math.min(sendAtMs, ...ends);
-  }
-
-  private sendAgainAtMs({ number }: OwnChange, to: string): number {
-    const { sent } = this;
-    if (sent === undefined || sent.number !== number || sent.to !== to) return 0;
-    return sent.atMs + PLACEMENT_LIMITS.recordRetryMs;
-  }
-
-  private answer(number: number, outcome: Outcome): void {
-    this.open = this.open.filter((one) => one.number !== number);
-    this.outcomes.set(number, outcome);
-    // Outcomes that are never fetched must not accumulate.
-    for (const old of this.outcomes.keys()) {
-      if (this.outcomes.size <= PLACEMENT_LIMITS.recordChanges) break;
-      this.outcomes.delete(old);
-    }
+    if (witness === undefined || consensus.supports !== around.self) return undefined;
+    return `${witness.name} does not take the cluster record: ${witness.failure?.failure}`;
   }
 }
 
-function patientUntilMs(foundAtMs: number, untilMs: number): number {
-  return Math.min(untilMs, foundAtMs + PLACEMENT_LIMITS.recordEchoMs);
+/** FNV-1a. */
+function checksum(text: string): string {
+  let hash = 0x811c9dc5;
+  for (let index = 0; index < text.length; index += 1)
+    hash = Math.imul(hash ^ text.charCodeAt(index), 0x01000193);
+  return (hash >>> 0).toString(36);
 }

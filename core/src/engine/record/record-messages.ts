@@ -7,6 +7,7 @@ import {
   textMessage,
   parsedJson,
 } from "../../ports/index.js";
+import { CONSENSUS_MESSAGE } from "../consensus/replica.js";
 import { onceEach } from "../once-each.js";
 import {
   type ChangeId,
@@ -15,8 +16,8 @@ import {
   decodeRecord,
   type DecodedRecord,
   encodeRecord,
-} from "./record-copies.js";
-import { asciiJson, attempt, object, text } from "./read-record.js";
+} from "./kept-record.js";
+import { asciiJson, attempt, object, text } from "../read-json.js";
 
 /** The answer to a requested change. A change that was made needs none, because the new version of the record contains it. */
 export type Verdict =
@@ -26,20 +27,46 @@ export type Verdict =
 
 export type RecordMessage =
   | { readonly kind: "record"; readonly record: DecodedRecord }
-  | { readonly kind: "ask" }
-  | { readonly kind: "change"; readonly id: ChangeId; readonly change: unknown }
+  | { readonly kind: "ask" | "roll-call" | "present" }
+  /** `after`: see `lastAnswer`. Undefined: the sender has no consensus. */
+  | {
+      readonly kind: "change";
+      readonly id: ChangeId;
+      readonly change: unknown;
+      readonly after: string | undefined;
+    }
   | { readonly kind: "verdict"; readonly id: ChangeId; readonly verdict: Verdict };
 
 const TYPE = "systole_record";
 
-export const recordMessage: (kept: KeptRecord) => Message = onceEach((kept) =>
+/** `isSmall`: without the history, for which a node that needs the record in one datagram has no room. */
+export function recordMessage(kept: KeptRecord, isSmall: boolean): Message {
+  const { history: _, ...small } = kept;
+  return messageOf(isSmall ? small : kept);
+}
+
+const messageOf = onceEach((kept: Omit<KeptRecord, "history">) =>
   textMessage({ t: TYPE, is: "record", record: asciiJson(encodeRecord(kept)) }),
 );
 
+export function isAboutRecord(message: Message): boolean {
+  return [TYPE, CONSENSUS_MESSAGE].includes(textField(message, "t") ?? "");
+}
+
 export const ASK_MESSAGE: Message = textMessage({ t: TYPE, is: "ask" });
 
-export function changeMessage(id: ChangeId, change: RecordChange): Message {
-  return textMessage({ t: TYPE, is: "change", ...idFields(id), change: changeText(change) });
+/** A release that does not know it answers with its record. */
+export const ROLL_CALL_MESSAGE: Message = textMessage({ t: TYPE, is: "ask", only: "presence" });
+export const PRESENT_MESSAGE: Message = textMessage({ t: TYPE, is: "present" });
+
+export function changeMessage(id: ChangeId, change: RecordChange, after?: string): Message {
+  return textMessage({
+    t: TYPE,
+    is: "change",
+    ...idFields(id),
+    change: changeText(change),
+    ...(after && { after }),
+  });
 }
 
 const changeText = onceEach((change: RecordChange) => asciiJson(change));
@@ -52,11 +79,13 @@ export function verdictMessage(id: ChangeId, verdict: Verdict): Message {
 export function readRecordMessage(message: Message): RecordMessage | undefined {
   if (textField(message, "t") !== TYPE) return undefined;
   const kind = textField(message, "is");
-  if (kind === "ask") return { kind };
+  if (kind === "ask") return { kind: textField(message, "only") === undefined ? kind : "roll-call" };
+  if (kind === "present") return { kind };
   if (kind === "record") return { kind, record: decodeRecord(jsonIn(message, "record")) };
   const id = readId(message);
   if (id === undefined) return undefined;
-  if (kind === "change") return { kind, id, change: jsonIn(message, "change") };
+  if (kind === "change")
+    return { kind, id, change: jsonIn(message, "change"), after: textField(message, "after") };
   const verdict = kind === "verdict" ? readVerdict(jsonIn(message, "verdict")) : undefined;
   return verdict === undefined ? undefined : { kind: "verdict", id, verdict };
 }

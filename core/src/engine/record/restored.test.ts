@@ -2,6 +2,7 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { EMPTY_RECORD, textMessage, type EngineEvent, type PolicyOutput } from "../../ports/index.js";
 import { RecordKeeper } from "./record-keeper.js";
+import { stepAmong } from "./testkit/keepers.js";
 
 class One {
   readonly outputs: PolicyOutput[] = [];
@@ -10,7 +11,7 @@ class One {
   constructor(restored: unknown, self = "alpha") {
     const emit = (output: PolicyOutput): void => void this.outputs.push(output);
     this.keeper = new RecordKeeper({ self, restored, timeoutMs: 2000, emit, judge: (change) => change });
-    this.keeper.step(undefined, [self], 0);
+    stepAmong(this.keeper, undefined, [self], 0);
   }
 
   events(): readonly EngineEvent[] {
@@ -23,7 +24,7 @@ function saved(): Record<string, unknown> {
   const { keeper } = new One(undefined);
   keeper.change({ kind: "mode", node: "bravo", mode: "standby" }, 1);
   keeper.change({ kind: "wish", wish: { kind: "move", group: "web", node: "bravo", forMs: 100 } }, 1);
-  keeper.step("alpha", ["alpha"], 1);
+  stepAmong(keeper, "alpha", ["alpha"], 1);
   return JSON.parse(JSON.stringify(keeper.persisted())) as Record<string, unknown>;
 }
 
@@ -64,7 +65,7 @@ describe("the saved cluster record", () => {
     const later = { schema: 2, version: 7, by: "bravo", something: "else" };
     const one = new One(later);
     const ticket = one.keeper.change({ kind: "mode", node: "bravo", mode: "standby" }, 1);
-    one.keeper.step("alpha", ["alpha"], 1);
+    stepAmong(one.keeper, "alpha", ["alpha"], 1);
     expect(one.keeper.outcome(ticket)).toMatchObject({
       ok: false,
       reason: expect.stringMatching("must be updated"),
@@ -77,7 +78,7 @@ describe("the saved cluster record", () => {
 describe("a cluster record from another node", () => {
   function received(record: string): One {
     const one = new One(undefined);
-    one.keeper.heardStamp("bravo", { version: 7, by: "bravo" }, 10);
+    one.keeper.heard("bravo", { stamp: { version: 7, by: "bravo" }, status: undefined });
     for (const nowMs of [10, 20])
       one.keeper.delivered("bravo", textMessage({ t: "systole_record", is: "record", record }), nowMs);
     return one;
@@ -93,7 +94,7 @@ describe("a cluster record from another node", () => {
       },
     ]);
     const ticket = one.keeper.change({ kind: "mode", node: "bravo", mode: "standby" }, 30);
-    one.keeper.step("alpha", ["alpha"], 30);
+    stepAmong(one.keeper, "alpha", ["alpha"], 30);
     expect(one.keeper.outcome(ticket)).toMatchObject({ ok: false });
     expect(one.keeper.stamp().version).toBe(0);
   });
@@ -102,7 +103,7 @@ describe("a cluster record from another node", () => {
     const one = received('{"schema":1,"record":');
     expect(one.events()).toMatchObject([{ name: "record.refused" }]);
     one.keeper.change({ kind: "mode", node: "bravo", mode: "standby" }, 30);
-    one.keeper.step("alpha", ["alpha", "bravo"], 30);
+    stepAmong(one.keeper, "alpha", ["alpha", "bravo"], 30);
     expect(one.keeper.stamp()).toEqual({ version: 8, by: "alpha" });
   });
 });

@@ -1,6 +1,6 @@
 // The note that each status message carries in a cluster that fences by watchdog: what its sender promises, and when it has heard each peer.
 import { isRecord, type Message, parsedJson, textField, withoutSecrets } from "../../ports/index.js";
-import { asciiJson, isCount } from "../record/read-record.js";
+import { asciiJson, isCount } from "../read-json.js";
 
 export const NOTE_FIELD = "watchdog";
 const LONGEST_REASON = 200;

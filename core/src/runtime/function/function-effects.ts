@@ -1,14 +1,14 @@
 // Carries out the engine's effects for a node in a function, after the turn that caused them is saved: agents, fence devices, quorums and notifiers,
 // as on a machine. Each result is reported together with the generation of the node that requested it.
 import { DEFAULT_FENCING_RULES, type EngineEffect, type EngineInput } from "../../engine/index.js";
-import { FenceDevice, Notifier, Quorum, type EngineEvent, type FenceResult } from "../../ports/index.js";
+import { FenceDevice, Notifier, type EngineEvent, type FenceResult } from "../../ports/index.js";
 import { Operations, stopAllResources } from "../agent-operations.js";
 import type { ClusterModel } from "../cluster-model.js";
 import type { ComposedPlugins } from "../compose-plugins.js";
 import { EventLog } from "../event-log.js";
 import { Fencing, OwnEnd } from "../fencing/fencing.js";
 import { fencingBy } from "../fencing/fencing-config.js";
-import { resourcesOf } from "../node-parts.js";
+import { quorumsOf, resourcesOf } from "../node-parts.js";
 import type { ClusterHost } from "../node-services.js";
 import { QueueInMemory, recipientOf } from "../notifications.js";
 import { Quorums } from "../quorums.js";
@@ -53,7 +53,7 @@ export class FunctionEffects {
     });
     this.quorums = new Quorums({
       clock,
-      quorums: (model.providers.quorums ?? []).map((name) => ({ name, quorum: composed.get(Quorum, name) })),
+      quorums: quorumsOf(model, composed),
       deadMs: model.timings.deadMs,
       report: (begun, answers) => this.report(begun, (id) => ({ kind: "quorum.reported", id, answers })),
     });
@@ -103,6 +103,12 @@ export class FunctionEffects {
         );
       case "quorum.ask":
         return this.quorums.ask(this.begin("quorum", effect.id, life), effect.question);
+      case "witness.call":
+        return this.work(
+          this.quorums.witnesses
+            .call(effect.witness, effect.call)
+            .then((answer) => this.init.done({ kind: "witness.answered", id: effect.id, answer }, life)),
+        );
       case "event":
         return this.emit(effect.event);
       case "halt":

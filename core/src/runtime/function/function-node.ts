@@ -7,7 +7,7 @@ import type { ClusterModel } from "../cluster-model.js";
 import { composeInto, type ComposedPlugins } from "../compose-plugins.js";
 import { hostService } from "../composition.js";
 import type { Media } from "../media.js";
-import { composeEngine, compositionOf, mediaOf } from "../node-parts.js";
+import { composeEngine, quorumsOf, SEED_BYTES, compositionOf, mediaOf } from "../node-parts.js";
 import { servicesOf, type ClusterHost } from "../node-services.js";
 import { FunctionEffects } from "./function-effects.js";
 import {
@@ -173,7 +173,8 @@ export class FunctionNode {
           identity: { generation, uuid: Uint8Array.from(uuid) },
           restored: { policy, nodes, fencing: undefined },
           fits: (message, whole) => this.media.fits(message, whole),
-          seedBytes: host.randomBytes(4),
+          seedBytes: host.randomBytes(SEED_BYTES),
+          quorums: quorumsOf(model, this.composed),
         }),
       post: (state, effects) => {
         for (const effect of effects)

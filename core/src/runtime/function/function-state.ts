@@ -1,4 +1,5 @@
 // The saved state of a node in a function: everything that a daemon has in memory and on its disk.
+import { through } from "../byte-streams.js";
 
 /** Limits of a node in a function. */
 export const FUNCTION_LIMITS = {
@@ -98,28 +99,6 @@ function isWhole({ version, configuration, generation, uuid, time, pending, fram
 
 function isBytes(value: readonly number[]): boolean {
   return value.every((byte) => Number.isInteger(byte) && byte >= 0 && byte <= 255);
-}
-
-/** Throws RangeError when the output has more than `mostBytes`. */
-async function through(
-  bytes: Uint8Array,
-  stream: CompressionStream | DecompressionStream,
-  mostBytes = Number.POSITIVE_INFINITY,
-): Promise<Uint8Array> {
-  const body = new Response(new Uint8Array(bytes)).body;
-  if (body === null) return new Uint8Array();
-  const piped: ReadableStream<Uint8Array> = body.pipeThrough(stream as unknown as TransformStream);
-  const reader = piped.getReader();
-  const chunks: Uint8Array[] = [];
-  let length = 0;
-  for (let next = await reader.read(); next.value !== undefined; next = await reader.read()) {
-    chunks.push(next.value);
-    length += next.value.length;
-    if (length <= mostBytes) continue;
-    void reader.cancel().catch(() => undefined);
-    throw new RangeError(`more than ${mostBytes} bytes`);
-  }
-  return new Uint8Array(await new Blob(chunks as Uint8Array<ArrayBuffer>[]).arrayBuffer());
 }
 
 interface NodeTime {

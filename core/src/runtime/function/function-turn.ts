@@ -105,7 +105,9 @@ function onlyWords(inputs: readonly EngineInput[]): readonly EngineInput[] {
 }
 
 function idsOf(inputs: readonly EngineInput[]): ReadonlySet<number> {
-  return new Set(inputs.flatMap((input) => ("id" in input ? [input.id] : [])));
+  return new Set(
+    inputs.flatMap((input) => ("id" in input && input.kind !== "witness.answered" ? [input.id] : [])),
+  );
 }
 
 /** Reports a timeout for operations whose result will never arrive, because the invocation that ran them has ended. */

@@ -5,19 +5,21 @@ import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { Worker } from "node:worker_threads";
-import { type LifeKind, lifeOfSeed, live, shrink, transcriptOf } from "@systole/sim";
+import { lifeOfSeed, live, shrink, transcriptOf } from "@systole/sim";
+import { agreementLife } from "../agreement/life.js";
 import type { ScriptCoverage } from "../coverage/recorder.js";
 import { allBranches, coverageTable } from "../coverage/report.js";
 import { AUTHENTICATOR } from "../simulated-cluster.js";
-import type { Asked, LivedSeed } from "./worker.js";
+import type { Asked, LifeKind, LivedSeed } from "./worker.js";
 
-const USAGE = `Usage: npm run sim -- [--seeds N] [--from SEED] [--fresh N] [--mixed | --placed | --watchdog] [--coverage [--json FILE]] [--record]
+const USAGE = `Usage: npm run sim -- [--seeds N] [--from SEED] [--fresh N] [--mixed | --placed | --watchdog | --agreement] [--coverage [--json FILE]] [--record]
   --seeds N    number of simulated lives (default 1000)
   --from SEED  seed of the first life; each further life has the next number (default 1)
   --fresh N    run N more lives with random new seeds, which are printed
   --mixed      simulate clusters of one node with Systole and one with heartbeat
   --placed     simulate clusters with placement rules
   --watchdog   simulate clusters that fence by watchdog or by a shared disk
+  --agreement  simulate commands, joins and deletions beside failing disks, and check that they are linearizable
   --coverage   print which share of the engine and of the message code was reached
   --json FILE  with --coverage: write every branch to a file, as JSON
   --record     record the decisions of these lives; later runs report lives whose decisions have changed
@@ -50,6 +52,7 @@ function wanted(args: readonly string[]): Wanted {
       record: { type: "boolean" },
       mixed: { type: "boolean" },
       placed: { type: "boolean" },
+      agreement: { type: "boolean" },
       watchdog: { type: "boolean" },
     },
   });
@@ -64,7 +67,9 @@ function wanted(args: readonly string[]): Wanted {
     (_, index) => first + index,
   );
   const { coverage = false, json, record = false } = values;
-  const [kind, other] = (["mixed", "placed", "watchdog"] as const).filter((one) => values[one] === true);
+  const [kind, other] = (["mixed", "placed", "watchdog", "agreement"] as const).filter(
+    (one) => values[one] === true,
+  );
   if (other !== undefined)
     throw new Error(`--${kind} and --${other} are two kinds of lives: write one of them`);
   if (json !== undefined && !coverage) throw new Error("--json FILE is for --coverage");
@@ -111,10 +116,11 @@ function answered<Answer>(worker: Worker, asked: Asked | "counts"): Promise<Answ
 }
 
 function explain({ seed, complaints }: LivedSeed, kind: LifeKind | undefined): void {
-  const { init, lives } = shrink(lifeOfSeed(seed, AUTHENTICATOR, kind));
   say(
     `\nseed ${seed}: ${complaints.map(({ check, atMs, what }) => `${check} at ${atMs} ms: ${what}`).join("; ")}`,
   );
+  if (kind === "agreement") return say(agreementLife(seed).story.join("\n"));
+  const { init, lives } = shrink(lifeOfSeed(seed, AUTHENTICATOR, kind));
   say(`as small as it gets (${lives} lives):\n`);
   say(transcriptOf(init.scene, init.schedule, init.seed, AUTHENTICATOR));
   for (const { check, atMs, what } of live(init).complaints) say(`!! ${check}, at ${atMs} ms: ${what}`);

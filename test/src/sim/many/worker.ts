@@ -1,7 +1,10 @@
 // The worker thread of `npm run sim`: receives a seed, runs its simulated life, and reports the result.
 import { parentPort } from "node:worker_threads";
-import { lifeOfSeed, live, type Complaint, type FaultKind, type LifeKind } from "@systole/sim";
+import { lifeOfSeed, live, type Complaint, type LifeKind as SceneKind } from "@systole/sim";
+import { agreementLife } from "../agreement/life.js";
 import { AUTHENTICATOR } from "../simulated-cluster.js";
+
+export type LifeKind = SceneKind | "agreement";
 
 export interface Asked {
   readonly seed: number;
@@ -15,7 +18,7 @@ export interface LivedSeed {
   readonly around: string;
   readonly simulatedMs: number;
   readonly frames: number;
-  readonly faults: readonly (readonly [FaultKind, number])[];
+  readonly faults: readonly (readonly [string, number])[];
   readonly complaints: readonly Complaint[];
   /** The same for the same seed, in every thread. */
   readonly fingerprint: string;
@@ -28,21 +31,15 @@ if (port === null) throw new Error("this file is for a thread of index.ts");
 port.on("message", (asked: Asked | "counts") => {
   // counted-worker.ts answers this one.
   if (asked === "counts") return;
-  const init = lifeOfSeed(asked.seed, AUTHENTICATOR, asked.kind);
-  const { simulatedMs, frames, faults, complaints, fingerprint, decisions } = live(init);
+  // oxlint-disable-next-line unicorn/require-post-message-target-origin -- not a window
+  port.postMessage(lived(asked));
+});
+
+function lived({ seed, kind }: Asked): LivedSeed {
+  if (kind === "agreement") return { ...agreementLife(seed), seed, fingerprint: "", decisions: "" };
+  const init = lifeOfSeed(seed, AUTHENTICATOR, kind);
+  const life = live(init);
   const { nodes, heartbeats = [] } = init.scene;
   const around = heartbeats.length > 0 ? `${init.scene.around} and a heartbeat` : init.scene.around;
-  const lived: LivedSeed = {
-    seed: asked.seed,
-    nodes: nodes.length,
-    around,
-    simulatedMs,
-    frames,
-    faults: [...faults],
-    complaints,
-    fingerprint,
-    decisions,
-  };
-  // oxlint-disable-next-line unicorn/require-post-message-target-origin -- not a window
-  port.postMessage(lived);
-});
+  return { ...life, seed, nodes: nodes.length, around, faults: [...life.faults] };
+}

@@ -42,6 +42,7 @@ export function placed({
   return new SimulatedCluster({
     isolation: "release",
     quorum: majority,
+    ...(!("quorum" in options) && { voting: {} }),
     ...options,
     nodes,
     ...configured(configuration),

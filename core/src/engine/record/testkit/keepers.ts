@@ -139,7 +139,14 @@ export class Keepers {
     );
     // A node that has just started only listens at first.
     const coordinator = this.nowMs - node.startedAtMs < SILENT_MS ? undefined : live[0];
-    keeper.step(coordinator, live, this.nowMs);
+    for (const other of this.names) if (!live.includes(other)) keeper.heard(other, undefined);
+    stepAmong(
+      keeper,
+      coordinator,
+      live.filter((other) => other !== name),
+      this.nowMs,
+      this.names,
+    );
     for (const [ticket, label] of node.tickets) {
       const outcome = keeper.outcome(ticket);
       if (outcome === undefined) continue;
@@ -152,11 +159,11 @@ export class Keepers {
   private report(name: string, keeper: RecordKeeper): void {
     if (this.node(name).keeper !== keeper) return;
     this.step(name);
-    const stamp = keeper.stamp();
+    const told = { stamp: keeper.stamp(), status: keeper.status() };
     for (const to of this.names)
       this.carry(name, to, (hearer) => {
         this.node(to).heardAtMs.set(name, this.nowMs);
-        hearer.heardStamp(name, stamp, this.nowMs);
+        hearer.heard(name, told);
       });
     this.due.push({ atMs: this.nowMs + REPORT_MS, run: () => this.report(name, keeper) });
   }
@@ -190,4 +197,26 @@ export class Keepers {
 
 function pair(one: string, other: string): string {
   return [one, other].toSorted().join(" ");
+}
+
+/** One step of a node that has a quorum. */
+export function stepAmong(
+  keeper: RecordKeeper,
+  coordinator: string | undefined,
+  reached: readonly string[],
+  nowMs: number,
+  nodes: readonly string[] = ["alpha", "bravo"],
+): void {
+  const follows = keeper.stamp().version;
+  keeper.observe({
+    coordinator,
+    nodes,
+    reached,
+    isActive: true,
+    awaitsFence: false,
+    isApart: false,
+    follows,
+    hasSmallFrames: false,
+  });
+  keeper.step(nowMs);
 }

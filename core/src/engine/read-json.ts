@@ -1,0 +1,115 @@
+// Parsers for JSON from a disk or from another node.
+import { isRecord } from "../ports/index.js";
+
+/**
+ * Parses a value of unknown type. Throws Misshapen, which names the place of the error, because the data comes from a disk or from a node of another
+ * version.
+ */
+export type Read<Value> = (value: unknown, place: string) => Value;
+
+/** Says what is wrong, and where. */
+class Misshapen extends Error {
+  override readonly name = "Misshapen";
+}
+
+const LONGEST_NAME = 255;
+
+export function refuse(place: string, wanted: string): never {
+  throw new Misshapen(`${place} is not ${wanted}`);
+}
+
+export function isCount(value: unknown): value is number {
+  return typeof value === "number" && Number.isSafeInteger(value) && value >= 0;
+}
+
+/** A short text without control characters. */
+export const name: Read<string> = (value, place) =>
+  typeof value === "string" && value.length <= LONGEST_NAME && /^\P{Cc}+$/u.test(value)
+    ? value
+    : refuse(place, `a text of 1 to ${LONGEST_NAME} printable characters`);
+
+export const text: Read<string> = (value, place) =>
+  typeof value === "string" ? value : refuse(place, "a text");
+
+export const count: Read<number> = (value, place) =>
+  typeof value === "number" && Number.isSafeInteger(value) && value >= 0
+    ? value
+    : refuse(place, "a whole number, 0 or more");
+
+export function oneOf<Word extends string>(...words: readonly Word[]): Read<Word> {
+  return (value, place) =>
+    words.find((word) => word === value) ?? refuse(place, `one of ${words.join(", ")}`);
+}
+
+export function listOf<Item>(item: Read<Item>): Read<readonly Item[]> {
+  return (value, place) =>
+    Array.isArray(value)
+      ? value.map((one, index) => item(one, `${place}[${index}]`))
+      : refuse(place, "a list");
+}
+
+export function mapOf<Item>(item: Read<Item>, readKey = name): Read<Readonly<Record<string, Item>>> {
+  return (value, place) =>
+    Object.fromEntries(
+      Object.entries(object(value, place)).map(([key, one]) => [
+        readKey(key, `a name in ${place}`),
+        item(one, `${place}.${key}`),
+      ]),
+    );
+}
+
+export const object: Read<Readonly<Record<string, unknown>>> = (value, place) =>
+  isRecord(value) ? value : refuse(place, "an object");
+
+export const flag: Read<boolean> = (value) => value === true;
+
+export function maybe<Value>(read: Read<Value>): Read<Value | undefined> {
+  return (value, place) => (value === undefined ? undefined : read(value, place));
+}
+
+/** An object with these fields. Others are dropped, and so are those that are undefined. */
+export function fields<Shape>(parts: { readonly [Key in keyof Shape]: Read<Shape[Key]> }): Read<Shape> {
+  return (value, place) => {
+    const from = object(value, place);
+    const read = Object.entries<Read<unknown>>(parts).map(([key, part]) => [
+      key,
+      part(from[key], `${place}.${key}`),
+    ]);
+    return Object.fromEntries(read.filter(([, one]) => one !== undefined)) as Shape;
+  };
+}
+
+/** Undefined: the value is invalid. */
+export function ifValid<Value>(read: Read<Value>, value: unknown): Value | undefined {
+  const result = value === undefined ? { value } : attempt(() => read(value, "it"));
+  return "value" in result ? result.value : undefined;
+}
+
+/** As properties to spread: none when the value is absent. */
+export function optional<Key extends string, Value>(
+  key: Key,
+  read: Read<Value>,
+  from: Readonly<Record<string, unknown>>,
+): { readonly [name in Key]?: Value } {
+  return from[key] === undefined
+    ? {}
+    : ({ [key]: read(from[key], key) } as { readonly [name in Key]: Value });
+}
+
+/** The parsed value, or why it is invalid. */
+export function attempt<Value>(read: () => Value): { readonly value: Value } | { readonly why: string } {
+  try {
+    return { value: read() };
+  } catch (error) {
+    if (error instanceof Misshapen) return { why: error.message };
+    throw error;
+  }
+}
+
+/** JSON in printable ASCII, because fields of messages are byte strings, and some media carry them as lines. */
+export function asciiJson(value: unknown): string {
+  return JSON.stringify(value).replaceAll(
+    /[\x7f-\uffff]/g,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
+}
