@@ -1,5 +1,12 @@
 // The majority without a memory, and the configuration of the plugin.
-import { ClusterAccess, Quorum, type QuorumAnswer, type QuorumQuestion } from "@systole/sdk";
+import {
+  ClusterAccess,
+  Quorum,
+  type QuorumAnswer,
+  type QuorumQuestion,
+  type Voting,
+  type WitnessRegister,
+} from "@systole/sdk";
 import {
   contractFor,
   MemoryQuorum,
@@ -57,6 +64,38 @@ describe("with twoNodes", () => {
     const expected = ["granted", "unreachable", "denied", "denied"];
     expect(await answers("serve", true)).toEqual(expected);
     expect(await answers({ quorum: "ping" }, false)).toEqual(expected);
+  });
+});
+
+describe("the voters of the record", () => {
+  const witnesses = [{ name: "witness one" } as WitnessRegister];
+  const [any, tie, pair, only] = (["any", "tie", "pair", "only"] as const).map((witnessRole) => ({
+    witnesses,
+    witnessRole,
+  }));
+  const other = { quorum: "other" };
+
+  it.each<readonly [object, Voting | undefined, Voting | undefined]>([
+    [{}, undefined, {}],
+    [{ weights: { a: 2 }, tieBreaker: ["b"] }, undefined, { weights: { a: 2 }, tieBreaker: ["b"] }],
+    [{ lastManStanding: true, tieBreaker: "lowest" }, undefined, { shrinks: true, tieBreaker: "lowest" }],
+    [{ tieBreaker: other }, undefined, {}],
+    [{ tieBreaker: other }, any, tie],
+    [{ tieBreaker: other }, only, only],
+    [{ tieBreaker: other, waitForAll: true }, any, tie],
+    [{ twoNodes: "serve", tieBreaker: "lowest" }, undefined, { splitsInTwo: true, tieBreaker: "lowest" }],
+    [{ twoNodes: "serve", tieBreaker: other }, any, { ...tie, splitsInTwo: true }],
+    [{ twoNodes: "serve", tieBreaker: other }, only, only],
+    [{ twoNodes: other }, undefined, { splitsInTwo: true }],
+    [{ twoNodes: other, tieBreaker: "lowest" }, any, { ...pair, tieBreaker: "lowest" }],
+    [{ twoNodes: other, tieBreaker: other }, any, tie],
+  ])("follow from %j, where the other quorum has %j", async (config, voting, expected) => {
+    const quorum: Quorum = { ask: async () => ({ kind: "denied" }), ...(voting && { voting }) };
+    const cluster = { watch: () => () => undefined } as unknown as ClusterAccess;
+    const services = [service(Quorum, quorum), service(ClusterAccess, cluster)];
+    const host = await TestHost.boot(plugin, { config, services });
+    expect(host.get(Quorum, "majority").voting).toEqual(expected);
+    await host.stop();
   });
 });
 

@@ -1,6 +1,6 @@
 // The majority: a side with more than half of the votes of the configured nodes may serve, and a side with exactly half if a tie breaker decides for
 // it. Two sides without a common node never both win.
-import type { ClusterAccess, Quorum, QuorumAnswer, QuorumQuestion } from "@systole/sdk";
+import type { ClusterAccess, Quorum, QuorumAnswer, QuorumQuestion, Voting } from "@systole/sdk";
 import { WEIGHT } from "./majority-config.js";
 
 export interface MajorityInit {
@@ -11,12 +11,19 @@ export interface MajorityInit {
 }
 
 export class Majority implements Quorum {
+  readonly voting: Voting;
   readonly #init: MajorityInit;
   /** The device has granted this side, and must be asked again when all nodes are back, so that it can end the grant. */
   #hasGrant = false;
 
   constructor(init: MajorityInit = {}) {
     this.#init = init;
+    const { weights = {}, tieBreaker = [], device } = init;
+    this.voting = {
+      ...(Object.keys(weights).length > 0 && { weights }),
+      ...(tieBreaker.length > 0 && { tieBreaker }),
+      ...witnessesOf(device, "tie"),
+    };
   }
 
   async ask(question: QuorumQuestion, signal: AbortSignal): Promise<QuorumAnswer> {
@@ -41,13 +48,28 @@ export class Majority implements Quorum {
   }
 }
 
+/** The witnesses of a quorum that the majority consults. One that is the only voter stays that. */
+function witnessesOf(quorum: Quorum | undefined, role: "tie" | "pair"): Voting | undefined {
+  const { witnesses = [], witnessRole } = quorum?.voting ?? {};
+  if (witnesses.length === 0) return undefined;
+  return { witnesses, witnessRole: witnessRole === "only" ? "only" : role };
+}
+
 /** Two nodes have no majority that survives the loss of either, so another quorum decides for them. */
 export class ByNumberOfNodes implements Quorum {
+  readonly voting: Voting;
+
   constructor(
     private readonly ofTwo: Quorum,
     private readonly ofOthers: Quorum,
     private readonly cluster: Pick<ClusterAccess, "view">,
-  ) {}
+  ) {
+    const { voting = {} } = ofOthers;
+    const ofPair = witnessesOf(ofTwo, "pair") ?? { splitsInTwo: true };
+    // Witnesses that break every tie also break that of two nodes.
+    const breakEveryTie = ofPair.witnesses !== undefined && ofPair.witnesses === voting.witnesses;
+    this.voting = breakEveryTie || voting.witnessRole === "only" ? voting : { ...voting, ...ofPair };
+  }
 
   ask(question: QuorumQuestion, signal: AbortSignal): Promise<QuorumAnswer> {
     return this.#quorumOf(question.nodes).ask(question, signal);

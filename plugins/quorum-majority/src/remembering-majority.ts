@@ -9,6 +9,7 @@ import type {
   QuorumQuestion,
   Startable,
   Store,
+  Voting,
 } from "@systole/sdk";
 import {
   AGREE_MS,
@@ -50,6 +51,7 @@ type Answered = Ballot & { readonly life: string | undefined };
 type Ballots = ReadonlyMap<string, Answered>;
 
 export class RememberingMajority implements Quorum, Startable {
+  readonly voting: Voting;
   readonly #init: RememberingInit;
   readonly #peers: Peers;
   readonly #ballotStore: BallotStore;
@@ -68,6 +70,7 @@ export class RememberingMajority implements Quorum, Startable {
     this.#peers = new Peers(cluster, clock);
     this.#ballotStore = new BallotStore({ store, clock, log, windowMs });
     this.#majority = new Majority({ weights, tieBreaker, ...(device && { device }) });
+    this.voting = { ...this.#majority.voting, ...(config.lastManStanding && { shrinks: true }) };
   }
 
   /** Throws `STORE_FAILED`. */
