@@ -146,7 +146,7 @@ describe("a forged question", () => {
   });
 
   it("that is too long is refused with status 413", async () => {
-    const body = "x".repeat(70_000);
+    const body = "x".repeat(310_000);
     const response = await network.handler(new Request(URL, { method: "POST", body }));
     expect(response.status).toBe(413);
   });

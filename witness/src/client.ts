@@ -1,6 +1,6 @@
-/** The client with which a node asks one witness for a lease. @packageDocumentation */
-import { type Clock, timeLimit, pause } from "@systole/sdk";
-import { attemptCall, type Attempt, type Fetch } from "@systole/sdk/http";
+/** The client with which a node asks one witness for a lease, and reads and writes its register. @packageDocumentation */
+import { type Clock, isRecord, parsedJson, timeLimit, pause } from "@systole/sdk";
+import { attemptCall, type Attempt, type Fetch, repeatCall } from "@systole/sdk/http";
 import {
   type Answer,
   ATTEMPT_TIMEOUT_MS,
@@ -9,7 +9,9 @@ import {
   PURPOSE,
   type Question,
   RETRY_PAUSE_MS,
+  STORE_TIMEOUT_MS,
 } from "./question.js";
+import { MAX_CALL_BYTES, type RegisterContent, type RegisterQuestion, registerWrite } from "./registers.js";
 
 export interface WitnessClientInit {
   readonly url: string;
@@ -67,6 +69,48 @@ export class WitnessClient {
   /** Asks for the state of the lease, and makes a new cluster known to the witness, which grants it nothing at first. */
   hello(holder: string, signal: AbortSignal): Promise<Asked> {
     return this.#ask(() => ({ op: "hello", holder, epoch: this.epoch }), signal);
+  }
+
+  /** See `WitnessRegister` of the SDK. */
+  async readRegister(signal: AbortSignal): Promise<RegisterContent | "unsupported"> {
+    const answer = await this.#askRegister({ op: "read" }, signal);
+    // A witness of an earlier release refuses the question, as does one whose store has no registers.
+    if (typeof answer === "string") return "unsupported";
+    const { text, version } = answer;
+    if (typeof version === "string" && (text === undefined || typeof text === "string"))
+      return { text, version };
+    throw new Error("its answer is invalid");
+  }
+
+  async writeRegister(text: string, version: string, signal: AbortSignal): Promise<boolean> {
+    const answer = await this.#askRegister(registerWrite(text, version), signal);
+    if (typeof answer === "string") throw new Error(`it refuses: ${answer}`);
+    if (typeof answer["written"] === "boolean") return answer["written"];
+    throw new Error("its answer is invalid");
+  }
+
+  /** Resolves to the fields of the answer, or to the reason of a refusal. */
+  async #askRegister(
+    question: RegisterQuestion,
+    signal: AbortSignal,
+  ): Promise<Readonly<Record<string, unknown>> | string> {
+    const { url, key, cluster, fetch, clock } = this.#init;
+    const body = JSON.stringify(question);
+    const call = {
+      url,
+      key,
+      keyName: cluster,
+      purpose: PURPOSE,
+      body,
+      maxBodyBytes: MAX_CALL_BYTES,
+      ...(fetch && { fetch }),
+    };
+    const aheadMs = clock.nowMs() + this.#aheadMs - clock.wallMs();
+    const result = await repeatCall({ call, clock, aheadMs, attemptTimeoutMs: STORE_TIMEOUT_MS }, signal);
+    if (result.kind === "failed") throw new Error(result.reason);
+    if (result.kind === "refused") return result.body;
+    const fields = parsedJson(result.body);
+    return isRecord(fields) ? fields : {};
   }
 
   /** Each attempt is a new question, because a node may ask for its own lease again. Never rejects. */

@@ -5,7 +5,8 @@ import {
   PutItemCommand,
   type DynamoDBClient,
 } from "@aws-sdk/client-dynamodb";
-import { type LeaseClock, type LeaseStore, type StoredLease, wallClock } from "./leases.js";
+import { type LeaseClock, type LeaseStore, type StoredLease, type TextStore, wallClock } from "./leases.js";
+import { registersIn } from "./registers.js";
 
 export interface DynamoLeasesInit {
   readonly client: DynamoDBClient;
@@ -15,6 +16,7 @@ export interface DynamoLeasesInit {
 
 export class DynamoLeases implements LeaseStore {
   readonly clock: LeaseClock = wallClock;
+  readonly registers: TextStore = registersIn(this);
   readonly #client: DynamoDBClient;
   readonly #table: string;
 

@@ -81,7 +81,7 @@ async function answerOf<Answer>(response: Response): Promise<Answer> {
 }
 
 export function toBase64(text: string): string {
-  return btoa(String.fromCharCode(...encoder.encode(text)));
+  return btoa(Array.from(encoder.encode(text), (byte) => String.fromCharCode(byte)).join(""));
 }
 
 export function fromBase64(text: string): string {

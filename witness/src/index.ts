@@ -12,7 +12,9 @@ export {
   type LeaseStore,
   type Moment,
   type StoredLease,
+  type TextStore,
   type WitnessEvent,
 } from "./leases.js";
 export { parseAnswer, parseQuestion, PURPOSE, type Answer, type Question } from "./question.js";
+export { MAX_CALL_BYTES } from "./registers.js";
 export { clusterKey, isClusterName, keysFrom, witness, type WitnessInit } from "./witness.js";

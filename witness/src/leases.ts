@@ -8,6 +8,7 @@ import {
   MAX_CLUSTERS_IN_MEMORY,
   MAX_CONFLICTS,
   MAX_HOLDERS,
+  MAX_REGISTERS_IN_MEMORY,
   type Question,
   QUESTION_WINDOW_MS,
   STORE_TIMEOUT_MS,
@@ -225,9 +226,7 @@ export interface StoredLease {
  * Stores one text for each cluster. Both methods may reject, and must reject when `signal` aborts. It does not matter whether a write that rejected
  * was carried out.
  */
-export interface LeaseStore {
-  /** The clock by which leases end: `processClock()` if only one process writes, otherwise `wallClock`. */
-  readonly clock: LeaseClock;
+export interface TextStore {
   /** Returns the latest text, never an outdated copy. Undefined if there is none. */
   read(cluster: string, signal: AbortSignal): Promise<StoredLease | undefined>;
   /**
@@ -237,31 +236,55 @@ export interface LeaseStore {
   write(cluster: string, text: string, over: string | undefined, signal: AbortSignal): Promise<boolean>;
 }
 
-/** For tests, and for a witness that may lose its data: after a restart, it grants nothing for the length of the longest lease. */
-export class LeasesInMemory implements LeaseStore {
+/** Stores the lease of each cluster. */
+export interface LeaseStore extends TextStore {
+  /** The clock by which leases end: `processClock()` if only one process writes, otherwise `wallClock`. */
   readonly clock: LeaseClock;
-  readonly #leases = new Map<string, string>();
+  /** A second text for each cluster, of up to 301 kB. Absent: the witness grants leases, but does not vote on the cluster record. */
+  readonly registers?: TextStore;
+}
 
-  constructor(clock: LeaseClock = processClock()) {
-    this.clock = clock;
+class TextsInMemory implements TextStore {
+  readonly #texts = new Map<string, string>();
+  readonly #maxClusters: number;
+
+  constructor(maxClusters: number) {
+    this.#maxClusters = maxClusters;
   }
 
   async read(cluster: string): Promise<StoredLease | undefined> {
-    const text = this.#leases.get(cluster);
+    const text = this.#texts.get(cluster);
     return text === undefined ? undefined : { text, version: text };
   }
 
   async write(cluster: string, text: string, over: string | undefined): Promise<boolean> {
-    if (this.#leases.get(cluster) !== over) return false;
-    if (over === undefined && this.#leases.size >= MAX_CLUSTERS_IN_MEMORY)
-      throw new RangeError(`this witness keeps at most ${MAX_CLUSTERS_IN_MEMORY} clusters in memory`);
-    this.#leases.set(cluster, text);
+    if (this.#texts.get(cluster) !== over) return false;
+    if (over === undefined && this.#texts.size >= this.#maxClusters)
+      throw new RangeError(`this witness keeps at most ${this.#maxClusters} clusters in memory`);
+    this.#texts.set(cluster, text);
     return true;
   }
 
-  /** Loses all data. */
   clear(): void {
-    this.#leases.clear();
+    this.#texts.clear();
+  }
+}
+
+/** For tests, and for a witness that may lose its data: after a restart, it grants nothing for the length of the longest lease. */
+export class LeasesInMemory extends TextsInMemory implements LeaseStore {
+  readonly clock: LeaseClock;
+  readonly #registers = new TextsInMemory(MAX_REGISTERS_IN_MEMORY);
+  readonly registers: TextStore = this.#registers;
+
+  constructor(clock: LeaseClock = processClock()) {
+    super(MAX_CLUSTERS_IN_MEMORY);
+    this.clock = clock;
+  }
+
+  /** Loses all data. */
+  override clear(): void {
+    super.clear();
+    this.#registers.clear();
   }
 }
 

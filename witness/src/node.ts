@@ -4,15 +4,25 @@ import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { Mutex } from "@systole/sdk";
 import { replaceFile } from "@systole/sdk/node";
-import { type LeaseClock, type LeaseStore, processClock, type StoredLease } from "./leases.js";
+import {
+  type LeaseClock,
+  type LeaseStore,
+  processClock,
+  type StoredLease,
+  type TextStore,
+} from "./leases.js";
 
 const LOCK = ".lock";
 /** Time after which a new lock is checked again, see `confirmLock`. */
 const CONFIRM_MS = 50;
 
-/** Stores leases in a directory, one file for each cluster. Only one process at a time may use the directory, and leases end by its clock. */
+/** Stores a lease file and a register file for each cluster. Only one process at a time may use the directory, and leases end by its clock. */
 export class LeaseFiles implements LeaseStore {
   readonly clock: LeaseClock = processClock();
+  readonly registers: TextStore = {
+    read: (cluster) => this.#read(`${cluster}.register`),
+    write: (cluster, text, over) => this.#write(`${cluster}.register`, text, over),
+  };
   readonly #directory: string;
   readonly #writes = new Mutex();
 
@@ -33,25 +43,32 @@ export class LeaseFiles implements LeaseStore {
     await rm(join(this.#directory, LOCK), { force: true });
   }
 
-  async read(cluster: string): Promise<StoredLease | undefined> {
-    const text = await readText(this.#path(cluster));
+  read(cluster: string): Promise<StoredLease | undefined> {
+    return this.#read(`${cluster}.lease`);
+  }
+
+  write(cluster: string, text: string, over: string | undefined): Promise<boolean> {
+    return this.#write(`${cluster}.lease`, text, over);
+  }
+
+  /** Waits for a running write, whose text can be seen before it is durable. */
+  async #read(file: string): Promise<StoredLease | undefined> {
+    const text = await this.#writes.run(() => readText(this.#path(file)), file);
     return text === undefined ? undefined : { text, version: text };
   }
 
-  async write(cluster: string, text: string, over: string | undefined): Promise<boolean> {
-    return this.#writes.run(() => this.#replace(cluster, text, over), cluster);
-  }
-
-  async #replace(cluster: string, text: string, over: string | undefined): Promise<boolean> {
-    const path = this.#path(cluster);
-    if ((await readText(path)) !== over) return false;
-    await replaceFile(path, text, { mode: 0o600 });
-    return true;
+  #write(file: string, text: string, over: string | undefined): Promise<boolean> {
+    const path = this.#path(file);
+    return this.#writes.run(async () => {
+      if ((await readText(path)) !== over) return false;
+      await replaceFile(path, text, { mode: 0o600 });
+      return true;
+    }, file);
   }
 
   /** Safe because the name of a cluster contains no slash and does not begin with a dot. */
-  #path(cluster: string): string {
-    return join(this.#directory, `${cluster}.lease`);
+  #path(file: string): string {
+    return join(this.#directory, file);
   }
 }
 

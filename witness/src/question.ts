@@ -21,8 +21,9 @@ export const MAX_CLUSTER_CHARACTERS = 100;
 const MAX_HOLDER_CHARACTERS = 255;
 /** The highest epoch that a question may contain: 2 ** 50, which JavaScript can still increase without rounding. */
 const MAX_EPOCH = 1_125_899_906_842_624;
-/** Maximum number of clusters in `LeasesInMemory`. */
+/** Maximum number of clusters in `LeasesInMemory`, and of their registers. */
 export const MAX_CLUSTERS_IN_MEMORY = 100_000;
+export const MAX_REGISTERS_IN_MEMORY = 1000;
 /** Number of times that a question is decided again because another question has changed the lease meanwhile. After that, it has failed. */
 export const MAX_CONFLICTS = 32;
 /** Time limit for all reads and writes of one question. */
@@ -85,7 +86,7 @@ export function parseQuestion(body: string): Question | string {
   if (!isCount(epoch, 0, MAX_EPOCH))
     return "epoch must be the highest epoch that this node has received, or 0";
   if (op === "release" || op === "hello") return { op, holder, epoch };
-  if (op !== "acquire") return "op must be acquire, release or hello";
+  if (op !== "acquire") return "op must be acquire, release, hello, read or write";
   if (!isCount(ttlMs, MIN_TTL_MS, MAX_TTL_MS))
     return `ttlMs must be a whole number from ${MIN_TTL_MS} to ${MAX_TTL_MS}`;
   if (holds === undefined) return { op, holder, ttlMs, epoch };

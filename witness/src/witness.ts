@@ -1,5 +1,6 @@
 // The request handler of the witness, which answers signed questions. The key of each cluster is derived from one secret, so that no keys need to be
 // stored.
+import { errorText, timeLimit } from "@systole/sdk";
 import { type ReceivedCall, RefusedCall, signedHandler } from "@systole/sdk/http";
 import { type LeaseStore, answerQuestion, type QuestionContext, type WitnessEvent } from "./leases.js";
 import {
@@ -9,7 +10,15 @@ import {
   parseQuestion,
   PURPOSE,
   QUESTION_WINDOW_MS,
+  STORE_TIMEOUT_MS,
 } from "./question.js";
+import {
+  MAX_CALL_BYTES,
+  parseRegisterQuestion,
+  readRegister,
+  type RegisterQuestion,
+  writeRegister,
+} from "./registers.js";
 
 export interface WitnessInit {
   readonly store: LeaseStore;
@@ -34,18 +43,38 @@ export function witness(init: WitnessInit): (request: Request) => Promise<Respon
   return signedHandler({
     purpose: PURPOSE,
     keyOf: (name) => (isClusterName(name) ? init.keyOf(name) : undefined),
-    // Repeated calls are detected by the dates in the store, which all instances share.
+    // Repeated calls are detected by the dates and versions in the store, which all instances share.
     calls: false,
     dateWindowMs: QUESTION_WINDOW_MS,
+    maxBodyBytes: MAX_CALL_BYTES,
     nowMs: wallMs,
     answer: (call) => answer(context, call),
   });
 }
 
 async function answer(context: QuestionContext, { body, keyName, dateMs }: ReceivedCall): Promise<string> {
-  const question = parseQuestion(body);
+  const question = parseRegisterQuestion(body) ?? parseQuestion(body);
   if (typeof question === "string") throw new RefusedCall(question);
+  if (question.op === "read" || question.op === "write")
+    return answerFromRegister(context, keyName, question);
   return JSON.stringify(await answerQuestion(context, keyName, question, dateMs));
+}
+
+async function answerFromRegister(
+  { store, onEvent }: QuestionContext,
+  cluster: string,
+  question: RegisterQuestion,
+): Promise<string> {
+  const { registers } = store;
+  if (registers === undefined) throw new RefusedCall("the store of this witness keeps only leases");
+  const signal = timeLimit(STORE_TIMEOUT_MS);
+  try {
+    if (question.op === "read") return JSON.stringify(await readRegister(registers, cluster, signal));
+    return JSON.stringify({ written: await writeRegister(registers, cluster, question, signal) });
+  } catch (cause) {
+    onEvent({ kind: "store-failed", cluster, reason: errorText(cause) });
+    throw cause;
+  }
 }
 
 const CLUSTER = /^[A-Za-z0-9][A-Za-z0-9_.-]*$/;

@@ -1,6 +1,7 @@
 /** The witness as a Cloudflare Worker. This module is the complete Worker. @packageDocumentation */
 import { keysFrom, witness } from "./witness.js";
-import { type LeaseClock, type LeaseStore, type StoredLease, wallClock } from "./leases.js";
+import { type LeaseClock, type LeaseStore, type StoredLease, type TextStore, wallClock } from "./leases.js";
+import { registersIn } from "./registers.js";
 
 /** The variables and bindings in `wrangler.jsonc`. */
 export interface WitnessEnv {
@@ -56,8 +57,8 @@ const NONE = "none";
 const URL = "https://lease.invalid/";
 
 /**
- * The Durable Object that stores the lease of one cluster. A write succeeds only if its sender has read the latest version. Only the Worker can reach
- * it.
+ * The Durable Object that stores the lease or the register of one cluster. A write succeeds only if its sender has read the latest version. Only the
+ * Worker can reach it.
  */
 export class LeaseObject {
   readonly #storage: DurableStorage;
@@ -83,6 +84,7 @@ export class LeaseObject {
 /** Stores leases in Durable Objects of Cloudflare, one for each cluster. Each object exists only once, and handles one transaction at a time. */
 export class DurableLeases implements LeaseStore {
   readonly clock: LeaseClock = wallClock;
+  readonly registers: TextStore = registersIn(this);
   readonly #objects: DurableNamespace;
 
   constructor(objects: DurableNamespace) {

@@ -92,6 +92,8 @@ export interface Call {
   readonly body: string;
   /** Sends the request. Default: the global `fetch`. */
   readonly fetch?: Fetch;
+  /** Maximum size of the answer. Default 65536. */
+  readonly maxBodyBytes?: number;
 }
 
 export type Attempt =
@@ -135,12 +137,15 @@ export async function attemptCall(call: Call, signal: AbortSignal): Promise<Atte
   }
 }
 
-async function judged({ key, purpose, id }: Call, response: Response): Promise<Attempt> {
+async function judged(
+  { key, purpose, id, maxBodyBytes = MAX_BODY_BYTES }: Call,
+  response: Response,
+): Promise<Attempt> {
   const { status, headers } = response;
-  const body = await readBody(response);
+  const body = await readBody(response, maxBodyBytes);
   const date = headers.get(DATE_HEADER) ?? "";
   const kind = kindOf(status);
-  if (body === undefined) return failed(`its answer has more than ${MAX_BODY_BYTES} bytes`);
+  if (body === undefined) return failed(`its answer has more than ${maxBodyBytes} bytes`);
   const signature = headers.get(SIGNATURE_HEADER);
   if (kind === undefined || (signature === null && kind !== "answered"))
     return failed(`it answers with HTTP ${status}${hint(status)}`, PASSING.has(status));

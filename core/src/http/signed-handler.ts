@@ -61,6 +61,8 @@ export interface SignedHandlerInit {
   readonly isRemembered?: (call: ReceivedCall) => boolean;
   /** Maximum difference between the date of a call and this clock, in ms. Default: five minutes. */
   readonly dateWindowMs?: number;
+  /** Maximum size of a call. Default 65536. */
+  readonly maxBodyBytes?: number;
   /** Milliseconds since 1970. */
   readonly nowMs?: () => number;
 }
@@ -91,10 +93,10 @@ export function signedHandler(init: SignedHandlerInit): (request: Request) => Pr
 }
 
 async function handle(parts: Parts, request: Request): Promise<Response> {
-  const { purpose, nowMs } = parts;
+  const { purpose, nowMs, maxBodyBytes = MAX_BODY_BYTES } = parts;
   if (request.method !== "POST") return unsigned(405, "POST a call");
-  const body = await readBody(request);
-  if (body === undefined) return unsigned(413, `a call has at most ${MAX_BODY_BYTES} bytes`);
+  const body = await readBody(request, maxBodyBytes);
+  if (body === undefined) return unsigned(413, `a call has at most ${maxBodyBytes} bytes`);
   const { pathname, search } = new URL(request.url);
   const header = (name: string): string => request.headers.get(name) ?? "";
   const [keyName, id, date] = [header(KEY_HEADER), header(ID_HEADER), header(DATE_HEADER)];

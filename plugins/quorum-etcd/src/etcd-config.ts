@@ -14,8 +14,9 @@ const CALL_MS = 1000;
 export const LEAST_ATTEMPTS = 2;
 /** Time limit for returning the lease. */
 export const RELEASE_MS = 1500;
-/** Greatest size of an answer from etcd. */
-export const MAX_ANSWER_BYTES = 65_536;
+/** Greatest size of an answer from etcd, enough for the register in Base64. */
+export const MAX_ANSWER_BYTES = 524_288;
+export const MIN_SECRET_CHARACTERS = 32;
 /** Greatest number of connections, which stay open for the next request. */
 export const MAX_CONNECTIONS = 4;
 
@@ -66,6 +67,13 @@ export const EtcdConfig = v.pipe(
           ({ cert, key }) => (cert === undefined) === (key === undefined),
           "must have both cert and key, or neither",
         ),
+      ),
+    ),
+    /** Makes etcd the only voter on the cluster record. The record is encrypted with `secret`, which must be the same on all nodes. */
+    onlyVoter: v.optional(
+      v.strictObject(
+        { secret: v.strictObject({ file: File }, "must say where the secret is: { file: /absolute/path }") },
+        "must be { secret: { file: /absolute/path } }",
       ),
     ),
     /** Length of the lease in s. If the owner of the lease fails, another node can get it only after this time. */

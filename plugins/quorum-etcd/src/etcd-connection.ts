@@ -6,14 +6,15 @@ import { readSecret, SystoleError, type SecretPlaces, errorText } from "@systole
 import { postOver } from "@systole/sdk/functions/node";
 import { LOCAL_SECRETS } from "@systole/sdk/node";
 import { EtcdGateway } from "@systole/witness/etcd-gateway";
-import { type EtcdConfig, MAX_ANSWER_BYTES, MAX_CONNECTIONS } from "./etcd-config.js";
+import { type EtcdConfig, MAX_ANSWER_BYTES, MAX_CONNECTIONS, MIN_SECRET_CHARACTERS } from "./etcd-config.js";
 import type { EtcdConnection } from "./etcd-quorum.js";
 
 /** Throws `SECRET_UNREADABLE`. The message names the file or variable, and never has its contents. */
 export async function connectToEtcd(
-  { endpoints, user, password, tls }: EtcdConfig,
+  { endpoints, user, password, tls, onlyVoter }: EtcdConfig,
   from = LOCAL_SECRETS,
 ): Promise<EtcdConnection> {
+  const secret = onlyVoter && (await recordSecret(onlyVoter.secret.file));
   const agentOptions = { keepAlive: true, maxSockets: MAX_CONNECTIONS, maxFreeSockets: MAX_CONNECTIONS };
   const plain = new Agent(agentOptions);
   const secure = new SecureAgent({ ...agentOptions, ...(await certificates(tls)) });
@@ -28,7 +29,16 @@ export async function connectToEtcd(
     plain.destroy();
     secure.destroy();
   };
-  return { ask: (path, body, signal) => gateway.ask(path, body, signal), close };
+  return { ask: (path, body, signal) => gateway.ask(path, body, signal), secret, close };
+}
+
+async function recordSecret(file: string): Promise<Uint8Array> {
+  const secret = await readSecret({ file }, LOCAL_SECRETS);
+  if (secret.length >= MIN_SECRET_CHARACTERS) return new TextEncoder().encode(secret);
+  throw new SystoleError(
+    "SECRET_UNREADABLE",
+    `${file} has fewer than ${MIN_SECRET_CHARACTERS} characters; make a secret with \`openssl rand -hex 32\`, and copy it to every node`,
+  );
 }
 
 async function certificates(tls: EtcdConfig["tls"] = {}): Promise<Parameters<typeof createSecureContext>[0]> {

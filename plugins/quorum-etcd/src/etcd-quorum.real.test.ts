@@ -56,6 +56,23 @@ describe.runIf(HAS_ETCD)("a quorum in etcd", () => {
     expect(bravo.log.entries.map(({ event }) => event)).toContain("etcd.denied");
   });
 
+  it("keeps a register, of which no version matches after etcd has lost its data", async () => {
+    const { witnesses: [register] = [], witnessRole } = (await node({ callMs: 5000 })).quorum.voting ?? {};
+    expect([register?.name, witnessRole]).toEqual(["etcd /systole/quorum/web", "any"]);
+    const signal = AbortSignal.timeout(30_000);
+    const read = async () => (await register?.read(signal)) as { text?: string; version: string };
+    const text = "x".repeat(300_000);
+    const fillAnew = async (): Promise<string> => {
+      await etcd.startAgain(true);
+      expect(await register?.write(text, (await read()).version, signal)).toBe(true);
+      return (await read()).version;
+    };
+    const before = await fillAnew();
+    await fillAnew();
+    expect(await register?.write("old", before, signal)).toBe(false);
+    expect((await read()).text).toBe(text);
+  }, 30_000);
+
   it("grants only one of two nodes that ask at the same time", async () => {
     const { alpha, bravo } = await pair();
     for (let race = 0; race < 25; race += 1) {

@@ -9,13 +9,17 @@ import {
   type Startable,
   timeLimit,
   errorText,
+  type Voting,
 } from "@systole/sdk";
+import { etcdRegister } from "@systole/witness/etcd";
 import { fromBase64, toBase64 } from "@systole/witness/etcd-gateway";
 import { type EtcdConfig, LEAST_ATTEMPTS, RELEASE_MS } from "./etcd-config.js";
 
 /** A connection to etcd. */
 export interface EtcdConnection {
   readonly ask: AskEtcd;
+  /** Encrypts the cluster record. Undefined without `onlyVoter`. */
+  readonly secret: Uint8Array | undefined;
   close(): void;
 }
 
@@ -34,6 +38,7 @@ interface Lease {
 }
 
 export class EtcdQuorum implements Quorum, Startable {
+  readonly voting: Voting;
   readonly #init: EtcdQuorumInit;
   readonly #ended = new AbortController();
   #connection: EtcdConnection | undefined;
@@ -47,17 +52,19 @@ export class EtcdQuorum implements Quorum, Startable {
 
   constructor(init: EtcdQuorumInit) {
     this.#init = init;
+    const { prefix, cluster, onlyVoter } = init.config;
+    const register = etcdRegister({ ask: (...call) => this.#ask(...call) }, prefix, cluster);
+    const secret = async (): Promise<Uint8Array> => this.#connection?.secret ?? notStarted();
+    this.voting = onlyVoter
+      ? { witnesses: [{ ...register, secret }], witnessRole: "only" }
+      : { witnesses: [register], witnessRole: "any" };
   }
 
   /** Throws `SECRET_UNREADABLE`. Succeeds even if etcd cannot be reached. */
   async start(): Promise<void> {
     const { open, config, log } = this.#init;
-    const connection = await open();
-    this.#connection = connection;
-    this.#key = new LeaseKey(
-      (...call) => this.#ask(connection, ...call),
-      `${config.prefix}${config.cluster}`,
-    );
+    this.#connection = await open();
+    this.#key = new LeaseKey((...call) => this.#ask(...call), `${config.prefix}${config.cluster}`);
     // Stores the state of etcd, so that a later loss of data is detected.
     void this.#key
       .read(this.#ended.signal)
@@ -191,12 +198,8 @@ export class EtcdQuorum implements Quorum, Startable {
   }
 
   /** Sends a request. The connection uses the next member for each further attempt. */
-  async #ask<Answer>(
-    connection: EtcdConnection,
-    path: string,
-    body: unknown,
-    signal: AbortSignal,
-  ): Promise<Answer> {
+  async #ask<Answer>(path: string, body: unknown, signal: AbortSignal): Promise<Answer> {
+    const connection = this.#connection ?? notStarted();
     const { endpoints, callMs } = this.#init.config;
     const attempts = Math.max(endpoints.length, LEAST_ATTEMPTS);
     for (let attempt = 1; ; attempt += 1) {
@@ -220,6 +223,10 @@ export class EtcdQuorum implements Quorum, Startable {
     else if (answer.kind === "denied") log.warn("etcd.denied", { holder: answer.holder });
     else log.warn("etcd.unreachable", { reason: answer.reason });
   }
+}
+
+function notStarted(): never {
+  throw new Error("this quorum has not started yet");
 }
 
 /** Takes the place of a key that etcd may have lost. */

@@ -11,9 +11,12 @@ import {
   type Startable,
   timeLimit,
   pause,
+  type Voting,
+  type WitnessRegister,
 } from "@systole/sdk";
 import { fetchTrusting, readAuthority } from "@systole/sdk/functions/node";
 import type { Fetch } from "@systole/sdk/http";
+import { MAX_CALL_BYTES } from "@systole/witness";
 import { type Asked, WitnessClient } from "@systole/witness/client";
 import {
   GREET_AGAIN_MS,
@@ -31,6 +34,7 @@ export interface WitnessQuorumInit {
 }
 
 export class WitnessQuorum implements Quorum, Startable {
+  readonly voting: Voting;
   readonly #init: WitnessQuorumInit;
   readonly #ended = new AbortController();
   readonly #greetings = new Map<Voter, () => void>();
@@ -42,6 +46,10 @@ export class WitnessQuorum implements Quorum, Startable {
 
   constructor(init: WitnessQuorumInit) {
     this.#init = init;
+    this.voting = {
+      witnesses: init.config.witnesses.map(({ url }) => this.#registerAt(url)),
+      witnessRole: "any",
+    };
   }
 
   /** Throws `SECRET_UNREADABLE`. Succeeds even if no witness can be reached. */
@@ -51,7 +59,7 @@ export class WitnessQuorum implements Quorum, Startable {
     this.#voters = await Promise.all(
       config.witnesses.map(async ({ url, key, ca }) => {
         if (ca !== undefined) await readAuthority(ca);
-        const fetch = fetchTrusting(ca);
+        const fetch = fetchTrusting(ca, MAX_CALL_BYTES);
         return new Voter({ url, cluster, key: await readSecret(key, places), clock, log, fetch });
       }),
     );
@@ -91,6 +99,20 @@ export class WitnessQuorum implements Quorum, Startable {
     const bounded = timeLimit(GREETING_MS, signal, this.#ended.signal);
     const reasons = await Promise.all(this.#voters.map((voter) => voter.check(bounded)));
     return reasons.filter((reason) => reason !== undefined).join("; ") || undefined;
+  }
+
+  #registerAt(url: string): WitnessRegister {
+    const client = (): WitnessClient => {
+      const voter = this.#voters.find((one) => one.client.url === url);
+      if (voter === undefined) throw new Error("this quorum has not started yet");
+      return voter.client;
+    };
+    const { host, pathname, search } = new URL(url);
+    return {
+      name: `witness ${host}${pathname === "/" ? "" : pathname}${search}`,
+      read: async (signal) => client().readRegister(signal),
+      write: async (text, version, signal) => client().writeRegister(text, version, signal),
+    };
   }
 
   /** Asks all witnesses. Resolves as soon as the votes decide, and aborts the remaining requests. */
@@ -158,7 +180,7 @@ interface VoterInit {
 
 /** One witness: requests and returns its lease, greets it, and logs when its answer changes. */
 class Voter {
-  readonly #client: WitnessClient;
+  readonly client: WitnessClient;
   readonly #url: string;
   readonly #clock: Clock;
   readonly #log: Logger;
@@ -169,7 +191,7 @@ class Voter {
   #lastLogged = "";
 
   constructor({ log, ...init }: VoterInit) {
-    this.#client = new WitnessClient(init);
+    this.client = new WitnessClient(init);
     this.#url = init.url;
     this.#clock = init.clock;
     this.#log = log.child({ witness: init.url });
@@ -177,7 +199,7 @@ class Voter {
 
   /** Never rejects. */
   async vote(holder: string, ttlMs: number, signal: AbortSignal): Promise<Vote> {
-    const asked = await this.#client.acquire(holder, ttlMs, signal);
+    const asked = await this.client.acquire(holder, ttlMs, signal);
     const vote = voteOf(asked, ttlMs);
     if (asked.kind === "answered" && asked.answer.result === "granted" && vote.kind === "granted")
       this.#lease = { holder, epoch: asked.answer.epoch, untilMs: vote.untilMs };
@@ -195,13 +217,13 @@ class Voter {
     if (!this.holds() || this.#lease === undefined) return;
     const { holder, epoch } = this.#lease;
     this.#lease = undefined;
-    await this.#client.release(holder, epoch, signal);
+    await this.client.release(holder, epoch, signal);
   }
 
   /** Makes the cluster known to the witness. Resolves to the longest pause in ms until the next greeting. Never rejects. */
   async greet(ttlMs: number, signal: AbortSignal): Promise<number> {
     const bounded = timeLimit(GREETING_MS, signal);
-    const asked = await this.#client.hello(this.#greeter, bounded);
+    const asked = await this.client.hello(this.#greeter, bounded);
     if (signal.aborted) return Infinity;
     if (asked.kind === "unreachable") {
       this.logVote(asked);
@@ -219,7 +241,7 @@ class Voter {
 
   /** Resolves to the reason why the witness could not grant a lease now, or to undefined if it could. Never rejects. */
   async check(signal: AbortSignal): Promise<string | undefined> {
-    const asked = await this.#client.hello(this.#greeter, signal);
+    const asked = await this.client.hello(this.#greeter, signal);
     if (asked.kind === "unreachable") return `the witness ${this.#url}: ${asked.reason}`;
     const { answer } = asked;
     if (answer.result !== "known" || answer.readyInMs === 0) return undefined;

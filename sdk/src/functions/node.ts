@@ -20,6 +20,8 @@ export interface ListenOptions {
   readonly address?: string;
   /** Key and certificate in PEM. Absent: the server speaks HTTP, and a proxy in front of it can add TLS. */
   readonly tls?: { readonly key: string; readonly cert: string };
+  /** Maximum size of a request. Default 65536. */
+  readonly maxBodyBytes?: number;
 }
 
 /** Limits that protect the server from slow or malicious clients. All times are in ms. */
@@ -45,10 +47,10 @@ export interface ListeningFunction {
 /** Starts the server. Rejects when it cannot listen, for example because the port is in use. */
 export async function listen(
   served: { fetch(request: Request): Promise<Response> },
-  { port, address = "127.0.0.1", tls }: ListenOptions,
+  { port, address = "127.0.0.1", tls, maxBodyBytes = MAX_BODY_BYTES }: ListenOptions,
 ): Promise<ListeningFunction> {
   const onRequest = (incoming: IncomingMessage, outgoing: ServerResponse): void =>
-    void answer(served, incoming, outgoing);
+    void answer(served, incoming, outgoing, maxBodyBytes);
   const server = tls
     ? createTlsServer({ ...SERVER_LIMITS, ...tls }, onRequest)
     : createServer(SERVER_LIMITS, onRequest);
@@ -73,12 +75,16 @@ async function answer(
   served: { fetch(request: Request): Promise<Response> },
   incoming: IncomingMessage,
   outgoing: ServerResponse,
+  maxBodyBytes: number,
 ): Promise<void> {
   try {
-    const body = await bodyOf(incoming);
-    const response = await served.fetch(requestOf(incoming, body));
+    const body = await bodyOf(incoming, maxBodyBytes);
+    const isTooLong = body.length > maxBodyBytes;
+    const response = isTooLong
+      ? Response.json({ error: `a call has at most ${maxBodyBytes} bytes` }, { status: 413 })
+      : await served.fetch(requestOf(incoming, body));
     // The rest of a body that is too long is not read.
-    const close = body.length > MAX_BODY_BYTES ? { connection: "close" } : {};
+    const close = isTooLong ? { connection: "close" } : {};
     outgoing
       .writeHead(response.status, { ...Object.fromEntries(response.headers), ...close })
       .end(await response.text());
@@ -89,13 +95,13 @@ async function answer(
 }
 
 /** Reads the body, but stops soon after the maximum size of a call. */
-async function bodyOf(incoming: IncomingMessage): Promise<Buffer> {
+async function bodyOf(incoming: IncomingMessage, maxBytes: number): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let bytes = 0;
   for await (const chunk of incoming.iterator({ destroyOnReturn: false })) {
     chunks.push(chunk as Buffer);
     bytes += (chunk as Buffer).length;
-    if (bytes > MAX_BODY_BYTES) break;
+    if (bytes > maxBytes) break;
   }
   return Buffer.concat(chunks);
 }
@@ -131,12 +137,12 @@ export async function readAuthority(path: string): Promise<string> {
  * Returns a `fetch` that trusts only servers whose certificate is signed by the CA in this file. The file is read at the first call, and again at the
  * next call if that failed. Without a file, returns the global `fetch`.
  */
-export function fetchTrusting(ca: string | undefined): Fetch {
+export function fetchTrusting(ca: string | undefined, maxBodyBytes: number = MAX_BODY_BYTES): Fetch {
   if (ca === undefined) return (url, init) => fetch(url, init);
   let agent: Agent | undefined;
   return async (url, init) => {
     agent ??= new Agent({ ca: await readAuthority(ca), keepAlive: true });
-    return postOver(agent, new URL(url), init, MAX_BODY_BYTES);
+    return postOver(agent, new URL(url), init, maxBodyBytes);
   };
 }
 

@@ -82,6 +82,7 @@ async function runWitness(url: string, ask: Asks): Promise<WitnessRun> {
   await alpha.release("alpha", alpha.epoch, live());
   for (const line of await badQuestions(url, ask)) say(line);
   say(`two at once, ${RACES} times: ${await race(alpha, bravo)}`);
+  for (const line of await useRegister(alpha, bravo, await node("mail"))) say(line);
   return { transcript, races: RACES, tookMs: performance.now() - beganMs };
 }
 
@@ -102,7 +103,35 @@ const TRANSCRIPT: readonly string[] = [
   "re-dated: 401",
   "truncated: 401",
   `two at once, ${RACES} times: one each time`,
+  "a new register: undefined",
+  "two writes at once: false true",
+  "the longest text is read back: true",
+  "the register of another cluster: undefined",
 ];
+
+async function useRegister(
+  alpha: WitnessClient,
+  bravo: WitnessClient,
+  other: WitnessClient,
+): Promise<readonly string[]> {
+  const read = async (client: WitnessClient) => {
+    const content = await client.readRegister(live());
+    if (content === "unsupported") throw new Error("the witness keeps only leases");
+    return content;
+  };
+  const [first, second] = await Promise.all([read(alpha), read(bravo)]);
+  const [a, b] = ["a".repeat(300_000), "b".repeat(300_000)];
+  const written = await Promise.all([
+    alpha.writeRegister(a, first.version, live()),
+    bravo.writeRegister(b, second.version, live()),
+  ]);
+  return [
+    `a new register: ${first.text}`,
+    `two writes at once: ${written.map(String).toSorted().join(" ")}`,
+    `the longest text is read back: ${(await read(bravo)).text === (written[0] ? a : b)}`,
+    `the register of another cluster: ${(await read(other)).text}`,
+  ];
+}
 
 function told(asked: Asked): string {
   if (asked.kind === "unreachable") return asked.kind;
@@ -143,7 +172,7 @@ async function badQuestions(url: string, ask: Asks): Promise<readonly string[]> 
   return [
     `fetched: ${(await ask(url, {})).status}`,
     `without a signature: ${await send({ headers: {} })}`,
-    `too long: ${await send({ body: "x".repeat(70_000) })}`,
+    `too long: ${await send({ body: "x".repeat(310_000) })}`,
     `taken: ${status}`,
     `replayed: ${await send({})}`,
     `re-dated: ${await send({ headers: { ...headers, "systole-date": later } })}`,

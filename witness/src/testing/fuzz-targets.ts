@@ -1,7 +1,8 @@
 /** Fuzz targets for the witness: questions, answers, stored leases and MQTT messages. @packageDocumentation */
 import { timeLimit } from "@systole/sdk";
 import assert from "node:assert/strict";
-import { attemptCall, MAX_BODY_BYTES } from "@systole/sdk/http";
+import { attemptCall } from "@systole/sdk/http";
+import { MAX_CALL_BYTES } from "../registers.js";
 import { LeasesInMemory, parseRecord, recordText, wallClock } from "../leases.js";
 import { lambdaWitness, type WitnessMessage } from "../lambda.js";
 import { parseAnswer, parseQuestion, PURPOSE } from "../question.js";
@@ -111,7 +112,7 @@ export const doors = [
     async feed(bytes: Uint8Array): Promise<string> {
       const body = textOf(bytes);
       // Longer requests are refused before the signature is checked.
-      if (Buffer.byteLength(body) > MAX_BODY_BYTES) return "too long";
+      if (Buffer.byteLength(body) > MAX_CALL_BYTES) return "too long";
       const { kind, body: answered, after } = await askWitness(body, recordOf(Date.now()));
       const answer = kind === "answered" ? parseAnswer(answered) : undefined;
       assert.ok(kind !== "failed", "the witness has failed");

@@ -4,7 +4,7 @@ import { SystoleError, errorText } from "@systole/core/ports";
 import { readSecret } from "@systole/sdk";
 import { listen } from "@systole/sdk/functions/node";
 import { LOCAL_SECRETS } from "@systole/sdk/node";
-import { clusterKey, keysFrom, witness, type WitnessEvent } from "@systole/witness";
+import { clusterKey, keysFrom, MAX_CALL_BYTES, witness, type WitnessEvent } from "@systole/witness";
 import { LeaseFiles } from "@systole/witness/node";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { sanitize, type Terminal } from "../../kit/terminal.js";
@@ -65,7 +65,10 @@ export async function runWitness(
     const handler = witness({ store, keyOf: keysFrom(secret), longestTtlMs, onEvent });
     const [, address6, address4, port] = place;
     const address = address6 ?? address4 ?? "";
-    const server = await listen({ fetch: handler }, { port: Number(port), address, ...(tls && { tls }) });
+    const server = await listen(
+      { fetch: handler },
+      { port: Number(port), address, maxBodyBytes: MAX_CALL_BYTES, ...(tls && { tls }) },
+    );
     terminal.out.write(`witness listens on ${server.url}\n`);
     await around.ended();
     await server.close();
