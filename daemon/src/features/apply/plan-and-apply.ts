@@ -121,7 +121,7 @@ function lastWord({ file, policy, steps, quiet, needsRestart }: PlanDocument): s
   if (steps.length + quiet.length === 0)
     return `Nothing to do: the cluster already uses ${sanitize(file)}.\n`;
   if (policy === "placement") return "\n`systole apply` applies this on every node.\n";
-  return file.endsWith(".yaml")
+  return !file.endsWith("ha.cf")
     ? "\n`systole apply` applies this on every node. Until its first use, you can instead copy the file and run `systole reload` on each.\n"
     : "\nTo apply this, copy the files to every node, and run `systole reload` on each.\n";
 }

@@ -134,7 +134,7 @@ export class Agreement {
     const refusal = this.refusal() ?? unshared;
     if (refusal !== undefined)
       return { ok: false, reason: this.agreed === undefined ? `${refusal}; ${BY_HAND}` : refusal };
-    const { settingsPath, problems, change } = examined;
+    const { problems, change } = examined;
     const errors =
       change === undefined
         ? errorsAmong(problems)
@@ -142,8 +142,7 @@ export class Agreement {
     if (change === undefined || errors.length > 0)
       return { ok: false, reason: `nothing was changed: ${errors.map(sentenceOf).join("; ")}` };
     const { systoleYamlText: text } = change.next;
-    if (text === undefined || !settingsPath.endsWith(".yaml"))
-      return { ok: false, reason: `${IN_HA_CF}; ${BY_HAND}` };
+    if (text === undefined || !change.next.isWhole) return { ok: false, reason: `${IN_HA_CF}; ${BY_HAND}` };
     const tooLong = tooLongFor(handle.status().nodes.find(({ older }) => older)?.name, text);
     if (tooLong !== undefined) return { ok: false, reason: `nothing was changed: ${tooLong}` };
     const [before, after] = [configuration.model.nodes, change.next.model.nodes];

@@ -104,7 +104,7 @@ export interface Change {
 
 export function runningBy(loaded: LoadedConfig & GoodConfig): Running {
   const { model, effective = [], systoleYamlText, settingsPath } = loaded;
-  const isWhole = settingsPath.endsWith(".yaml");
+  const isWhole = settingsPath === loaded.resourcesPath;
   return { model, effective, isWhole, ...(systoleYamlText !== undefined && { systoleYamlText }) };
 }
 
