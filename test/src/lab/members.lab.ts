@@ -38,6 +38,11 @@ async function done(name: Name, ...words: string[]): Promise<string> {
   return stdout;
 }
 
+async function stop(name: Name): Promise<void> {
+  await done(name, "stop");
+  await expect.poll(() => lab.node(name).daemonProcesses(), SOON).toEqual([]);
+}
+
 async function join(name: Name): Promise<void> {
   await done(name, "join", NODES.alpha, JSON.parse(await done("alpha", "invite", "--json")).token);
 }
@@ -96,7 +101,7 @@ describeInLab("the members of a cluster of init and join", () => {
       write("alpha", fileOn("alpha").replace(new RegExp(` +g${host}:.*\n`), ""));
       await done("alpha", "apply");
     }
-    await done("bravo", "stop");
+    await stop("bravo");
     await lab.node("bravo").start();
     await together(...THREE);
     await done("bravo", "apply");
@@ -126,7 +131,7 @@ describeInLab("the members of a cluster of init and join", () => {
   });
 
   it("gives a node with edited nodes and quorum, and no state, no majority of its own", LONG, async () => {
-    await done("charlie", "stop");
+    await stop("charlie");
     write("charlie", fileOn("alpha").replaceAll(/^( +alpha:| +bravo:|quorum:).*\n/gm, ""));
     await lab.node("charlie").host.must(["sh", "-c", "rm -r /var/lib/systole/*"]);
     await cut("charlie");
@@ -141,7 +146,7 @@ describeInLab("the members of a cluster of init and join", () => {
 
   it("takes other quorum settings after a restart when every file has them", LONG, async () => {
     for (const name of THREE) {
-      await done(name, "stop");
+      await stop(name);
       write(name, fileOn(name).replace("tieBreaker: lowest", "tieBreaker: [alpha]"));
       await lab.node(name).start();
       await together(...THREE);
@@ -154,7 +159,7 @@ describeInLab("the members of a cluster of init and join", () => {
   it("deletes a node while another is away, and both learn of it when they start", LONG, async () => {
     for (const name of ["delta", "echo"] as const) await join(name);
     await done("echo", "keys", "rotate");
-    for (const name of ["delta", "echo"] as const) await done(name, "stop");
+    for (const name of ["delta", "echo"] as const) await stop(name);
     await done("alpha", "node", "delete", "echo");
     await lab.node("delta").start();
     await expect.poll(() => nodesOn("delta"), SOON).toEqual([...THREE, "delta"]);

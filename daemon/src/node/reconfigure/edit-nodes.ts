@@ -170,7 +170,7 @@ export class NodeEdits {
     const isRecorded = isShared || gone.some((name) => Object.hasOwn(policy.record?.members ?? {}, name));
     const running = request.stop === true ? this.heard(gone) : [];
     const refusal =
-      (isRecorded && request.force !== true ? await this.whyNoLeader(signal) : undefined) ??
+      (policy.record !== undefined && request.force !== true ? await this.whyNoLeader(signal) : undefined) ??
       this.whyTooFew(gone, isShared);
     if (refusal !== undefined) return { ok: false, reason: refusal };
     for (const name of running) handle.access.send(textMessage({ t: STOP_WORD }), name);
