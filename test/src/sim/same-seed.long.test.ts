@@ -3,11 +3,13 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Worker } from "node:worker_threads";
-import { lifeOfSeed, live } from "@systole/sim";
+import { type LifeKind, lifeOfSeed, live } from "@systole/sim";
 import { expect, it } from "vitest";
 import { bundled } from "./from-source.js";
-import type { Asked, LivedSeed } from "./many/worker.js";
+import type { LivedSeed } from "./many/worker.js";
 import { AUTHENTICATOR } from "./simulated-cluster.js";
+
+type Asked = { readonly seed: number; readonly kind: LifeKind | undefined };
 
 /** Short lives of two and three nodes, one of them with a varied configuration, one of a mixed pair, and one with placement rules. */
 const LIVES: readonly Asked[] = [

@@ -54,7 +54,8 @@ export function nextVersion(
   asked?: { readonly from: string; readonly id: ChangeId },
 ): KeptRecord {
   const stamp = stampOf(mark);
-  const record = { ...withoutEndedConflicts(before.record, content), ...stamp };
+  // Read back, so that its parts are in the same order on every node.
+  const record = readRecord({ ...withoutEndedConflicts(before.record, content), ...stamp });
   const timed = content.wishes.filter(({ forMs }) => forMs !== undefined);
   const saidIn = timed.map((wish) => {
     const isOld = before.record.wishes.includes(wish);

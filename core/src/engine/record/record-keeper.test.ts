@@ -108,15 +108,15 @@ describe("the cluster record", () => {
     });
   });
 
-  it("confirms a change only when another node has it too", () => {
+  it("makes a change only when the other nodes answer", () => {
     const nodes = running();
     nodes.lossShare = 1;
     nodes.change("alpha", standby("charlie"));
     nodes.run(150);
-    expect(nodes.keeper("alpha").record().modes).toEqual({ charlie: "standby" });
+    expect(nodes.keeper("alpha").record().modes).toEqual({});
     expect(nodes.answers).toEqual([]);
     nodes.lossShare = 0;
-    nodes.run(500);
+    nodes.run(700);
     expect(nodes.answers).toMatchObject([{ ok: true }]);
     expect(versions(nodes)).toEqual([1, 1, 1]);
   });
@@ -140,15 +140,18 @@ describe("the cluster record", () => {
     const { keeper, outputs } = alone();
     keeper.heard("bravo", { stamp: { version: 1, by: "alpha" }, status: undefined });
     const ticket = keeper.change(standby("bravo"), 100);
-    for (const atMs of [100, 150]) stepAmong(keeper, "alpha", ["alpha", "bravo"], atMs);
+    for (const atMs of [100, 150]) stepAmong(keeper, "alpha", ["bravo"], atMs);
     expect(outputs).toEqual([{ kind: "message.send", message: expect.anything(), to: "bravo" }]);
     expect(keeper.stamp().version).toBe(0);
-    keeper.delivered("bravo", record, 160);
-    stepAmong(keeper, "alpha", ["alpha", "bravo"], 160);
+    // The second one answers the roll call.
+    for (const atMs of [160, 165]) {
+      keeper.delivered("bravo", record, atMs);
+      stepAmong(keeper, "alpha", ["bravo"], atMs);
+    }
     expect(keeper.record()).toMatchObject({ version: 2, modes: { bravo: "standby", charlie: "standby" } });
     expect(keeper.outcome(ticket)).toBeUndefined();
     keeper.heard("bravo", { stamp: keeper.stamp(), status: undefined });
-    stepAmong(keeper, "alpha", ["alpha", "bravo"], 170);
+    stepAmong(keeper, "alpha", ["bravo"], 170);
     expect(keeper.outcome(ticket)).toMatchObject({ ok: true, stamp: { version: 2, by: "alpha" } });
   });
 
@@ -171,10 +174,10 @@ describe("the cluster record", () => {
   it("answers a request in time when no node may change the record", () => {
     const { keeper, outputs } = alone();
     const ticket = keeper.change(standby("alpha"), 100);
-    stepAmong(keeper, undefined, ["alpha"], 100);
+    stepAmong(keeper, undefined, [], 100);
     expect(keeper.outcome(ticket)).toBeUndefined();
     expect(keeper.deadline()).toBe(2100);
-    stepAmong(keeper, undefined, ["alpha"], 2100);
+    stepAmong(keeper, undefined, [], 2100);
     expect(keeper.outcome(ticket)).toMatchObject({
       ok: false,
       reason: expect.stringMatching("cannot be changed"),

@@ -11,7 +11,7 @@ class One {
   constructor(restored: unknown, self = "alpha") {
     const emit = (output: PolicyOutput): void => void this.outputs.push(output);
     this.keeper = new RecordKeeper({ self, restored, timeoutMs: 2000, emit, judge: (change) => change });
-    stepAmong(this.keeper, undefined, [self], 0);
+    stepAmong(this.keeper, undefined, [], 0);
   }
 
   events(): readonly EngineEvent[] {
@@ -24,7 +24,7 @@ function saved(): Record<string, unknown> {
   const { keeper } = new One(undefined);
   keeper.change({ kind: "mode", node: "bravo", mode: "standby" }, 1);
   keeper.change({ kind: "wish", wish: { kind: "move", group: "web", node: "bravo", forMs: 100 } }, 1);
-  stepAmong(keeper, "alpha", ["alpha"], 1);
+  stepAmong(keeper, "alpha", [], 1);
   return JSON.parse(JSON.stringify(keeper.persisted())) as Record<string, unknown>;
 }
 
@@ -65,7 +65,7 @@ describe("the saved cluster record", () => {
     const later = { schema: 2, version: 7, by: "bravo", something: "else" };
     const one = new One(later);
     const ticket = one.keeper.change({ kind: "mode", node: "bravo", mode: "standby" }, 1);
-    stepAmong(one.keeper, "alpha", ["alpha"], 1);
+    stepAmong(one.keeper, "alpha", [], 1);
     expect(one.keeper.outcome(ticket)).toMatchObject({
       ok: false,
       reason: expect.stringMatching("must be updated"),
@@ -94,7 +94,7 @@ describe("a cluster record from another node", () => {
       },
     ]);
     const ticket = one.keeper.change({ kind: "mode", node: "bravo", mode: "standby" }, 30);
-    stepAmong(one.keeper, "alpha", ["alpha"], 30);
+    stepAmong(one.keeper, "alpha", [], 30);
     expect(one.keeper.outcome(ticket)).toMatchObject({ ok: false });
     expect(one.keeper.stamp().version).toBe(0);
   });
@@ -103,7 +103,7 @@ describe("a cluster record from another node", () => {
     const one = received('{"schema":1,"record":');
     expect(one.events()).toMatchObject([{ name: "record.refused" }]);
     one.keeper.change({ kind: "mode", node: "bravo", mode: "standby" }, 30);
-    stepAmong(one.keeper, "alpha", ["alpha", "bravo"], 30);
+    stepAmong(one.keeper, "alpha", [], 30);
     expect(one.keeper.stamp()).toEqual({ version: 8, by: "alpha" });
   });
 });
