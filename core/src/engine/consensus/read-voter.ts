@@ -8,6 +8,7 @@ export function proposalOf<Value>(value: Read<Value>): Read<Proposal<Value>> {
     era: count,
     term: count,
     version: count,
+    leader: text,
     voters,
     formerVoters: voters,
     value,

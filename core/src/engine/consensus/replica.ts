@@ -14,6 +14,7 @@ import {
   commit,
   compare,
   learn,
+  mayPropose,
   newVoter,
   type Position,
   type Proposal,
@@ -73,8 +74,7 @@ export class Replica<Value> {
 
   /** This node has committed a proposal in its present term, and has no other under way. */
   leads(): boolean {
-    const { term, accepted, committed } = this.voter;
-    return this.campaignTerm === term && committed?.term === term && accepted === committed;
+    return this.voter.accepted?.term === this.voter.term && mayPropose(this.candidate());
   }
 
   delivered(from: string, message: Message): void {
@@ -110,8 +110,9 @@ export class Replica<Value> {
 
   /** Begins a term, unless this node has begun one in which it can still get every vote. */
   campaign(nowMs: number): void {
-    const { id, term } = this.voter;
-    const isSplit = this.reports().some((one) => one.term === term && one.vote !== id);
+    const { id, term, accepted } = this.voter;
+    const hasLost = accepted?.term === term && accepted.leader !== id;
+    const isSplit = hasLost || this.reports().some((one) => one.term === term && one.vote !== id);
     if (this.campaignTerm === term && !isSplit && !this.hasFetched()) return;
     this.campaignWaits = nowMs < this.campaignAtMs;
     if (this.campaignWaits) return;

@@ -26,6 +26,7 @@ export interface Position {
 export type Voters = Readonly<Record<string, number>>;
 
 export interface Proposal<Value> extends Position {
+  readonly leader: string;
   readonly voters: Voters;
   /** The voters that were committed when it was proposed. */
   readonly formerVoters: Voters;
@@ -117,8 +118,9 @@ export function commit<Value>(voter: Voter<Value>, reports: readonly Report[]): 
 export function mayPropose(candidate: Candidate<unknown>): boolean {
   const { voter, campaignTerm } = candidate;
   if (campaignTerm !== voter.term) return false;
-  if (voter.accepted?.term === voter.term) return isSettled(voter) && !isEmpty(voter.accepted.voters);
-  return isQuorum(voter, votesFor(candidate));
+  if (voter.accepted?.term !== voter.term) return isQuorum(voter, votesFor(candidate));
+  // A candidate that has lost accepts the proposals of the winner.
+  return voter.accepted.leader === voter.id && isSettled(voter) && !isEmpty(voter.accepted.voters);
 }
 
 /** Rule 6. */
@@ -140,6 +142,7 @@ export function propose<Value>(
     era: last.era,
     term: voter.term,
     version: last.version + 1,
+    leader: voter.id,
     voters: wanted !== undefined && mayChangeVoters(candidate, wanted) ? wanted : last.voters,
     formerVoters: committedVoters(voter),
     value: derive(last.value),
@@ -159,7 +162,7 @@ export function found<Value>(
   if (campaignTerm !== term || reports.some((one) => one.term !== term || one.vote !== id)) return voter;
   const era = Math.max(voter.accepted?.era ?? 0, ...reports.map(({ accepted }) => accepted.era)) + 1;
   const formerVoters = isEmpty(voters) ? { [id]: 1 } : voters;
-  return accept(voter, { era, term, version: 1, voters, formerVoters, value });
+  return accept(voter, { era, term, version: 1, leader: id, voters, formerVoters, value });
 }
 
 export function isQuorum(voter: Voter<unknown>, present: readonly Pick<Report, "id">[]): boolean {

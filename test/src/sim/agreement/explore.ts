@@ -32,13 +32,13 @@ interface Rules {
   propose(candidate: object, derive: (last: string) => string, voters?: Voters): Voter;
 }
 
-/** Loads rules.ts. `flaw`: a text in it, and what replaces that. */
-export async function loadRules([sound, flawed]: readonly [string, string] = ["", ""]): Promise<Rules> {
-  const transform = (code: string, id: string): string | undefined => {
-    if (!id.endsWith("rules.ts")) return undefined;
-    if (!code.includes(sound)) throw new Error(`rules.ts no longer contains ${sound}`);
-    return code.replace(sound, flawed);
-  };
+/** Loads rules.ts. `flaws`: texts in it, each with what replaces it. */
+export async function loadRules(flaws: Readonly<Record<string, string>> = {}): Promise<Rules> {
+  const transform = (whole: string, id: string): string =>
+    Object.entries(id.endsWith("rules.ts") ? flaws : {}).reduce((code, [sound, flawed]) => {
+      if (!code.includes(sound)) throw new Error(`rules.ts no longer contains ${sound}`);
+      return code.replace(sound, flawed);
+    }, whole);
   const source = await bundled("core/src/engine/consensus/rules.ts", [{ name: "flaw", transform }]);
   return (await import(`data:text/javascript,${encodeURIComponent(source)}`)) as Rules;
 }
