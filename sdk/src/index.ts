@@ -4,5 +4,6 @@ export * from "./agent-program.js";
 export { definePlugin, SDK_VERSION } from "./define-plugin.js";
 export * from "./glob.js";
 export * from "./memory-attributes.js";
+export * from "./memory-cluster-values.js";
 export * from "./nearest-word.js";
 export * from "./secrets.js";

@@ -40,8 +40,10 @@ export interface ClusterAccess {
   watch(listener: (happening: ClusterHappening) => void): () => void;
   /** Sends a message reliably to all nodes, or to `to`. Membership adds its own fields. Nothing is sent while this node is not active. */
   send(message: Message, to?: string): void;
-  /** Sends a request like an operator. Resolves when it was completed or refused; `reason` is a sentence. */
-  request(request: OperatorRequest): Promise<{ readonly ok: boolean; readonly reason: string }>;
+  /** Sends a request like an operator. Resolves when it was completed or refused; `reason` is a sentence. `mayStillHappen`: the outcome is unknown. */
+  request(
+    request: OperatorRequest,
+  ): Promise<{ readonly ok: boolean; readonly reason: string; readonly mayStillHappen?: boolean }>;
 }
 
 export const ClusterAccess: Token<ClusterAccess> = token<ClusterAccess>("cluster-access", 1);

@@ -412,6 +412,7 @@ const HOST_PORTS: readonly Token<unknown>[] = [
   ports.Check,
   ports.Clock,
   ports.ClusterAccess,
+  ports.ClusterValues,
   ports.Companion,
   ports.Confirmations,
   ports.FenceDevice,

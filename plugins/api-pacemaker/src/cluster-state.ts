@@ -132,14 +132,12 @@ export class ClusterState {
       if (change.value === undefined) return;
       unsupported("attributes under a policy that has none");
     }
-    const { ok, reason } = await this.services.attributes.write(change, signal);
-    if (!ok) throw new Exit(EXIT.error, reason);
+    exitUnlessDone(await this.services.attributes.write(change, signal));
   }
 
   /** Does not wait for the consequences, which may wait for the operation of the caller. */
   async record(change: RecordChange): Promise<void> {
-    const { ok, reason } = await this.services.cluster.request({ kind: "record", change, recordOnly: true });
-    if (!ok) throw new Exit(EXIT.error, reason);
+    exitUnlessDone(await this.services.cluster.request({ kind: "record", change, recordOnly: true }));
   }
 
   restart(name: string): void {
@@ -186,4 +184,8 @@ function withoutCopy(id: string): string {
 function nodeId(name: string): string {
   const hash = Buffer.from(name).reduce((sum, byte) => Math.imul(sum ^ byte, 0x01_00_01_93), 0x81_1c_9d_c5);
   return String(hash >>> 1 || 1);
+}
+
+function exitUnlessDone({ ok, reason, mayStillHappen }: Awaited<ReturnType<Attributes["write"]>>): void {
+  if (!ok) throw new Exit(mayStillHappen === true ? EXIT.timeout : EXIT.error, reason);
 }

@@ -58,7 +58,7 @@ export async function placeConstraint(element: Xml, state: ClusterState, signal:
   const { id, role, group, banned } = parseConstraint(element, state);
   const before = constraintsOf(state).find((one) => one.id === id);
   const value = [role, group, ...banned].join(" ");
-  await Promise.all([
+  await allWritten([
     state.write({ lifetime: "forever", name: ATTRIBUTE_PREFIX + id, value }, signal),
     ...banned.map((node) => state.record({ kind: "wish", wish: banOf(group, node) })),
   ]);
@@ -91,4 +91,18 @@ async function endBans(
 
 function banOf(group: string, node: string): RecordedWish {
   return { kind: "ban", group, node, role: "promoted" };
+}
+
+/** A refusal says that nothing takes effect, so it is passed on only if every write was refused. */
+async function allWritten(writes: readonly Promise<void>[]): Promise<void> {
+  const results = await Promise.allSettled(writes);
+  const errors = results.flatMap((result): unknown[] =>
+    result.status === "rejected" ? [result.reason] : [],
+  );
+  if (errors.length === 0) return;
+  const refusals = errors.filter((error) => error instanceof Exit && error.exitCode !== EXIT.timeout);
+  const [first] = errors;
+  throw refusals.length < writes.length && first instanceof Exit
+    ? new Exit(EXIT.timeout, first.message)
+    : first;
 }

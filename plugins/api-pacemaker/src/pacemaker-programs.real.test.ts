@@ -69,6 +69,16 @@ it("a write that the cluster refuses fails with its reason", async () => {
   });
 });
 
+it.each(["crm_attribute -n fact -v 1", "crm_resource -B -r db -N bravo -Q"])(
+  "%s exits with 124 if it may still take effect",
+  async (line) => {
+    const unknown = async () => ({ ok: false, reason: "no majority has answered", mayStillHappen: true });
+    test.attributes.write = unknown;
+    test.cluster.request = unknown;
+    expect(await test.run(line)).toMatchObject({ exitCode: 124 });
+  },
+);
+
 it.each([
   "crm_simulate -Ls",
   "crm_mon -1",

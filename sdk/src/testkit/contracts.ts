@@ -11,6 +11,7 @@ import {
   Store,
   Transport,
   Check,
+  ClusterValues,
 } from "@systole/core/ports";
 import {
   authenticatorContract,
@@ -18,6 +19,11 @@ import {
   type AuthenticatorSubject,
 } from "./authenticator-contract.js";
 import { checkContract, type CheckSubject } from "./check-contract.js";
+import {
+  clusterValuesContract,
+  clusterValuesOffers,
+  type ClusterValuesSubject,
+} from "./cluster-values-contract.js";
 import { type CaseResult, type Contract, runContract, type SubjectSource } from "./contract.js";
 import { fenceDeviceContract, fenceDeviceOffers, type FenceDeviceSubject } from "./fence-device-contract.js";
 import { membershipContract, membershipOffers, type MembershipSubject } from "./membership-contract.js";
@@ -41,6 +47,7 @@ import { transportContract, type TransportSubject } from "./transport-contract.j
 export interface ContractSubjects {
   readonly authenticator: AuthenticatorSubject;
   readonly check: CheckSubject;
+  readonly "cluster-values": ClusterValuesSubject;
   readonly "fence-device": FenceDeviceSubject;
   readonly membership: MembershipSubject;
   readonly notifier: NotifierSubject;
@@ -63,6 +70,12 @@ const CONTRACTS: { readonly [Port in ContractPort]: Contract<ContractSubjects[Po
     offers: authenticatorOffers,
   },
   check: { port: Check.port, version: Check.contract, cases: checkContract, offers: () => [] },
+  "cluster-values": {
+    port: ClusterValues.port,
+    version: ClusterValues.contract,
+    cases: clusterValuesContract,
+    offers: clusterValuesOffers,
+  },
   "fence-device": {
     port: FenceDevice.port,
     version: FenceDevice.contract,

@@ -4,6 +4,7 @@ import {
   Attributes,
   Clock,
   ClusterAccess,
+  ClusterValues,
   Confirmations,
   Logger,
   Network,
@@ -28,6 +29,7 @@ import {
   validConfig,
 } from "../functions/plugin-hosting.js";
 import { MemoryAttributes } from "../memory-attributes.js";
+import { MemoryClusterValues } from "../memory-cluster-values.js";
 import { expectSettled } from "./expectations.js";
 import {
   MemoryClusterAccess,
@@ -117,6 +119,9 @@ export class TestHost {
   }
   get attributes(): MemoryAttributes {
     return this.#fakes.attributes;
+  }
+  get values(): MemoryClusterValues {
+    return this.#fakes.values;
   }
   get problems(): MemoryNodeProblems {
     return this.#fakes.problems;
@@ -230,6 +235,7 @@ export class TestFakes {
   readonly processes = new MemoryProcesses(this.clock);
   readonly cluster = new MemoryClusterAccess();
   readonly attributes = new MemoryAttributes();
+  readonly values = new MemoryClusterValues();
   readonly problems = new MemoryNodeProblems();
   readonly confirmations = new MemoryConfirmations();
   readonly pulse = new MemoryPulse();
@@ -244,6 +250,7 @@ export class TestFakes {
       service(Processes, this.processes),
       service(ClusterAccess, this.cluster),
       service(Attributes, this.attributes),
+      service(ClusterValues, this.values),
       service(NodeProblems, this.problems),
       service(Confirmations, this.confirmations),
       service(Pulse, this.pulse),

@@ -37,7 +37,7 @@ describe("systole plugin new", () => {
   it("has a template for every port with contract tests", () => {
     const ports = PLUGIN_KINDS.map(({ port }) => port);
     // There is deliberately no template for encryption, and a check is one function.
-    expect([...ports, "check", "sealer"].toSorted()).toEqual(CONTRACT_PORTS.toSorted());
+    expect([...ports, "check", "cluster-values", "sealer"].toSorted()).toEqual(CONTRACT_PORTS.toSorted());
   });
 
   it.each(PLUGIN_KINDS)("has a template for $port that passes the contract tests", async ({ port }) => {

@@ -6,13 +6,14 @@ import {
   Attributes,
   Clock,
   ClusterAccess,
+  ClusterValues,
   Logger,
   NodeProblems,
   Processes,
   Pulse,
   type NodeView,
 } from "@systole/core/ports";
-import { MemoryAttributes } from "@systole/sdk";
+import { MemoryAttributes, MemoryClusterValues } from "@systole/sdk";
 import { silent } from "../../kit/logger.js";
 
 /** Without a cluster there are no status messages, and no address has a lease. */
@@ -42,6 +43,7 @@ export function loneServices(model?: ClusterModel): readonly HostService[] {
     hostService(Attributes, attributes),
     hostService(Clock, new NodeClock()),
     hostService(ClusterAccess, cluster),
+    hostService(ClusterValues, new MemoryClusterValues()),
     hostService(Logger, silent),
     hostService(NodeProblems, { report: () => undefined }),
     hostService(Processes, new NodeProcesses()),

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { CONTRACT_PORTS, contractFor, type ContractPort, type ContractSubjects } from "../contracts.js";
 import { authenticators } from "./authenticators.js";
 import { checks } from "./checks.js";
+import { clusterValues } from "./cluster-values.js";
 import { missedBy, unusedCases, failedCases, type ContractTrial } from "./contract-trial.js";
 import { fenceDevices } from "./fence-devices.js";
 import { memberships } from "./memberships.js";
@@ -18,6 +19,7 @@ import { transports } from "./transports.js";
 const TRIALS: { readonly [Port in ContractPort]: ContractTrial<ContractSubjects[Port]> } = {
   authenticator: authenticators,
   check: checks,
+  "cluster-values": clusterValues,
   "fence-device": fenceDevices,
   membership: memberships(heartbeatMembership),
   notifier: notifiers,
