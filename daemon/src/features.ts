@@ -18,6 +18,7 @@ import { nodes } from "./features/nodes/index.js";
 import { operate } from "./features/operate/index.js";
 import { plugin } from "./features/plugin/index.js";
 import { readiness } from "./features/readiness/index.js";
+import { record } from "./features/record/index.js";
 import { report } from "./features/report/index.js";
 import { rollingEdit } from "./features/rolling-edit/index.js";
 import { simulate } from "./features/simulate/index.js";
@@ -31,6 +32,6 @@ import { registerFeatures } from "./node/feature.js";
 
 // prettier-ignore
 registerFeatures([
-  init, convert, check, config, simulate, status, doctor, explain, history, report, apply, operate, nodes, sync,
+  init, convert, check, config, simulate, status, doctor, explain, history, report, apply, operate, record, nodes, sync,
   jobs, fence, keys, alerts, web, witness, agents, plugin, wire, compat, completion, readiness, units, rollingEdit,
 ]);

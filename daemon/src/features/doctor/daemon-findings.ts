@@ -64,6 +64,11 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     matters: "no group moves to another node when its node fails",
     advice: "start enough nodes for the quorum",
   },
+  "record-problem": {
+    matters: "the cluster may be unable to record changes",
+    advice: "`systole record` shows the voters; docs/record.md explains them",
+  },
+  "record-conflict": { matters: "a change that was confirmed is not in force" },
   "alerts-not-delivered": { matters: "nobody hears of the next failure" },
   "update-stopped": { matters: "its node may be in standby, or half updated" },
   "files-not-copied": {

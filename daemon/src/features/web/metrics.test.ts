@@ -157,6 +157,7 @@ describe("the labels of ha_cluster_exporter", () => {
       wishes,
       maintenance: [],
       disabled: [],
+      conflicts: [],
       agreedConfiguration: false,
     }));
     const quorums = fc.array(fc.record({ name, answers: fc.boolean() }));

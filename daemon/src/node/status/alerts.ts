@@ -24,6 +24,7 @@ export function alertsOf(status: Situation, reported: readonly Alert[] = []): Al
     ...linkAlerts(status),
     ...unheardAlerts(status),
     ...serviceAlerts(status),
+    ...recordAlerts(status),
     ...failureAlerts(status),
     // Two features may find the same.
     ...new Map(others.map((alert) => [alert.text, alert])).values(),
@@ -47,6 +48,7 @@ const OF_CLUSTER = new Set([
   "node-stopped",
   "fence-needed",
   "no-coordinator",
+  "record-conflict",
   "update-stopped",
   "node-standby",
   "node-maintenance",
@@ -222,6 +224,20 @@ function serviceAlerts(status: Situation): readonly Alert[] {
     ...(coordinator === null && record !== undefined
       ? [degraded("no-coordinator", [], "no node can decide where groups run, so they stay where they are")]
       : []),
+  ];
+}
+
+function recordAlerts({ agreement, record }: Situation): readonly Alert[] {
+  return [
+    ...(agreement?.problem === undefined ? [] : [degraded("record-problem", [], agreement.problem)]),
+    ...(record?.conflicts ?? []).map(({ setting, keptBy, otherBy }) =>
+      degraded(
+        "record-conflict",
+        [setting],
+        `${keptBy} and ${otherBy} have changed "${setting}" differently; the version of ${keptBy} is in force`,
+        `compare both with \`systole record\`, then run \`systole record choose "${setting}" NODE\``,
+      ),
+    ),
   ];
 }
 

@@ -140,7 +140,7 @@ export function nameOfCluster({
 
 function situationOf(status: ClusterStatus): Situation {
   const { framesRefused, framesSent, framesReceived } = status.counters;
-  const { fencing, unheardBy } = status.policy;
+  const { fencing, unheardBy, agreement } = status.policy;
   const { operations = [] } = status;
   return {
     schemaVersion: 1,
@@ -156,6 +156,7 @@ function situationOf(status: ClusterStatus): Situation {
     ...(operations.length > 0 && { operations: operations.map((one) => ({ ...one })) }),
     ...(fencing !== undefined && { fencing: fencing.map((one) => ({ ...one })) }),
     ...(status.policy.record !== undefined && { record: recordDocument(status.policy.record) }),
+    ...(agreement !== undefined && { agreement: { ...agreement, voters: [...agreement.voters] } }),
     ...(status.policy.isolation !== undefined && { isolation: isolationDocument(status.policy.isolation) }),
     ...(status.quorums !== undefined && { quorums: status.quorums.map((one) => ({ ...one })) }),
     ...(status.disks !== undefined && { disks: status.disks.map((one) => ({ ...one })) }),
@@ -166,8 +167,14 @@ function situationOf(status: ClusterStatus): Situation {
   };
 }
 
+/** Readers, the page and reports get this, so it omits what may hold secrets: the configuration, `values`, and the versions in conflicts. */
 function recordDocument({ configuration, ...record }: ClusterRecord): NonNullable<StatusDocument["record"]> {
   const { version, by, modes, maintenance, wishes, attributes, failures } = record;
+  const conflicts = Object.entries(record.conflicts ?? {}).map(([setting, { kept, other }]) => ({
+    setting,
+    keptBy: kept.by,
+    otherBy: other.by,
+  }));
   return {
     version,
     by,
@@ -178,6 +185,7 @@ function recordDocument({ configuration, ...record }: ClusterRecord): NonNullabl
     attributes,
     failures,
     agreedConfiguration: configuration !== undefined,
+    ...(conflicts.length > 0 && { conflicts }),
   };
 }
 

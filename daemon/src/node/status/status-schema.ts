@@ -201,6 +201,33 @@ const RecordDocument = z.object({
   agreedConfiguration: z
     .boolean()
     .describe("true when the nodes have agreed on a configuration with `systole apply`"),
+  conflicts: z
+    .array(
+      z.object({
+        setting: z.string(),
+        keptBy: z.string().describe("the node that has recorded the version in force"),
+        otherBy: z.string().describe("the node that has recorded the other version"),
+      }),
+    )
+    .optional()
+    .describe(
+      "settings that two sides have changed differently; `systole record` shows the versions; absent: none",
+    ),
+});
+
+const Agreement = z.object({
+  by: z
+    .enum(["consensus", "merge"])
+    .describe(
+      "`consensus`: a change needs a majority of the voters; `merge`: each side that serves accepts changes, which are merged when the sides meet",
+    ),
+  why: z.string().optional().describe("why there is no consensus, as a sentence"),
+  voters: z.array(z.string()).describe("nodes and witnesses; empty with `merge`"),
+  leader: z
+    .string()
+    .optional()
+    .describe("the node that writes the record; absent: the answering node cannot have it changed now"),
+  problem: z.string().optional().describe("what an operator must mend, as a sentence"),
 });
 
 const QuorumCheck = z.object({
@@ -279,6 +306,9 @@ export const StatusDocument = z.object({
     .describe("the mode in which this node seals frames; absent: it only signs them"),
   record: RecordDocument.optional().describe(
     "the cluster record: operators' settings and remembered failures; absent: the policy keeps none",
+  ),
+  agreement: Agreement.optional().describe(
+    "how the nodes agree on the record; absent: the policy keeps none",
   ),
   isolation: Isolation.optional().describe(
     "whether this node may serve while it does not hear all its peers",
