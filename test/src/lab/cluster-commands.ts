@@ -68,6 +68,10 @@ export class LabWitness {
     return new LabWitness(`http://${address}:8470/`, await clusterKey(secret, "shop"), directory);
   }
 
+  get registerFile(): string {
+    return join(this.directory, "store/shop.register");
+  }
+
   remove(): void {
     rmSync(this.directory, { recursive: true, force: true });
   }

@@ -19,6 +19,8 @@ import { ROOT } from "./surface.js";
 const COMMITS = {
   "0.1.0": "bd1f5bc83c0a1a84699a04b9c75543f6a937d4fe",
   "1.0.0": "c15ba62cb8d8e9fcc052fca00564e5c25d395b0d",
+  /** It also calls itself 1.0.0. */
+  ae89503: "ae89503d8d7a138c0429b0f07d8a463f255edfa9",
 } as const;
 export type Release = keyof typeof COMMITS;
 export const RELEASES = Object.keys(COMMITS) as readonly Release[];

@@ -81,8 +81,10 @@ async function settledStatus(node: LabNode<string>, members: number): Promise<St
 
 /** What operators have said of the cluster, as it is stored. Empty in clusters that keep no record. */
 function storedWishes({ record }: Policy): object {
-  const { maintenance, wishes, attributes } = record?.record ?? {};
-  return record === undefined ? {} : { record: { maintenance, wishes, attributes } };
+  const { maintenance, wishes, attributes, disabled } = record?.record ?? {};
+  return record === undefined
+    ? {}
+    : { record: { maintenance, wishes, attributes, ...(disabled !== undefined && { disabled }) } };
 }
 
 /** What the release has answered about its record and its drills. Empty if the data has no answers. */
@@ -93,7 +95,9 @@ function knownThen(directory: string): object {
   const { maintenance, attributes, agreedConfiguration } = said("status.json").record ?? {};
   return {
     record: { maintenance, attributes, agreedConfiguration },
-    drills: drillsIn(said("drills.json"), basename(directory)),
+    drills: existsSync(join(directory, "says/drills.json"))
+      ? drillsIn(said("drills.json"), basename(directory))
+      : [],
   };
 }
 
@@ -132,7 +136,14 @@ describeInLab("data of the releases", () => {
   });
   afterAll(() => rmSync(data, { recursive: true, force: true }));
 
-  it.each(["0.1.0/two-nodes", "0.1.0/three-nodes", "0.1.0/autojoin", "1.0.0/three-nodes"])(
+  it.each([
+    "0.1.0/two-nodes",
+    "0.1.0/three-nodes",
+    "0.1.0/autojoin",
+    "1.0.0/three-nodes",
+    "ae89503/two-nodes",
+    "ae89503/three-nodes",
+  ])(
     "of %s is read and carried on",
     async (cluster) => {
       const nodes = await open(cluster);

@@ -1,0 +1,106 @@
+// The record of two nodes that `init` and `join` have made: alone they merge their changes, and with a witness they forget none.
+import { readFileSync, rmSync } from "node:fs";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { LabWitness, resultOf } from "./cluster-commands.js";
+import { CLIENT } from "./cluster-files.js";
+import { describeInLab } from "./in-lab.js";
+import { PlacementLab } from "./placement-lab.js";
+import { confirmedFact, PATIENTLY, recordOn, untilConsensus, writeFact } from "./record-commands.js";
+
+const NODES = { alpha: "10.10.180.11", bravo: "10.10.180.12" };
+type Name = keyof typeof NODES;
+const ADDRESS = "10.10.180.220";
+const VOTERS = ["alpha", "bravo", `witness ${CLIENT}:8470`];
+const FILE = "/etc/ha.d/systole.yaml";
+const SECRET = "a-password-in-the-configuration";
+const LONG = { timeout: 240_000 };
+
+describeInLab("the record of two nodes", () => {
+  let lab: PlacementLab<Name>;
+  let witness: LabWitness;
+
+  async function untilHealthy(): Promise<void> {
+    await expect
+      .poll(async () => JSON.parse(await lab.systole("alpha", "status", "--json")) as object, PATIENTLY)
+      .toMatchObject({ alerts: [] });
+  }
+
+  /** The reader is away during the write, and the writer during the read. */
+  async function passThroughWitness(writer: Name, reader: Name, value: string): Promise<string | undefined> {
+    await lab.cutPower(reader);
+    await writeFact(lab, writer, value);
+    await lab.cutPower(writer);
+    await lab.restorePower(reader);
+    const fact = await confirmedFact(lab, reader);
+    await expect.poll(() => lab.holdersOf(ADDRESS), PATIENTLY).toEqual([reader]);
+    await lab.restorePower(writer);
+    await untilHealthy();
+    return fact;
+  }
+
+  beforeAll(async () => {
+    lab = await PlacementLab.open({ nodes: NODES, files: [], held: [ADDRESS] });
+    witness = await LabWitness.start(lab.client, CLIENT, 10);
+    await lab.systole("alpha", "init", "--address", ADDRESS, "--preset", "vm", "--ping", CLIENT);
+    const { token } = JSON.parse(await lab.systole("alpha", "invite", "--json")) as { token: string };
+    await lab.systole("bravo", "join", NODES.alpha, token);
+    lab.node("alpha").write([{ path: FILE, text: `${lab.node("alpha").read(FILE)}# ${SECRET}\n` }]);
+    await lab.systole("alpha", "apply");
+  }, LONG.timeout);
+  afterAll(async () => {
+    await lab.close();
+    witness.remove();
+  });
+
+  it(
+    "has a conflict after both sides of a cut have changed a setting, until an operator chooses",
+    LONG,
+    async () => {
+      const hosts = [lab.node("alpha").host, lab.node("bravo").host];
+      await lab.network.separate(hosts);
+      await Promise.all([writeFact(lab, "alpha", "of-alpha"), writeFact(lab, "bravo", "of-bravo")]);
+      await lab.network.rejoin(hosts);
+      await expect
+        .poll(() => lab.systole("bravo", "status", "--json"), PATIENTLY)
+        .toContain("record-conflict");
+      const loser = (await confirmedFact(lab, "bravo")) === "of-alpha" ? "bravo" : "alpha";
+      expect(await lab.systole("bravo", "record")).toContain(`other, by ${loser}: "of-${loser}"`);
+      await lab.systole("bravo", "record", "choose", "cluster-attribute fact", loser);
+      expect(await confirmedFact(lab, "alpha")).toBe(`of-${loser}`);
+      await untilHealthy();
+    },
+  );
+
+  it("gets a third voter with `witness add`", LONG, async () => {
+    const args = ["witness", "add", witness.url, "--cluster", "shop"];
+    expect(await resultOf(lab.node("alpha"), args, witness.key)).toMatchObject({
+      code: 0,
+      reason: expect.stringContaining("breaks ties"),
+    });
+    await untilConsensus(lab, "bravo", VOTERS);
+  });
+
+  it("gives a returning node the write that its lost peer has confirmed", LONG, async () => {
+    expect(await passThroughWitness("alpha", "bravo", "only-alpha")).toBe("only-alpha");
+  });
+
+  it("cannot be read at the witness", async () => {
+    expect((await recordOn(lab, "alpha")).record.configuration).toContain(SECRET);
+    const stored = readFileSync(witness.registerFile, "utf8");
+    const decoded = (stored.match(/[\w+/-]{40,}/g) ?? []).map((part) =>
+      Buffer.from(part, "base64").toString(),
+    );
+    expect(decoded).not.toEqual([]);
+    for (const text of [SECRET, "only-alpha", ADDRESS])
+      expect([stored, ...decoded].join()).not.toContain(text);
+  });
+
+  it("is given again to a witness that has lost it", LONG, async () => {
+    rmSync(witness.registerFile);
+    await writeFact(lab, "alpha", "both");
+    await expect.poll(() => readFileSync(witness.registerFile).length, PATIENTLY).toBeGreaterThan(500);
+    await untilConsensus(lab, "alpha", VOTERS);
+    await untilHealthy();
+    expect(await passThroughWitness("bravo", "alpha", "only-bravo")).toBe("only-bravo");
+  });
+});
