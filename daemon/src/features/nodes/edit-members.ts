@@ -193,7 +193,7 @@ export function deleteNodes(
       keys.ok &&
         changed &&
         unaware.length > 0 &&
-        `${unaware.join(" and ")} could not be told, and stops serving only when it reaches a node`,
+        `${unaware.join(" and ")} could not be told; a deleted machine stops serving when it reaches a node`,
     ];
     // A daemon of an earlier release has no such service.
     const quorum = await askOwnDaemon<string>(runDir, { ask: "quorum" }).catch(() => "");

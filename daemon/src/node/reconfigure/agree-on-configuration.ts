@@ -85,11 +85,14 @@ export class Agreement {
 
   private recorded(): Recorded | undefined {
     const { record, suspended } = this.init.handle.status().policy;
-    const { configuration: text, conflicts } = record ?? suspended?.record ?? {};
+    const { configuration: text, conflicts, deleted = {} } = record ?? suspended?.record ?? {};
     const { other, base } = conflicts?.["configuration"] ?? {};
     const rival =
       typeof other?.value === "string" && base !== undefined ? { text: other.value, base } : undefined;
-    return text === undefined ? undefined : { text, rival };
+    // A deleted node keeps its files, and starts nothing.
+    return text === undefined || Object.hasOwn(deleted, this.init.configuration.model.self)
+      ? undefined
+      : { text, rival };
   }
 
   /** Resolves when this node uses the configuration in its record, or has failed to. */

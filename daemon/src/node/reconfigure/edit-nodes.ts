@@ -31,9 +31,10 @@ const LEADER_MS = 10_000;
 
 export class NodeEdits {
   private isRetiring = false;
-  private wasDeleted = false;
+  private wasMember: boolean;
 
   constructor(private readonly init: NodeEditsInit) {
+    this.wasMember = !init.newcomer.exists();
     init.handle.access.watch((happening) => {
       if (happening.kind !== "message.heard" || textField(happening.message, "t") !== STOP_WORD) return;
       void this.retire(happening.from);
@@ -45,13 +46,14 @@ export class NodeEdits {
 
   /** Ends this node if the record has deleted it, and forgets deleted nodes that a peer's older list has brought back. */
   followRecord(): void {
-    const { handle, agreement, configuration, newcomer } = this.init;
+    const { handle, agreement, configuration } = this.init;
     const { self, nodes, policy } = handle.status();
-    if (agreement.agreed === undefined) return;
     const deleted = Object.keys(policy.record?.deleted ?? {});
-    // A machine that is added again starts with the record in which it was deleted.
-    if (!deleted.includes(self)) this.wasDeleted = false;
-    else if (!(this.wasDeleted ||= newcomer.exists())) void this.retire("the cluster record");
+    // A machine that is added again may first see a record in which it is deleted.
+    const { wasMember } = this;
+    this.wasMember = Object.hasOwn(policy.record?.members ?? {}, self);
+    if (agreement.agreed === undefined) return;
+    if (wasMember && deleted.includes(self)) void this.retire("the cluster record");
     const stale = nodes.filter(
       ({ name }) => deleted.includes(name) && !configuration.model.nodes.includes(name),
     );

@@ -146,7 +146,7 @@ async function examineAgreed(
 ): Promise<Examined> {
   const { options, running, wasAsked, lineage } = request;
   const { systoleYamlText: own = "", model } = running;
-  // With the same text, the nodes are those with which the daemon has started. A text without this node is followed only until it has stopped.
+  // With the same text, the nodes are those with which the daemon has started. No node can run with a list that lacks it.
   const kept = agreed === running.agreed || !addressesIn(agreed).has(model.self) ? model.nodes : [];
   const text = agreedFile({ own, agreed, kept });
   const checked = await examined({ ...request, systoleYaml: { path, text } }, machine, wasAsked !== true);

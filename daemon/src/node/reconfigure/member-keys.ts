@@ -65,7 +65,7 @@ export class MemberKeys {
       const before = followed.find(({ node }) => node === entry.node);
       if (
         !isSameData(before, entry) &&
-        (await this.take(entry, before?.keys, nodes.get(entry.node)?.map(keyText) ?? []))
+        (await this.take(entry, before, nodes.get(entry.node)?.map(keyText) ?? []))
       )
         hasChanged = true;
     }
@@ -77,10 +77,10 @@ export class MemberKeys {
     if (!isSameData(entries, followed)) await replaceFile(path, JSON.stringify(entries), { mode: 0o600 });
   }
 
-  /** `before`: the keys that the record had. `known`: those in the directory. Returns whether that has changed. */
+  /** `before`: what the record had. `known`: the keys in the directory. Returns whether that has changed. */
   private async take(
     { node, keys, isDeleted }: Entry,
-    before: Entry["keys"],
+    before: Entry | undefined,
     known: readonly string[],
   ): Promise<boolean> {
     const directory = keyDirectoryOf(this.init);
@@ -89,6 +89,8 @@ export class MemberKeys {
       this.init.log.info("key.changed", { node, change, by: "the cluster record" }),
       true
     );
+    // The first record that a node sees may be older than its directory.
+    if (before === undefined && known.length > 0 && !isKnown(keys) && this.isHeard(node)) return false;
     if (isDeleted) {
       if (known.length === 0) return false;
       // A join that is withdrawn leaves no trace.
@@ -97,7 +99,7 @@ export class MemberKeys {
     }
     // In a rotation the node itself says when its old key ends.
     if (keys === undefined || isKnown(keys)) return false;
-    const isSuperseded = isKnown(before ?? (keys.length === 0 ? [...known] : []));
+    const isSuperseded = isKnown(before?.keys ?? (keys.length === 0 ? [...known] : []));
     if (isSuperseded) await directory.revoke(node);
     else if (keys.length === 0 || (known.length > 0 && this.isHeard(node))) return false;
     if (keys.length > 0) await directory.writePublic(node, keys.map(keyIn));
