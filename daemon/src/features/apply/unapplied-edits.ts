@@ -1,5 +1,5 @@
-// Names a systole.yaml with edits that were not applied in the status. A daemon that has ignored edited quorum settings at its start replaces itself
-// when the files of all nodes have them.
+// Names a systole.yaml with edits that were not applied in the status. New nodes and quorum settings that a daemon has ignored at its start are
+// applied when the files of all nodes have them.
 import { createHash } from "node:crypto";
 import { watch } from "node:fs";
 import { basename, join } from "node:path";
@@ -8,11 +8,12 @@ import { orUndefined } from "../../kit/or-undefined.js";
 import { pause } from "../../kit/until-interrupted.js";
 import type { DaemonContext, DaemonTask, Service } from "../../node/peers/service.js";
 import { ownFile } from "../../node/reconfigure/check-own-files.js";
-import { quorumIn } from "../../node/reconfigure/edit-systole-yaml.js";
+import { addressesIn, quorumIn } from "../../node/reconfigure/edit-systole-yaml.js";
 import { agreedPath } from "../../node/reconfigure/lineage.js";
 import { degraded } from "../../node/status/alerts.js";
 
 const ASK_EVERY_MS = 3000;
+const REFUSED_MS = 10_000;
 
 const ADVICE = {
   shared: "`systole plan` on that node shows them, and `systole apply` applies them",
@@ -24,11 +25,28 @@ const ADVICE = {
 export const writtenQuorumService: Service = {
   input: v.unknown(),
   forReaders: () => false,
-  answer: (_input, context) =>
-    createHash("sha256")
-      .update(JSON.stringify(quorumIn(ownFile(context).text)))
-      .digest("hex"),
+  answer: (_input, context) => written(context).hash,
 };
+
+/** Kept, because peers ask again and again. */
+let parsed:
+  | {
+      readonly text: string;
+      readonly nodes: readonly (readonly [string, readonly string[]])[];
+      readonly hash: string;
+    }
+  | undefined;
+
+/** The nodes in this node's file, and a hash of them and the quorum settings. */
+function written(context: DaemonContext): NonNullable<typeof parsed> {
+  const { text } = ownFile(context);
+  if (parsed?.text === text) return parsed;
+  const nodes = [...addressesIn(text)].toSorted(([one], [other]) => (one < other ? -1 : 1));
+  const hash = createHash("sha256")
+    .update(JSON.stringify([nodes, quorumIn(text)]))
+    .digest("hex");
+  return (parsed = { text, nodes, hash });
+}
 
 export function watchEdits(context: DaemonContext): DaemonTask {
   const { handle, requests, directories, model } = context;
@@ -61,24 +79,31 @@ export function watchEdits(context: DaemonContext): DaemonTask {
     ),
   );
   void look()
-    .then(() => adoptQuorum(context, () => edits === "quorum", stopping.signal))
+    .then(() => adoptUnanimous(context, () => edits, stopping.signal))
     .catch((error: unknown) =>
       context.log.error("daemon.service.failed", { service: "apply", reason: String(error) }),
     );
   return { reconfigured: () => void look(), stop: () => stopping.abort() };
 }
 
-async function adoptQuorum(
-  { call, model, requests }: DaemonContext,
-  isIgnored: () => boolean,
+async function adoptUnanimous(
+  context: DaemonContext,
+  edits: () => keyof typeof ADVICE | undefined,
   signal: AbortSignal,
 ): Promise<void> {
-  while (isIgnored() && !signal.aborted) {
+  const { call, model, requests } = context;
+  for (; edits() !== undefined && !signal.aborted; await pause(ASK_EVERY_MS, signal)) {
+    const { nodes, hash } = written(context);
+    const added = nodes.filter(([name]) => !model().nodes.includes(name));
+    if (added.length === 0 && edits() !== "quorum") return;
     const answers = await Promise.all(
       model().nodes.map((node) => call(node, "written-quorum", {}, { signal })),
     );
-    const hashes = new Set(answers.map((answer) => answer.ok && answer.value));
-    if (hashes.size === 1 && !hashes.has(false) && (await requests.restart()).ok) return;
-    await pause(ASK_EVERY_MS, signal);
+    if (!answers.every((answer) => answer.ok && answer.value === hash)) continue;
+    const edit = { kind: "add", nodes: added.map(([name]) => name) } as const;
+    const { ok } = await (added.length === 0
+      ? requests.restart()
+      : requests.editNodes({ edit, addresses: Object.fromEntries(added) }, signal));
+    if (!ok) await pause(REFUSED_MS, signal);
   }
 }
