@@ -14,6 +14,7 @@ const SETS = {
     "test:simulated",
     "test:gate",
     "sim -- --seeds 40 --fresh 20",
+    "sim -- --agreement --seeds 20 --fresh 10",
   ],
   all: [
     "setup -- --comparison",
@@ -24,6 +25,7 @@ const SETS = {
     "test:long",
     "sim -- --seeds 500 --fresh 100",
     "sim -- --seeds 24 --placed",
+    "sim -- --agreement --seeds 200 --fresh 100",
     "sim -- --seeds 100 --watchdog",
     "test:hosts",
     "test:lab",

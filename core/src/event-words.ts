@@ -142,10 +142,8 @@ const SENTENCES: Readonly<Record<string, (fields: EventFields, self: string) => 
       ? `the voters on the cluster record are ${text(voters)}`
       : "the cluster record has no voters any more",
   "record.recovered": ({ without }) => `the cluster record goes on without the votes of ${text(without)}`,
-  "record.conflict": ({ settings }) => `two sides of the cluster have changed ${text(settings)} differently`,
-  // Only in the journals of earlier releases.
-  "record.replaced": ({ by, version, lost, instead }) =>
-    `takes the newer cluster record of ${text(by)} (version ${text(version)}); lost: ${text(lost) || "nothing"}; new: ${text(instead) || "nothing"}`,
+  "record.replaced": ({ version, lost, instead }) =>
+    `joins two cluster records (version ${text(version)}); not in force: ${text(lost) || "nothing"}; in force: ${text(instead) || "nothing"}`,
   "sync.received": ({ group, from, changes }) =>
     `receives files of ${text(group)} from ${text(from)}: ${text(changes)}`,
   "sync.failed": ({ group, reason }) => `cannot copy the files of ${text(group)}: ${text(reason)}`,

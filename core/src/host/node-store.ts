@@ -14,6 +14,7 @@ const MAX_NAME_LENGTH = 100;
 /** The cluster record holds a configuration file of up to 10 MiB. */
 const MAX_VALUE_BYTES = 32 * 1024 * 1024;
 const MAX_HEADER_BYTES = 128;
+const COPIED_AFTER_MS = 2000;
 const RETRYABLE: ReadonlySet<string> = new Set([
   "EAGAIN",
   "EBUSY",
@@ -26,7 +27,7 @@ const RETRYABLE: ReadonlySet<string> = new Set([
 ]);
 
 type Content =
-  | { readonly kind: "value"; readonly bytes: Uint8Array }
+  | { readonly kind: "value"; readonly bytes: Uint8Array; readonly isCopy?: boolean }
   | { readonly kind: "absent" }
   | { readonly kind: "damaged" }
   /** Written by a later version of Systole. */
@@ -53,6 +54,7 @@ export class FileStore implements Store {
   read(name: string): Promise<Uint8Array | undefined> {
     return this.#inTurn(name, async (path) => {
       const current = await load(path);
+      if (current.kind === "value" && current.isCopy === true) this.#outdated.add(name);
       if (current.kind === "value") return current.bytes;
       if (current.kind === "later") throw writtenLater(path);
       const previous = await load(`${path}.prev`);
@@ -136,8 +138,11 @@ async function load(path: string): Promise<Content> {
     throw cause;
   }
   try {
-    const { size } = await file.stat();
-    if (size <= MAX_VALUE_BYTES + MAX_HEADER_BYTES) return unseal(await file.readFile());
+    const { size, birthtimeMs, mtimeMs } = await file.stat();
+    // A file from a backup was created after its last change.
+    const isCopy = birthtimeMs > mtimeMs + COPIED_AFTER_MS;
+    if (size <= MAX_VALUE_BYTES + MAX_HEADER_BYTES)
+      return { ...unseal(await file.readFile()), ...(isCopy && { isCopy }) };
     // A later version may store longer values, so the header is checked first.
     const { buffer, bytesRead } = await file.read(Buffer.alloc(MAX_HEADER_BYTES), 0, MAX_HEADER_BYTES, 0);
     const { kind } = unseal(buffer.subarray(0, bytesRead));

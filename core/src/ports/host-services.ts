@@ -80,7 +80,7 @@ export interface Store {
   write(name: string, bytes: Uint8Array): Promise<void>;
   /** Removes the value. A missing one is not an error. */
   remove(name: string): Promise<void>;
-  /** Whether `read` has returned an earlier value because the last one was damaged. Absent: it never does. */
+  /** Whether `read` may have returned an earlier value than the last one written: after damage, or from a backup. Absent: it never does. */
   isOutdated?(name: string): boolean;
 }
 

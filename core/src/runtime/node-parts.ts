@@ -237,7 +237,7 @@ export interface Restored {
   readonly policy: unknown;
   readonly nodes: unknown;
   readonly fencing: unknown;
-  /** `policy` was damaged, and is the state before it. */
+  /** Of `policy`: see `Store.isOutdated`. */
   readonly isOutdated?: boolean;
 }
 

@@ -142,7 +142,7 @@ function runningOf(
   if (promotedBy(spec.key) !== undefined) return [];
   const name = spec.copyOf ?? spec.key;
   const instance = spec.copyOf === undefined ? 0 : world.order.indexOf(spec.home);
-  const node = stuckOn ?? offeredBy(group, world) ?? claim.owner;
+  const node = stuckOn ?? offeredBy(group, world) ?? heldOn(group, world, record) ?? claim.owner;
   if (node === undefined || isDownInMaintenance(group, node, world, record)) return [];
   const isPromoted = promotions.some((one) => promotedBy(one.spec.key) === name && one.claim.owner === node);
   const condition = stuckOn === undefined ? {} : ({ condition: "stuck" } as const);
@@ -156,6 +156,21 @@ function offeredBy(group: GroupClaim, { self, peers }: World): string | undefine
   const offers = ({ report }: Peer): boolean =>
     report?.moves?.has(key) === true && report.groups.get(key)?.state === "started";
   return peers.find((peer) => isLive(peer) && offers(peer))?.name;
+}
+
+/** The node on which maintenance holds a group that was about to leave it. That move is called off. */
+export function heldOn(group: GroupClaim, world: World, { maintenance }: ClusterRecord): string | undefined {
+  const {
+    spec,
+    claim: { owner },
+  } = group;
+  if (maintenance !== "cluster" && !maintenance.includes(spec.copyOf ?? spec.key)) return undefined;
+  const stateOn = (node: string): string => reportOn(group, node, world)?.state ?? "";
+  if (promotedBy(spec.key) !== undefined || (owner !== undefined && stateOn(owner) !== "stopped"))
+    return undefined;
+  return world.order.find(
+    (node) => isReadyNode(node, world) && ["started", "stopping"].includes(stateOn(node)),
+  );
 }
 
 /** A node in maintenance starts nothing. A group that it owns and does not run, because its daemon has restarted, can run elsewhere. */

@@ -18,7 +18,7 @@ import { isMust } from "./rules/dependencies.js";
 import { type Situation, situationOf } from "./rules/situation.js";
 import { promotedBy } from "./copies.js";
 import { type Assigned, assignmentOf } from "./assignment.js";
-import { assignmentBlocker, isReadyNode, type Known, stateOf } from "./cluster-facts.js";
+import { assignmentBlocker, heldOn, isReadyNode, type Known, stateOf } from "./cluster-facts.js";
 import { coordinatorOf, writerOf } from "./coordinator.js";
 import { LACKS_RECORD, newOwnerWaits } from "./record-applier.js";
 import { obstacleTo } from "./recorded-wishes.js";
@@ -98,7 +98,7 @@ export class ScoredDirector implements Director {
       return this.waitFor(group, world);
     const heard = owner === undefined ? undefined : heardElsewhere(owner, world);
     if (heard !== undefined) return { waiting: heard };
-    if (assigned.leftAlone) return undefined;
+    if (assigned.leftAlone && !this.isHeld(group.key, assigned, world)) return undefined;
     const election =
       assigned.owner === undefined ? this.init.elections.waitOf(promotedBy(group.key)) : undefined;
     const why = election ?? assigned.why;
@@ -113,6 +113,11 @@ export class ScoredDirector implements Director {
     if (unready !== undefined) return unready;
     const claim = { owner: assigned.owner, why: isTaken ? reasonAfterTakeover(owner, gone, why) : why };
     return assignmentBlocker(group, spec, world) ?? claim;
+  }
+
+  private isHeld(key: string, { owner }: Assigned, world: World): boolean {
+    const group = this.find(key);
+    return group !== undefined && owner !== undefined && heldOn(group, world, this.init.record()) === owner;
   }
 
   /** A running group does not move to a node that has not checked yet whether it can run it. */
@@ -298,6 +303,8 @@ export class ScoredDirector implements Director {
   obstacleTo(change: RecordChange, record: ClusterRecord): string | undefined {
     const { decided, world } = this;
     if (decided === undefined || world === undefined) return undefined;
+    // Whether the groups of a silent node can move is known only when it is dead, or heard again.
+    if (world.peers.some((peer) => isFading(peer, world))) return undefined;
     const rules = this.init.rules();
     const state = this.stateBy(rules, this.groups, world, record);
     return obstacleTo(change, { rules, state, record });
@@ -363,6 +370,16 @@ function reasonAfterTakeover(owner: string | undefined, gone: Reason, why: Reaso
 /** The peer is heard but has not reported its groups yet. No group can start anywhere before it does, so a decision can wait. */
 function isUnknown(peer: Peer): boolean {
   return isLive(peer) && peer.report === undefined;
+}
+
+/** No node hears the peer any more, but not all have declared it dead. */
+function isFading(peer: Peer, world: World): boolean {
+  const { name } = peer;
+  if (isLive(peer)) return world.standing.missing.includes(name);
+  const isHeard = world.peers.some(
+    (other) => isLive(other) && other.report?.unheard?.includes(name) !== true,
+  );
+  return !isHeard && heardElsewhere(name, world) !== undefined;
 }
 
 interface Decided {

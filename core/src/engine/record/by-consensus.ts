@@ -190,16 +190,20 @@ export class ByConsensus {
   troubles(): readonly string[] {
     const { around } = this.init;
     const reports = this.replica.reports();
-    return Object.keys(this.replica.voter.accepted?.voters ?? {}).flatMap((id) => {
+    const { all: witnesses } = this.replica.witnesses;
+    const voters = Object.keys(this.replica.voter.accepted?.voters ?? {}).flatMap((id) => {
       const name = nameOfVoter(id);
-      const witness = this.replica.witnesses.all.find((one) => one.name === name);
       const report = reports.find((one) => nameOfVoter(one.id) === name);
-      if (witness?.failure !== undefined) return `${name} fails (${witness.failure.failure})`;
       if (around.peers.get(name)?.status?.isFailing === true)
         return `${name} cannot write to its state directory`;
-      if (report === undefined) return witness === undefined ? `${name} is not heard` : [];
+      if (report === undefined)
+        return witnesses.some((one) => one.name === name) ? [] : `${name} is not heard`;
       return report.id === id ? [] : `${name} has lost its state`;
     });
+    return [
+      ...voters,
+      ...witnesses.flatMap(({ name, failure }) => (failure ? `${name}: ${failure.failure}` : [])),
+    ];
   }
 
   /** The coordinator, unless its disk or its release keeps it from leading. */
@@ -274,6 +278,8 @@ export class ByConsensus {
     // Having been current without consensus counts only for the nodes that begin it.
     this.isCurrent &&= wasInForce || (committed.version === 1 && isSame(kept.record, copy.stamp()));
     this.taken = committed;
+    // Consensus has ended, perhaps long ago. The present record comes from the peers.
+    if (!wasInForce && !this.isInForce() && committed.leader !== this.replica.voter.id) return;
     this.stray =
       stray !== undefined && this.isInForce() && hasNews(stray.history, kept.history) ? stray : undefined;
     if (kept !== copy.kept) copy.replace(kept, nowMs);

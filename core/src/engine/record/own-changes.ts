@@ -35,7 +35,7 @@ export interface OwnChange {
   recorded?: Recorded | undefined;
 }
 
-export const HOW_TO_FIND_OUT =
+const HOW_TO_FIND_OUT =
   "it may still take effect, and `systole record` on a node with a quorum shows whether it has";
 
 export class OwnChanges {

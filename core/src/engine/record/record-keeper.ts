@@ -335,12 +335,21 @@ export class RecordKeeper {
   }
 
   private reportConflicts(): void {
-    const conflicts = Object.keys(this.copy.current.conflicts ?? {});
-    const settings = conflicts.filter((name) => !this.conflicts.includes(name));
-    this.conflicts = conflicts;
-    if (settings.length === 0) return;
-    const fields = { settings, advice: "`systole record` shows both versions, and how to choose" };
-    this.init.emit({ kind: "event", event: { name: "record.conflict", level: "warn", fields } });
+    const { conflicts = {}, version } = this.copy.current;
+    for (const [setting, { kept, other }] of Object.entries(conflicts)) {
+      if (this.conflicts.includes(setting)) continue;
+      const [lost, instead] = [other, kept].map(({ by }) => [`${setting} as ${by} has set it`]);
+      const fields = {
+        version,
+        by: kept.by,
+        from: kept.by,
+        lost,
+        instead,
+        advice: "`systole record` shows both, and how to choose",
+      };
+      this.init.emit({ kind: "event", event: { name: "record.replaced", level: "warn", fields } });
+    }
+    this.conflicts = Object.keys(conflicts);
   }
 
   private whyNot(): string {

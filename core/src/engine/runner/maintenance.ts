@@ -19,6 +19,11 @@ export class Maintenance {
     return this.isOn && !this.hadToStop;
   }
 
+  /** The group should run, and does, although this daemon has not started it. It is adopted, so that the groups that need it can start. */
+  findsRunning(): boolean {
+    return this.later?.wish === "run" && this.members.every(({ state }) => state === "started");
+  }
+
   doubtAll(): void {
     for (const { name } of this.members) this.doubted.add(name);
   }

@@ -95,7 +95,9 @@ export class Runner {
     const wasMaintained = this.isMaintained();
     if (wasMaintained && !(wish === "stop" && urgent && !["stopped", "unknown"].includes(this.state()))) {
       this.maintenance.later = { wish, urgent };
-      return;
+      if (this.wish === "run" || !this.maintenance.findsRunning()) return;
+      this.adopt();
+      return this.advance(nowMs);
     }
     if (wasMaintained) {
       this.maintenance.hadToStop = true;
@@ -107,7 +109,7 @@ export class Runner {
     if (wish === "stop") this.operation.cancel(["promote"]);
   }
 
-  /** An earlier daemon of this node has left the group running. Called before the first step. */
+  /** An earlier daemon of this node has left the group running. */
   adopt(unmonitored: readonly string[] = []): void {
     this.wish = "run";
     this.adoption.begin(unmonitored);

@@ -102,7 +102,6 @@ export const EVENT_NAMES: readonly string[] = [
   "sync.undone",
   "configuration.agreed",
   "record.changed",
-  "record.conflict",
   "record.recovered",
   "record.replaced",
   "record.voters",

@@ -9,6 +9,7 @@ interface Proposal {
   readonly era: number;
   readonly term: number;
   readonly version: number;
+  readonly voters: Voters | undefined;
   /** The proposals from which it is derived, and itself. */
   readonly value: string;
 }
@@ -46,7 +47,7 @@ export async function loadRules(flaws: Readonly<Record<string, string>> = {}): P
 export interface Bounds {
   readonly campaigns: number;
   readonly proposals: number;
-  /** One letter for each of a, b and c. The first are the voters at the beginning; a leader may change to any of the others. */
+  /** One letter for each of a, b and c; x is dead. The first are the voters at the beginning; a leader may change to any of the others. */
   readonly voters: readonly string[];
   /** What may happen once. The last two break the duties of the caller. */
   readonly fault?: "restart" | "lost disk" | "lost disk with the same id" | "report before the disk";
@@ -171,6 +172,8 @@ class Model {
       )
     )
       return "two proposals have one position";
+    if (proposals.some(({ voters = {} }) => "x" in voters))
+      return "the cluster depends on a voter that never answers";
     const isForgotten = (done: Proposal): boolean =>
       proposals.some((one) => this.rules.compare(one, done) > 0 && !one.value.startsWith(done.value));
     return state.committed.map(this.proposals.at).some(isForgotten)
