@@ -53,8 +53,17 @@ async function runCommands(applying: Name): Promise<void> {
     await systole(name, "attributes", "set", attribute, "done");
     confirmed.push(attribute);
   }
-  const edit = `# edit ${confirmed.length}\n`;
-  lab.node(applying).write([{ path: FILE, text: lab.node(applying).read(FILE) + edit }]);
+  const edit = `defaults: { failure-timeout: ${confirmed.length}m }\n`;
+  lab.node(applying).write([
+    {
+      path: FILE,
+      text:
+        lab
+          .node(applying)
+          .read(FILE)
+          .replace(/^defaults:.*\n/m, "") + edit,
+    },
+  ]);
   await systole(applying, "apply");
   for (const name of ALL) {
     const listed = await systole(name, "attributes", "list", "--json");
