@@ -190,7 +190,12 @@ export class ByConsensus {
   troubles(): readonly string[] {
     const { around } = this.init;
     const reports = this.replica.reports();
-    return Object.keys(this.replica.voter.accepted?.voters ?? {}).flatMap((id) => {
+    // A node without its state knows no voters yet.
+    if (this.replica.voter.accepted === undefined)
+      return this.replica.witnesses.all.flatMap(({ name, failure }) =>
+        failure ? `${name} fails (${failure.failure})` : [],
+      );
+    return Object.keys(this.replica.voter.accepted.voters).flatMap((id) => {
       const name = nameOfVoter(id);
       const witness = this.replica.witnesses.all.find((one) => one.name === name);
       const report = reports.find((one) => nameOfVoter(one.id) === name);
