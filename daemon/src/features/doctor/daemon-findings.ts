@@ -70,6 +70,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   },
   "record-conflict": { matters: "a change that was confirmed is not in force" },
   "alerts-not-delivered": { matters: "nobody hears of the next failure" },
+  "configuration-not-applied": { matters: "the edits have no effect, also after a reboot" },
   "update-stopped": { matters: "its node may be in standby, or half updated" },
   "files-not-copied": {
     matters: "after a failover the service may run with another configuration, certificate or content",
