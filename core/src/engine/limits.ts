@@ -145,6 +145,8 @@ export const RECORD_LIMITS = {
   witnessUrgentMs: 1000,
   witnessRetryMs: 15_000,
   witnessIdleMs: 600_000,
+  /** Bytes of a record whose only voter is a witness. A proposal that it could not store would block all later ones. */
+  witnessedBytes: 100_000,
   /** For merging: settings whose last change is remembered while a node is away, daemons that have written, and replaced configurations. */
   marks: 10_000,
   authors: 32,

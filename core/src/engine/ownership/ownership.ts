@@ -430,11 +430,11 @@ class GroupDecisions {
 
   /** No user reaches the group, or another node may run it already, or soon. The latter does not apply to a joining node, which hears no peer at first. */
   private isUrgent(group: GroupClaim, { self, active, standing, peers }: World): boolean {
-    // Maintenance protects the group where it is served, and not what is left of it on a former owner.
+    // Maintenance protects the group on its owner, and not what is left of it on a former owner.
     const owner = group.runner.isMaintained()
       ? peers.find(({ name }) => name === group.claim.owner)
       : undefined;
-    if (owner?.report?.groups.get(group.spec.key)?.state === "started") return true;
+    if (["started", "stopping"].includes(owner?.report?.groups.get(group.spec.key)?.state ?? "")) return true;
     if (group.isContested() || (active && !standing.serves) || group.isUnreachable()) return true;
     return this.init.director.newOwnerWaits(group, self);
   }

@@ -18,7 +18,7 @@ import { isReached, type World } from "../ownership/world.js";
 import { changedRecord } from "../record/change-record.js";
 import { RecordKeeper } from "../record/record-keeper.js";
 import { isAboutRecord } from "../record/record-messages.js";
-import { overfull } from "../record/record-size.js";
+import { overfull, tooLongForWitness } from "../record/record-size.js";
 import { isWrite } from "./confirmed-writes.js";
 import { Cooperation } from "./cooperation.js";
 import { withOperatorSettings } from "./operator-views.js";
@@ -282,7 +282,9 @@ export abstract class RecordStrategy {
     const next = changedRecord(record, judged);
     if (next === record) return judged;
     const obstacle =
-      overfull(record, next, this.olderNode) ?? (this.#owned && this.obstacleTo(judged, next, this.#owned));
+      overfull(record, next, this.olderNode) ??
+      (this.init.voting?.witnessRole === "only" ? tooLongForWitness(record, next) : undefined) ??
+      (this.#owned && this.obstacleTo(judged, next, this.#owned));
     return obstacle === undefined ? judged : { refused: obstacle };
   }
 }

@@ -188,6 +188,7 @@ export class ScoredDirector implements Director {
   settledVersion(): number {
     const { decided, world } = this;
     if (decided === undefined || world === undefined || this.init.elections.areUnderWay()) return 0;
+    if (world.peers.some((peer) => !isLive(peer) && isFading(peer, world))) return 0;
     const isSettled = [...decided.assigned].every(([key, assigned]) => {
       const group = this.find(key);
       if (assigned.leftAlone || !this.canChange(key, assigned, world)) return true;

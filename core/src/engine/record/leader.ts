@@ -88,7 +88,7 @@ export class Leader {
     const answers = this.answer(last.value, draft, nowMs);
     const value = {
       ...last.value,
-      kept: draft.kept,
+      kept: withoutFormerTexts(draft.kept),
       answers,
       rule: filesAgree ? this.init.rule : last.value.rule,
     };
@@ -193,4 +193,9 @@ export class Leader {
     ];
     this.dueMs = Math.min(...moments.filter((atMs) => atMs > nowMs));
   }
+}
+
+/** With consensus no two configurations must be merged, and a witness has little room. */
+function withoutFormerTexts(kept: KeptRecord): KeptRecord {
+  return kept.history.texts.length === 0 ? kept : { ...kept, history: { ...kept.history, texts: [] } };
 }

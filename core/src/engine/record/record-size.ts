@@ -1,6 +1,6 @@
 // Each part of the record has its own size limit, so that one part cannot use up the space of the others.
 import type { ClusterRecord } from "../../ports/index.js";
-import { PLACEMENT_LIMITS } from "../limits.js";
+import { PLACEMENT_LIMITS, RECORD_LIMITS } from "../limits.js";
 import { asciiJson } from "../read-json.js";
 import { settingTexts } from "./record-words.js";
 
@@ -53,4 +53,11 @@ export function tooLongFor(olderNode: string | undefined, configuration: string)
   const bytes = olderNode === undefined ? 0 : asciiJson(configuration).length;
   if (bytes <= most) return undefined;
   return `${olderNode} runs an older Systole, which takes a configuration of at most ${most} bytes, and this one has ${bytes}; upgrade that node first`;
+}
+
+/** Why a witness that is the only voter could not keep `next`. Undefined: it can. */
+export function tooLongForWitness(before: ClusterRecord, next: ClusterRecord): string | undefined {
+  const [{ witnessedBytes: most }, bytes] = [RECORD_LIMITS, asciiJson(next).length];
+  if (bytes <= most || bytes <= asciiJson(before).length) return undefined;
+  return `the cluster record would have ${bytes} bytes, and its only voter keeps ${most}; shorten the configuration, or delete attributes`;
 }

@@ -116,6 +116,13 @@ describe("with a majority", () => {
     expect(cluster.operations.filter((one) => one.includes(" start "))).toEqual(["bravo start web"]);
   });
 
+  it("a change for which the only voter has no room is refused, and blocks no other", () => {
+    const cluster = new Cluster("etcd", 2);
+    const text = `${cluster.files.get("alpha")}# ${"x".repeat(100_000)}`;
+    expect(cluster.asked("alpha", { kind: "configuration", text })).toBe("not done");
+    expect(cluster.asked("alpha", set("new"))).toBe("done");
+  });
+
   it("a second machine cannot join under the name of a member", () => {
     const cluster = new Cluster("init", 3);
     const join = (key: string) =>
