@@ -296,6 +296,8 @@ class HeartbeatMembership implements MembershipMachine {
   }
 
   private expelled(from: string): void {
+    // Such a node serves nothing, and may be about to be added again.
+    if (this.init.awaitsPeers === true && this.roster.own.state !== "active") return this.joining.refused();
     this.troubles.note(
       "expelled",
       `${from} says that this node was deleted from the cluster (hb_addnode brings it back)`,
@@ -339,6 +341,7 @@ class HeartbeatMembership implements MembershipMachine {
 class Joining {
   private askAtMs: number | undefined;
   private answered = false;
+  private wasRefused = false;
 
   constructor(private readonly outbox: Outbox) {}
 
@@ -346,10 +349,10 @@ class Joining {
   advance(nodes: readonly NodeRecord[], now: Instant): boolean {
     if (!nodes.every((node) => node.isSettled())) return false;
     const peer = nodes.find((node) => node.kind === "normal" && node.isLive());
-    if (peer === undefined || this.answered) return true;
+    if ((peer === undefined && !this.wasRefused) || this.answered) return true;
     if (this.askAtMs === undefined || now.nowMs >= this.askAtMs) {
       this.askAtMs = now.nowMs + LIMITS.nodeListRetryMs;
-      this.outbox.send(textMessage({ t: "reqnodes" }), now, peer.name);
+      if (peer !== undefined) this.outbox.send(textMessage({ t: "reqnodes" }), now, peer.name);
     }
     return false;
   }
@@ -361,6 +364,11 @@ class Joining {
   /** A question is pending. */
   isAsking(): boolean {
     return this.askAtMs !== undefined && !this.answered;
+  }
+
+  /** A peer has deleted this node. Only a list that has it again lets it become active. */
+  refused(): void {
+    this.wasRefused = true;
   }
 
   /** A peer has sent the list of nodes. */
