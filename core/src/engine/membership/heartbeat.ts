@@ -255,6 +255,7 @@ class HeartbeatMembership implements MembershipMachine {
         if (verdict.unnoticed) this.change(node, "dead", node.released ? "stopped" : "restarted");
         node.returnReason = node.generation === 0 ? "started" : "restarted";
         node.begin(generation);
+        this.troubles.end(`foreign ${node.name}`);
         // The restarted node does not know this one yet, and ignores all other messages until it has received a status.
         this.pulse.sendStatus(now);
         return true;

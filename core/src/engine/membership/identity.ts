@@ -82,6 +82,10 @@ export class Problems {
     for (const [key, { atMs }] of this.seen) if (nowMs - atMs > LIMITS.troubleMs) this.seen.delete(key);
   }
 
+  end(key: string): void {
+    this.seen.delete(key);
+  }
+
   list(): readonly string[] {
     return [...this.seen.values()].map(({ sentence }) => sentence);
   }

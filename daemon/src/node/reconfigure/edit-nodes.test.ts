@@ -136,7 +136,7 @@ it("deletes nodes without a majority only by force, and does not advise that", a
 it("refuses to delete a node while another node is down, and refuses to delete this node", async () => {
   nodes({ master: "active", cluster1: "active", third: "dead" });
   const { reason } = await edit({ edit: { kind: "delete", nodes: ["cluster1"] }, stop: true });
-  expect(reason).toMatch(/needs third, which is not heard/);
+  expect(reason).toMatch(/not heard \(third\)/);
   expect(sent).toEqual([]);
   expect((await edit({ edit: { kind: "delete", nodes: ["master"] }, stop: true })).reason).toContain(
     "this node",

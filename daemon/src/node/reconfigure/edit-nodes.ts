@@ -143,10 +143,12 @@ export class NodeEdits {
       if (!answer.ok || unknown.length === names.length) return answer;
     }
     const gone = names.filter((name) => all.includes(name));
+    const running = this.heard(gone);
+    if (running.length > 0 && request.stop !== true)
+      return { ok: false, reason: `${running[0]} is not dead; stop it first` };
     const needed = await this.whyNeeded(gone);
     if (needed !== undefined) return { ok: false, reason: needed };
     // Running nodes go one at a time, so that the others never lose their majority.
-    const running = this.heard(gone);
     const [first = [], ...others] = [
       gone.filter((name) => !running.includes(name)),
       ...running.map((name) => [name]),
@@ -170,7 +172,7 @@ export class NodeEdits {
     const { policy } = handle.status();
     const isShared = agreement.isWhole && gone.some((name) => configuration.model.nodes.includes(name));
     const isRecorded = isShared || gone.some((name) => Object.hasOwn(policy.record?.members ?? {}, name));
-    const running = request.stop === true ? this.heard(gone) : [];
+    const running = this.heard(gone);
     const refusal =
       (policy.record !== undefined && request.force !== true ? await this.whyNoLeader(signal) : undefined) ??
       this.whyTooFew(gone, isShared);
@@ -198,7 +200,7 @@ export class NodeEdits {
     members: MemberChange | undefined,
     signal: AbortSignal,
   ): Promise<Answer> {
-    const isDecided = members !== undefined && this.heard(nodes).length === 0;
+    const isDecided = members !== undefined;
     if (isDecided) {
       const change = { kind: "members", members: { ...members, delete: nodes } } as const;
       const recorded = await this.record(change, signal);
@@ -263,7 +265,7 @@ export class NodeEdits {
     const isMajority = 2 * (all.length - gone.length - absent.length) > all.length;
     if (absent.length === 0 || (isShared && isMajority && status.policy.agreement?.by === "consensus"))
       return undefined;
-    return `nothing was changed: this needs ${absent.join(", ")}, which is not heard; start it, or restore the connection`;
+    return `nothing was changed: this needs nodes that are not heard (${absent.join(", ")}); start them, or restore the connection`;
   }
 
   private async agreeOn(nodes: ListedNodes, members: MemberChange, signal: AbortSignal): Promise<Answer> {
