@@ -8,6 +8,7 @@ import {
   stat,
   truncate,
   symlink,
+  utimes,
   writeFile,
   mkdir,
 } from "node:fs/promises";
@@ -37,6 +38,17 @@ describe("FileStore", () => {
     expect(await stored()).toBeUndefined();
     await store.remove("generation");
     expect(await readdir(root)).toEqual([]);
+  });
+
+  test.each([
+    ["untouched", false, async () => undefined],
+    ["damaged", true, (path: string) => truncate(path, 5)],
+    ["restored with its old time", true, (path: string) => utimes(path, 1000, 1000)],
+  ])("tells whether a value that is %s may be outdated", async (_, isOutdated, change) => {
+    for (const value of ["1", "2"]) await store.write("generation", bytes(value));
+    await change(join(directory, "generation"));
+    await stored();
+    expect(store.isOutdated("generation")).toBe(isOutdated);
   });
 
   test("does not write through a link in place of its temporary file", async () => {

@@ -344,7 +344,11 @@ class Joining {
 
   /** Whether this node may become active now. Until then it asks a peer for the list of nodes. */
   advance(nodes: readonly NodeRecord[], now: Instant): boolean {
-    if (!nodes.every((node) => node.isSettled())) return false;
+    if (!nodes.every((node) => node.isSettled())) {
+      // A node was added after the question, which is not repeated meanwhile.
+      if (now.nowMs >= this.deadline()) this.askAtMs = undefined;
+      return false;
+    }
     const peer = nodes.find((node) => node.kind === "normal" && node.isLive());
     if (peer === undefined || this.answered) return true;
     if (this.askAtMs === undefined || now.nowMs >= this.askAtMs) {

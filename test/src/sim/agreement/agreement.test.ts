@@ -1,6 +1,7 @@
 import type { RecordChange } from "@systole/core/ports";
 import { describe, expect, it } from "vitest";
 import { DEAD_MS, JoinedCluster, MACHINES } from "./joined-cluster.js";
+import { agreementLife } from "./life.js";
 import { isLinearizable } from "./linearizable.js";
 
 const set = (value: string, name = "fact"): RecordChange => ({ kind: "cluster-attribute", name, value });
@@ -186,4 +187,8 @@ it("the test of linearizability refuses a stale read, and lets an unknown write 
   expect(isLinearizable([{ ...unknown, endMs: 1 }, read("old", 2)], "old")).toBe(false);
   expect(isLinearizable([unknown, read("old", 2), read("new", 4)], "old")).toBe(true);
   expect(isLinearizable([unknown, read("new", 2), read("old", 4)], "old")).toBe(false);
+});
+
+it("a starting node that learns of a new member does not spin", () => {
+  expect(agreementLife(485).complaints).toEqual([]);
 });

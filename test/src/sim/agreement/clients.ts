@@ -1,7 +1,8 @@
 // Operators and plugins that give random commands, note the answers, and judge the cluster by them alone.
 import type { ClusterRecord, RecordChange } from "@systole/core/ports";
 import type { Complaints, Observer, Random, SimNode } from "@systole/sim";
-import { type JoinedCluster, settingsIn, textOf } from "./joined-cluster.js";
+import { mergeConfigurations } from "../../../../daemon/dist/node/reconfigure/merge-configurations.js";
+import type { JoinedCluster } from "./joined-cluster.js";
 import { type Access, isLinearizable } from "./linearizable.js";
 
 const REGISTERS = {
@@ -24,6 +25,7 @@ interface Command extends Omit<Access, "endMs"> {
 
 export class Clients implements Observer {
   private readonly commands = new Map<number, Command>();
+  private readonly opened = new Map<string, string>();
   private readonly first: ClusterRecord;
   /** False from the moment when the cluster may be without consensus. */
   expectsConsensus: boolean;
@@ -92,10 +94,12 @@ export class Clients implements Observer {
     if (kind === "apply") this.apply(node, name);
   }
 
+  /** The operator has edited the file as it was at the last apply on that node, and the daemon merges it. */
   private apply(node: string, group: string): void {
     const base = this.cluster.files.get(node) ?? "";
-    const { nodes, groups } = settingsIn(base);
-    const text = textOf({ nodes, groups: [...groups, group] });
+    const opened = this.opened.get(node) ?? this.first.configuration ?? "";
+    this.opened.set(node, base);
+    const { text } = mergeConfigurations({ base: opened, ours: `${opened}  ${group}: {}\n`, theirs: base });
     // An apply ends a conflict about the configuration, and so is an operator's choice.
     if (this.cluster.record(node).conflicts !== undefined) return;
     const isIn = ({ configuration, conflicts }: ClusterRecord): boolean =>
