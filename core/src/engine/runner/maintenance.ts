@@ -24,6 +24,12 @@ export class Maintenance {
     return this.later?.wish === "run" && this.members.every(({ state }) => state === "started");
   }
 
+  takeLater(): Maintenance["later"] {
+    const { later } = this;
+    this.later = undefined;
+    return later;
+  }
+
   doubtAll(): void {
     for (const { name } of this.members) this.doubted.add(name);
   }

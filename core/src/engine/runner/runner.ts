@@ -161,8 +161,7 @@ export class Runner {
     this.retryAtMs = undefined;
     // The failed resource may have been repaired during maintenance.
     if (this.recovery.underWay()) this.recovery.allStopped();
-    const { later } = this.maintenance;
-    this.maintenance.later = undefined;
+    const later = this.maintenance.takeLater();
     if (later !== undefined) this.changeWish(later.wish, nowMs, later.urgent);
     this.advance(nowMs);
   }

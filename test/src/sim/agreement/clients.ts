@@ -25,7 +25,7 @@ interface Command extends Omit<Access, "endMs"> {
 
 export class Clients implements Observer {
   private readonly commands = new Map<number, Command>();
-  private readonly opened = new Map<string, string>();
+  private readonly buffers = new Map<string, string>();
   private readonly first: ClusterRecord;
   /** False from the moment when the cluster may be without consensus. */
   expectsConsensus: boolean;
@@ -97,8 +97,8 @@ export class Clients implements Observer {
   /** The operator has edited the file as it was at the last apply on that node, and the daemon merges it. */
   private apply(node: string, group: string): void {
     const base = this.cluster.files.get(node) ?? "";
-    const opened = this.opened.get(node) ?? this.first.configuration ?? "";
-    this.opened.set(node, base);
+    const opened = this.buffers.get(node) ?? this.first.configuration ?? "";
+    this.buffers.set(node, base);
     const { text } = mergeConfigurations({ base: opened, ours: `${opened}  ${group}: {}\n`, theirs: base });
     // An apply ends a conflict about the configuration, and so is an operator's choice.
     if (this.cluster.record(node).conflicts !== undefined) return;
