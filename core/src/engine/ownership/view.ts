@@ -30,10 +30,18 @@ export function viewOf(
     ({ waiting: why, claim, elsewhere }) =>
       why !== undefined && (claim.owner !== undefined || elsewhere.answer?.held !== undefined),
   );
+  const held = groups.find(
+    (group) =>
+      isMaintained(group) && group.claim.owner !== undefined && holder(group, reports, world) === undefined,
+  );
+  const calm =
+    held === undefined
+      ? "every group is where it should be"
+      : `${held.spec.key} waits for the end of the maintenance to start on ${held.claim.owner}`;
   const rest = !world.standing.serves
     ? world.standing.why
     : waiting === undefined
-      ? "every group is where it should be"
+      ? calm
       : `${waiting.spec.key}: ${waiting.waiting?.text}`;
   const deaf = world.peers.filter((peer) => isLive(peer) && (peer.deafFromMs ?? Infinity) <= world.nowMs);
   return {
@@ -71,19 +79,22 @@ function firstUnrest(
     const next = group.invites() ?? invitedBy(world.peers, key);
     if (next !== undefined) return `${key}: ${preparing(next).text}`;
     if (group.conflict !== undefined) return `${key}: two nodes run it, and one of them is about to stop it`;
-    if (moving(here)) return `${key} is ${here} on ${world.self}${noted(group.runner.note())}`;
+    // Maintenance keeps a group as it is, so there is nothing to wait for.
+    const heldOn = isMaintained(group) ? group.claim.owner : undefined;
+    if (moving(here, heldOn === world.self))
+      return `${key} is ${here} on ${world.self}${noted(group.runner.note())}`;
     for (const peer of world.peers.filter(isLive)) {
       const reported = reports.get(peer.name)?.groups.get(key);
       if (reported === undefined) return `${peer.name} has not reported its groups yet`;
-      if (moving(reported.state))
+      if (moving(reported.state, heldOn === peer.name))
         return `${key} is ${reported.state} on ${peer.name}${noted(reported.reason)}`;
       if (!isAlone(peer) && !sameClaim(reported.claim, group.claim))
         return `${key}: ${peer.name} has not confirmed the new owner yet`;
     }
     const runs = stateOn(group.claim.owner, group, reports, world);
     const hasFailed = reports.get(group.claim.owner ?? "")?.groups.get(key)?.failed === true;
-    if (runs !== "started" && group.waiting === undefined && !hasFailed)
-      return `${key} ${isMaintained(group) ? "waits for the end of the maintenance" : "is about"} to start on ${group.claim.owner}`;
+    if (runs !== "started" && group.waiting === undefined && !hasFailed && !isMaintained(group))
+      return `${key} is about to start on ${group.claim.owner}`;
   }
   return undefined;
 }
@@ -96,8 +107,8 @@ function noted(reason: string | undefined): string {
   return reason === undefined ? "" : `: ${reason}`;
 }
 
-function moving(state: RunState): boolean {
-  return state === "starting" || state === "stopping" || state === "unknown";
+function moving(state: RunState, isHeld: boolean): boolean {
+  return state === "unknown" || (!isHeld && (state === "starting" || state === "stopping"));
 }
 
 function stateOn(node: string | undefined, group: GroupClaim, reports: Reports, world: World): RunState {

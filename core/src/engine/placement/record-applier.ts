@@ -51,10 +51,10 @@ export class RecordApplier {
   /** Called once in each step. */
   step(record: ClusterRecord, groups: readonly GroupClaim[], nowMs: number): void {
     const { maintenance, modes } = record;
-    const all = maintenance === "cluster" || modes[this.self] === "maintenance";
     for (const { spec, runner } of groups) {
-      const isOn = !this.isLeaving && (all || maintenance.includes(spec.copyOf ?? spec.key));
-      runner.setMaintenance(isOn && promotedBy(spec.key) === undefined, nowMs);
+      const ofGroup = maintenance === "cluster" || maintenance.includes(spec.copyOf ?? spec.key);
+      const isOn = !this.isLeaving && (ofGroup || modes[this.self] === "maintenance");
+      runner.setMaintenance(isOn && promotedBy(spec.key) === undefined, nowMs, !ofGroup);
     }
     for (const node of this.deleted ?? [])
       for (const change of removalsOf(node, record)) this.keeper.change(change, nowMs);

@@ -48,8 +48,9 @@ describe("during maintenance", () => {
     expect(watched.runner.resources().every(({ failures }) => failures === undefined)).toBe(true);
   });
 
-  it("a group stops when another node may start it, and is started again when it may run here", () => {
+  it("a group stops when another node may start it, and is started again if only the node is in maintenance", () => {
     const group = leftAlone();
+    group.runner.setMaintenance(true, 0, true);
     group.runner.want("stop", 0, true);
     expect(deeds(group.settle())).toEqual([
       "demote base",

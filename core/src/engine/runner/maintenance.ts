@@ -1,4 +1,5 @@
 // Maintenance of one group on this node: nothing is started or stopped, and requests are kept until it ends.
+import type { RunState } from "../../ports/index.js";
 import type { Member } from "./member.js";
 import { firstOf, isUnknown, lastOf, type NextStep, stepOf } from "./operation.js";
 
@@ -6,8 +7,10 @@ export type Wish = "run" | "stop";
 
 export class Maintenance {
   isOn = false;
-  /** The group had to stop although it is in maintenance. It is treated as if it were not, until it has been started here again. */
+  /** The group had to stop although it is in maintenance. It is treated as if it were not, until it has stopped, or has resumed. */
   hadToStop = false;
+  /** Only the node is in maintenance, so a group that had to stop may start again. Otherwise an operator may be working on its data. */
+  resumes = false;
   /** The last request during maintenance, which is carried out when maintenance ends. */
   later: { readonly wish: Wish; readonly urgent: boolean } | undefined;
   /** Resources that may have been started or stopped by hand: their status is checked before anything else is done. */
@@ -21,7 +24,19 @@ export class Maintenance {
 
   /** The group should run, and does, although this daemon has not started it. It is adopted, so that the groups that need it can start. */
   findsRunning(): boolean {
-    return this.later?.wish === "run" && this.members.every(({ state }) => state === "started");
+    return (
+      this.applies() && this.later?.wish === "run" && this.members.every(({ state }) => state === "started")
+    );
+  }
+
+  /** Whether the request must wait for the end of the maintenance. */
+  defers(wish: Wish, urgent: boolean, state: RunState): boolean {
+    if (this.hadToStop) return wish === "run" && !this.resumes;
+    return this.isOn && !(wish === "stop" && urgent && state !== "stopped" && state !== "unknown");
+  }
+
+  noteState(state: RunState): void {
+    if (state === (this.resumes ? "started" : "stopped")) this.hadToStop = false;
   }
 
   takeLater(): Maintenance["later"] {

@@ -93,15 +93,15 @@ export class Runner {
   want(wish: Wish, nowMs: number, urgent = false): void {
     if (wish === "stop") this.promotion.forgetWish();
     const wasMaintained = this.isMaintained();
-    if (wasMaintained && !(wish === "stop" && urgent && !["stopped", "unknown"].includes(this.state()))) {
+    if (this.maintenance.isOn && this.maintenance.defers(wish, urgent, this.state())) {
       this.maintenance.later = { wish, urgent };
       if (this.wish === "run" || !this.maintenance.findsRunning()) return;
       this.adopt();
       return this.advance(nowMs);
     }
+    this.maintenance.later = undefined;
     if (wasMaintained) {
       this.maintenance.hadToStop = true;
-      this.maintenance.later = undefined;
       this.retryAtMs = undefined;
     }
     this.changeWish(wish, nowMs, urgent);
@@ -151,7 +151,8 @@ export class Runner {
    * Begins or ends maintenance. During maintenance nothing is started or stopped, and the result of a status has no effect; a running operation ends
    * normally. Afterwards the status of each resource is checked first: one that was stopped by hand has not failed, and is started again.
    */
-  setMaintenance(on: boolean, nowMs: number): void {
+  setMaintenance(on: boolean, nowMs: number, resumes = false): void {
+    this.maintenance.resumes = resumes;
     if (on === this.maintenance.isOn) return;
     this.maintenance.isOn = on;
     this.maintenance.hadToStop = false;
@@ -364,8 +365,7 @@ export class Runner {
   }
 
   private advance(nowMs: number): void {
-    if (this.maintenance.hadToStop && this.wanted() === "run" && this.state() === "started")
-      this.maintenance.hadToStop = false;
+    if (this.maintenance.hadToStop) this.maintenance.noteState(this.state());
     if (this.operation.isRunning()) return;
     this.hasStopFailed = false;
     const check = this.adoption.next() ?? (this.isMaintained() ? this.maintenance.nextStep() : undefined);

@@ -110,6 +110,8 @@ export const PARTITIONS: readonly SimClass[] = [
     name: "Bandwidth",
     of: "heartbeat",
     perform: (cts) => {
+      // A new cluster first elects the leader of its record.
+      cts.pause(COUNTED_MS);
       const before = cts.cluster.network.carried;
       cts.pause(COUNTED_MS);
       const count = cts.names.length;

@@ -131,17 +131,17 @@ describe("a node that is cut off from its peers during a maintenance", () => {
     expect(whereabouts(cluster, "web", "mail")).toEqual({ web: "charlie", mail: "bravo" });
   });
 
-  it("of a group: it stops the group, starts it again after the heal, and then leaves it as it is", () => {
+  it("of a group: it stops the group, which an operator may be working on, and starts it only after the maintenance", () => {
     record({ kind: "maintenance", group: "web", on: true });
     cluster.isolate("alpha");
     apart(5000);
     expect(whereabouts(cluster, "web")).toEqual({ web: "" });
     cluster.heal();
     apart(5000);
-    expect(whereabouts(cluster, "web")).toEqual({ web: "alpha" });
-    cluster.crash("alpha", "web");
-    cluster.run(5000);
     expect(whereabouts(cluster, "web")).toEqual({ web: "" });
+    record({ kind: "mode", node: "charlie", mode: "standby" });
+    record({ kind: "maintenance", on: false });
+    expect(whereabouts(cluster, "web")).toEqual({ web: "alpha" });
   });
 
   it("of a group that ends during the cut: another node takes the group over", () => {
