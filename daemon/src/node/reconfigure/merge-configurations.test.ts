@@ -117,3 +117,14 @@ describe("an operator's file, after another has added a group", () => {
     expect(conflicts.join()).not.toContain("Hunter22");
   });
 });
+
+it("finds a conflict if both sides have renamed one group", () => {
+  const named = (name: string) => `groups:\n  web: {}\n  ${name}: { resources: [mail] }\n`;
+  const { text, conflicts } = mergeConfigurations({
+    base: named("old"),
+    ours: named("one"),
+    theirs: named("two"),
+  });
+  expect(conflicts.map(({ path }) => path.join("."))).toEqual(["groups.one", "groups.two"]);
+  expect(text).toBe(named("one"));
+});

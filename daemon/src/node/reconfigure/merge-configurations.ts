@@ -81,14 +81,32 @@ function mergeValues(base: unknown, sides: Difference, conflicts: Difference[]):
   const { path, ours, theirs } = sides;
   if (isSameData(base, theirs) || isSameData(ours, theirs)) return ours;
   if (isSameData(base, ours)) return theirs;
-  const entries = partsOf(sides)?.map((part) => [
+  const parts = partsOf(sides);
+  const rivals = path.length === 1 ? rivalSuccessors(base, parts ?? []) : [];
+  conflicts.push(...rivals);
+  const entries = parts?.map((part) => [
     part.path.at(-1),
-    mergeValues(valueAt(base, part.path.slice(-1)), part, conflicts),
+    rivals.includes(part) ? part.ours : mergeValues(valueAt(base, part.path.slice(-1)), part, conflicts),
   ]);
   if (entries !== undefined) return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
   const items = path.length === 1 ? mergeItems(base ?? [], ours ?? [], theirs ?? []) : undefined;
   if (items === undefined) conflicts.push(sides);
   return items ?? ours;
+}
+
+/** If both sides have removed one entry and added different ones, each may have renamed it. Keeping both would run it twice. */
+function rivalSuccessors(base: unknown, parts: readonly Difference[]): readonly Difference[] {
+  const [before, left] = [
+    new Set(isMapping(base) ? Object.keys(base) : []),
+    new Set(parts.map(({ path }) => path.at(-1))),
+  ];
+  if ([...before].every((key) => left.has(key))) return [];
+  const added = parts.filter(({ path }) => !before.has(path.at(-1) ?? ""));
+  const [byUs, byThem] = [
+    added.filter(({ theirs }) => theirs === undefined),
+    added.filter(({ ours }) => ours === undefined),
+  ];
+  return byUs.length > 0 && byThem.length > 0 ? [...byUs, ...byThem] : [];
 }
 
 /** Undefined: these are no lists, or both sides may have changed the same item. */
