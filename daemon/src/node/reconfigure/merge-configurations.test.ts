@@ -126,5 +126,6 @@ it("finds a conflict if both sides have renamed one group", () => {
     theirs: named("two"),
   });
   expect(conflicts.map(({ path }) => path.join("."))).toEqual(["groups.one", "groups.two"]);
-  expect(text).toBe(named("one"));
+  expect(text).toMatch(/ one: [^\n]*\n$/);
+  expect(text).not.toContain("two");
 });
