@@ -96,7 +96,7 @@ class Policy implements PolicyMachine {
     this.watchdog = WatchdogFencing.of(init, () => this.fencing);
     const watchdog = this.watchdog && { verdicts: this.watchdog.verdicts, isOnlyWay: !given.fencing };
     this.fencing = new FencingCases({ self, configured, watchdog, rules, nextId, emit });
-    this.isolation = isolationOf(configuration, this.placement.members, nextId, emit, this.watchdog?.lease);
+    this.isolation = isolationOf(configuration, this.placement, nextId, emit, this.watchdog?.lease);
     const { director } = this.placement;
     this.restarts = new Restarts({
       groups: configuration.groups,

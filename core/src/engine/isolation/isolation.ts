@@ -25,11 +25,17 @@ export interface Standing {
   readonly missing: readonly string[];
 }
 
+export interface RecordFacts {
+  /** The members in the cluster record, whose votes count in place of those of the configured nodes. Undefined: it has none. */
+  members(): readonly string[] | undefined;
+  /** This node could start nothing with a witness's lease, and so leaves it to the other side. */
+  abstains(): boolean;
+}
+
 export interface IsolationInit {
   readonly self: string;
   readonly nodes: readonly string[];
-  /** The members in the cluster record. Their votes count in place of those of `nodes`. */
-  readonly members?: () => readonly string[] | undefined;
+  readonly record?: RecordFacts;
   readonly isolation: IsolationPolicy;
   readonly keepaliveMs: number;
   /** Undefined: isolation is not judged, and nothing is restricted. */
@@ -66,7 +72,7 @@ export class IsolationWatch {
   constructor(private readonly init: IsolationInit) {
     const { self, nextId, emit, deadMs = 0 } = init;
     const nodes = (): readonly string[] =>
-      (init.members?.() ?? init.nodes).filter((name) => name !== this.newcomer);
+      (init.record?.members() ?? init.nodes).filter((name) => name !== this.newcomer);
     this.patience = patienceOf(init.keepaliveMs, deadMs, init.quorum);
     const answerWithinMs = this.patience.silentAfterMs - this.patience.askAfterMs;
     const isCutOff = (): boolean => this.cutOff;
@@ -139,7 +145,8 @@ export class IsolationWatch {
       this.newcomer = undefined;
     const counted = nodes.filter(({ name }) => name !== this.newcomer);
     const seen = observe(this.init.lease?.counted(counted) ?? counted, ears, this.patience, watched, nowMs);
-    this.poll?.tick(seen.doubtful, seen.certain, watched.idle, nowMs);
+    const abstains = watched.idle && this.init.record?.abstains() === true;
+    this.poll?.tick(seen.doubtful && !abstains, seen.certain, watched.idle, nowMs);
     const quorum = this.verdict(seen, nowMs);
     this.grantedSinceMs = quorum === "granted" ? (this.grantedSinceMs ?? nowMs) : undefined;
     const situation: Situation = {
@@ -242,7 +249,7 @@ function returnAfterMs(keepaliveMs: number, deadMs: number): number {
 /** Creates the watch from the settings of the policy. */
 export function isolationOf(
   policy: PolicyInit,
-  members: () => readonly string[] | undefined,
+  record: RecordFacts,
   nextId: () => number,
   emit: (output: PolicyOutput) => void,
   lease?: Lease,
@@ -251,7 +258,7 @@ export function isolationOf(
   return new IsolationWatch({
     self,
     nodes,
-    members,
+    record,
     isolation,
     keepaliveMs,
     deadMs,

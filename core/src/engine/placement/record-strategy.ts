@@ -93,10 +93,14 @@ export abstract class RecordStrategy {
     return this.keeper.record();
   }
 
-  readonly members = (): readonly string[] | undefined => {
+  members(): readonly string[] | undefined {
     const { members } = this.keeper.record();
     return members && Object.keys(members);
-  };
+  }
+
+  abstains(): boolean {
+    return this.keeper.cannotCatchUp();
+  }
 
   /** This node may lack confirmed changes, so it must decide nothing. */
   protected lacksRecord({ peers, standing }: World): boolean {

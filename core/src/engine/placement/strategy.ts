@@ -11,6 +11,7 @@ import type {
   PolicyInput,
   PolicyView,
 } from "../../ports/index.js";
+import type { RecordFacts } from "../isolation/isolation.js";
 import type { GroupClaim, GroupFacts, NextClaim } from "../ownership/group-claim.js";
 import type { HandoverTerms } from "../ownership/planned-change.js";
 import type { World } from "../ownership/world.js";
@@ -56,7 +57,7 @@ export interface Owned {
   readonly heartbeat: string | undefined;
 }
 
-export interface PlacementStrategy {
+export interface PlacementStrategy extends RecordFacts {
   readonly director: Director;
   /** Whether the node may use heartbeat's protocol while a peer runs heartbeat. */
   readonly speaksR1: boolean;
@@ -83,8 +84,6 @@ export interface PlacementStrategy {
   persisted(): Readonly<Record<string, unknown>>;
   /** For the `state.persist` that saves it. */
   receipt(): unknown;
-  /** The members in the cluster record. Undefined: it has none. */
-  readonly members: () => readonly string[] | undefined;
   /** What placement leaves to the next daemon of this node, which gets it in `adopt`. Undefined: nothing. */
   left(): unknown;
   adopt(left: unknown): void;

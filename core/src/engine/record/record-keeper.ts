@@ -115,6 +115,17 @@ export class RecordKeeper {
     return this.consensus.mustCatchUp();
   }
 
+  /** A witness answers, and that is not enough to catch up. */
+  cannotCatchUp(): boolean {
+    const { consensus, around, nowMs, stalledAtMs } = this;
+    return (
+      nowMs >= stalledAtMs &&
+      !around.situation.isApart &&
+      consensus.mustCatchUp() &&
+      consensus.replica.witnesses.reports().length > 0
+    );
+  }
+
   /** Published in every status message, like `status`. */
   stamp(): RecordStamp {
     return this.copy.stamp();
@@ -214,7 +225,8 @@ export class RecordKeeper {
     if (!consensus.isInForce())
       merging.step(consensus.hasBegun() ? undefined : this.writer(), this.filesAgree(), nowMs);
     consensus.act(this.filesAgree(), nowMs);
-    const lacksWriter = around.situation.isActive && this.writer() === undefined;
+    const lacksDisk = disk.isFailing(nowMs) && around.reached().every(({ status }) => status?.isFailing);
+    const lacksWriter = around.situation.isActive && (this.writer() === undefined || lacksDisk);
     const next = own.next();
     own.conclude(
       (recorded) => this.isDurable(recorded),

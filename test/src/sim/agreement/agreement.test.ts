@@ -117,6 +117,19 @@ describe("with a majority", () => {
     expect(cluster.operations.filter((one) => one.includes(" start "))).toEqual(["bravo start web"]);
   });
 
+  it("a node without its state leaves the lease to the node that can use it", () => {
+    const cluster = new Cluster("witness", 2);
+    cluster.lose("alpha", "bravo");
+    cluster.cut("alpha", "bravo");
+    cluster.boot(["alpha"], { empty: true });
+    cluster.boot(["bravo"]);
+    cluster.settle();
+    expect(cluster.holders("web")).toEqual(["bravo"]);
+    cluster.heal();
+    cluster.settle();
+    expect(cluster.asked("alpha", set("new"))).toBe("done");
+  });
+
   it("a change for which the only voter has no room is refused, and blocks no other", () => {
     const cluster = new Cluster("etcd", 2);
     const text = `${cluster.files.get("alpha")}# ${"x".repeat(100_000)}`;
