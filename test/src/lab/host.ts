@@ -104,8 +104,8 @@ export class Host {
   }
 
   /** Like `run`, but throws LabError with the program's message when it fails. Returns its output. */
-  async must(argv: readonly string[], input = ""): Promise<string> {
-    return this.check(argv, await this.run(argv, input));
+  async must(argv: readonly string[], input = "", timeoutMs = COMMAND_TIMEOUT_MS): Promise<string> {
+    return this.check(argv, await this.run(argv, input, timeoutMs));
   }
 
   private check(argv: readonly string[], result: CommandResult): string {

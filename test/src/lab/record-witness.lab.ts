@@ -1,5 +1,5 @@
 // The record of two nodes that `init` and `join` have made: alone they merge their changes, and with a witness they forget none.
-import { readFileSync, rmSync } from "node:fs";
+import { readFileSync, rmSync, utimesSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { LabWitness, resultOf } from "./cluster-commands.js";
 import { CLIENT } from "./cluster-files.js";
@@ -82,6 +82,18 @@ describeInLab("the record of two nodes", () => {
 
   it("gives a returning node the write that its lost peer has confirmed", LONG, async () => {
     expect(await passThroughWitness("alpha", "bravo", "only-alpha")).toBe("only-alpha");
+  });
+
+  it("takes a node that was restored from a backup for a new voter", LONG, async () => {
+    const state = "/var/lib/systole/policy";
+    const voter = () => /"id":"(bravo[^"]+)"/.exec(lab.node("bravo").read(state))?.[1] ?? "none";
+    const before = voter();
+    await lab.cutPower("bravo");
+    utimesSync(lab.node("bravo").outside(state), 1000, 1000);
+    await lab.restorePower("bravo");
+    await untilHealthy();
+    expect(voter()).not.toBe(before);
+    await expect.poll(() => readFileSync(witness.registerFile, "utf8"), PATIENTLY).toContain(voter());
   });
 
   it("cannot be read at the witness", async () => {

@@ -14,6 +14,8 @@ const ADDRESS = "10.10.180.220";
 const FILE = "/etc/ha.d/systole.yaml";
 /** A link to the launcher, which an upgrade replaces. */
 const INSTALLED = "/var/log/systole";
+/** A join or an apply starts programs on every node, which takes long on a busy machine. */
+const COMMAND_MS = 90_000;
 
 let released: string;
 let lab: PlacementLab<Name>;
@@ -21,7 +23,7 @@ let lab: PlacementLab<Name>;
 let confirmed: string[];
 
 const systole = (name: Name, ...args: readonly string[]): Promise<string> =>
-  lab.node(name).host.must([process.execPath, INSTALLED, ...args]);
+  lab.node(name).host.must([process.execPath, INSTALLED, ...args], "", COMMAND_MS);
 
 function install(name: Name, launcher: string): void {
   lab.node(name).remove(INSTALLED);

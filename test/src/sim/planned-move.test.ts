@@ -48,6 +48,16 @@ describe("a planned move", () => {
     ]);
   });
 
+  it("releases nothing while a third node that has just failed cannot confirm the claim", () => {
+    cluster = new SimulatedCluster({ groups: [GROUP], nodes: ["master", "cluster1", "third"] });
+    for (const name of cluster.names) cluster.start(name);
+    cluster.until(() => isServedBy("master"), SOON_MS, "master serves");
+    cluster.kill("third", true);
+    cluster.move("master", GROUP.key, "cluster1");
+    expect(longestMs(cluster, SOON_MS, nobodyServes)).toBeLessThan(100);
+    expect(cluster.serving()).toEqual(["cluster1"]);
+  });
+
   it.each<readonly [string, () => void, string]>([
     ["standby", () => void cluster.request("master", "standby"), "cluster1"],
     ["move", () => void cluster.move("cluster1", "10.0.0.1", "cluster1"), "cluster1"],

@@ -11,7 +11,7 @@
 //   stopping        an ordinary stop, after a drain or without a handover        nothing of the group runs
 //   cut             idle resources stop at once, without a drain                 nothing of the group runs
 // On the new node:
-//   invited         it waits for the groups that this one needs here             they run, or are prepared
+//   invited         it waits for its peers, and the groups that this one needs   they confirm the claim; they run, or are prepared
 //   preparing       services run, addresses are silent (`prepared`)              the group has started
 //
 // Invariants:
@@ -27,8 +27,9 @@ import { LIMITS } from "../limits.js";
 import { isAmong } from "../lookups.js";
 import { because, type Reason } from "../reason.js";
 import type { Stage } from "../runner/handover.js";
+import { sameClaim } from "./claim-report.js";
 import type { Decision, GroupClaim } from "./group-claim.js";
-import { isLive, isReady, peerOf, type World } from "./world.js";
+import { isLive, isReached, isReady, peerOf, type World } from "./world.js";
 
 /** What the constraints between groups demand of the sequence. */
 export interface HandoverTerms {
@@ -116,7 +117,9 @@ export class PlannedChanges {
       return handover.isIn("preparing") && group.runner.state() !== "started" ? "preparing" : "none";
     if (group.runningHere()) return stays ? "none" : this.whileServing(group, decision, world);
     if (isInvited(group, world))
-      return handover.isIn("preparing") || this.init.terms().mayPrepare(group) ? "preparing" : "invited";
+      return handover.isIn("preparing") || (isConfirmed(group, world) && this.init.terms().mayPrepare(group))
+        ? "preparing"
+        : "invited";
     const startsSoon = stays && group.failedAtMs === undefined && group.down === undefined;
     if (startsSoon && handover.isIn("preparing", "released") && world.nowMs < handover.untilMs)
       return handover.stage;
@@ -196,6 +199,13 @@ export class PlannedChanges {
     const fields = { group: spec.key, why };
     this.init.emit({ kind: "event", event: { name: "group.not-handed-over", level: "warn", fields } });
   }
+}
+
+/** The start needs every peer's confirmation of the claim. While a peer that has just failed holds that up, the old node goes on serving. */
+function isConfirmed({ spec, claim }: GroupClaim, { peers }: World): boolean {
+  return peers
+    .filter(isReached)
+    .every(({ report }) => sameClaim(report?.groups.get(spec.key)?.claim ?? claim, claim));
 }
 
 function limitOf(stage: Stage, { runner: { handover } }: GroupClaim, { leaving }: World): number {

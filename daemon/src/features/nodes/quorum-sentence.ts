@@ -2,6 +2,7 @@
 import type { ClusterModel } from "@systole/core";
 
 interface MajoritySettings {
+  readonly weights?: Readonly<Record<string, number>>;
   readonly twoNodes?: unknown;
   readonly tieBreaker?: unknown;
 }
@@ -14,8 +15,11 @@ export function hasQuorum({ providers }: ClusterModel): boolean {
 
 export function quorumSentence({ nodes, providers, plugins }: ClusterModel): string {
   const { quorums = [], fenceDevices = [] } = providers;
-  const { twoNodes, tieBreaker } = (plugins.find(({ use }) => use.endsWith("quorum-majority"))?.with ??
-    {}) as MajoritySettings;
+  const {
+    twoNodes,
+    tieBreaker,
+    weights = {},
+  } = (plugins.find(({ use }) => use.endsWith("quorum-majority"))?.with ?? {}) as MajoritySettings;
   const count = nodes.length;
   const hasDevice = typeof tieBreaker === "object" && !Array.isArray(tieBreaker);
   const isDecided = quorums.some((name) => !/^(majority|ping|mqtt:.*)$/.test(name));
@@ -35,6 +39,11 @@ export function quorumSentence({ nodes, providers, plugins }: ClusterModel): str
   if (!hasVotes) return `The quorum ${quorums.join(" and ")} decides which of the ${count} nodes may serve.`;
   if (count === 2 && !hasDevice)
     return `Two nodes have no majority, so the failure of one can stop the other; ${THIRD_VOTE}.`;
+  const weighted = nodes
+    .filter((name) => (weights[name] ?? 1) !== 1)
+    .map((name) => `${name} has ${weights[name]}`);
+  if (weighted.length > 0)
+    return `Only a side with most of the votes serves; by \`weights\` ${weighted.join(", ")}.`;
   const spare = Math.floor((hasDevice ? count : count - 1) / 2);
   return `With ${count} nodes any ${spare === 1 ? "one" : spare} can fail, and only one side of a partition serves.`;
 }

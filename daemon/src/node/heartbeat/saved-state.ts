@@ -17,7 +17,7 @@ const TRACES = ["hb_generation", "hb_uuid", "hostcache"];
  * `delhostcache`. If heartbeat never ran on this machine, none of them is created. A file that cannot be read or written is only reported to
  * `onTrouble`.
  */
-export class HeartbeatState implements Store {
+export class HeartbeatState implements Required<Store> {
   /** heartbeat's generation was greater: it ran after Systole, so its files are newer. */
   private heartbeatRanLast = false;
   /** Files that exist and could not be read; they are not replaced. */
@@ -46,6 +46,10 @@ export class HeartbeatState implements Store {
       default:
         return own;
     }
+  }
+
+  isOutdated(name: string): boolean {
+    return this.own.isOutdated?.(name) === true;
   }
 
   async write(name: string, bytes: Uint8Array): Promise<void> {

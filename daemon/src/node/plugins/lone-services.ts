@@ -26,6 +26,9 @@ export function loneServices(model?: ClusterModel): readonly HostService[] {
   const nodes = [nodeView(self, "active"), ...peers.map((name) => nodeView(name, "init"))];
   const attributes = new MemoryAttributes();
   const why = "the agent runs without a cluster";
+  const values = new MemoryClusterValues();
+  // A check of a real cluster must not take these values for the cluster's.
+  if (model !== undefined) values.unavailable = "this runs outside the daemon";
   const cluster: ClusterAccess = {
     view: () => ({
       node: self,
@@ -43,7 +46,7 @@ export function loneServices(model?: ClusterModel): readonly HostService[] {
     hostService(Attributes, attributes),
     hostService(Clock, new NodeClock()),
     hostService(ClusterAccess, cluster),
-    hostService(ClusterValues, new MemoryClusterValues()),
+    hostService(ClusterValues, values),
     hostService(Logger, silent),
     hostService(NodeProblems, { report: () => undefined }),
     hostService(Processes, new NodeProcesses()),
