@@ -91,8 +91,8 @@ describeInLab("the record of two nodes", () => {
     await lab.cutPower("bravo");
     utimesSync(lab.node("bravo").outside(state), 1000, 1000);
     await lab.restorePower("bravo");
+    await expect.poll(voter, PATIENTLY).not.toBe(before);
     await untilHealthy();
-    expect(voter()).not.toBe(before);
     await expect.poll(() => readFileSync(witness.registerFile, "utf8"), PATIENTLY).toContain(voter());
   });
 
