@@ -47,7 +47,10 @@ export function obstacle(record: ClusterRecord, change: RecordChange): string | 
 }
 
 function obstacleToMembers(record: ClusterRecord, change: MemberChange): string | undefined {
-  const { join } = change;
+  const { join, add, delete: gone, force = false } = change;
+  // The new configuration would end the conflict, although no operator has chosen.
+  if (record.conflicts?.["configuration"] !== undefined && (join ?? add ?? gone) !== undefined && !force)
+    return "the configuration has a conflict; end it first, as `systole record` shows";
   const { keys = [] } = (join && entryOf(record.members, join.node)) ?? {};
   if (join !== undefined && keys.length > 0 && !keys.includes(join.key))
     return `the cluster has a node ${join.node} already; if this machine takes its place, run \`systole node replace ${join.node}\` on a node`;

@@ -146,6 +146,14 @@ export class NodeEdits {
     const running = this.heard(gone);
     if (running.length > 0 && request.stop !== true)
       return { ok: false, reason: `${running[0]} is not dead; stop it first` };
+    if (
+      request.force !== true &&
+      this.init.handle.status().policy.record?.conflicts?.["configuration"] !== undefined
+    )
+      return {
+        ok: false,
+        reason: "the configuration has a conflict; end it first, as `systole record` shows",
+      };
     const needed = await this.whyNeeded(gone);
     if (needed !== undefined) return { ok: false, reason: needed };
     // Running nodes go one at a time, so that the others never lose their majority.

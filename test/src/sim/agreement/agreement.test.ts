@@ -202,6 +202,9 @@ it("the test of linearizability refuses a stale read, and lets an unknown write 
   expect(isLinearizable([unknown, read("new", 2), read("old", 4)], "old")).toBe(false);
 });
 
-it("a starting node that learns of a new member does not spin", () => {
-  expect(agreementLife(485).complaints).toEqual([]);
+it.each([
+  ["a starting node that learns of a new member does not spin", 485],
+  ["a join does not end a conflict about the configuration", 1318088367],
+])("%s", (_, seed) => {
+  expect(agreementLife(seed).complaints).toEqual([]);
 });
