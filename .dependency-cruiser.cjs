@@ -1,6 +1,6 @@
 // Which package may import which: the table of docs/architecture.md as rules.
 /** @type {import('dependency-cruiser').IConfiguration} */
-const test = "\\.(test|lab)\\.ts$";
+const test = "\\.test\\.ts$";
 /** The folders of daemon/src/node. Each imports only those before it, so none is in a cycle. */
 const ROOMS = [
   "config",

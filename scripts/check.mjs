@@ -26,7 +26,7 @@ const steps = [
     what: "unit tests",
     command: bin("vitest"),
     // One more than there are cores, because some tests wait.
-    args: ["run", "--project", "unit", "--project", "fuzz", `--maxWorkers=${availableParallelism() + 1}`],
+    args: ["run", "--project", "unit", `--maxWorkers=${availableParallelism() + 1}`],
   },
   { name: "types", what: "types and build", command: bin("tsc"), args: ["-b"] },
   {

@@ -1,4 +1,4 @@
-// Each step of a planned move on one node. Network, rules and clock are simulated; `planned-move.real.test.ts` has real ones.
+// Each step of a planned move on one node. Network, rules and clock are simulated; `planned-move.lab.test.ts` has real ones.
 import { type ResourceSpec, SystoleError } from "@systole/sdk";
 import { MemoryPulse, RecordingLogger, VirtualClock } from "@systole/sdk/testkit";
 import { beforeEach, describe, expect, it } from "vitest";

@@ -12,10 +12,11 @@ export function setup(): () => void {
   writeFileSync(path, "");
   process.env[RECORDS_VARIABLE] = path;
   return () => {
-    const table = tableOf(readRecords(path));
+    const records = readRecords(path);
     rmSync(directory, { recursive: true, force: true });
+    if (records.length === 0) return;
     process.stdout.write(
-      `\nThe client's longest time without an answer in ms, and the seconds of the act; master–cluster1:\n\n${table}\n`,
+      `\nThe client's longest time without an answer in ms, and the seconds of the act; master–cluster1:\n\n${tableOf(records)}\n`,
     );
   };
 }

@@ -25,7 +25,7 @@ describe("the table of attacks", () => {
     expect(rows.length).toBeGreaterThanOrEqual(15);
     for (const row of rows) {
       expect(row).toHaveLength(3);
-      expect(row[2]).toMatch(/`[^`]+\.(test|lab|interop)\.ts`/);
+      expect(row[2]).toMatch(/`[^`]+\.test\.ts`/);
     }
   });
 

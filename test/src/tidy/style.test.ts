@@ -31,7 +31,7 @@ describe("source files", () => {
   });
 
   it("use `timeLimit` of core/src/ports/host-services.ts instead of AbortSignal.timeout, which Node.js 20 may collect too early", () => {
-    const shipped = sources.filter(({ path }) => !/\.(test|lab|hosts|interop)\.ts$|^test\//.test(path));
+    const shipped = sources.filter(({ path }) => !/\.test\.ts$|^test\//.test(path));
     expect(matches(shipped, /^(?! \*)[^/]*AbortSignal\.timeout\(/)).toEqual([]);
   });
 

@@ -1,4 +1,4 @@
-// The hosts of `planned-move.real.test.ts`, each a process in a network namespace of its own: a node with the agent, a web server, and a client.
+// The hosts of `planned-move.lab.test.ts`, each a process in a network namespace of its own: a node with the agent, a web server, and a client.
 // Usage: node move-programs.js node GUARD_MS [DRAIN_MS] [BACKEND] | serve NAME | ask ADDRESS | keep ADDRESS PAUSE_MS
 import { once } from "node:events";
 import http from "node:http";

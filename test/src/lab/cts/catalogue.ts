@@ -35,7 +35,7 @@ export const FENCED_CLASSES: readonly DoneClass[] = [
   ...OPERATOR_CLASSES,
 ];
 
-/** Run on the cluster of five-node.lab.ts: policy `haresources`, which the others use, has no maintenance. */
+/** Run on the cluster of five-node.lab.test.ts: policy `haresources`, which the others use, has no maintenance. */
 export const FIVE_NODE_CLASSES: readonly Omit<DoneClass, "perform">[] = [
   {
     name: "MaintenanceMode",

@@ -13,7 +13,7 @@ import {
 /** Several times deadtime. */
 const CUT_MS = 5000;
 const HEALED_MS = 3000;
-/** With the group that users reach: 256. many-groups.lab.ts has the maximum of 1000. */
+/** With the group that users reach: 256. many-groups.lab.test.ts has the maximum of 1000. */
 const FURTHER_GROUPS = 255;
 const MARKS = "/run/marks";
 const DIRECTORY = "/etc/ha.d";

@@ -34,7 +34,7 @@ describe.skipIf(!canMakeHosts).each(["native", "programs"] as const)("the %s bac
   const held = async (address: string) =>
     (await network.addresses.list())
       .filter((one) => one.address === address)
-      // lease.real.test.ts checks which programs and kernels support the owner's mark.
+      // lease.lab.test.ts checks which programs and kernels support the owner's mark.
       .map(({ owner: _owner, ...seen }) => seen);
 
   it("adds an address with its label and broadcast address, and removes it", async () => {

@@ -1,5 +1,5 @@
 // The shipped alert rules under `promtool test rules`. Clusters are healthy for ten minutes, then something happens; each case lists every alert
-// that fires at any time. web.lab.ts shows that real nodes export such series.
+// that fires at any time. web.lab.test.ts shows that real nodes export such series.
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { expect, it } from "vitest";

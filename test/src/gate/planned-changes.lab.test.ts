@@ -6,7 +6,7 @@ import { Dice, seedOfRun } from "../lab/cts/dice.js";
 const CELLS = 2;
 
 const seed = seedOfRun("SYSTOLE_CELLS_SEED");
-// update.gate.ts has an update in every run.
+// update.lab.test.ts has an update in every run.
 const all = table().filter(({ act }) => act !== "update");
 const drawn = new Dice(seed, "planned changes").shuffled(all).slice(0, CELLS);
 process.stdout.write(`SYSTOLE_CELLS_SEED=${seed}: ${drawn.map(cellName).join(", ")}\n`);

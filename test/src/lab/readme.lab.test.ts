@@ -1,4 +1,4 @@
-// Runs the README's configuration and its plugin on three nodes. test/src/systemd/readme.systemd.ts types its commands.
+// Runs the README's configuration and its plugin on three nodes. test/src/systemd/readme.machine.test.ts types its commands.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { nginxConf } from "./cluster-files.js";
 import { haproxyFile } from "./haproxy.js";

@@ -1,4 +1,4 @@
-// One short `systole update` on two real daemons. Reboots and failures are in test/src/lab/update.lab.ts.
+// One short `systole update` on two real daemons. Reboots and failures are in test/src/lab/update.lab.test.ts.
 import { afterAll, expect, it } from "vitest";
 import { describeInLab } from "../lab/in-lab.js";
 import { HEARTBEAT_FILES, RebootingLab, TWO } from "../lab/rebooting-lab.js";
