@@ -40,6 +40,8 @@ export default defineConfig({
       kind(".sim.test.ts", { name: "simulated", execArgv }),
       kind(".lab.test.ts", {
         name: "lab",
+        // The table of docs/safety.md keeps the machine busy for two minutes.
+        env: { SAFETY_BUSY_SECONDS: process.env.SAFETY_BUSY_SECONDS ?? "10" },
         globalSetup: ["test/src/interop/act-records.ts"],
         testTimeout: 240_000,
         hookTimeout: 120_000,

@@ -6,6 +6,7 @@
 //   --interop      as --broker, and heartbeat
 //   --comparison   as --interop, and keepalived, Pacemaker, Prometheus, Alertmanager, Exim, Chromium and sos
 //   --databases    as --interop, and Pacemaker, PostgreSQL with PAF, Redis, and MariaDB with Galera
+//   --no-build     installs only these programs
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
@@ -14,9 +15,12 @@ import { prepareLab } from "./lab-programs.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const stampFile = `${root}node_modules/.systole-setup.json`;
-const USAGE = "Usage: npm run setup -- [--lab | --broker | --interop | --comparison | --databases] [--quiet]";
+const USAGE =
+  "Usage: npm run setup -- [--lab | --broker | --interop | --comparison | --databases] [--no-build] [--quiet]";
 const given = process.argv.slice(2);
-const unknown = given.find((option) => !/^--(lab|broker|interop|comparison|databases|quiet)$/.test(option));
+const unknown = given.find(
+  (option) => !/^--(lab|broker|interop|comparison|databases|no-build|quiet)$/.test(option),
+);
 if (unknown !== undefined) {
   console.error(unknown === "--help" ? USAGE : `setup: there is no option ${unknown}\n${USAGE}`);
   process.exit(unknown === "--help" ? 0 : 64);
@@ -113,7 +117,7 @@ async function build() {
 async function main() {
   checkNode();
   const [project, programs] = await Promise.allSettled([
-    installDependencies().then(build),
+    given.includes("--no-build") ? undefined : installDependencies().then(build),
     options.lab ? prepareLab({ run, say, ...options }) : undefined,
   ]);
   for (const { reason } of [project, programs]) if (reason !== undefined) throw reason;

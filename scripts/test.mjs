@@ -1,89 +1,62 @@
-// Runs a set of tests, one part after the other, and continues after a part that fails.
-// Usage: node scripts/test.mjs gate | all       CONTRIBUTING.md describes the parts
-import { spawn } from "node:child_process";
-import { fileURLToPath } from "node:url";
+// `npm test`, and `npm run test:PART`.
+// Usage: node scripts/test.mjs [PART[,PART] [part of a file name ...] [option of vitest ...]]
+import { GATE, itemsOf, PARTS, vitestCommand } from "./tests/parts.mjs";
+import { run, step } from "./tests/run.mjs";
 
-const root = fileURLToPath(new URL("..", import.meta.url));
-
-/** The parts of each set: scripts in package.json with their arguments. */
-const SETS = {
-  gate: [
-    "setup -- --interop",
-    "package",
-    "check",
-    "test:simulated",
-    "test:gate",
-    "sim -- --seeds 40 --fresh 20",
-    "sim -- --agreement --seeds 20 --fresh 10",
-  ],
-  all: [
-    "setup -- --comparison",
-    "package",
-    "check",
-    "test:simulated",
-    "test:real",
-    "test:long",
-    "sim -- --seeds 500 --fresh 100",
-    "sim -- --seeds 24 --placed",
-    "sim -- --agreement --seeds 200 --fresh 100",
-    "sim -- --seeds 100 --watchdog",
-    "test:hosts",
-    "test:lab",
-    "test:databases",
-    "test:safety",
-    "test:interop",
-    "test:released",
-  ],
+/** The random lives of `npm test`. Those with fixed seeds also show whether the engine's decisions have changed. */
+const LIVES = {
+  "lives of init": "--init --seeds 20 --fresh 20",
+  "lives of agreement": "--agreement --seeds 20 --fresh 10",
+  "lives with rules": "--placed --seeds 4",
+  "lives of the home rule": "--seeds 40 --fresh 20",
 };
 
-let running;
+const parts = new Map([...PARTS, GATE].filter(({ commands }) => !commands).map((part) => [part.name, part]));
 
-/** Resolves with the exit status of `npm run SCRIPT`. */
-function run(script) {
-  const npm = process.env.npm_execpath;
-  const [command, ...first] = npm?.endsWith(".js") ? [process.execPath, npm] : ["npm"];
-  const args = [...first, "run", "--silent", ...script.split(" ")];
-  return new Promise((resolve) => {
-    running = spawn(command, args, { cwd: root, stdio: "inherit" });
-    running.on("error", ({ message }) => {
-      console.error(`npm could not be started: ${message}`);
-      resolve(1);
-    });
-    running.on("close", (status) => resolve(status ?? 1));
-  });
+/** @type {(name: string) => string[]} */
+const commandOf = (name) => vitestCommand(parts.get(name), itemsOf(parts.get(name)));
+
+/** Labs and Debian's installer mostly wait, so the simulator computes beside them, with the lowest priority. */
+async function runGate() {
+  console.log("Installing, building and testing. Each step prints a line when it ends.");
+  const installed = step("Debian's programs", "node scripts/setup.mjs --interop --no-build");
+  if (!(await step("build", "node scripts/setup.mjs"))) return;
+  const wait = async () => {
+    await step("package", "node scripts/package.mjs");
+    await step("unit", commandOf("unit"));
+    if (await installed) await step("labs", commandOf("gate"));
+  };
+  const compute = async () => {
+    await step("static checks", "nice -n 19 node scripts/check.mjs layers api lint format");
+    await step("simulated", ["nice", "-n", "19", ...commandOf("simulated")]);
+    for (const [title, options] of Object.entries(LIVES))
+      await step(title, `nice -n 19 npm run -s sim -- ${options}`);
+  };
+  await Promise.all([wait(), compute()]);
+  console.log(`${process.exitCode ? "Failed" : "Passed"} in ${process.uptime().toFixed(0)} s.`);
 }
 
-async function main(set) {
-  const parts = SETS[set];
-  if (parts === undefined) {
-    console.error(`Unknown set of tests: ${set}. Use one of: ${Object.keys(SETS).join(", ")}.`);
-    return 64;
-  }
-  const startedMs = performance.now();
-  const rows = [];
-  for (const part of parts) {
-    console.log(`\n════ npm run ${part}`);
-    const partStartedMs = performance.now();
-    const status = await run(part);
-    rows.push({ part, status, seconds: (performance.now() - partStartedMs) / 1000 });
-    // Stops after Ctrl-C, and if the setup has failed.
-    if (process.exitCode !== undefined || (status !== 0 && part.startsWith("setup"))) break;
-  }
-  console.log("");
-  for (const { part, status, seconds } of [
-    ...rows,
-    { part: "total", status: 0, seconds: (performance.now() - startedMs) / 1000 },
-  ])
-    console.log(
-      `  ${part.padEnd(32)} ${status === 0 ? "     " : "FAILS"} ${seconds.toFixed(0).padStart(5)} s`,
-    );
-  return rows.every(({ status }) => status === 0) ? 0 : 1;
+/** @type {(names: readonly string[], args: readonly string[]) => Promise<void>} */
+async function runParts(names, args) {
+  if (!names.every((name) => parts.has(name)))
+    refuse(`Unknown part: ${names}. Use one of: ${[...parts.keys()].join(", ")}.`);
+  for (const name of names) if (!(await run(parts.get(name).needs)).ok) process.exit(1);
+  const { parseCLI } = await import("vitest/node");
+  const { filter } = parseCLI(["vitest", "run", ...args]);
+  const options = args.filter((arg) => !filter.includes(arg));
+  const filesOf = (part) =>
+    itemsOf(part).filter((file) => filter.length === 0 || filter.some((text) => file.includes(text)));
+  const chosen = names.map((name) => parts.get(name)).filter((part) => filesOf(part).length > 0);
+  if (chosen.length === 0) refuse(`No test file of ${names} has ${filter.join(" or ")} in its path.`);
+  for (const part of chosen)
+    if (!(await run(vitestCommand(part, filesOf(part), options))).ok) process.exitCode = 1;
 }
 
-for (const signal of ["SIGINT", "SIGTERM"])
-  process.once(signal, () => {
-    process.exitCode = 130;
-    running?.kill(signal);
-  });
-const status = await main(process.argv[2] ?? "gate");
-process.exitCode ??= status;
+/** @type {(message: string) => never} */
+function refuse(message) {
+  console.error(message);
+  process.exit(64);
+}
+
+const [names, ...args] = process.argv.slice(2);
+await (names === undefined ? runGate() : runParts(names.split(","), args));
