@@ -122,6 +122,11 @@ export const PLACEMENT_LIMITS = {
   nodeAttributeBytes: 256_000,
   /** Changes of the cluster record that one node has requested and that are not answered yet. */
   recordChanges: 64,
+  /** Unused, but promised by release 1.0.0. `RECORD_LIMITS` has the bounds that apply. */
+  skippedVersions: 1000,
+  recordRetryMs: 500,
+  recordOnItsWayMs: 50,
+  recordEchoMs: 3000,
 } as const;
 
 /** Bounds of the agreement on the cluster record. */

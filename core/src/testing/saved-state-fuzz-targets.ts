@@ -1,6 +1,6 @@
 // Fuzz targets for saved state: files of the store, saved lists and histories, and complete states of nodes in functions.
 import assert from "node:assert/strict";
-import { mkdtempSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { readSavedNodes, savedNodes, StateMismatch } from "../engine/index.js";
@@ -26,7 +26,8 @@ let directory: string | undefined;
 
 /** Created with the first file, and removed by the fuzzer. */
 function storeDirectory(): string {
-  directory ??= mkdtempSync(join(tmpdir(), "systole-doors-"));
+  if (directory === undefined || !existsSync(directory))
+    directory = mkdtempSync(join(tmpdir(), "systole-doors-"));
   return directory;
 }
 

@@ -216,10 +216,9 @@ export abstract class RecordStrategy {
       settled,
       scores: this.scores(),
       follows,
+      agents: this.cooperation.published(),
     };
-    return {
-      [this.init.names.field]: encodePlacementStatus({ ...said, agents: this.cooperation.published() }),
-    };
+    return { [this.init.names.field]: encodePlacementStatus(said) };
   }
 
   persisted(): Readonly<Record<string, unknown>> {

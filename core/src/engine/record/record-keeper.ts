@@ -134,10 +134,18 @@ export class RecordKeeper {
   status(): RecordStatus {
     const { disk, configured } = this;
     const { isCurrent, supports, isSupported, taken: committed, replica } = this.consensus;
-    const own = { saved: disk.saved.stamp, isFailing: disk.isFailing(this.nowMs), configured };
-    return this.votes()
-      ? { ...own, isCurrent, supports, isSupported, committed, report: replica.saved }
-      : own;
+    const [saved, isFailing] = [disk.saved.stamp, disk.isFailing(this.nowMs)];
+    if (!this.votes()) return { saved, isFailing, configured };
+    return {
+      saved,
+      isFailing,
+      configured,
+      isCurrent,
+      supports,
+      isSupported,
+      committed,
+      report: replica.saved,
+    };
   }
 
   /** Called for every status message of a peer, and with undefined when it has died. */
