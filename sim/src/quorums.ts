@@ -7,13 +7,28 @@ import type { SimulatedQuorum } from "./cluster-plan.js";
 
 const ANSWER_MS = 1;
 
-/** Decides as the plugin quorum-majority does without options. */
-export function majorityOf(cluster: SimulatedCluster): SimulatedQuorum {
+/**
+ * Decides as the plugin quorum-majority does. `tieBreaker`: a witness, or the options that `init` writes, with which the half with the lowest name
+ * wins, and either of two nodes. Absent: neither half wins.
+ */
+export function majorityOf(
+  cluster: SimulatedCluster,
+  tieBreaker?: "init" | SimulatedQuorum,
+): SimulatedQuorum {
+  const witness = tieBreaker === "init" ? undefined : tieBreaker;
   return {
-    ask: ({ nodes, alive }, report) => {
-      const votes = alive.filter((name) => nodes.includes(name)).length;
-      cluster.later(ANSWER_MS, () => report({ kind: 2 * votes > nodes.length ? "granted" : "denied" }));
+    ask: (question, report) => {
+      const { nodes, alive } = question;
+      const lead = 2 * nodes.filter((name) => alive.includes(name)).length - nodes.length;
+      if (witness !== undefined && (lead === 0 || lead === nodes.length))
+        return witness.ask(question, report);
+      const winsTie =
+        tieBreaker === "init" && (nodes.length === 2 || alive.includes(nodes.toSorted()[0] ?? ""));
+      cluster.later(ANSWER_MS, () =>
+        report({ kind: lead > 0 || (lead === 0 && winsTie) ? "granted" : "denied" }),
+      );
     },
+    vote: (...call) => witness?.vote?.(...call),
   };
 }
 

@@ -260,8 +260,9 @@ class StartAfterCheck {
     const upOn = isPromoted ? promotedOn : runsOn;
     const isUp = required.some((one) => upOn(this.cluster, one).length > 0);
     // Failures are not noticed during maintenance.
-    const isUnmonitored = this.cluster.names.some((name) => isInMaintenance(this.cluster, name, after));
-    if (isUp || isUnmonitored) dependency.upAtMs = nowMs;
+    const isUnmonitored = (): boolean =>
+      this.cluster.names.some((name) => isInMaintenance(this.cluster, name, after));
+    if (isUp || isUnmonitored()) dependency.upAtMs = nowMs;
     const noticedMs = MONITOR_MS + plan.deadMs + this.stopTimeMs() + this.overlap.lossDelayMs();
     return nowMs - Math.max(dependency.upAtMs, this.undetectableAtMs) > noticedMs;
   }

@@ -1,6 +1,7 @@
 // Checks that nodes refuse forged and damaged frames and those of a cluster with another key, and that replayed frames and frames of another cluster
 // with the same key change nothing.
 import type { Opened } from "@systole/core";
+import type { EngineEffect, EngineInput } from "@systole/core/engine";
 import { textField } from "@systole/core/ports";
 import type { SimulatedCluster } from "../cluster.js";
 import type { Frame } from "../network.js";
@@ -20,6 +21,8 @@ export class UntrustedFrameCheck implements Observer {
   /** The frame came from a node that counts as dead, before the next status message of that node. It changes nothing now, but a repetition may. */
   private isBeforeStatus = false;
   private before: { readonly state: string | undefined; readonly heardAtMs: number | undefined } | undefined;
+  /** The peers that each engine takes for dead. A cache, because a view is too slow to compute for each frame. */
+  private readonly dead = new WeakMap<SimNode["engine"], readonly string[]>();
 
   constructor(
     private readonly cluster: SimulatedCluster,
@@ -30,7 +33,7 @@ export class UntrustedFrameCheck implements Observer {
     this.before = undefined;
     this.link = opened.map((one) => (one.ok ? one.link : "")).join(" ");
     const isStatus = opened.some((one) => one.ok && textField(one.message, "t") === "status");
-    this.isBeforeStatus = !isStatus && isDead(node, frame.from);
+    this.isBeforeStatus = !isStatus && this.isDead(node, frame.from);
     if (frame.origin === "replayed" || frame.origin === "stranger") {
       const isDue = node.clock.worldMs(node.engine.deadline()) <= this.cluster.nowMs + SOON_MS;
       const isHeardBefore = this.heard.get(frame.opened)?.has(this.receptionKey(node)) === true;
@@ -65,9 +68,21 @@ export class UntrustedFrameCheck implements Observer {
             : `a replayed frame of ${frame.from} ${effect} ${node.name}`,
         );
     }
-    if (this.isBeforeStatus && isDead(node, frame.from)) return;
+    if (this.isBeforeStatus && this.isDead(node, frame.from)) return;
     const receptions = this.heard.get(frame.opened) ?? new Set();
     this.heard.set(frame.opened, receptions.add(this.receptionKey(node)));
+  }
+
+  stepped({ engine, plan }: SimNode, _input: EngineInput, effects: readonly EngineEffect[]): void {
+    if (plan.isHeartbeat === true || effects.some(changesNodes)) this.dead.delete(engine);
+  }
+
+  private isDead({ engine }: SimNode, other: string): boolean {
+    const dead =
+      this.dead.get(engine) ??
+      engine.view().nodes.flatMap(({ name, state }) => (state === "dead" ? name : []));
+    this.dead.set(engine, dead);
+    return dead.includes(other);
   }
 
   private receptionKey({ name, generation }: SimNode): string {
@@ -81,8 +96,8 @@ function stateOf({ engine }: SimNode): string {
   return JSON.stringify([nodes, groups], (key, value: unknown) => (key === "heardAtMs" ? undefined : value));
 }
 
-function isDead({ engine }: SimNode, other: string): boolean {
-  return engine.view().nodes.find(({ name }) => name === other)?.state === "dead";
+function changesNodes(effect: EngineEffect): boolean {
+  return effect.kind === "nodes.persist" || (effect.kind === "event" && effect.event.name === "node.changed");
 }
 
 function heardAt({ engine }: SimNode, from: string): number | undefined {

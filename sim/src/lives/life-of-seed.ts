@@ -4,6 +4,7 @@ import type { Authenticator, GroupSpec, OnFail, OperationResult, RecoveryRules }
 import { Random } from "../random.js";
 import type { LifeInit } from "./life.js";
 import {
+  initScene,
   placedScene,
   randomScene,
   SPECIALITIES,
@@ -18,7 +19,7 @@ import { DISK, WATCHDOG_BEHAVIOURS } from "../watchdog.js";
 import type { Fault, Misfortune } from "./fault.js";
 import { NEIGHBOURS } from "./forged-frames.js";
 
-export type LifeKind = "mixed" | "placed" | "watchdog";
+export type LifeKind = "init" | "mixed" | "placed" | "watchdog";
 
 /** One of so many lives has the longest time for recovery, see `LifeInit.wholePeace`. */
 const WHOLE_PEACE_EVERY = 10;
@@ -36,10 +37,12 @@ const MIXED_SEED = 0x2008;
 const SPECIAL_SEED = 0x5bec1a1;
 const PLACED_SEED = 0x91ace;
 const RECORD_SEED = 0x2ec02d;
+const INIT_SEED = 0x1417;
 const WATCHDOG_SEED = 0xd06;
 
-/** Returns the life of a seed. `kind`: a mixed pair, or a cluster with placement rules or watchdogs. Absent: the seed decides, but never for the last two. */
+/** Returns the life of a seed. `kind`: a cluster of `init`, a mixed pair, or one with placement rules or watchdogs. Absent: groups have home nodes. */
 export function lifeOfSeed(seed: number, authenticator: Authenticator, kind?: LifeKind): LifeInit {
+  if (kind === "init") return initLife(seed, authenticator);
   if (kind === "watchdog") return watchdogLife(seed, authenticator);
   const life =
     kind === "placed" ? placedLife(seed, authenticator) : ordinaryLife(seed, authenticator, kind === "mixed");
@@ -63,6 +66,14 @@ function ordinaryLife(seed: number, authenticator: Authenticator, mustBeMixed: b
   const life = { scene, schedule, seed: random.seed(), authenticator, wholePeace };
   const special = new Random(seed ^ SPECIAL_SEED);
   return isMixed || !special.chance(1 / SPECIAL_EVERY) ? life : asSpecialLife(life, special);
+}
+
+function initLife(seed: number, authenticator: Authenticator): LifeInit {
+  const random = new Random(seed ^ INIT_SEED);
+  const scene = initScene(random);
+  const usual = randomSchedule(random, scene);
+  const schedule = random.chance(1 / SPECIAL_EVERY) ? specialSchedule(usual, scene, random) : usual;
+  return { scene, schedule, seed: random.seed(), authenticator, wholePeace: seed % WHOLE_PEACE_EVERY === 0 };
 }
 
 function placedLife(seed: number, authenticator: Authenticator): LifeInit {
@@ -177,6 +188,7 @@ const SUITABLE_SURROUNDINGS: Readonly<Partial<Record<Speciality, readonly Surrou
   "isolation-release": ["nothing", "fencing"],
   "isolation-freeze": [],
   "long-reports": [],
+  init: [],
   watchdog: [],
   "shared-disk": [],
   "majority-too": ["witness"],

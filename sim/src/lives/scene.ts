@@ -10,6 +10,7 @@ import type {
   PlacementConstraint,
   PlacementGroup,
   PlacementRules,
+  VotingRule,
 } from "@systole/core/ports";
 import type { Random } from "../random.js";
 import {
@@ -40,6 +41,7 @@ export type Surroundings = "nothing" | "ping" | "fencing" | "witness" | "majorit
  * - `ping-group`: the ping node is a ping group.
  * - `ipfail`: groups move to the node that reaches more ping nodes.
  * - `watchdog`: fencing by watchdog, which needs a witness or a majority. `shared-disk`: fencing by a message on a shared disk.
+ * - `init`: the quorum and the voters are those that `systole init` and `systole witness add` configure, and disks take their time.
  */
 export const SPECIALITIES = [
   "compression",
@@ -58,6 +60,7 @@ export const SPECIALITIES = [
   "ipfail",
   "watchdog",
   "shared-disk",
+  "init",
 ] as const;
 
 export type Speciality = (typeof SPECIALITIES)[number];
@@ -185,6 +188,31 @@ export function placedScene(random: Random): Scene {
     if (contradictionsIn(rulesIn(scene, more)).length === 0) placement = more;
   }
   return { ...scene, placement };
+}
+
+/** Keepalive and deadtime of `init`, without a preset and with `vm`. */
+const INIT_TIMINGS = [
+  [200, 4000],
+  [500, 5000],
+] as const;
+
+/** Chooses a cluster that `init` and `join` make. Some have got a witness or a second group since. */
+export function initScene(random: Random): Scene {
+  const nodes = NAMES.slice(0, random.pick([2, 2, 2, 3, 3, 3, 3, 4, 5]));
+  const hasWitness = nodes.length === 2 && random.chance(0.5);
+  const [keepaliveMs, deadMs] = random.pick(INIT_TIMINGS);
+  return {
+    around: hasWitness ? "witness" : nodes.length === 2 ? "nothing" : "majority",
+    nodes,
+    groups: groupsOf(random, nodes),
+    failback: "off",
+    keepaliveMs,
+    deadMs,
+    media: ["eth0"],
+    operationMs: random.pick([10, 100]),
+    special: ["init"],
+    placement: { sites: {}, groups: {}, constraints: [] },
+  };
 }
 
 /** Some clusters with fencing also have a quorum. Only then every isolation policy is possible. */
@@ -324,9 +352,16 @@ const BEST_SCORE = 100;
 
 function isolationIn({ around, special = [] }: Scene): IsolationPolicy {
   if (special.includes("isolation-fence")) return "fence";
-  if (special.includes("isolation-release")) return "release";
+  if (special.includes("isolation-release") || special.includes("init")) return "release";
   if (special.includes("isolation-freeze")) return "freeze";
   return around === "nothing" || around === "fencing" ? "hold" : "release";
+}
+
+function votingIn({ around, special = [] }: Scene): VotingRule | undefined {
+  const isInit = special.includes("init");
+  if (around === "witness") return { witnesses: ["witness"], ...(!isInit && { witnessRole: "any" }) };
+  if (isInit) return { tieBreaker: "lowest", splitsInTwo: true };
+  return around === "majority" ? {} : undefined;
 }
 
 function framesOf(special: readonly Speciality[]): FrameDesign {
@@ -353,7 +388,7 @@ export function clusterOf(
       ? new SimulatedWitness({ ttlMs: 3 * deadMs, marginMs: 0.3 * deadMs, patienceMs: deadMs })
       : undefined;
   const quorums = new Map<string, SimulatedQuorum>();
-  const placement = rulesOf(scene);
+  const [placement, voting, isInit] = [rulesOf(scene), votingIn(scene), special.includes("init")];
   const [byQuorum, byMailbox] = [special.includes("watchdog"), special.includes("shared-disk")];
   const plan = designedPlan({
     nodes,
@@ -365,8 +400,8 @@ export function clusterOf(
     heartbeats,
     authenticator,
     quorums,
-    ...(around === "majority" && { voting: {} }),
-    ...(around === "witness" && { voting: { witnesses: ["witness"], witnessRole: "any" } }),
+    ...(voting !== undefined && { voting }),
+    slowDisks: isInit,
     guardAfterMs: guardAfterMs(scene),
     pingNodes: around === "ping" ? ["gateway"] : [],
     fencing: around === "fencing" || byMailbox,
@@ -390,7 +425,8 @@ export function clusterOf(
       cluster.promotionScores.set(`${node} ${name}`, BEST_SCORE - index);
   for (const { name } of promotable) cluster.notified.add(name);
   witness?.attach(cluster);
-  if (witness !== undefined) quorums.set("witness", witness);
-  if (around === "majority" || special.includes("majority-too")) quorums.set("majority", majorityOf(cluster));
+  if (witness !== undefined) quorums.set("witness", isInit ? majorityOf(cluster, witness) : witness);
+  if (isInit ? witness === undefined : around === "majority" || special.includes("majority-too"))
+    quorums.set("majority", majorityOf(cluster, isInit ? "init" : undefined));
   return { cluster, witness };
 }

@@ -6,7 +6,7 @@ import { Worker } from "node:worker_threads";
 import { type LifeKind, lifeOfSeed, live } from "@systole/sim";
 import { expect, it } from "vitest";
 import { bundled } from "./from-source.js";
-import type { LivedSeed } from "./many/worker.js";
+import type { LivedSeed } from "./many/lived-seed.js";
 import { AUTHENTICATOR } from "./simulated-cluster.js";
 
 type Asked = { readonly seed: number; readonly kind: LifeKind | undefined };

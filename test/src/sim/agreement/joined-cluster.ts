@@ -1,14 +1,9 @@
 // A simulated cluster as `init` and `join` make it: each node follows the configuration in the record, and disks take their time.
-import type {
-  ClusterRecord,
-  MemberChange,
-  QuorumQuestion,
-  RecordChange,
-  VotingRule,
-} from "@systole/core/ports";
+import type { ClusterRecord, MemberChange, RecordChange, VotingRule } from "@systole/core/ports";
 import {
   type ClusterPlan,
   designedPlan,
+  majorityOf,
   type NodePlan,
   type SimNode,
   SimulatedCluster,
@@ -64,10 +59,7 @@ export class JoinedCluster extends SimulatedCluster {
     super({ ...all, nodes }, seed);
     this.files = files;
     this.witness.attach(this);
-    quorums.set("witness", {
-      ask: (question, report) => this.judge(shape, question, report),
-      vote: (...call) => this.witness.vote(...call),
-    });
+    quorums.set("witness", majorityOf(this, shape === "init" ? shape : this.witness));
     this.observers.push({
       stepped: (node, _, effects) => {
         if (effects.some((one) => one.kind === "event" && one.event.name === "configuration.agreed"))
@@ -135,16 +127,6 @@ export class JoinedCluster extends SimulatedCluster {
     ];
     if (added.length > 0) this.edit(name, { kind: "add", nodes: added });
     if (deleted.length > 0) this.edit(name, { kind: "delete", nodes: deleted });
-  }
-
-  /** As the plugin quorum-majority decides. */
-  private judge(shape: Shape, question: QuorumQuestion, report: Parameters<SimulatedQuorum["ask"]>[1]): void {
-    const { nodes, alive } = question;
-    const lead = 2 * nodes.filter((name) => alive.includes(name)).length - nodes.length;
-    if (shape !== "init" && (lead === 0 || lead === nodes.length)) return this.witness.ask(question, report);
-    const wins =
-      lead > 0 || (lead === 0 && (nodes.length === 2 || alive.includes(nodes.toSorted()[0] ?? "")));
-    this.later(1, () => report({ kind: wins ? "granted" : "denied" }));
   }
 }
 

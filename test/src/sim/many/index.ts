@@ -1,8 +1,7 @@
 // `npm run sim`: runs many simulated lives on all cores, shrinks and prints those that fail, and compares the others with recorded ones.
 import { randomInt } from "node:crypto";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { Worker } from "node:worker_threads";
 import { lifeOfSeed, live, shrink, transcriptOf } from "@systole/sim";
@@ -10,12 +9,14 @@ import { agreementLife } from "../agreement/life.js";
 import type { ScriptCoverage } from "../coverage/recorder.js";
 import { allBranches, coverageTable } from "../coverage/report.js";
 import { AUTHENTICATOR } from "../simulated-cluster.js";
-import type { Asked, LifeKind, LivedSeed } from "./worker.js";
+import type { Asked, LifeKind, LivedSeed } from "./lived-seed.js";
+import { compareLives, type LivedDecisions, recordLives } from "./recorded-lives.js";
 
-const USAGE = `Usage: npm run sim -- [--seeds N] [--from SEED] [--fresh N] [--mixed | --placed | --watchdog | --agreement] [--coverage [--json FILE]] [--record]
+const USAGE = `Usage: npm run sim -- [--seeds N] [--from SEED] [--fresh N] [--init | --mixed | --placed | --watchdog | --agreement] [--coverage [--json FILE]] [--record]
   --seeds N    number of simulated lives (default 1000)
   --from SEED  seed of the first life; each further life has the next number (default 1)
   --fresh N    run N more lives with random new seeds, which are printed
+  --init       simulate clusters as systole init and systole join make them
   --mixed      simulate clusters of one node with Systole and one with heartbeat
   --placed     simulate clusters with placement rules
   --watchdog   simulate clusters that fence by watchdog or by a shared disk
@@ -50,6 +51,7 @@ function wanted(args: readonly string[]): Wanted {
       coverage: { type: "boolean" },
       json: { type: "string" },
       record: { type: "boolean" },
+      init: { type: "boolean" },
       mixed: { type: "boolean" },
       placed: { type: "boolean" },
       agreement: { type: "boolean" },
@@ -67,7 +69,7 @@ function wanted(args: readonly string[]): Wanted {
     (_, index) => first + index,
   );
   const { coverage = false, json, record = false } = values;
-  const [kind, other] = (["mixed", "placed", "watchdog", "agreement"] as const).filter(
+  const [kind, other] = (["init", "mixed", "placed", "watchdog", "agreement"] as const).filter(
     (one) => values[one] === true,
   );
   if (other !== undefined)
@@ -213,48 +215,6 @@ function list(counts: ReadonlyMap<string, number>): string {
     .toSorted(([, one], [, other]) => other - one)
     .map(([name, times]) => `${name} ${times}`)
     .join(" · ");
-}
-
-/**
- * The decisions of the nodes in each recorded life, which show the lives that a change of the engine alters. Each line has a life's kind,
- * its seed and its decisions. The file is read from the source folder, because it is not copied to `dist`.
- */
-const FILE = fileURLToPath(new URL("../../../src/sim/many/recorded-lives.txt", import.meta.url));
-
-interface LivedDecisions {
-  readonly seed: number;
-  readonly decisions: string;
-}
-
-function nameOf(kind: LifeKind | undefined, seed: number): string {
-  return `${kind ?? "any"} ${seed}`;
-}
-
-function recorded(): Map<string, string> {
-  const text = existsSync(FILE) ? readFileSync(FILE, "utf8") : "";
-  const lines = text.split("\n").filter((line) => line !== "");
-  return new Map(
-    lines.map((line) => [line.slice(0, line.lastIndexOf(" ")), line.slice(line.lastIndexOf(" ") + 1)]),
-  );
-}
-
-/** The number of these lives that are recorded, and the seeds of those that have changed. */
-function compareLives(
-  lives: readonly LivedDecisions[],
-  kind: LifeKind | undefined,
-): { readonly known: number; readonly others: readonly number[] } {
-  const before = recorded();
-  const known = lives.filter(({ seed }) => before.has(nameOf(kind, seed)));
-  const others = known.filter(({ seed, decisions }) => before.get(nameOf(kind, seed)) !== decisions);
-  return { known: known.length, others: others.map(({ seed }) => seed) };
-}
-
-/** Records these lives, and keeps the records of others. */
-function recordLives(lives: readonly LivedDecisions[], kind: LifeKind | undefined): void {
-  const all = recorded();
-  for (const { seed, decisions } of lives.toSorted((one, other) => one.seed - other.seed))
-    all.set(nameOf(kind, seed), decisions);
-  writeFileSync(FILE, [...all].map(([name, decisions]) => `${name} ${decisions}\n`).join(""));
 }
 
 async function main(): Promise<number> {

@@ -1,0 +1,35 @@
+// Runs the simulated life of a seed, whatever its kind.
+import { lifeOfSeed, live, type Complaint, type LifeKind as SceneKind } from "@systole/sim";
+import { agreementLife } from "../agreement/life.js";
+import { AUTHENTICATOR } from "../simulated-cluster.js";
+
+export type LifeKind = SceneKind | "agreement";
+
+export interface Asked {
+  readonly seed: number;
+  /** The kind of life; undefined: the seed decides. */
+  readonly kind: LifeKind | undefined;
+}
+
+export interface LivedSeed {
+  readonly seed: number;
+  readonly nodes: number;
+  readonly around: string;
+  readonly simulatedMs: number;
+  readonly frames: number;
+  readonly faults: readonly (readonly [string, number])[];
+  readonly complaints: readonly Complaint[];
+  /** The same for the same seed, in every thread. */
+  readonly fingerprint: string;
+  /** The same as long as the engine decides the same. */
+  readonly decisions: string;
+}
+
+export function lived({ seed, kind }: Asked): LivedSeed {
+  if (kind === "agreement") return { ...agreementLife(seed), seed, fingerprint: "", decisions: "" };
+  const init = lifeOfSeed(seed, AUTHENTICATOR, kind);
+  const life = live(init);
+  const { nodes, heartbeats = [] } = init.scene;
+  const around = heartbeats.length > 0 ? `${init.scene.around} and a heartbeat` : init.scene.around;
+  return { ...life, seed, nodes: nodes.length, around, faults: [...life.faults] };
+}
