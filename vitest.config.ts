@@ -3,12 +3,20 @@ import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config
 import { LongestFirst } from "./test/src/longest-first.js";
 
 // Not `import`: it would reach Node too, which then gives a package that is required the module that is imported.
-const conditions = ["@systole/source", "node"];
+const FROM_SOURCE = ["@systole/source", "node"];
 
-/** Almost everything that an engine allocates is garbage a moment later. */
-const execArgv = ["--max-semi-space-size=64"];
+/** Almost everything that an engine allocates is garbage a moment later, and the other cores are busy. */
+const COMPUTING = ["--max-semi-space-size=64", "--single-threaded-gc"];
+/** Optimizing the code of a short test takes longer than running it. */
+const SHORT = [...COMPUTING, "--max-optimized-bytecode-size=300", "--no-turbo-inlining"];
 
-function kind(suffix: string, test: TestProjectInlineConfiguration["test"]): TestProjectInlineConfiguration {
+const setupFiles = ["test/src/end-with-runner.ts"];
+
+function kind(
+  suffix: string,
+  test: TestProjectInlineConfiguration["test"],
+  conditions = FROM_SOURCE,
+): TestProjectInlineConfiguration {
   return {
     resolve: { conditions },
     ssr: { resolve: { conditions, externalConditions: conditions } },
@@ -34,19 +42,26 @@ export default defineConfig({
       kind(".test.ts", {
         name: "unit",
         exclude: ["**/*.{sim,lab,machine}.test.ts"],
-        execArgv,
+        execArgv: SHORT,
         maxConcurrency: 40,
       }),
-      kind(".sim.test.ts", { name: "simulated", execArgv }),
+      // Node.js loads the built packages itself, because vitest's loader slows down each call from one module to another.
+      kind(
+        ".sim.test.ts",
+        { name: "simulated", execArgv: COMPUTING, server: { deps: { external: [/\/dist\//] } } },
+        ["node"],
+      ),
       kind(".lab.test.ts", {
         name: "lab",
+        setupFiles,
+        execArgv: SHORT,
         // The table of docs/safety.md keeps the machine busy for two minutes.
         env: { SAFETY_BUSY_SECONDS: process.env.SAFETY_BUSY_SECONDS ?? "10" },
         globalSetup: ["test/src/interop/act-records.ts"],
         testTimeout: 240_000,
         hookTimeout: 120_000,
       }),
-      kind(".machine.test.ts", { name: "machine", testTimeout: 900_000, hookTimeout: 600_000 }),
+      kind(".machine.test.ts", { name: "machine", setupFiles, testTimeout: 900_000, hookTimeout: 600_000 }),
     ],
   },
 });

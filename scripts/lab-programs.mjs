@@ -26,7 +26,6 @@ const INTEROP_PACKAGES = {
   curl: "curl",
   modprobe: "kmod",
   faketime: "faketime",
-  lintian: "lintian",
   man: "man-db",
 };
 /** An MQTT broker, and openssl for its certificates. */
@@ -42,6 +41,16 @@ const COMPARISON_PACKAGES = {
   prometheus: "prometheus",
   chromium: "chromium",
   sos: "sosreport",
+};
+/** Programs that build and examine packages, and the shells for which those have completions. */
+const PACKAGING_PACKAGES = {
+  lintian: "lintian",
+  rpm: "rpm",
+  gpg: "gpg",
+  "gpg-agent": "gpg-agent",
+  gpgv: "gpgv",
+  zsh: "zsh",
+  fish: "fish",
 };
 /** Receivers of alerts. A mail server that the machine has already is not replaced. */
 const RECEIVER_PACKAGES = {
@@ -98,7 +107,7 @@ export async function prepareLab({
     ...PACKAGES,
     ...(interop ? { ...INTEROP_PACKAGES, ...WITNESS_PACKAGES } : {}),
     ...(broker ? BROKER_PACKAGES : {}),
-    ...(comparison ? { ...COMPARISON_PACKAGES, ...RECEIVER_PACKAGES } : {}),
+    ...(comparison ? { ...COMPARISON_PACKAGES, ...RECEIVER_PACKAGES, ...PACKAGING_PACKAGES } : {}),
     ...(databases ? DATABASE_PACKAGES : {}),
   };
   const missing = missingPrograms(needed);

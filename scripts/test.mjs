@@ -3,14 +3,6 @@
 import { GATE, itemsOf, PARTS, vitestCommand } from "./tests/parts.mjs";
 import { run, step } from "./tests/run.mjs";
 
-/** The random lives of `npm test`. Those with fixed seeds also show whether the engine's decisions have changed. */
-const LIVES = {
-  "lives of init": "--init --seeds 20 --fresh 20",
-  "lives of agreement": "--agreement --seeds 20 --fresh 10",
-  "lives with rules": "--placed --seeds 4",
-  "lives of the home rule": "--seeds 40 --fresh 20",
-};
-
 const parts = new Map([...PARTS, GATE].filter(({ commands }) => !commands).map((part) => [part.name, part]));
 
 /** @type {(name: string) => string[]} */
@@ -29,8 +21,6 @@ async function runGate() {
   const compute = async () => {
     await step("static checks", "nice -n 19 node scripts/check.mjs layers api lint format");
     await step("simulated", ["nice", "-n", "19", ...commandOf("simulated")]);
-    for (const [title, options] of Object.entries(LIVES))
-      await step(title, `nice -n 19 npm run -s sim -- ${options}`);
   };
   await Promise.all([wait(), compute()]);
   console.log(`${process.exitCode ? "Failed" : "Passed"} in ${process.uptime().toFixed(0)} s.`);

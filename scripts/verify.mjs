@@ -21,6 +21,7 @@ async function verify(part, trustsOtherTrees) {
   console.log(`\n════ ${part.name}: ${items.length} of ${itemsOf(part).length} to run`);
   if (!(await run(part.needs)).ok)
     return console.error(`${part.name} was not run, because this failed: ${part.needs}`);
+  if (part.optional !== undefined) await run(part.optional);
   if (part.commands === undefined) {
     const options = ["--reporter=default", "--reporter=./scripts/tests/reporter.mjs"];
     await run(vitestCommand(part, items, options), { env: { SYSTOLE_VERIFY_TREE: tree } });

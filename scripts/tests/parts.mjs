@@ -7,6 +7,7 @@ import { root } from "./run.mjs";
  * @typedef {object} Part
  * @property {string} name
  * @property {string} needs A shell command that installs and builds what the part needs.
+ * @property {string} [optional] Installs programs without which a few of its tests are skipped. Only `verify` runs it.
  * @property {RegExp} [files] Its test files, unless an earlier part has them.
  * @property {number} [workers] How many files run at once. Tests that mostly wait get more than there are cores.
  * @property {readonly string[]} [commands] Shell commands, for a part without test files.
@@ -19,7 +20,13 @@ const PROGRAMS = `${BUILD} --interop && node scripts/package.mjs`;
 /** @type {readonly Part[]} */
 export const PARTS = [
   { name: "static", needs: BUILD, commands: ["node scripts/check.mjs types layers api lint format"] },
-  { name: "unit", needs: BUILD, files: /(?<!\.(sim|lab|machine))\.test\.ts$/, workers: cores + 1 },
+  {
+    name: "unit",
+    needs: BUILD,
+    optional: `${BUILD} --comparison --no-build`,
+    files: /(?<!\.(sim|lab|machine))\.test\.ts$/,
+    workers: cores + 1,
+  },
   { name: "simulated", needs: BUILD, files: /(?<!\.long)\.sim\.test\.ts$/, workers: cores },
   { name: "long", needs: BUILD, files: /\.sim\.test\.ts$/, workers: cores },
   {

@@ -117,9 +117,8 @@ describe.skipIf(!canMakeHosts).each(["native", "programs"] as const)(
       expect(await find(VIP)).toBeUndefined();
     });
 
-    it.skipIf(backend === "programs" || !kernelHasTags())(
-      "added addresses are marked as Systole's",
-      async () => {
+    if (backend === "native")
+      it.runIf(kernelHasTags())("added addresses are marked as Systole's", async () => {
         for (const vip of [VIP, VIP6]) {
           await network.addresses.add(vip);
           expect((await find(vip))?.owner).toBe("systole");
@@ -128,8 +127,7 @@ describe.skipIf(!canMakeHosts).each(["native", "programs"] as const)(
         expect(await find({ ...VIP, address: "10.77.0.101" })).not.toHaveProperty("owner");
         hosts.ip("address del 10.77.0.101/24 dev eth0");
         expect(OWNER_TAG).toBeGreaterThan(3);
-      },
-    );
+      });
   },
 );
 

@@ -255,9 +255,10 @@ describe.skipIf(!canMakeHosts).each(["native", "programs"] as const)("the %s bac
     expect(count()).toBeLessThanOrEqual(before);
   });
 
-  it.runIf(backend === "programs")("cannot bind a socket to an interface", () => {
-    expect(network.sockets.boundUdp({ family: 4, interface: "eth0", port: 0 })).toBeUndefined();
-  });
+  if (backend === "programs")
+    it("cannot bind a socket to an interface", () => {
+      expect(network.sockets.boundUdp({ family: 4, interface: "eth0", port: 0 })).toBeUndefined();
+    });
 });
 
 function droppedPackets(hosts: TwoHosts, family: 4 | 6): number {

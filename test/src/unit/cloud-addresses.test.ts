@@ -162,21 +162,22 @@ describe.each(EXAMPLES)("$what", ({ served, agent, parameters, open, credential,
   const moves = (): number => cloud.standIn.asked.filter((name) => move.test(name)).length;
 
   // One address is enough: all use the same agent, and the tests below cover the differences.
-  it.runIf(agent === "floating-ip")("passes the contract of resource agents", async () => {
-    const results = await runContract(contractFor("resource-agent"), {
-      open: async () => {
-        await stop();
-        await start();
-        return {
-          agent: asNode(remote, "alpha"),
-          resource,
-          broken: { ...resource, parameters: {} },
-          probe: async () => cloud.holder() === cloud.alpha,
-        };
-      },
+  if (agent === "floating-ip")
+    it("passes the contract of resource agents", async () => {
+      const results = await runContract(contractFor("resource-agent"), {
+        open: async () => {
+          await stop();
+          await start();
+          return {
+            agent: asNode(remote, "alpha"),
+            resource,
+            broken: { ...resource, parameters: {} },
+            probe: async () => cloud.holder() === cloud.alpha,
+          };
+        },
+      });
+      expect(results.filter(({ outcome }) => outcome === "failed")).toEqual([]);
     });
-    expect(results.filter(({ outcome }) => outcome === "failed")).toEqual([]);
-  });
 
   it("moves to a node that starts it, and stays there when the former node stops", async () => {
     const [alpha, bravo] = ["alpha", "bravo"].map((node) => onNode(remote, node, resource));

@@ -103,22 +103,23 @@ describe.each(CLOUDS)("$what", ({ what, start }) => {
   afterEach(stop);
 
   // One provider is enough: both use the same device, and the tests below cover the differences.
-  it.runIf(what === "an instance of EC2")("passes the contract of fence devices", async () => {
-    const results = await runContract(contractFor("fence-device"), {
-      open: async () => {
-        await stop();
-        cloud = await start();
-        return {
-          device: await device(),
-          node: "alpha",
-          bystander: "bravo",
-          observe: async (node: string) => (cloud.of(node).power() === "running" ? "on" : "off"),
-          boots: async (node: string) => cloud.of(node).boots(),
-        };
-      },
+  if (what === "an instance of EC2")
+    it("passes the contract of fence devices", async () => {
+      const results = await runContract(contractFor("fence-device"), {
+        open: async () => {
+          await stop();
+          cloud = await start();
+          return {
+            device: await device(),
+            node: "alpha",
+            bystander: "bravo",
+            observe: async (node: string) => (cloud.of(node).power() === "running" ? "on" : "off"),
+            boots: async (node: string) => cloud.of(node).boots(),
+          };
+        },
+      });
+      expect(results.filter(({ outcome }) => outcome === "failed")).toEqual([]);
     });
-    expect(results.filter(({ outcome }) => outcome === "failed")).toEqual([]);
-  });
 
   it("is off when the fence device reports success, and not before, however long it takes", async () => {
     cloud.state.slowMs = 150;

@@ -80,7 +80,7 @@ describe.skipIf(!canMakeHosts).each(["native", "programs"] as const)(
     });
 
     /** These tests do not depend on the back end, so they run with one of them only. */
-    const isSecond = backend === "programs";
+    const isFirst = backend === "native";
     const beat = (): void => {
       guard.feed();
       beating = setInterval(() => guard.feed(), BEAT_MS);
@@ -106,24 +106,26 @@ describe.skipIf(!canMakeHosts).each(["native", "programs"] as const)(
       });
     });
 
-    it.skipIf(isSecond)("lets a daemon that responds again add its addresses", async () => {
-      clearInterval(beating);
-      await gone();
-      beat();
-      for (const one of BOTH) await network.addresses.add(one);
-      await pause(1.5 * AFTER_MS);
-      expect(await held()).toBe(2);
-    });
+    if (isFirst)
+      it("lets a daemon that responds again add its addresses", async () => {
+        clearInterval(beating);
+        await gone();
+        beat();
+        for (const one of BOTH) await network.addresses.add(one);
+        await pause(1.5 * AFTER_MS);
+        expect(await held()).toBe(2);
+      });
 
-    it.skipIf(isSecond)("removes nothing if the guard itself was frozen", async () => {
-      const { pid = 0 } = started[0] ?? {};
-      process.kill(pid, "SIGSTOP");
-      await pause(1.5 * AFTER_MS);
-      process.kill(pid, "SIGCONT");
-      await pause(AFTER_MS / 2);
-      expect(await held()).toBe(2);
-      expect(events("guard.removed")).toEqual([]);
-    });
+    if (isFirst)
+      it("removes nothing if the guard itself was frozen", async () => {
+        const { pid = 0 } = started[0] ?? {};
+        process.kill(pid, "SIGSTOP");
+        await pause(1.5 * AFTER_MS);
+        process.kill(pid, "SIGCONT");
+        await pause(AFTER_MS / 2);
+        expect(await held()).toBe(2);
+        expect(events("guard.removed")).toEqual([]);
+      });
 
     it("ignores signals to the daemon's service, and ends after the daemon has ended", async () => {
       const [child] = started;
@@ -138,29 +140,31 @@ describe.skipIf(!canMakeHosts).each(["native", "programs"] as const)(
       await eventually("the guard to end", () => child?.exitCode === 0);
     });
 
-    it.skipIf(isSecond)("is restarted when it is killed, and gets all addresses again", async () => {
-      started[0]?.kill("SIGKILL");
-      await eventually("another one", () => started.length === 2 && guard.view()?.state === "watching");
-      expect(events("guard.ended")[0]?.fields).toMatchObject({
-        signal: "SIGKILL",
-        againAfterMs: GUARD_LIMITS.restartMs,
+    if (isFirst)
+      it("is restarted when it is killed, and gets all addresses again", async () => {
+        started[0]?.kill("SIGKILL");
+        await eventually("another one", () => started.length === 2 && guard.view()?.state === "watching");
+        expect(events("guard.ended")[0]?.fields).toMatchObject({
+          signal: "SIGKILL",
+          againAfterMs: GUARD_LIMITS.restartMs,
+        });
+        expect(guard.view()).toMatchObject({ restarts: 1 });
+        expect(await held()).toBe(2);
+        clearInterval(beating);
+        await gone();
       });
-      expect(guard.view()).toMatchObject({ restarts: 1 });
-      expect(await held()).toBe(2);
-      clearInterval(beating);
-      await gone();
-    });
 
-    it.skipIf(isSecond)("is killed and restarted when it no longer answers", async () => {
-      const { pid = 0 } = started[0] ?? {};
-      process.kill(pid, "SIGSTOP");
-      // Set back the time of the last answer. Otherwise this test would take GUARD_LIMITS.unansweredMs.
-      const line: GuardOrder = { kind: "beat", atMs: monotonicMs() };
-      for (let count = 0; count < 20_000; count += 1) started[0]?.stdin?.write(orderLine(line));
-      await eventually("another one", () => started.length === 2 && guard.view()?.state === "watching");
-      expect(events("guard.stands-still")).not.toEqual([]);
-      expect(await held()).toBe(2);
-    });
+    if (isFirst)
+      it("is killed and restarted when it no longer answers", async () => {
+        const { pid = 0 } = started[0] ?? {};
+        process.kill(pid, "SIGSTOP");
+        // Set back the time of the last answer. Otherwise this test would take GUARD_LIMITS.unansweredMs.
+        const line: GuardOrder = { kind: "beat", atMs: monotonicMs() };
+        for (let count = 0; count < 20_000; count += 1) started[0]?.stdin?.write(orderLine(line));
+        await eventually("another one", () => started.length === 2 && guard.view()?.state === "watching");
+        expect(events("guard.stands-still")).not.toEqual([]);
+        expect(await held()).toBe(2);
+      });
 
     it("leaves the addresses for a new daemon as long as one may come", async () => {
       guard.expectSuccessor(true);
@@ -174,28 +178,28 @@ describe.skipIf(!canMakeHosts).each(["native", "programs"] as const)(
       expect(performance.now() - endedMs).toBeGreaterThan(AFTER_MS - 2 * BEAT_MS);
     });
 
-    it.skipIf(isSecond)("leaves the addresses to the guard of the new daemon", async () => {
-      guard.expectSuccessor(true);
-      clearInterval(beating);
-      guard.feed();
-      const [former] = started;
-      former?.stdin?.destroy();
-      const next = new ProcessGuard({ backend }, recorder(entries));
-      expect(next.outlives()).toBe(true);
-      next.open(AFTER_MS);
-      const feeding = setInterval(() => next.feed(), BEAT_MS);
-      await pause(2 * AFTER_MS);
-      expect(await held()).toBe(2);
-      expect(former?.exitCode).toBeNull();
-      clearInterval(feeding);
-      await next.close();
-      await eventually("the former guard to end", () => former?.signalCode === "SIGKILL");
-      expect(await held()).toBe(2);
-    });
+    if (isFirst)
+      it("leaves the addresses to the guard of the new daemon", async () => {
+        guard.expectSuccessor(true);
+        clearInterval(beating);
+        guard.feed();
+        const [former] = started;
+        former?.stdin?.destroy();
+        const next = new ProcessGuard({ backend }, recorder(entries));
+        expect(next.outlives()).toBe(true);
+        next.open(AFTER_MS);
+        const feeding = setInterval(() => next.feed(), BEAT_MS);
+        await pause(2 * AFTER_MS);
+        expect(await held()).toBe(2);
+        expect(former?.exitCode).toBeNull();
+        clearInterval(feeding);
+        await next.close();
+        await eventually("the former guard to end", () => former?.signalCode === "SIGKILL");
+        expect(await held()).toBe(2);
+      });
 
-    it.skipIf(isSecond)(
-      "gets no sign of life from a new daemon before its first status message",
-      async () => {
+    if (isFirst)
+      it("gets no sign of life from a new daemon before its first status message", async () => {
         const next = new ProcessGuard({ backend }, recorder(entries));
         const kill = vi.spyOn(process, "kill").mockReturnValue(true);
         onTestFinished(() => kill.mockRestore());
@@ -205,15 +209,15 @@ describe.skipIf(!canMakeHosts).each(["native", "programs"] as const)(
         await next.close();
         expect(atOpen).toEqual([]);
         expect(kill).toHaveBeenCalledWith(started[0]?.pid, RELIEF_SIGNAL);
-      },
-    );
+      });
 
-    it.skipIf(isSecond)("removes addresses that are still held when the daemon closes it", async () => {
-      clearInterval(beating);
-      await guard.close();
-      expect(await held()).toBe(0);
-      expect(guard.view()).toBeUndefined();
-    });
+    if (isFirst)
+      it("removes addresses that are still held when the daemon closes it", async () => {
+        clearInterval(beating);
+        await guard.close();
+        expect(await held()).toBe(0);
+        expect(guard.view()).toBeUndefined();
+      });
   },
 );
 
