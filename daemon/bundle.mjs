@@ -1,9 +1,10 @@
 // Bundles the compiled modules into a few files in `dist/bundle` of each package, because Node needs more time to find 600 files than to run
 // their code. Run it after `tsc -b`. bin/systole uses the bundle as long as nothing was compiled later. scripts/stage.mjs writes another bundle,
 // for the program as it is installed.
-import { existsSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
+import { buildVersion } from "../scripts/version.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const OUT = "dist/bundle";
@@ -180,4 +181,14 @@ async function bundleCheckout() {
   writeFileSync(LIST, `${JSON.stringify(files, undefined, 1)}\n`);
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url) && !isUpToDate()) await bundleCheckout();
+/** See `daemonVersion`. Commands may be reading the file. */
+function writeVersion() {
+  const file = join(root, "daemon/dist/version.json");
+  writeFileSync(`${file}.${process.pid}`, `${JSON.stringify({ version: buildVersion() })}\n`);
+  renameSync(`${file}.${process.pid}`, file);
+}
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  writeVersion();
+  if (!isUpToDate()) await bundleCheckout();
+}

@@ -28,7 +28,9 @@ forget_modules() (
 	cd "$program" 2>/dev/null || return 0
 	[ ! -e former-files ] || xargs -d '\n' rm -f <former-files
 	rm -rf former-files .former
-	[ ! -d node_modules ] || find node_modules -depth -type d -empty -delete
+	for directory in node_modules runtime; do
+		[ ! -d $directory ] || find $directory -depth -type d -empty -delete
+	done
 )
 
 after_installation() {

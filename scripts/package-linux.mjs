@@ -1,27 +1,34 @@
-// Makes the packages that bring their own runtime, from the tree in build/systole and the Node.js that runs this script. Prints the path of each.
-// Usage: node scripts/package-linux.mjs [deb] [rpm] [archive]       deb needs dpkg-dev, and rpm needs rpmbuild
-import { execFileSync } from "node:child_process";
+// Makes the packages that bring their own runtime, from the tree in build/systole. Prints the path of each.
+// Usage: node scripts/package-linux.mjs [deb] [rpm] [archive] [--runtime official|conda-forge|PATH]       deb needs dpkg-dev, and rpm needs rpmbuild
 import { createHash } from "node:crypto";
 import {
   chmodSync,
   cpSync,
-  existsSync,
   mkdirSync,
   mkdtempSync,
-  readdirSync,
   readFileSync,
   renameSync,
   rmSync,
   symlinkSync,
-  writeFileSync,
 } from "node:fs";
 import { machine } from "node:os";
-import { dirname, join, relative } from "node:path";
-import { fileURLToPath } from "node:url";
+import { basename, join, relative } from "node:path";
+import { parseArgs } from "node:util";
 import { gzipSync } from "node:zlib";
+import { chooseRuntime, copyRuntime } from "./package-runtime.mjs";
+import {
+  filesBelow,
+  PackageFailure,
+  removeOtherBuilds,
+  reportFailure,
+  root,
+  run,
+  write,
+} from "./package-tools.mjs";
+import { packageVersions } from "./version.mjs";
 
-const root = fileURLToPath(new URL("..", import.meta.url));
-const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+/** What is packed, with its versions for npm, apt and rpm. @typedef {{ version: string, deb: string, rpm: string, runtime: import("./package-runtime.mjs").Runtime }} Build */
+
 const epoch = process.env.SOURCE_DATE_EPOCH;
 const date = epoch === undefined ? new Date() : new Date(Number(epoch) * 1000);
 
@@ -34,25 +41,6 @@ const FOREIGN = new RegExp(
 const INSTALLED_HEAD = `#!/${PROGRAM}/runtime/node`;
 const MOVABLE_HEAD = `#!/bin/sh\n":" //; exec "$(dirname -- "$(readlink -f -- "$0")")/../runtime/node" "$0" "$@"`;
 
-/** Ends the script with its message, without a stack trace. */
-class PackageFailure extends Error {}
-
-/** @type {(command: string, args: string[], cwd?: string) => string} */
-function run(command, args, cwd = root) {
-  try {
-    return execFileSync(command, args, { cwd, encoding: "utf8", stdio: "pipe" }).trim();
-  } catch (error) {
-    const why = error.code === "ENOENT" ? "is not installed" : `has failed:\n${error.stdout}${error.stderr}`;
-    throw new PackageFailure(`${command} ${why}`);
-  }
-}
-
-/** @type {(path: string, contents: string | Buffer) => void} */
-function write(path, contents) {
-  mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, contents);
-}
-
 /** A file of packaging/, with the values in place of `@NAME@`. @type {(path: string, values?: Record<string, string>) => string} */
 function template(path, values = {}) {
   const scriptlets = readFileSync(join(root, "packaging/scriptlets.sh"), "utf8");
@@ -63,14 +51,6 @@ function template(path, values = {}) {
     );
 }
 
-/** @type {(directory: string) => string[]} */
-function filesBelow(directory) {
-  return readdirSync(directory, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile())
-    .map((entry) => relative(directory, join(entry.parentPath, entry.name)))
-    .toSorted();
-}
-
 /** Scripts and the runtime are executable, nothing else is, whatever the umask and the npm packages say. @type {(tree: string) => void} */
 function setModes(tree) {
   run("chmod", ["-R", "u=rw,go=r,a-x,a+X", tree]);
@@ -79,35 +59,23 @@ function setModes(tree) {
       chmodSync(join(tree, path), 0o755);
 }
 
-/** The license of this Node.js, which must be a single file that runs on other machines. @type {() => string} */
-function runtimeLicense() {
-  const shared = Object.entries(process.config.variables).some(
-    ([name, value]) => name.startsWith("node_shared") && String(value) === "true",
-  );
-  const license = ["../LICENSE", "../share/doc/nodejs/LICENSE", "../share/doc/node/LICENSE"]
-    .map((path) => join(dirname(process.execPath), path))
-    .find((path) => existsSync(path));
-  if (!shared && license !== undefined) return license;
-  const why = shared ? "needs libraries of its distribution" : "has no LICENSE beside it";
-  throw new PackageFailure(`${process.execPath} ${why}. Run this with a Node.js from https://nodejs.org/.`);
-}
-
-/** @type {(directory: string, head: string) => void} */
-function addProgram(directory, head) {
+/** @type {(directory: string, head: string, build: Build) => void} */
+function addProgram(directory, head, { runtime }) {
   const tree = join(root, "build/systole");
   cpSync(tree, directory, { recursive: true, filter: (path) => !FOREIGN.test(`/${relative(tree, path)}`) });
-  cpSync(process.execPath, join(directory, "runtime/node"), { dereference: true });
-  cpSync(runtimeLicense(), join(directory, "runtime/LICENSE"), { dereference: true });
+  copyRuntime(runtime, join(directory, "runtime"));
   const launcher = join(directory, "bin/systole");
   write(
     launcher,
     readFileSync(launcher, "utf8").replace(/^#!.*/, () => head),
   );
+  // The launcher refuses a runtime that is too old.
+  run(join(directory, "runtime/node"), [launcher, "--version"]);
 }
 
-/** What the Debian package and the RPM have in common. @type {(tree: string, zshDirectory: string) => Promise<void>} */
-async function addInstallation(tree, zshDirectory) {
-  addProgram(join(tree, PROGRAM), INSTALLED_HEAD);
+/** What the Debian package and the RPM have in common. @type {(tree: string, zshDirectory: string, build: Build) => Promise<void>} */
+async function addInstallation(tree, zshDirectory, build) {
+  addProgram(join(tree, PROGRAM), INSTALLED_HEAD, build);
   for (const directory of ["usr/bin", "usr/lib/systemd"]) mkdirSync(join(tree, directory));
   symlinkSync("../lib/systole/bin/systole", join(tree, "usr/bin/systole"));
   renameSync(join(tree, PROGRAM, "systemd"), join(tree, "usr/lib/systemd/system"));
@@ -120,15 +88,15 @@ async function addInstallation(tree, zshDirectory) {
   for (const [shell, path] of Object.entries(completions))
     write(join(tree, "usr/share", path), `${run(process.execPath, ["bin/systole", "completion", shell])}\n`);
   const { manPages } = await import("./man-pages.mjs");
-  for (const [path, text] of manPages({ version, date: date.toISOString().slice(0, 10) }))
+  for (const [path, text] of manPages({ version: build.version, date: date.toISOString().slice(0, 10) }))
     write(join(tree, `usr/share/man/${path}.gz`), gzipSync(text, { level: 9 }));
   rmSync(join(tree, PROGRAM, "monitoring"), { recursive: true });
-  for (const name of ["README.md", "docs", "examples/postgresql", "packaging/monitoring"])
+  for (const name of ["README.md", "CHANGELOG.md", "docs", "examples/postgresql", "packaging/monitoring"])
     cpSync(join(root, name), join(tree, "usr/share/doc/systole", name), { recursive: true });
 }
 
-/** @type {(tree: string) => void} */
-function addDebianFiles(tree) {
+/** @type {(tree: string, version: string) => void} */
+function addDebianFiles(tree, version) {
   rmSync(join(tree, PROGRAM, "sos"), { recursive: true });
   const places = {
     "sos/systole.py": "usr/lib/python3/dist-packages/sos/report/plugins/systole.py",
@@ -139,24 +107,26 @@ function addDebianFiles(tree) {
   for (const [from, to] of Object.entries(places)) write(join(tree, to), template(from));
   const day = date.toUTCString().replace("GMT", "+0000");
   const [, maintainer] = /^Maintainer: (.*)$/m.exec(template("debian/control"));
-  const changes = `systole (${version}) stable; urgency=medium\n\n  * Version ${version}.\n\n -- ${maintainer}  ${day}\n`;
+  const changes = `systole (${version}) stable; urgency=medium\n\n  * See /usr/share/doc/systole/CHANGELOG.md.\n\n -- ${maintainer}  ${day}\n`;
   write(join(tree, "usr/share/doc/systole/changelog.gz"), gzipSync(changes, { level: 9 }));
 }
 
 /** The Debian packages of the libraries that the native code needs. @type {(work: string, files: string[]) => string} */
 function librariesOf(work, files) {
   write(join(work, "debian/control"), "Source: systole\n");
-  const native = files.filter((path) => /(\.|runtime\/)node$/.test(path)).map((path) => `tree/${path}`);
+  const native = files
+    .filter((path) => /(\.|runtime\/)node$|\/runtime\/lib\//.test(path))
+    .map((path) => `tree/${path}`);
   return run("dpkg-shlibdeps", ["-O", ...native], work).replace("shlibs:Depends=", "");
 }
 
-/** Makes a package in the empty directory `work`, and resolves with its path. @typedef {(work: string) => Promise<string>} Maker */
+/** Makes a package in the empty directory `work`, and resolves with its path. @typedef {(work: string, build: Build) => Promise<string>} Maker */
 
 /** @type {Maker} */
-async function makeDeb(work) {
+async function makeDeb(work, build) {
   const tree = join(work, "tree");
-  await addInstallation(tree, "vendor-completions");
-  addDebianFiles(tree);
+  await addInstallation(tree, "vendor-completions", build);
+  addDebianFiles(tree, build.deb);
   const files = filesBelow(tree);
   const bytes = files.map((path) => readFileSync(join(tree, path)));
   const sums = files.map((path, at) => `${createHash("md5").update(bytes[at]).digest("hex")}  ${path}\n`);
@@ -164,7 +134,8 @@ async function makeDeb(work) {
   write(join(tree, "DEBIAN/md5sums"), sums.join(""));
   write(join(tree, "DEBIAN/conffiles"), conffiles.join(""));
   const values = {
-    VERSION: version,
+    VERSION: build.deb,
+    RUNTIME: build.runtime.version,
     ARCHITECTURE: run("dpkg", ["--print-architecture"]),
     SIZE: String(bytes.reduce((sum, { length }) => sum + Math.ceil(length / 1024), 0)),
     LIBRARIES: librariesOf(work, files),
@@ -177,12 +148,15 @@ async function makeDeb(work) {
 }
 
 /** @type {Maker} */
-async function makeRpm(work) {
+async function makeRpm(work, build) {
   const tree = join(work, "tree");
-  await addInstallation(tree, "site-functions");
+  await addInstallation(tree, "site-functions", build);
   rmSync(join(tree, PROGRAM, "unattended-upgrades"), { recursive: true });
   setModes(tree);
-  write(join(work, "systole.spec"), template("rpm/systole.spec", { VERSION: version }));
+  const [VERSION, RELEASE] = build.rpm.split("-");
+  const libraries = build.runtime.libraries.map((path) => `|^${basename(path).replaceAll("+", "[+]")}`);
+  const values = { VERSION, RELEASE, RUNTIME: build.runtime.version, LIBRARIES: libraries.join("") };
+  write(join(work, "systole.spec"), template("rpm/systole.spec", values));
   const macros = [`_topdir ${work}`, `_rpmdir ${work}`, "_rpmfilename made.rpm"];
   const options = ["--buildroot", tree, ...macros.flatMap((macro) => ["--define", macro])];
   run("rpmbuild", ["-bb", ...options, "systole.spec"], work);
@@ -190,9 +164,9 @@ async function makeRpm(work) {
 }
 
 /** @type {Maker} */
-async function makeArchive(work) {
+async function makeArchive(work, build) {
   const tree = join(work, "systole");
-  addProgram(tree, MOVABLE_HEAD);
+  addProgram(tree, MOVABLE_HEAD, build);
   cpSync(join(root, "packaging/container"), join(tree, "container"), { recursive: true });
   setModes(tree);
   run(
@@ -203,24 +177,53 @@ async function makeArchive(work) {
   return join(work, "made.tar.gz");
 }
 
-/** @type {Record<string, { name: () => string, make: Maker }>} */
+/** @type {Record<string, { name: (build: Build) => string, make: Maker }>} */
 const FORMATS = {
-  deb: { name: () => `systole_${version}_${run("dpkg", ["--print-architecture"])}.deb`, make: makeDeb },
-  rpm: { name: () => `systole-${version}-1.${machine()}.rpm`, make: makeRpm },
-  archive: { name: () => `systole-${version}-linux-${process.arch}.tar.gz`, make: makeArchive },
+  deb: { name: ({ deb }) => `systole_${deb}_${run("dpkg", ["--print-architecture"])}.deb`, make: makeDeb },
+  rpm: { name: ({ rpm }) => `systole-${rpm}.${machine()}.rpm`, make: makeRpm },
+  archive: { name: ({ version }) => `systole-${version}-linux-${process.arch}.tar.gz`, make: makeArchive },
 };
 
-/** @type {(formats: string[]) => Promise<void>} */
-async function main(formats) {
-  if (formats.length === 0 || formats.some((format) => !Object.hasOwn(FORMATS, format)))
-    throw new PackageFailure(`name one or more of: ${Object.keys(FORMATS).join(", ")}`);
-  runtimeLicense();
+/** @type {() => { formats: string[], runtime?: string }} */
+function commandLine() {
+  const { positionals: formats, values } = parseArgs({
+    options: { runtime: { type: "string" } },
+    strict: false,
+  });
+  const { runtime = process.env.SYSTOLE_RUNTIME, ...unknown } = values;
+  const areKnown = formats.length > 0 && formats.every((format) => Object.hasOwn(FORMATS, format));
+  if (areKnown && runtime !== true && Object.keys(unknown).length === 0) return { formats, runtime };
+  throw new PackageFailure(
+    `name one or more of: ${Object.keys(FORMATS).join(", ")}. The only option is --runtime official|conda-forge|PATH`,
+  );
+}
+
+/** @type {(namedRuntime?: string) => Promise<Build>} */
+async function prepareBuild(namedRuntime) {
+  // This comes first, because in a new clone it replaces node_modules, where runtimes are kept.
   run(process.execPath, ["scripts/package.mjs", "--tree"]);
+  const { version } = JSON.parse(readFileSync(join(root, "build/systole/package.json"), "utf8"));
+  const runtime = chooseRuntime(namedRuntime);
+  console.warn(`package: the runtime is Node.js ${runtime.version}, from ${runtime.node}`);
+  const { endOfLifeWarning } = await import("../daemon/dist/kit/runtime-support.js");
+  const warning = endOfLifeWarning(runtime.version, Date.now());
+  if (warning !== undefined)
+    console.warn(
+      `package: warning: ${warning}. Name a supported one with --runtime; see docs/install.md#the-runtime.`,
+    );
+  return { version, runtime, ...packageVersions(version, runtime.version) };
+}
+
+/** @type {() => Promise<void>} */
+async function main() {
+  const { formats, runtime } = commandLine();
+  const build = await prepareBuild(runtime);
   for (const { name, make } of formats.map((format) => FORMATS[format])) {
     const work = mkdtempSync(join(root, "build/package-"));
     try {
-      const file = join(root, "build", name());
-      renameSync(await make(work), file);
+      const file = join(root, "build", name(build));
+      renameSync(await make(work, build), file);
+      removeOtherBuilds(file);
       console.log(`package: ${file}`);
     } finally {
       rmSync(work, { recursive: true, force: true });
@@ -228,8 +231,4 @@ async function main(formats) {
   }
 }
 
-await main(process.argv.slice(2)).catch((error) => {
-  if (!(error instanceof PackageFailure)) throw error;
-  console.error(`package: ${error.message}`);
-  process.exitCode = 1;
-});
+await main().catch(reportFailure);

@@ -1,7 +1,7 @@
 // What the scripts that make packages share: running programs, writing files, and failing with a message.
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { basename, dirname, extname, join } from "node:path";
+import { basename, dirname, extname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 
 export const root = fileURLToPath(new URL("..", import.meta.url));
@@ -32,6 +32,14 @@ export function run(command, args, cwd = root) {
 export function write(path, contents) {
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, contents);
+}
+
+/** @type {(directory: string) => string[]} */
+export function filesBelow(directory) {
+  return readdirSync(directory, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => relative(directory, join(entry.parentPath, entry.name)))
+    .toSorted();
 }
 
 /** Removes the other builds of a package, so that a pattern such as `systole_*.deb` names one file. @type {(file: string) => void} */

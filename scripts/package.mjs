@@ -14,9 +14,8 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { removeOtherBuilds, root } from "./package-tools.mjs";
 
-const root = fileURLToPath(new URL("..", import.meta.url));
 const compiler = "node_modules/@typescript/native/bin/tsc";
 
 // What `npm install --global` and the like tell the scripts that they run does not hold for the packages of the checkout itself.
@@ -63,6 +62,7 @@ async function main() {
   const tarball = `${root}build/systole-${manifest.version}.tgz`;
   const writtenMs = (path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
   if (writtenMs(tarball) < writtenMs(`${tree}/package.json`)) packTree(manifest, tarball);
+  removeOtherBuilds(tarball);
   console.log(`package: ${tarball}`);
 }
 

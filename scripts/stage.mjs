@@ -13,10 +13,10 @@ import {
   writeFileSync,
 } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
-import { fileURLToPath } from "node:url";
 import { writeBundle } from "../daemon/bundle.mjs";
+import { root } from "./package-tools.mjs";
+import { buildVersion } from "./version.mjs";
 
-const root = fileURLToPath(new URL("..", import.meta.url));
 /** The finished tree. It is made beside this place, because other programs may be reading it. */
 const TREE = join(root, "build/systole");
 const target = `${TREE}.${process.pid}`;
@@ -30,6 +30,8 @@ const OWN = [
 ];
 
 const manifestOf = (directory) => JSON.parse(readFileSync(join(directory, "package.json"), "utf8"));
+const writeManifest = (directory, manifest) =>
+  writeFileSync(join(directory, "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);
 const ownNames = new Set(OWN.map((name) => manifestOf(join(root, name)).name));
 
 /** Whether a compiled file or directory is needed. The compiler leaves the output of removed sources behind. */
@@ -126,7 +128,13 @@ function addOtherProcessors() {
     mkdirSync(directory, { recursive: true });
     const packed = spawnSync(
       "npm",
-      ["pack", "--silent", "--fetch-retries=0", `@koromix/koffi-linux-${processor}@${version}`],
+      [
+        "pack",
+        "--silent",
+        "--prefer-offline",
+        "--fetch-retries=0",
+        `@koromix/koffi-linux-${processor}@${version}`,
+      ],
       {
         cwd: directory,
         encoding: "utf8",
@@ -178,9 +186,11 @@ function isUpToDate() {
 
 /** Makes the tree if it is not up to date. Resolves with its path. `forOthers`: the tree is for other machines too. */
 export async function stage({ forOthers }) {
-  if (isUpToDate() && !(forOthers && "cpu" in manifestOf(TREE))) return TREE;
+  const version = buildVersion();
+  if (isUpToDate() && manifestOf(TREE).version === version && !(forOthers && "cpu" in manifestOf(TREE)))
+    return TREE;
   try {
-    await makeTree(forOthers);
+    await makeTree(version, forOthers);
     rmSync(TREE, { recursive: true, force: true });
     renameSync(target, TREE);
   } finally {
@@ -189,7 +199,7 @@ export async function stage({ forOthers }) {
   return TREE;
 }
 
-async function makeTree(forOthers) {
+async function makeTree(version, forOthers) {
   mkdirSync(join(target, "bin"), { recursive: true });
   const done = new Set();
   for (const name of OWN) {
@@ -203,7 +213,10 @@ async function makeTree(forOthers) {
   cpSync(join(root, "LICENSE"), join(target, "LICENSE"));
   for (const name of ["monitoring", "sos", "systemd", "unattended-upgrades"])
     cpSync(join(root, "packaging", name), join(target, name), { recursive: true });
-  const { name, version, description, license, engines } = manifestOf(root);
+  // The other packages keep the version of the SDK: to npm, `^1.0.0` of a plugin does not allow 1.1.0-dev.
+  const daemon = join(target, "node_modules/@systole/daemon");
+  writeManifest(daemon, { ...manifestOf(daemon), version });
+  const { name, description, license, engines } = manifestOf(root);
   const manifest = {
     name,
     version,
@@ -215,5 +228,5 @@ async function makeTree(forOthers) {
     // A tree without other native code is for this processor.
     ...(!forOthers && { cpu: [process.arch] }),
   };
-  writeFileSync(join(target, "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);
+  writeManifest(target, manifest);
 }

@@ -1,10 +1,11 @@
 # scripts/package-linux.mjs lays the files down, and fills in the words between two at signs.
 Name: systole
 Version: @VERSION@
-Release: 1
+Release: @RELEASE@
 Summary: Keeps addresses and services running when a machine fails
 # Node.js and the npm packages have their licenses beside them.
 License: Apache-2.0 AND MIT AND ISC AND BSD-3-Clause AND 0BSD
+Provides: bundled(nodejs) = @RUNTIME@
 Requires: iproute, nftables
 Requires(pre): coreutils, findutils
 Requires(posttrans): coreutils, findutils, shadow-utils
@@ -12,7 +13,7 @@ Requires(postun): coreutils, findutils
 Suggests: logrotate, perl-interpreter, resource-agents
 # The libraries in the package are for Systole alone, and the only interpreter that it needs is its own.
 AutoProv: no
-%global __requires_exclude ^/
+%global __requires_exclude ^/@LIBRARIES@
 %global _build_id_links none
 %global __os_install_post %{nil}
 %global _binary_payload w9.zstdio

@@ -7,7 +7,7 @@ import type { Logger } from "@systole/core/ports";
 import { EXIT_CODES } from "../kit/exit-codes.js";
 import { orUndefined } from "../kit/or-undefined.js";
 import type { Terminal } from "../kit/terminal.js";
-import { daemonVersion } from "../kit/version.js";
+import { currentBuild, daemonVersion } from "../kit/version.js";
 import { composeCluster, type ComposeOptions } from "./compose.js";
 import type { Machine } from "./config/local-machine.js";
 import { CLIENT_API } from "./config/model-plugins.js";
@@ -335,6 +335,7 @@ async function openSockets(
   const version = daemonVersion();
   const shared = {
     version,
+    build: currentBuild(),
     log,
     readers: security.readers,
     operators: security.operators,

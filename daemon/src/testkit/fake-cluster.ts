@@ -15,6 +15,7 @@ import {
   type PlacementRules,
   type PlannedAction,
 } from "@systole/core/ports";
+import type { RunningProgram } from "../kit/version.js";
 import type { Answer, ClusterHandle } from "../node/control/cluster-handle.js";
 import { ControlServer } from "../node/control/control-server.js";
 import { controlSocketPath, prepareRunDirectory } from "../node/control/run-directory.js";
@@ -260,6 +261,7 @@ export function recordingLogger(events: RecordedEvent[] = []): Logger & { readon
 }
 
 export class FakeDaemon {
+  program: RunningProgram = { version: "1.2.3" };
   readonly directory = mkdtempSync(join(tmpdir(), "systole-control-"));
   readonly runDirectory: string;
   readonly path: string;
@@ -276,7 +278,7 @@ export class FakeDaemon {
     prepareRunDirectory(this.runDirectory);
     const server = await ControlServer.open({
       path: this.path,
-      version: "1.2.3",
+      ...this.program,
       log: this.log,
       ...(events !== undefined && { events }),
     });

@@ -434,8 +434,7 @@ export class JobCluster {
       store: this.storeOf(node, () => worker),
       ask: this.askFrom(node),
       isRecordedWorker: async () => node.recordedPid === worker.pid,
-      daemon: () =>
-        this.callDaemon(node, async ({ pid, version }) => ({ pid, version, status: this.statusOn(node) })),
+      daemon: () => this.callDaemon(node, async ({ pid }) => ({ pid, status: this.statusOn(node) })),
       operate: (operation) => this.callDaemon(node, async () => this.operate(node, operation)),
       doctor: () => this.callDaemon(node, async () => []),
       simulate: () => this.callDaemon(node, async () => []),
@@ -444,6 +443,7 @@ export class JobCluster {
         if (setup.upgradesSystole === true) node.version = "2";
         await this.elapse(1000);
       },
+      isDaemonCurrent: () => this.callDaemon(node, async ({ version }) => version === node.version),
       installedVersion: async () => node.version,
       restartDaemon: async () => {
         this.killDaemon(node);

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { describeInLab } from "./in-lab.js";
-import { makePackage, run, VERSION } from "./linux-package.js";
+import { makePackage, run } from "./linux-package.js";
 import { mayBootSystemd, SystemdHost } from "./systemd-host.js";
 import { waitFor } from "./wait.js";
 
@@ -107,7 +107,11 @@ afterAll(async () => {
 describeInLab("the Debian package", () => {
   it.runIf(mayBootSystemd)("installs the program, its manual and units, and starts nothing", () => {
     apt("install", "/run/packages/former.deb");
-    expect(must("systole", "--version").trim()).toBe(VERSION);
+    const version = must("systole", "--version").trim().replace("-", "~");
+    const runtime = must("/usr/lib/systole/runtime/node", "-p", "process.versions.node").trim();
+    expect(must("dpkg-query", "-Wf", "${Version} ${Static-Built-Using}", "systole")).toBe(
+      `${version}+node${runtime}~former nodejs (= ${runtime})`,
+    );
     expect(must("systemd-analyze", "verify", ...UNITS)).toBe("");
     expect(must("sh", "-c", "man 8 systole; man 1 systole; man systole.yaml; man 5systole ha.cf")).toContain(
       "restart-daemon",

@@ -73,15 +73,15 @@ export async function releasedLauncher(release: Release): Promise<string> {
   return join(await releasedCheckout(COMMITS[release]), "bin/systole");
 }
 
-/** The Debian package of 1.0.0, as that release builds it. It has no runtime. */
-export async function releasedDebianPackage(): Promise<string> {
-  const finished = join(CACHE, "systole_1.0.0_all.deb");
+/** The Debian package of a release, as that builds it. That of 1.0.0 has no runtime, and that of ae89503 has the Node.js in `PATH`. */
+export async function releasedDebianPackage(release: Exclude<Release, "0.1.0">): Promise<string> {
+  const finished = join(CACHE, `systole_${release}.deb`);
   if (existsSync(finished)) return finished;
   mkdirSync(CACHE, { recursive: true });
   // Outside the checkout, whose npm packages the build would find.
   const directory = mkdtempSync(join(tmpdir(), "systole-released-"));
   try {
-    const script = `git archive ${COMMITS["1.0.0"]} | tar -x -C "$0" && cd "$0" && npm run package:deb && mv build/*.deb "$1"`;
+    const script = `git archive ${COMMITS[release]} | tar -x -C "$0" && cd "$0" && npm run package:deb && mv build/*.deb "$1"`;
     await execute("sh", ["-c", script, directory, finished], { cwd: ROOT, timeout: TIMEOUT_MS });
     return finished;
   } finally {

@@ -50,7 +50,7 @@ describe("HAProxy", () => {
   let guide: Guide;
 
   it("is set up, and passes a drill", async () => {
-    guide = new Guide("haproxy.md", deb, all);
+    guide = new Guide("haproxy.md", all);
     await guide.type("install");
     await alpha.must(`cat >> ${CONFIGURATION}`, `${guide.block("haproxy.cfg")}\n`);
     await guide.type("cluster");
@@ -94,7 +94,7 @@ systemctl reload haproxy`);
 
 it("a dead machine is replaced without losing a request", async () => {
   await renew(bravo);
-  const guide = new Guide("replace-a-machine.md", deb, all);
+  const guide = new Guide("replace-a-machine.md", all);
   const visit = await visitors.during(async () => {
     await guide.type("replace");
     await guide.type("try");
@@ -127,7 +127,7 @@ describe("a backup", () => {
   }
 
   it("restores one node, which takes what has changed since", async () => {
-    guide = new Guide("backup.md", deb, all);
+    guide = new Guide("backup.md", all);
     await backUp(...all);
     await bravo.must(`sed -i 's|/healthz|&?new|; s|retries 5|retries 6|' /etc/ha.d/systole.yaml ${CONFIGURATION}
 systole sync web && systemctl reload haproxy && systole apply && systole ban web alpha`);
@@ -162,7 +162,7 @@ systole sync web && systemctl reload haproxy && systole apply && systole ban web
     await Promise.all([bravo.cutPower(), charlie.cutPower()]);
     await restore(alpha);
     await expect.poll(() => alpha.must("systole status"), PATIENCE).toMatch(/bravo +dead.*charlie +dead/s);
-    await new Guide("replace-a-machine.md", deb, all).type("two");
+    await new Guide("replace-a-machine.md", all).type("two");
     await expect(visitors.servedBy("alpha")).resolves.toBeUndefined();
   });
 });

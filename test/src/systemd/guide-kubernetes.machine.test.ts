@@ -57,7 +57,7 @@ describe.runIf(existsSync(PROGRAMS))("three control-plane nodes", () => {
     const deb = makePackage("deb");
     site = await Site.open();
     all = await bootThree(site, deb);
-    guide = new Guide("kubernetes-api.md", deb, all);
+    guide = new Guide("kubernetes-api.md", all);
     await guide.type("install");
     await Promise.all(
       all.map(async (machine) => {

@@ -36,7 +36,7 @@ beforeAll(async () => {
   const deb = makePackage("deb");
   site = await Site.open();
   all = await bootThree(site, deb);
-  guide = new Guide("postgresql.md", deb, all);
+  guide = new Guide("postgresql.md", all);
   site.host.spawn([process.execPath, "-e", CONTROLLERS, ...all.map(({ cgroup }) => cgroup)], "ignore");
   await guide.type("cluster");
   await guide.type("data");

@@ -25,7 +25,7 @@ beforeAll(async () => {
   const deb = makePackage("deb");
   site = await Site.open();
   all = await bootThree(site, deb);
-  guide = new Guide("systemd-service.md", deb, all);
+  guide = new Guide("systemd-service.md", all);
   await Promise.all(
     all.map(async (machine) => {
       await machine.install(deb, "nginx", "curl");

@@ -36,7 +36,7 @@ beforeAll(async () => {
   const deb = makePackage("deb");
   site = await Site.open();
   all = await bootThree(site, deb);
-  guide = new Guide("two-guests.md", deb, all);
+  guide = new Guide("two-guests.md", all);
   await guide.type("install");
   for (const guest of all.slice(0, 2)) await Promise.all([giveWatchdog(guest), writePages(guest)]);
   await guide.type("cluster");

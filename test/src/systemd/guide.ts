@@ -1,5 +1,4 @@
 // Follows a page of docs/guides on the machines of a site, as its reader would.
-import { basename } from "node:path";
 import { afterEach } from "vitest";
 import { isMap, isSeq, parseDocument, type YAMLMap } from "yaml";
 import { documented } from "../lab/page-steps.js";
@@ -34,12 +33,11 @@ export class Guide {
 
   constructor(
     private readonly page: string,
-    private readonly deb: string,
     private readonly machines: readonly Machine[],
   ) {}
 
   block(name: string): string {
-    return documented(`docs/guides/${this.page}`, name).replace(/systole_\S+\.deb/, basename(this.deb));
+    return documented(`docs/guides/${this.page}`, name);
   }
 
   /** Types each line of a block on the machines that its comment names, or on those of the line before. Returns what the last command has printed. */

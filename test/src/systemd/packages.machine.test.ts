@@ -1,8 +1,7 @@
 // Each package on a new machine: it is installed, serves an address, and is removed.
-import { join } from "node:path";
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { documented } from "../lab/page-steps.js";
-import { makePackage, run, VERSION } from "../lab/linux-package.js";
+import { makePackage, packageIn, run } from "../lab/linux-package.js";
 import { Site, type Machine } from "./site.js";
 import { ADDRESS, RUNTIME, runtimesOf } from "./web-cluster.js";
 
@@ -76,6 +75,7 @@ it("the RPM is installed, upgraded under its daemon, and removed", async () => {
   expect(new Set(needs.filter((name) => !ofTheSystem.test(name)))).toEqual(
     new Set(["/bin/sh", "coreutils", "findutils", "iproute", "nftables", "shadow-utils"]),
   );
+  expect(await machine.must(`rpm -qp --provides ${file}`)).toContain("bundled(nodejs) = 24.");
   // rpm does not know what dpkg has installed.
   const rpm = "rpm --force-debian --nodeps";
   await machine.must(`${rpm} --install ${file} && getent group systole-readers`);
@@ -90,19 +90,20 @@ it("the RPM is installed, upgraded under its daemon, and removed", async () => {
 
 it("the archive runs where it is unpacked, and is upgraded there", async () => {
   await machine.install("nftables");
-  const file = await machine.receive(makePackage("archive"));
-  const commands = documented("docs/install.md", "archive").replace(/systole-\S+\.tar\.gz/, file);
+  await machine.receive(makePackage("archive"));
+  const commands = documented("docs/install.md", "archive");
   await machine.must(commands);
   await serve();
   await machine.must(`${commands.split("\n")[0]}\nsystole restart-daemon`);
   expect(await runtimesOf(machine)).toEqual(["/opt/systole/runtime/node", "/opt/systole/runtime/node"]);
-  expect(await machine.must("head -n 1 /opt/systole/runtime/LICENSE")).toContain("Node.js is licensed");
+  expect(await machine.must("head -n 3 /opt/systole/runtime/LICENSE")).toContain("Node.js is licensed");
+  // OpenSSL must not look for its configuration in a directory of the builder.
+  expect((await machine.run("grep -rl .cache/systole-node /opt/systole")).stdout).toBe("");
 });
 
 it("the npm package names the Node.js that it needs, where Debian's is too old", async () => {
   await machine.install("nodejs");
-  run(process.execPath, "scripts/package.mjs");
-  const file = await machine.receive(join(import.meta.dirname, `../../../build/systole-${VERSION}.tgz`));
+  const file = await machine.receive(packageIn(run(process.execPath, "scripts/package.mjs")));
   expect(await machine.run(`tar -xf ${file} && package/build/systole/bin/systole init`)).toEqual({
     code: 78,
     stdout: "",

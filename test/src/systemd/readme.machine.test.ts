@@ -1,5 +1,4 @@
 // The first commands of the README on three fresh machines, and the commands that must work at once afterwards.
-import { basename } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { documented } from "../lab/page-steps.js";
 import { makePackage } from "../lab/linux-package.js";
@@ -16,21 +15,25 @@ const HAPROXY = `frontend web
 let deb: string;
 beforeAll(() => void (deb = makePackage("deb")));
 
-describe.each(["nginx", "haproxy"])("three machines with %s", (service) => {
+describe.each([
+  [12, "nginx"],
+  [12, "haproxy"],
+  [13, "nginx"],
+] as const)("three machines with Debian %i and %s", (debian, service) => {
   let site: Site;
   let all: Three;
   let alpha: Machine;
   let bravo: Machine;
 
   beforeAll(async () => {
-    site = await Site.open();
+    site = await Site.open(debian);
     all = await bootThree(site, deb);
     [alpha, bravo] = all;
   });
   afterAll(() => site.close());
 
   it("are a cluster after install, init and two joins", async () => {
-    const commands = documented("README.md", "start").replace(/systole_\S+\.deb/, basename(deb));
+    const commands = documented("README.md", "start");
     const [install = "", init = "", join = ""] = commands.replaceAll("nginx", service).split("\n");
     for (const machine of all) {
       await writePages(machine);
@@ -63,20 +66,20 @@ describe.each(["nginx", "haproxy"])("three machines with %s", (service) => {
     expect(await site.host.must(["curl", "-s", ADDRESS])).toMatch(/^this is (alpha|bravo|charlie)!/);
   });
 
-  it.runIf(service === "nginx")(
-    "loses no request when each reboots, and when one is deleted and joins again",
-    async () => {
-      const visit = await new Visitors(site, ADDRESS).during(async () => {
-        for (const machine of all) {
-          await machine.reboot();
-          await Promise.all(all.map(healthy));
-        }
-        await bravo.must("systole move web alpha && systole node delete alpha");
-        const { address, token } = JSON.parse(await bravo.must("systole invite --json"));
-        await alpha.must(`systole join ${address}`, token);
+  // Visitors need the files that nginx serves.
+  if (service !== "nginx") return;
+
+  it("loses no request when each reboots, and when one is deleted and joins again", async () => {
+    const visit = await new Visitors(site, ADDRESS).during(async () => {
+      for (const machine of all) {
+        await machine.reboot();
         await Promise.all(all.map(healthy));
-      });
-      expect(visit.lost).toEqual([]);
-    },
-  );
+      }
+      await bravo.must("systole move web alpha && systole node delete alpha");
+      const { address, token } = JSON.parse(await bravo.must("systole invite --json"));
+      await alpha.must(`systole join ${address}`, token);
+      await Promise.all(all.map(healthy));
+    });
+    expect(visit.lost).toEqual([]);
+  });
 });

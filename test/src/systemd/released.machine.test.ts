@@ -14,7 +14,7 @@ let deb: string;
 beforeAll(async () => {
   deb = makePackage("deb");
   site = await Site.open();
-  cluster = await startWebCluster(site, await releasedDebianPackage(), async (machine) =>
+  cluster = await startWebCluster(site, await releasedDebianPackage("1.0.0"), async (machine) =>
     machine.must(`cp ${await machine.receive(process.execPath)} ${OWN_NODE}`),
   );
 });
@@ -42,7 +42,7 @@ it("goes back in the same way", async () => {
   const { alpha, visitors } = cluster;
   await alpha.must(`cp node ${OWN_NODE}`);
   const visit = await visitors.during(() =>
-    alpha.must("dpkg --install systole_1.0.0_all.deb && systole restart-daemon"),
+    alpha.must("dpkg --install systole_1.0.0.deb && systole restart-daemon"),
   );
   expect(visit).toEqual({ lost: [], servers: ["alpha"] });
 });

@@ -1,4 +1,4 @@
-// Machines that boot Debian 12 with systemd and without Node.js, from the disk that scripts/prepare-systemd.sh has made. Their network, 192.0.2.0/24,
+// Machines that boot Debian with systemd and without Node.js, from a disk that scripts/prepare-systemd.sh has made. Their network, 192.0.2.0/24,
 // has no way out. It lies in one lab host, with their disks and processes, so all of that ends with the test.
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
@@ -27,20 +27,21 @@ export class Site {
     readonly host: Host,
     /** Relative to the root of the hierarchy. */
     private readonly cgroup: string,
+    private readonly image: string,
   ) {}
 
-  static async open(): Promise<Site> {
+  static async open(debian: 12 | 13 = 12): Promise<Site> {
     if (!existsSync(join(CACHE, "made-by"))) throw new LabError("run scripts/prepare-systemd.sh first");
     const host = await Host.start({ name: "site", asUser: false, mounts: SET_UP });
     const [, own = ""] = /^0::(.*)$/m.exec(readFileSync("/proc/self/cgroup", "utf8")) ?? [];
-    return new Site(host, join(own, `systole-site-${host.pid}`));
+    return new Site(host, join(own, `systole-site-${host.pid}`), join(CACHE, `debian-${debian}`));
   }
 
   /** Boots a new machine. The first has 192.0.2.1 on eth0, the second 192.0.2.2, and so on. */
   async boot(name: string): Promise<Machine> {
     const number = this.names.push(name);
     const cgroup = join("/sys/fs/cgroup", this.cgroup, name);
-    const machine = new Machine(name, number, this.host, cgroup);
+    const machine = new Machine(name, number, this.host, cgroup, this.image);
     await machine.bootNewDisk();
     return machine;
   }
@@ -64,6 +65,7 @@ export class Machine {
     private readonly host: Host,
     /** As the site sees it. It exists while the machine has power. */
     readonly cgroup: string,
+    private readonly image: string,
   ) {
     this.address = `192.0.2.${number}`;
   }
@@ -73,7 +75,7 @@ export class Machine {
     const disk = `mkdir -p /run/disks/${this.name} && cd /run/disks/${this.name}
 [ ! -e root ] || { umount root; rm -r root upper work; }
 mkdir root upper work
-mount -t overlay -o 'lowerdir=${CACHE}/machine,upperdir=upper,workdir=work,redirect_dir=on' overlay root
+mount -t overlay -o 'lowerdir=${this.image},upperdir=upper,workdir=work,redirect_dir=on' overlay root
 echo ${this.name} > root/etc/hostname
 echo 127.0.0.1 localhost > root/etc/hosts
 echo 'APT::Install-Recommends "false";' > root/etc/apt/apt.conf.d/offered-only

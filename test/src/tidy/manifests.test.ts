@@ -50,10 +50,10 @@ describe("package.json files", () => {
     expect(inexact).toEqual([]);
   });
 
-  it("have the same version, which is also that of the SDK and the runtime", () => {
+  it("of the workspaces have the version of the SDK, which does not change with each build", () => {
     const host = /HOST_SDK_VERSION = "([^"]+)"/.exec(textOf("core/src/runtime/check-plugins.ts"))?.[1];
-    const versions = new Set([SDK_VERSION, host, ...manifests.map(({ json }) => json["version"])]);
-    expect([...versions]).toEqual([root?.json["version"]]);
+    const versions = new Set([host, ...packages.map(({ json }) => json["version"])]);
+    expect([...versions]).toEqual([SDK_VERSION]);
   });
 
   it("require only packages that docs/decisions.md explains, and all of them", () => {

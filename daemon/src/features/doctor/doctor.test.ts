@@ -1,8 +1,9 @@
 // Tests `systole doctor`: each kind of finding, its texts, and the exit codes.
-import { chmodSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, readFileSync, renameSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { currentBuild, daemonVersion, type Build, type RunningProgram } from "../../kit/version.js";
 import { readConfig } from "../../node/config/read-config.js";
 import { statusDocument } from "../../node/status/status-document.js";
 import { FakeDaemon, sampleFencing, sampleStatus } from "../../testkit/fake-cluster.js";
@@ -17,11 +18,21 @@ import { isClockSynchronised, resourceFindings, spaceOf } from "./machine-findin
 let daemon: FakeDaemon;
 let files: HaDirectory;
 
-beforeEach(async () => {
+async function startDaemon(program?: RunningProgram): Promise<void> {
   daemon = new FakeDaemon();
+  if (program !== undefined) daemon.program = program;
   await daemon.open();
   const devices = () => Promise.resolve([{ name: "rack", nodes: ["cluster1"] }]);
   daemon.cluster.fencing = { ...sampleFencing(), devices };
+}
+
+async function restartAs(build: Build): Promise<void> {
+  await daemon.close();
+  await startDaemon({ version: daemonVersion(), build });
+}
+
+beforeEach(async () => {
+  await startDaemon();
   files = makeHaDirectory();
 });
 
@@ -40,6 +51,7 @@ async function examined(parts: Partial<DoctorParts> = {}, json = true) {
     isRoot: false,
     isClockSynchronised: () => true,
     spaceOf: () => Promise.resolve(PLENTY),
+    nowMs: () => 0,
     ...parts,
   });
   const { out, err } = terminal.written;
@@ -58,6 +70,41 @@ describe("systole doctor", () => {
       node: "master",
       findings: [{ name: "daemon-outdated", advice: expect.stringContaining("restart-daemon") as string }],
     });
+  });
+
+  it.each(["overwritten", "renamed over"])(
+    "notices a program that was %s under the same version",
+    async (how) => {
+      const path = join(files.path, "program");
+      writeFileSync(path, "old");
+      utimesSync(path, 1, 1);
+      await restartAs(currentBuild([path]));
+      expect((await examined()).exitCode).toBe(0);
+      if (how === "overwritten") writeFileSync(path, "new");
+      else {
+        writeFileSync(`${path}.new`, "new");
+        utimesSync(`${path}.new`, 1, 1);
+        renameSync(`${path}.new`, path);
+      }
+      expect(JSON.parse((await examined()).out)).toMatchObject({ findings: [{ name: "daemon-outdated" }] });
+    },
+  );
+
+  it.each([
+    ["20.20.2", "2026-04-30T23:59Z", false],
+    ["20.20.2", "2026-05-01", true],
+    ["24.1.0", "2026-05-01", false],
+    ["24.1.0", "2028-05-01", true],
+    ["99.0.0", "2028-05-01", false],
+  ])("exits with 0 for a daemon with Node.js %s on %s, and warns: %s", async (runtime, day, warns) => {
+    await restartAs({ runtime, files: {} });
+    const parts = { nowMs: () => Date.parse(day) };
+    const { exitCode, out } = await examined(parts);
+    expect(exitCode).toBe(0);
+    expect(JSON.parse(out)).toMatchObject({
+      warnings: warns ? [{ name: "runtime-unsupported", node: "master" }] : [],
+    });
+    expect((await examined(parts, false)).out.includes(runtime)).toBe(warns);
   });
 
   it("shows each problem with its consequence and its remedy", async () => {

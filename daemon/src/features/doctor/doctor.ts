@@ -1,6 +1,7 @@
 // `systole doctor`: shows what will go wrong at the next failover, why that matters, and what to do about it, before a node fails.
 import { SystoleError } from "@systole/core/errors";
 import type { OneNode } from "../../kit/options.js";
+import { endOfLifeWarning } from "../../kit/runtime-support.js";
 import {
   sanitize,
   paint,
@@ -47,6 +48,8 @@ export interface DoctorDocument {
   readonly unanswered: readonly Unanswered[];
   /** One without `node` is about the cluster. */
   readonly findings: readonly Finding[];
+  /** Risks that do not concern a failover. They change no exit code, and stop no update. */
+  readonly warnings: readonly Finding[];
 }
 
 const NOT_ASKED = failure("unsupported", "the daemon of this machine did not pass the question on");
@@ -106,7 +109,17 @@ export async function clusterFindings(
     examined,
     unanswered,
     findings,
+    warnings: examinations.flatMap((one) => runtimeWarnings(one, parts.nowMs())),
   };
+}
+
+function runtimeWarnings({ node, runtime = "" }: Examination, nowMs: number): readonly Finding[] {
+  const text = endOfLifeWarning(runtime, nowMs);
+  if (text === undefined) return [];
+  const matters = "the daemon runs on it as root, and listens on the network";
+  const advice =
+    "install a package of Systole with a supported runtime, or for the npm package a supported Node.js; then run `systole restart-daemon`";
+  return [{ level: "degraded", name: "runtime-unsupported", about: [runtime], node, text, matters, advice }];
 }
 
 /** Each finding once, with the list of the nodes that have it; an empty text if it is about the cluster. */
@@ -122,7 +135,11 @@ function withTheirNodes(findings: readonly Finding[]): readonly (Finding & { rea
 }
 
 export function findingsText(
-  { examined, findings }: Pick<DoctorDocument, "examined" | "findings">,
+  {
+    examined,
+    findings,
+    warnings = [],
+  }: Pick<DoctorDocument, "examined" | "findings"> & Partial<DoctorDocument>,
   output: Output,
 ): string {
   const room = { output, textColumns: widthOf(output) };
@@ -143,5 +160,10 @@ export function findingsText(
     { text: `${count} for the next failover; examined: ${examined.join(", ")}`, indent: "" },
     room,
   );
-  return `${[...head, ...sections].join("\n")}\n`;
+  const warned = withTheirNodes(warnings).flatMap((one) => [
+    "",
+    paint(output, "bold", `Warning for ${sanitize(one.nodes)}`),
+    ...linesOf(one),
+  ]);
+  return `${[...head, ...sections, ...warned].join("\n")}\n`;
 }

@@ -2,7 +2,7 @@
 import { NodeProcesses } from "@systole/core/node";
 import { type Check, timeLimit, errorText, waitFor } from "@systole/core/ports";
 import * as v from "valibot";
-import { daemonVersion } from "../../kit/version.js";
+import { whyOutdated, type RunningProgram } from "../../kit/version.js";
 import type { Machine } from "../../node/config/local-machine.js";
 import { readConfig, type LoadedConfig } from "../../node/config/read-config.js";
 import { SERVICE_AGENTS } from "../../node/config/resolve-resource.js";
@@ -34,6 +34,8 @@ export const Examination = v.object({
   ),
   /** Of the running Systole, and of the packages that the resources come from. */
   versions: v.record(v.string(), v.string()),
+  /** The version of the Node.js that runs the daemon. Those of 1.0 do not name it. */
+  runtime: v.optional(v.string()),
 });
 export type Examination = v.InferOutput<typeof Examination>;
 
@@ -43,9 +45,15 @@ export interface DoctorParts {
   readonly isRoot: boolean;
   readonly isClockSynchronised: () => boolean | undefined;
   readonly spaceOf: typeof spaceOf;
+  readonly nowMs: () => number;
 }
 
-export const PARTS: DoctorParts = { isRoot: process.getuid?.() === 0, isClockSynchronised, spaceOf };
+export const PARTS: DoctorParts = {
+  isRoot: process.getuid?.() === 0,
+  isClockSynchronised,
+  spaceOf,
+  nowMs: Date.now,
+};
 
 /** A little longer than a check is given, so that one that has a time limit of its own reports it itself. */
 const CHECK_MS = 31_000;
@@ -56,7 +64,7 @@ export async function examineNode(
   { haDir, stateDir, runDir }: NodeDirectories,
   parts: DoctorParts = PARTS,
 ): Promise<Examination> {
-  const { status, version } = await ownStatus(runDir);
+  const { status, version, build } = await ownStatus(runDir);
   const loaded = await readConfig({
     haDirectory: haDir,
     // The running daemon has accepted the method crc, if the files have it.
@@ -81,10 +89,15 @@ export async function examineNode(
     ...riskFindings(loaded),
     ...(await spaceFindings(stateDir, loaded, parts.spaceOf)),
     ...clockFindings(parts.isClockSynchronised()),
-    ...ofVersion(version),
+    ...ofProgram({ version, build }),
   ];
   const packages = parts.isRoot ? await packageVersions(loaded) : {};
-  return { node: status.node, findings, versions: { ...packages, systole: version } };
+  return {
+    node: status.node,
+    findings,
+    versions: { ...packages, systole: version },
+    ...(build && { runtime: build.runtime }),
+  };
 }
 
 async function findingsOf(name: string, check: Check): Promise<readonly Finding[]> {
@@ -106,15 +119,15 @@ async function findingsOf(name: string, check: Check): Promise<readonly Finding[
   }
 }
 
-function ofVersion(running: string): readonly Finding[] {
-  const installed = daemonVersion();
-  if (running === installed) return [];
+function ofProgram(running: RunningProgram): readonly Finding[] {
+  const text = whyOutdated(running);
+  if (text === undefined) return [];
   return [
     {
       level: "degraded",
       name: "daemon-outdated",
       about: [],
-      text: `the daemon runs version ${running}, and version ${installed} is installed`,
+      text,
       matters: "a daemon that crashes is followed by another version in the middle of a failover",
       advice: "`systole restart-daemon` replaces it, while its groups keep running",
     },

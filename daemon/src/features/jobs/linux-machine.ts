@@ -12,7 +12,7 @@ import { serviceOf } from "@systole/core/systemd";
 import * as v from "valibot";
 import { orUndefined } from "../../kit/or-undefined.js";
 import { runSystole } from "../../kit/run-systole.js";
-import { daemonVersion } from "../../kit/version.js";
+import { daemonVersion, whyOutdated } from "../../kit/version.js";
 import { askDaemon } from "../../node/control/control-client.js";
 import type { ControlRequest } from "../../node/control/protocol.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
@@ -62,15 +62,16 @@ export function linuxMachine(place: Place): Machine {
     isRecordedWorker: async () => (await recordedWorker(place)) === process.pid,
     // Not `ownStatus`, which waits for a check of disks and quorums: a drill asks ten times a second.
     async daemon() {
-      const { pid, version, status } = await ask(place, { command: "status" });
+      const { pid, status } = await ask(place, { command: "status" });
       if (status === undefined) throw refusal("the daemon's answer has no status");
-      return { pid, version, status };
+      return { pid, status };
     },
     operate: async (operation) => void (await ask(place, { ...operation, timeoutMs: SETTLE_MS }, SETTLE_MS)),
     doctor: (scope) => doctor(place, scope),
     simulate: (absence) => simulate(place, absence),
     runCommand: (order) => runCommand(order, place),
     installedVersion: async () => daemonVersion(),
+    isDaemonCurrent: async () => whyOutdated(await ask(place, { command: "status" })) === undefined,
     restartDaemon: async () =>
       (await runSystole(["restart-daemon", "--run-dir", runDir], LIMITS)).stderr.trim(),
     bootId: () => readFile("/proc/sys/kernel/random/boot_id", "utf8"),

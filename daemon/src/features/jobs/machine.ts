@@ -18,7 +18,7 @@ export interface Machine {
   readonly ask: Ask;
   /** Whether the daemon has recorded this process as the worker. */
   isRecordedWorker(): Promise<boolean>;
-  daemon(): Promise<{ pid: number; version: string; status: StatusDocument }>;
+  daemon(): Promise<{ pid: number; status: StatusDocument }>;
   operate(operation: Operation): Promise<void>;
   /** The findings of `systole doctor` that could keep a node from taking over. */
   doctor(scope: "cluster" | "node"): Promise<readonly Obstacle[]>;
@@ -26,6 +26,8 @@ export interface Machine {
   simulate(absence: Absence): Promise<readonly Obstacle[]>;
   runCommand(order: UpdateOrder): Promise<void>;
   installedVersion(): Promise<string>;
+  /** Whether the daemon runs the program and the runtime that are installed. */
+  isDaemonCurrent(): Promise<boolean>;
   /** Returns the messages of `systole restart-daemon`. */
   restartDaemon(): Promise<string>;
   bootId(): Promise<string>;

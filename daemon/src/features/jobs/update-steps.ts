@@ -175,13 +175,12 @@ class Turn {
 
   private async replaceDaemon(): Promise<void> {
     const { worker, machine } = this;
+    if (await machine.isDaemonCurrent()) return;
     const version = await machine.installedVersion();
-    const isCurrent = async (): Promise<boolean> => (await machine.daemon()).version === version;
-    if (await isCurrent()) return;
     await worker.publish({ line: `${machine.node} replaces its daemon by version ${version}` });
     const replace = async (): Promise<string | undefined> => {
       const messages = await machine.restartDaemon();
-      return (await isCurrent()) ? undefined : messages;
+      return (await machine.isDaemonCurrent()) ? undefined : messages;
     };
     await worker.retry(replace, RECOVERY_MS, RETRY_MS);
   }

@@ -195,6 +195,7 @@ export const ControlResponse = z.union([
     ok: z.literal(true),
     pid: z.int(),
     version: z.string(),
+    build: z.object({ runtime: z.string(), files: z.record(z.string(), z.string()) }).optional(),
     reason: z.string().optional(),
     changed: z.boolean().optional().describe("false: everything was as requested already"),
     resultFollows: z.literal(true).optional().describe("the result is sent when the daemon has stopped"),

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { SystoleError, errnoOf } from "@systole/core/errors";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { daemonVersion } from "../../kit/version.js";
+import { daemonVersion, type RunningProgram } from "../../kit/version.js";
 import type { StatusDocument } from "../status/status-schema.js";
 import type { ControlResponse } from "./answer-schema.js";
 import { LineReader } from "./line-reader.js";
@@ -188,8 +188,9 @@ export async function probeSocket(path: string): Promise<Probe> {
 const STATUS_MS = 5000;
 
 /** Throws `CONTROL_UNREACHABLE` when no daemon answers, and `CONTROL_REFUSED` while it starts. */
-export async function ownStatus(runDirectory: string): Promise<{ status: StatusDocument; version: string }> {
+export async function ownStatus(runDirectory: string): Promise<RunningProgram & { status: StatusDocument }> {
   const answer = await askReading(runDirectory, { command: "status", look: true }, { timeoutMs: STATUS_MS });
-  if (answer.ok && answer.status !== undefined) return { status: answer.status, version: answer.version };
+  if (answer.ok && answer.status !== undefined)
+    return { status: answer.status, version: answer.version, build: answer.build };
   throw new SystoleError("CONTROL_REFUSED", answer.reason ?? "the daemon's answer has no status");
 }

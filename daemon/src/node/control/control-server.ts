@@ -2,6 +2,7 @@
 import { createServer, type Server, type Socket } from "node:net";
 import { type KeyReport, type Logger, waitFor } from "@systole/core/ports";
 import { timeLimit } from "@systole/sdk";
+import type { RunningProgram } from "../../kit/version.js";
 import type { RecentEntries } from "../journal/journal.js";
 import { statusDocument } from "../status/status-document.js";
 import type { StatusDocument } from "../status/status-schema.js";
@@ -38,10 +39,9 @@ const NOT_SEALED =
 /** How long `close` waits for pending answers. */
 const CLOSE_GRACE_MS = 1000;
 
-interface ControlServerOptions {
+interface ControlServerOptions extends RunningProgram {
   /** Full path of the socket, in a directory that `prepareRunDirectory` accepted. */
   readonly path: string;
-  readonly version: string;
   readonly log: Logger;
   /** The id of a group whose members may connect, and may only ask questions. Absent: only root may connect, and every request is accepted. */
   readonly readers?: number;
@@ -151,7 +151,7 @@ export class ControlServer {
   private async respond(request: ControlRequest): Promise<ControlResponse> {
     try {
       const good = this.accepted();
-      const { readers, mayOperate = false } = this.options;
+      const { build, readers, mayOperate = false } = this.options;
       if (readers !== undefined && !onlyReads(request) && !(mayOperate && isRoutine(request)))
         return failure(
           "not-permitted",
@@ -163,7 +163,7 @@ export class ControlServer {
       if (attached === undefined)
         return failure("starting", "the daemon is still starting; try again in a moment");
       const { handle } = attached;
-      if (request.command === "status") return { ...good, status: await statusFor(request, attached) };
+      if (request.command === "status") return { ...good, build, status: await statusFor(request, attached) };
       if (request.command === "keys") {
         const { keys } = handle.status();
         return keys === undefined ? failure("refused", NOT_SEALED) : { ...good, keys: keyDocument(keys) };
@@ -329,9 +329,8 @@ function perform(
 
 // The sockets.
 
-interface ControlSocketsOptions {
+interface ControlSocketsOptions extends RunningProgram {
   readonly runDirectory: string;
-  readonly version: string;
   readonly log: Logger;
   /** The id of the group whose members may ask questions; undefined: only root may. */
   readonly readers: number | undefined;
@@ -347,8 +346,8 @@ export class ControlSockets {
 
   /** Throws `CONTROL_REFUSED`, and leaves nothing open, when the directory is not safe or a daemon already listens there. */
   static async open(options: ControlSocketsOptions): Promise<ControlSockets> {
-    const { runDirectory, version, log, readers, operators, events } = options;
-    const common = { version, log, ...(events !== undefined && { events }) };
+    const { runDirectory, version, build, log, readers, operators, events } = options;
+    const common = { version, build, log, ...(events !== undefined && { events }) };
     prepareRunDirectory(runDirectory, readers);
     const root = await ControlServer.open({ path: controlSocketPath(runDirectory), ...common });
     if (readers === undefined) return new ControlSockets([root]);
