@@ -9,6 +9,7 @@ import type { ViewFile } from "./host-view.js";
 import { sendSignal } from "./host.js";
 import { PATIENCE_MS } from "./in-lab.js";
 import type { Lab } from "./lab.js";
+import { packageIn } from "./linux-package.js";
 import { labParent } from "./requirements.js";
 import { waitFor } from "./wait.js";
 
@@ -83,11 +84,17 @@ export class PackedSite {
 
   private async install(fromRegistry: readonly string[]): Promise<void> {
     const { stdout } = await execute(process.execPath, ["scripts/package.mjs"], { cwd: ROOT });
-    const tarball = stdout.trimEnd().split(" ").at(-1) ?? "";
-    writeFileSync(this.path("package.json"), '{ "name": "site", "private": true, "type": "module" }\n');
+    const tarball = packageIn(stdout);
+    const resolved = `file:${tarball}`;
+    const site = { name: "site", private: true, type: "module", dependencies: { systole: resolved } };
+    this.write("package.json", JSON.stringify(site));
+    // Without a lock file npm unpacks everything twice more, only to read the manifest.
+    const manifest = await this.run(".", "tar", "-xOf", tarball, "--occurrence", "package/package.json");
+    const packages = { "": site, "node_modules/systole": { ...JSON.parse(manifest), resolved } };
+    this.write("package-lock.json", JSON.stringify({ lockfileVersion: 3, packages }));
     const others = fromRegistry.map((name) => `${name}@${installedVersion(name)}`);
     const quiet = ["--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"];
-    await this.run(".", "npm", "install", ...quiet, tarball, ...others);
+    await this.run(".", "npm", "install", ...quiet, ...others);
   }
 }
 
