@@ -6,7 +6,8 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import {
   GATEWAY,
-  Lab,
+  type Lab,
+  openPair,
   LabBroker,
   LabError,
   NODE_NAMES,
@@ -39,7 +40,7 @@ export class DemoCluster {
   static async open(kind: CloudKind): Promise<DemoCluster> {
     const key = await clusterKey(SECRET, "web");
     const files = { master: filesOf("master", key), cluster1: filesOf("cluster1", key) };
-    const lab = await Lab.open({ implementation: "systole", files, clientIntervalMs: 20 });
+    const lab = await openPair({ files, clientIntervalMs: 20 });
     const cloud = lab.gateway.spawn(
       [process.execPath, HOST, kind, SECRET, GATEWAY, PORT],
       ["pipe", "pipe", "inherit"],
@@ -62,12 +63,12 @@ export class DemoCluster {
 
   /** Cuts both links between the nodes. */
   async cutNodes(): Promise<void> {
-    await this.lab.separateNodes();
+    await this.lab.inject({ kind: "cut", left: "master", right: "cluster1" });
     await this.broker.kill();
   }
 
   async mendNodes(): Promise<void> {
-    await this.lab.rejoinNodes();
+    await this.lab.inject({ kind: "mend" });
     await this.broker.start();
   }
 
@@ -80,8 +81,8 @@ export class DemoCluster {
     for (const name of names) await this.lab.node(name).host.must(rule("-D"));
   }
 
-  /** Ends everything. Returns a description of what could not be removed. */
-  async close(): Promise<readonly string[]> {
+  /** Ends everything. Throws LabError when something is left. */
+  async close(): Promise<void> {
     const ended = (): boolean => this.cloud.exitCode !== null || this.cloud.signalCode !== null;
     this.cloud.stdin?.end();
     await waitFor("the witness to end", ended, { timeoutMs: END_MS }).catch(() => undefined);

@@ -29,7 +29,7 @@ const ACTS: readonly Act[] = [
   {
     title: "cut the direct link",
     run: async ({ lab }) => {
-      await lab.separateNodes();
+      await lab.inject({ kind: "cut", left: "master", right: "cluster1" });
       await pause(BEYOND_DEADTIME_MS);
     },
     endsAt: "master",
@@ -62,14 +62,14 @@ const ACTS: readonly Act[] = [
     title: "isolate master",
     run: async (cluster) => {
       await cluster.mendWitness(...NODE_NAMES);
-      await cluster.lab.cutBeyondSwitch("master");
+      await cluster.lab.inject({ kind: "isolate", node: "master" });
     },
     endsAt: "cluster1",
   },
   {
     title: "reconnect master",
     run: async ({ lab }) => {
-      await lab.mendBeyondSwitch("master");
+      await lab.inject({ kind: "mend" });
       await pause(1500);
     },
     endsAt: "cluster1",
@@ -119,7 +119,7 @@ async function main(): Promise<number> {
     return 130;
   } finally {
     stopWatching();
-    for (const left of await cluster.close()) print(`left behind: ${left}`);
+    await cluster.close();
   }
 }
 

@@ -8,7 +8,9 @@ import {
   ACTS,
   CLUSTER_ADDRESS,
   type Implementation,
-  Lab,
+  type Lab,
+  openPair,
+  writeEnterProgram,
   LabError,
   type LabWeb,
   LastingConnections,
@@ -99,7 +101,7 @@ function read(name: string): string {
 
 /** `--keep`: leaves the cluster running, continues the strip, and prints commands to try. Returns when `signal` aborts. */
 async function keepCluster(lab: Lab, screen: Screen, paint: Paint, signal: AbortSignal): Promise<void> {
-  const enter = lab.writeEnterProgram();
+  const enter = writeEnterProgram(lab);
   screen.line();
   screen.line("The cluster is running. In another terminal, as the same user, try:");
   for (const [command, meaning] of hints(enter)) {
@@ -150,7 +152,7 @@ async function main(): Promise<number> {
     return 0;
   }
   const isSystole = options.implementation === "systole";
-  const lab = await Lab.open({
+  const lab = await openPair({
     implementation: options.implementation,
     ...(isSystole ? { files: exampleFiles() } : {}),
   });
@@ -169,8 +171,7 @@ async function main(): Promise<number> {
   } finally {
     if (interrupted.signal.aborted) screen.line();
     await web?.close();
-    const left = await lab.close();
-    for (const one of left) screen.line(`left behind: ${one}`);
+    await lab.close();
   }
 }
 
@@ -209,7 +210,7 @@ async function showActs(lab: Lab, options: DemoOptions, signal: AbortSignal): Pr
     if (act.id !== "cold-start") await lasting.outlast(lab.holders.unchangedSinceMs());
     cuts.push(lasting.cutBetween(pictured.result.startMs, monotonicMs()).length);
   }
-  await lab.allowIcmp("master");
+  await lab.inject({ kind: "mend" });
   const results = shown.map(({ result }) => result);
   screen.line();
   for (const line of summary(ACTS, results, cuts, paint)) screen.line(line);

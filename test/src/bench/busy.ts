@@ -4,7 +4,11 @@
 import { spawn } from "node:child_process";
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
-import { act, CLUSTER_ADDRESS, Lab, NODE_NAMES, pause, runAct, type NodeName } from "../lab/index.js";
+import { act, runAct } from "../lab-kit/acts.js";
+import { CLUSTER_ADDRESS, NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { openPair } from "../lab-kit/pair.js";
+import { pause } from "../lab-kit/wait.js";
 
 const PULLS = 5;
 const LOG = "/var/log/ha-log";
@@ -20,10 +24,7 @@ function falseAlarms(lab: Lab, name: NodeName, from: number): string {
 
 const { values } = parseArgs({ options: { minutes: { type: "string", default: "10" } } });
 const resources = `${CLUSTER_ADDRESS}/24/eth0:0 nginx::warm=true`;
-const lab = await Lab.open({
-  implementation: "systole",
-  variant: { keepaliveMs: 20, deadtimeSeconds: 0.1, resources },
-});
+const lab = await openPair({ variant: { keepaliveMs: 20, deadtimeSeconds: 0.1, resources } });
 const loops = [];
 try {
   const { reason } = await runAct(lab, act("cold-start"));

@@ -1,7 +1,7 @@
 // Shared by the benchmarks that compare Systole with heartbeat and keepalived: their command line, and the median, range and ratio that
 // they report.
 import { parseArgs } from "node:util";
-import type { Implementation } from "../lab/index.js";
+import type { Implementation } from "../lab-kit/programs.js";
 
 export interface Figures {
   readonly median: number;

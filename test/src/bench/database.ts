@@ -3,11 +3,11 @@
 // Usage: node database.js [--agent pgsqlms|pgsql|redis|mariadb|galera] [--nodes 2|3] [--runs N]
 import { parseArgs } from "node:util";
 import { type Outcome, playActs } from "../databases/acts.js";
-import { DatabaseLab } from "../databases/database-lab.js";
-import { type Manager, PACEMAKER, SYSTOLE } from "../databases/systole-and-pacemaker.js";
+import { startDatabase } from "../databases/database-lab.js";
 import { GALERA, MARIADB } from "../databases/mariadb.js";
 import { PAF, PGSQL } from "../databases/postgresql.js";
 import { REDIS } from "../databases/redis.js";
+import { type Manager, PACEMAKER, SYSTOLE } from "../databases/systole-and-pacemaker.js";
 import { alignColumns, type Figures, figuresOf, ratioOf } from "./comparison.js";
 
 const { values } = parseArgs({
@@ -33,14 +33,14 @@ const results = [SYSTOLE, PACEMAKER].map((manager) => ({
 for (let run = 1; run <= Number(values.runs); run += 1)
   for (const result of results) {
     console.error(`run ${run} of ${values.runs}: ${result.manager.name}`);
-    const lab = await DatabaseLab.open(database, result.manager, Number(values.nodes));
+    const started = await startDatabase(database, result.manager, Number(values.nodes));
     try {
-      for await (const outcome of playActs(lab)) result.outcomes.push(outcome);
+      for await (const outcome of playActs(started)) result.outcomes.push(outcome);
     } catch (error) {
       console.error(`${result.manager.name} did not recover: ${String(error)}`);
     }
-    result.twoPrimaries += lab.twoPrimaries.length;
-    await lab.close();
+    result.twoPrimaries += started.twoPrimaries.length;
+    await started.lab.close();
   }
 
 function timesOf(manager: Manager, act: string): Figures | undefined {

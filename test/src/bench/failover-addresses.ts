@@ -3,8 +3,13 @@
 import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
 import { cpus, release } from "node:os";
-import { DEAD_MS, ManyAddresses, type ManyAddressesOptions, NODE_ADDRESSES } from "../lab/many-addresses.js";
-import { LabError, monotonicMs, pause } from "../lab/wait.js";
+import {
+  DEAD_MS,
+  ManyAddresses,
+  type ManyAddressesOptions,
+  NODE_ADDRESSES,
+} from "../lab-kit/many-addresses.js";
+import { LabError, monotonicMs, pause } from "../lab-kit/wait.js";
 import { alignColumns, type BenchOptions, type Figures, figuresOf } from "./comparison.js";
 
 const ROWS = {
@@ -131,7 +136,7 @@ async function silenceUntilServed(lab: ManyAddresses): Promise<number> {
   await once(stdout, "data", { signal: AbortSignal.timeout(10_000) }).catch(() => {
     throw new LabError("tcpdump shows no packet of alpha (apt-get install tcpdump)");
   });
-  await lab.hosts.network.pullCable(lab.node("alpha").host);
+  await lab.hosts.inject({ kind: "pull-cable", node: "alpha" });
   const servedAtMs = await lab.untilAnswers("bravo");
   return servedAtMs - 1000 * Number(packets.match(/^\d+\.\d+/gmu)?.at(-1));
 }

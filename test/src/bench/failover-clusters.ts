@@ -1,8 +1,18 @@
 // The clusters of `bench:failover`: nginx or HAProxy, on two nodes with the files of the walk-through or on three with placement rules.
-import { CLUSTER1, CLUSTER_ADDRESS, MASTER, nginxConf, nodeFiles, THIRD } from "../lab/cluster-files.js";
-import { haproxyFile } from "../lab/haproxy.js";
-import type { Implementation, LabOptions, NodeName, Variant, ViewFile } from "../lab/index.js";
-import { keepalivedConf } from "../lab/programs.js";
+import {
+  CLUSTER1,
+  CLUSTER_ADDRESS,
+  MASTER,
+  nodeFiles,
+  THIRD,
+  type NodeName,
+  type Variant,
+} from "../lab-kit/cluster-files.js";
+import { haproxyFile } from "../lab-kit/haproxy.js";
+import type { ViewFile } from "../lab-kit/host-view.js";
+import { yamlFiles } from "../lab-kit/machine-files.js";
+import type { PairOptions } from "../lab-kit/pair.js";
+import { type Implementation, keepalivedConf } from "../lab-kit/programs.js";
 import type { BenchOptions } from "./comparison.js";
 
 export const FAST = { keepaliveMs: 20, deadAfterMs: 100 } as const;
@@ -25,7 +35,7 @@ export function labOptions(
   implementation: Implementation,
   { service, nodes, fast }: BenchOptions,
   hasSecondNetwork: boolean,
-): LabOptions {
+): PairOptions {
   const variant = fast ? FAST_VARIANT : { resources: `${CLUSTER_ADDRESS}/24/eth0:0 ${service}` };
   const filesOf = (node: string): readonly ViewFile[] => [
     ...(service === "haproxy" ? [haproxyFile(node)] : []),
@@ -36,17 +46,13 @@ export function labOptions(
     const text = `${nodeFiles(node, variant).haCf}ucast eth1 ${peer}\n`;
     return [...filesOf(node), ...(hasSecondNetwork ? [{ path: "/etc/ha.d/ha.cf", text }] : [])];
   };
-  const third = [
-    ...filesOf(THIRD.name),
-    { path: "/etc/hosts", text: "127.0.0.1 localhost\n" },
-    { path: "/etc/nginx/nginx.conf", text: nginxConf() },
-    { path: "/var/www/html/index.html", text: `this is ${THIRD.name}!\n` },
-  ];
+
   return {
     implementation,
     variant,
+    hasSecondNetwork,
     files: { master: ofPair("master", SECOND_NETWORK[1]), cluster1: ofPair("cluster1", SECOND_NETWORK[0]) },
-    ...(nodes === 3 && { third }),
+    ...(nodes === 3 && { third: filesOf(THIRD.name) }),
   };
 }
 
@@ -80,8 +86,5 @@ plugins: [{ use: quorum-majority }]
 groups:
   web: { resources: [${CLUSTER_ADDRESS}/24/eth0:0, ${service}], prefer: [master, cluster1], failback: auto }
 `;
-  return [
-    { path: "/etc/ha.d/systole.yaml", text },
-    { path: "/etc/ha.d/cluster.key", text: "a-key-of-this-benchmark\n", mode: 0o600 },
-  ];
+  return yamlFiles(text);
 }

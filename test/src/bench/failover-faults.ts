@@ -1,28 +1,19 @@
 // The acts of `bench:failover` that the kernel reports on a node which stays in the cluster: a lost carrier beside a second network, and a killed
 // service. Each needs a cluster of its own, because a second failure of a service is held down.
-import { sendSignal } from "../lab/host.js";
-import type { Act, Lab } from "../lab/index.js";
-import { LabNetwork } from "../lab/network.js";
-import { SECOND_NETWORK, TRACKED_FILE } from "./failover-clusters.js";
+import type { Act } from "../lab-kit/acts.js";
+import { sendSignal } from "../lab-kit/host.js";
+import { TRACKED_FILE } from "./failover-clusters.js";
 
 export const FAULTS: readonly Act[] = [
   {
     id: "card-cable-pulled",
     title: "pull the cable, with a second network",
-    perform: (lab) => lab.pullCable("master"),
+    perform: (lab) => lab.inject({ kind: "pull-cable", node: "master" }),
     expected: () => "cluster1",
   },
   killing("service-killed", "kill the service", "all"),
   killing("main-process-killed", "kill only its main process", "main"),
 ];
-
-/** Connects `eth1` of all nodes to a bridge on the gateway. */
-export async function addSecondNetwork(lab: Lab): Promise<void> {
-  const attachments = lab.allNodes().map(({ host }, index) => {
-    return { host, address: `${SECOND_NETWORK[index] ?? ""}/24` };
-  });
-  await LabNetwork.build(lab.gateway, attachments, { device: "eth1" });
-}
 
 /** Systole restarts the service, and keepalived moves the address. */
 function killing(id: string, title: string, which: "all" | "main"): Act {

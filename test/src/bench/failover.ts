@@ -7,27 +7,16 @@
 //        --nodes 3: Systole has placement rules and a majority, as `systole init` writes them
 //        --addresses N,... [--groups] [--ipv6]: instead, so many addresses beside keepalived, in one group or each in its own (failover-addresses.ts)
 import { cpus, release } from "node:os";
-import { holdsAddress } from "../lab/address-holders.js";
-import { startBackEnd } from "../lab/haproxy.js";
-import {
-  ACTS,
-  CLUSTER_ADDRESS,
-  DAEMON_REPLACED,
-  Lab,
-  LabError,
-  LastingConnections,
-  act,
-  monotonicMs,
-  pause,
-  runAct,
-  type Act,
-  type Implementation,
-  type LabNode,
-  waitFor,
-} from "../lab/index.js";
-import { FAST, labOptions } from "./failover-clusters.js";
-import { addSecondNetwork, FAULTS } from "./failover-faults.js";
-import { benchAddresses } from "./failover-addresses.js";
+import { ACTS, DAEMON_REPLACED, act, runAct, type Act } from "../lab-kit/acts.js";
+import { holdsAddress } from "../lab-kit/address-holders.js";
+import { CLUSTER_ADDRESS } from "../lab-kit/cluster-files.js";
+import { startBackEnd } from "../lab-kit/haproxy.js";
+import type { LabNode } from "../lab-kit/lab-node.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { LastingConnections } from "../lab-kit/lasting-connections.js";
+import { openPair } from "../lab-kit/pair.js";
+import type { Implementation } from "../lab-kit/programs.js";
+import { LabError, monotonicMs, pause, waitFor } from "../lab-kit/wait.js";
 import {
   alignColumns,
   figuresOf,
@@ -36,6 +25,9 @@ import {
   type BenchOptions,
   type Figures,
 } from "./comparison.js";
+import { benchAddresses } from "./failover-addresses.js";
+import { FAST, labOptions } from "./failover-clusters.js";
+import { FAULTS } from "./failover-faults.js";
 
 /** ICMP is the last, because keepalived ignores it, and nothing is measured after an act that went wrong. */
 const MEASURED: readonly Act[] = [
@@ -191,7 +183,7 @@ async function measure(
   options: BenchOptions,
   fault?: Act,
 ): Promise<Measurement[]> {
-  const lab = await Lab.open(labOptions(implementation, options, fault !== undefined));
+  const lab = await openPair(labOptions(implementation, options, fault !== undefined));
   const interrupted = (): void => {
     void lab.close().finally(() => process.exit(130));
   };
@@ -199,10 +191,10 @@ async function measure(
   try {
     // Systole reads them instead of the nodes in systole.yaml.
     if (options.nodes === 3)
-      for (const node of lab.allNodes())
+      for (const node of lab.nodes)
         for (const file of ["ha.cf", "authkeys", "haresources"]) node.remove(`/etc/ha.d/${file}`);
-    if (options.service === "haproxy") await startBackEnd(lab.clientHost);
-    if (fault !== undefined) await addSecondNetwork(lab);
+    if (options.service === "haproxy") await startBackEnd(lab.client);
+
     if (implementation === "systole") await runBefore(lab);
     const lasting = await LastingConnections.open(lab);
     if (fault !== undefined) {
@@ -231,7 +223,7 @@ async function measure(
 /** As on a machine that starts again: when a daemon stops, it keeps its compiled code for the next one. */
 async function runBefore(lab: Lab): Promise<void> {
   await runAct(lab, act("cold-start"));
-  for (const node of lab.allNodes().toReversed()) await node.stop();
+  for (const node of lab.nodes.toReversed()) await node.stop();
 }
 
 async function measureAct(
@@ -261,9 +253,9 @@ async function measureAct(
 
 async function drained(lab: Lab, lasting: LastingConnections): Promise<void> {
   await lasting.outlast(lab.holders.unchangedSinceMs());
-  const drains = ({ name, host }: LabNode<string>): boolean =>
+  const drains = ({ name, host }: LabNode): boolean =>
     holdsAddress(host.pid, CLUSTER_ADDRESS) && !lab.holders.now().includes(name);
-  await waitFor("the drain to end", () => !lab.allNodes().some(drains), {
+  await waitFor("the drain to end", () => !lab.nodes.some(drains), {
     timeoutMs: DRAIN_LIMIT_MS,
     everyMs: 100,
   });

@@ -3,15 +3,13 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { place } from "@systole/core/engine";
-import { LabError, monotonicMs, pause, waitFor, type LabNode } from "../lab/index.js";
-import { openManyGroups, runningOn } from "../lab/many-groups.js";
-import { LAUNCHER } from "../lab/programs.js";
+import type { LabNode } from "../lab-kit/lab-node.js";
+import { TWO } from "../lab-kit/machine-files.js";
+import { openManyGroups, runningOn } from "../lab-kit/many-groups.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
+import { LabError, monotonicMs, pause, waitFor } from "../lab-kit/wait.js";
 import { rulesFor, stateFor } from "../placement/situation.js";
 
-const NODES = new Map([
-  ["alpha", "10.10.180.221"],
-  ["bravo", "10.10.180.222"],
-]);
 const TIMEOUT_MS = 900_000;
 
 interface Measures {
@@ -34,11 +32,11 @@ interface Measures {
 }
 
 async function measure(groups: number, restMs: number): Promise<Measures> {
-  const lab = await openManyGroups(NODES, groups);
+  const lab = await openManyGroups(TWO, groups);
   const interrupted = (): void => void lab.close().finally(() => process.exit(130));
   process.once("SIGINT", interrupted);
   try {
-    const nodes = [...lab.nodes.values()];
+    const nodes = lab.nodes;
     const checkCpuS = await cpuOfCheckS(nodes);
     const running = (): number => nodes.reduce((sum, node) => sum + runningOn(node), 0);
     const startS = await secondsUntil(
@@ -61,7 +59,7 @@ async function measure(groups: number, restMs: number): Promise<Measures> {
       "the other node to run all groups",
       () => runningOn(survivor) >= groups,
       nodes,
-      () => lost.losePower(NODES.get(lost.name) ?? ""),
+      () => lab.inject({ kind: "power-off", node: lost.name }),
     );
     const chainCpuS = cpuOfChainS(groups);
     return { groups, checkCpuS, chainCpuS, startS, startCpuS, restShare, residentMb, restKbS, failoverS };
@@ -74,7 +72,7 @@ async function measure(groups: number, restMs: number): Promise<Measures> {
 async function secondsUntil(
   what: string,
   isReached: () => boolean,
-  nodes: readonly LabNode<string>[],
+  nodes: readonly LabNode[],
   begin: () => Promise<unknown>,
 ): Promise<number> {
   const sinceMs = monotonicMs();
@@ -85,7 +83,7 @@ async function secondsUntil(
 }
 
 /** Processor time of `systole check`. The shell command `times` prints that of its child processes in the last line, as in `0m1.230s 0m0.110s`. */
-async function cpuOfCheckS([node]: readonly LabNode<string>[]): Promise<number> {
+async function cpuOfCheckS([node]: readonly LabNode[]): Promise<number> {
   const script = '"$0" "$1" check > /dev/null; times';
   const result = await node?.host.run(["bash", "-c", script, process.execPath, LAUNCHER]);
   const times = result?.stdout.trim().split("\n").at(-1)?.split(" ") ?? [];
@@ -111,7 +109,7 @@ function cpuOfChainS(groups: number): number {
 }
 
 /** Processor time of all threads of the daemons, without the agents. */
-function daemonCpuS(nodes: readonly LabNode<string>[]): number {
+function daemonCpuS(nodes: readonly LabNode[]): number {
   const tasks = nodes.flatMap((node) => node.daemonProcesses().map(({ pid }) => `/proc/${String(pid)}/task`));
   const times = tasks.flatMap((path) =>
     readdirSync(path).map((task) => readFileSync(`${path}/${task}/schedstat`, "utf8")),
@@ -119,12 +117,12 @@ function daemonCpuS(nodes: readonly LabNode<string>[]): number {
   return times.reduce((sum, text) => sum + Number(text.split(" ")[0]) / 1e9, 0);
 }
 
-function residentMbOf(node: LabNode<string>): number {
+function residentMbOf(node: LabNode): number {
   const texts = node.daemonProcesses().map(({ pid }) => readFileSync(`/proc/${String(pid)}/status`, "utf8"));
   return texts.reduce((sum, text) => sum + Number(/VmRSS:\s+(\d+)/.exec(text)?.[1] ?? 0) / 1024, 0);
 }
 
-function bytesSent(nodes: readonly LabNode<string>[]): number {
+function bytesSent(nodes: readonly LabNode[]): number {
   return nodes.reduce((sum, { host }) => {
     const line = readFileSync(`/proc/${String(host.pid)}/net/dev`, "utf8")
       .split("\n")

@@ -3,16 +3,12 @@
 // Usage: node start.js [--json] [--runs N] [--only NAME,...]
 import { readdirSync, readFileSync } from "node:fs";
 import { cpus, release } from "node:os";
-import {
-  Lab,
-  LabError,
-  monotonicMs,
-  pause,
-  waitFor,
-  type HostProcess,
-  type Implementation,
-  type LabNode,
-} from "../lab/index.js";
+import type { HostProcess } from "../lab-kit/host.js";
+import type { LabNode } from "../lab-kit/lab-node.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { openPair } from "../lab-kit/pair.js";
+import type { Implementation } from "../lab-kit/programs.js";
+import { LabError, monotonicMs, pause, waitFor } from "../lab-kit/wait.js";
 import { figuresOf, parseBenchOptions, ratioOf, type Figures } from "./comparison.js";
 import { listingModules, modulesIn } from "./loaded-modules.js";
 
@@ -137,7 +133,7 @@ async function main(): Promise<void> {
 }
 
 async function measure(implementation: Implementation): Promise<StartMeasures> {
-  const lab = await Lab.open({ implementation, clientIntervalMs: CLIENT_INTERVAL_MS });
+  const lab = await openPair({ implementation, clientIntervalMs: CLIENT_INTERVAL_MS });
   const interrupted = (): void => {
     void lab.close().finally(() => process.exit(130));
   };

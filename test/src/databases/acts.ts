@@ -1,7 +1,7 @@
 // The four acts of a database lab. Each ends when the client writes again and every copy that has power follows the primary.
-import { sendSignal } from "../lab/host.js";
-import { monotonicMs, pause, waitFor } from "../lab/wait.js";
-import type { DatabaseLab } from "./database-lab.js";
+import { sendSignal } from "../lab-kit/host.js";
+import { monotonicMs, pause, waitFor } from "../lab-kit/wait.js";
+import { type DatabaseRun, serving, lostRows, powered, boot, isWriting } from "./database-lab.js";
 import type { Machine } from "./database.js";
 
 export interface Outcome {
@@ -20,21 +20,22 @@ const REST_MS = 7000;
 /** A random part of this is added, so that faults come at any point between two monitors of the primary. */
 const MONITOR_MS = 2000;
 
-/** Starts the cluster, and yields the outcome of each act. Throws when the cluster does not recover. */
-export async function* playActs(lab: DatabaseLab): AsyncGenerator<Outcome> {
-  const { database, machines } = lab;
+/** Yields the outcome of each act. Throws when the cluster does not recover. */
+export async function* playActs(run: DatabaseRun): AsyncGenerator<Outcome> {
+  const { database } = run;
+  const machines = run.lab.nodes;
   const missing = new Set<number>();
   const play = async (
     act: string,
     crashes: boolean,
-    run: (primary: Machine) => Promise<void>,
+    perform: (primary: Machine) => Promise<void>,
   ): Promise<Outcome> => {
-    const primary = await until(lab, "a primary", () => lab.serving());
-    const [from, beganMs] = [lab.acknowledged.length - 1, monotonicMs()];
-    await run(primary);
-    await settled(lab);
-    const times = lab.acknowledged.slice(from).map(({ atMs }) => atMs);
-    const lost = (await lab.lost()).filter(({ n }) => !missing.has(n));
+    const primary = await until(run, "a primary", () => serving(run));
+    const [from, beganMs] = [run.acknowledged.length - 1, monotonicMs()];
+    await perform(primary);
+    await settled(run);
+    const times = run.acknowledged.slice(from).map(({ atMs }) => atMs);
+    const lost = (await lostRows(run)).filter(({ n }) => !missing.has(n));
     for (const { n } of lost) missing.add(n);
     const mayLose = crashes && database.isAsynchronous(machines.map(({ name }) => name));
     return {
@@ -44,22 +45,22 @@ export async function* playActs(lab: DatabaseLab): AsyncGenerator<Outcome> {
       lostWrongly: lost.filter(({ atMs }) => !mayLose || Math.abs(atMs - beganMs) > 1000).length,
     };
   };
-  await lab.start();
-  await settled(lab);
-  yield await play("switchover", false, (primary) => throughStandby(lab, primary, "switchover"));
+
+  await settled(run);
+  yield await play("switchover", false, (primary) => throughStandby(run, primary, "switchover"));
   yield await play("killed server", true, async (primary) => {
-    for (const pid of serversOn(lab, primary)) sendSignal(pid, "SIGKILL");
-    await writesAgain(lab);
-    if (database.repair !== undefined && lab.serving() !== primary)
-      await throughStandby(lab, primary, "crash");
+    for (const pid of serversOn(run, primary)) sendSignal(pid, "SIGKILL");
+    await writesAgain(run);
+    if (database.repair !== undefined && serving(run) !== primary)
+      await throughStandby(run, primary, "crash");
   });
   yield await play("lost machine", true, async (primary) => {
-    await lab.cutPower(primary);
-    await writesAgain(lab);
+    await run.lab.inject({ kind: "power-off", node: primary.name });
+    await writesAgain(run);
   });
   yield await play("its return", false, async () => {
-    for (const machine of machines.filter((one) => !lab.powered().includes(one))) {
-      await lab.boot(machine);
+    for (const machine of machines.filter((one) => !powered(run).includes(one))) {
+      await boot(run, machine);
       await database.repair?.(machine, "loss");
       await machine.start();
     }
@@ -67,56 +68,56 @@ export async function* playActs(lab: DatabaseLab): AsyncGenerator<Outcome> {
 }
 
 /** All machines lose power at once, and boot. Returns the number of acknowledged rows that are missing afterwards. */
-export async function playBlackout(lab: DatabaseLab): Promise<number> {
-  const before = (await lab.lost()).length;
-  await Promise.all(lab.machines.map((machine) => lab.cutPower(machine)));
-  for (const machine of lab.machines) await lab.boot(machine);
-  await Promise.all(lab.machines.map((machine) => machine.start()));
-  await settled(lab);
-  return (await lab.lost()).length - before;
+export async function playBlackout(run: DatabaseRun): Promise<number> {
+  const before = (await lostRows(run)).length;
+  await Promise.all(
+    run.lab.nodes.map((machine) => run.lab.inject({ kind: "power-off", node: machine.name })),
+  );
+  for (const machine of run.lab.nodes) await boot(run, machine);
+  await Promise.all(run.lab.nodes.map((machine) => machine.start()));
+  await settled(run);
+  return (await lostRows(run)).length - before;
 }
 
 /** Takes a machine out of service, repairs its copy as its agent demands, and brings it back. */
 async function throughStandby(
-  lab: DatabaseLab,
+  run: DatabaseRun,
   machine: Machine,
   after: "switchover" | "crash",
 ): Promise<void> {
-  const { database, manager } = lab;
+  const { database, manager } = run;
   await manager.setStandby(machine, true);
-  await until(lab, "another node to serve", () => lab.serving() !== machine && lab.isWriting());
+  await until(run, "another node to serve", () => serving(run) !== machine && isWriting(run));
   const hasStopped = async (): Promise<boolean> =>
-    serversOn(lab, machine).length === 0 && manager.isIdle(machine);
-  await until(lab, "the old primary to stop", hasStopped);
+    serversOn(run, machine).length === 0 && manager.isIdle(machine);
+  await until(run, "the old primary to stop", hasStopped);
   await database.repair?.(machine, after);
   if (after === "crash") await manager.cleanUp(machine);
   await manager.setStandby(machine, false);
 }
 
-function serversOn({ database }: DatabaseLab, { host }: Machine): readonly number[] {
+function serversOn({ database }: DatabaseRun, { host }: Machine): readonly number[] {
   return host.processes().flatMap(({ program, pid }) => (database.server.test(program) ? [pid] : []));
 }
 
-async function writesAgain(lab: DatabaseLab): Promise<void> {
+async function writesAgain(run: DatabaseRun): Promise<void> {
   await pause(1500);
-  await until(lab, "writes", () => lab.isWriting());
+  await until(run, "writes", () => isWriting(run));
 }
 
-async function settled(lab: DatabaseLab): Promise<void> {
+async function settled(run: DatabaseRun): Promise<void> {
   const isSettled = async (): Promise<boolean> => {
-    const primary = lab.serving();
-    if (primary === undefined || !lab.isWriting()) return false;
-    return (
-      (await lab.database.followers(primary)) === lab.powered().length - 1 && lab.manager.isIdle(primary)
-    );
+    const primary = serving(run);
+    if (primary === undefined || !isWriting(run)) return false;
+    return (await run.database.followers(primary)) === powered(run).length - 1 && run.manager.isIdle(primary);
   };
-  await until(lab, "all copies to follow the primary", isSettled);
+  await until(run, "all copies to follow the primary", isSettled);
   await pause(REST_MS + Math.random() * MONITOR_MS);
-  await until(lab, "all copies to keep following the primary", isSettled);
+  await until(run, "all copies to keep following the primary", isSettled);
 }
 
 async function until<Value>(
-  lab: DatabaseLab,
+  run: DatabaseRun,
   what: string,
   probe: () => Value | false | undefined | Promise<Value | false>,
 ): Promise<Value> {
@@ -124,10 +125,10 @@ async function until<Value>(
     return await waitFor(what, probe, { timeoutMs: PATIENCE_MS, everyMs: 500 });
   } catch (cause) {
     const seen = await Promise.all(
-      lab.powered().map(async (one) => `${one.name}:\n${await lab.manager.status(one)}`),
+      powered(run).map(async (one) => `${one.name}:\n${await run.manager.status(one)}`),
     );
     throw new Error(
-      `${String(cause)}; ${lab.acknowledged.length} rows; last refusal: ${lab.lastRefusal}\n${seen.join("\n")}`,
+      `${String(cause)}; ${run.acknowledged.length} rows; last refusal: ${run.lastRefusal}\n${seen.join("\n")}`,
       { cause },
     );
   }

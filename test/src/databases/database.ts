@@ -1,7 +1,7 @@
 // What the lab must know about a replicated database and its agent.
-import type { LabNode } from "../lab/lab-node.js";
+import type { LabNode } from "../lab-kit/lab-node.js";
 
-export type Machine = LabNode<string>;
+export type Machine = LabNode;
 
 export const ADDRESS = "10.10.180.220";
 

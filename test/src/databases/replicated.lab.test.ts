@@ -1,30 +1,30 @@
 // Debian's unmodified agents for replicated databases, through a switchover, a killed server, a lost machine and its return.
 import { expect, it, onTestFinished } from "vitest";
-import { describeInLab } from "../lab/in-lab.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
 import { playActs, playBlackout } from "./acts.js";
-import { DatabaseLab } from "./database-lab.js";
-import { SYSTOLE } from "./systole-and-pacemaker.js";
+import { startDatabase } from "./database-lab.js";
 import { GALERA, MARIADB } from "./mariadb.js";
 import { PAF, PGSQL } from "./postgresql.js";
 import { REDIS } from "./redis.js";
+import { SYSTOLE } from "./systole-and-pacemaker.js";
 
 for (const database of [PAF, PGSQL, REDIS, MARIADB, GALERA])
   describeInLab(database.name, () => {
     it.each([2, 3])(
       "keeps its rows, and has one primary, on %i nodes",
       async (count) => {
-        const lab = await DatabaseLab.open(database, SYSTOLE, count);
-        onTestFinished(() => lab.close());
-        for await (const { act, withoutWritesMs, lost, lostWrongly } of playActs(lab)) {
+        const run = await startDatabase(database, SYSTOLE, count);
+        onTestFinished(() => run.lab.close());
+        for await (const { act, withoutWritesMs, lost, lostWrongly } of playActs(run)) {
           console.log(
             `${database.name}, ${count} nodes, ${act}: ${withoutWritesMs} ms without writes, ${lost} rows lost`,
           );
           expect({ act, lostWrongly }).toEqual({ act, lostWrongly: 0 });
         }
         const isExample = database === PAF && count === 3;
-        expect(isExample ? await playBlackout(lab) : 0).toBe(0);
-        expect(lab.twoPrimaries).toEqual([]);
-        expect(lab.fenced).toEqual([]);
+        expect(isExample ? await playBlackout(run) : 0).toBe(0);
+        expect(run.twoPrimaries).toEqual([]);
+        expect(run.lab.power.orders("off").filter(({ hadPower }) => hadPower)).toEqual([]);
       },
       900_000,
     );

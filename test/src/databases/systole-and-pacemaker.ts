@@ -1,15 +1,12 @@
 // The two cluster managers of the database labs, with the same agent, monitors, fence device and time until a silent node counts as dead.
 import { readFileSync } from "node:fs";
 import { parse, stringify } from "yaml";
-import { type ClusterProgram, LAUNCHER, PROGRAMS } from "../lab/programs.js";
+import { addressesOf, THREE, yamlFiles } from "../lab-kit/machine-files.js";
+import { type ClusterProgram, LAUNCHER, PROGRAMS } from "../lab-kit/programs.js";
 import { ADDRESS, ask, type Database, type Machine, sh } from "./database.js";
 import { EXAMPLE } from "./postgresql.js";
 
-export const NODES: Readonly<Record<string, string>> = {
-  alpha: "10.10.180.11",
-  bravo: "10.10.180.12",
-  charlie: "10.10.180.13",
-};
+export const NODES = addressesOf(THREE);
 
 export interface Manager {
   readonly name: string;
@@ -59,10 +56,7 @@ export const SYSTOLE: Manager = {
   name: "Systole",
   program: PROGRAMS.systole,
   async configure(machine, database, nodes) {
-    machine.write([
-      { path: "/etc/ha.d/systole.yaml", text: systoleYaml(database, nodes) },
-      { path: "/etc/ha.d/cluster.key", text: "a-key-of-this-test\n", mode: 0o600 },
-    ]);
+    machine.write(yamlFiles(systoleYaml(database, nodes)));
     if (machine.name === nodes[0]) await sh(machine, systole("check"));
   },
   setStandby: (machine, on) => sh(machine, systole(`node ${on ? "standby" : "online"} --timeout 150`)),

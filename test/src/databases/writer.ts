@@ -4,7 +4,7 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import { createInterface } from "node:readline";
-import { monotonicMs, pause } from "../lab/wait.js";
+import { monotonicMs, pause } from "../lab-kit/wait.js";
 import { ADDRESS, type Database } from "./database.js";
 
 interface Connection {

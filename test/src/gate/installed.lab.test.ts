@@ -1,8 +1,9 @@
 // Systole as it is published: packed, installed outside the checkout, and run on two nodes.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { closeLab, describeInLab } from "../lab/in-lab.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
 import { InstalledNodes, PackedSite } from "../lab/installed-systole.js";
-import { Lab } from "../lab/lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { openPair } from "../lab-kit/pair.js";
 
 /** Imports every entry point of our packages, and prints those that fail. */
 const IMPORT_ALL = `
@@ -37,7 +38,7 @@ describeInLab("Systole installed from its package", () => {
   });
 
   it("checks the configuration, serves, and moves the group on request", async () => {
-    lab = await Lab.open({ implementation: "systole" });
+    lab = await openPair({ clientIntervalMs: 100 });
     const { host } = lab.node("master");
     // As users run it: by its name in node_modules/.bin.
     expect(await host.must([site.path("node_modules/.bin/systole"), "check"])).toContain("is good");
@@ -49,7 +50,7 @@ describeInLab("Systole installed from its package", () => {
   });
 
   afterAll(async () => {
-    await closeLab(lab);
+    await lab?.close();
     site.close();
   });
 });

@@ -1,8 +1,10 @@
 // The cable of the users' network is pulled while the nodes hear each other on another one.
 import { afterEach, expect, it } from "vitest";
-import { NODE_NAMES, type NodeName } from "../lab/cluster-files.js";
-import { closeLab, describeInLab, joined, statusOf } from "../lab/in-lab.js";
-import { Lab } from "../lab/lab.js";
+import { NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
+import { describeInLab, joined, statusOf } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { yamlFiles } from "../lab-kit/machine-files.js";
+import { openPair } from "../lab-kit/pair.js";
 
 const ADDRESS = "10.10.181.220";
 /** So long that no failover in this test can come from it. */
@@ -17,7 +19,7 @@ groups: { web: { resources: [${ADDRESS}/24/users], prefer: [master, cluster1], f
 
 describeInLab("an interface of an address", () => {
   let lab: Lab;
-  afterEach(() => closeLab(lab));
+  afterEach(() => lab?.close());
 
   const ip = (name: NodeName, ...lines: readonly string[]): Promise<string> =>
     lab.node(name).host.must(["ip", "-batch", "-"], lines.join("\n"));
@@ -34,11 +36,8 @@ describeInLab("an interface of an address", () => {
   it.each(["haresources", "placement"])(
     "loses its link, and is made again, with policy %s",
     async (policy) => {
-      const files = [
-        { path: "/etc/ha.d/systole.yaml", text: `policy: ${policy}\n${FILE}` },
-        { path: "/etc/ha.d/cluster.key", text: "a-key-of-this-test\n", mode: 0o600 },
-      ];
-      lab = await Lab.open({ implementation: "systole", files: { master: files, cluster1: files } });
+      const files = yamlFiles(`policy: ${policy}\n${FILE}`);
+      lab = await openPair({ files });
       for (const name of NODE_NAMES) {
         for (const file of ["ha.cf", "haresources", "authkeys"]) lab.node(name).remove(`/etc/ha.d/${file}`);
         await ip(name, ...PLUG_IN);

@@ -1,7 +1,7 @@
 // A few cells of the table of planned changes, others in each run. SYSTOLE_CELLS_SEED repeats a choice.
+import { Dice, seedOfRun } from "../lab-kit/dice.js";
 import { declareCells } from "../lab/changes/declare-cells.js";
 import { cellName, table } from "../lab/changes/table.js";
-import { Dice, seedOfRun } from "../lab/cts/dice.js";
 
 const CELLS = 2;
 

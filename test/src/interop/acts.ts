@@ -1,20 +1,15 @@
 // The acts of mixed clusters beyond the walk-through's six, each with the node that must answer afterwards, and the wait until a cluster
 // has settled.
-import { holdsAddress } from "../lab/address-holders.js";
-import { askStatus } from "../lab/daemon-status.js";
-import { processesOfNamespace } from "../lab/host.js";
-import {
-  act,
-  LabError,
-  NODE_NAMES,
-  pause,
-  waitFor,
-  type Act,
-  type Lab,
-  type LabNode,
-  type NodeName,
-} from "../lab/index.js";
-import { LAUNCHER } from "../lab/programs.js";
+import { act, type Act } from "../lab-kit/acts.js";
+import { holdsAddress } from "../lab-kit/address-holders.js";
+import { NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
+import { askStatus } from "../lab-kit/daemon-status.js";
+import { processesOfNamespace } from "../lab-kit/host.js";
+import type { LabNode } from "../lab-kit/lab-node.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { peerOf, reachableHolders } from "../lab-kit/pair.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
+import { LabError, pause, waitFor } from "../lab-kit/wait.js";
 
 const PATIENCE_MS = 45_000;
 /** Longer than deadtime, also on a busy machine. */
@@ -45,7 +40,7 @@ export const START_ONE_BY_ONE: Act = {
     await waitFor(`${first} to take the address`, () => lab.holders.now().includes(first), {
       timeoutMs: PATIENCE_MS,
     });
-    await lab.node(lab.peerOf(first)).start();
+    await lab.node(peerOf(first)).start();
   },
   expected: () => "master",
 };
@@ -122,8 +117,8 @@ export function killAndReboot(node: NodeName): Act {
     id: `kill-${node}`,
     title: `kill -9 on ${node}, then a reboot`,
     perform: async (lab) => {
-      const wasActive = lab.reachableHolders().includes(node);
-      const other = lab.peerOf(node);
+      const wasActive = reachableHolders(lab).includes(node);
+      const other = peerOf(node);
       await lab.node(node).killHard();
       if (wasActive) {
         await waitFor(`${other} to take the address`, () => lab.holders.now().includes(other), {
@@ -134,7 +129,7 @@ export function killAndReboot(node: NodeName): Act {
       }
       await reboot(lab, node);
     },
-    expected: (lab) => lab.peerOf(node),
+    expected: () => peerOf(node),
   };
 }
 
@@ -153,7 +148,7 @@ export function freezeActive(node: NodeName): Act {
     id: `freeze-${node}`,
     title: `freeze the daemon of ${node} past deadtime, wake it`,
     perform: async (lab) => {
-      const other = lab.peerOf(node);
+      const other = peerOf(node);
       lab.node(node).freeze();
       await waitFor(`${other} to take the address`, () => lab.holders.now().includes(other), {
         timeoutMs: PATIENCE_MS,
@@ -174,10 +169,10 @@ export function pullCable(node: NodeName): Act {
     id: `cable-out-${node}`,
     title: `pull the cable of ${node}`,
     perform: async (lab) => {
-      await lab.pullCable(node);
+      await lab.inject({ kind: "pull-cable", node });
       await pause(PAST_DEADTIME_MS);
     },
-    expected: (lab) => lab.peerOf(node),
+    expected: () => peerOf(node),
   };
 }
 
@@ -186,7 +181,7 @@ export function plugCable(node: NodeName, expected: NodeName): Act {
   return {
     id: `cable-in-${node}`,
     title: `put the cable of ${node} back`,
-    perform: (lab) => lab.plugCable(node),
+    perform: (lab) => lab.inject({ kind: "mend" }),
     expected: () => expected,
   };
 }
@@ -226,8 +221,8 @@ export function losePing(node: NodeName): Act {
   return {
     id: `ping-lost-${node}`,
     title: `drop ICMP on ${node} (ipfail)`,
-    perform: (lab) => lab.dropIcmp(node),
-    expected: (lab) => lab.peerOf(node),
+    perform: (lab) => lab.inject({ kind: "drop-icmp", node }),
+    expected: () => peerOf(node),
   };
 }
 
@@ -235,7 +230,7 @@ export function regainPing(node: NodeName, expected: NodeName): Act {
   return {
     id: `ping-back-${node}`,
     title: `let ICMP through again on ${node}`,
-    perform: (lab) => lab.allowIcmp(node),
+    perform: (lab) => lab.inject({ kind: "mend" }),
     expected: () => expected,
   };
 }

@@ -3,9 +3,13 @@ import { createHash } from "node:crypto";
 import { deflateSync } from "node:zlib";
 import { encodeNetstring } from "@systole/core/message";
 import { textMessage, type Field, type Message } from "@systole/core/ports";
-import { statusOf } from "../lab/in-lab.js";
-import { CLUSTER1, LabError, MASTER, pause, type Act, type Lab, type NodeName } from "../lab/index.js";
-import { Intruder, signedBody, signedFrame, stampNow } from "../lab/intruder.js";
+import type { Act } from "../lab-kit/acts.js";
+import { CLUSTER1, MASTER, type NodeName } from "../lab-kit/cluster-files.js";
+import { statusOf } from "../lab-kit/in-lab.js";
+import { Intruder, signedBody, signedFrame, stampNow } from "../lab-kit/intruder.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { peerOf } from "../lab-kit/pair.js";
+import { LabError, pause } from "../lab-kit/wait.js";
 import { systoleNodes, unharmed } from "./unharmed.js";
 
 const MUTATIONS = 400;
@@ -143,7 +147,7 @@ export function fuzzed(): Act {
     try {
       for (const node of systoleNodes(lab)) {
         const before = await refused(lab, node);
-        for (const [index, packet] of packets(lab.peerOf(node), node).entries()) {
+        for (const [index, packet] of packets(peerOf(node), node).entries()) {
           intruder.send(ADDRESSES[node], packet);
           // Compressed messages cost tens of milliseconds each, so they are sent no faster than a node might send them by mistake.
           if (packet.length > 2000) await pause(200);

@@ -1,19 +1,13 @@
 // Takes a cluster through a chain of acts: each is judged, measured and recorded, and heartbeat's log is read after it.
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { processesOfNamespace } from "../lab/host.js";
-import {
-  Lab,
-  LabError,
-  monotonicMs,
-  NODE_NAMES,
-  runAct,
-  type Act,
-  type Implementation,
-  type LabOptions,
-  type NodeName,
-  type Variant,
-} from "../lab/index.js";
+import { runAct, type Act } from "../lab-kit/acts.js";
+import { NODE_NAMES, type NodeName, type Variant } from "../lab-kit/cluster-files.js";
+import { processesOfNamespace } from "../lab-kit/host.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { type PairOptions, openPair } from "../lab-kit/pair.js";
+import type { Implementation } from "../lab-kit/programs.js";
+import { LabError, monotonicMs } from "../lab-kit/wait.js";
 import { record } from "./act-records.js";
 import { atRest, lostByScripts, START_ONE_BY_ONE } from "./acts.js";
 import { ErrorLines } from "./heartbeat-complaints.js";
@@ -82,7 +76,7 @@ export class ChainRun {
   static async open(chain: Chain, pairing: Pairing): Promise<ChainRun> {
     const { implementations } = pairing;
     const variant = { ...START_TOGETHER, ...chain.variant };
-    const lab = await Lab.open({
+    const lab = await openPair({
       implementation: "heartbeat",
       implementations,
       variant,
@@ -127,8 +121,7 @@ export class ChainRun {
   /** Closes the lab. Throws LabError when something is left behind. */
   async close(): Promise<void> {
     this.keepLogs();
-    const left = await this.lab.close();
-    if (left.length > 0) throw new LabError(`left behind: ${left.join(", ")}`);
+    await this.lab.close();
   }
 
   /** The nodes that users reach and on which nginx runs. */
@@ -157,8 +150,8 @@ export class ChainRun {
 // Running mixed clusters for tests that check something else than which node serves.
 
 /** Opens a cluster in which both nodes run and master has the groups. Throws LabError when it does not start. */
-export async function openAtRest(options: LabOptions): Promise<Lab> {
-  const lab = await Lab.open(options);
+export async function openAtRest(options: PairOptions): Promise<Lab> {
+  const lab = await openPair(options);
   try {
     await goThrough(lab, [START_ONE_BY_ONE]);
   } catch (error) {

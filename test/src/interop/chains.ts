@@ -1,5 +1,5 @@
 // The chains of acts for mixed clusters, with either program on master: one chain for each medium with each method of signing.
-import type { Variant } from "../lab/index.js";
+import type { Variant } from "../lab-kit/cluster-files.js";
 import {
   COLD_START,
   command,

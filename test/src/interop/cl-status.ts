@@ -1,7 +1,10 @@
 // Queries a node's daemon with heartbeat's own commands: every query of `cl_status`, and the scripts that both programs support.
-import type { CommandResult } from "../lab/host.js";
-import { GATEWAY, NODE_NAMES, waitFor, type Lab, type LabNode, type NodeName } from "../lab/index.js";
-import { LAUNCHER } from "../lab/programs.js";
+import { GATEWAY, NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
+import type { CommandResult } from "../lab-kit/host.js";
+import type { LabNode } from "../lab-kit/lab-node.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
+import { waitFor } from "../lab-kit/wait.js";
 
 export const CL_STATUS = "/usr/bin/cl_status";
 

@@ -1,9 +1,8 @@
 // heartbeat's unmodified `cl_status` gets the same output and exit codes from Systole as from heartbeat. Two mixed clusters run, with the
 // programs on opposite nodes, so that each node answers once as heartbeat and once as Systole.
 import { beforeAll, expect, it } from "vitest";
-import { closeLab } from "../lab/in-lab.js";
-import { NODE_NAMES, type NodeName } from "../lab/index.js";
-import { LAUNCHER } from "../lab/programs.js";
+import { NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
 import { HEARTBEAT_ON_MASTER, openAtRest, SYSTOLE_ON_MASTER, type Pairing } from "./chain-run.js";
 import { askAll, CL_STATUS, questions, type Answered } from "./cl-status.js";
 import { describeInterop } from "./describe-chain.js";
@@ -29,7 +28,7 @@ async function answersOf(pairing: Pairing): Promise<Readonly<Record<NodeName | "
     ]);
     return { master: byQuestion(master), cluster1: byQuestion(cluster1), own: byQuestion(own) };
   } finally {
-    await closeLab(lab);
+    await lab?.close();
   }
 }
 

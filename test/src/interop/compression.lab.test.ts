@@ -13,9 +13,12 @@ import {
 } from "@systole/core/message";
 import { textField, textMessage, type Field, type Message } from "@systole/core/ports";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { closeLab } from "../lab/in-lab.js";
-import { Lab, LabError, NODE_NAMES, nodeFiles, waitFor, type LabNode, type NodeName } from "../lab/index.js";
-import { LAUNCHER } from "../lab/programs.js";
+import { NODE_NAMES, nodeFiles, type NodeName } from "../lab-kit/cluster-files.js";
+import type { LabNode } from "../lab-kit/lab-node.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { peerOf, openPair } from "../lab-kit/pair.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
+import { LabError, waitFor } from "../lab-kit/wait.js";
 import { MIXED, type Pairing } from "./chain-run.js";
 import { allAnswer } from "./cl-status.js";
 import { describeInterop } from "./describe-chain.js";
@@ -223,14 +226,14 @@ class TalkingCluster {
 
   /** The program on Systole's node. */
   get here(): ApiProgram {
-    return this.programOn(this.lab.peerOf(this.theirs));
+    return this.programOn(peerOf(this.theirs));
   }
 
   async start(): Promise<void> {
     const { implementations } = this.one.pairing;
     const own = { master: files("master", this.one), cluster1: files("cluster1", this.one) };
-    const lab = await Lab.open({ implementation: "heartbeat", implementations, files: own });
-    const sniffer = sniff(lab, lab.peerOf(this.theirs));
+    const lab = await openPair({ implementation: "heartbeat", implementations, files: own });
+    const sniffer = sniff(lab, peerOf(this.theirs));
     this.running = { lab, sniffer };
     for (const name of NODE_NAMES) await lab.node(name).start();
     for (const name of NODE_NAMES) await allAnswer(lab, "active", "nodestatus", name);
@@ -247,7 +250,7 @@ class TalkingCluster {
   async close(): Promise<void> {
     for (const program of this.programs.values()) program.close();
     this.running?.sniffer.end();
-    await closeLab(this.running?.lab);
+    await this.running?.lab?.close();
   }
 
   private open() {
@@ -294,8 +297,6 @@ for (const one of CASES) {
         expect(await allAnswer(cluster.lab, "active", "nodestatus", name)).toBe("active");
     });
 
-    afterAll(async () => {
-      await cluster.close();
-    });
+    afterAll(() => cluster.close());
   });
 }

@@ -1,5 +1,9 @@
 // Systole starts from a copy of the disk of its peer, which runs heartbeat.
-import { LabError, NODE_NAMES, type Act, type LabNode, type NodeName } from "../lab/index.js";
+import type { Act } from "../lab-kit/acts.js";
+import { NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
+import type { LabNode } from "../lab-kit/lab-node.js";
+import { peerOf } from "../lab-kit/pair.js";
+import { LabError } from "../lab-kit/wait.js";
 import { COLD_START, start, stop } from "./acts.js";
 import { HEARTBEAT_ON_MASTER } from "./chain-run.js";
 import { describeChain } from "./describe-chain.js";
@@ -22,7 +26,7 @@ function startAsCopy(copy: NodeName, expected: NodeName): Act {
     ...one,
     title: `${one.title} with the uuid of the other node`,
     perform: async (lab) => {
-      const uuid = await uuidOf(lab.node(lab.peerOf(copy)));
+      const uuid = await uuidOf(lab.node(peerOf(copy)));
       // Without a file of its own, Systole uses heartbeat's.
       const copying = `rm -f ${SYSTOLES_FILE}*; base64 -d > ${HEARTBEATS_FILE}`;
       await lab.node(copy).host.must(["sh", "-c", copying], uuid);

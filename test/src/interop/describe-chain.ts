@@ -2,7 +2,7 @@
 // heartbeat.
 import { existsSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { labAbility } from "../lab/index.js";
+import { labAbility } from "../lab-kit/requirements.js";
 import { ChainRun, MIXED, type Chain, type Pairing } from "./chain-run.js";
 import { isKnownComplaint } from "./heartbeat-complaints.js";
 

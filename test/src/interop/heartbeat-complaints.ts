@@ -2,7 +2,7 @@
 // `record-complaints.ts` writes that file.
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import type { LabNode } from "../lab/index.js";
+import type { LabNode } from "../lab-kit/lab-node.js";
 
 // The path is right for the source and for the built file.
 const PATH = fileURLToPath(new URL("../../src/interop/heartbeat-complaints.txt", import.meta.url));

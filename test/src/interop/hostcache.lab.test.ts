@@ -1,17 +1,13 @@
 // Nodes that joined heartbeat by themselves are stored in `hostcache`. The list survives a change to Systole, and the change back.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { sendSignal } from "../lab/host.js";
-import { closeLab, PATIENCE_MS, statusOf, systole } from "../lab/in-lab.js";
-import {
-  Lab,
-  LabError,
-  NODE_NAMES,
-  nodeFiles,
-  waitFor,
-  type LabNode,
-  type NodeName,
-  type ViewFile,
-} from "../lab/index.js";
+import { NODE_NAMES, nodeFiles, type NodeName } from "../lab-kit/cluster-files.js";
+import type { ViewFile } from "../lab-kit/host-view.js";
+import { sendSignal } from "../lab-kit/host.js";
+import { PATIENCE_MS, statusOf } from "../lab-kit/in-lab.js";
+import type { LabNode } from "../lab-kit/lab-node.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { openPair } from "../lab-kit/pair.js";
+import { LabError, waitFor } from "../lab-kit/wait.js";
 import { allAnswer, allKnow, asked, oldCommand } from "./cl-status.js";
 import { describeInterop } from "./describe-chain.js";
 
@@ -47,7 +43,7 @@ describeInterop("nodes that joined by themselves, when the daemon is replaced", 
   let lab: Lab;
 
   beforeAll(async () => {
-    lab = await Lab.open({
+    lab = await openPair({
       implementation: "heartbeat",
       implementations: { cluster1: "systole" },
       files: { master: joiningFiles("master"), cluster1: joiningFiles("cluster1") },
@@ -81,9 +77,9 @@ describeInterop("nodes that joined by themselves, when the daemon is replaced", 
 
   it("Systole writes its changes into the files that heartbeat reads", async () => {
     await allAnswer(lab, "dead", "nodestatus", "third");
-    await systole(lab, "cluster1", "node", "delete", "third");
-    await systole(lab, "cluster1", "node", "add", "fourth");
-    await systole(lab, "cluster1", "node", "weight", "fourth", "44");
+    await lab.systole("cluster1", "node", "delete", "third");
+    await lab.systole("cluster1", "node", "add", "fourth");
+    await lab.systole("cluster1", "node", "weight", "fourth", "44");
     expect(await allKnow(lab, ["master", "cluster1", "fourth"])).toHaveLength(3);
     const cluster1 = lab.node("cluster1");
     await waitFor("the files", () => cluster1.read(HOSTCACHE).includes("fourth\t"), { timeoutMs: 5000 });
@@ -102,7 +98,5 @@ describeInterop("nodes that joined by themselves, when the daemon is replaced", 
     await stopHeartbeat(cluster1);
   });
 
-  afterAll(async () => {
-    await closeLab(lab);
-  });
+  afterAll(() => lab?.close());
 });

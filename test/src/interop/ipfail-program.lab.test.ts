@@ -2,10 +2,10 @@
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { NODE_NAMES, nodeFiles, viewFiles, type NodeName } from "../lab/cluster-files.js";
-import { closeLab, describeInLab, joined, openStarted, PATIENCE_MS, settledOn } from "../lab/in-lab.js";
-import type { Lab } from "../lab/lab.js";
-import { waitFor } from "../lab/wait.js";
+import { NODE_NAMES, nodeFiles, viewFiles, type NodeName } from "../lab-kit/cluster-files.js";
+import { describeInLab, joined, openStarted, PATIENCE_MS, settledOn } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { waitFor } from "../lab-kit/wait.js";
 import { CL_STATUS } from "./cl-status.js";
 
 const IPFAIL = "/usr/libexec/heartbeat/ipfail";
@@ -22,7 +22,7 @@ describeInLab("heartbeat's ipfail with Systole", () => {
 
   beforeAll(async () => {
     const files = { master: filesWithoutIpfail("master"), cluster1: filesWithoutIpfail("cluster1") };
-    lab = await openStarted({ implementation: "systole", files });
+    lab = await openStarted({ files });
     await joined(lab, "master");
     const user = ["setpriv", "--reuid", "hacluster", "--regid", "haclient", "--init-groups"];
     for (const name of NODE_NAMES)
@@ -45,14 +45,14 @@ describeInLab("heartbeat's ipfail with Systole", () => {
 
   it("moves the group to the node that still reaches the gateway", async () => {
     expect(lab.holders.now()).toEqual(["master"]);
-    await lab.dropIcmp("master");
+    await lab.inject({ kind: "drop-icmp", node: "master" });
     expect(await settledOn(lab, "cluster1")).toBe("cluster1");
-    await lab.allowIcmp("master");
+    await lab.inject({ kind: "mend" });
   });
 
   afterAll(async () => {
     const ended = programs.map((program) => (program.exitCode === null ? once(program, "close") : undefined));
-    await closeLab(lab);
+    await lab?.close();
     await Promise.all(ended);
   });
 });

@@ -1,8 +1,9 @@
 // Clusters over IPv6, with global and link-local addresses and with a multicast group: two Systole nodes, and Systole with heartbeat.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { closeLab } from "../lab/in-lab.js";
-import { Lab, NODE_NAMES, type NodeName } from "../lab/index.js";
-import { bothSee, describePair, haCfWithMedia, type Pair } from "../lab/mixed-pair.js";
+import { NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { type Pair, bothSee, describePair, haCfWithMedia } from "../lab-kit/mixed-pair.js";
+import { openPair } from "../lab-kit/pair.js";
 import { start, START_ONE_BY_ONE, stop } from "./acts.js";
 import { goThrough } from "./chain-run.js";
 
@@ -25,7 +26,7 @@ async function openLab(pair: Pair, medium: (peer: NodeName) => string): Promise<
     const peer = node === "master" ? "cluster1" : "master";
     return [{ path: "/etc/ha.d/ha.cf", text: haCfWithMedia(pair, node, () => medium(peer)) }];
   };
-  const lab = await Lab.open({
+  const lab = await openPair({
     implementation: pair.master,
     implementations: pair,
     files: { master: files("master"), cluster1: files("cluster1") },
@@ -57,6 +58,6 @@ for (const [pair, title, medium] of CASES) {
       expect(await bothSee(lab, "active up", () => "eth0")).toBe("active up");
     });
 
-    afterAll(() => closeLab(lab));
+    afterAll(() => lab?.close());
   });
 }

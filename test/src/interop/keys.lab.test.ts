@@ -1,16 +1,10 @@
 // Changes keys beside heartbeat as docs/wire.md describes: list both keys, change one node after the other, remove the old key. heartbeat
 // changes first once, and Systole once.
-import {
-  CLUSTER1,
-  LabError,
-  MASTER,
-  pause,
-  waitFor,
-  type Act,
-  type Lab,
-  type NodeName,
-} from "../lab/index.js";
-import { Intruder } from "../lab/intruder.js";
+import type { Act } from "../lab-kit/acts.js";
+import { CLUSTER1, MASTER, type NodeName } from "../lab-kit/cluster-files.js";
+import { Intruder } from "../lab-kit/intruder.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { LabError, pause, waitFor } from "../lab-kit/wait.js";
 import { COLD_START } from "./acts.js";
 import { HEARTBEAT_ON_MASTER } from "./chain-run.js";
 import { describeChain } from "./describe-chain.js";

@@ -4,18 +4,13 @@ import { randomBytes } from "node:crypto";
 import { fileURLToPath } from "node:url";
 import { packFrame, sealStringFrame } from "@systole/core/message";
 import { textMessage, type Message } from "@systole/core/ports";
-import { statusOf } from "../lab/in-lab.js";
-import {
-  CLUSTER1,
-  LabError,
-  MASTER,
-  NODE_NAMES,
-  pause,
-  type Act,
-  type Lab,
-  type NodeName,
-} from "../lab/index.js";
-import { CLUSTER_KEY, Intruder, signedFrame, stampNow } from "../lab/intruder.js";
+import type { Act } from "../lab-kit/acts.js";
+import { CLUSTER1, MASTER, NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
+import { statusOf } from "../lab-kit/in-lab.js";
+import { CLUSTER_KEY, Intruder, signedFrame, stampNow } from "../lab-kit/intruder.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { peerOf } from "../lab-kit/pair.js";
+import { LabError, pause } from "../lab-kit/wait.js";
 import { systoleNodes, unharmed } from "./unharmed.js";
 
 const TALKER = fileURLToPath(new URL("../../dist/interop/talker.js", import.meta.url));
@@ -36,8 +31,8 @@ interface Speaker {
 }
 
 /** The peer of a node, with its current generation. */
-async function peerOf(lab: Lab, node: NodeName): Promise<Speaker> {
-  const name = lab.peerOf(node);
+async function speakerTo(lab: Lab, node: NodeName): Promise<Speaker> {
+  const name = peerOf(node);
   const [asked] = systoleNodes(lab);
   if (asked === undefined) throw new LabError("no node runs Systole");
   const known = (await statusOf(lab, asked)).nodes.find((one) => one.name === name);
@@ -74,7 +69,7 @@ export function largeMessages(): Act {
   return unharmed("large", "messages of 64 kB, plain and compressed", async (lab) => {
     const intruder = new Intruder(lab);
     const before = await countedBySystole(lab);
-    const speakers = { master: await peerOf(lab, "master"), cluster1: await peerOf(lab, "cluster1") };
+    const speakers = { master: await speakerTo(lab, "master"), cluster1: await speakerTo(lab, "cluster1") };
     try {
       for (let copy = 0; copy < COPIES; copy += 1) {
         for (const form of FORMS) {

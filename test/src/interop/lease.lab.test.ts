@@ -1,6 +1,10 @@
 // An address with a lease beside heartbeat: when Systole's daemon is killed, the address is gone before heartbeat takes over.
 import { afterAll, expect, it } from "vitest";
-import { Lab, monotonicMs, NODE_NAMES, runAct, settled, situation, waitFor } from "../lab/index.js";
+import { runAct, settled, situation } from "../lab-kit/acts.js";
+import { NODE_NAMES } from "../lab-kit/cluster-files.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { openPair } from "../lab-kit/pair.js";
+import { monotonicMs, waitFor } from "../lab-kit/wait.js";
 import { COLD_START } from "./acts.js";
 import { ACT_TIMEOUT_MS } from "./chain-run.js";
 import { describeInterop } from "./describe-chain.js";
@@ -11,7 +15,7 @@ describeInterop("an address with a lease, beside heartbeat", () => {
   let lab: Lab | undefined;
 
   it("is gone after kill -9, before heartbeat has it", async () => {
-    const opened = await Lab.open({
+    const opened = await openPair({
       implementation: "heartbeat",
       implementations: { master: "systole" },
       variant: { deadtimeSeconds: 3, initdeadSeconds: 4 },
@@ -38,7 +42,7 @@ describeInterop("an address with a lease, beside heartbeat", () => {
   });
 
   it("the lab leaves nothing behind", async () => {
-    expect(await lab?.close()).toEqual([]);
+    await expect(lab?.close()).resolves.toBeUndefined();
     lab = undefined;
   });
 

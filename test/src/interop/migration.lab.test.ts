@@ -1,11 +1,13 @@
 // Follows docs/migrate.md line by line: a heartbeat cluster becomes a Systole cluster, and goes back.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { closeLab, describeInLab, PATIENCE_MS, runNamedAct } from "../lab/in-lab.js";
-import type { LabNode } from "../lab/lab-node.js";
-import { Lab } from "../lab/lab.js";
-import { runPrinted, stepsOf } from "../lab/page-steps.js";
-import type { Implementation } from "../lab/programs.js";
-import { LabError } from "../lab/wait.js";
+import { writeEnterProgram } from "../lab-kit/enter-program.js";
+import { describeInLab, PATIENCE_MS, runNamedAct } from "../lab-kit/in-lab.js";
+import type { LabNode } from "../lab-kit/lab-node.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { runPrinted, stepsOf } from "../lab-kit/page-steps.js";
+import { openPair } from "../lab-kit/pair.js";
+import type { Implementation } from "../lab-kit/programs.js";
+import { LabError } from "../lab-kit/wait.js";
 
 /** The lab takes the part of the service manager. Every other command runs as printed, until it prints the text in its comment. */
 async function follow(node: LabNode, line: string, path: string): Promise<void> {
@@ -28,11 +30,8 @@ describeInLab("docs/migrate.md", () => {
   let path: string;
 
   beforeAll(async () => {
-    lab = await Lab.open({
-      implementation: "systole",
-      implementations: { master: "heartbeat", cluster1: "heartbeat" },
-    });
-    path = lab.writeEnterProgram().replace(/enter$/, "bin");
+    lab = await openPair({ implementations: { master: "heartbeat", cluster1: "heartbeat" } });
+    path = writeEnterProgram(lab).replace(/enter$/, "bin");
     const { reason } = await runNamedAct(lab, "cold-start");
     if (reason !== undefined) throw new LabError(reason);
   });
@@ -55,7 +54,5 @@ describeInLab("docs/migrate.md", () => {
     expect(lab.holders.now()).toEqual(["master"]);
   });
 
-  afterAll(async () => {
-    await closeLab(lab);
-  });
+  afterAll(() => lab?.close());
 });

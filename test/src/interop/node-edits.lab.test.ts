@@ -1,8 +1,11 @@
 // Nodes are added, changed and deleted on a running mixed cluster, by either program. Both daemons agree afterwards, nothing moves, and no
 // daemon restarts.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { closeLab, settledOn, systole } from "../lab/in-lab.js";
-import { monotonicMs, NODE_NAMES, pause, type Lab, type NodeName } from "../lab/index.js";
+import { NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
+import { settledOn } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { peerOf } from "../lab-kit/pair.js";
+import { monotonicMs, pause } from "../lab-kit/wait.js";
 import { openAtRest } from "./chain-run.js";
 import { allAnswer, allKnow, nodesOf, oldCommand } from "./cl-status.js";
 import { describeInterop } from "./describe-chain.js";
@@ -46,7 +49,7 @@ function additions(): void {
     expect(await allAnswer(lab, "70", "nodeweight", "cluster1")).toBe("70");
     expect(await allAnswer(lab, "berlin", "nodesite", "master")).toBe("berlin");
     expect(await allAnswer(lab, "paris", "nodesite", "fourth")).toBe("paris");
-    expect(await systole(lab, SYSTOLE, "status")).toMatch(/ third .*\n +weight 55\n/);
+    expect(await lab.systole(SYSTOLE, "status")).toMatch(/ third .*\n +weight 55\n/);
   });
 }
 
@@ -69,10 +72,10 @@ function deletions(): void {
   });
 
   it("a dead node that is deleted on Systole is gone on both", async () => {
-    await systole(lab, SYSTOLE, "node", "add", "fifth");
+    await lab.systole(SYSTOLE, "node", "add", "fifth");
     await allKnow(lab, ["master", "cluster1", "fifth"]);
     await allAnswer(lab, "dead", "nodestatus", "fifth");
-    expect(await systole(lab, SYSTOLE, "node", "delete", "fifth")).toContain("also delete it from");
+    expect(await lab.systole(SYSTOLE, "node", "delete", "fifth")).toContain("also delete it from");
     expect(await allKnow(lab, ["master", "cluster1"])).toHaveLength(2);
   });
 }
@@ -80,12 +83,12 @@ function deletions(): void {
 /** Adds a node while `away` is stopped, and deletes it when `away` has returned and knows it. */
 async function addWithout(away: NodeName): Promise<void> {
   expect(await lab.node(away).stop(60_000)).toBe(0);
-  expect(await oldCommand(lab.node(lab.peerOf(away)), "hb_addnode", "sixth")).toMatchObject(DONE);
+  expect(await oldCommand(lab.node(peerOf(away)), "hb_addnode", "sixth")).toMatchObject(DONE);
   await lab.node(away).start();
   expect(await allKnow(lab, ["master", "cluster1", "sixth"])).toHaveLength(3);
   expect(await settledOn(lab, "master")).toBe("master");
   await allAnswer(lab, "dead", "nodestatus", "sixth");
-  await systole(lab, SYSTOLE, "node", "delete", "sixth");
+  await lab.systole(SYSTOLE, "node", "delete", "sixth");
   expect(await allKnow(lab, ["master", "cluster1"])).toHaveLength(2);
 }
 
@@ -115,7 +118,5 @@ describeInterop("changes to the list of nodes", () => {
     },
   );
 
-  afterAll(async () => {
-    await closeLab(lab);
-  });
+  afterAll(() => lab?.close());
 });

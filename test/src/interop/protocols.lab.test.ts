@@ -1,15 +1,10 @@
 // Two nodes that have changed from heartbeat to Systole use Systole's own protocol, and move a group as fast as any two Systole nodes. When one of them
 // goes back to heartbeat, both use heartbeat's protocol again.
-import { statusOf } from "../lab/in-lab.js";
-import {
-  LabError,
-  monotonicMs,
-  NODE_NAMES,
-  waitFor,
-  type Act,
-  type Lab,
-  type NodeName,
-} from "../lab/index.js";
+import type { Act } from "../lab-kit/acts.js";
+import { NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
+import { statusOf } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { LabError, monotonicMs, waitFor } from "../lab-kit/wait.js";
 import { COLD_START, replace, start, stop } from "./acts.js";
 import { HEARTBEAT_ALONE } from "./chain-run.js";
 import { describeChain } from "./describe-chain.js";

@@ -1,9 +1,11 @@
 // A serial line between two nodes, beside a network and alone, with either program on each node.
 import { NullModem } from "@systole/transport-serial/null-modem";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { closeLab, settledOn } from "../lab/in-lab.js";
-import type { Lab, LabOptions, NodeName } from "../lab/index.js";
-import { bothSee, describePair, haCfWithMedia, type Pair } from "../lab/mixed-pair.js";
+import type { NodeName } from "../lab-kit/cluster-files.js";
+import { settledOn } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { type Pair, bothSee, describePair, haCfWithMedia } from "../lab-kit/mixed-pair.js";
+import type { PairOptions } from "../lab-kit/pair.js";
 import { pullCable, start, stop } from "./acts.js";
 import { goThrough, openAtRest } from "./chain-run.js";
 
@@ -15,7 +17,7 @@ function end(node: NodeName): "left" | "right" {
 }
 
 /** A lab whose nodes are connected by a null-modem cable, with the network beside it or not. */
-function options(pair: Pair, modem: NullModem, alone: boolean): LabOptions {
+function options(pair: Pair, modem: NullModem, alone: boolean): PairOptions {
   const files = (node: NodeName) => {
     // Ten messages a second are too many for 19200 baud.
     const serial = `baud 115200\nserial ${modem.path(end(node))}\n`;
@@ -59,7 +61,7 @@ for (const pair of [BOTH_SYSTOLE, { master: "systole", cluster1: "heartbeat" }] 
     });
 
     afterAll(async () => {
-      await closeLab(lab);
+      await lab?.close();
       await modem.close();
     });
   });
@@ -98,12 +100,12 @@ for (const pair of [BOTH_SYSTOLE, { master: "heartbeat", cluster1: "systole" }] 
     });
 
     it("hear each other over both media again when the network is back", async () => {
-      await lab.plugCable("master");
+      await lab.inject({ kind: "mend" });
       expect(await bothSee(lab, "active up", () => "eth0")).toBe("active up");
     });
 
     afterAll(async () => {
-      await closeLab(lab);
+      await lab?.close();
       await modem.close();
     });
   });

@@ -2,9 +2,12 @@
 import { randomBytes } from "node:crypto";
 import type { ClassicAuthenticator } from "@systole/auth-classic";
 import type { Message } from "@systole/core/ports";
-import { statusOf } from "../lab/in-lab.js";
-import { CLUSTER1, LabError, MASTER, monotonicMs, pause, waitFor, type Act, type Lab } from "../lab/index.js";
-import { CLUSTER_KEY, Intruder, signedFrame, signer, stampNow } from "../lab/intruder.js";
+import type { Act } from "../lab-kit/acts.js";
+import { CLUSTER1, MASTER } from "../lab-kit/cluster-files.js";
+import { statusOf } from "../lab-kit/in-lab.js";
+import { CLUSTER_KEY, Intruder, signedFrame, signer, stampNow } from "../lab-kit/intruder.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { LabError, monotonicMs, pause, waitFor } from "../lab-kit/wait.js";
 import { systoleNodes, unharmed } from "./unharmed.js";
 
 const FOR_MS = 4000;

@@ -1,5 +1,8 @@
 // Wraps an act that must not disturb the cluster: no daemon may end, the address may not move, and the client must get answers.
-import { LabError, monotonicMs, NODE_NAMES, pause, type Act, type Lab, type NodeName } from "../lab/index.js";
+import type { Act } from "../lab-kit/acts.js";
+import { NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { LabError, monotonicMs, pause } from "../lab-kit/wait.js";
 
 /** For a busy machine. The address is watched separately. */
 const GAP_LIMIT_MS = 1000;

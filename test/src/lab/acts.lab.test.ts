@@ -1,11 +1,12 @@
 // The walk-through as a test: its six acts on its own three files. The test checks which node answers; `npm run bench:failover` measures
 // how fast.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { ACTS } from "./acts.js";
-import { NODE_NAMES } from "./cluster-files.js";
-import { pidNamespace, processesIn } from "./host.js";
-import { closeLab, describeInLab, implementationUnderTest, runNamedAct, statusOf } from "./in-lab.js";
-import { Lab } from "./lab.js";
+import { ACTS } from "../lab-kit/acts.js";
+import { NODE_NAMES } from "../lab-kit/cluster-files.js";
+import { pidNamespace, processesIn } from "../lab-kit/host.js";
+import { describeInLab, implementationUnderTest, runNamedAct, statusOf } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { openPair, reachableHolders } from "../lab-kit/pair.js";
 
 const implementation = implementationUnderTest();
 
@@ -14,7 +15,7 @@ describeInLab(`two nodes, one address, nginx: ${implementation}`, () => {
   let namespaces: (string | undefined)[] = [];
 
   beforeAll(async () => {
-    lab = await Lab.open({ implementation });
+    lab = await openPair({ implementation });
     namespaces = NODE_NAMES.map((name) => pidNamespace(lab.node(name).host.pid));
   });
 
@@ -39,7 +40,7 @@ describeInLab(`two nodes, one address, nginx: ${implementation}`, () => {
   }
 
   it("the address has the label that haresources gives it", async () => {
-    const [holder] = lab.reachableHolders();
+    const [holder] = reachableHolders(lab);
     const shown = await lab
       .node(holder ?? "master")
       .host.must(["ip", "-oneline", "address", "show", "dev", "eth0"]);
@@ -50,7 +51,7 @@ describeInLab(`two nodes, one address, nginx: ${implementation}`, () => {
   it.runIf(implementation === "systole")(
     "the status of both nodes names the node that has the address",
     async () => {
-      const [holder] = lab.reachableHolders();
+      const [holder] = reachableHolders(lab);
       for (const name of NODE_NAMES) {
         const status = await statusOf(lab, name);
         expect(status.node).toBe(name);
@@ -60,14 +61,12 @@ describeInLab(`two nodes, one address, nginx: ${implementation}`, () => {
   );
 
   it("the lab leaves no process and no file behind", async () => {
-    expect(await lab.close()).toEqual([]);
+    await lab.close();
     for (const namespace of namespaces) {
       expect(namespace).toBeDefined();
       expect(processesIn(namespace ?? "")).toEqual([]);
     }
   });
 
-  afterAll(async () => {
-    await closeLab(lab);
-  });
+  afterAll(() => lab?.close());
 });

@@ -1,14 +1,11 @@
 // Alerts on two real daemons: a program of Pacemaker's kind hears of resources and of a lost node, once each, also if a daemon was killed meanwhile.
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { describeInLab } from "./in-lab.js";
-import { PlacementLab } from "./placement-lab.js";
-import { waitFor } from "./wait.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { Lab } from "../lab-kit/lab.js";
+import { memberLines, TWO, WEB, yamlFiles } from "../lab-kit/machine-files.js";
+import { waitFor } from "../lab-kit/wait.js";
 
-const NODES = { alpha: "10.10.180.11", bravo: "10.10.180.12" };
-type Name = keyof typeof NODES;
-const BOTH = ["alpha", "bravo"] as const;
-const WEB = "10.10.180.20";
 const AGENT = "/etc/ha.d/alert.sh";
 const FILE = "/var/log/alerts";
 const OTHER_FILE = "/var/log/claims";
@@ -16,10 +13,7 @@ const PATIENCE_MS = 60_000;
 
 const SYSTOLE_YAML = `cluster: shop
 preset: lan
-nodes:
-${BOTH.map((name) => `  ${name}: { address: ${NODES[name]} }`).join("\n")}
-media: [{ unicast: { interface: eth0 } }]
-authentication: { method: sha1, key: { file: cluster.key } }
+${memberLines(TWO)}
 isolation: hold
 groups:
   web: { resources: [${WEB}/24/eth0], prefer: [alpha], failback: auto }
@@ -31,22 +25,18 @@ const page = readFileSync(new URL("../../../docs/alerts.md", import.meta.url), "
 const agent = /<!-- agent -->\n```sh\n([^]*?)```/.exec(page)?.[1] ?? "";
 
 describeInLab("alerts", () => {
-  let lab: PlacementLab<Name>;
+  let lab: Lab;
 
   beforeAll(async () => {
-    const files = [
-      { path: "/etc/ha.d/systole.yaml", text: SYSTOLE_YAML },
-      { path: "/etc/ha.d/cluster.key", text: "the-key-of-this-test\n", mode: 0o600 },
-      { path: AGENT, text: agent, mode: 0o755 },
-    ];
-    lab = await PlacementLab.open({ nodes: NODES, files, held: [WEB] });
-    await Promise.all(BOTH.map((name) => lab.node(name).start()));
-    await lab.settled("web alpha", BOTH);
+    const files = [...yamlFiles(SYSTOLE_YAML), { path: AGENT, text: agent, mode: 0o755 }];
+    lab = await Lab.withFiles({ nodes: TWO, files });
+    await lab.start();
+    await lab.settled("web alpha", TWO);
   });
   afterAll(() => lab.close());
 
   /** What the agent on a node has written, without the times. */
-  const lines = (name: Name): readonly string[] =>
+  const lines = (name: string): readonly string[] =>
     lab
       .node(name)
       .read(FILE)
@@ -54,7 +44,7 @@ describeInLab("alerts", () => {
       .map((line) => line.slice(line.indexOf(" ") + 1))
       .filter((line) => line !== "");
 
-  async function until(name: Name, line: string, times = 1): Promise<void> {
+  async function until(name: string, line: string, times = 1): Promise<void> {
     const isThere = (): boolean => lines(name).filter((one) => one === line).length >= times;
     await waitFor(`"${line}" on ${name}`, isThere, {
       timeoutMs: PATIENCE_MS,
@@ -64,17 +54,17 @@ describeInLab("alerts", () => {
 
   it("each node reports its own start and its own resources", async () => {
     await until("alpha", `start of ${WEB}/24/eth0 on alpha: ok`);
-    for (const name of BOTH) await until(name, `node ${name} is member`);
+    for (const name of TWO) await until(name, `node ${name} is member`);
     expect(lines("bravo")).toEqual(["node bravo is member"]);
   });
 
   it("a lost node is reported by the other one", async () => {
-    await lab.cutPower("alpha");
+    await lab.inject({ kind: "power-off", node: "alpha" });
     await until("bravo", "node alpha is lost");
     await until("bravo", `start of ${WEB}/24/eth0 on bravo: ok`);
-    await lab.restorePower("alpha");
+    await lab.inject({ kind: "start", node: "alpha" });
     await until("alpha", "node alpha is member", 2);
-    await lab.settled("web alpha", BOTH);
+    await lab.settled("web alpha", TWO);
     expect(lines("alpha").filter((line) => line.includes("bravo"))).toEqual([]);
   });
 
@@ -85,9 +75,9 @@ describeInLab("alerts", () => {
     expect(await lab.systole("alpha", "reload")).toContain("alerts changed");
     expect(alpha.read(OTHER_FILE)).toBe("");
     await lab.systole("alpha", "standby");
-    await lab.settled("web bravo", BOTH);
+    await lab.settled("web bravo", TWO);
     await lab.systole("alpha", "takeover");
-    await lab.settled("web alpha", BOTH);
+    await lab.settled("web alpha", TWO);
     await waitFor("the other recipient", () => alpha.read(OTHER_FILE).includes("group.claimed: alpha"), {
       timeoutMs: PATIENCE_MS,
     });

@@ -1,10 +1,10 @@
 // Debian's unmodified agents that write attributes, on two real daemons: what they measure on one node is seen on the other.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { describeInLab, PATIENCE_MS } from "./in-lab.js";
-import { PlacementLab } from "./placement-lab.js";
+import { describeInLab, PATIENCE_MS } from "../lab-kit/in-lab.js";
+import { formCluster } from "../lab-kit/init-and-join.js";
+import { Lab } from "../lab-kit/lab.js";
+import { TWO, WEB } from "../lab-kit/machine-files.js";
 
-const NODES = { alpha: "10.10.180.221", bravo: "10.10.180.222" };
-const NAMES = ["alpha", "bravo"] as const;
 const PROGRAMS = "/run/systole/pacemaker";
 const PATIENCE = { timeout: 3 * PATIENCE_MS, interval: 500 };
 
@@ -29,12 +29,7 @@ const AGENTS = [
 
 const nameOf = (agent: string): string => agent.replace(":", "-");
 
-const CONFIGURATION = `cluster: attributes
-timings: { keepalive: 500ms, deadtime: 10s, initdead: 20s }
-nodes: { alpha: { address: ${NODES.alpha} }, bravo: { address: ${NODES.bravo} } }
-media: [{ unicast: { interface: eth0 } }]
-authentication: { method: sha1, key: { file: cluster.key } }
-defaults: { monitor: { every: 5s } }
+const CONFIGURATION = `defaults: { monitor: { every: 5s } }
 groups:
 ${AGENTS.map(([agent]) => `  ${nameOf(agent)}: { resources: [${nameOf(agent)}], clone: {} }`).join("\n")}
 resources:
@@ -42,22 +37,20 @@ ${AGENTS.map(([agent, parameters]) => `  ${nameOf(agent)}: { agent: "ocf:${agent
 `;
 
 describeInLab("agents that write attributes", () => {
-  let lab: PlacementLab<keyof typeof NODES>;
-  const shell = (name: keyof typeof NODES, line: string) => lab.node(name).host.must(["sh", "-ec", line]);
+  let lab: Lab;
+
   const seenOnBravo = async (attribute: string): Promise<string> =>
-    (await shell("bravo", `${PROGRAMS}/crm_attribute -N alpha -l reboot -n '${attribute}' -q || :`)).trim();
+    (
+      await lab.node("bravo").shell(`${PROGRAMS}/crm_attribute -N alpha -l reboot -n '${attribute}' -q || :`)
+    ).trim();
 
   beforeAll(async () => {
-    const files = [
-      { path: "/etc/ha.d/systole.yaml", text: CONFIGURATION },
-      { path: "/etc/ha.d/cluster.key", text: "a-key-of-this-test\n", mode: 0o600 },
-    ];
-    lab = await PlacementLab.open({ nodes: NODES, files, held: [] });
-    for (const name of NAMES) {
-      await shell(name, "ip link add probed up type veth peer name far; ip link set far up");
-      await shell(name, "ip address add 192.0.2.1/32 dev lo");
+    lab = await Lab.withFiles({ nodes: TWO });
+    for (const name of TWO) {
+      await lab.node(name).shell("ip link add probed up type veth peer name far; ip link set far up");
+      await lab.node(name).shell("ip address add 192.0.2.1/32 dev lo");
     }
-    await Promise.all(NAMES.map((name) => lab.node(name).start()));
+    await formCluster(lab, { init: ["--address", WEB, "--preset", "cloud"], apply: CONFIGURATION });
   });
   afterAll(() => lab.close());
 
@@ -66,7 +59,7 @@ describeInLab("agents that write attributes", () => {
   });
 
   it("follow a lost host and a lost link", async () => {
-    await shell("alpha", "ip address del 192.0.2.1/32 dev lo; ip link set far down");
+    await lab.node("alpha").shell("ip address del 192.0.2.1/32 dev lo; ip link set far down");
     await expect.poll(() => seenOnBravo("pingd"), PATIENCE).toBe("0");
     await expect.poll(() => seenOnBravo("ethmonitor-probed"), PATIENCE).toBe("0");
   });
@@ -74,7 +67,7 @@ describeInLab("agents that write attributes", () => {
   it("have made no call that is not supported, which the status of every node would show", async () => {
     const calls = async () => (await lab.run("bravo", "status")).stdout.match(/has called `\w+/g);
     expect(await calls()).toBeNull();
-    await shell("alpha", `! ${PROGRAMS}/crm_simulate -Ls`);
+    await lab.node("alpha").shell(`! ${PROGRAMS}/crm_simulate -Ls`);
     await expect.poll(calls, PATIENCE).toEqual(["has called `crm_simulate"]);
   });
 });

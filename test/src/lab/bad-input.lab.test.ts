@@ -1,12 +1,12 @@
 // Forged, repeated and damaged packets are counted by reason and change nothing.
 import { createHash } from "node:crypto";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { CLUSTER1, MASTER, NODE_NAMES, type NodeName } from "./cluster-files.js";
-import type { StatusDocument } from "./daemon-status.js";
-import { closeLab, describeInLab, openStarted, PATIENCE_MS, settledOn, statusOf } from "./in-lab.js";
-import { Intruder } from "./intruder.js";
-import type { Lab } from "./lab.js";
-import { LabError, monotonicMs, waitFor } from "./wait.js";
+import { CLUSTER1, MASTER, NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
+import type { StatusDocument } from "../lab-kit/daemon-status.js";
+import { describeInLab, openStarted, PATIENCE_MS, settledOn, statusOf } from "../lab-kit/in-lab.js";
+import { Intruder } from "../lab-kit/intruder.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { LabError, monotonicMs, waitFor } from "../lab-kit/wait.js";
 
 const COPIES = 20;
 const OVERSIZED_BYTES = 65_000;
@@ -38,11 +38,7 @@ describeInLab("invalid packets", () => {
 
   beforeAll(async () => {
     // Broadcasts, because the gateway must receive genuine packets to repeat them. Some of its own are large.
-    lab = await openStarted({
-      implementation: "systole",
-      variant: { medium: "bcast" },
-      carriesFragments: true,
-    });
+    lab = await openStarted({ variant: { medium: "bcast" }, carriesFragments: true });
     intruder = new Intruder(lab);
     const fromMaster = await waitFor(
       "a status of master",
@@ -108,7 +104,7 @@ describeInLab("invalid packets", () => {
 
   afterAll(async () => {
     intruder?.close();
-    await closeLab(lab);
+    await lab?.close();
   });
 });
 

@@ -1,18 +1,17 @@
 // docs/guides/bgp.md on three nodes in three subnets. The client's host is their router, and reaches the address only by the routes that BIRD learns.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { nginxConf } from "./cluster-files.js";
-import type { Host } from "./host.js";
-import { describeInLab } from "./in-lab.js";
-import { documented } from "./page-steps.js";
-import { PlacementLab } from "./placement-lab.js";
-import { LAUNCHER } from "./programs.js";
-import { hasProgram } from "./requirements.js";
+import { cutsBetween } from "../lab-kit/faults.js";
+import type { Host } from "../lab-kit/host.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { Lab } from "../lab-kit/lab.js";
+import { YAML_FILE } from "../lab-kit/machine-files.js";
+import { documented, formAsPrinted } from "../lab-kit/page-steps.js";
+import { hasProgram } from "../lab-kit/requirements.js";
 
 const SUBNETS = { alpha: "192.0.2", bravo: "198.51.100", charlie: "198.18.0" };
 type Name = keyof typeof SUBNETS;
 const NAMES = ["alpha", "bravo", "charlie"] as const;
 const ADDRESS = "203.0.113.10";
-const FILE = "/etc/ha.d/systole.yaml";
 const LONG = { timeout: 240_000 };
 const block = (name: string) => `${documented("docs/guides/bgp.md", name)}\n`;
 
@@ -35,7 +34,7 @@ async function startBird(host: Host, text: string): Promise<void> {
 }
 
 describeInLab("the guide to BGP", () => {
-  let lab: PlacementLab<Name>;
+  let lab: Lab;
   const routes = async () => (await lab.client.run(["birdc", "show", "route", `${ADDRESS}/32`])).stdout;
   /** The nodes that announce the address, and the one whose page the client gets. */
   const served = async () => {
@@ -53,13 +52,8 @@ describeInLab("the guide to BGP", () => {
 
   beforeAll(async () => {
     expect(hasProgram("bird"), "run `npm run setup -- --comparison`").toBe(true);
-    const nodes = { alpha: "10.10.180.11", bravo: "10.10.180.12", charlie: "10.10.180.13" };
-    lab = await PlacementLab.open({
-      nodes,
-      files: [{ path: "/etc/nginx/nginx.conf", text: nginxConf() }],
-      held: [],
-    });
-    await lab.network.separate(NAMES.map((name) => lab.node(name).host));
+    lab = await Lab.withFiles();
+    await lab.inject(...cutsBetween(NAMES));
     const sysctls = "cd /proc/sys/net/ipv4 && echo 1 > ip_forward && echo 0 | tee conf/*/send_redirects";
     await lab.client.must(["sh", "-c", sysctls]);
     for (const name of NAMES) {
@@ -75,23 +69,17 @@ describeInLab("the guide to BGP", () => {
   afterAll(() => lab.close());
 
   it("makes a cluster of which one node announces the address", LONG, async () => {
-    const [init = [], join = []] = block("init")
-      .split("\n")
-      .map((line) => line.replace(/ +#.*/, "").split(" ").slice(1));
-    let { stdout } = await lab.run("alpha", ...init);
-    for (const name of ["bravo", "charlie"] as const) {
-      const token = /systole join \S+ (\w+)/.exec(stdout)?.[1] ?? stdout;
-      const joined = await lab.run(name, ...join.map((word) => word.replace("TOKEN", token)));
-      expect(joined).toMatchObject({ code: 0 });
-      ({ stdout } = joined);
-    }
+    await formAsPrinted(lab, block("init"));
     expect(await servedByOneBut()).toBe("alpha");
   });
 
   it("moves the address from a node that has lost its session", LONG, async () => {
     const node = lab.node("bravo");
     node.write([
-      { path: FILE, text: node.read(FILE).replace(/^sync:|$(?![^])/m, (end) => block("check") + end) },
+      {
+        path: YAML_FILE,
+        text: node.read(YAML_FILE).replace(/^sync:|$(?![^])/m, (end) => block("check") + end),
+      },
     ]);
     expect(await lab.run("bravo", "apply")).toMatchObject({ code: 0, stderr: "" });
     const first = await servedByOneBut();
@@ -103,7 +91,7 @@ describeInLab("the guide to BGP", () => {
 
   it("moves it in a planned move, from a daemon that hangs, and from a dead machine", LONG, async () => {
     const first = await servedByOneBut();
-    await lab.node(first).host.run([process.execPath, LAUNCHER, "node", "standby"], "", 60_000);
+    await lab.run(first, "node", "standby");
     const second = await servedByOneBut(first);
     expect(await lab.run(first, "node", "online")).toMatchObject({ code: 0 });
     lab.node(second).freeze();
@@ -112,7 +100,7 @@ describeInLab("the guide to BGP", () => {
     await expect
       .poll(async () => (await lab.run(third, "status", "--json")).stdout, { timeout: 60_000 })
       .not.toContain('"dead"');
-    await lab.network.pullCable(lab.node(await servedByOneBut()).host);
+    await lab.inject({ kind: "pull-cable", node: await servedByOneBut() });
     await servedByOneBut(third);
   });
 });

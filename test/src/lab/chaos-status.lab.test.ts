@@ -2,9 +2,9 @@
 // that a group is served exactly when a client gets answers, and a cluster whose status is stable survives the loss of the serving node.
 // SYSTOLE_CHAOS_SEED=N,M repeats rounds; SYSTOLE_CHAOS_MINUTES=60 sets how long the test runs; SYSTOLE_CHAOS_FAULTS=disk chooses faults by a pattern.
 import { expect, it } from "vitest";
-import { describeInLab } from "./in-lab.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { monotonicMs } from "../lab-kit/wait.js";
 import { Round } from "./machine-faults/round.js";
-import { monotonicMs } from "./wait.js";
 
 const MINUTES = Number(process.env.SYSTOLE_CHAOS_MINUTES ?? "3");
 const GIVEN = process.env.SYSTOLE_CHAOS_SEED?.split(",");

@@ -3,16 +3,25 @@
 import { cpSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { settled } from "./acts.js";
-import { CLUSTER1, CLUSTER_ADDRESS, GATEWAY, MASTER, NODE_NAMES, type NodeName } from "./cluster-files.js";
-import { sendSignal } from "./host.js";
-import { closeLab, describeInLab, joined, systole } from "./in-lab.js";
-import type { LabNode } from "./lab-node.js";
-import { Lab } from "./lab.js";
-import { runPrinted, stepsOf } from "./page-steps.js";
-import { PROGRAMS, type ClusterProgram } from "./programs.js";
-import { requireAbility } from "./requirements.js";
-import { monotonicMs } from "./wait.js";
+import { settled } from "../lab-kit/acts.js";
+import {
+  CLUSTER1,
+  CLUSTER_ADDRESS,
+  GATEWAY,
+  MASTER,
+  NODE_NAMES,
+  type NodeName,
+} from "../lab-kit/cluster-files.js";
+import { writeEnterProgram } from "../lab-kit/enter-program.js";
+import { sendSignal } from "../lab-kit/host.js";
+import { describeInLab, joined } from "../lab-kit/in-lab.js";
+import type { LabNode } from "../lab-kit/lab-node.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { runPrinted, stepsOf } from "../lab-kit/page-steps.js";
+import { openPair } from "../lab-kit/pair.js";
+import { PROGRAMS, type ClusterProgram } from "../lab-kit/programs.js";
+import { requireAbility } from "../lab-kit/requirements.js";
+import { monotonicMs } from "../lab-kit/wait.js";
 
 const WAIT = { timeout: 60_000, interval: 200 };
 const LONG = { timeout: 240_000 };
@@ -26,7 +35,7 @@ const servedBy = (node: NodeName): Promise<unknown> => settled(lab, node, 1000, 
 /** Opens a lab in which `former` is about to start. */
 async function open(former: ClusterProgram): Promise<void> {
   requireAbility(former);
-  lab = await Lab.open({ implementation: "systole", clientIntervalMs: 20, carriesFragments: true });
+  lab = await openPair({ clientIntervalMs: 20, carriesFragments: true });
   for (const name of NODE_NAMES) {
     await sh(name, `rm /etc/ha.d/*\n${former.prepare}`);
     lab.node(name).become(former);
@@ -42,7 +51,7 @@ async function stop(node: LabNode): Promise<void> {
 
 /** Runs the steps of one name. The lab takes the part of the service manager and of scp. */
 async function follow(page: string, step: string, former: ClusterProgram): Promise<void> {
-  const path = lab.writeEnterProgram().replace(/enter$/, "bin");
+  const path = writeEnterProgram(lab).replace(/enter$/, "bin");
   const commands = stepsOf(page)
     .filter(({ name }) => name === step)
     .flatMap(({ nodes, lines }) =>
@@ -181,13 +190,13 @@ describeInLab("docs/migrate-keepalived.md", () => {
     "an operator can move the group, and the backup takes over from a node without a cable",
     LONG,
     async () => {
-      await systole(lab, "master", "move", "web", "cluster1");
+      await lab.systole("master", "move", "web", "cluster1");
       await expectStates("BACKUP", "MASTER");
-      await systole(lab, "master", "clear", "web");
+      await lab.systole("master", "clear", "web");
       await expectStates("MASTER", "BACKUP");
-      await lab.pullCable("master");
+      await lab.inject({ kind: "pull-cable", node: "master" });
       await servedBy("cluster1");
-      await lab.plugCable("master");
+      await lab.inject({ kind: "mend" });
       await expectStates("MASTER", "BACKUP");
       expect(lab.holders.now()).toEqual(["master"]);
     },
@@ -207,7 +216,7 @@ describeInLab("docs/migrate-keepalived.md", () => {
     expect(lab.node("master").implementation).toBe("keepalived");
   });
 
-  afterAll(() => closeLab(lab));
+  afterAll(() => lab?.close());
 });
 
 const COROSYNC_CONF = `totem {
@@ -291,14 +300,14 @@ describeInLab("docs/migrate-pacemaker.md", () => {
     await step("switch");
     await servedBy("master");
     tellGap("from Pacemaker", sinceMs);
-    expect(await systole(lab, "master", "events", "--json")).toContain("resource.promoted");
+    expect(await lab.systole("master", "events", "--json")).toContain("resource.promoted");
   });
 
   it("moves the group and the promoted copy at the converted threshold", LONG, async () => {
     await sh("master", 'kill "$(cat /run/nginx.pid)"');
     await servedBy("cluster1");
-    expect(await systole(lab, "cluster1", "events", "--json")).toContain("resource.promoted");
-    await systole(lab, "master", "cleanup");
+    expect(await lab.systole("cluster1", "events", "--json")).toContain("resource.promoted");
+    await lab.systole("master", "cleanup");
     await servedBy("master");
   });
 
@@ -308,5 +317,5 @@ describeInLab("docs/migrate-pacemaker.md", () => {
     expect(await sh("master", "crm_resource --locate --resource web")).toContain("master");
   });
 
-  afterAll(() => closeLab(lab));
+  afterAll(() => lab?.close());
 });

@@ -4,9 +4,9 @@ import { once } from "node:events";
 import { readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, it } from "vitest";
-import { describeInLab } from "./in-lab.js";
-import { openBrowser } from "./page-lab.js";
-import { DIRECTORY_PREFIX, labParent } from "./requirements.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { openBrowser } from "../lab-kit/page-lab.js";
+import { DIRECTORY_PREFIX, labParent } from "../lab-kit/requirements.js";
 
 const DEMO = fileURLToPath(new URL("../../../examples/two-node-nginx/dist/demo.js", import.meta.url));
 

@@ -1,10 +1,10 @@
 // `systole drill --kill-daemon` under the systemd of a lab host, with the shipped unit, which would start the next daemon before any failover.
 import { dirname } from "node:path";
 import { afterAll, expect, it } from "vitest";
-import { describeInLab } from "./in-lab.js";
-import { LAUNCHER } from "./programs.js";
-import { mayBootSystemd, SystemdHost } from "./systemd-host.js";
-import { waitFor } from "./wait.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
+import { mayBootSystemd, SystemdHost } from "../lab-kit/systemd-host.js";
+import { waitFor } from "../lab-kit/wait.js";
 
 const SERVER = "require('http').createServer((_, answer) => answer.end()).listen(80)";
 /** Two nodes, each a unit with a network of its own. */

@@ -1,9 +1,10 @@
 // `systole drill` on real daemons that fence by watchdog, with stand-ins for the devices.
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
-import { describeInLab } from "./in-lab.js";
-import { placementFiles, RebootingLab, THREE } from "./rebooting-lab.js";
-import { waitFor } from "./wait.js";
-import { STAND_IN, WatchdogStandIn } from "./watchdog-stand-in.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { openWithReboots, joinedThree, outputOf } from "../lab-kit/reboots.js";
+import { waitFor, pause } from "../lab-kit/wait.js";
+import { STAND_IN, WatchdogStandIn } from "../lab-kit/watchdog-stand-in.js";
 
 vi.setConfig({ testTimeout: 300_000 });
 
@@ -11,7 +12,7 @@ const TIMEOUT_MS = 5000;
 const CONSENT = ["--ignore", "node-fenced"] as const;
 
 describeInLab("a drill with fencing by watchdog", () => {
-  let cluster: RebootingLab;
+  let lab: Lab;
   let watchdogs: readonly WatchdogStandIn[] = [];
   /** Long enough for the peers to take over. */
   let bootMs = 20_000;
@@ -19,41 +20,45 @@ describeInLab("a drill with fencing by watchdog", () => {
   let duds = 0;
 
   beforeAll(async () => {
-    cluster = await RebootingLab.open(
-      THREE,
-      placementFiles("manual", `watchdog: ${STAND_IN}\nfencing: { watchdog: true }\n`),
-    );
-    watchdogs = THREE.map((name) => {
-      const reset = async (): Promise<void> => (duds > 0 ? void (duds -= 1) : cluster.reset(name, bootMs));
-      return new WatchdogStandIn(cluster.lab.node(name), TIMEOUT_MS, reset);
+    const reset = async (node: string): Promise<void> => {
+      if (duds > 0) return void (duds -= 1);
+      await lab.inject({ kind: "power-off", node });
+      await pause(bootMs);
+      await lab.inject({ kind: "start", node });
+    };
+    lab = await openWithReboots({
+      ...joinedThree("manual", `watchdog: ${STAND_IN}\nfencing: { watchdog: true }`),
+      prepare: ({ nodes }) => {
+        watchdogs = nodes.map((node) => new WatchdogStandIn(node, TIMEOUT_MS, () => reset(node.name)));
+      },
     });
     const allArmed = async (): Promise<boolean> =>
-      /(watchdog armed[^]*){3}/.test(await cluster.lab.systole("bravo", "status"));
+      /(watchdog armed[^]*){3}/.test(await lab.systole("bravo", "status"));
     await waitFor("armed watchdogs", allArmed, { timeoutMs: 30_000, everyMs: 200 });
   });
   afterAll(async () => {
     for (const watchdog of watchdogs) watchdog.close();
-    await cluster.close();
+    await lab.close();
   });
 
   it("shows that a frozen node is reset, and that the takeover comes afterwards", async () => {
-    expect(await cluster.run("bravo", "drill", "--freeze-daemon")).toMatch(/^1: .*will reset its machine/);
-    expect(await cluster.run("bravo", "drill", "--freeze-daemon", ...CONSENT)).toMatch(
+    expect(await outputOf(lab, "bravo", "drill", "--freeze-daemon")).toMatch(/^1: .*will reset its machine/);
+    expect(await outputOf(lab, "bravo", "drill", "--freeze-daemon", ...CONSENT)).toMatch(
       /^0: .*runs on alpha now.*reset: alpha was reset after [45]\.\d+ s; the takeover began after [12]\d\.\d+ s/,
     );
     expect(watchdogs.map(({ resets }) => resets.join())).toEqual(["starved", "", ""]);
   });
 
   it("shows that a node which is cut off stays up", async () => {
-    expect(await cluster.run("bravo", "drill", "--cut-link", ...CONSENT)).toMatch(
+    expect(await outputOf(lab, "bravo", "drill", "--cut-link", ...CONSENT)).toMatch(
       /^0: .*and stay up.*reset: alpha was not reset/,
     );
-    expect(cluster.reboots).toEqual(["alpha"]);
+    expect(watchdogs.map(({ resets }) => resets.join())).toEqual(["starved", "", ""]);
   });
 
   it("fails if the watchdog does nothing, although the daemon then resets the machine itself", async () => {
     [duds, bootMs] = [1, 0];
-    expect(await cluster.run("bravo", "drill", "--freeze-daemon", ...CONSENT)).toMatch(
+    expect(await outputOf(lab, "bravo", "drill", "--freeze-daemon", ...CONSENT)).toMatch(
       /^1: .*did not reset it within 10 s/,
     );
   });

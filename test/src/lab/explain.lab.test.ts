@@ -1,11 +1,12 @@
 // A cluster loses its active node, gets it back, and moves a group for an operator. `systole explain` on the other node shows cause and
 // effect, `systole events` follows it all, and a restart of the daemon loses nothing.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { CLUSTER_ADDRESS, NODE_NAMES } from "./cluster-files.js";
-import { closeLab, describeInLab, joined, PATIENCE_MS, settledOn, systole } from "./in-lab.js";
-import { Lab } from "./lab.js";
-import { LAUNCHER } from "./programs.js";
-import { waitFor } from "./wait.js";
+import { CLUSTER_ADDRESS } from "../lab-kit/cluster-files.js";
+import { describeInLab, joined, PATIENCE_MS, settledOn } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { openPair } from "../lab-kit/pair.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
+import { waitFor } from "../lab-kit/wait.js";
 
 describeInLab("systole explain", () => {
   let lab: Lab;
@@ -13,15 +14,15 @@ describeInLab("systole explain", () => {
   let endFollowing: () => void;
 
   beforeAll(async () => {
-    lab = await Lab.open({ implementation: "systole", variant: { deadtimeSeconds: 3, initdeadSeconds: 6 } });
-    await Promise.all(NODE_NAMES.map((name) => lab.node(name).start()));
+    lab = await openPair({ variant: { deadtimeSeconds: 3, initdeadSeconds: 6 } });
+    await lab.start();
     await settledOn(lab, "master");
     await joined(lab, "cluster1");
     endFollowing = follow();
   });
   afterAll(async () => {
     endFollowing();
-    await closeLab(lab);
+    await lab?.close();
   });
 
   /** Runs `systole events --follow` on cluster1 and collects the names of the events. Returns a function that ends it. */
@@ -56,7 +57,7 @@ describeInLab("systole explain", () => {
       describe: () => lab.node("cluster1").logTail(),
     });
   const explain = (name: string, ...more: readonly string[]): Promise<string> =>
-    systole(lab, "cluster1", "explain", name, ...more);
+    lab.systole("cluster1", "explain", name, ...more);
   async function explains(name: string, chain: RegExp): Promise<void> {
     let text = "";
     const isExplained = async (): Promise<boolean> => {
@@ -71,7 +72,7 @@ describeInLab("systole explain", () => {
   }
 
   it("shows how the active node's death led to a takeover, and how long the group was not served", async () => {
-    await lab.node("master").losePower(CLUSTER_ADDRESS);
+    await lab.inject({ kind: "power-off", node: "master" });
     await until("cluster1 to serve", () => lab.holders.now().join() === "cluster1");
     await explains(
       CLUSTER_ADDRESS,
@@ -86,7 +87,7 @@ describeInLab("systole explain", () => {
 
   it("shows the same history after the daemon has restarted, and why the group returned to its home node", async () => {
     const moment = new Date().toISOString();
-    await lab.node("master").start();
+    await lab.inject({ kind: "start", node: "master" });
     await settledOn(lab, "master");
     await explains("nginx", /gives 10\.10\.180\.220\S* to master[^]*started on master[^]*has stopped nginx/);
     await lab.node("cluster1").stop();
@@ -103,12 +104,12 @@ describeInLab("systole explain", () => {
 
   it("shows that an operator moved a group and restarted a resource", async () => {
     await joined(lab, "cluster1");
-    expect(await systole(lab, "cluster1", "move", "nginx", "cluster1")).toContain("runs on cluster1");
+    expect(await lab.systole("cluster1", "move", "nginx", "cluster1")).toContain("runs on cluster1");
     await explains(
       "nginx",
       /receives an operator's command: move \S+ cluster1[^]*claims 10\.10\.180\.220[^]*has started nginx/,
     );
-    expect(JSON.parse(await systole(lab, "cluster1", "restart", "nginx", "--json"))).toMatchObject({
+    expect(JSON.parse(await lab.systole("cluster1", "restart", "nginx", "--json"))).toMatchObject({
       ok: true,
       reason: "nginx was restarted",
     });

@@ -2,10 +2,11 @@
 // connected to the address on the other node.
 import { once } from "node:events";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { CLUSTER_ADDRESS } from "./cluster-files.js";
-import { closeLab, describeInLab, runNamedAct } from "./in-lab.js";
-import { Lab } from "./lab.js";
-import { pause } from "./wait.js";
+import { CLUSTER_ADDRESS } from "../lab-kit/cluster-files.js";
+import { describeInLab, runNamedAct } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { openPair, reachableHolders } from "../lab-kit/pair.js";
+import { pause } from "../lab-kit/wait.js";
 
 /** Waits for data on an idle connection, and prints why it ended. */
 const WAITING_PROGRAM = `
@@ -18,13 +19,10 @@ describeInLab("a deadtime of 100 ms", () => {
 
   beforeAll(async () => {
     const resources = `${CLUSTER_ADDRESS}/24/eth0:0 nginx::warm=true`;
-    lab = await Lab.open({
-      implementation: "systole",
-      variant: { keepaliveMs: 20, deadtimeSeconds: 0.1, resources },
-    });
+    lab = await openPair({ variant: { keepaliveMs: 20, deadtimeSeconds: 0.1, resources } });
     expect((await runNamedAct(lab, "cold-start")).reason).toBeUndefined();
   });
-  afterAll(() => closeLab(lab));
+  afterAll(() => lab?.close());
 
   it("the other node takes over, and ends the connections of its own programs to the lost one", async () => {
     const { host } = lab.node("cluster1");
@@ -46,6 +44,6 @@ describeInLab("a deadtime of 100 ms", () => {
     await pause(3000);
     const log = lab.node("cluster1").read("/var/log/ha-log").slice(before);
     expect(log).not.toContain("serves=false");
-    expect(lab.reachableHolders()).toEqual(["cluster1"]);
+    expect(reachableHolders(lab)).toEqual(["cluster1"]);
   });
 });

@@ -1,11 +1,11 @@
 // Faults without an announcement: a killed or frozen daemon, a network that fails beyond the switch or only between the nodes.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { situation } from "./acts.js";
-import { namesOf } from "./answer-log.js";
-import { NODE_NAMES, type NodeName } from "./cluster-files.js";
-import { closeLab, describeInLab, joined, openStarted, PATIENCE_MS, settledOn } from "./in-lab.js";
-import type { Lab } from "./lab.js";
-import { monotonicMs, pause, waitFor } from "./wait.js";
+import { situation } from "../lab-kit/acts.js";
+import { namesOf } from "../lab-kit/answer-log.js";
+import { NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
+import { describeInLab, joined, openStarted, PATIENCE_MS, settledOn } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { monotonicMs, pause, waitFor } from "../lab-kit/wait.js";
 
 /** Resolves when every answer of the last half second came from `node`, even if another node still has the address. */
 async function answeredOnlyBy(lab: Lab, node: NodeName): Promise<void> {
@@ -23,7 +23,7 @@ describeInLab("faults without notice", () => {
   let lab: Lab;
 
   beforeAll(async () => {
-    lab = await openStarted({ implementation: "systole" });
+    lab = await openStarted();
   });
 
   // Users are served by the other node. The address also stays on the host of the killed daemon, unused, until a daemon is started there
@@ -55,19 +55,19 @@ describeInLab("faults without notice", () => {
   });
 
   it("a fault beyond the switch, with the carrier intact, moves the address; after it one node has it", async () => {
-    await lab.cutBeyondSwitch("master");
+    await lab.inject({ kind: "isolate", node: "master" });
     expect(await settledOn(lab, "cluster1")).toBe("cluster1");
-    await lab.mendBeyondSwitch("master");
+    await lab.inject({ kind: "mend" });
     expect(await settledOn(lab, "master")).toBe("master");
   });
 
   it("after a partition between the nodes has healed, one node has the address", async () => {
-    await lab.separateNodes();
+    await lab.inject({ kind: "cut", left: "master", right: "cluster1" });
     await waitFor("both nodes to take the address", () => lab.holders.now().length === NODE_NAMES.length, {
       timeoutMs: PATIENCE_MS,
       describe: () => situation(lab),
     });
-    await lab.rejoinNodes();
+    await lab.inject({ kind: "mend" });
     expect(await settledOn(lab, "master")).toBe("master");
   });
 
@@ -82,7 +82,5 @@ describeInLab("faults without notice", () => {
     expect(await settledOn(lab, "master")).toBe("master");
   });
 
-  afterAll(async () => {
-    await closeLab(lab);
-  });
+  afterAll(() => lab?.close());
 });

@@ -1,9 +1,9 @@
 // Every agent in Debian's package fence-agents: the plugin understands how it describes itself.
+import fenceAgents from "@systole/fence-agents";
 import { existsSync, readdirSync } from "node:fs";
 import { beforeAll, expect, it } from "vitest";
-import fenceAgents from "@systole/fence-agents";
-import { describeInLab } from "./in-lab.js";
-import { LabError } from "./wait.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { LabError } from "../lab-kit/wait.js";
 
 const DIRECTORY = "/usr/sbin";
 /** Problems that are expected when only the name of the agent is configured. */

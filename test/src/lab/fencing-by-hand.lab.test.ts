@@ -1,12 +1,13 @@
 // Fencing without a power switch: by the `stonith` line of heartbeat's ha.cf with the program of cluster-glue, and by a person.
 import { afterEach, expect, it } from "vitest";
-import { situation } from "./acts.js";
-import { NODE_NAMES, nodeFiles } from "./cluster-files.js";
-import type { ViewFile } from "./host-view.js";
-import { closeLab, describeInLab, joined, PATIENCE_MS, settledOn, systole } from "./in-lab.js";
-import { Lab } from "./lab.js";
-import { hasProgram } from "./requirements.js";
-import { LabError, pause, waitFor } from "./wait.js";
+import { situation } from "../lab-kit/acts.js";
+import { NODE_NAMES, nodeFiles } from "../lab-kit/cluster-files.js";
+import type { ViewFile } from "../lab-kit/host-view.js";
+import { describeInLab, joined, PATIENCE_MS, settledOn } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { openPair } from "../lab-kit/pair.js";
+import { hasProgram } from "../lab-kit/requirements.js";
+import { LabError, pause, waitFor } from "../lab-kit/wait.js";
 
 const VARIANT = { deadtimeSeconds: 2, initdeadSeconds: 6 } as const;
 const LOG = "/var/log/daemon.log";
@@ -15,8 +16,7 @@ describeInLab("fencing without a switch", () => {
   let lab: Lab | undefined;
 
   async function open(files: readonly ViewFile[]): Promise<Lab> {
-    const opened = await Lab.open({
-      implementation: "systole",
+    const opened = await openPair({
       variant: VARIANT,
       files: { master: haCf("master", files), cluster1: haCf("cluster1", files) },
     });
@@ -44,7 +44,7 @@ describeInLab("fencing without a switch", () => {
   it("stonith_host in ha.cf: the program stonith fences before the takeover, and its success is logged as not verified", async () => {
     if (!hasProgram("stonith")) throw new LabError("missing: apt-get install cluster-glue");
     const on = await open([{ path: "/etc/ha.d/ha.cf", text: "stonith_host * null master cluster1\n" }]);
-    expect(await systole(on, "cluster1", "fence", "test", "master")).toContain(
+    expect(await on.systole("cluster1", "fence", "test", "master")).toContain(
       "stonith knows it, status unknown",
     );
     await on.node("master").killHard();
@@ -54,7 +54,7 @@ describeInLab("fencing without a switch", () => {
       timeoutMs: PATIENCE_MS,
       describe: () => on.node("cluster1").read(LOG),
     });
-    expect(await systole(on, "cluster1", "fence", "history")).toContain("reset by stonith, unverified");
+    expect(await on.systole("cluster1", "fence", "history")).toContain("reset by stonith, unverified");
   });
 
   // The address guard is off, so that only the person's answer prevents two owners.
@@ -71,20 +71,18 @@ describeInLab("fencing without a switch", () => {
         everyMs: 50,
       },
     );
-    expect(await systole(on, "cluster1", "fence", "status")).toMatch(/A person is asked: is master off\?/);
+    expect(await on.systole("cluster1", "fence", "status")).toMatch(/A person is asked: is master off\?/);
     await pause(3000); // Longer than a takeover takes, so that a wrong one would show.
     expect(on.holders.now()).toEqual(["master"]);
     await on.node("master").host.must(["ip", "address", "delete", "10.10.180.220/24", "dev", "eth0"]);
-    expect(await systole(on, "cluster1", "fence", "confirm", "master", "--yes")).toContain(
-      "counts as fenced",
-    );
+    expect(await on.systole("cluster1", "fence", "confirm", "master", "--yes")).toContain("counts as fenced");
     await takenBy(on);
     expect(on.holders.now()).toEqual(["cluster1"]);
-    expect(await systole(on, "cluster1", "fence", "history")).toMatch(/master fenced by operator/);
+    expect(await on.systole("cluster1", "fence", "history")).toMatch(/master fenced by operator/);
   });
 
   afterEach(async () => {
-    await closeLab(lab);
+    await lab?.close();
     lab = undefined;
   });
 });

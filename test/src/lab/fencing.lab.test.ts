@@ -1,14 +1,14 @@
 // Fencing with a power switch: a silent node loses its power before its groups start elsewhere, even when the switch fails at first. When
 // two nodes lose contact, the one that serves stays.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { situation } from "./acts.js";
-import { NODE_NAMES, type NodeName } from "./cluster-files.js";
-import { sendSignal } from "./host.js";
-import { closeLab, describeInLab, joined, PATIENCE_MS, settledOn, systole } from "./in-lab.js";
-import { Lab } from "./lab.js";
-import { LabPower, machinesOf, powerFiles } from "./power.js";
-import { LAUNCHER } from "./programs.js";
-import { monotonicMs, pause, waitFor } from "./wait.js";
+import { situation } from "../lab-kit/acts.js";
+import { NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
+import { sendSignal } from "../lab-kit/host.js";
+import { describeInLab, joined, PATIENCE_MS, settledOn } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { openPair, peerOf } from "../lab-kit/pair.js";
+import { powerFiles } from "../lab-kit/power.js";
+import { monotonicMs, pause, waitFor } from "../lab-kit/wait.js";
 
 const DEAD_MS = 2000;
 const AFTER_HOOK = "/etc/ha.d/told";
@@ -29,7 +29,6 @@ resources:
 
 describeInLab("fencing", () => {
   let lab: Lab;
-  let power: LabPower;
 
   beforeAll(async () => {
     const files = [
@@ -41,30 +40,24 @@ describeInLab("fencing", () => {
         mode: 0o755,
       },
     ];
-    lab = await Lab.open({
-      implementation: "systole",
-      variant: { deadtimeSeconds: DEAD_MS / 1000, initdeadSeconds: 6 },
-      files: { master: files, cluster1: files },
-    });
-    power = new LabPower(machinesOf(lab));
-    await Promise.all(NODE_NAMES.map((name) => lab.node(name).start()));
+    lab = await openPair({ variant: { deadtimeSeconds: DEAD_MS / 1000, initdeadSeconds: 6 }, files });
+
+    await lab.start();
     await settledOn(lab, "master");
     await joined(lab, "master");
   });
 
   /** Restores the cluster: both nodes run, and the group is on its home node. */
   async function restore(): Promise<void> {
-    power.behaviour = "works";
-    for (const name of NODE_NAMES) await power.switchOn(name);
+    await lab.inject({ kind: "switch", node: "master", behaviour: "works" });
+    for (const name of NODE_NAMES) await lab.inject({ kind: "start", node: name });
     await settledOn(lab, "master");
     await joined(lab, "master");
   }
 
   /** The answer of a `systole fence` command on a node. */
   async function ask<Document>(node: NodeName, ...question: readonly string[]): Promise<Document> {
-    const answer = await lab
-      .node(node)
-      .host.run([process.execPath, LAUNCHER, "fence", ...question, "--json"]);
+    const answer = await lab.run(node, "fence", ...question, "--json");
     return JSON.parse(answer.stdout) as Document;
   }
 
@@ -78,7 +71,7 @@ describeInLab("fencing", () => {
 
   /** Waits until the other node has lost its power and `by` serves. */
   async function takenOver(by: NodeName): Promise<NodeName> {
-    await waitUntil(`${lab.peerOf(by)} to lose its power`, () => power.isOff(lab.peerOf(by)));
+    await waitUntil(`${peerOf(by)} to lose its power`, () => lab.power.isOff(peerOf(by)));
     return settledOn(lab, by);
   }
 
@@ -87,22 +80,22 @@ describeInLab("fencing", () => {
     lab.holders.timeWith((count) => count > 1, sinceMs, monotonicMs());
 
   it("systole fence test: the device knows the node and answers, and nothing is switched", async () => {
-    expect(await systole(lab, "master", "fence", "test", "cluster1")).toContain("cluster1 can be fenced");
-    expect(await systole(lab, "master", "fence", "list")).toMatch(/power +master, cluster1/);
-    expect(power.asked.filter(({ action }) => action !== "status")).toEqual([]);
+    expect(await lab.systole("master", "fence", "test", "cluster1")).toContain("cluster1 can be fenced");
+    expect(await lab.systole("master", "fence", "list")).toMatch(/power +master, cluster1/);
+    expect(lab.power.asked.filter(({ action }) => action !== "status")).toEqual([]);
   });
 
   it("a takeover waits while the power switch hangs, says so, and happens when the switch works again", async () => {
     const sinceMs = monotonicMs();
-    power.behaviour = "hangs";
+    await lab.inject({ kind: "switch", node: "master", behaviour: "hangs" });
     lab.node("master").freeze();
     await waitUntil("an attempt to fail", async () => {
       const { cases } = await ask<{ cases: readonly { failures: number }[] }>("cluster1", "status");
       return (cases[0]?.failures ?? 0) > 0;
     });
     expect(lab.holders.now()).toEqual(["master"]);
-    expect(await systole(lab, "cluster1", "status")).toMatch(/master must be fenced: master is dead/);
-    power.behaviour = "works";
+    expect(await lab.systole("cluster1", "status")).toMatch(/master must be fenced: master is dead/);
+    await lab.inject({ kind: "switch", node: "master", behaviour: "works" });
     expect(await takenOver("cluster1")).toBe("cluster1");
     expect(lab.node("master").daemonProcesses()).toEqual([]);
     expect(doublyHeldMs(sinceMs)).toBe(0);
@@ -128,7 +121,7 @@ describeInLab("fencing", () => {
 
   it("a switch that only claims success is noticed, and an operator's `fence confirm` is accepted", async () => {
     const sinceMs = monotonicMs();
-    power.behaviour = "lies";
+    await lab.inject({ kind: "switch", node: "master", behaviour: "caught" });
     await lab.node("master").killHard();
     await waitUntil(
       "the lie to be caught",
@@ -137,8 +130,8 @@ describeInLab("fencing", () => {
       2 * PATIENCE_MS,
     );
     expect(lab.holders.now()).toEqual(["master"]);
-    await power.switchOff("master");
-    expect(await systole(lab, "cluster1", "fence", "confirm", "master", "--yes")).toContain(
+    await lab.inject({ kind: "power-off", node: "master" });
+    expect(await lab.systole("cluster1", "fence", "confirm", "master", "--yes")).toContain(
       "counts as fenced",
     );
     expect(await takenOver("cluster1")).toBe("cluster1");
@@ -149,45 +142,45 @@ describeInLab("fencing", () => {
   it.each(NODE_NAMES)(
     "when the nodes lose contact, %s, which serves, stays and fences the other node",
     async (owner) => {
-      const other = lab.peerOf(owner);
-      if (owner !== "master") await systole(lab, "master", "standby");
+      const other = peerOf(owner);
+      if (owner !== "master") await lab.systole("master", "standby");
       await settledOn(lab, owner);
       await joined(lab, owner);
       const sinceMs = monotonicMs();
-      const before = power.orders("off").length;
-      await lab.separateNodes();
-      await waitUntil(`${other} to lose its power`, () => power.isOff(other));
+      const before = lab.power.orders("off").length;
+      await lab.inject({ kind: "cut", left: "master", right: "cluster1" });
+      await waitUntil(`${other} to lose its power`, () => lab.power.isOff(other));
       await pause(DEAD_MS + 4000); // Longer than deadtime and priority-delay, so that a wrong fencing of the owner would show.
       expect(lab.node(owner).daemonProcesses().length).toBeGreaterThan(0);
-      expect(power.orders("off").slice(before)).toMatchObject([{ by: owner, node: other }]);
+      expect(lab.power.orders("off").slice(before)).toMatchObject([{ by: owner, node: other }]);
       expect(lab.holders.now()).toEqual([owner]);
       expect(lab.holders.timeWith((count) => count !== 1, sinceMs, monotonicMs())).toBe(0);
-      await lab.rejoinNodes();
+      await lab.inject({ kind: "mend" });
       await restore();
     },
   );
 
   it("on-fail: fence: a node whose service failed loses its power before the other node serves", async () => {
     const sinceMs = monotonicMs();
-    const before = power.orders("off").length;
+    const before = lab.power.orders("off").length;
     const nginx = lab
       .node("master")
       .host.processes()
       .filter(({ program, state }) => program === "nginx" && state !== "Z");
     for (const { pid } of nginx) sendSignal(pid, "SIGKILL");
     expect(await takenOver("cluster1")).toBe("cluster1");
-    expect(power.orders("off").slice(before)).toMatchObject([{ by: "cluster1", node: "master" }]);
+    expect(lab.power.orders("off").slice(before)).toMatchObject([{ by: "cluster1", node: "master" }]);
     expect(doublyHeldMs(sinceMs)).toBe(0);
     await restore();
   });
 
   it("systole fence NODE fences a running node, and only with --yes", async () => {
     const sinceMs = monotonicMs();
-    const before = power.orders("off").length;
-    const unsure = await lab.node("cluster1").host.run([process.execPath, LAUNCHER, "fence", "master"]);
+    const before = lab.power.orders("off").length;
+    const unsure = await lab.run("cluster1", "fence", "master");
     expect(unsure.code).toBe(64);
-    expect(power.orders("off")).toHaveLength(before);
-    expect(await systole(lab, "cluster1", "fence", "master", "--yes")).toContain(
+    expect(lab.power.orders("off")).toHaveLength(before);
+    expect(await lab.systole("cluster1", "fence", "master", "--yes")).toContain(
       "master is fenced: off by power",
     );
     expect(lab.node("master").daemonProcesses()).toEqual([]);
@@ -195,8 +188,5 @@ describeInLab("fencing", () => {
     expect(doublyHeldMs(sinceMs)).toBe(0);
   });
 
-  afterAll(async () => {
-    power.close();
-    await closeLab(lab);
-  });
+  afterAll(() => lab?.close());
 });

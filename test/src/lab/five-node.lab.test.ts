@@ -3,24 +3,15 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { StatusDocument } from "./daemon-status.js";
-import type { ViewFile } from "./host-view.js";
-import { describeInLab } from "./in-lab.js";
-import { PlacementLab } from "./placement-lab.js";
-import { waitFor } from "./wait.js";
+import type { StatusDocument } from "../lab-kit/daemon-status.js";
+import type { ViewFile } from "../lab-kit/host-view.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { Lab } from "../lab-kit/lab.js";
+import { yamlFiles, FIVE, WEB } from "../lab-kit/machine-files.js";
+import { waitFor } from "../lab-kit/wait.js";
 
 const EXAMPLE = fileURLToPath(new URL("../../../examples/five-node/", import.meta.url));
-const NODES = {
-  alpha: "10.10.180.11",
-  bravo: "10.10.180.12",
-  charlie: "10.10.180.13",
-  delta: "10.10.180.14",
-  echo: "10.10.180.15",
-};
-type Name = keyof typeof NODES;
-const ALL = Object.keys(NODES) as Name[];
-const NORTH: readonly Name[] = ["alpha", "bravo"];
-const WEB = "10.10.180.20";
+const NORTH: readonly string[] = ["alpha", "bravo"];
 const DB = "10.10.180.30";
 /** Five daemons and all their services, on a busy machine. */
 const PATIENCE_MS = 60_000;
@@ -35,8 +26,7 @@ function files(): readonly ViewFile[] {
   const service = example("service");
   return [
     // Five nodes share the processors of this machine, so a node that is silent for a moment is not dead.
-    { path: "/etc/ha.d/systole.yaml", text: example("systole.yaml").replace("preset: lan", "preset: vm") },
-    { path: "/etc/ha.d/cluster.key", text: "a-key-of-this-test\n", mode: 0o600 },
+    ...yamlFiles(example("systole.yaml").replace("preset: lan", "preset: vm")),
     { path: "/etc/nginx/nginx.conf", text: example("nginx.conf") },
     ...["store", "copy", "exporter"].map((name) => ({
       path: `/etc/ha.d/resource.d/${name}`,
@@ -47,10 +37,10 @@ function files(): readonly ViewFile[] {
 }
 
 describeInLab("examples/five-node", () => {
-  let lab: PlacementLab<Name>;
+  let lab: Lab;
 
   beforeAll(async () => {
-    lab = await PlacementLab.open({ nodes: NODES, files: files(), held: [WEB, DB] });
+    lab = await Lab.withFiles({ nodes: FIVE, files: files() });
   });
   afterAll(() => lab.close());
 
@@ -66,7 +56,7 @@ describeInLab("examples/five-node", () => {
       .join(", ");
   }
 
-  const settled = (expected: string, living: readonly Name[]): Promise<void> =>
+  const settled = (expected: string, living: readonly string[]): Promise<void> =>
     lab.settled(expected, living, places);
 
   async function shopPage(): Promise<string> {
@@ -77,14 +67,14 @@ describeInLab("examples/five-node", () => {
 
   it("every node accepts the file, and each group starts on the first node that it prefers", async () => {
     expect(await lab.systole("alpha", "check")).toContain("is good: 0 errors, 0 warnings");
-    await Promise.all(ALL.map((name) => lab.node(name).start()));
-    await settled(`db alpha, web delta, copy charlie, metrics ${ALL.join(" ")}`, ALL);
+    await lab.start();
+    await settled(`db alpha, web delta, copy charlie, metrics ${FIVE.join(" ")}`, FIVE);
     expect(await shopPage()).toBe("delta: the data is on alpha");
   });
 
   it("two machines lose their power: their groups move, and `systole explain` gives the reason", async () => {
-    await Promise.all(NORTH.map((name) => lab.cutPower(name)));
-    const living = ALL.filter((name) => !NORTH.includes(name));
+    await Promise.all(NORTH.map((name) => lab.inject({ kind: "power-off", node: name })));
+    const living = FIVE.filter((name) => !NORTH.includes(name));
     await settled("db charlie, web delta, copy echo, metrics charlie delta echo", living);
     expect(await shopPage()).toBe("delta: the data is on charlie");
     expect([lab.holdersOf(DB), lab.holdersOf(WEB)]).toEqual([["charlie"], ["delta"]]);
@@ -97,14 +87,14 @@ describeInLab("examples/five-node", () => {
   });
 
   it("the two machines return: groups stay where they are, and the clone runs on every node again", async () => {
-    await Promise.all(NORTH.map((name) => lab.restorePower(name)));
-    await settled(`db charlie, web delta, copy echo, metrics ${ALL.join(" ")}`, ALL);
+    await Promise.all(NORTH.map((name) => lab.inject({ kind: "start", node: name })));
+    await settled(`db charlie, web delta, copy echo, metrics ${FIVE.join(" ")}`, FIVE);
     expect(await lab.systole("charlie", "explain", "alpha")).toMatch(/hears alpha, which is active/);
   });
 
   it("an operator moves a group from any node, and the groups that depend on it follow", async () => {
     expect(await lab.systole("echo", "move", "db", "alpha")).toContain("alpha");
-    await settled(`db alpha, web delta, copy echo, metrics ${ALL.join(" ")}`, ALL);
+    await settled(`db alpha, web delta, copy echo, metrics ${FIVE.join(" ")}`, FIVE);
     expect(await shopPage()).toBe("delta: the data is on alpha");
     expect(await lab.systole("alpha", "explain", "db")).toMatch(/an operator moved it to alpha/);
   });
@@ -112,19 +102,19 @@ describeInLab("examples/five-node", () => {
   it("a node in standby gives up its groups, and gets them back when it is online", async () => {
     await lab.systole("echo", "node", "standby", "delta");
     expect(await lab.systole("bravo", "status")).toContain("`systole node online delta` ends that");
-    await settled("db alpha, web charlie, copy echo, metrics alpha bravo charlie echo", ALL);
+    await settled("db alpha, web charlie, copy echo, metrics alpha bravo charlie echo", FIVE);
     expect(await shopPage()).toBe("charlie: the data is on alpha");
     await lab.systole("delta", "node", "online", "delta");
-    await settled(`db alpha, web delta, copy echo, metrics ${ALL.join(" ")}`, ALL);
+    await settled(`db alpha, web delta, copy echo, metrics ${FIVE.join(" ")}`, FIVE);
   });
 
   it("a group keeps away from a node from which it is banned, until `systole clear`", async () => {
     await lab.systole("alpha", "ban", "copy");
-    await settled(`db alpha, web delta, copy charlie, metrics ${ALL.join(" ")}`, ALL);
+    await settled(`db alpha, web delta, copy charlie, metrics ${FIVE.join(" ")}`, FIVE);
     await lab.systole("bravo", "maintenance", "on", "copy");
     await lab.systole("bravo", "maintenance", "off");
     await lab.systole("charlie", "clear");
-    await settled(`db alpha, web delta, copy charlie, metrics ${ALL.join(" ")}`, ALL);
+    await settled(`db alpha, web delta, copy charlie, metrics ${FIVE.join(" ")}`, FIVE);
     expect(await lab.systole("delta", "status")).not.toContain("ends that");
   });
 
@@ -139,7 +129,7 @@ describeInLab("examples/five-node", () => {
     expect([copy(), others()]).toEqual([before, around]);
     await lab.systole("echo", "maintenance", "off");
     await waitFor("copy to run again", () => copy() !== before, { timeoutMs: PATIENCE_MS, everyMs: 50 });
-    await settled(`db alpha, web delta, copy charlie, metrics ${ALL.join(" ")}`, ALL);
+    await settled(`db alpha, web delta, copy charlie, metrics ${FIVE.join(" ")}`, FIVE);
     expect(others()).toBe(around);
   });
 });

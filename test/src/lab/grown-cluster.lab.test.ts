@@ -2,26 +2,20 @@
 // `systole apply`, also one that was off, and no node ever counts as dead while it runs.
 import { randomBytes } from "node:crypto";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { describeInLab } from "./in-lab.js";
-import { PlacementLab } from "./placement-lab.js";
-
-const NODES = { alpha: "10.10.180.11", bravo: "10.10.180.12", charlie: "10.10.180.13" };
-type Name = keyof typeof NODES;
-const ALL = Object.keys(NODES) as Name[];
-const FILE = "/etc/ha.d/systole.yaml";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { Lab } from "../lab-kit/lab.js";
+import { memberLines, THREE, yamlFiles, YAML_FILE } from "../lab-kit/machine-files.js";
 
 const fileOf = (groups: number, commentLines = 0) => `cluster: shop
 timings: { keepalive: 250ms, deadtime: 4s, initdead: 10s }
 policy: placement
-nodes:
-${ALL.map((name) => `  ${name}: { address: ${NODES[name]} }\n`).join("")}media: [{ unicast: { interface: eth0 } }]
-authentication: { method: sha1, key: { file: cluster.key } }
+${memberLines(THREE)}
 ${Array.from({ length: commentLines }, () => `# Größe, "${randomBytes(66).toString("base64")}"\n`).join("")}groups:
 ${Array.from({ length: groups }, (_, index) => `  site${index}: { resources: [10.10.180.${100 + index}/24/eth0], prefer: [alpha] }\n`).join("")}`;
 
 describeInLab("a grown cluster on a narrow path that loses packets", () => {
-  let lab: PlacementLab<Name>;
-  const serves = (node: Name, count: number, names: readonly Name[]) =>
+  let lab: Lab;
+  const serves = (node: string, count: number, names: readonly string[]) =>
     lab.settled(String(count), names, ({ groups }) =>
       String(
         groups.filter(({ owner, resources }) => owner === node && resources[0]?.state === "started").length,
@@ -29,24 +23,20 @@ describeInLab("a grown cluster on a narrow path that loses packets", () => {
     );
 
   beforeAll(async () => {
-    const files = [
-      { path: FILE, text: fileOf(60) },
-      { path: "/etc/ha.d/cluster.key", text: "a-key-of-this-test\n", mode: 0o600 },
-    ];
-    lab = await PlacementLab.open({ nodes: NODES, files, held: [] });
+    const files = yamlFiles(fileOf(60));
+    lab = await Lab.withFiles({ files });
     const loss =
       "table ip loss { chain in { type filter hook input priority 0; udp dport 694 numgen random mod 20 0 drop; }; }";
-    for (const name of ALL) await lab.node(name).host.must(["nft", loss]);
-    await Promise.all(ALL.map((name) => lab.node(name).start()));
-    await serves("alpha", 60, ALL);
+    for (const name of THREE) await lab.node(name).host.must(["nft", loss]);
+    await lab.start();
+    await serves("alpha", 60, THREE);
   });
-  afterAll(async () => {
-    await lab.close();
-  });
+  afterAll(() => lab.close());
 
   it("is a path that drops fragments", async () => {
     const ping = async (bytes: number) =>
-      (await lab.client.run(["ping", "-c", "1", "-W", "1", "-s", String(bytes), NODES.alpha])).code;
+      (await lab.client.run(["ping", "-c", "1", "-W", "1", "-s", String(bytes), lab.node("alpha").address]))
+        .code;
     expect([await ping(1252), await ping(1253)]).toEqual([0, 1]);
   });
 
@@ -56,8 +46,8 @@ describeInLab("a grown cluster on a narrow path that loses packets", () => {
     lab.node("bravo").write([{ path: "/etc/ha.d/next.yaml", text }]);
     expect(await lab.run("bravo", "apply", "/etc/ha.d/next.yaml")).toMatchObject({ code: 0 });
     await lab.node("charlie").start();
-    await serves("alpha", 120, ALL);
-    expect(ALL.filter((name) => lab.node(name).read(FILE) !== text)).toEqual([]);
+    await serves("alpha", 120, THREE);
+    expect(THREE.filter((name) => lab.node(name).read(YAML_FILE) !== text)).toEqual([]);
   });
 
   it("records more than fits into a datagram, and answers calls", { timeout: 240_000 }, async () => {
@@ -67,12 +57,12 @@ describeInLab("a grown cluster on a narrow path that loses packets", () => {
   });
 
   it("has never taken a running node for dead, or refused a frame", async () => {
-    for (const name of ALL) {
+    for (const name of THREE) {
       const {
         stale: _stale,
         duplicate: _duplicate,
         ...refused
-      } = (await lab.statusOn(name))?.counters.framesRefused ?? { none: 1 };
+      } = (await lab.status(name))?.counters.framesRefused ?? { none: 1 };
       expect(refused).toEqual({});
     }
     expect(lab.node("alpha").logTail(100_000)).not.toMatch(/to=dead reason=silent/);

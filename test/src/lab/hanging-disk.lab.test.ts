@@ -2,18 +2,13 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { expect, it, onTestFinished } from "vitest";
-import { describeInLab } from "./in-lab.js";
-import type { LabNode } from "./lab-node.js";
-import { openManyGroups, runningOn } from "./many-groups.js";
-import type { ManyNodes } from "./many-nodes.js";
-import { LAUNCHER } from "./programs.js";
-import { labAbility } from "./requirements.js";
-import { pause, waitFor } from "./wait.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { TWO } from "../lab-kit/machine-files.js";
+import { openManyGroups, runningOn } from "../lab-kit/many-groups.js";
+import { labAbility } from "../lab-kit/requirements.js";
+import { pause } from "../lab-kit/wait.js";
 
-const NODES = new Map([
-  ["alpha", "10.10.180.221"],
-  ["bravo", "10.10.180.222"],
-]);
 const GROUPS = 4;
 const SETTINGS = "policy: placement\nlogging: { file: /var/log/info, debug-file: /var/log/debug }\n";
 const TWO_DEADTIMES_MS = 4000;
@@ -27,39 +22,26 @@ const MOUNT = `
 const FREEZE =
   'exec 3<"$0"; fsfreeze --freeze /dev/fd/3 && echo frozen; read -r _; fsfreeze --unfreeze /dev/fd/3';
 
-function until(lab: ManyNodes, what: string, probe: () => boolean): Promise<unknown> {
-  return waitFor(what, probe, { timeoutMs: 60_000, describe: () => lab.node("alpha").logTail() });
-}
-
 /** Configuration, state, journal and logs of `alpha` are on a disk that takes no writes from now on. */
 async function withFrozenAlpha(): Promise<{
-  readonly lab: ManyNodes;
+  readonly lab: Lab;
   readonly thaw: () => Promise<unknown>;
 }> {
-  const lab = await openManyGroups(NODES, GROUPS, SETTINGS);
+  const lab = await openManyGroups(TWO, GROUPS, SETTINGS);
   const { host } = lab.node("alpha");
-  let thaw = (): Promise<unknown> => Promise.resolve();
-  onTestFinished(async () => {
-    await thaw();
-    expect(await lab.close()).toEqual([]);
-  });
+  onTestFinished(() => lab.close());
   await host.must(["sh", "-ec", MOUNT]);
   await lab.start();
-  await until(lab, "all groups to run", () =>
-    [...lab.nodes.values()].every((one) => runningOn(one) === GROUPS / 2),
-  );
+  await lab.until("all groups to run", () => lab.nodes.every((one) => runningOn(one) === GROUPS / 2));
   const keeper = spawn("sh", ["-c", FREEZE, `/proc/${String(host.pid)}/root${DISK}`], { detached: true });
   const ended = once(keeper, "exit");
-  thaw = () => (keeper.stdin.end(), ended);
+  const thaw = () => (keeper.stdin.end(), ended);
+  lab.onClose(thaw);
   await once(keeper.stdout, "data");
   return { lab, thaw };
 }
 
-function systole({ host }: LabNode<string>, ...args: string[]): Promise<unknown> {
-  return host.run([process.execPath, LAUNCHER, ...args], "", 120_000);
-}
-
-async function deathsSeenByBravo(lab: ManyNodes): Promise<readonly string[]> {
+async function deathsSeenByBravo(lab: Lab): Promise<readonly string[]> {
   await pause(TWO_DEADTIMES_MS);
   return (
     lab
@@ -77,10 +59,10 @@ describeInLab("a node whose disk hangs", () => {
     const alpha = lab.node("alpha");
     alpha.reload();
     // Each file that cannot be written keeps a thread, and so do the probes of `status`.
-    await systole(alpha, "status");
+    await lab.run("alpha", "status");
     expect(await deathsSeenByBravo(lab)).toEqual([]);
-    await lab.node("bravo").losePower(NODES.get("bravo") ?? "");
-    await until(lab, "alpha to run all groups", () => runningOn(alpha) === GROUPS);
+    await lab.inject({ kind: "power-off", node: "bravo" });
+    await lab.until("alpha to run all groups", () => runningOn(alpha) === GROUPS);
   });
 
   it.runIf(isRoot)("stays alive while it applies a configuration, and writes the file later", async () => {
@@ -88,14 +70,12 @@ describeInLab("a node whose disk hangs", () => {
     const [alpha, bravo] = [lab.node("alpha"), lab.node("bravo")];
     const path = "/etc/ha.d/systole.yaml";
     bravo.write([{ path, text: bravo.read(path).replace("arguments: [g0]", "arguments: [changed]") }]);
-    const applied = systole(bravo, "apply");
-    await until(lab, "alpha to use the change", () =>
-      alpha.logTail(Infinity).includes("daemon.reconfigured"),
-    );
+    const applied = lab.run("bravo", "apply");
+    await lab.until("alpha to use the change", () => alpha.logTail(Infinity).includes("daemon.reconfigured"));
     expect(await deathsSeenByBravo(lab)).toEqual([]);
     await thaw();
     await applied;
-    await until(lab, "the file to be written", () =>
+    await lab.until("the file to be written", () =>
       alpha.logTail(Infinity).includes("configuration.written"),
     );
     expect(await alpha.host.must(["cat", path])).toContain("arguments: [changed]");

@@ -1,10 +1,12 @@
 // A resource script that hangs is killed with every process it started, and the other node takes the group over.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { settled } from "./acts.js";
-import { CLUSTER_ADDRESS, NODE_NAMES } from "./cluster-files.js";
-import { closeLab, describeInLab } from "./in-lab.js";
-import { Lab } from "./lab.js";
-import { waitFor } from "./wait.js";
+import { settled } from "../lab-kit/acts.js";
+import { CLUSTER_ADDRESS } from "../lab-kit/cluster-files.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { resourceScript } from "../lab-kit/machine-files.js";
+import { openPair, reachableHolders } from "../lab-kit/pair.js";
+import { waitFor } from "../lab-kit/wait.js";
 
 /** Longer than the daemon's time limit for a start and the move after it. */
 const PATIENCE_MS = 100_000;
@@ -23,13 +25,12 @@ describeInLab("a resource script that hangs in start", () => {
   let lab: Lab;
 
   beforeAll(async () => {
-    const script = { path: "/etc/ha.d/resource.d/hangs-on-master", text: SCRIPT, mode: 0o755 };
-    lab = await Lab.open({
-      implementation: "systole",
+    const script = resourceScript("hangs-on-master", SCRIPT);
+    lab = await openPair({
       variant: { resources: `${CLUSTER_ADDRESS}/24/eth0:0 nginx hangs-on-master` },
-      files: { master: [script], cluster1: [script] },
+      files: [script],
     });
-    await Promise.all(NODE_NAMES.map((name) => lab.node(name).start()));
+    await lab.start();
   });
 
   const sleepers = (): number =>
@@ -43,7 +44,7 @@ describeInLab("a resource script that hangs in start", () => {
     { timeout: 2 * PATIENCE_MS },
     async () => {
       await waitFor("the script to hang", () => sleepers() === 2, { timeoutMs: PATIENCE_MS });
-      expect(lab.reachableHolders()).toEqual(["master"]);
+      expect(reachableHolders(lab)).toEqual(["master"]);
       await waitFor("the script and its child to be ended", () => sleepers() === 0, {
         timeoutMs: PATIENCE_MS,
         everyMs: 100,
@@ -53,7 +54,5 @@ describeInLab("a resource script that hangs in start", () => {
     },
   );
 
-  afterAll(async () => {
-    await closeLab(lab);
-  });
+  afterAll(() => lab?.close());
 });

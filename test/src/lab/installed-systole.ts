@@ -4,13 +4,13 @@ import { cpSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFi
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { NODE_NAMES, type NodeName } from "./cluster-files.js";
-import type { ViewFile } from "./host-view.js";
-import { sendSignal } from "./host.js";
-import { PATIENCE_MS } from "./in-lab.js";
-import type { Lab } from "./lab.js";
-import { labParent } from "./requirements.js";
-import { waitFor } from "./wait.js";
+import { NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
+import type { ViewFile } from "../lab-kit/host-view.js";
+import { sendSignal } from "../lab-kit/host.js";
+import { PATIENCE_MS } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { labParent } from "../lab-kit/requirements.js";
+import { waitFor } from "../lab-kit/wait.js";
 
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 /** Where an installed package has the program. */

@@ -1,9 +1,10 @@
 // What Systole has set up stays set up while other programs change interfaces and addresses.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { CLUSTER_ADDRESS, GATEWAY, MASTER, NODE_NAMES, type NodeName } from "./cluster-files.js";
-import { closeLab, describeInLab, joined, openStarted, PATIENCE_MS, settledOn, systole } from "./in-lab.js";
-import { Lab } from "./lab.js";
-import { LabNetwork } from "./network.js";
+import { CLUSTER_ADDRESS, GATEWAY, MASTER, NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
+import { describeInLab, joined, openStarted, PATIENCE_MS, settledOn } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { LabNetwork } from "../lab-kit/network.js";
+import { openPair } from "../lab-kit/pair.js";
 
 const PATIENTLY = { timeout: PATIENCE_MS, interval: 100 };
 const OWN = [`address add ${MASTER}/24 dev eth0`, "link set eth0 up", `route replace default via ${GATEWAY}`];
@@ -16,9 +17,9 @@ describeInLab("a change of the serving node's interface", () => {
   beforeAll(async () => {
     // A deadtime in which the peer takes over nothing.
     const variant = { deadtimeSeconds: 10, initdeadSeconds: 20, ping: false };
-    lab = await openStarted({ implementation: "systole", variant });
+    lab = await openStarted({ variant });
   });
-  afterAll(() => closeLab(lab));
+  afterAll(() => lab?.close());
 
   it.each([
     ["another hardware address", ["link set eth0 address 02:00:00:00:77:01"]],
@@ -47,8 +48,7 @@ describeInLab("a change of the serving node's interface", () => {
     await settledOn(lab, "master");
     await joined(lab, "master");
     const mac = /ether (\S+)/.exec(await ip("link show eth0"))?.[1];
-    const neighbour = (): Promise<string> =>
-      lab.clientHost.must(["ip", "neighbour", "show", CLUSTER_ADDRESS]);
+    const neighbour = (): Promise<string> => lab.client.must(["ip", "neighbour", "show", CLUSTER_ADDRESS]);
     await expect.poll(neighbour, PATIENTLY).toContain(mac);
     await expect.poll(() => ip(`route get ${GATEWAY}`), PATIENTLY).toContain(`src ${MASTER}`);
   });
@@ -66,10 +66,10 @@ describeInLab("the same link-local address on two interfaces", () => {
 
   /** The nodes that answer for the address on an interface, to a host that has forgotten its neighbours. */
   async function answering(name: string): Promise<readonly NodeName[]> {
-    const { clientHost } = lab;
-    await clientHost.must(["ip", "neighbour", "flush", "dev", name]);
-    await clientHost.run(["ping", "-c", "1", "-W", "1", `fe80::1%${name}`]);
-    const known = await clientHost.must(["ip", "neighbour", "show", "fe80::1", "dev", name]);
+    const { client } = lab;
+    await client.must(["ip", "neighbour", "flush", "dev", name]);
+    await client.run(["ping", "-c", "1", "-W", "1", `fe80::1%${name}`]);
+    const known = await client.must(["ip", "neighbour", "show", "fe80::1", "dev", name]);
     const links = await Promise.all(
       NODE_NAMES.map((node) => lab.node(node).host.must(["ip", "link", "show", name])),
     );
@@ -81,27 +81,26 @@ describeInLab("the same link-local address on two interfaces", () => {
   const logs = (): string => NODE_NAMES.map((name) => lab.node(name).logTail(500)).join("\n");
 
   beforeAll(async () => {
-    lab = await Lab.open({
-      implementation: "systole",
+    lab = await openPair({
       variant: { resources: LAN, deadtimeSeconds: 5, initdeadSeconds: 10, moreGroups: [`master ${GUESTS}`] },
     });
-    const hosts = [...lab.allNodes().map(({ host }) => host), lab.clientHost];
-    const attachments = hosts.map((host, index) => ({ host, address: `10.10.181.${index + 1}/24` }));
+    const hosts = [...lab.nodes.map(({ host }) => host), lab.client];
+    const attachments = hosts.map((host, index) => ({ host, address: `10.10.181.${index + 1}` }));
     await LabNetwork.build(lab.gateway, attachments, { device: "eth1" });
-    await Promise.all(NODE_NAMES.map((name) => lab.node(name).start()));
+    await lab.start();
     await joined(lab, "master");
   });
-  afterAll(() => closeLab(lab));
+  afterAll(() => lab?.close());
 
   it("is two addresses, which are restored, handed over and guarded each by itself", async () => {
     await expect.poll(owners, PATIENTLY).toBe("master master");
     await lab.node("master").host.must(["ip", "address", "del", "fe80::1/64", "dev", "eth0"]);
     await expect.poll(logs, PATIENTLY).toContain("address.put-back address=fe80::1 interface=eth0");
-    await systole(lab, "master", "move", GUESTS, "cluster1");
+    await lab.systole("master", "move", GUESTS, "cluster1");
     await expect.poll(owners, PATIENTLY).toBe("master cluster1");
-    await systole(lab, "cluster1", "restart-daemon");
+    await lab.systole("cluster1", "restart-daemon");
     await joined(lab, "cluster1");
-    await systole(lab, "master", "move", LAN, "cluster1");
+    await lab.systole("master", "move", LAN, "cluster1");
     await expect.poll(owners, PATIENTLY).toBe("cluster1 cluster1");
     expect(logs()).not.toMatch(/not-handed-over|resource\.failed/);
     await lab.node("cluster1").killHard();

@@ -1,13 +1,12 @@
 // Isolation on real interfaces: when the nodes do not hear each other, the node without quorum stops its groups before its peer takes over,
 // and a node that returns asks before it serves.
 import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
-import { situation } from "./acts.js";
-import { namesOf } from "./answer-log.js";
-import type { NodeName } from "./cluster-files.js";
-import { closeLab, describeInLab, joined, openStarted, PATIENCE_MS, settledOn, statusOf } from "./in-lab.js";
-import type { Lab } from "./lab.js";
-import { LAUNCHER } from "./programs.js";
-import { monotonicMs, pause, waitFor } from "./wait.js";
+import { situation } from "../lab-kit/acts.js";
+import { namesOf } from "../lab-kit/answer-log.js";
+import type { NodeName } from "../lab-kit/cluster-files.js";
+import { describeInLab, joined, openStarted, PATIENCE_MS, settledOn, statusOf } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { monotonicMs, pause, waitFor } from "../lab-kit/wait.js";
 
 const FREEZE_MS = 9000;
 /** Half of deadtime: a slow machine may lose a single request, but an outage lasts longer. */
@@ -19,7 +18,7 @@ describeInLab("an isolated node", () => {
   let endListening: () => void = () => undefined;
 
   beforeAll(async () => {
-    lab = await openStarted({ implementation: "systole", variant: { autoFailback: "off" } });
+    lab = await openStarted({ variant: { autoFailback: "off" } });
     endListening = lab.holders.onChange((holders) => {
       changes.push({ atMs: monotonicMs(), holders: holders.join("+") || "no node" });
     });
@@ -56,7 +55,7 @@ describeInLab("an isolated node", () => {
   it("stops its groups as soon as it loses its carrier, and its peer takes over after deadtime", async () => {
     await bothJoined();
     const pulledMs = monotonicMs();
-    await lab.pullCable("master");
+    await lab.inject({ kind: "pull-cable", node: "master" });
     await until("no node");
     const letGoMs = monotonicMs();
     expect(await ruleOn("master")).toBe("cut-off");
@@ -69,7 +68,7 @@ describeInLab("an isolated node", () => {
 
   it("starts nothing when its cable is back and its peer serves", async () => {
     const pluggedMs = monotonicMs();
-    await lab.plugCable("master");
+    await lab.inject({ kind: "mend" });
     await joined(lab, "master");
     expect(await ruleOn("master")).toBe("in-company");
     expect(seen()).toEqual([]);
@@ -79,7 +78,7 @@ describeInLab("an isolated node", () => {
 
   it("stops its groups before its peer takes over when the fault is beyond the switch", async () => {
     await bothJoined();
-    await lab.cutBeyondSwitch("cluster1");
+    await lab.inject({ kind: "isolate", node: "cluster1" });
     await until("master");
     expect(seen()).toEqual(["no node", "master"]);
     expect(await ruleOn("cluster1")).toBe("released");
@@ -89,7 +88,7 @@ describeInLab("an isolated node", () => {
 
   it("joins again without a second owner or a lost answer", async () => {
     const mendedMs = monotonicMs();
-    await lab.mendBeyondSwitch("cluster1");
+    await lab.inject({ kind: "mend" });
     await joined(lab, "cluster1");
     await pause(Math.max(0, mendedMs + 1000 - monotonicMs()));
     expect(seen()).toEqual([]);
@@ -100,7 +99,7 @@ describeInLab("an isolated node", () => {
 
   it("does not serve after a standstill longer than deadtime before it has heard its peer", async () => {
     await bothJoined();
-    await lab.node("master").host.must([process.execPath, LAUNCHER, "takeover"]);
+    await lab.systole("master", "takeover");
     await bothJoined();
     lab.node("master").freeze();
     await pause(FREEZE_MS);
@@ -129,6 +128,6 @@ describeInLab("an isolated node", () => {
 
   afterAll(async () => {
     endListening();
-    await closeLab(lab);
+    await lab?.close();
   });
 });

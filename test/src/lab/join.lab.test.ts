@@ -2,17 +2,16 @@
 // replaced, and nodes that are removed.
 import { readdirSync, readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Attempt } from "./answer-log.js";
-import { sendSignal } from "./host.js";
-import { describeInLab } from "./in-lab.js";
-import { PlacementLab } from "./placement-lab.js";
-import { LAUNCHER } from "./programs.js";
-import { waitFor } from "./wait.js";
+import type { Attempt } from "../lab-kit/answer-log.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { Lab } from "../lab-kit/lab.js";
+import { YAML_FILE, resourceScript } from "../lab-kit/machine-files.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
+import { waitFor } from "../lab-kit/wait.js";
 
 const NODES = { mike: "10.10.180.11", bravo: "10.10.180.12", charlie: "10.10.180.13", spare: "10.10.180.14" };
 type Name = keyof typeof NODES;
 const ADDRESS = "10.10.180.220";
-const FILE = "/etc/ha.d/systole.yaml";
 const INIT = ["init", "--address", ADDRESS, "--service", "nginx", "--preset", "vm", "--json"];
 const NGINX = {
   path: "/etc/nginx/nginx.conf",
@@ -23,7 +22,7 @@ const DROP_UDP = "table ip wall { chain in { type filter hook input priority 0; 
 const LONG = { timeout: 240_000 };
 
 describeInLab("a cluster made by init and join", () => {
-  let lab: PlacementLab<Name>;
+  let lab: Lab;
   let attempts: readonly Attempt[] = [];
   let token = "";
 
@@ -39,8 +38,8 @@ describeInLab("a cluster made by init and join", () => {
       .toSorted();
   const stateOf = async (name: Name) => ({
     files: filesOf(name),
-    text: lab.node(name).read(FILE).replaceAll(/\s+/g, ""),
-    nodes: (await lab.statusOn(name))?.nodes.map((node) => node.name),
+    text: lab.node(name).read(YAML_FILE).replaceAll(/\s+/g, ""),
+    nodes: (await lab.status(name))?.nodes.map((node) => node.name),
   });
   const healthy = (...names: Name[]) =>
     Promise.all(
@@ -58,19 +57,15 @@ describeInLab("a cluster made by init and join", () => {
   /** Starts a join, and resolves when the cluster has the new node. */
   const beginJoin = async (name: Name) => {
     const ended = join(name);
-    await waitFor(`${name} in the file`, () => lab.node("mike").read(FILE).includes(name), {
+    await waitFor(`${name} in the file`, () => lab.node("mike").read(YAML_FILE).includes(name), {
       timeoutMs: 60_000,
       everyMs: 5,
     });
     return { ended };
   };
-  const kill = (name: Name, words: RegExp, signal: NodeJS.Signals = "SIGKILL") => {
-    for (const { pid, commandLine } of lab.node(name).host.processes())
-      if (words.test(commandLine)) sendSignal(pid, signal);
-  };
 
   beforeAll(async () => {
-    lab = await PlacementLab.open({ nodes: NODES, files: [OTHER_NGINX], held: [ADDRESS] });
+    lab = await Lab.withFiles({ nodes: NODES, files: [OTHER_NGINX], hasGateway: false });
     lab.node("mike").write([NGINX]);
     const renamed = `ip link set eth0 down && ip link set eth0 name ens18 && ip link set ens18 up`;
     await lab.node("bravo").host.must(["sh", "-c", renamed]);
@@ -79,11 +74,10 @@ describeInLab("a cluster made by init and join", () => {
 
   it("writes nothing for a service that the machine lacks, and undoes one that does not start", async () => {
     expect(await json("mike", "init", "--address", ADDRESS, "--service", "ngnix")).toMatchObject({ code: 6 });
-    const script = {
-      path: "/etc/ha.d/resource.d/broken",
-      text: "#!/bin/sh\ncase $1 in stop) ;; status) exit 3;; *) echo no licence >&2; exit 1;; esac\n",
-      mode: 0o755,
-    };
+    const script = resourceScript(
+      "broken",
+      "#!/bin/sh\ncase $1 in stop) ;; status) exit 3;; *) echo no licence >&2; exit 1;; esac\n",
+    );
     lab.node("mike").write([script]);
     const failed = await json("mike", "init", "--address", ADDRESS, "--service", "broken");
     expect(failed).toMatchObject({ code: 1, changed: false, reason: expect.stringContaining("no licence") });
@@ -118,7 +112,7 @@ describeInLab("a cluster made by init and join", () => {
   it("withdraws a join whose command is killed", LONG, async () => {
     const before = await stateOf("mike");
     await beginJoin("bravo");
-    kill("bravo", /^systole join/);
+    lab.node("bravo").signal("systole join");
     await expect.poll(() => stateOf("mike"), { timeout: 60_000 }).toEqual(before);
   });
 
@@ -159,9 +153,9 @@ describeInLab("a cluster made by init and join", () => {
   });
 
   it("lets either of two nodes serve alone, but not one without a link", LONG, async () => {
-    await lab.network.pullCable(lab.node("mike").host);
+    await lab.inject({ kind: "pull-cable", node: "mike" });
     await expect.poll(() => lab.holdersOf(ADDRESS), { timeout: 30_000 }).toEqual(["bravo"]);
-    await lab.network.plugCable(lab.node("mike").host);
+    await lab.inject({ kind: "mend" });
     await lab.settled("web bravo", ["mike", "bravo"]);
     await healthy("mike", "bravo");
     askAnew();
@@ -174,7 +168,7 @@ describeInLab("a cluster made by init and join", () => {
     const ended = join("charlie");
     const hasKey = () => lab.node("mike").has("/etc/ha.d/keys/charlie.pub");
     await waitFor("the key of charlie", hasKey, { timeoutMs: 60_000, everyMs: 5 });
-    kill("charlie", /^systole join/, "SIGINT");
+    lab.node("charlie").signal("systole join", "SIGINT");
     expect(await ended).toMatchObject({ code: 1, reason: "interrupted" });
     await expect.poll(states, { timeout: 30_000 }).toEqual(before);
   });
@@ -206,12 +200,12 @@ describeInLab("a cluster made by init and join", () => {
   it("removes a node with its key and its requests, and the machine then serves nothing", LONG, async () => {
     await lab.systole("mike", "ban", "web", "spare");
     const edit = "defaults: { failure-timeout: 7m }";
-    lab.node("charlie").write([{ path: FILE, text: `${lab.node("charlie").read(FILE)}${edit}\n` }]);
+    lab.node("charlie").write([{ path: YAML_FILE, text: `${lab.node("charlie").read(YAML_FILE)}${edit}\n` }]);
     expect(await json("bravo", "node", "delete", "spare")).toMatchObject({ code: 0, changed: true });
     // A file with an edit that was not applied keeps that, and loses the node.
-    await expect.poll(() => lab.node("charlie").read(FILE), { timeout: 30_000 }).not.toContain("spare");
+    await expect.poll(() => lab.node("charlie").read(YAML_FILE), { timeout: 30_000 }).not.toContain("spare");
     expect(await lab.systole("charlie", "apply")).not.toContain("spare");
-    await expect.poll(() => lab.node("mike").read(FILE), { timeout: 30_000 }).toContain(edit);
+    await expect.poll(() => lab.node("mike").read(YAML_FILE), { timeout: 30_000 }).toContain(edit);
     expect(await json("spare", ...INIT)).toMatchObject({
       code: 1,
       reason: expect.stringContaining("deleted"),
@@ -226,7 +220,7 @@ describeInLab("a cluster made by init and join", () => {
 
   it("replaces a dead machine by one with another address", LONG, async () => {
     expect(await json("mike", "node", "replace", "charlie")).toMatchObject({ code: 1 });
-    await lab.cutPower("charlie");
+    await lab.inject({ kind: "power-off", node: "charlie" });
     await expect
       .poll(async () => (await json("mike", "node", "replace", "charlie")).code, { timeout: 30_000 })
       .toBe(0);
@@ -234,7 +228,7 @@ describeInLab("a cluster made by init and join", () => {
     ({ token } = await json("mike", "node", "replace", "charlie"));
     expect(await join("spare", "--node", "charlie")).toMatchObject({ code: 0, changed: true });
     await healthy("mike", "bravo", "spare");
-    expect(lab.node("bravo").read(FILE)).toContain(`charlie: { address: ${NODES.spare} }`);
+    expect(lab.node("bravo").read(YAML_FILE)).toContain(`charlie: { address: ${NODES.spare} }`);
     await lab.systole("mike", "move", "web", "charlie");
     await expect.poll(() => lab.holdersOf(ADDRESS), { timeout: 40_000 }).toEqual(["spare"]);
     expect(lost()).toEqual([]);
@@ -252,10 +246,10 @@ describeInLab("a cluster made by init and join", () => {
     "takes a machine again that was deleted while it was cut off, and does not call it a node",
     LONG,
     async () => {
-      await lab.network.pullCable(lab.node("bravo").host);
+      await lab.inject({ kind: "pull-cable", node: "bravo" });
       expect(await json("mike", "node", "delete", "bravo")).toMatchObject({ code: 0 });
-      await lab.network.plugCable(lab.node("bravo").host);
-      await expect.poll(() => lab.statusOn("bravo"), { timeout: 30_000 }).toBeUndefined();
+      await lab.inject({ kind: "mend" });
+      await expect.poll(() => lab.status("bravo"), { timeout: 30_000 }).toBeUndefined();
       await lab.systole("mike", "invite", "--revoke");
       expect(await join("bravo")).toMatchObject({
         code: 1,
@@ -268,9 +262,9 @@ describeInLab("a cluster made by init and join", () => {
   );
 
   it("lets only the majority of three serve", LONG, async () => {
-    await lab.network.cutBeyondSwitch(lab.node("spare").host);
+    await lab.inject({ kind: "isolate", node: "spare" });
     await expect.poll(() => lab.holdersOf(ADDRESS).join(), { timeout: 30_000 }).toMatch(/^(mike|bravo)$/);
-    await lab.network.mendBeyondSwitch(lab.node("spare").host);
+    await lab.inject({ kind: "mend" });
     await lab.settled("web charlie", ["mike", "bravo", "spare"]);
   });
 
@@ -282,7 +276,7 @@ describeInLab("a cluster made by init and join", () => {
     const { length } = attempts;
     // Longer than initdead.
     await waitFor("25 s of requests", () => attempts.length > length + 1250, { timeoutMs: 60_000 });
-    expect((await lab.statusOn("bravo"))?.nodes[0]?.state).toBe("up");
+    expect((await lab.status("bravo"))?.nodes[0]?.state).toBe("up");
     expect([lab.holdersOf(ADDRESS), lost()]).toEqual([["mike"], []]);
     await invite();
     expect(await join("bravo")).toMatchObject({ code: 0, changed: true });
@@ -290,14 +284,14 @@ describeInLab("a cluster made by init and join", () => {
 });
 
 describeInLab("two nodes with copied files, the home rule and a shared key", () => {
-  let lab: PlacementLab<"mike" | "bravo" | "charlie">;
+  let lab: Lab;
   const { spare: _spare, ...nodes } = NODES;
   const ALL = ["mike", "bravo", "charlie"] as const;
 
   beforeAll(async () => {
-    lab = await PlacementLab.open({ nodes, files: [NGINX], held: [ADDRESS] });
+    lab = await Lab.withFiles({ nodes, files: [NGINX], hasGateway: false });
     await lab.systole("mike", ...INIT, "--node", "bravo");
-    const paths = [FILE, "/etc/ha.d/cluster.key"];
+    const paths = [YAML_FILE, "/etc/ha.d/cluster.key"];
     lab.node("bravo").write(paths.map((path) => ({ path, text: lab.node("mike").read(path), mode: 0o600 })));
     await Promise.all([lab.node("mike").start(), lab.node("bravo").start()]);
     await lab.settled("web mike", ["mike", "bravo"]);
@@ -310,12 +304,12 @@ describeInLab("two nodes with copied files, the home rule and a shared key", () 
     await lab.systole("bravo", "keys", "seal");
     const { token } = JSON.parse((await lab.run("bravo", "invite", "--json")).stdout);
     // Before the third node, whose join may end at any moment.
-    expect(lab.node("mike").read(FILE)).toContain("quorum: [ majority ]");
+    expect(lab.node("mike").read(YAML_FILE)).toContain("quorum: [ majority ]");
     const { stdout, stderr } = await lab.run("charlie", "join", NODES.bravo, token);
     expect(stdout + stderr).toContain("With 3 nodes any one can fail");
     await lab.settled("web mike", ALL);
     expect(attempts.filter(({ failure }) => failure !== undefined)).toEqual([]);
-    await lab.network.cutBeyondSwitch(lab.node("mike").host);
+    await lab.inject({ kind: "isolate", node: "mike" });
     await expect.poll(() => lab.holdersOf(ADDRESS), { timeout: 30_000 }).toEqual(["bravo"]);
   });
 });

@@ -1,13 +1,13 @@
 // Two nodes with heartbeat's three files get a new shared key, a witness and sealed frames, by one command each, while a client sends requests.
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { interrupt, LabWitness, resultOf } from "./cluster-commands.js";
-import { GATEWAY, NODE_NAMES, type NodeName } from "./cluster-files.js";
-import { closeLab, describeInLab, joined, openStarted, settledOn, systole } from "./in-lab.js";
-import type { Lab } from "./lab.js";
-import { LAUNCHER } from "./programs.js";
-import { monotonicMs } from "./wait.js";
+import { interrupt, type LabWitness, resultOf, startWitness } from "../lab-kit/cluster-commands.js";
+import { NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
+import { describeInLab, joined, openStarted, settledOn } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { YAML_FILE } from "../lab-kit/machine-files.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
+import { monotonicMs } from "../lab-kit/wait.js";
 
-const FILE = "/etc/ha.d/systole.yaml";
 const AUTHKEYS = "/etc/ha.d/authkeys";
 const WITNESS_KEY = "/etc/ha.d/witness.key";
 const DONE = { code: 0, ok: true, changed: true };
@@ -20,15 +20,12 @@ describeInLab("two nodes with heartbeat's files", () => {
 
   beforeAll(async () => {
     const variant = { deadtimeSeconds: 6, initdeadSeconds: 7 } as const;
-    lab = await openStarted({ implementation: "systole", variant, clientIntervalMs: 20 });
-    witness = await LabWitness.start(lab.gateway, GATEWAY, 10);
+    lab = await openStarted({ variant, clientIntervalMs: 20 });
+    witness = await startWitness(lab, 10);
     await joined(lab, "cluster1");
     sinceMs = monotonicMs();
   });
-  afterAll(async () => {
-    await closeLab(lab);
-    witness.remove();
-  });
+  afterAll(() => lab?.close());
   afterEach(() => {
     if (sinceMs === undefined) return;
     const attempts = lab.answers.since(sinceMs);
@@ -57,7 +54,7 @@ describeInLab("two nodes with heartbeat's files", () => {
     expect(early).toMatchObject({ code: 1, changed: false });
     expect(early.reason).toContain("grants nothing to a new cluster");
     for (const name of NODE_NAMES)
-      expect([lab.node(name).has(FILE), lab.node(name).has(WITNESS_KEY)]).toEqual([false, false]);
+      expect([lab.node(name).has(YAML_FILE), lab.node(name).has(WITNESS_KEY)]).toEqual([false, false]);
   });
 
   it("get a witness, whose key is in no log", async () => {
@@ -71,11 +68,11 @@ describeInLab("two nodes with heartbeat's files", () => {
 
   it("are sealed, and stay so through a reload and a new daemon", async () => {
     expect(await resultOf(lab.node("cluster1"), ["keys", "seal"])).toMatchObject(DONE);
-    await systole(lab, "master", "reload");
-    await systole(lab, "master", "restart-daemon");
+    await lab.systole("master", "reload");
+    await lab.systole("master", "restart-daemon");
     await joined(lab, "master");
     expect(await resultOf(lab.node("master"), ["keys", "seal"])).toMatchObject(UNCHANGED);
-    expect(await systole(lab, "master", "keys", "status")).toMatch(
+    expect(await lab.systole("master", "keys", "status")).toMatch(
       /mode enforce[^]*cluster1 +sealed +enforce/,
     );
   });
@@ -90,11 +87,11 @@ describeInLab("two nodes with heartbeat's files", () => {
   it("let the witness decide when they are cut from each other, and when one fails", async () => {
     const cutAtMs = monotonicMs();
     sinceMs = undefined;
-    await lab.separateNodes();
+    await lab.inject({ kind: "cut", left: "master", right: "cluster1" });
     await expect.poll(() => logOf("cluster1")).toMatch(/witness\.denied[^]*node\.changed.* to=dead/);
     expect(lab.holders.now()).toEqual(["master"]);
     expect(lab.answers.longestGap(cutAtMs, monotonicMs())).toBe(0);
-    await lab.cutPower("master");
+    await lab.inject({ kind: "power-off", node: "master" });
     await settledOn(lab, "cluster1");
   });
 });

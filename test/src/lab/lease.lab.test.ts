@@ -2,13 +2,13 @@
 // the lab counts the nodes that have it.
 import { release } from "node:os";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { activeNode, situation } from "./acts.js";
-import { CLUSTER_ADDRESS, NODE_NAMES } from "./cluster-files.js";
-import { sendSignal } from "./host.js";
-import { closeLab, describeInLab, joined, openStarted, PATIENCE_MS, settledOn } from "./in-lab.js";
-import type { Lab } from "./lab.js";
-import { LAUNCHER } from "./programs.js";
-import { monotonicMs, pause, waitFor } from "./wait.js";
+import { activeNode, situation } from "../lab-kit/acts.js";
+import { CLUSTER_ADDRESS, NODE_NAMES } from "../lab-kit/cluster-files.js";
+import { sendSignal } from "../lab-kit/host.js";
+import { describeInLab, joined, openStarted, PATIENCE_MS, settledOn } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
+import { monotonicMs, pause, waitFor } from "../lab-kit/wait.js";
 
 /** With a keepalive of 100 ms this allows a lease of 1 s. */
 const DEADTIME_SECONDS = 3;
@@ -52,7 +52,6 @@ describeInLab("an address with a lease", () => {
 
   beforeAll(async () => {
     lab = await openStarted({
-      implementation: "systole",
       variant: { deadtimeSeconds: DEADTIME_SECONDS, initdeadSeconds: DEADTIME_SECONDS + 1 },
       files: { master: [spin, guardOff], cluster1: [guardOff] },
     });
@@ -133,19 +132,14 @@ describeInLab("an address with a lease", () => {
     expect(await settledOn(lab, "master")).toBe("master");
   });
 
-  afterAll(async () => {
-    await closeLab(lab);
-  });
+  afterAll(() => lab?.close());
 });
 
 describeInLab("an address without a lease and a guard", () => {
   let lab: Lab;
 
   beforeAll(async () => {
-    lab = await openStarted({
-      implementation: "systole",
-      files: { master: [bothOff], cluster1: [bothOff] },
-    });
+    lab = await openStarted({ files: [bothOff] });
   });
 
   it.skipIf(!kernelHasTags())("stays after kill -9 until `systole reap`", async () => {
@@ -170,9 +164,7 @@ describeInLab("an address without a lease and a guard", () => {
     expect(await settledOn(lab, "master")).toBe("master");
   });
 
-  afterAll(async () => {
-    await closeLab(lab);
-  });
+  afterAll(() => lab?.close());
 });
 
 /** The kernel marks addresses with their owner since Linux 5.18. */

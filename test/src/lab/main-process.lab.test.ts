@@ -1,10 +1,11 @@
 // The end of a service's main process is noticed without a monitor, whichever process that is by now.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { CLUSTER_ADDRESS } from "./cluster-files.js";
-import { haproxyFile, startBackEnd } from "./haproxy.js";
-import { type HostProcess, sendSignal } from "./host.js";
-import { closeLab, describeInLab, joined, PATIENCE_MS, settledOn, systole } from "./in-lab.js";
-import { Lab } from "./lab.js";
+import { CLUSTER_ADDRESS } from "../lab-kit/cluster-files.js";
+import { haproxyFile, startBackEnd } from "../lab-kit/haproxy.js";
+import { type HostProcess, sendSignal } from "../lab-kit/host.js";
+import { describeInLab, joined, PATIENCE_MS, settledOn } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { openPair } from "../lab-kit/pair.js";
 
 const PATIENTLY = { timeout: PATIENCE_MS, interval: 50 };
 const RARELY = { path: "/etc/ha.d/systole.yaml", text: "defaults: { monitor: { every: 1h } }\n" };
@@ -35,13 +36,12 @@ for (const service of ["nginx", "haproxy"] as const)
       for (const pid of pids()) sendSignal(pid, "SIGKILL");
       await expect.poll(() => count("resource.recovered"), PATIENTLY).toBeGreaterThan(before);
       await settledOn(lab, "master");
-      await systole(lab, "master", "cleanup");
+      await lab.systole("master", "cleanup");
       return count("resource.recovered") === before + 1;
     }
 
     beforeAll(async () => {
-      lab = await Lab.open({
-        implementation: "systole",
+      lab = await openPair({
         variant: {
           resources: `${CLUSTER_ADDRESS}/24/eth0:0 ${service}`,
           deadtimeSeconds: 5,
@@ -49,11 +49,11 @@ for (const service of ["nginx", "haproxy"] as const)
         },
         files: { master: [RARELY, haproxyFile("master")], cluster1: [RARELY, haproxyFile("cluster1")] },
       });
-      if (service === "haproxy") await startBackEnd(lab.clientHost);
-      await Promise.all(lab.allNodes().map((node) => node.start()));
+      if (service === "haproxy") await startBackEnd(lab.client);
+      await Promise.all(lab.nodes.map((node) => node.start()));
       await settledOn(lab, "master");
     });
-    afterAll(() => closeLab(lab));
+    afterAll(() => lab?.close());
 
     it("is watched after a start, and after a restart", async () => {
       expect(await isRestartedAfterKill()).toBe(true);
@@ -70,14 +70,14 @@ for (const service of ["nginx", "haproxy"] as const)
     });
 
     it("is watched by the next daemon", async () => {
-      await systole(lab, "master", "restart-daemon");
+      await lab.systole("master", "restart-daemon");
       await joined(lab, "master");
       expect(await isRestartedAfterKill()).toBe(true);
     });
 
     it("may end by a restart that an operator asks for", async () => {
       const failures = count("resource.failed");
-      await systole(lab, "master", "restart", service);
+      await lab.systole("master", "restart", service);
       await settledOn(lab, "master");
       expect(count("resource.failed")).toBe(failures);
       expect(await isRestartedAfterKill()).toBe(true);

@@ -1,9 +1,9 @@
 // Two real daemons with a thousand addresses. The work for them must cost no sign of life, no lease and no connection.
 import { expect, it, onTestFinished } from "vitest";
-import { sendSignal } from "./host.js";
-import { describeInLab } from "./in-lab.js";
-import { ManyAddresses, type ManyAddressesOptions } from "./many-addresses.js";
-import { pause, waitFor } from "./wait.js";
+import { sendSignal } from "../lab-kit/host.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { ManyAddresses, type ManyAddressesOptions } from "../lab-kit/many-addresses.js";
+import { pause, waitFor } from "../lab-kit/wait.js";
 
 const TROUBLE =
   /address\.(?:lapsed|forfeited|put-back|given-up|keep-failed|not-handed-over|rules-(?:lost|unprotected)|contested)|guard\.(?:removed|stands-still)|events-lost|node\.changed .* to=dead/gu;
@@ -13,7 +13,7 @@ async function started(options: Omit<ManyAddressesOptions, "implementation">): P
   const lab = await ManyAddresses.open({ implementation: "systole", ...options });
   onTestFinished(async () => {
     lab.node("alpha").thaw();
-    expect(await lab.hosts.close()).toEqual([]);
+    await lab.hosts.close();
   });
   await lab.start();
   return lab;
@@ -40,10 +40,10 @@ describeInLab("a thousand addresses", () => {
           await lab.node(name).host.must(["nft", "flush", "ruleset"]);
         await waitFor(
           "both to restore their rules",
-          () => lab.logs(Infinity).match(/rules-restored/gu)?.length === 2,
+          () => lab.hosts.logs(Infinity).match(/rules-restored/gu)?.length === 2,
           {
             timeoutMs: 30_000,
-            describe: () => lab.logs(),
+            describe: () => lab.hosts.logs(),
           },
         );
         await pause(1000);
@@ -52,8 +52,8 @@ describeInLab("a thousand addresses", () => {
       await lab.untilHolds("alpha", 0);
       await expect.poll(() => rules("alpha"), { timeout: 30_000 }).toBe("");
       expect(await lab.held("bravo")).toBe(1000);
-      expect(lab.logs(Infinity).match(TROUBLE)).toBeNull();
-      expect(lab.logs(Infinity).match(/ address\.\S+/gu)?.length).toBeLessThan(200);
+      expect(lab.hosts.logs(Infinity).match(TROUBLE)).toBeNull();
+      expect(lab.hosts.logs(Infinity).match(/ address\.\S+/gu)?.length).toBeLessThan(200);
     },
   );
 
@@ -62,18 +62,18 @@ describeInLab("a thousand addresses", () => {
     const lab = await started({ ...MIXED, deadMs: 10_000 });
     const traffic = await lab.trafficDuring(async () => {
       await lab.move();
-      await lab.systole("bravo", "restart-daemon");
+      await lab.hosts.systole("bravo", "restart-daemon");
       const tables = (): Promise<string> => lab.node("bravo").host.must(["nft", "list", "tables"]);
       await expect.poll(tables, { timeout: 20_000 }).toContain("_owned");
       await pause(2000);
     });
     expect(traffic).toMatchObject({ lost: 0, cut: 0 });
-    expect(lab.logs(Infinity).match(TROUBLE)).toBeNull();
+    expect(lab.hosts.logs(Infinity).match(TROUBLE)).toBeNull();
   });
 
   it("all answer on the other node after the cable was pulled", SLOW, async () => {
     const lab = await started(MIXED);
-    await lab.hosts.network.pullCable(lab.node("alpha").host);
+    await lab.hosts.inject({ kind: "pull-cable", node: "alpha" });
     await lab.untilAnswers("bravo");
     // Longer than a lease.
     await pause(8000);
@@ -106,7 +106,7 @@ describeInLab("a thousand addresses", () => {
     await lab.node("alpha").host.must(["ip", "-batch", "-"], lines.join(""));
     await lab.untilHolds("alpha", 1000);
     await lab.untilAnswers("alpha");
-    expect(lab.logs(Infinity)).not.toMatch(/to=dead|given-up|forfeited/u);
+    expect(lab.hosts.logs(Infinity)).not.toMatch(/to=dead|given-up|forfeited/u);
   });
 });
 

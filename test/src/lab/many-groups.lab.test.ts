@@ -1,16 +1,11 @@
 // Three real daemons with as many groups as a cluster can have. The work for the groups must not keep a node from hearing its peers.
 import { expect, it, onTestFinished } from "vitest";
-import { describeInLab } from "./in-lab.js";
-import { openManyGroups, runningOn } from "./many-groups.js";
-import { LAUNCHER } from "./programs.js";
-import { waitFor } from "./wait.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { THREE } from "../lab-kit/machine-files.js";
+import { openManyGroups, runningOn } from "../lab-kit/many-groups.js";
+import { waitFor } from "../lab-kit/wait.js";
 
 const GROUPS = 1000;
-const NODES = new Map([
-  ["alpha", "10.10.180.221"],
-  ["bravo", "10.10.180.222"],
-  ["charlie", "10.10.180.223"],
-]);
 const PATIENCE_MS = 300_000;
 
 describeInLab("1000 groups with rules of placement", () => {
@@ -18,8 +13,8 @@ describeInLab("1000 groups with rules of placement", () => {
     "all start, and the survivors stop none at a reload or when the coordinator is lost",
     { timeout: 2 * PATIENCE_MS },
     async () => {
-      const lab = await openManyGroups(NODES, GROUPS, "policy: placement\n");
-      onTestFinished(async () => expect(await lab.close()).toEqual([]));
+      const lab = await openManyGroups(THREE, GROUPS, "policy: placement\n");
+      onTestFinished(() => lab.close());
       const allRunOn = (names: readonly string[]) =>
         waitFor(
           `all groups to run on ${names.join(", ")}`,
@@ -29,9 +24,9 @@ describeInLab("1000 groups with rules of placement", () => {
       const survivors = ["bravo", "charlie"];
 
       await lab.start();
-      await allRunOn([...NODES.keys()]);
-      for (const { host } of lab.nodes.values()) await host.must([process.execPath, LAUNCHER, "reload"]);
-      await lab.node("alpha").losePower(NODES.get("alpha") ?? "");
+      await allRunOn(THREE);
+      for (const name of THREE) await lab.systole(name, "reload");
+      await lab.inject({ kind: "power-off", node: "alpha" });
       await allRunOn(survivors);
 
       for (const name of survivors) {

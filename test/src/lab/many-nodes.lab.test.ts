@@ -1,19 +1,18 @@
 // Twenty real daemons with membership-swim: all learn which node is dead, which stands still and which is cut off, and the group of a dead
 // node moves.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { describeInLab } from "./in-lab.js";
-import { ManyNodes } from "./many-nodes.js";
-import { waitFor } from "./wait.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { Lab } from "../lab-kit/lab.js";
+import { memberLines, yamlFiles } from "../lab-kit/machine-files.js";
+import { waitFor } from "../lab-kit/wait.js";
 
 const NODES = 20;
 const NAMES = Array.from({ length: NODES }, (_, index) => `node${String(index + 1).padStart(2, "0")}`);
-const ADDRESSES = new Map(NAMES.map((name, index) => [name, `10.10.180.${String(101 + index)}`]));
+const ADDRESSES = Object.fromEntries(NAMES.map((name, index) => [name, `10.10.180.${String(101 + index)}`]));
 const ADDRESS = "10.10.180.220/24";
 const SYSTOLE_YAML = `cluster: many
 timings: { keepalive: 1s, warntime: 4s, deadtime: 8s, initdead: 120s }
-nodes:
-${NAMES.map((name) => `  ${name}: { address: ${ADDRESSES.get(name) ?? ""} }\n`).join("")}media: [{ unicast: { interface: eth0 } }]
-authentication: { method: sha1, key: { file: cluster.key } }
+${memberLines(ADDRESSES)}
 plugins: [{ use: membership-swim }, { use: quorum-majority }]
 membership: swim
 quorum: [majority]
@@ -25,7 +24,7 @@ const PATIENCE_MS = 60_000;
 const START_MS = 400_000;
 
 describeInLab("twenty nodes with membership-swim", () => {
-  let lab: ManyNodes;
+  let lab: Lab;
   let holder = "";
   let killed = "";
 
@@ -67,7 +66,7 @@ describeInLab("twenty nodes with membership-swim", () => {
   const without = (...gone: readonly string[]) => NAMES.filter((name) => !gone.includes(name));
 
   beforeAll(async () => {
-    lab = await ManyNodes.open(ADDRESSES, SYSTOLE_YAML);
+    lab = await Lab.withFiles({ nodes: ADDRESSES, files: yamlFiles(SYSTOLE_YAML) });
     await lab.start();
   }, START_MS);
 
@@ -96,16 +95,14 @@ describeInLab("twenty nodes with membership-swim", () => {
 
   it("learn that a node is cut off; it stops its group, and another node serves it", async () => {
     const cut = holder;
-    await lab.network.cutBeyondSwitch(lab.node(cut).host);
+    await lab.inject({ kind: "isolate", node: cut });
     await allSee(without(killed, cut), [killed, cut]);
     holder = await ownerFor(untouchedNode(), cut);
     expect(await hasAddress(holder)).toBe(true);
     expect(await hasAddress(cut)).toBe(false);
-    await lab.network.mendBeyondSwitch(lab.node(cut).host);
+    await lab.inject({ kind: "mend" });
     await allSee(without(killed), [killed]);
   });
 
-  afterAll(async () => {
-    expect((await lab?.close()) ?? []).toEqual([]);
-  }, PATIENCE_MS);
+  afterAll(() => lab?.close(), PATIENCE_MS);
 });

@@ -3,14 +3,15 @@
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { GATEWAY, NODE_NAMES, nodeFiles, type NodeName } from "./cluster-files.js";
-import { closeLab, describeInLab, joined, PATIENCE_MS, runNamedAct, settledOn, statusOf } from "./in-lab.js";
-import { HAS_BROKER, LabBroker } from "./lab-broker.js";
-import { Lab } from "./lab.js";
-import { bothSee } from "./mixed-pair.js";
-import { monotonicMs, pause, waitFor } from "./wait.js";
+import { GATEWAY, NODE_NAMES, nodeFiles, type NodeName } from "../lab-kit/cluster-files.js";
+import { describeInLab, joined, PATIENCE_MS, runNamedAct, settledOn, statusOf } from "../lab-kit/in-lab.js";
+import { HAS_BROKER, LabBroker } from "../lab-kit/lab-broker.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { bothSee } from "../lab-kit/mixed-pair.js";
+import { openPair } from "../lab-kit/pair.js";
+import { monotonicMs, pause, waitFor } from "../lab-kit/wait.js";
 
-const STRANGER = fileURLToPath(new URL("../../dist/lab/broker-stranger.js", import.meta.url));
+const STRANGER = fileURLToPath(new URL("../../dist/lab-kit/broker-stranger.js", import.meta.url));
 const BROKER = `mqtt:${GATEWAY}`;
 const DEAD_MS = 1000;
 
@@ -27,10 +28,7 @@ describe.skipIf(!HAS_BROKER)("with mosquitto", () => {
 
     beforeAll(async () => {
       const files = (node: NodeName) => [{ path: "/etc/ha.d/ha.cf", text: haCf(node) }];
-      lab = await Lab.open({
-        implementation: "systole",
-        files: { master: files("master"), cluster1: files("cluster1") },
-      });
+      lab = await openPair({ files: { master: files("master"), cluster1: files("cluster1") } });
       broker = new LabBroker(lab.gateway, lab.directory);
       await broker.start();
       expect((await runNamedAct(lab, "cold-start")).reason).toBeUndefined();
@@ -114,7 +112,7 @@ describe.skipIf(!HAS_BROKER)("with mosquitto", () => {
     });
 
     it("move nothing when the network between them fails, even while a stranger publishes forged messages", async () => {
-      await lab.separateNodes();
+      await lab.inject({ kind: "cut", left: "master", right: "cluster1" });
       await bothLogged("eth0", "dead");
       const topics = NODE_NAMES.map((node) => `systole/lab/${node}`);
       const stranger = lab.gateway.spawn(
@@ -131,20 +129,20 @@ describe.skipIf(!HAS_BROKER)("with mosquitto", () => {
       expect(Object.values(refused).reduce((sum, count) => sum + count, 0)).toBeGreaterThan(10);
       await both(BROKER, "up");
       expect(problems()).toEqual([]);
-      await lab.rejoinNodes();
+      await lab.inject({ kind: "mend" });
       // By status: the stranger's messages have used up the log's rate limit.
       await both("eth0", "up");
       expect(problems()).toEqual([]);
     });
 
     it("move the group when both media fail", async () => {
-      await lab.cutBeyondSwitch("master");
+      await lab.inject({ kind: "isolate", node: "master" });
       expect(await settledOn(lab, "cluster1")).toBe("cluster1");
-      await lab.mendBeyondSwitch("master");
+      await lab.inject({ kind: "mend" });
       for (const node of NODE_NAMES) await joined(lab, node);
       expect(lab.holders.now()).toEqual(["cluster1"]);
     });
 
-    afterAll(() => closeLab(lab));
+    afterAll(() => lab?.close());
   });
 });

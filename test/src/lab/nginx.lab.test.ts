@@ -1,19 +1,17 @@
 // The nginx agent in a cluster: a warm standby takes over without starting nginx, and a planned move does not interrupt downloads.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { CLUSTER_ADDRESS, NODE_NAMES, nginxConf, type NodeName } from "./cluster-files.js";
+import { CLUSTER_ADDRESS, NODE_NAMES, nginxConf, type NodeName } from "../lab-kit/cluster-files.js";
 import {
-  closeLab,
   describeInLab,
   joined,
   openStarted,
   PATIENCE_MS,
   runNamedAct,
   settledOn,
-  systole,
-} from "./in-lab.js";
-import type { Lab } from "./lab.js";
-import { LAUNCHER } from "./programs.js";
-import { monotonicMs, waitFor } from "./wait.js";
+} from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
+import { monotonicMs, waitFor } from "../lab-kit/wait.js";
 
 const BYTES = 200_000;
 /** At the rate below: about ten times as long as a move, and shorter than the drain. */
@@ -30,15 +28,11 @@ describeInLab("nginx with warm, check and drain", () => {
       { path: "/etc/nginx/nginx.conf", text: nginxConf().replace("listen 80;", `listen 80; ${SLOW}`) },
       { path: "/var/www/html/slow", text: "x".repeat(BYTES) },
     ];
-    lab = await openStarted({
-      implementation: "systole",
-      variant: { resources: `${CLUSTER_ADDRESS}/24/eth0:0 ${NGINX}` },
-      files: { master: files, cluster1: files },
-    });
+    lab = await openStarted({ variant: { resources: `${CLUSTER_ADDRESS}/24/eth0:0 ${NGINX}` }, files });
   });
 
   it("`systole check` accepts its parameters in haresources", async () => {
-    for (const name of NODE_NAMES) expect(await systole(lab, name, "check")).toContain("native:nginx");
+    for (const name of NODE_NAMES) expect(await lab.systole(name, "check")).toContain("native:nginx");
   });
 
   it("keeps running when a restart finds an invalid configuration", async () => {
@@ -71,12 +65,12 @@ describeInLab("nginx with warm, check and drain", () => {
   it("finishes a download during a planned move, and other users do not wait for it", async () => {
     const startMs = monotonicMs();
     const url = `http://${CLUSTER_ADDRESS}/slow`;
-    const loading = lab.clientHost.run(
+    const loading = lab.client.run(
       ["curl", "-sS", "-o", "/dev/null", "-w", "%{size_download}", url],
       "",
       60_000,
     );
-    await systole(lab, "master", "standby");
+    await lab.systole("master", "standby");
     expect(await settledOn(lab, "cluster1")).toBe("cluster1");
     expect(await loading).toMatchObject({ code: 0, stdout: String(BYTES) });
     const endMs = monotonicMs();
@@ -84,7 +78,5 @@ describeInLab("nginx with warm, check and drain", () => {
     expect(lab.answers.longestGap(startMs, endMs)).toBeLessThan(DOWNLOAD_MS / 2);
   });
 
-  afterAll(async () => {
-    await closeLab(lab);
-  });
+  afterAll(() => lab?.close());
 });

@@ -4,12 +4,12 @@ import { NodeProcesses } from "@systole/core/node";
 import type { Processes, ProcessRequest, ProcessResult } from "@systole/core/ports";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { composeAgents } from "../agents/composed-agents.js";
-import { Host } from "./host.js";
-import { describeInLab } from "./in-lab.js";
-import { LAUNCHER } from "./programs.js";
-import { labAbility } from "./requirements.js";
-import { OWN_TMP } from "./systemd-host.js";
-import { LabError } from "./wait.js";
+import { Host } from "../lab-kit/host.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
+import { labAbility } from "../lab-kit/requirements.js";
+import { OWN_TMP } from "../lab-kit/systemd-host.js";
+import { LabError } from "../lab-kit/wait.js";
 
 const REHEARSAL_TIMEOUT_MS = 110_000;
 const PACKAGE = "/usr/lib/ocf/resource.d/heartbeat";
@@ -39,7 +39,7 @@ interface Verdict {
 describeInLab("an agent of the package resource-agents", () => {
   let host: Host;
   beforeAll(async () => void (host = await openHost()));
-  afterAll(async () => expect(await host.close()).toEqual([]));
+  afterAll(() => host.close());
 
   const write = (path: string, text: string): Promise<string> =>
     host.must(["sh", "-c", `mkdir -p "$(dirname ${path})" && cat > ${path}`], text);
@@ -122,7 +122,7 @@ class ProcessesIn implements Processes {
 describeInLab("every agent of the package resource-agents", () => {
   let host: Host;
   beforeAll(async () => void (host = await openHost()));
-  afterAll(async () => expect(await host.close()).toEqual([]));
+  afterAll(() => host.close());
 
   it("validates a resource without parameters in time", { timeout: 600_000 }, async () => {
     const { agent, catalogue } = await composeAgents({ processes: new ProcessesIn(host) });

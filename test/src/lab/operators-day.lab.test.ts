@@ -1,24 +1,16 @@
 // Everyday work of operators on three real daemons and a fourth that joins and leaves: groups, keys, nodes, restarts, a broken nginx. After
 // each step all nodes agree, and users have lost no more than planned moves cost.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Attempt } from "./answer-log.js";
-import { describeInLab } from "./in-lab.js";
-import { PlacementLab, placesOf } from "./placement-lab.js";
+import type { Attempt } from "../lab-kit/answer-log.js";
+import { placesOf } from "../lab-kit/daemon-status.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { Lab } from "../lab-kit/lab.js";
+import { THREE, memberLines, WEB, yamlFiles, YAML_FILE } from "../lab-kit/machine-files.js";
 
-const NODES = {
-  alpha: "10.10.180.11",
-  bravo: "10.10.180.12",
-  charlie: "10.10.180.13",
-  delta: "10.10.180.14",
-};
-type Name = keyof typeof NODES;
-const THREE = ["alpha", "bravo", "charlie"] as const;
 const FOUR = [...THREE, "delta"] as const;
-const WEB = "10.10.180.20";
 const PATIENCE_MS = 60_000;
 /** Of the preset `vm`. */
 const DEADTIME_MS = 5000;
-const FILE = "/etc/ha.d/systole.yaml";
 
 const OLD_KEY = "authentication: { method: sha1, key: { file: cluster.key } }";
 const BOTH_KEYS = (sign: number): string => `authentication:
@@ -33,45 +25,29 @@ const NEW_KEY = `authentication:
 const SYSTOLE_YAML = `cluster: shop
 preset: vm
 policy: placement
-nodes:
-${THREE.map((name) => `  ${name}: { address: ${NODES[name]} }`).join("\n")}
-media: [{ unicast: { interface: eth0 } }]
-${OLD_KEY}
+${memberLines(THREE)}
 plugins: [{ use: quorum-majority }]
 quorum: [majority]
 isolation: release
 groups:
   web: { resources: [${WEB}/24/eth0, nginx], prefer: [alpha], failback: auto }
 `;
-const NGINX = `user root;
-worker_processes 1;
-pid /run/nginx.pid;
-error_log /var/log/nginx/error.log;
-events { worker_connections 1024; }
-http { access_log off; server { listen 80; return 200 "this is $hostname!"; } }
-`;
 
 describeInLab("everyday work of operators", () => {
-  let lab: PlacementLab<Name>;
+  let lab: Lab;
   let attempts: readonly Attempt[];
 
   beforeAll(async () => {
-    const files = [
-      { path: FILE, text: SYSTOLE_YAML },
-      { path: "/etc/ha.d/cluster.key", text: "the-first-key-of-this-test\n", mode: 0o600 },
-      { path: "/etc/nginx/nginx.conf", text: NGINX },
-    ];
-    lab = await PlacementLab.open({ nodes: NODES, files, held: [WEB] });
-    await Promise.all(THREE.map((name) => lab.node(name).start()));
+    const files = yamlFiles(SYSTOLE_YAML);
+    lab = await Lab.withFiles({ nodes: FOUR, files });
+    await lab.start(THREE);
     await settled("web alpha", THREE);
     attempts = lab.askAlways(WEB);
   });
-  afterAll(async () => {
-    await lab.close();
-  });
+  afterAll(() => lab.close());
 
   /** Waits until every node sees all nodes active and the groups on the expected nodes. */
-  async function settled(expected: string, names: readonly Name[]): Promise<void> {
+  async function settled(expected: string, names: readonly string[]): Promise<void> {
     await lab.settled(expected, names, (status) => {
       const states = status.nodes.map(({ name, state }) => `${name} ${state}`);
       const areThere = states.length === names.length && states.every((state) => state.endsWith(" active"));
@@ -94,16 +70,16 @@ describeInLab("everyday work of operators", () => {
     return longest;
   }
 
-  async function systole(name: Name, ...args: readonly string[]): Promise<string> {
+  async function systole(name: string, ...args: readonly string[]): Promise<string> {
     const { code, stdout, stderr } = await lab.run(name, ...args);
     expect([code, stderr], `systole ${args.join(" ")} on ${name}`).toEqual([0, ""]);
     return stdout;
   }
 
-  const edit = (name: Name, from: string, to: string): void => {
-    const text = lab.node(name).read(FILE);
+  const edit = (name: string, from: string, to: string): void => {
+    const text = lab.node(name).read(YAML_FILE);
     expect(text).toContain(from);
-    lab.node(name).write([{ path: FILE, text: text.replace(from, to) }]);
+    lab.node(name).write([{ path: YAML_FILE, text: text.replace(from, to) }]);
   };
 
   it("`systole apply` adds a group", async () => {
@@ -115,7 +91,7 @@ describeInLab("everyday work of operators", () => {
     );
     expect(await systole("bravo", "apply")).toContain("page added");
     await settled("page bravo, web alpha", THREE);
-    for (const name of THREE) expect(lab.node(name).read(FILE)).toContain("page:");
+    for (const name of THREE) expect(lab.node(name).read(YAML_FILE)).toContain("page:");
     expect(longestGapSince(from)).toBeLessThan(1000);
   });
 
@@ -137,13 +113,13 @@ describeInLab("everyday work of operators", () => {
     expect(await lab.node("charlie").stop()).toBe(0);
     await lab.node("charlie").start();
     await settled("page bravo, web alpha", THREE);
-    expect(lab.node("charlie").read(FILE)).toContain(NEW_KEY);
+    expect(lab.node("charlie").read(YAML_FILE)).toContain(NEW_KEY);
     expect(longestGapSince(from)).toBeLessThan(1000);
   });
 
   it("`systole node add` adds a fourth node", async () => {
     const from = attempts.length;
-    expect(await systole("alpha", "node", "add", `delta=${NODES.delta}`)).toContain("copy ");
+    expect(await systole("alpha", "node", "add", `delta=${lab.node("delta").address}`)).toContain("copy ");
     for (const name of ["systole.yaml", "second.key"])
       lab
         .node("delta")
@@ -182,19 +158,19 @@ describeInLab("everyday work of operators", () => {
     await systole("bravo", "node", "delete", "delta");
     await settled("page bravo, web alpha", THREE);
     expect(lab.node("delta").daemonProcesses()).toEqual([]);
-    for (const name of THREE) expect(lab.node(name).read(FILE)).not.toContain("delta");
+    for (const name of THREE) expect(lab.node(name).read(YAML_FILE)).not.toContain("delta");
     expect(longestGapSince(from)).toBeLessThan(1000);
   });
 
   it("a node added to every file by hand joins when the daemons have restarted", async () => {
-    const last = `  charlie: { address: ${NODES.charlie} }\n`;
+    const last = `  charlie: { address: ${lab.node("charlie").address} }\n`;
     for (const name of THREE) {
-      edit(name, last, `${last}  delta: { address: ${NODES.delta} }\n`);
+      edit(name, last, `${last}  delta: { address: ${lab.node("delta").address} }\n`);
       expect(await lab.node(name).stop()).toBe(0);
       await lab.node(name).start();
-      await expect.poll(() => lab.statusOn(name), { timeout: PATIENCE_MS }).toMatchObject({ stable: true });
+      await expect.poll(() => lab.status(name), { timeout: PATIENCE_MS }).toMatchObject({ stable: true });
     }
-    lab.node("delta").write([{ path: FILE, text: lab.node("alpha").read(FILE) }]);
+    lab.node("delta").write([{ path: YAML_FILE, text: lab.node("alpha").read(YAML_FILE) }]);
     await lab.node("delta").start();
     await settled("page bravo, web alpha", FOUR);
   }, 300_000);

@@ -1,10 +1,10 @@
 // The page of `systole web` in Chromium, used as an operator would while a real cluster fails behind it. The tests of a cluster build on each other.
 import type { Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
-import { describeInLab } from "./in-lab.js";
-import { openNight } from "./night.js";
-import { openPageLab, type PageLab } from "./page-lab.js";
-import { LAUNCHER } from "./programs.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { openNight } from "../lab-kit/night.js";
+import { openPageLab, type PageLab } from "../lab-kit/page-lab.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
 
 const BROKEN = "/etc/ha.d/store.broken";
 const PATIENTLY = { timeout: 60_000, interval: 250 };
@@ -86,8 +86,7 @@ describeInLab("the page", () => {
   it("does not carry out an action whose plan has changed", async () => {
     await row("charlie").getByText("Ban").click();
     expect(await planSteps()).toContain("start db on bravo");
-    for (const node of ["alpha", "bravo"])
-      await lab.cluster.node("bravo").host.must([process.execPath, LAUNCHER, "ban", "db", node]);
+    for (const node of ["alpha", "bravo"]) await lab.cluster.systole("bravo", "ban", "db", node);
     await button("Ban db from charlie").click();
     await textOf(page.getByRole("dialog")).toMatch(
       /Afterwards no node serves web, db[^]*the plan has changed/,
@@ -108,13 +107,12 @@ describeInLab("the page", () => {
 
   it("says what broke, as plain text, and offers the remedy", async () => {
     await follow("Now");
-    for (const node of lab.cluster.nodes.values())
-      node.write([{ path: BROKEN, text: "<b>disk</b> is full\n" }]);
+    for (const node of lab.cluster.nodes) node.write([{ path: BROKEN, text: "<b>disk</b> is full\n" }]);
     await textOf(page.locator("h1")).toContain("2 of 3 groups are not served");
     await textOf(region("Problems")).toMatch(/<b>disk<\/b> is full[^]*systole cleanup db/);
     await textOf(group("db")).toMatch(/^db\s+not served/);
     await page.getByText("Clear failures …").first().click();
-    for (const node of lab.cluster.nodes.values()) node.remove(BROKEN);
+    for (const node of lab.cluster.nodes) node.remove(BROKEN);
     await confirm("Clear failures of db");
     await expect.poll(() => page.title(), PATIENTLY).toBe("✔ shop – Systole");
   });
@@ -124,7 +122,7 @@ describeInLab("the page", () => {
     await button("Simulate").click();
     await textOf(region("What happens")).toMatch(/web\s+alpha\s+charlie\s+[\d.]+ s/);
     await follow("Now");
-    await lab.cluster.node("alpha").losePower("10.10.180.20");
+    await lab.cluster.inject({ kind: "power-off", node: "alpha" });
     await textOf(group("web")).toMatch(/^web\s+charlie/);
     await textOf(region("Problems")).toMatch(/alpha is not heard\s+What to do/);
     expect(await ownerOf("web")).toBe("charlie");
@@ -181,7 +179,7 @@ describeInLab("the page on a wall, after a night", () => {
   const marks = async () => JSON.parse(await night.systole("history", "--json", "web")).marks;
 
   it("shows a node as late before it is dead", async () => {
-    await night.cluster.network.cutBeyondSwitch(night.cluster.node("alpha").host);
+    await night.cluster.inject({ kind: "isolate", node: "alpha" });
     await expect.poll(() => page.locator("h1").innerText(), PATIENTLY).toContain("alpha is late");
   });
 
@@ -209,10 +207,10 @@ describeInLab("the page on a wall, after a night", () => {
     const told = ({ kind, text }: { kind: string; text: string }) =>
       `${kind}: ${text.split(":")[0]?.split(";")[0]}`;
     const before = (await marks()).map(told);
-    await night.cluster.network.mendBeyondSwitch(night.cluster.node("alpha").host);
+    await night.cluster.inject({ kind: "mend" });
     await follow("Now");
     await textOf(page.locator("h1")).toMatch(/Every group is served$/);
-    for (const node of night.cluster.nodes.values()) {
+    for (const node of night.cluster.nodes) {
       await node.host.must(["rm", "-r", "/var/lib/systole/journal"]);
       await node.host.must([process.execPath, LAUNCHER, "restart-daemon"]);
     }
@@ -256,8 +254,7 @@ describeInLab("the page with 250 groups", () => {
   });
 
   it("puts a broken group first", async () => {
-    for (const node of lab.cluster.nodes.values())
-      node.write([{ path: "/etc/ha.d/r200.broken", text: "broken\n" }]);
+    for (const node of lab.cluster.nodes) node.write([{ path: "/etc/ha.d/r200.broken", text: "broken\n" }]);
     await textOf(page.locator(".heading").first()).toMatch(/^g200\s+not served/);
     expect(await page.title()).not.toBe("✔ shop – Systole");
   });

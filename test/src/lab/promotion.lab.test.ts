@@ -1,9 +1,10 @@
 // Two real daemons with an agent of Pacemaker's: one copy is promoted and the address is on its node. The second copy is promoted when that
 // node leaves, and a copy that was demoted by hand is promoted again.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { NODE_NAMES, type NodeName } from "./cluster-files.js";
-import { closeLab, describeInLab, PATIENCE_MS } from "./in-lab.js";
-import { Lab } from "./lab.js";
+import { NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
+import { describeInLab, PATIENCE_MS } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { openPair, reachableHolders } from "../lab-kit/pair.js";
 
 const STATE = "/run/stateful";
 const CONFIGURATION = `preset: lan
@@ -27,15 +28,9 @@ describeInLab("a clone that is promoted", () => {
   let lab: Lab;
 
   beforeAll(async () => {
-    const files = [
-      { path: "/etc/ha.d/systole.yaml", text: CONFIGURATION },
-      { path: "/etc/ha.d/cluster.key", text: "a-key-of-this-test\n", mode: 0o600 },
-    ];
-    lab = await Lab.open({ implementation: "systole", files: { master: files, cluster1: files } });
-    for (const name of NODE_NAMES)
-      for (const file of ["ha.cf", "authkeys", "haresources"]) lab.node(name).remove(`/etc/ha.d/${file}`);
+    lab = await openPair({ yaml: CONFIGURATION });
   });
-  afterAll(() => closeLab(lab));
+  afterAll(() => lab?.close());
 
   /** The role that the agent has stored on each node, and the nodes that have the address. */
   async function roles(): Promise<Readonly<Record<string, string>>> {
@@ -51,16 +46,16 @@ describeInLab("a clone that is promoted", () => {
   const other = (name: NodeName): NodeName => (name === "master" ? "cluster1" : "master");
 
   it("is promoted on one node, with the address, and on the second node when the first one leaves", async () => {
-    await Promise.all(NODE_NAMES.map((name) => lab.node(name).start()));
+    await lab.start();
     await expect.poll(() => lab.holders.now().length, { timeout: PATIENCE_MS }).toBe(1);
-    const [first = "master"] = lab.reachableHolders();
+    const [first = "master"] = reachableHolders(lab);
     await untilRoles({ [first]: "Promoted", [other(first)]: "Unpromoted", address: first });
     expect(await lab.node(first).stop()).toBe(0);
     await untilRoles({ [first]: "stopped", [other(first)]: "Promoted", address: other(first) });
   });
 
   it("is promoted again after it was demoted by hand", async () => {
-    const [leader = "master"] = lab.reachableHolders();
+    const [leader = "master"] = reachableHolders(lab);
     await lab.node(leader).host.must(["sh", "-c", `echo Unpromoted > ${STATE}`]);
     await untilRoles({ [leader]: "Promoted", [other(leader)]: "stopped", address: leader });
     expect(lab.node(leader).read("/var/log/ha-log")).toContain("resource.role-changed");

@@ -4,12 +4,13 @@ import type { ChildProcess } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { GATEWAY, NODE_NAMES, nodeFiles, type NodeName, type Variant } from "./cluster-files.js";
-import { childrenOf } from "./host.js";
-import { closeLab, describeInLab, PATIENCE_MS, statusOf } from "./in-lab.js";
-import { Lab } from "./lab.js";
-import { LAUNCHER } from "./programs.js";
-import { pause, waitFor } from "./wait.js";
+import { GATEWAY, NODE_NAMES, nodeFiles, type NodeName, type Variant } from "../lab-kit/cluster-files.js";
+import { childrenOf } from "../lab-kit/host.js";
+import { describeInLab, PATIENCE_MS, statusOf } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { openPair } from "../lab-kit/pair.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
+import { pause, waitFor } from "../lab-kit/wait.js";
 
 /** Lost nodes no longer count; when two nodes count, the one with the lowest name may serve alone. */
 const MAJORITY =
@@ -36,11 +37,7 @@ async function open(systoleYaml: string, moreNodes: string): Promise<void> {
     { path: "/etc/ha.d/ha.cf", text: `${nodeFiles(name, VARIANT).haCf}${moreNodes}` },
     { path: "/etc/ha.d/systole.yaml", text: systoleYaml },
   ];
-  lab = await Lab.open({
-    implementation: "systole",
-    variant: VARIANT,
-    files: { master: files("master"), cluster1: files("cluster1") },
-  });
+  lab = await openPair({ variant: VARIANT, files: { master: files("master"), cluster1: files("cluster1") } });
   if (moreNodes !== "") startThird(systoleYaml, moreNodes);
   for (const name of NODE_NAMES) await lab.node(name).start();
   const all = moreNodes === "" ? 2 : 3;
@@ -69,7 +66,7 @@ function until(what: string, condition: () => boolean | Promise<boolean>): Promi
 }
 
 async function seesAll(name: NodeName, count: number): Promise<boolean> {
-  const { stdout, code } = await lab.node(name).host.run([process.execPath, LAUNCHER, "status", "--json"]);
+  const { stdout, code } = await lab.run(name, "status", "--json");
   if (code !== 0) return false;
   const { nodes, stable } = JSON.parse(stdout) as { nodes: readonly { state: string }[]; stable: boolean };
   return stable && nodes.filter(({ state }) => state === "active").length === count;
@@ -99,18 +96,18 @@ describeInLab("a quorum", () => {
   it("majority: a node that is cut off stops its groups and another takes over; with lastManStanding a single node may serve", async () => {
     await open(MAJORITY, `node ${THIRD}\n`);
     await until("three nodes to count", async () => (await countingOn("cluster1")) === 3);
-    await lab.cutBeyondSwitch("master");
+    await lab.inject({ kind: "isolate", node: "master" });
     await until("cluster1 to have the address", () => holders() === "cluster1");
     expect(seen).toEqual(["no node", "cluster1"]);
     expect(await ruleOn("master")).toBe("denied");
     expect(await ruleOn("cluster1")).toBe("in-part");
-    await lab.mendBeyondSwitch("master");
+    await lab.inject({ kind: "mend" });
     await until("master to see three nodes", () => seesAll("master", 3));
     await pause(1000); // Deadtime.
     expect(seen).toEqual(["no node", "cluster1"]);
     for (const inner of childrenOf(third?.pid ?? -1)) process.kill(inner.pid, "SIGKILL");
     await until("two nodes to count", async () => (await countingOn("cluster1")) === 2);
-    await lab.cutBeyondSwitch("master");
+    await lab.inject({ kind: "isolate", node: "master" });
     await until("master to be denied", async () => (await ruleOn("master")) === "denied");
     await until("cluster1 to be granted", async () => (await ruleOn("cluster1")) === "granted");
     expect(seen).toEqual(["no node", "cluster1"]);
@@ -118,7 +115,7 @@ describeInLab("a quorum", () => {
 
   it("ping: the node that does not reach the ping node stops its groups, and its peer takes over", async () => {
     await open(PING, "");
-    await lab.cutBeyondSwitch("master");
+    await lab.inject({ kind: "isolate", node: "master" });
     await until("cluster1 to have the address", () => holders() === "cluster1");
     expect(seen).toEqual(["no node", "cluster1"]);
     expect(await ruleOn("master")).toBe("released");
@@ -128,6 +125,6 @@ describeInLab("a quorum", () => {
   afterEach(async () => {
     endListening();
     third?.kill("SIGTERM");
-    await closeLab(lab);
+    await lab?.close();
   });
 });

@@ -2,20 +2,16 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { expect, it, onTestFinished } from "vitest";
-import { nginxConf } from "./cluster-files.js";
-import { askStatus } from "./daemon-status.js";
-import { describeInLab } from "./in-lab.js";
-import { PlacementLab } from "./placement-lab.js";
-import { LAUNCHER } from "./programs.js";
-import { labAbility } from "./requirements.js";
+import { nginxConf } from "../lab-kit/cluster-files.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { Lab } from "../lab-kit/lab.js";
+import { memberLines, TWO, WEB, yamlFiles } from "../lab-kit/machine-files.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
+import { labAbility } from "../lab-kit/requirements.js";
 
-const WEB = "10.10.180.20";
-const NODES = { alpha: "10.10.180.11", bravo: "10.10.180.12" } as const;
 const SOON = { timeout: 60_000, interval: 500 };
 const YAML = `timings: { keepalive: 300ms, deadtime: 5s, initdead: 10s }
-nodes: { alpha: { address: ${NODES.alpha} }, bravo: { address: ${NODES.bravo} } }
-media: [{ unicast: { interface: eth0 } }]
-authentication: { method: sha1, key: { file: cluster.key } }
+${memberLines(TWO)}
 groups: { web: { resources: [${WEB}/24/eth0, nginx], prefer: [alpha], failback: auto } }
 alerts: [{ program: /etc/ha.d/tell, on: [problem] }]
 `;
@@ -26,20 +22,18 @@ const FREEZE =
 
 async function started(prepare: string, directives = "") {
   const files = [
-    { path: "/etc/ha.d/systole.yaml", text: YAML },
-    { path: "/etc/ha.d/cluster.key", text: "a-key-of-this-test\n", mode: 0o600 },
+    ...yamlFiles(YAML),
     { path: "/etc/ha.d/tell", text: TELL, mode: 0o755 },
     { path: "/etc/nginx/nginx.conf", text: nginxConf(directives) },
   ];
-  const lab = await PlacementLab.open({ nodes: NODES, files, held: [WEB] });
+  const lab = await Lab.withFiles({ nodes: TWO, files });
   onTestFinished(() => lab.close());
   for (const name of ["alpha", "bravo"] as const) {
     await lab.node(name).host.must(["sh", "-ec", prepare]);
     await lab.node(name).start();
   }
   await lab.settled("web alpha", ["alpha", "bravo"]);
-  const problems = async () =>
-    (await askStatus(lab.node("alpha").host, { peers: true }))?.alerts?.map(({ text }) => text);
+  const problems = async () => (await lab.status("alpha", { peers: true }))?.alerts?.map(({ text }) => text);
   return { lab, problems };
 }
 

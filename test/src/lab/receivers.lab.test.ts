@@ -1,9 +1,10 @@
 // Alerts with real receivers on the loopback interface of a node: Debian's Alertmanager behind a password, and Exim, which relays by SMTP.
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { describeInLab } from "./in-lab.js";
-import { BROKEN, IncidentLab, PATIENCE, RUNNING } from "./incident-lab.js";
-import { hasProgram } from "./requirements.js";
-import { waitFor } from "./wait.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { BROKEN, PATIENCE, RUNNING, openIncidentLab, untilTold } from "../lab-kit/incidents.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { hasProgram } from "../lab-kit/requirements.js";
+import { waitFor } from "../lab-kit/wait.js";
 
 vi.setConfig({ testTimeout: 400_000 });
 
@@ -45,8 +46,8 @@ interface Alert {
   readonly endsAt: string;
 }
 
-let cluster: IncidentLab;
-const alpha = () => cluster.lab.node("alpha");
+let lab: Lab;
+const alpha = () => lab.node("alpha");
 
 async function alertsNamed(name: string): Promise<readonly Alert[]> {
   const text = await alpha().host.must([
@@ -76,9 +77,9 @@ function subjectOf(mail: string | undefined): string {
 }
 
 async function start(): Promise<void> {
-  cluster = await IncidentLab.open({
+  lab = await openIncidentLab({
     names: ["alpha", "bravo"],
-    yaml: "isolation: hold",
+    byHand: "isolation: hold",
     receivers: [
       "{ mail: ops@example.com }",
       "{ mail: log@example.com, on: [resource.start-failed] }",
@@ -106,7 +107,7 @@ async function start(): Promise<void> {
     "--cluster.listen-address=",
   ];
   host.spawn(["prometheus-alertmanager", ...options], "ignore");
-  await cluster.start();
+
   await waitFor(
     "Alertmanager",
     () =>
@@ -124,10 +125,10 @@ const isPossible = hasProgram("exim4") && hasProgram("prometheus-alertmanager") 
 describe.skipIf(!isPossible)("with Exim and Alertmanager", () =>
   describeInLab("alerts", () => {
     beforeAll(start);
-    afterAll(() => cluster.lab.close());
+    afterAll(() => lab.close());
 
     it("systole alerts test reaches each receiver", async () => {
-      expect(await cluster.lab.systole("alpha", "alerts", "test")).not.toContain("failed");
+      expect(await lab.systole("alpha", "alerts", "test")).not.toContain("failed");
       expect(await alertsNamed("SystoleTest")).toHaveLength(1);
       await expect
         .poll(() => subjectOf(mailsTo("ops")[0]))
@@ -148,8 +149,8 @@ describe.skipIf(!isPossible)("with Exim and Alertmanager", () =>
         PATIENCE,
       );
       alpha().remove(BROKEN);
-      await cluster.lab.systole("alpha", "cleanup", "web");
-      await cluster.untilTold(/Resolved/);
+      await lab.systole("alpha", "cleanup", "web");
+      await untilTold(lab, /Resolved/);
       await expect.poll(firing).toBeUndefined();
       await expect.poll(() => mailsTo("ops")).toHaveLength(3);
       const [, opened = "", closed] = mailsTo("ops");
@@ -165,13 +166,13 @@ describe.skipIf(!isPossible)("with Exim and Alertmanager", () =>
     it("a wrong token is refused for good, shows in the status, and appears nowhere", async () => {
       const wrong = Buffer.from("alice:looking-glass").toString("base64");
       alpha().write([{ path: "/etc/ha.d/token", text: `Basic ${wrong}\n`, mode: 0o600 }]);
-      for (const name of cluster.names) cluster.lab.node(name).remove(RUNNING);
-      const status = async (): Promise<string> => (await cluster.lab.run("alpha", "status", "--json")).stdout;
+      for (const name of lab.names) lab.node(name).remove(RUNNING);
+      const status = async (): Promise<string> => (await lab.run("alpha", "status", "--json")).stdout;
       await waitFor("the refusal", async () => (await status()).includes("answered 401"), PATIENCE);
-      const events = await cluster.lab.systole("alpha", "events", "--json");
+      const events = await lab.systole("alpha", "events", "--json");
       expect(events).toContain("it was refused permanently: answered 401");
       expect(events + (await status()) + alpha().logTail(1000)).not.toContain(wrong);
-      await cluster.lab.systole("alpha", "reload");
+      await lab.systole("alpha", "reload");
       expect(await status()).not.toContain("answered 401");
     });
   }),

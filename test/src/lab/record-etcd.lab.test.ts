@@ -1,27 +1,22 @@
 // A real etcd as the only voter: the record lives there.
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { HAS_ETCD } from "@systole/witness/testing";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { CLIENT } from "./cluster-files.js";
-import { sendSignal } from "./host.js";
-import { describeInLab } from "./in-lab.js";
-import { PlacementLab } from "./placement-lab.js";
-import { confirmedFact, PATIENTLY, recordOn, untilConsensus, writeFact } from "./record-commands.js";
-import { labParent } from "./requirements.js";
+import { CLIENT } from "../lab-kit/cluster-files.js";
+import { sendSignal } from "../lab-kit/host.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { Lab } from "../lab-kit/lab.js";
+import { memberLines, TWO, yamlFiles } from "../lab-kit/machine-files.js";
+import { confirmedFact, PATIENTLY, recordOn, untilConsensus, writeFact } from "../lab-kit/record-commands.js";
 
-const NODES = { alpha: "10.10.180.11", bravo: "10.10.180.12" };
-const BOTH = ["alpha", "bravo"] as const;
 const [ADDRESS, SPARE] = ["10.10.180.220", "10.10.180.230"];
 const ETCD = `http://${CLIENT}:2379`;
-const STATE = "/var/lib/systole";
 const LONG = { timeout: 240_000 };
 
 const SYSTOLE_YAML = `policy: placement
 timings: { keepalive: 200ms, deadtime: 3s, initdead: 6s }
-nodes: { alpha: { address: ${NODES.alpha} }, bravo: { address: ${NODES.bravo} } }
-media: [{ unicast: { interface: eth0 } }]
-authentication: { method: sha1, key: { file: cluster.key } }
+${memberLines(TWO)}
 plugins:
   - use: quorum-etcd
     with: { cluster: shop, endpoints: ["${ETCD}"], ttlSeconds: 4, onlyVoter: { secret: { file: /etc/ha.d/record.secret } } }
@@ -32,13 +27,9 @@ groups:
 `;
 const secretFile = (text: string) => ({ path: "/etc/ha.d/record.secret", text, mode: 0o600 });
 const SECRET = secretFile("the secret with which this test encrypts its record\n");
-const FILES = [
-  { path: "/etc/ha.d/systole.yaml", text: SYSTOLE_YAML },
-  { path: "/etc/ha.d/cluster.key", text: "a-key-of-this-test\n", mode: 0o600 },
-  SECRET,
-];
+const FILES = [...yamlFiles(SYSTOLE_YAML), SECRET];
 
-let lab: PlacementLab<keyof typeof NODES>;
+let lab: Lab;
 let data: string;
 
 function startEtcd(): void {
@@ -47,37 +38,33 @@ function startEtcd(): void {
 }
 
 async function restartWithoutState(secret = SECRET): Promise<void> {
-  for (const name of BOTH) await lab.cutPower(name);
-  for (const name of BOTH) {
-    const node = lab.node(name);
-    for (const file of readdirSync(node.outside(STATE))) node.remove(join(STATE, file));
-    node.write([secret]);
-    await lab.restorePower(name);
+  for (const name of TWO) await lab.inject({ kind: "power-off", node: name });
+  for (const name of TWO) {
+    await lab.inject({ kind: "lose-disk", node: name });
+    lab.node(name).write([secret]);
+    await lab.inject({ kind: "start", node: name });
   }
 }
 
 describe.runIf(HAS_ETCD)("with etcd as the only voter", () => {
   describeInLab("the record", () => {
     beforeAll(async () => {
-      data = mkdtempSync(join(labParent(), "systole-etcd-"));
-      lab = await PlacementLab.open({ nodes: NODES, files: FILES, held: [ADDRESS, SPARE] });
+      lab = await Lab.withFiles({ nodes: TWO, files: FILES });
+      data = join(lab.directory, "etcd");
       startEtcd();
-      for (const name of BOTH) await lab.node(name).start();
+      for (const name of TWO) await lab.node(name).start();
     }, LONG.timeout);
-    afterAll(async () => {
-      await lab.close();
-      rmSync(data, { recursive: true });
-    });
+    afterAll(() => lab.close());
 
     it("passes between two nodes that do not meet, and is encrypted", LONG, async () => {
       await untilConsensus(lab, "alpha", ["etcd /systole/quorum/shop"]);
       await lab.systole("bravo", "disable", "spare");
-      await lab.cutPower("bravo");
+      await lab.inject({ kind: "power-off", node: "bravo" });
       await writeFact(lab, "alpha", "only-alpha");
-      await lab.cutPower("alpha");
-      await lab.restorePower("bravo");
+      await lab.inject({ kind: "power-off", node: "alpha" });
+      await lab.inject({ kind: "start", node: "bravo" });
       expect(await confirmedFact(lab, "bravo")).toBe("only-alpha");
-      await lab.restorePower("alpha");
+      await lab.inject({ kind: "start", node: "alpha" });
       expect(await confirmedFact(lab, "alpha")).toBe("only-alpha");
       const stored = readFileSync(join(data, "member/snap/db"));
       expect(["shop/register", "only-alpha"].map((text) => stored.includes(text))).toEqual([true, false]);
@@ -109,9 +96,9 @@ describe.runIf(HAS_ETCD)("with etcd as the only voter", () => {
 
     it("survives the loss of the state of all nodes", LONG, async () => {
       await restartWithoutState();
-      for (const name of BOTH) expect(await confirmedFact(lab, name)).toBe("last");
+      for (const name of TWO) expect(await confirmedFact(lab, name)).toBe("last");
       await expect.poll(() => lab.holdersOf(ADDRESS), PATIENTLY).toHaveLength(1);
-      for (const name of BOTH)
+      for (const name of TWO)
         expect(await lab.systole(name, "events", "--json")).not.toMatch(/resource\.started.*180\.230/);
       await lab.systole("bravo", "enable", "spare");
       expect(lab.holdersOf(SPARE)).toHaveLength(1);

@@ -1,22 +1,20 @@
 // The record of two nodes that `init` and `join` have made: alone they merge their changes, and with a witness they forget none.
 import { readFileSync, rmSync, utimesSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { LabWitness, resultOf } from "./cluster-commands.js";
-import { CLIENT } from "./cluster-files.js";
-import { describeInLab } from "./in-lab.js";
-import { PlacementLab } from "./placement-lab.js";
-import { confirmedFact, PATIENTLY, recordOn, untilConsensus, writeFact } from "./record-commands.js";
+import { type LabWitness, resultOf, startWitness } from "../lab-kit/cluster-commands.js";
+import { GATEWAY } from "../lab-kit/cluster-files.js";
+import { cutsBetween } from "../lab-kit/faults.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { Lab } from "../lab-kit/lab.js";
+import { WEB, TWO, YAML_FILE } from "../lab-kit/machine-files.js";
+import { confirmedFact, PATIENTLY, recordOn, untilConsensus, writeFact } from "../lab-kit/record-commands.js";
 
-const NODES = { alpha: "10.10.180.11", bravo: "10.10.180.12" };
-type Name = keyof typeof NODES;
-const ADDRESS = "10.10.180.220";
-const VOTERS = ["alpha", "bravo", `witness ${CLIENT}:8470`];
-const FILE = "/etc/ha.d/systole.yaml";
+const VOTERS = ["alpha", "bravo", `witness ${GATEWAY}:8470`];
 const SECRET = "a-password-in-the-configuration";
 const LONG = { timeout: 240_000 };
 
 describeInLab("the record of two nodes", () => {
-  let lab: PlacementLab<Name>;
+  let lab: Lab;
   let witness: LabWitness;
 
   async function untilHealthy(): Promise<void> {
@@ -26,40 +24,37 @@ describeInLab("the record of two nodes", () => {
   }
 
   /** The reader is away during the write, and the writer during the read. */
-  async function passThroughWitness(writer: Name, reader: Name, value: string): Promise<string | undefined> {
-    await lab.cutPower(reader);
+  async function passThroughWitness(
+    writer: string,
+    reader: string,
+    value: string,
+  ): Promise<string | undefined> {
+    await lab.inject({ kind: "power-off", node: reader });
     await writeFact(lab, writer, value);
-    await lab.cutPower(writer);
-    await lab.restorePower(reader);
+    await lab.inject({ kind: "power-off", node: writer });
+    await lab.inject({ kind: "start", node: reader });
     const fact = await confirmedFact(lab, reader);
-    await expect.poll(() => lab.holdersOf(ADDRESS), PATIENTLY).toEqual([reader]);
-    await lab.restorePower(writer);
+    await expect.poll(() => lab.holdersOf(WEB), PATIENTLY).toEqual([reader]);
+    await lab.inject({ kind: "start", node: writer });
     await untilHealthy();
     return fact;
   }
 
   beforeAll(async () => {
-    lab = await PlacementLab.open({ nodes: NODES, files: [], held: [ADDRESS] });
-    witness = await LabWitness.start(lab.client, CLIENT, 10);
-    await lab.systole("alpha", "init", "--address", ADDRESS, "--preset", "vm", "--ping", CLIENT);
-    const { token } = JSON.parse(await lab.systole("alpha", "invite", "--json")) as { token: string };
-    await lab.systole("bravo", "join", NODES.alpha, token);
-    lab.node("alpha").write([{ path: FILE, text: `${lab.node("alpha").read(FILE)}# ${SECRET}\n` }]);
+    lab = await Lab.open({ nodes: TWO });
+    witness = await startWitness(lab, 10);
+    lab.node("alpha").write([{ path: YAML_FILE, text: `${lab.node("alpha").read(YAML_FILE)}# ${SECRET}\n` }]);
     await lab.systole("alpha", "apply");
   }, LONG.timeout);
-  afterAll(async () => {
-    await lab.close();
-    witness.remove();
-  });
+  afterAll(() => lab.close());
 
   it(
     "has a conflict after both sides of a cut have changed a setting, until an operator chooses",
     LONG,
     async () => {
-      const hosts = [lab.node("alpha").host, lab.node("bravo").host];
-      await lab.network.separate(hosts);
+      await lab.inject(...cutsBetween(TWO));
       await Promise.all([writeFact(lab, "alpha", "of-alpha"), writeFact(lab, "bravo", "of-bravo")]);
-      await lab.network.rejoin(hosts);
+      await lab.inject({ kind: "mend" });
       await expect
         .poll(() => lab.systole("bravo", "status", "--json"), PATIENTLY)
         .toContain("record-conflict");
@@ -88,9 +83,9 @@ describeInLab("the record of two nodes", () => {
     const state = "/var/lib/systole/policy";
     const voter = () => /"id":"(bravo[^"]+)"/.exec(lab.node("bravo").read(state))?.[1] ?? "none";
     const before = voter();
-    await lab.cutPower("bravo");
+    await lab.inject({ kind: "power-off", node: "bravo" });
     utimesSync(lab.node("bravo").outside(state), 1000, 1000);
-    await lab.restorePower("bravo");
+    await lab.inject({ kind: "start", node: "bravo" });
     await expect.poll(voter, PATIENTLY).not.toBe(before);
     await untilHealthy();
     await expect.poll(() => readFileSync(witness.registerFile, "utf8"), PATIENTLY).toContain(voter());
@@ -103,8 +98,7 @@ describeInLab("the record of two nodes", () => {
       Buffer.from(part, "base64").toString(),
     );
     expect(decoded).not.toEqual([]);
-    for (const text of [SECRET, "only-alpha", ADDRESS])
-      expect([stored, ...decoded].join()).not.toContain(text);
+    for (const text of [SECRET, "only-alpha", WEB]) expect([stored, ...decoded].join()).not.toContain(text);
   });
 
   it("is given again to a witness that has lost it", LONG, async () => {

@@ -2,12 +2,13 @@
 // clients saw are written there, as rows of a table.
 import { appendFileSync } from "node:fs";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { activeNode, runAct, type ActResult } from "./acts.js";
-import { CLUSTER_ADDRESS, nginxConf, NODE_NAMES } from "./cluster-files.js";
-import { sendSignal, type HostProcess } from "./host.js";
-import { closeLab, describeInLab, PATIENCE_MS, settledOn, statusOf, systole } from "./in-lab.js";
-import { Lab } from "./lab.js";
-import { waitFor } from "./wait.js";
+import { activeNode, runAct, type ActResult } from "../lab-kit/acts.js";
+import { CLUSTER_ADDRESS, nginxConf } from "../lab-kit/cluster-files.js";
+import { sendSignal, type HostProcess } from "../lab-kit/host.js";
+import { describeInLab, PATIENCE_MS, settledOn, statusOf } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { openPair } from "../lab-kit/pair.js";
+import { waitFor } from "../lab-kit/wait.js";
 
 /** Monitored often, to keep the tests short; everything else has its default. */
 const SYSTOLE_YAML = {
@@ -25,11 +26,8 @@ describeInLab("a service that fails", () => {
   let lab: Lab;
 
   beforeAll(async () => {
-    lab = await Lab.open({
-      implementation: "systole",
-      files: { master: [SYSTOLE_YAML], cluster1: [SYSTOLE_YAML] },
-    });
-    await Promise.all(NODE_NAMES.map((name) => lab.node(name).start()));
+    lab = await openPair({ files: [SYSTOLE_YAML] });
+    await lab.start();
     await settledOn(lab, "master");
   });
 
@@ -169,18 +167,16 @@ describeInLab("a service that fails", () => {
 
   /** Cleans up the failures, as operators do after a repair, and moves the group home. */
   afterEach(async () => {
-    await systole(lab, "cluster1", "cleanup");
+    await lab.systole("cluster1", "cleanup");
     await waitFor("the failures to be forgotten", async () => (await failures()) === 0, {
       timeoutMs: PATIENCE_MS,
       everyMs: 50,
     });
-    if (activeNode(lab) !== "master") await systole(lab, "master", "takeover");
+    if (activeNode(lab) !== "master") await lab.systole("master", "takeover");
     await settledOn(lab, "master");
   });
 
-  afterAll(async () => {
-    await closeLab(lab);
-  });
+  afterAll(() => lab?.close());
 });
 
 function isIntruder({ commandLine }: HostProcess): boolean {

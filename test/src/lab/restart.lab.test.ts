@@ -3,19 +3,10 @@ import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { CLUSTER_ADDRESS } from "./cluster-files.js";
-import {
-  closeLab,
-  describeInLab,
-  joined,
-  openStarted,
-  PATIENCE_MS,
-  settledOn,
-  statusOf,
-  systole,
-} from "./in-lab.js";
-import type { Lab } from "./lab.js";
-import { monotonicMs, pause, waitFor } from "./wait.js";
+import { CLUSTER_ADDRESS } from "../lab-kit/cluster-files.js";
+import { describeInLab, joined, openStarted, PATIENCE_MS, settledOn, statusOf } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { monotonicMs, pause, waitFor } from "../lab-kit/wait.js";
 
 const BYTES = 6_000_000;
 /** The download takes three seconds, longer than any of the restarts. */
@@ -30,7 +21,7 @@ describeInLab("a daemon that is restarted", () => {
   async function whileUsed(act: () => Promise<void>): Promise<{ bytes: number; failed: number }> {
     const url = `http://${CLUSTER_ADDRESS}/big`;
     const command = ["curl", "-s", "--limit-rate", RATE, "-o", "/dev/null", "-w", "%{size_download}", url];
-    const download = lab.clientHost.spawn(command, ["ignore", "pipe", "inherit"]);
+    const download = lab.client.spawn(command, ["ignore", "pipe", "inherit"]);
     const bytes = textOf(download);
     await pause(200);
     const sinceMs = monotonicMs();
@@ -42,11 +33,11 @@ describeInLab("a daemon that is restarted", () => {
 
   beforeAll(async () => {
     const variant = { deadtimeSeconds: DEADTIME_SECONDS, initdeadSeconds: DEADTIME_SECONDS + 1 };
-    lab = await openStarted({ implementation: "systole", variant });
+    lab = await openStarted({ variant });
     writeFileSync(lab.node("master").outside("/var/www/html/big"), Buffer.alloc(BYTES));
     await joined(lab, "master");
   });
-  afterAll(() => closeLab(lab));
+  afterAll(() => lab?.close());
 
   it("loses nothing after kill -9", async () => {
     const master = lab.node("master");
@@ -77,7 +68,7 @@ describeInLab("a daemon that is restarted", () => {
     const before = master.daemonProcesses().map(({ pid }) => pid);
     let answer = "";
     const lost = await whileUsed(async () => {
-      answer = await systole(lab, "master", "restart-daemon");
+      answer = await lab.systole("master", "restart-daemon");
       await joined(lab, "master");
     });
     expect(answer).toMatch(/^version .* runs now, and has adopted the groups$/m);
@@ -91,7 +82,7 @@ describeInLab("a daemon that is restarted", () => {
     const path = "/etc/ha.d/haresources";
     const text = master.read(path);
     master.write([{ path, text: text.replace(" nginx", "") }]);
-    await expect(systole(lab, "master", "restart-daemon")).rejects.toThrow("systole reload");
+    await expect(lab.systole("master", "restart-daemon")).rejects.toThrow("systole reload");
     master.write([{ path, text }]);
     expect(lab.holders.now()).toEqual(["master"]);
   });

@@ -1,6 +1,6 @@
 // `npm run screenshots` takes the pictures of the page in docs/images, from a real cluster after an update, a drill and a pulled cable.
 import { writeFileSync } from "node:fs";
-import { openNight } from "./night.js";
+import { openNight } from "../lab-kit/night.js";
 
 const { cluster, page, systole, close } = await openNight();
 
@@ -12,11 +12,10 @@ async function save(name: string): Promise<void> {
 }
 
 try {
-  const { host } = cluster.node("alpha");
-  await cluster.network.pullCable(host);
+  await cluster.inject({ kind: "pull-cable", node: "alpha" });
   await page.getByText(/1 failover/).waitFor();
   await page.waitForTimeout(20_000);
-  await cluster.network.plugCable(host);
+  await cluster.inject({ kind: "mend" });
   await page.getByText("3 of 3 online").waitFor();
   await page.waitForTimeout(40_000);
   await save("now");

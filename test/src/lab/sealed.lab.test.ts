@@ -1,21 +1,11 @@
 // Changes a running cluster from signed to sealed frames, one node after the other, while a client sends requests; then changes a key,
 // sends packets that must change nothing, and revokes a key.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { CLUSTER1, MASTER, NODE_NAMES, type NodeName } from "./cluster-files.js";
-import {
-  closeLab,
-  describeInLab,
-  joined,
-  openStarted,
-  PATIENCE_MS,
-  settledOn,
-  statusOf,
-  systole,
-} from "./in-lab.js";
-import { Intruder } from "./intruder.js";
-import type { Lab } from "./lab.js";
-import { LAUNCHER } from "./programs.js";
-import { monotonicMs, pause, waitFor } from "./wait.js";
+import { CLUSTER1, MASTER, NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
+import { describeInLab, joined, openStarted, PATIENCE_MS, settledOn, statusOf } from "../lab-kit/in-lab.js";
+import { Intruder } from "../lab-kit/intruder.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { monotonicMs, pause, waitFor } from "../lab-kit/wait.js";
 
 const KEYS = "/etc/ha.d/keys";
 const COPIES = 20;
@@ -45,7 +35,7 @@ describeInLab("sealed frames", () => {
 
   beforeAll(async () => {
     // Broadcasts, so that the gateway receives the frames.
-    lab = await openStarted({ implementation: "systole", variant: { medium: "bcast" } });
+    lab = await openStarted({ variant: { medium: "bcast" } });
     await settledOn(lab, "master");
     await joined(lab, "cluster1");
     intruder = new Intruder(lab);
@@ -53,12 +43,12 @@ describeInLab("sealed frames", () => {
   });
 
   const keysOf = async (node: NodeName): Promise<KeyReport> =>
-    JSON.parse(await systole(lab, node, "keys", "status", "--json")) as KeyReport;
+    JSON.parse(await lab.systole(node, "keys", "status", "--json")) as KeyReport;
 
   /** Changes the mode as an operator does: in the file, then by `systole keys reload`. */
   async function changeMode(node: NodeName, mode: string): Promise<void> {
     lab.node(node).write([{ path: "/etc/ha.d/systole.yaml", text: `security: { mode: ${mode} }\n` }]);
-    expect(await systole(lab, node, "keys", "reload")).toMatch(new RegExp(`the mode is (now )?${mode}`));
+    expect(await lab.systole(node, "keys", "reload")).toMatch(new RegExp(`the mode is (now )?${mode}`));
   }
 
   /** The packets that were received in `forMs`, by sender. */
@@ -89,7 +79,7 @@ describeInLab("sealed frames", () => {
 
   it("can be prepared by a key on each node whose public half is copied, while nodes still sign", async () => {
     for (const name of NODE_NAMES) {
-      expect(await systole(lab, name, "keys", "new", "--node", name)).toContain(`The key of ${name} is `);
+      expect(await lab.systole(name, "keys", "new", "--node", name)).toContain(`The key of ${name} is `);
     }
     lab
       .node("cluster1")
@@ -102,9 +92,7 @@ describeInLab("sealed frames", () => {
 
   it("cannot be turned on while the peer could not open them", async () => {
     lab.node("master").write([{ path: "/etc/ha.d/systole.yaml", text: "security: { mode: permissive }\n" }]);
-    const { code, stderr } = await lab
-      .node("master")
-      .host.run([process.execPath, LAUNCHER, "keys", "reload"]);
+    const { code, stderr } = await lab.run("master", "keys", "reload");
     expect(code).toBe(1);
     expect(stderr).toContain("cluster1 does not answer sealed frames; copy this node");
     expect(startsWith((await heardIn(300)).get(MASTER), SIGNED)).toBe(true);
@@ -132,7 +120,7 @@ describeInLab("sealed frames", () => {
 
   it("keep working while a node changes its key, and each step is shown", async () => {
     const before = (await keysOf("master")).own.keys;
-    const steps = await systole(lab, "master", "keys", "rotate");
+    const steps = await lab.systole("master", "keys", "rotate");
     expect(steps).toMatch(/^(add: .*\n)*activate: .*\ndone: .*\n$/);
     const { own } = await keysOf("master");
     expect(own).toMatchObject({ step: "steady", waitsFor: [] });
@@ -211,9 +199,7 @@ describeInLab("sealed frames", () => {
   });
 
   it("of a revoked node are refused, until it has a new key", async () => {
-    const refused = await lab
-      .node("master")
-      .host.run([process.execPath, LAUNCHER, "keys", "revoke", "cluster1"]);
+    const refused = await lab.run("master", "keys", "revoke", "cluster1");
     expect(refused.code).toBe(1);
     expect(refused.stderr).toContain("stop its daemon first");
     const [stolen] = (await heardIn(500)).get(CLUSTER1) ?? [];
@@ -224,18 +210,18 @@ describeInLab("sealed frames", () => {
       async () => (await keysOf("master")).peers[0]?.sends === "nothing",
       { timeoutMs: PATIENCE_MS, everyMs: 200 },
     );
-    expect(await systole(lab, "master", "keys", "revoke", "cluster1")).toContain("Revoked: ");
+    expect(await lab.systole("master", "keys", "revoke", "cluster1")).toContain("Revoked: ");
     intruder.send(MASTER, stolen);
     await waitFor(
       "master to refuse the revoked key",
       async () => ((await statusOf(lab, "master")).counters.framesRefused["revoked-key"] ?? 0) > 0,
       { timeoutMs: PATIENCE_MS, everyMs: 100 },
     );
-    await systole(lab, "cluster1", "keys", "new", "--replace", "--node", "cluster1");
+    await lab.systole("cluster1", "keys", "new", "--replace", "--node", "cluster1");
     lab
       .node("master")
       .write([{ path: `${KEYS}/cluster1.pub`, text: lab.node("cluster1").read(`${KEYS}/cluster1.pub`) }]);
-    await systole(lab, "master", "keys", "reload");
+    await lab.systole("master", "keys", "reload");
     await lab.node("cluster1").start();
     await joined(lab, "master");
     await joined(lab, "cluster1");
@@ -256,7 +242,7 @@ describeInLab("sealed frames", () => {
 
   afterAll(async () => {
     intruder?.close();
-    await closeLab(lab);
+    await lab?.close();
   });
 });
 

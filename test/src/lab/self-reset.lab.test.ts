@@ -1,12 +1,12 @@
 // A node that has lost control of its service lets the machine's watchdog reset it. Lab hosts have no watchdog: a file stands in for the
 // device and records what the daemon writes.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { situation } from "./acts.js";
-import { nodeFiles } from "./cluster-files.js";
-import { sendSignal } from "./host.js";
-import { closeLab, describeInLab, joined, openStarted, PATIENCE_MS, settledOn } from "./in-lab.js";
-import type { Lab } from "./lab.js";
-import { pause, waitFor } from "./wait.js";
+import { situation } from "../lab-kit/acts.js";
+import { nodeFiles } from "../lab-kit/cluster-files.js";
+import { sendSignal } from "../lab-kit/host.js";
+import { describeInLab, joined, openStarted, PATIENCE_MS, settledOn } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { pause, waitFor } from "../lab-kit/wait.js";
 
 const DEVICE = "/var/log/watchdog";
 const FILES = [
@@ -26,7 +26,7 @@ describeInLab("a node with a watchdog", () => {
   let lab: Lab;
 
   beforeAll(async () => {
-    lab = await openStarted({ implementation: "systole", files: { master: FILES, cluster1: [] } });
+    lab = await openStarted({ files: { master: FILES, cluster1: [] } });
     await joined(lab, "master");
   });
 
@@ -60,7 +60,5 @@ describeInLab("a node with a watchdog", () => {
     expect(deviceText()).toMatch(/^\0+$/);
   });
 
-  afterAll(async () => {
-    await closeLab(lab);
-  });
+  afterAll(() => lab?.close());
 });

@@ -5,9 +5,9 @@ import { readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
 import { workerdMissing } from "../hosts/workerd.js";
-import { describeInLab } from "./in-lab.js";
-import { HAS_BROKER } from "./lab-broker.js";
-import { DIRECTORY_PREFIX, labParent } from "./requirements.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { HAS_BROKER } from "../lab-kit/lab-broker.js";
+import { DIRECTORY_PREFIX, labParent } from "../lab-kit/requirements.js";
 
 const DEMO = fileURLToPath(new URL("../../../examples/serverless-witness/dist/demo.js", import.meta.url));
 const ACTS = 9;

@@ -1,11 +1,12 @@
 // What `systole status` says first about a service that starts on no node, a node without its cable, and a killed daemon, for people and as
 // an exit code for scripts; and what `systole doctor` finds on a standby node before it has to take over.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { CLUSTER_ADDRESS, GATEWAY, NODE_NAMES, type NodeName } from "./cluster-files.js";
-import { closeLab, describeInLab, joined, PATIENCE_MS, settledOn, systole } from "./in-lab.js";
-import { Lab } from "./lab.js";
-import { LAUNCHER } from "./programs.js";
-import { waitFor } from "./wait.js";
+import { CLUSTER_ADDRESS, GATEWAY, NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
+import { describeInLab, joined, PATIENCE_MS, settledOn } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { resourceScript } from "../lab-kit/machine-files.js";
+import { openPair } from "../lab-kit/pair.js";
+import { waitFor } from "../lab-kit/wait.js";
 
 const LICENCE = "/run/licence-has-expired";
 /** A service that runs while its file exists, and starts only while its licence is valid. */
@@ -28,25 +29,19 @@ describeInLab("systole status --check", () => {
   let lab: Lab;
 
   beforeAll(async () => {
-    const files = [
-      { path: "/etc/ha.d/resource.d/shop", text: SCRIPT, mode: 0o755 },
-      { path: "/etc/ha.d/systole.yaml", text: QUORUM },
-    ];
-    lab = await Lab.open({
-      implementation: "systole",
+    const files = [resourceScript("shop", SCRIPT), { path: "/etc/ha.d/systole.yaml", text: QUORUM }];
+    lab = await openPair({
       variant: { ping: false, resources: `${CLUSTER_ADDRESS}/24/eth0:0 nginx shop` },
-      files: { master: files, cluster1: files },
+      files,
     });
-    await Promise.all(NODE_NAMES.map((name) => lab.node(name).start()));
+    await lab.start();
     await settledOn(lab, "master");
     await joined(lab, "cluster1");
   });
-  afterAll(async () => {
-    await closeLab(lab);
-  });
+  afterAll(() => lab?.close());
 
   const check = (node: NodeName): Promise<{ readonly code: number | null; readonly stdout: string }> =>
-    lab.node(node).host.run([process.execPath, LAUNCHER, "status", "--check"]);
+    lab.run(node, "status", "--check");
 
   /** Resolves with the exit code when the output, on one line, matches `said`. */
   async function checked(node: NodeName, said: RegExp): Promise<number | null> {
@@ -74,9 +69,7 @@ describeInLab("systole status --check", () => {
     lab.node("cluster1").write([{ path, text: good.replace("listen 80;", "lissten 80;") }]);
     expect(await checked("master", /cluster1 cannot serve .*"lissten"/)).toBe(190);
     const doctor = async (node: NodeName): Promise<string> => {
-      const { stdout } = await lab
-        .node(node)
-        .host.run([process.execPath, LAUNCHER, "doctor", "--node", node]);
+      const { stdout } = await lab.run(node, "doctor", "--node", node);
       return stdout.replaceAll(/\s+/g, " ");
     };
     expect(await doctor("cluster1")).toMatch(/! nginx cannot run on this node: .*"lissten"/);
@@ -93,7 +86,7 @@ describeInLab("systole status --check", () => {
       /^\w+ sees an outage: no node serves its group ! no node serves 10\.10\.180\.220.*the licence has expired.*`systole cleanup 10\.10\.180\.220/;
     for (const name of NODE_NAMES) expect(await checked(name, outage)).toBe(7);
     for (const name of NODE_NAMES) await lab.node(name).host.must(["rm", LICENCE]);
-    await systole(lab, "master", "cleanup");
+    await lab.systole("master", "cleanup");
     for (const name of NODE_NAMES) expect(await checked(name, / is stable /)).toBe(0);
   });
 
@@ -109,8 +102,8 @@ describeInLab("systole status --check", () => {
 
   it("reports a node without its cable: on that node as cut off, on its peer as not heard", async () => {
     // After the outage either node may serve, and `hold` would keep the group on this one.
-    await systole(lab, "master", "takeover", "all");
-    await lab.pullCable("cluster1");
+    await lab.systole("master", "takeover", "all");
+    await lab.inject({ kind: "pull-cable", node: "cluster1" });
     expect(
       await checked("cluster1", /^cluster1 is cut off from its peers ! no node that cluster1 hears serves /),
     ).toBe(7);
@@ -120,14 +113,14 @@ describeInLab("systole status --check", () => {
         /^master is degraded .*cluster1 is not heard; no node can take over if master fails/,
       ),
     ).toBe(190);
-    await lab.plugCable("cluster1");
+    await lab.inject({ kind: "mend" });
     for (const name of NODE_NAMES) expect(await checked(name, / is stable /)).toBe(0);
   });
 
   it("is followed by `systole explain`, which reports a killed daemon before and after its next start", async () => {
     await lab.node("cluster1").killHard();
     expect((await check("cluster1")).code).toBe(102);
-    const explained = (): Promise<string> => systole(lab, "cluster1", "explain", "cluster1");
+    const explained = (): Promise<string> => lab.systole("cluster1", "explain", "cluster1");
     expect(await explained()).toMatch(/^the daemon of cluster1 is not running: it was killed or crashed/);
     await lab.node("cluster1").start();
     await joined(lab, "cluster1");

@@ -1,14 +1,14 @@
 // Three nodes with nginx keep their files equal: a renewed certificate reaches all of them, and broken or stale files reach none.
 import { X509Certificate } from "node:crypto";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { CLUSTER_ADDRESS, nginxConf } from "./cluster-files.js";
-import { describeInLab } from "./in-lab.js";
-import { ManyNodes } from "./many-nodes.js";
-import { LAUNCHER } from "./programs.js";
-import { monotonicMs, waitFor } from "./wait.js";
+import { exchangeKeys } from "../lab-kit/cluster-commands.js";
+import { CLUSTER_ADDRESS, nginxConf } from "../lab-kit/cluster-files.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { Lab } from "../lab-kit/lab.js";
+import { memberLines, THREE, yamlFiles } from "../lab-kit/machine-files.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
+import { monotonicMs, waitFor } from "../lab-kit/wait.js";
 
-const NAMES = ["alpha", "bravo", "charlie"];
-const ADDRESSES = new Map(NAMES.map((name, index) => [name, `10.10.180.${String(101 + index)}`]));
 const YAML = "/etc/ha.d/systole.yaml";
 const CONF = "/etc/nginx/nginx.conf";
 const TLS = "/etc/nginx/tls";
@@ -22,9 +22,7 @@ const GOOD = nginxConf().replace(
     include local.conf;`,
 );
 const SYSTOLE_YAML = `timings: { keepalive: 500ms, warntime: 2s, deadtime: 3s, initdead: 60s }
-nodes:
-${NAMES.map((name) => `  ${name}: { address: ${ADDRESSES.get(name) ?? ""} }\n`).join("")}media: [{ unicast: { interface: eth0 } }]
-authentication: { method: sha1, key: { file: cluster.key } }
+${memberLines(THREE)}
 security: { mode: "off" }
 plugins: [{ use: quorum-majority }]
 quorum: [majority]
@@ -34,18 +32,12 @@ groups:
 const SYNC = "sync: { web: { paths: [/etc/nginx, /var/www/html], exclude: [local.conf], copy: manual } }\n";
 
 describeInLab("equal files on three nodes", () => {
-  let lab: ManyNodes;
+  let lab: Lab;
   const read = (name: string, path: string): string => lab.node(name).read(path);
   const write = (name: string, path: string, text: string): void => lab.node(name).write([{ path, text }]);
   const logOf = (name: string): string => read(name, "/var/log/daemon.log");
   const serialOn = (name: string): number =>
     Number(new X509Certificate(read(name, CERTIFICATE)).serialNumber);
-  const until = (what: string, holds: () => boolean | Promise<boolean>) =>
-    waitFor(what, holds, {
-      timeoutMs: 60_000,
-      everyMs: 100,
-      describe: () => NAMES.map((name) => lab.node(name).logTail()).join("\n\n"),
-    });
 
   async function run(name: string, command: readonly string[], exitCode = 0): Promise<string> {
     const { code, stdout, stderr } = await lab.node(name).host.run(command, "", 160_000);
@@ -68,7 +60,7 @@ describeInLab("equal files on three nodes", () => {
     );
 
   const serves = (name: string, serial: number) =>
-    until(`${name} to serve the certificate ${serial}`, async () => {
+    lab.until(`${name} to serve the certificate ${serial}`, async () => {
       const script = `timeout 3 openssl s_client -connect ${CLUSTER_ADDRESS}:443 | openssl x509 -noout -serial`;
       const owner = (await lab.status("charlie"))?.groups[0]?.owner;
       return (
@@ -78,15 +70,13 @@ describeInLab("equal files on three nodes", () => {
     });
 
   beforeAll(async () => {
-    lab = await ManyNodes.open(ADDRESSES, SYSTOLE_YAML);
-    for (const name of NAMES) {
+    lab = await Lab.withFiles({ files: yamlFiles(SYSTOLE_YAML) });
+    await exchangeKeys(lab);
+    for (const name of THREE) {
       write(name, CONF, GOOD);
       write(name, "/etc/nginx/local.conf", name === "charlie" ? "gzip on;\n" : "");
-      write(name, "/var/log/nginx/error.log", "");
+      lab.node(name).remove("/var/www/html");
       await renew(name, 1);
-      await systole(name, "keys new");
-      const key = `/etc/ha.d/keys/${name}.pub`;
-      for (const other of NAMES) write(other, key, read(name, key));
     }
     write("alpha", PAGE, "first\n");
     await lab.start();
@@ -106,11 +96,10 @@ describeInLab("equal files on three nodes", () => {
     await systole("alpha", "apply");
     expect(await systole("bravo", "sync web", 1)).toContain("systole keys seal");
     expect(read("bravo", PAGE)).toBe("");
-    for (const name of NAMES) {
-      await lab.node(name).losePower(CLUSTER_ADDRESS);
+    for (const name of THREE) {
+      await lab.inject({ kind: "power-off", node: name });
       write(name, YAML, read(name, YAML).replace(/mode: \S+/, "mode: enforce"));
     }
-    await until("the daemons to end", () => NAMES.every((name) => !lab.node(name).isLaunched()));
     await lab.start();
     await serves("alpha", 1);
   });
@@ -133,21 +122,21 @@ describeInLab("equal files on three nodes", () => {
     await systole("alpha", "apply");
     await renew("alpha", 2);
     const sinceMs = monotonicMs();
-    await until("the certificate on all nodes", () => NAMES.every((name) => serialOn(name) === 2));
+    await lab.until("the certificate on all nodes", () => THREE.every((name) => serialOn(name) === 2));
     expect(monotonicMs() - sinceMs).toBeLessThan(20_000);
   });
 
   it("waits for the key of a new certificate", async () => {
     await renew("alpha", 3, "fullchain");
-    await until("the refusal", () => logOf("alpha").includes("does not match the key"));
-    expect(NAMES.map(serialOn)).toEqual([3, 2, 2]);
+    await lab.until("the refusal", () => logOf("alpha").includes("does not match the key"));
+    expect(THREE.map(serialOn)).toEqual([3, 2, 2]);
     await shell("alpha", `ln -sf ../archive/privkey3.pem ${TLS}/live/privkey.pem`);
-    await until("the certificate on all nodes", () => NAMES.every((name) => serialOn(name) === 3));
+    await lab.until("the certificate on all nodes", () => THREE.every((name) => serialOn(name) === 3));
   });
 
   it("does not copy a broken configuration, and restores the last good one", async () => {
     write("alpha", CONF, GOOD.replace("listen", "lissten"));
-    await until("the refusal", () => /sync\.failed.*lissten/.test(logOf("alpha")));
+    await lab.until("the refusal", () => /sync\.failed.*lissten/.test(logOf("alpha")));
     expect(await systole("bravo", "sync web", 1)).toContain('unknown directive "lissten"');
     expect(await systole("bravo", "diff web", 2)).toContain("The last copy has failed");
     expect([read("bravo", CONF), read("charlie", CONF)]).toEqual([GOOD, GOOD]);
@@ -160,26 +149,26 @@ describeInLab("equal files on three nodes", () => {
     const stat = `stat -c '%i %z' ${CONF}`;
     const before = await shell("charlie", stat);
     write("alpha", CONF, GOOD.replace("include", "gzip off; include"));
-    await until("the refusal", () => /charlie keeps its files.*duplicate/.test(logOf("alpha")));
+    await lab.until("the refusal", () => /charlie keeps its files.*duplicate/.test(logOf("alpha")));
     expect(read("bravo", CONF)).toContain("gzip off");
     expect(await shell("charlie", stat)).toBe(before);
     write("charlie", "/etc/nginx/local.conf", "");
-    await until("another attempt", () => read("charlie", CONF).includes("gzip off"));
+    await lab.until("another attempt", () => read("charlie", CONF).includes("gzip off"));
   });
 
   it("gives newer files to a node that returns and takes the group back", async () => {
-    await lab.node("alpha").losePower(CLUSTER_ADDRESS);
+    await lab.inject({ kind: "power-off", node: "alpha" });
     await serves("bravo", 3);
     expect(await systole("bravo", "diff web", 1)).toContain("alpha was not compared");
     await renew("bravo", 4);
-    await until("the certificate on charlie", () => serialOn("charlie") === 4);
-    await lab.node("alpha").start();
+    await lab.until("the certificate on charlie", () => serialOn("charlie") === 4);
+    await lab.inject({ kind: "start", node: "alpha" });
     await serves("alpha", 4);
-    expect(NAMES.map(serialOn)).toEqual([4, 4, 4]);
+    expect(THREE.map(serialOn)).toEqual([4, 4, 4]);
   });
 
   it("copies and deletes many files, and a large one, while all nodes stay alive", async () => {
-    const before = NAMES.map((name) => logOf(name).length);
+    const before = THREE.map((name) => logOf(name).length);
     await shell(
       "alpha",
       "cd /var/www; mkdir new; head -c 3000000 /dev/urandom >new/large; seq 300 | split -l1 - new/; mv new html",
@@ -188,8 +177,8 @@ describeInLab("equal files on three nodes", () => {
     const sum = "cat /var/www/html/new/* | sha256sum";
     expect(await shell("charlie", sum)).toBe(await shell("alpha", sum));
     lab.node("alpha").remove("/var/www/html/new");
-    await until("the deletion", () => NAMES.every((name) => !lab.node(name).has("/var/www/html/new")));
-    expect(NAMES.map((name, index) => logOf(name).slice(before[index])).join()).not.toContain("to=dead");
+    await lab.until("the deletion", () => THREE.every((name) => !lab.node(name).has("/var/www/html/new")));
+    expect(THREE.map((name, index) => logOf(name).slice(before[index])).join()).not.toContain("to=dead");
   });
 
   it("undoes a copy that a power failure has interrupted, and then repeats it", async () => {
@@ -198,10 +187,9 @@ describeInLab("equal files on three nodes", () => {
       timeoutMs: 120_000,
       everyMs: 2,
     });
-    await lab.node("bravo").losePower(CLUSTER_ADDRESS);
-    await until("the daemon to end", () => !lab.node("bravo").isLaunched());
-    await lab.node("bravo").start();
-    await until(
+    await lab.inject({ kind: "power-off", node: "bravo" });
+    await lab.inject({ kind: "start", node: "bravo" });
+    await lab.until(
       "the second copy",
       () => logOf("bravo").split("sync.undone")[1]?.includes("sync.received") === true,
     );
@@ -209,7 +197,5 @@ describeInLab("equal files on three nodes", () => {
     expect(await shell("bravo", list)).toBe(await shell("alpha", list));
   });
 
-  afterAll(async () => {
-    expect(await lab.close()).toEqual([]);
-  });
+  afterAll(() => lab.close());
 });

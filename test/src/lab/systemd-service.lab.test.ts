@@ -2,10 +2,10 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { describeInLab } from "./in-lab.js";
-import { LAUNCHER } from "./programs.js";
-import { mayBootSystemd, SystemdHost } from "./systemd-host.js";
-import { waitFor } from "./wait.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
+import { mayBootSystemd, SystemdHost } from "../lab-kit/systemd-host.js";
+import { waitFor } from "../lab-kit/wait.js";
 
 const WORLD = "/run/world";
 const ADDRESS = "10.99.0.100";

@@ -1,8 +1,8 @@
 // Units of a real systemd as resources. This systemd is the first process of a lab host and has only these units.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { describeInLab } from "./in-lab.js";
-import { LAUNCHER } from "./programs.js";
-import { mayBootSystemd, SystemdHost } from "./systemd-host.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
+import { mayBootSystemd, SystemdHost } from "../lab-kit/systemd-host.js";
 
 const ROOT = new URL("../../../", import.meta.url).href;
 const unit = (lines: string): string => `[Unit]\\nDefaultDependencies=no\\n${lines}`;

@@ -3,11 +3,12 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { settled } from "./acts.js";
-import { NODE_NAMES } from "./cluster-files.js";
-import { closeLab, describeInLab, joined, PATIENCE_MS, statusOf, systole } from "./in-lab.js";
-import { Lab } from "./lab.js";
-import { monotonicMs } from "./wait.js";
+import { settled } from "../lab-kit/acts.js";
+import { NODE_NAMES } from "../lab-kit/cluster-files.js";
+import { describeInLab, joined, PATIENCE_MS, statusOf } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { openPair, reachableHolders } from "../lab-kit/pair.js";
+import { monotonicMs } from "../lab-kit/wait.js";
 
 const EXAMPLE = fileURLToPath(new URL("../../../examples/two-node-nginx/systole.yaml", import.meta.url));
 const SETTLE_MS = 500;
@@ -16,21 +17,15 @@ describeInLab("systole.yaml as the whole configuration", () => {
   let lab: Lab;
 
   beforeAll(async () => {
-    const files = [
-      { path: "/etc/ha.d/systole.yaml", text: readFileSync(EXAMPLE, "utf8") },
-      { path: "/etc/ha.d/cluster.key", text: "a-key-of-this-test\n", mode: 0o600 },
-    ];
-    lab = await Lab.open({ implementation: "systole", files: { master: files, cluster1: files } });
-    for (const name of NODE_NAMES)
-      for (const file of ["ha.cf", "authkeys", "haresources"]) lab.node(name).remove(`/etc/ha.d/${file}`);
+    lab = await openPair({ yaml: readFileSync(EXAMPLE, "utf8") });
   });
 
   it("passes `systole check` on both nodes", async () => {
-    for (const name of NODE_NAMES) expect(await systole(lab, name, "check")).toContain("is good");
+    for (const name of NODE_NAMES) expect(await lab.systole(name, "check")).toContain("is good");
   });
 
   it("places the group on the preferred node, and on the other one when that is stopped", async () => {
-    await Promise.all(NODE_NAMES.map((name) => lab.node(name).start()));
+    await lab.start();
     await settled(lab, "master", SETTLE_MS, PATIENCE_MS);
     await joined(lab, "master");
     const { groups } = await statusOf(lab, "cluster1");
@@ -40,7 +35,7 @@ describeInLab("systole.yaml as the whole configuration", () => {
     await settled(lab, "cluster1", SETTLE_MS, PATIENCE_MS);
     const gapMs = lab.answers.longestGap(stoppedMs, monotonicMs());
     process.stdout.write(`stopped: no answer for ${String(Math.round(gapMs))} ms\n`);
-    expect(lab.reachableHolders()).toEqual(["cluster1"]);
+    expect(reachableHolders(lab)).toEqual(["cluster1"]);
   });
 
   it("provides a new key, which the daemon reads on SIGHUP", async () => {
@@ -70,7 +65,5 @@ describeInLab("systole.yaml as the whole configuration", () => {
     expect(await held()).toContain("10.10.180.219/24");
   });
 
-  afterAll(async () => {
-    await closeLab(lab);
-  });
+  afterAll(() => lab?.close());
 });

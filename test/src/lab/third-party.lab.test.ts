@@ -2,8 +2,11 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { NodeName } from "./cluster-files.js";
-import { closeLab, describeInLab, PATIENCE_MS } from "./in-lab.js";
+import type { NodeName } from "../lab-kit/cluster-files.js";
+import { describeInLab, PATIENCE_MS } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { openPair } from "../lab-kit/pair.js";
+import { waitFor } from "../lab-kit/wait.js";
 import {
   DAEMON_LOG,
   filesOfExample,
@@ -12,8 +15,6 @@ import {
   PackedSite,
   POWER_LOG,
 } from "./installed-systole.js";
-import { Lab } from "./lab.js";
-import { waitFor } from "./wait.js";
 
 type PageStep =
   | { readonly kind: "command"; readonly where: string; readonly command: string; readonly prints: string }
@@ -132,10 +133,7 @@ describeInLab("a plugin outside the checkout", () => {
   it(
     "a generated membership and resource policy run a cluster: the nodes find each other, move the group and take over",
     async () => {
-      lab = await Lab.open({
-        implementation: "systole",
-        files: { master: filesOfProtocols(site), cluster1: filesOfProtocols(site) },
-      });
+      lab = await openPair({ files: filesOfProtocols(site) });
       nodes = new InstalledNodes(lab, site);
       nodes.startAll();
       expect(await nodes.holdersWhenServedBy("master")).toEqual(["master"]);
@@ -144,7 +142,7 @@ describeInLab("a plugin outside the checkout", () => {
       nodes.signal("cluster1", "SIGKILL");
       // A killed daemon leaves its address behind.
       expect(await nodes.holdersWhenServedBy("master")).toContain("master");
-      await closeLab(lab);
+      await lab?.close();
     },
     SETUP_MS,
   );
@@ -152,8 +150,7 @@ describeInLab("a plugin outside the checkout", () => {
   it(
     "examples/custom-plugin runs a cluster with its transport, authenticator, agent and notifier",
     async () => {
-      lab = await Lab.open({
-        implementation: "systole",
+      lab = await openPair({
         variant: { resources: "10.10.180.220/24/eth0:0 worker" },
         files: { master: filesOfExample(site, "master"), cluster1: filesOfExample(site, "cluster1") },
       });
@@ -230,11 +227,8 @@ describeInLab("a plugin outside the checkout", () => {
   it(
     "docs/write-a-plugin.md works line by line",
     async () => {
-      await closeLab(lab);
-      lab = await Lab.open({
-        implementation: "systole",
-        variant: { resources: "10.10.180.220/24/eth0:0 lamp" },
-      });
+      await lab?.close();
+      lab = await openPair({ variant: { resources: "10.10.180.220/24/eth0:0 lamp" } });
       const steps = stepsOfPage("write-a-plugin.md");
       expect(steps.map(({ kind }) => kind)).toContain("file");
       for (const step of steps) {
@@ -246,7 +240,7 @@ describeInLab("a plugin outside the checkout", () => {
   );
 
   afterAll(async () => {
-    await closeLab(lab);
+    await lab?.close();
     site.close();
   });
 

@@ -2,20 +2,20 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from "vitest";
-import { nginxConf } from "./cluster-files.js";
-import { describeInLab } from "./in-lab.js";
-import { LastingConnections } from "./lasting-connections.js";
+import { nginxConf } from "../lab-kit/cluster-files.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { LastingConnections } from "../lab-kit/lasting-connections.js";
+import { THREE, TWO, WEB } from "../lab-kit/machine-files.js";
 import {
-  HEARTBEAT_FILES,
-  placementFiles,
   program,
-  RebootingLab,
-  THREE,
-  TWO,
-  WEB,
-  type Name,
-} from "./rebooting-lab.js";
-import { monotonicMs, pause, waitFor } from "./wait.js";
+  type RebootOptions,
+  openWithReboots,
+  joinedThree,
+  outputOf,
+  HEARTBEAT_PAIR,
+} from "../lab-kit/reboots.js";
+import { monotonicMs, pause } from "../lab-kit/wait.js";
 
 vi.setConfig({ testTimeout: 480_000 });
 
@@ -32,37 +32,41 @@ const UPGRADE = program(
 );
 const inCheckout = (path: string): string => fileURLToPath(new URL(`../../../${path}`, import.meta.url));
 
-let cluster: RebootingLab;
-const runs = (names: readonly Name[]): string =>
+let lab: Lab;
+/** The hosts that were rebooted, in order. */
+const reboots: string[] = [];
+/** False: a host stays off after its shutdown. */
+let boots = true;
+const runs = (names: readonly string[]): string =>
   names
-    .map((name) => cluster.lab.node(name).read(RUNS))
+    .map((name) => lab.node(name).read(RUNS))
     .join("")
     .trim()
     .replaceAll("\n", " ");
-const until = (what: string, isSo: () => boolean): Promise<unknown> =>
-  waitFor(what, isSo, { timeoutMs: 120_000, everyMs: 100 });
 
-function withCluster(names: readonly Name[], files: typeof HEARTBEAT_FILES): void {
-  beforeAll(async () => void (cluster = await RebootingLab.open(names, [...files, UPGRADE])));
+function withCluster(options: RebootOptions): void {
+  const files = [...(options.files ?? []), UPGRADE];
+  const onReboot = (node: string): boolean => (reboots.push(node), boots);
+  beforeAll(async () => void (lab = await openWithReboots({ ...options, files, onReboot })));
   beforeEach(() => {
-    cluster.reboots.length = 0;
-    for (const name of names) cluster.lab.node(name).remove(RUNS);
+    [reboots.length, boots] = [0, true];
+    for (const node of lab.nodes) node.remove(RUNS);
   });
-  afterAll(() => cluster.close());
+  afterAll(() => lab.close());
 }
 
 /** What users lose during `work`: requests on new connections, downloads, and a kept connection. */
 async function lossesDuring(work: () => Promise<void>): Promise<readonly unknown[]> {
-  const attempts = cluster.lab.askAlways(WEB);
-  const lasting = LastingConnections.from(cluster.lab.client, WEB, { silentMs: SILENT_MS });
+  const attempts = lab.askAlways(WEB);
+  const lasting = LastingConnections.from(lab.client, WEB, { silentMs: SILENT_MS });
   try {
-    await until("the first answers", () => attempts.length > 100);
+    await lab.until("the first answers", () => attempts.length > 100);
     await lasting.downloadAgain();
     await work();
     await pause(SILENT_MS);
   } finally {
     lasting.close();
-    cluster.lab.stopAsking();
+    lab.stopAsking();
   }
   process.stdout.write(`${attempts.length} requests\n`);
   expect(attempts.some(({ answeredBy }) => answeredBy === "bravo")).toBe(true);
@@ -73,73 +77,75 @@ async function lossesDuring(work: () => Promise<void>): Promise<readonly unknown
 }
 
 describeInLab("an update of three nodes with placement", () => {
-  withCluster(THREE, placementFiles("manual"));
+  withCluster(joinedThree("manual"));
 
   it("reboots each, the starting node too, and users lose nothing", async () => {
     const losses = await lossesDuring(async () => {
       // Each of these commands dies with its host.
-      expect(await cluster.run("bravo", "update", "--", "upgrade", "kernel")).toContain("charlie is updated");
-      expect(await cluster.run("charlie", "update", "--follow")).toMatch(/^0: .*the update is done/);
+      expect(await outputOf(lab, "bravo", "update", "--", "upgrade", "kernel")).toContain(
+        "charlie is updated",
+      );
+      expect(await outputOf(lab, "charlie", "update", "--follow")).toMatch(/^0: .*the update is done/);
     });
     expect(losses).toEqual([]);
-    expect(cluster.reboots).toEqual(["charlie", "bravo", "alpha"]);
+    expect(reboots).toEqual(["charlie", "bravo", "alpha"]);
     expect(runs(THREE)).toBe("alpha bravo charlie");
-    await cluster.servedBy("alpha");
-    expect(await cluster.run("alpha", "status", "--check")).toMatch(/^0/);
+    await lab.servedBy("alpha");
+    expect(await outputOf(lab, "alpha", "status", "--check")).toMatch(/^0/);
   });
 
   it("stops at a failed command, keeps the lock, continues, and leaves a node in standby that was so", async () => {
-    await cluster.run("charlie", "node", "standby");
-    cluster.lab.node("bravo").write([{ path: "/run/broken", text: "" }]);
-    expect(await cluster.run("alpha", "update", "--nodes", "bravo,charlie", "--", "upgrade")).toMatch(
+    await outputOf(lab, "charlie", "node", "standby");
+    lab.node("bravo").write([{ path: "/run/broken", text: "" }]);
+    expect(await outputOf(lab, "alpha", "update", "--nodes", "bravo,charlie", "--", "upgrade")).toMatch(
       /^1: .*stopped at bravo.*exit code 100.*E: no space left.*not begun: charlie bravo is in standby/,
     );
-    expect(await cluster.run("charlie", "drill")).toMatch(/^1: .*has stopped at bravo/);
-    cluster.lab.node("bravo").remove("/run/broken");
-    expect(await cluster.run("charlie", "update", "--continue")).toMatch(
+    expect(await outputOf(lab, "charlie", "drill")).toMatch(/^1: .*has stopped at bravo/);
+    lab.node("bravo").remove("/run/broken");
+    expect(await outputOf(lab, "charlie", "update", "--continue")).toMatch(
       /^0: .*charlie is updated, and stays in standby/,
     );
     expect(runs(THREE)).toBe("bravo bravo charlie");
-    expect(await cluster.lab.statusOn("alpha")).toHaveProperty("record.modes", { charlie: "standby" });
-    expect(cluster.reboots).toEqual([]);
+    expect(await lab.status("alpha")).toHaveProperty("record.modes", { charlie: "standby" });
+    expect(reboots).toEqual([]);
   });
 
   it("does not take the last node that is online out of service", async () => {
-    await cluster.run("bravo", "node", "standby");
-    expect(await cluster.run("alpha", "update", "--local", "--", "upgrade")).toMatch(
+    await outputOf(lab, "bravo", "node", "standby");
+    expect(await outputOf(lab, "alpha", "update", "--local", "--", "upgrade")).toMatch(
       /^1: .*nothing was changed: no node would serve web without alpha/,
     );
-    for (const name of THREE) await cluster.run(name, "node", "online");
+    for (const name of THREE) await outputOf(lab, name, "node", "online");
   });
 
   it("stops when a node does not come back, and a node that returns after it was abandoned does not go on", async () => {
-    cluster.boots = false;
+    boots = false;
     expect(
-      await cluster.run("alpha", "update", "--reboot-timeout", "10s", "--", "upgrade", "kernel"),
+      await outputOf(lab, "alpha", "update", "--reboot-timeout", "10s", "--", "upgrade", "kernel"),
     ).toMatch(/^1: .*bravo is not back from its reboot/);
-    expect(await cluster.run("charlie", "update", "--abandon")).toMatch(/^0: .*systole node online bravo/);
-    expect(await cluster.run("alpha", "update", "--", "upgrade")).toMatch(
+    expect(await outputOf(lab, "charlie", "update", "--abandon")).toMatch(/^0: .*systole node online bravo/);
+    expect(await outputOf(lab, "alpha", "update", "--", "upgrade")).toMatch(
       /^1: .*every node must answer; bravo/,
     );
-    await cluster.lab.restorePower("bravo");
-    await until("bravo to learn of the end", () => !cluster.lab.node("bravo").has("/var/lib/systole/job"));
-    expect(await cluster.run("bravo", "update", "--status", "--json")).toContain('"state": "abandoned"');
+    await lab.inject({ kind: "start", node: "bravo" });
+    await lab.until("bravo to learn of the end", () => !lab.node("bravo").has("/var/lib/systole/job"));
+    expect(await outputOf(lab, "bravo", "update", "--status", "--json")).toContain('"state": "abandoned"');
     expect(runs(THREE)).toBe("bravo");
   });
 });
 
 describeInLab("an update of two nodes with heartbeat's files", () => {
-  withCluster(TWO, HEARTBEAT_FILES);
+  withCluster(HEARTBEAT_PAIR);
 
   it("runs as the hook of unattended-upgrades on both at once, one after the other, and only if there are upgrades", async () => {
     const standIn = `[ "$1" = --dry-run ] || exec upgrade\n[ ! -e ${RUNS} ] || echo "No packages found that can be upgraded unattended and no pending auto-removals"`;
-    for (const name of TWO) cluster.lab.node(name).write([program("unattended-upgrade", standIn)]);
+    for (const name of TWO) lab.node(name).write([program("unattended-upgrade", standIn)]);
     const hook = [
       "env",
       "SYSTOLE_UPDATE_OPTIONS=--wait 5m",
       inCheckout("packaging/unattended-upgrades/unattended-upgrade"),
     ];
-    const onBoth = () => Promise.all(TWO.map((name) => cluster.lab.node(name).host.run(hook, "", 300_000)));
+    const onBoth = () => Promise.all(TWO.map((name) => lab.node(name).host.run(hook, "", 300_000)));
     const results = await onBoth();
     expect(results).toMatchObject([{ code: 0 }, { code: 0 }]);
     expect(results.filter(({ stderr }) => stderr.startsWith("waiting: an update"))).toHaveLength(1);
@@ -148,44 +154,45 @@ describeInLab("an update of two nodes with heartbeat's files", () => {
   });
 
   it("runs a peer's command only with permission, and then users lose nothing", async () => {
-    expect(await cluster.run("alpha", "update", "--", "upgrade")).toMatch(
+    expect(await outputOf(lab, "alpha", "update", "--", "upgrade")).toMatch(
       /^1: .*bravo: it runs no commands for other nodes/,
     );
-    for (const name of TWO) cluster.lab.node(name).write([{ path: "/etc/ha.d/allow-updates", text: "" }]);
+    for (const name of TWO) lab.node(name).write([{ path: "/etc/ha.d/allow-updates", text: "" }]);
     const losses = await lossesDuring(async () => {
-      await cluster.run("alpha", "update", "--reboot", "always", "--", "upgrade");
-      expect(await cluster.run("bravo", "update", "--follow")).toMatch(/^0: .*the update is done/);
+      await outputOf(lab, "alpha", "update", "--reboot", "always", "--", "upgrade");
+      expect(await outputOf(lab, "bravo", "update", "--follow")).toMatch(/^0: .*the update is done/);
     });
     expect(losses).toEqual([]);
-    expect(cluster.reboots).toEqual(["bravo", "alpha"]);
-    await cluster.servedBy("alpha");
+    expect(reboots).toEqual(["bravo", "alpha"]);
+    await lab.servedBy("alpha");
   });
 
   it("does not reboot a node whose service the command has broken", async () => {
     const command = ["sed", "-i", "s/listen/lissten/", "/etc/nginx/nginx.conf"];
-    expect(await cluster.run("alpha", "update", "--reboot", "always", "--", ...command)).toMatch(
+    expect(await outputOf(lab, "alpha", "update", "--reboot", "always", "--", ...command)).toMatch(
       /^1: .*stopped at bravo.*lissten/,
     );
-    expect(cluster.reboots).toEqual([]);
-    cluster.lab.node("bravo").write([{ path: "/etc/nginx/nginx.conf", text: nginxConf() }]);
-    await cluster.run("alpha", "update", "--abandon");
+    expect(reboots).toEqual([]);
+    lab.node("bravo").write([{ path: "/etc/nginx/nginx.conf", text: nginxConf() }]);
+    await outputOf(lab, "alpha", "update", "--abandon");
   });
 
   it("does not repeat a command that a reboot has interrupted", async () => {
-    expect(await cluster.run("alpha", "update", "--", "sh", "-c", "upgrade; reboot; sleep 60")).toMatch(
+    expect(await outputOf(lab, "alpha", "update", "--", "sh", "-c", "upgrade; reboot; sleep 60")).toMatch(
       /^1: .*Its result is unknown/,
     );
     expect(runs(TWO)).toBe("bravo");
-    expect(await cluster.run("alpha", "update", "--abandon")).toContain("systole node online bravo");
-    await cluster.run("alpha", "node", "online", "bravo");
+    expect(await outputOf(lab, "alpha", "update", "--abandon")).toContain("systole node online bravo");
+    await outputOf(lab, "alpha", "node", "online", "bravo");
   });
 
   it("replaces the daemons when the command installs another version of Systole", async () => {
     const manifest = inCheckout("daemon/package.json");
     const text = readFileSync(manifest, "utf8").replace(/"version": "[^"]*"/, '"version": "9.9.9"');
-    for (const name of TWO) cluster.lab.node(name).write([{ path: "/var/www/package.json", text }]);
+    for (const name of TWO) lab.node(name).write([{ path: "/var/www/package.json", text }]);
     expect(
-      await cluster.run(
+      await outputOf(
+        lab,
         "alpha",
         "update",
         "--wait",
@@ -197,7 +204,6 @@ describeInLab("an update of two nodes with heartbeat's files", () => {
         manifest,
       ),
     ).toMatch(/^0/);
-    for (const name of TWO)
-      expect(cluster.lab.node(name).logTail(500)).toMatch(/daemon.starting .*version=9.9.9/);
+    for (const name of TWO) expect(lab.node(name).logTail(500)).toMatch(/daemon.starting .*version=9.9.9/);
   });
 });

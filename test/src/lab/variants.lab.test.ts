@@ -1,8 +1,9 @@
 // The settings in which two ha.cf differ: the medium, the method of signing, and auto_failback.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Variant } from "./cluster-files.js";
-import { closeLab, describeInLab, joined, runNamedAct, settledOn } from "./in-lab.js";
-import { Lab } from "./lab.js";
+import type { Variant } from "../lab-kit/cluster-files.js";
+import { describeInLab, joined, runNamedAct, settledOn } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { openPair } from "../lab-kit/pair.js";
 
 const VARIANTS: readonly (readonly [name: string, variant: Variant])[] = [
   ["bcast", { medium: "bcast" }],
@@ -16,7 +17,7 @@ for (const [name, variant] of VARIANTS) {
     let lab: Lab;
 
     beforeAll(async () => {
-      lab = await Lab.open({ implementation: "systole", variant });
+      lab = await openPair({ variant });
     });
 
     for (const id of ["cold-start", "stop", "failback", "cable-pulled", "cable-back"] as const) {
@@ -25,9 +26,7 @@ for (const [name, variant] of VARIANTS) {
       });
     }
 
-    afterAll(async () => {
-      await closeLab(lab);
-    });
+    afterAll(() => lab?.close());
   });
 }
 
@@ -35,7 +34,7 @@ describeInLab("a cluster with auto_failback off", () => {
   let lab: Lab;
 
   beforeAll(async () => {
-    lab = await Lab.open({ implementation: "systole", variant: { autoFailback: "off" } });
+    lab = await openPair({ variant: { autoFailback: "off" } });
   });
 
   it("serves on the home node first, and on the other one when that daemon stops", async () => {
@@ -63,11 +62,9 @@ describeInLab("a cluster with auto_failback off", () => {
     await lab.node("master").start();
     await joined(lab, "master");
     expect(await settledOn(lab, "cluster1")).toBe("cluster1");
-    await lab.pullCable("cluster1");
+    await lab.inject({ kind: "pull-cable", node: "cluster1" });
     expect(await settledOn(lab, "master")).toBe("master");
   });
 
-  afterAll(async () => {
-    await closeLab(lab);
-  });
+  afterAll(() => lab?.close());
 });

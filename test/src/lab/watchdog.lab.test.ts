@@ -3,13 +3,12 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { expect, it, onTestFinished } from "vitest";
-import { describeInLab } from "./in-lab.js";
-import { PlacementLab } from "./placement-lab.js";
-import { pause } from "./wait.js";
-import { STAND_IN, WatchdogStandIn } from "./watchdog-stand-in.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { Lab } from "../lab-kit/lab.js";
+import { memberLines, yamlFiles, resourceScript, THREE } from "../lab-kit/machine-files.js";
+import { pause } from "../lab-kit/wait.js";
+import { STAND_IN, WatchdogStandIn } from "../lab-kit/watchdog-stand-in.js";
 
-const ADDRESSES = { alpha: "10.10.180.11", bravo: "10.10.180.12", charlie: "10.10.180.13" } as const;
-type Name = keyof typeof ADDRESSES;
 const SOON = { timeout: 60_000, interval: 200 };
 const TIMEOUT_MS = 5000;
 
@@ -24,25 +23,20 @@ status) grep -qs sleep "/proc/$(cat /run/writer 2>/dev/null)/cmdline" && echo ru
 esac
 `;
 
-async function cluster(names: readonly Name[], settings: (directory: string) => string, armed = names) {
+async function cluster(names: readonly string[], settings: (directory: string) => string, armed = names) {
   const directory = await mkdtemp(`${tmpdir()}/systole-watchdog-`);
   const rows = `${directory}/rows`;
-  const nodes = Object.fromEntries(names.map((name) => [name, ADDRESSES[name]])) as Record<Name, string>;
+
   const yaml = `timings: { keepalive: 300ms, deadtime: 3s, initdead: 20s }
-nodes: { ${names.map((name) => `${name}: { address: ${ADDRESSES[name]} }`).join(", ")} }
-media: [{ unicast: { interface: eth0 } }]
-authentication: { method: sha1, key: { file: cluster.key } }
+${memberLines(names)}
 groups: { db: { resources: [writer], prefer: [${names.join()}], failback: manual } }
 watchdog: ${STAND_IN}
 ${settings(directory)}
 `;
-  const files = [
-    { path: "/etc/ha.d/systole.yaml", text: yaml },
-    { path: "/etc/ha.d/cluster.key", text: "a-key-of-this-test\n", mode: 0o600 },
-    { path: "/etc/ha.d/resource.d/writer", text: writer(rows), mode: 0o755 },
-  ];
-  const lab = await PlacementLab.open({ nodes, files, held: [] });
-  const standIn = (name: Name) => new WatchdogStandIn(lab.node(name), TIMEOUT_MS, () => lab.cutPower(name));
+  const files = [...yamlFiles(yaml), resourceScript("writer", writer(rows))];
+  const lab = await Lab.withFiles({ nodes: names, files });
+  const standIn = (name: string) =>
+    new WatchdogStandIn(lab.node(name), TIMEOUT_MS, () => lab.inject({ kind: "power-off", node: name }));
   const dogs = new Map(armed.map((name) => [name, standIn(name)]));
   onTestFinished(async ({ task }) => {
     if (task.result?.state === "fail")
@@ -63,36 +57,35 @@ ${settings(directory)}
 }
 
 const MAJORITY = "plugins: [{ use: quorum-majority }]\nquorum: [majority]\nfencing: { watchdog: true }";
-const ALL = ["alpha", "bravo", "charlie"] as const;
 
 describeInLab("fencing by watchdog", () => {
   it("resets a node only if it has not stopped its groups, and never for a restart or a stop", async () => {
-    const { lab, dogs, writers, resets } = await cluster(ALL, () => MAJORITY);
-    await lab.settled("db alpha", ALL);
+    const { lab, dogs, writers, resets } = await cluster(THREE, () => MAJORITY);
+    await lab.settled("db alpha", THREE);
     await expect.poll(() => lab.systole("bravo", "status"), SOON).toMatch(/(watchdog armed \(5 s\)[^]*){3}/);
     expect(await lab.systole("bravo", "fence", "test", "alpha")).toContain("alpha can be fenced");
     await lab.systole("alpha", "restart-daemon");
 
-    await lab.network.pullCable(lab.node("alpha").host);
+    await lab.inject({ kind: "pull-cable", node: "alpha" });
     await expect.poll(writers, SOON).toBe("alpha bravo");
     expect(await lab.systole("bravo", "fence", "history")).toContain("alpha fenced by watchdog");
-    await lab.network.plugCable(lab.node("alpha").host);
-    await lab.settled("db bravo", ALL);
+    await lab.inject({ kind: "mend" });
+    await lab.settled("db bravo", THREE);
     expect(resets()).toBe("");
 
     lab.node("bravo").freeze();
     await expect.poll(writers, SOON).toBe("alpha bravo alpha");
     expect(resets()).toBe("bravo starved");
-    await lab.restorePower("bravo");
-    await lab.settled("db alpha", ALL);
+    await lab.inject({ kind: "start", node: "bravo" });
+    await lab.settled("db alpha", THREE);
 
     lab.node("alpha").write([{ path: "/var/log/frozen", text: "" }]);
-    await lab.network.pullCable(lab.node("alpha").host);
+    await lab.inject({ kind: "pull-cable", node: "alpha" });
     await expect.poll(writers, SOON).toBe("alpha bravo alpha bravo");
     expect(resets()).toBe("alpha starved, bravo starved");
     lab.node("alpha").remove("/var/log/frozen");
-    await lab.restorePower("alpha");
-    await lab.settled("db bravo", ALL);
+    await lab.inject({ kind: "mend" }, { kind: "start", node: "alpha" });
+    await lab.settled("db bravo", THREE);
 
     // The last node loses the quorum, and its stop takes longer than the timeout.
     lab.node("bravo").write([{ path: "/var/log/frozen", text: "" }]);
@@ -105,8 +98,8 @@ describeInLab("fencing by watchdog", () => {
   }, 300_000);
 
   it("keeps a database from a node without a watchdog, and resets a node for an operator", async () => {
-    const { lab, writers, resets } = await cluster(ALL, () => MAJORITY, ["bravo", "charlie"]);
-    await lab.settled("db bravo", ALL);
+    const { lab, writers, resets } = await cluster(THREE, () => MAJORITY, ["bravo", "charlie"]);
+    await lab.settled("db bravo", THREE);
     expect((await lab.run("charlie", "status")).stdout).toMatch(
       /alpha cannot serve db: the watchdog is not armed/,
     );
@@ -130,15 +123,15 @@ describeInLab("fencing by watchdog", () => {
     await expect.poll(async () => (await lab.run("alpha", "fence", "test", "bravo")).code, SOON).toBe(0);
     await lab.systole("alpha", "restart-daemon");
 
-    await lab.network.cutBeyondSwitch(lab.node("bravo").host);
+    await lab.inject({ kind: "isolate", node: "bravo" });
     await expect.poll(resets, SOON).toBe("bravo asked");
     await pause(1000);
-    await lab.restorePower("bravo");
+    await lab.inject({ kind: "start", node: "bravo" });
     await expect
       .poll(async () => (await lab.run("bravo", "status")).stdout, SOON)
       .toContain("alpha has fenced it");
     await pause(35_000);
-    await lab.network.mendBeyondSwitch(lab.node("bravo").host);
+    await lab.inject({ kind: "mend" });
     await lab.settled("db alpha", names);
     await expect
       .poll(async () => (await lab.run("alpha", "status", "--check")).stdout, SOON)

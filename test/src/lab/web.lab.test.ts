@@ -4,12 +4,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
-import { NODE_NAMES } from "./cluster-files.js";
-import { closeLab, describeInLab, openStarted, settledOn, systole } from "./in-lab.js";
-import type { Lab } from "./lab.js";
-import { ManyNodes } from "./many-nodes.js";
-import { LAUNCHER } from "./programs.js";
-import { waitFor } from "./wait.js";
+import { NODE_NAMES } from "../lab-kit/cluster-files.js";
+import { describeInLab, openStarted, settledOn } from "../lab-kit/in-lab.js";
+import { Lab } from "../lab-kit/lab.js";
+import { WEB } from "../lab-kit/machine-files.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
+import { waitFor } from "../lab-kit/wait.js";
 
 const RULES = fileURLToPath(new URL("../../../packaging/monitoring/systole.rules.yml", import.meta.url));
 const TARGETS = ["10.10.180.221:9664", "10.10.180.222:9664"];
@@ -40,7 +40,7 @@ describeInLab("systole web", () => {
       throw new Error("prometheus is not installed: run `npm run setup -- --comparison`");
     directory = mkdtempSync(join(tmpdir(), "systole-prometheus-"));
     writeFileSync(join(directory, "prometheus.yml"), PROMETHEUS);
-    lab = await openStarted({ implementation: "systole" });
+    lab = await openStarted();
     for (const name of NODE_NAMES) {
       const node = lab.node(name);
       node.write([{ path: "/etc/ha.d/web.yml", text: `basic_auth_users: { prometheus: "${HASH}" }\n` }]);
@@ -48,16 +48,16 @@ describeInLab("systole web", () => {
       node.host.spawn([process.execPath, LAUNCHER, "web", ...options], ["ignore", "ignore", "inherit"]);
     }
     const options = [`--config.file=${directory}/prometheus.yml`, `--storage.tsdb.path=${directory}/data`];
-    lab.clientHost.spawn(["prometheus", ...options, "--log.level=error"], ["ignore", "inherit", "inherit"]);
+    lab.client.spawn(["prometheus", ...options, "--log.level=error"], ["ignore", "inherit", "inherit"]);
   });
   afterAll(async () => {
-    await closeLab(lab);
+    await lab?.close();
     rmSync(directory, { recursive: true, force: true });
   });
 
   const ask = async (path: string): Promise<string> => {
     const script = `fetch("http://127.0.0.1:9090/api/v1/${path}").then((one) => one.text()).then(console.log, () => console.log(""))`;
-    return (await lab.clientHost.run([process.execPath, "-e", script])).stdout;
+    return (await lab.client.run([process.execPath, "-e", script])).stdout;
   };
   let shown = "";
   const until = (what: string, path: string, expected: RegExp): Promise<unknown> =>
@@ -84,7 +84,7 @@ describeInLab("systole web", () => {
   });
 
   it("makes its alert fire when no node can serve the group", async () => {
-    await systole(lab, "master", "standby");
+    await lab.systole("master", "standby");
     await settledOn(lab, "cluster1");
     for (const name of NODE_NAMES) lab.node(name).write([{ path: NGINX_CONF, text: "broken\n" }]);
     // The nginx of master may still drain, and could serve again.
@@ -120,14 +120,14 @@ describeInLab("systole web", () => {
   });
 
   it("gives Prometheus no series twice, and no rule an error", async () => {
-    const own = await lab.clientHost.must(["curl", "-fs", "127.0.0.1:9090/metrics"]);
+    const own = await lab.client.must(["curl", "-fs", "127.0.0.1:9090/metrics"]);
     expect(own).toContain("prometheus_target_scrapes_sample_duplicate_timestamp_total 0\n");
     expect(own).toMatch(/^prometheus_rule_evaluation_failures_total\S* 0$/m);
   });
 
   it("makes an alert name the cluster when one daemon and the other machine are gone", async () => {
     await lab.node("master").killHard();
-    await lab.pullCable("cluster1");
+    await lab.inject({ kind: "pull-cable", node: "cluster1" });
     const query =
       'ALERTS{alertname="SystoleClusterDown",alertstate="firing",cluster="prod",systole_cluster="cluster1+master"}';
     await until("the alert", `query?query=${encodeURIComponent(query)}`, /"value":/);
@@ -136,21 +136,18 @@ describeInLab("systole web", () => {
 });
 
 describeInLab("systole web on a cluster with copies", () => {
-  const nodes = new Map(["a", "b", "c", "d"].map((name, index) => [name, `10.10.180.1${index}`]));
-  const yaml = `cluster: shop
-nodes: { ${[...nodes].map(([name, address]) => `${name}: { address: ${address} }`).join(", ")} }
-media: [{ unicast: { interface: eth0 } }]
-authentication: { method: sha1, key: { file: cluster.key } }
-plugins: [{ use: quorum-majority }]
-quorum: [majority]
-groups: { db: { resources: [store], clone: { max: 2 }, promotable: {} } }
+  const apply = `groups: { db: { resources: [store], clone: { max: 2 }, promotable: {} } }
 resources: { store: { agent: "ocf:pacemaker:Stateful", monitor: { every: 1s } } }
 `;
 
   it("has the labels of ha_cluster_exporter, and each series once", async () => {
-    const cluster = await ManyNodes.open(nodes, yaml);
-    onTestFinished(async () => void (await cluster.close()));
-    await cluster.start();
+    const cluster = await Lab.open({
+      nodes: ["a", "b", "c", "d"],
+      init: ["--address", WEB, "--cluster", "shop"],
+      apply,
+    });
+    onTestFinished(() => cluster.close());
+
     const { host } = cluster.node("a");
     host.spawn([process.execPath, LAUNCHER, "web"], "ignore");
     let metrics = "";

@@ -4,17 +4,13 @@ import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, statSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { nginxConf } from "./cluster-files.js";
-import { describeInLab } from "./in-lab.js";
-import { giveClock, turnClock } from "./lab-node.js";
-import { PlacementLab } from "./placement-lab.js";
-import { LAUNCHER } from "./programs.js";
+import { nginxConf } from "../lab-kit/cluster-files.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { giveClock } from "../lab-kit/lab-node.js";
+import { Lab } from "../lab-kit/lab.js";
+import { memberLines, THREE, WEB, SHARED_KEY, yamlFiles, resourceScript } from "../lab-kit/machine-files.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
 
-const NODES = { alpha: "10.10.180.11", bravo: "10.10.180.12", charlie: "10.10.180.13" };
-type Name = keyof typeof NODES;
-const ALL = ["alpha", "bravo", "charlie"] as const;
-const WEB = "10.10.180.20";
-const KEY = "the-key-of-this-test";
 const NGINX_CONF = "/etc/nginx/nginx.conf";
 const SOS = "/usr/lib/python3/dist-packages/sos";
 const PATIENCE = { timeout: 60_000, interval: 500 };
@@ -24,10 +20,7 @@ const OLD_ENTRIES = 48_000;
 const SYSTOLE_YAML = `cluster: shop
 preset: vm
 policy: placement
-nodes:
-${ALL.map((name) => `  ${name}: { address: ${NODES[name]} }`).join("\n")}
-media: [{ unicast: { interface: eth0 } }]
-authentication: { method: sha1, key: { file: cluster.key } }
+${memberLines(THREE)}
 logging: { file: /var/log/systole.log }
 security: { readers: nogroup }
 groups:
@@ -36,24 +29,19 @@ groups:
 /** A careless script, which prints a secret when it fails. */
 const SHOP = `#!/bin/sh
 case "$1" in
-  start) if [ -e /run/expired ]; then echo "the licence of customer-42 has expired, ${KEY}" >&2; exit 1; fi; touch /run/shop ;;
+  start) if [ -e /run/expired ]; then echo "the licence of customer-42 has expired, ${SHARED_KEY}" >&2; exit 1; fi; touch /run/shop ;;
   stop) rm -f /run/shop ;;
   status) if [ -e /run/shop ]; then echo running; else echo stopped; exit 3; fi ;;
 esac
 `;
 
-function openLab(settings = ""): Promise<PlacementLab<Name>> {
-  const files = [
-    { path: "/etc/ha.d/systole.yaml", text: SYSTOLE_YAML + settings },
-    { path: "/etc/ha.d/cluster.key", text: `${KEY}\n`, mode: 0o600 },
-    { path: "/etc/ha.d/resource.d/shop", text: SHOP, mode: 0o755 },
-    { path: NGINX_CONF, text: nginxConf() },
-  ];
-  return PlacementLab.open({ nodes: NODES, files, held: [WEB] });
+function openLab(settings = ""): Promise<Lab> {
+  const files = [...yamlFiles(SYSTOLE_YAML + settings), resourceScript("shop", SHOP)];
+  return Lab.withFiles({ files });
 }
 
 /** Starts all daemons, that of bravo with a long journal. */
-async function start(lab: PlacementLab<Name>): Promise<void> {
+async function start(lab: Lab): Promise<void> {
   const lines = Array.from({ length: OLD_ENTRIES }, (_, at) => {
     const time = new Date(Date.now() - 86_400_000 + at * 1000).toISOString();
     const fields = { reason: crypto.randomUUID() };
@@ -66,17 +54,17 @@ async function start(lab: PlacementLab<Name>): Promise<void> {
         text: lines.splice(0, OLD_ENTRIES / 4).join(""),
       },
     ]);
-  await Promise.all(ALL.map((name) => lab.node(name).start()));
-  await lab.settled("web alpha", ALL);
+  await lab.start();
+  await lab.settled("web alpha", THREE);
 }
 
-async function oldEntriesSeenBy(lab: PlacementLab<Name>, name: Name): Promise<number> {
+async function oldEntriesSeenBy(lab: Lab, name: string): Promise<number> {
   const command = `'${process.execPath}' '${LAUNCHER}' events --node bravo --json | grep -c old.entry`;
   return Number((await lab.node(name).host.run(["sh", "-c", command], "", 120_000)).stdout);
 }
 
 describeInLab("the whole cluster from any node", () => {
-  let lab: PlacementLab<Name>;
+  let lab: Lab;
 
   beforeAll(async () => {
     lab = await openLab();
@@ -85,7 +73,7 @@ describeInLab("the whole cluster from any node", () => {
   afterAll(() => lab.close());
 
   /** Both outputs on one line. */
-  async function said(name: Name, ...args: readonly string[]): Promise<string> {
+  async function said(name: string, ...args: readonly string[]): Promise<string> {
     const { stdout, stderr } = await lab.run(name, ...args);
     return (stdout + stderr).replaceAll(/\s+/g, " ");
   }
@@ -102,7 +90,7 @@ describeInLab("the whole cluster from any node", () => {
 
   it("fetches a long journal whole, and no status message is late", async () => {
     expect(await oldEntriesSeenBy(lab, "charlie")).toBe(OLD_ENTRIES);
-    for (const name of ALL) expect(JSON.stringify(await lab.statusOn(name))).not.toContain('"late":');
+    for (const name of THREE) expect(JSON.stringify(await lab.status(name))).not.toContain('"late":');
   });
 
   it("restarts a resource where it runs, and a follower on a third node sees it once", async () => {
@@ -126,7 +114,7 @@ describeInLab("the whole cluster from any node", () => {
   it("shows why a resource failed on another node, and clears failures node by node", async () => {
     await lab.node("alpha").host.must(["touch", "/run/expired"]);
     expect(await said("charlie", "restart", "shop")).toContain("on alpha: shop was stopped");
-    await lab.settled("web bravo", ALL);
+    await lab.settled("web bravo", THREE);
     const remembered = /failed [\w ]+ on alpha \(shop: [^)]*has expired/;
     expect(await said("charlie", "explain", "web")).toMatch(
       /alpha [^→]*shop[^→]*has expired.*bravo has started shop/,
@@ -137,7 +125,7 @@ describeInLab("the whole cluster from any node", () => {
     await expect.poll(() => said("charlie", "status"), PATIENCE).toMatch(remembered);
     await lab.node("alpha").host.must(["rm", "/run/expired"]);
     await said("charlie", "cleanup", "--node", "ALPHA");
-    await lab.settled("web alpha", ALL);
+    await lab.settled("web alpha", THREE);
     expect(await said("charlie", "status", "--check", "--node", "bravo")).toMatch(/^bravo is stable/);
     for (const command of ["status", "events", "doctor", "cleanup"])
       expect(await said("charlie", command, "--node", "zulu")).toContain("the cluster has no such node");
@@ -184,8 +172,8 @@ describeInLab("the whole cluster from any node", () => {
       "the report of charlie, alpha, bravo",
     );
     expect(statSync(lab.node("charlie").outside("/var/log/all.tar.gz")).mode & 0o777).toBe(0o600);
-    expect(lab.node("alpha").read("/var/log/systole.log")).toContain(KEY);
-    expect(tar("all", "-xzOf").match(new RegExp(`${KEY}|customer-42`))?.[0]).toBeUndefined();
+    expect(lab.node("alpha").read("/var/log/systole.log")).toContain(SHARED_KEY);
+    expect(tar("all", "-xzOf").match(new RegExp(`${SHARED_KEY}|customer-42`))?.[0]).toBeUndefined();
     expect(tar("all", "-xzOf", "nodes/alpha/logs/logfile.log")).toContain(
       "the licence of *** has expired, ***",
     );
@@ -222,7 +210,7 @@ describeInLab("the whole cluster from any node", () => {
   it("names a node that is frozen, and then dead", async () => {
     lab.node("bravo").freeze();
     expect(await said("charlie", "status", "--json")).toMatch(/"unanswered": \[[^\]]*"node": "bravo"/);
-    await lab.cutPower("bravo");
+    await lab.inject({ kind: "power-off", node: "bravo" });
     await expect
       .poll(() => said("charlie", "explain", "web"), PATIENCE)
       .toContain("no answer from bravo: the node is dead");
@@ -232,9 +220,9 @@ describeInLab("the whole cluster from any node", () => {
   it("finds a clock that is wrong", async () => {
     const node = lab.node("bravo");
     giveClock(node);
-    turnClock(node, "+90");
-    await lab.restorePower("bravo");
-    await lab.settled("web alpha", ALL);
+    node.setClock(90_000);
+    await lab.inject({ kind: "start", node: "bravo" });
+    await lab.settled("web alpha", THREE);
     expect(await said("alpha", "doctor")).toMatch(/the clock of bravo is (89|90|91) s ahead/);
   });
 

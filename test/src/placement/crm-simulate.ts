@@ -4,7 +4,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import type { PlacementGroup } from "@systole/core/ports";
-import { hostEnvironment } from "../lab/requirements.js";
+import { hostEnvironment } from "../lab-kit/requirements.js";
 import { FENCE_DEVICE } from "./cib.js";
 import { deedName, type Deed, type Outcome } from "./outcome.js";
 

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { place } from "@systole/core/engine";
 import type { PlacementGroup } from "@systole/core/ports";
 import { afterAll, describe, expect, it } from "vitest";
-import { hasProgram } from "../lab/requirements.js";
+import { hasProgram } from "../lab-kit/requirements.js";
 import { cibOf } from "./cib.js";
 import { askPacemaker, DEBIAN_PACKAGE, PROGRAM } from "./crm-simulate.js";
 import { brokenOrders, deedsOf, outcomeOf, plainOrders, textOf, type Outcome } from "./outcome.js";

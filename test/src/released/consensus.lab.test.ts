@@ -1,56 +1,53 @@
 // Three nodes that `init` and `join` of ae89503 have made are upgraded one by one, change to consensus, and survive the downgrade of one.
 import { symlinkSync } from "node:fs";
 import { afterEach, beforeAll, expect, it } from "vitest";
-import { describeInLab } from "../lab/in-lab.js";
-import { PlacementLab } from "../lab/placement-lab.js";
-import { LAUNCHER } from "../lab/programs.js";
-import { PATIENTLY, recordOn, untilConsensus } from "../lab/record-commands.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { Lab } from "../lab-kit/lab.js";
+import { THREE, YAML_FILE } from "../lab-kit/machine-files.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
+import { PATIENTLY, recordOn, untilConsensus } from "../lab-kit/record-commands.js";
 import { releasedLauncher } from "./released-program.js";
 
-const NODES = { alpha: "10.10.180.11", bravo: "10.10.180.12", charlie: "10.10.180.13" };
-type Name = keyof typeof NODES;
-const ALL = ["alpha", "bravo", "charlie"] as const;
 const ADDRESS = "10.10.180.220";
-const FILE = "/etc/ha.d/systole.yaml";
 /** A link to the launcher, which an upgrade replaces. */
 const INSTALLED = "/var/log/systole";
 /** A join or an apply starts programs on every node, which takes long on a busy machine. */
 const COMMAND_MS = 90_000;
 
 let released: string;
-let lab: PlacementLab<Name>;
+let lab: Lab;
 /** The attributes that commands have confirmed. */
 let confirmed: string[];
 
-const systole = (name: Name, ...args: readonly string[]): Promise<string> =>
+const systole = (name: string, ...args: readonly string[]): Promise<string> =>
   lab.node(name).host.must([process.execPath, INSTALLED, ...args], "", COMMAND_MS);
 
-function install(name: Name, launcher: string): void {
+function install(name: string, launcher: string): void {
   lab.node(name).remove(INSTALLED);
   symlinkSync(launcher, lab.node(name).outside(INSTALLED));
 }
 
 async function createReleasedCluster(): Promise<void> {
-  lab = await PlacementLab.open({ nodes: NODES, files: [], held: [ADDRESS] });
+  lab = await Lab.withFiles({ hasGateway: false });
   confirmed = [];
-  for (const name of ALL) install(name, released);
+  for (const name of THREE) install(name, released);
   await systole("alpha", "init", "--address", ADDRESS, "--preset", "vm");
-  for (const name of ALL.slice(1)) {
+  for (const name of THREE.slice(1)) {
     const { token } = JSON.parse(await systole("alpha", "invite", "--json")) as { token: string };
-    await systole(name, "join", NODES.alpha, token);
+    await systole(name, "join", lab.node("alpha").address, token);
   }
   await runCommands("alpha");
 }
 
-async function replaceDaemon(name: Name, launcher: string): Promise<void> {
+async function replaceDaemon(name: string, launcher: string): Promise<void> {
   install(name, launcher);
   await systole(name, "restart-daemon");
   expect((await systole(name, "status", "--json")).includes('"agreement"')).toBe(launcher === LAUNCHER);
 }
 
 /** Writes on every node, applies a file on one, and expects all writes so far on every node. */
-async function runCommands(applying: Name): Promise<void> {
-  for (const name of ALL) {
+async function runCommands(applying: string): Promise<void> {
+  for (const name of THREE) {
     const attribute = `write-${confirmed.length}-on-${name}`;
     await systole(name, "attributes", "set", attribute, "done");
     confirmed.push(attribute);
@@ -58,24 +55,24 @@ async function runCommands(applying: Name): Promise<void> {
   const edit = `defaults: { failure-timeout: ${confirmed.length}m }\n`;
   lab.node(applying).write([
     {
-      path: FILE,
+      path: YAML_FILE,
       text:
         lab
           .node(applying)
-          .read(FILE)
+          .read(YAML_FILE)
           .replace(/^defaults:.*\n/m, "") + edit,
     },
   ]);
   await systole(applying, "apply");
-  for (const name of ALL) {
+  for (const name of THREE) {
     const listed = await systole(name, "attributes", "list", "--json");
     expect(confirmed.filter((attribute) => !listed.includes(attribute))).toEqual([]);
-    await expect.poll(() => lab.node(name).read(FILE), PATIENTLY).toContain(edit);
+    await expect.poll(() => lab.node(name).read(YAML_FILE), PATIENTLY).toContain(edit);
   }
 }
 
 const startsAndStops = () =>
-  ALL.map((name) =>
+  THREE.map((name) =>
     lab
       .node(name)
       .read("/var/lib/systole/journal/journal.jsonl")
@@ -89,7 +86,7 @@ describeInLab("three nodes of ae89503", () => {
   afterEach(() => lab.close());
 
   // alpha serves and coordinates.
-  it.each([ALL, ["charlie", "bravo", "alpha"] as const])(
+  it.each([THREE, ["charlie", "bravo", "alpha"] as const])(
     "are upgraded in the order %s, %s, %s without a move, and the first is downgraded",
     async (first, second, last) => {
       await createReleasedCluster();
@@ -105,7 +102,7 @@ describeInLab("three nodes of ae89503", () => {
       });
       await replaceDaemon(last, LAUNCHER);
       await runCommands(last);
-      for (const name of ALL) await untilConsensus(lab, name, ALL);
+      for (const name of THREE) await untilConsensus(lab, name, THREE);
       await runCommands(second);
 
       await replaceDaemon(first, released);
@@ -115,7 +112,7 @@ describeInLab("three nodes of ae89503", () => {
         why: expect.stringContaining(first),
       });
       await replaceDaemon(first, LAUNCHER);
-      await untilConsensus(lab, first, ALL);
+      await untilConsensus(lab, first, THREE);
       await runCommands(first);
       expect((await recordOn(lab, last)).record.conflicts).toBeUndefined();
       expect(startsAndStops()).toEqual(before);

@@ -1,12 +1,13 @@
 // Planned changes in a cluster of release 1.0.0 and today's program: moves between both, and a daemon that is replaced by today's.
 import { statSync, symlinkSync } from "node:fs";
 import { afterEach, beforeAll, expect, it } from "vitest";
-import { NODE_NAMES, type NodeName } from "../lab/cluster-files.js";
-import { haproxyFile } from "../lab/haproxy.js";
-import { closeLab, describeInLab, joined, PATIENCE_MS, settledOn, statusOf } from "../lab/in-lab.js";
-import { Lab } from "../lab/lab.js";
-import { LAUNCHER } from "../lab/programs.js";
-import { monotonicMs, pause } from "../lab/wait.js";
+import { NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
+import { haproxyFile } from "../lab-kit/haproxy.js";
+import { describeInLab, joined, PATIENCE_MS, settledOn, statusOf } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { openPair, reachableHolders, peerOf } from "../lab-kit/pair.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
+import { monotonicMs, pause } from "../lab-kit/wait.js";
 import { programAt, releasedLauncher } from "./released-program.js";
 
 const HEAD = `timings: { keepalive: 200ms, deadtime: 8s, initdead: 16s }
@@ -43,25 +44,15 @@ function install(name: NodeName, launcher: string): void {
 }
 
 async function start(yaml: string, oldNodes: readonly NodeName[]): Promise<NodeName> {
-  const files = [
-    { path: "/etc/ha.d/systole.yaml", text: HEAD + yaml },
-    { path: "/etc/ha.d/cluster.key", text: "a-key-of-this-test\n", mode: 0o600 },
-    haproxyFile("any"),
-  ];
-  lab = await Lab.open({
-    implementation: "systole",
-    carriesFragments: true,
-    files: { master: files, cluster1: files },
-  });
+  lab = await openPair({ carriesFragments: true, yaml: HEAD + yaml, files: [haproxyFile("any")] });
   for (const name of NODE_NAMES) {
-    for (const file of ["ha.cf", "haresources", "authkeys"]) lab.node(name).remove(`/etc/ha.d/${file}`);
     install(name, oldNodes.includes(name) ? released : LAUNCHER);
     lab.node(name).become(programAt(INSTALLED));
   }
   await Promise.all(NODE_NAMES.map((name) => lab.node(name).start()));
   await expect.poll(() => lab.holders.now().length, { timeout: PATIENCE_MS }).toBe(1);
   for (const name of NODE_NAMES) await joined(lab, name);
-  return lab.reachableHolders()[0] ?? "master";
+  return reachableHolders(lab)[0] ?? "master";
 }
 
 const systole = (name: NodeName, ...args: readonly string[]): Promise<string> =>
@@ -79,7 +70,7 @@ describeInLab("release 1.0.0 and today's program", () => {
   beforeAll(async () => {
     released = await releasedLauncher("1.0.0");
   }, 1_000_000);
-  afterEach(() => closeLab(lab));
+  afterEach(() => lab?.close());
 
   // With placement, one of the two nodes is the coordinator, so it is old once and new once.
   it.each(["haresources", "placement"].flatMap((policy) => NODE_NAMES.map((old) => ({ policy, old }))))(
@@ -89,7 +80,7 @@ describeInLab("release 1.0.0 and today's program", () => {
       expect(await settledOn(lab, "master")).toBe("master");
       for (const to of ["cluster1", "master"] as const) {
         const sinceMs = monotonicMs();
-        await systole(lab.peerOf(to), "move", "web", to);
+        await systole(peerOf(to), "move", "web", to);
         expect(await settledOn(lab, to)).toBe(to);
         await pause(AFTERWARDS_MS);
         expect(lab.answers.since(sinceMs).filter(({ answeredBy }) => answeredBy === undefined)).toEqual([]);
@@ -107,7 +98,7 @@ describeInLab("release 1.0.0 and today's program", () => {
       await expect.poll(async () => (await statusOf(lab, primary)).stable).toBe(true);
       const proxy = await host.must(["cat", "/run/haproxy.pid"]);
       const before = traces();
-      for (const name of [primary, lab.peerOf(primary)]) {
+      for (const name of [primary, peerOf(primary)]) {
         install(name, LAUNCHER);
         expect(await systole(name, "restart-daemon")).toContain("has adopted the groups");
         await pause(AFTERWARDS_MS);

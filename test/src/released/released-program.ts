@@ -13,7 +13,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { PROGRAMS, type ClusterProgram } from "../lab/programs.js";
+import { PROGRAMS, type ClusterProgram } from "../lab-kit/programs.js";
 import { ROOT } from "./surface.js";
 
 const COMMITS = {

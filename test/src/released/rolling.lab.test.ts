@@ -1,10 +1,11 @@
 // An upgrade node by node, and back: a release and today's program in one cluster, each with each part in it.
 import { afterEach, beforeAll, expect, it } from "vitest";
-import type { NodeName } from "../lab/cluster-files.js";
-import { closeLab, describeInLab, joined, settledOn, statusOf } from "../lab/in-lab.js";
-import { Lab, type LabOptions } from "../lab/lab.js";
-import { LIGHT_SCRIPT } from "../lab/many-groups.js";
-import { PROGRAMS, type ClusterProgram } from "../lab/programs.js";
+import type { NodeName } from "../lab-kit/cluster-files.js";
+import { describeInLab, joined, settledOn, statusOf } from "../lab-kit/in-lab.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { MARK_SCRIPT } from "../lab-kit/machine-files.js";
+import { type PairOptions, peerOf, openPair } from "../lab-kit/pair.js";
+import { PROGRAMS, type ClusterProgram } from "../lab-kit/programs.js";
 import { programAt, releasedLauncher, RELEASES, type Release } from "./released-program.js";
 
 const SYSTOLE_YAML = `cluster: released
@@ -22,19 +23,13 @@ groups:
 /** With them a report is longer than two datagrams. */
 const MORE_GROUPS = Array.from({ length: 20 }, (_, index) => {
   const name = `site${index}-${"x".repeat(50)}`;
-  return `  ${name}: { resources: ["light::${index}"], prefer: [master, cluster1], failback: auto }\n`;
+  return `  ${name}: { resources: ["mark::${index}"], prefer: [master, cluster1], failback: auto }\n`;
 }).join("");
-const filesWith = (text: string) => [
-  { path: "/etc/ha.d/systole.yaml", text },
-  { path: "/etc/ha.d/cluster.key", text: "a-key-of-this-test\n", mode: 0o600 },
-  { path: "/etc/ha.d/resource.d/light", text: LIGHT_SCRIPT, mode: 0o755 },
-];
-const [ownFormat, manyGroups] = [filesWith(SYSTOLE_YAML), filesWith(SYSTOLE_YAML + MORE_GROUPS)];
 
-const CONFIGURATIONS: readonly (readonly [string, Pick<LabOptions, "files">])[] = [
+const CONFIGURATIONS: readonly (readonly [string, PairOptions])[] = [
   ["heartbeat's three files", {}],
-  ["systole.yaml with rules of placement", { files: { master: ownFormat, cluster1: ownFormat } }],
-  ["21 groups", { files: { master: manyGroups, cluster1: manyGroups } }],
+  ["systole.yaml with rules of placement", { yaml: SYSTOLE_YAML }],
+  ["21 groups", { yaml: SYSTOLE_YAML + MORE_GROUPS, files: [MARK_SCRIPT] }],
 ];
 const TIMEOUT_MS = 400_000;
 
@@ -45,10 +40,10 @@ const command = (open: Lab, node: NodeName, program: ClusterProgram, ...args: re
 /** Gives the groups to the peer, replaces the program, and takes them back as failback asks. */
 async function replace(open: Lab, node: NodeName, program: ClusterProgram): Promise<void> {
   await open.node(node).stop();
-  expect(await settledOn(open, open.peerOf(node))).toBe(open.peerOf(node));
+  expect(await settledOn(open, peerOf(node))).toBe(peerOf(node));
   open.node(node).become(program);
   await open.node(node).start();
-  for (const one of [node, open.peerOf(node)]) await joined(open, one);
+  for (const one of [node, peerOf(node)]) await joined(open, one);
   expect(await settledOn(open, "master")).toBe("master");
 }
 
@@ -63,7 +58,7 @@ function upgradesFrom(release: Release): void {
     released = programAt(await releasedLauncher(release));
   }, 1_000_000);
   afterEach(async () => {
-    await closeLab(lab);
+    await lab?.close();
     lab = undefined;
   });
 
@@ -71,16 +66,9 @@ function upgradesFrom(release: Release): void {
     it.each([["master", "cluster1"] as const, ["cluster1", "master"] as const])(
       `serve together with ${name}, %s upgraded first, and back`,
       async (first, second) => {
-        const open = (lab = await Lab.open({
-          implementation: "systole",
-          carriesFragments: true,
-          ...options,
-        }));
+        const open = (lab = await openPair({ carriesFragments: true, ...options }));
         const runs = new Map<NodeName, ClusterProgram>();
         for (const node of [first, second]) {
-          if (options.files !== undefined)
-            for (const file of ["ha.cf", "haresources", "authkeys"])
-              open.node(node).remove(`/etc/ha.d/${file}`);
           open.node(node).become(released);
           runs.set(node, released);
         }

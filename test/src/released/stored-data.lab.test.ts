@@ -3,12 +3,12 @@ import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { describeInLab } from "../lab/in-lab.js";
-import type { LabNode } from "../lab/lab-node.js";
-import { ManyNodes } from "../lab/many-nodes.js";
-import { LAUNCHER } from "../lab/programs.js";
-import { labParent } from "../lab/requirements.js";
-import { waitFor } from "../lab/wait.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import type { LabNode } from "../lab-kit/lab-node.js";
+import { Lab } from "../lab-kit/lab.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
+import { labParent } from "../lab-kit/requirements.js";
+import { waitFor } from "../lab-kit/wait.js";
 import { RELEASES } from "./released-program.js";
 import { ROOT } from "./surface.js";
 
@@ -46,27 +46,29 @@ interface Status {
 }
 
 let data: string;
-let lab: ManyNodes | undefined;
+let lab: Lab | undefined;
 
-const run = (node: LabNode<string>, ...args: readonly string[]): Promise<string> =>
+const run = (node: LabNode, ...args: readonly string[]): Promise<string> =>
   node.host.must([process.execPath, LAUNCHER, ...args]);
 
 /** Hosts with the files of a stored cluster. No daemon runs yet. */
-async function open(cluster: string): Promise<readonly LabNode<string>[]> {
+async function open(cluster: string): Promise<readonly LabNode[]> {
   const names = readdirSync(join(data, cluster));
-  lab = await ManyNodes.open(new Map(names.map((name) => [name, `10.10.180.${HOSTS[name]}`])), "");
-  for (const [name, node] of lab.nodes) {
-    const from = join(data, cluster, name);
+  lab = await Lab.withFiles({
+    nodes: Object.fromEntries(names.map((name) => [name, `10.10.180.${HOSTS[name]}`])),
+  });
+  for (const node of lab.nodes) {
+    const from = join(data, cluster, node.name);
     node.remove("/etc/ha.d");
     const copies = { "ha.d": "/etc/ha.d", state: STATE, "var-lib-heartbeat": "/var/lib/heartbeat" };
     for (const [part, to] of Object.entries(copies))
       if (existsSync(join(from, part)))
         cpSync(join(from, part), node.outside(to), { recursive: true, preserveTimestamps: true });
   }
-  return [...lab.nodes.values()];
+  return lab.nodes;
 }
 
-async function settledStatus(node: LabNode<string>, members: number): Promise<Status> {
+async function settledStatus(node: LabNode, members: number): Promise<Status> {
   let status: Status | undefined;
   await waitFor(
     `${node.name} to hear ${members} nodes`,
@@ -108,7 +110,7 @@ function drillsIn(answer: object, self: string): readonly string[] {
   return own.map(({ at, beganAt, fault, group }) => `${at ?? beganAt} ${fault} ${group}`);
 }
 
-async function knownNow(node: LabNode<string>, directory: string): Promise<object> {
+async function knownNow(node: LabNode, directory: string): Promise<object> {
   if (!existsSync(join(directory, "says"))) return {};
   const { record } = JSON.parse(await run(node, "status", "--json")) as Status;
   return {

@@ -1,9 +1,9 @@
 // Today's client with the witness of a release, and the client of a release with today's witness.
+import * as todaysWitness from "@systole/witness";
+import * as todaysClient from "@systole/witness/client";
 import { join } from "node:path";
 import { listen } from "@systole/sdk/functions/node";
 import { RealClock } from "@systole/sdk/testkit";
-import * as todaysWitness from "@systole/witness";
-import * as todaysClient from "@systole/witness/client";
 import { expect, it, onTestFinished } from "vitest";
 import { bundle } from "../hosts/bundle.js";
 import { releasedLauncher, RELEASES } from "./released-program.js";

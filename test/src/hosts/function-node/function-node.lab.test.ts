@@ -1,7 +1,7 @@
 // A node in a function is a full member: it votes, serves when the other nodes are gone, and gives the group back. The same sequence of
 // faults gives the same transcript on every host.
 import { describe, expect, it } from "vitest";
-import { waitFor } from "../../lab/wait.js";
+import { waitFor } from "../../lab-kit/wait.js";
 import { workerdMissing } from "../workerd.js";
 import { Cables, startMachine, type Machine } from "./machine-nodes.js";
 import { startProvider, type Deeds, type Provider, type ToldEvent } from "./mock-provider.js";

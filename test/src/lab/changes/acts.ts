@@ -1,60 +1,61 @@
 // The acts of the table of planned changes. Each finds the cluster at home, where alpha serves.
-import { LabError, waitFor } from "../wait.js";
-import type { Cluster } from "./cluster.js";
+import type { Lab } from "../../lab-kit/lab.js";
+import { LabError, waitFor } from "../../lab-kit/wait.js";
+import { type Stage, groupOf, atRest, reconfigure, comeHome } from "./cluster.js";
 import { DRAIN_SECONDS } from "./setup-files.js";
 import type { Cell } from "./table.js";
 
 export interface Act {
   /** Before the users come. */
-  readonly prepare?: (cluster: Cluster) => Promise<unknown>;
-  readonly perform: (cluster: Cluster) => Promise<unknown>;
+  readonly prepare?: (cluster: Stage) => Promise<unknown>;
+  readonly perform: (cluster: Stage) => Promise<unknown>;
   /** The node that serves afterwards. `back`: alpha, after another node. `still`: alpha, all the time. */
   readonly servedBy: "bravo" | "another" | "back" | "still" | "nobody";
   /** After the users have left. Daemons that have ended are started anyway. */
-  readonly undo?: (cluster: Cluster) => Promise<unknown>;
+  readonly undo?: (cluster: Stage) => Promise<unknown>;
 }
 
 const END_WITHIN_MS = (DRAIN_SECONDS + 20) * 1000;
 
-async function shutDown(cluster: Cluster, name: Cluster["names"][number]): Promise<void> {
+async function shutDown(cluster: Stage, name: string): Promise<void> {
   const code = await cluster.lab.node(name).stop(END_WITHIN_MS);
   if (code !== 0) throw new LabError(`the daemon of ${name} ended with ${code} after SIGTERM`);
 }
 
-async function endAlphaBy(cluster: Cluster, ...command: Parameters<Cluster["systole"]>): Promise<void> {
-  await cluster.systole(...command);
+async function endAlphaBy(cluster: Stage, ...command: Parameters<Lab["systole"]>): Promise<void> {
+  await cluster.lab.systole(...command);
   const hasEnded = (): boolean => !cluster.lab.node("alpha").isLaunched();
   await waitFor("the daemon of alpha to end", hasEnded, { timeoutMs: END_WITHIN_MS, everyMs: 100 });
 }
 
-const hasPlacement = ({ setup }: Cluster): boolean => setup.rules === "placement";
+const hasPlacement = ({ setup }: Stage): boolean => setup.rules === "placement";
 
-function clear(cluster: Cluster): Promise<void> {
-  return cluster.systole("alpha", hasPlacement(cluster) ? "clear" : "takeover");
+function clear(cluster: Stage): Promise<unknown> {
+  return cluster.lab.systole("alpha", hasPlacement(cluster) ? "clear" : "takeover");
 }
 
 export const ACTS: Readonly<Record<Cell["act"], Act>> = {
   move: {
-    perform: (cluster) => cluster.systole("alpha", "move", cluster.group, "bravo"),
+    perform: (cluster) => cluster.lab.systole("alpha", "move", groupOf(cluster.setup), "bravo"),
     servedBy: "bravo",
     undo: clear,
   },
   ban: {
-    perform: (cluster) => cluster.systole("bravo", "ban", cluster.group, "alpha"),
+    perform: (cluster) => cluster.lab.systole("bravo", "ban", groupOf(cluster.setup), "alpha"),
     servedBy: "another",
     undo: clear,
   },
   standby: {
     perform: (cluster) =>
-      cluster.systole("alpha", ...(hasPlacement(cluster) ? ["node", "standby"] : ["standby"])),
+      cluster.lab.systole("alpha", ...(hasPlacement(cluster) ? ["node", "standby"] : ["standby"])),
     servedBy: "another",
     undo: (cluster) =>
-      cluster.systole("alpha", ...(hasPlacement(cluster) ? ["node", "online"] : ["takeover"])),
+      cluster.lab.systole("alpha", ...(hasPlacement(cluster) ? ["node", "online"] : ["takeover"])),
   },
   failback: {
     prepare: async (cluster) => {
       await shutDown(cluster, "alpha");
-      await cluster.atRest(({ owner }) => owner !== "alpha");
+      await atRest(cluster.lab, ({ owner }) => owner !== "alpha");
     },
     perform: (cluster) => cluster.lab.node("alpha").start(),
     servedBy: "back",
@@ -62,27 +63,31 @@ export const ACTS: Readonly<Record<Cell["act"], Act>> = {
   stop: { perform: (cluster) => endAlphaBy(cluster, "alpha", "stop"), servedBy: "another" },
   shutdown: { perform: (cluster) => shutDown(cluster, "alpha"), servedBy: "another" },
   update: {
-    perform: (cluster) => cluster.systole("alpha", "update", "--local", "--reboot", "never", "--", "true"),
+    perform: (cluster) =>
+      cluster.lab.systole("alpha", "update", "--local", "--reboot", "never", "--", "true"),
     servedBy: "back",
   },
   apply: {
-    perform: (cluster) => cluster.reconfigure({ home: "bravo" }),
+    perform: (cluster) => reconfigure(cluster, { home: "bravo" }),
     servedBy: "bravo",
-    undo: (cluster) => cluster.reconfigure({}),
+    undo: (cluster) => reconfigure(cluster, {}),
   },
   constraint: {
     prepare: async (cluster) => {
-      await cluster.reconfigure({ hasAnchor: true });
-      await cluster.comeHome();
+      await reconfigure(cluster, { hasAnchor: true });
+      await comeHome(cluster.lab);
     },
-    perform: (cluster) => cluster.systole("alpha", "move", "anchor", "bravo"),
+    perform: (cluster) => cluster.lab.systole("alpha", "move", "anchor", "bravo"),
     servedBy: "bravo",
     undo: async (cluster) => {
       await clear(cluster);
-      await cluster.reconfigure({});
+      await reconfigure(cluster, {});
     },
   },
-  "restart-daemon": { perform: (cluster) => cluster.systole("alpha", "restart-daemon"), servedBy: "still" },
+  "restart-daemon": {
+    perform: (cluster) => cluster.lab.systole("alpha", "restart-daemon"),
+    servedBy: "still",
+  },
   kill: {
     perform: async (cluster) => {
       await cluster.lab.node("alpha").killHard();
@@ -91,7 +96,7 @@ export const ACTS: Readonly<Record<Cell["act"], Act>> = {
     servedBy: "still",
   },
   "stop-all": {
-    perform: (cluster) => Promise.all(cluster.names.map((name) => shutDown(cluster, name))),
+    perform: (cluster) => Promise.all(cluster.lab.names.map((name) => shutDown(cluster, name))),
     servedBy: "nobody",
   },
   "node-delete": {

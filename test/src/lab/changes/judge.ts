@@ -10,12 +10,13 @@
 // | all nodes stop   | only the first row: all daemons end in time                                                               |
 import { once } from "node:events";
 import { createInterface } from "node:readline";
-import type { Attempt } from "../answer-log.js";
-import { LastingConnections } from "../lasting-connections.js";
-import { LabError, monotonicMs, pause, waitFor } from "../wait.js";
+import type { Attempt } from "../../lab-kit/answer-log.js";
+import { LastingConnections } from "../../lab-kit/lasting-connections.js";
+import { WEB } from "../../lab-kit/machine-files.js";
+import { LabError, monotonicMs, pause, waitFor } from "../../lab-kit/wait.js";
 import type { Act } from "./acts.js";
-import type { Cluster } from "./cluster.js";
-import { DATABASE, isPromotable, type Name, ROLE_FILE, WEB } from "./setup-files.js";
+import { atRest, type Stage } from "./cluster.js";
+import { DATABASE, isPromotable, ROLE_FILE } from "./setup-files.js";
 
 const PATIENCE_MS = 20_000;
 /** Longer than a busy machine holds a service up. */
@@ -30,7 +31,7 @@ interface Judge {
   close(): void;
 }
 
-export async function faultsOf(cluster: Cluster, act: Act): Promise<readonly string[]> {
+export async function faultsOf(cluster: Stage, act: Act): Promise<readonly string[]> {
   const { lab, setup } = cluster;
   await act.prepare?.(cluster);
   const attempts = lab.askAlways(WEB, SILENT_MS);
@@ -44,7 +45,7 @@ export async function faultsOf(cluster: Cluster, act: Act): Promise<readonly str
     await waitFor("the first answers", () => attempts.at(-1)?.answeredBy, { timeoutMs: PATIENCE_MS });
     await act.perform(cluster);
     if (act.servedBy === "nobody") return await leftovers(cluster);
-    const owner = await cluster.atRest((view) => isExpected(act, view.owner));
+    const owner = await atRest(cluster.lab, (view) => isExpected(act, view.owner));
     await waitFor(`${owner} to answer`, () => attempts.at(-1)?.answeredBy === owner, {
       timeoutMs: PATIENCE_MS,
     });
@@ -67,7 +68,7 @@ function isExpected({ servedBy }: Act, owner: string): boolean {
   return owner === (servedBy === "bravo" ? "bravo" : "alpha");
 }
 
-async function judgeUsers({ lab, setup }: Cluster, attempts: readonly Attempt[]): Promise<Judge> {
+async function judgeUsers({ lab, setup }: Stage, attempts: readonly Attempt[]): Promise<Judge> {
   // nginx and HAProxy end a kept connection themselves. Any other service needs a pause in which the address can end it.
   const pauseMs = setup.service === "script" || setup.service === "promotable" ? 100 : 10;
   const load = { downloads: 2, uploads: 2, kept: 4, pauseMs, silentMs: SILENT_MS };
@@ -99,7 +100,7 @@ async function judgeUsers({ lab, setup }: Cluster, attempts: readonly Attempt[])
   return { verdict, close: () => lasting.close() };
 }
 
-async function judgeWrites({ lab }: Cluster): Promise<Judge> {
+async function judgeWrites({ lab }: Stage): Promise<Judge> {
   const writer = lab.client.spawn([process.execPath, DATABASE, "write", WEB], ["pipe", "pipe", "inherit"]);
   if (writer.stdout === null) throw new LabError("the writer has no output");
   const lines: string[] = [];
@@ -120,13 +121,13 @@ async function judgeWrites({ lab }: Cluster): Promise<Judge> {
   return { verdict, close };
 }
 
-function judgeRoles({ lab, names, setup }: Cluster, act: Act): Judge {
+function judgeRoles({ lab, setup }: Stage, act: Act): Judge {
   const faults = new Set<string>();
-  const roleOf = (name: Name): string => lab.node(name).read(ROLE_FILE).trim();
-  const leads = (name: Name): boolean => ["primary", "demoting"].includes(roleOf(name));
+  const roleOf = (name: string): string => lab.node(name).read(ROLE_FILE).trim();
+  const leads = (name: string): boolean => ["primary", "demoting"].includes(roleOf(name));
   // Nodes are read one after the other, so a role is read again after what it is compared with.
   const timer = setInterval(() => {
-    const leaders = names.filter(leads).filter(leads);
+    const leaders = lab.names.filter(leads).filter(leads);
     if (leaders.length > 1) faults.add(`two primaries: ${leaders.join()}`);
     if (act.servedBy === "still" && roleOf("alpha") !== "primary") faults.add(`alpha was ${roleOf("alpha")}`);
     if (setup.service !== "database") return;
@@ -139,7 +140,7 @@ function judgeRoles({ lab, names, setup }: Cluster, act: Act): Judge {
   return { verdict: () => Promise.resolve([...faults]), close: () => clearInterval(timer) };
 }
 
-function judgeProcesses({ lab }: Cluster): Judge {
+function judgeProcesses({ lab }: Stage): Judge {
   const servers = (): string =>
     lab
       .node("alpha")
@@ -156,9 +157,9 @@ function judgeProcesses({ lab }: Cluster): Judge {
 }
 
 /** What is left on nodes whose daemon has ended. */
-async function leftovers({ lab, nodes }: Cluster): Promise<readonly string[]> {
+async function leftovers({ lab }: Stage): Promise<readonly string[]> {
   const found: string[] = [];
-  for (const { name, host } of nodes.filter((node) => !node.isLaunched())) {
+  for (const { name, host } of lab.nodes.filter((node) => !node.isLaunched())) {
     if (lab.holdersOf(WEB).includes(name)) found.push(`${name} still has the address`);
     const leftOpen = /daemon\.left-open .*/.exec(lab.node(name).logTail(5))?.[0];
     if (leftOpen !== undefined) found.push(`${name} logged ${leftOpen}`);

@@ -1,14 +1,11 @@
 // The files of a cluster in the table of planned changes: its configuration, and its service.
 import { fileURLToPath } from "node:url";
-import { CLIENT, nginxConf } from "../cluster-files.js";
-import { haproxyFile, WEB_SERVER } from "../haproxy.js";
-import type { ViewFile } from "../host-view.js";
-import { powerFiles } from "../power.js";
+import { CLIENT, nginxConf } from "../../lab-kit/cluster-files.js";
+import { haproxyFile, WEB_SERVER } from "../../lab-kit/haproxy.js";
+import type { ViewFile } from "../../lab-kit/host-view.js";
+import { TWO, THREE, yamlFiles, WEB, addressesOf, resourceScript } from "../../lab-kit/machine-files.js";
+import { powerFiles } from "../../lab-kit/power.js";
 import type { Setup } from "./table.js";
-
-export const WEB = "10.10.180.20";
-export const NODES = { alpha: "10.10.180.11", bravo: "10.10.180.12", charlie: "10.10.180.13" } as const;
-export type Name = keyof typeof NODES;
 
 /** More than twice as long as a download takes. */
 export const DRAIN_SECONDS = 9;
@@ -26,13 +23,13 @@ export const DATABASE = fileURLToPath(new URL("../../../dist/lab/changes/databas
 /** How the configuration differs from the first one. */
 export interface Edit {
   /** The node that is preferred. */
-  readonly home?: Name;
+  readonly home?: string;
   /** There is a group `anchor`, which the service must follow. */
   readonly hasAnchor?: boolean;
 }
 
-export function namesOf({ nodes }: Setup): readonly Name[] {
-  return nodes === "two-nodes" ? ["alpha", "bravo"] : ["alpha", "bravo", "charlie"];
+export function namesOf({ nodes }: Setup): readonly string[] {
+  return nodes === "two-nodes" ? TWO : THREE;
 }
 
 export function isPromotable({ service }: Setup): boolean {
@@ -65,8 +62,7 @@ export function configurationFiles(setup: Setup, edit: Edit = {}): readonly View
   ];
   const main = { path: "/etc/ha.d/systole.yaml", text: `${yaml.join("\n")}\n` };
   const power = fencing ? powerFiles(namesOf(setup)) : [];
-  if (!isHeartbeats)
-    return [main, ...power, { path: "/etc/ha.d/cluster.key", text: "a-key-of-this-test\n", mode: 0o600 }];
+  if (!isHeartbeats) return [...yamlFiles(main.text), ...power];
   const times = `keepalive 300ms\ndeadtime ${deadtimeSeconds}\ninitdead 30`;
   const media = `bcast eth0${secondNetwork ? " eth1" : ""}${pingNode ? `\nping ${CLIENT}` : ""}`;
   return [
@@ -93,7 +89,9 @@ function clusterLines(setup: Setup): readonly string[] {
     `policy: ${setup.rules === "placement" ? "placement" : "haresources"}`,
     `timings: { keepalive: 300ms, deadtime: ${deadtimeSeconds}s, initdead: 30s }`,
     "nodes:",
-    ...namesOf(setup).map((name) => `  ${name}: { address: ${NODES[name]} }`),
+    ...Object.entries(addressesOf(namesOf(setup))).map(
+      ([name, address]) => `  ${name}: { address: ${address} }`,
+    ),
     "media:",
     "  - unicast: { interface: eth0 }",
     ...(secondNetwork ? ["  - broadcast: { interface: eth1 }"] : []),
@@ -145,16 +143,15 @@ const RESOURCES: Readonly<Record<Setup["service"], readonly string[]>> = {
 };
 const CHECK = `check: { agent: track, parameters: { file.command: "test ! -e ${CHECK_FAILS}" } }`;
 
-export function serviceFiles({ service }: Setup, node: Name): readonly ViewFile[] {
-  const page = { path: "/var/www/html/index.html", text: `this is ${node}!\n` };
-  if (service === "haproxy") return [page, haproxyFile(node)];
-  if (service === "script") return [page, { path: "/etc/ha.d/resource.d/script", text: SCRIPT, mode: 0o755 }];
+export function serviceFiles({ service }: Setup, node: string): readonly ViewFile[] {
+  if (service === "haproxy") return [haproxyFile(node)];
+  if (service === "script") return [resourceScript("script", SCRIPT)];
   if (service === "nginx" || service === "clone") {
     const directives = `keepalive_requests ${KEEPALIVE_REQUESTS};\n    location = /upload { dav_methods PUT; client_max_body_size 0; }`;
-    return [page, { path: "/etc/nginx/nginx.conf", text: nginxConf(directives) }];
+    return [{ path: "/etc/nginx/nginx.conf", text: nginxConf(directives) }];
   }
   const text = promotableAgent(service === "database" ? `${DATABASE} serve ${WEB}` : `${WEB_SERVER} 80`);
-  return [page, { path: `${OCF_DIRECTORY}/lab/store`, text, mode: 0o755 }];
+  return [{ path: `${OCF_DIRECTORY}/lab/store`, text, mode: 0o755 }];
 }
 
 /** Shell functions for a server on port 80. Its end is abrupt, so that one that comes too early is noticed. */

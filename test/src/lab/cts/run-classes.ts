@@ -1,10 +1,10 @@
 // Declares CTS classes as tests: all run on one cluster in their order, with audits after each.
 import { readdirSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { describeInLab } from "../in-lab.js";
-import { monotonicMs, pause } from "../wait.js";
-import { Cluster, problemsOf, type Kind } from "./cluster.js";
-import { Dice, seedOfRun } from "./dice.js";
+import { Dice, seedOfRun } from "../../lab-kit/dice.js";
+import { describeInLab } from "../../lab-kit/in-lab.js";
+import { monotonicMs, pause } from "../../lab-kit/wait.js";
+import { Exerciser, problemsOf, type Kind, openCtsLab } from "./cluster.js";
 import { NAMES, type Name } from "./three-nodes.js";
 
 const LOG = "/var/log/daemon.log";
@@ -32,7 +32,7 @@ const KNOWN_FILES = [
 class Audits {
   private readonly read = new Map<Name, number>();
 
-  constructor(private readonly cluster: Cluster) {}
+  constructor(private readonly cluster: Exerciser) {}
 
   /** One sentence for each problem. */
   async after(sinceMs: number, allowed: Allowed): Promise<readonly string[]> {
@@ -60,7 +60,7 @@ class Audits {
 
   /** Errors that the class does not expect, and lines that are not in the log's format, such as a stack or a warning of Node.js. */
   private unexpectedLines(name: Name, allowed: Allowed): readonly string[] {
-    const lines = this.cluster.node(name).read(LOG).split("\n").slice(0, -1);
+    const lines = this.cluster.lab.node(name).read(LOG).split("\n").slice(0, -1);
     const fresh = lines.slice(this.read.get(name) ?? 0);
     this.read.set(name, lines.length);
     return fresh
@@ -72,7 +72,7 @@ class Audits {
   private pids(): ReadonlySet<number> {
     return new Set(
       NAMES.flatMap((name) =>
-        this.cluster
+        this.cluster.lab
           .node(name)
           .host.processes()
           .map(({ pid }) => pid),
@@ -82,8 +82,8 @@ class Audits {
 
   /** `before`: processes that already ran a moment earlier. Others are agents at work, which come and go. */
   private unknownProcesses(name: Name, before: ReadonlySet<number>): readonly string[] {
-    const { host } = this.cluster.node(name);
-    const daemons = this.cluster.node(name).daemonProcesses();
+    const { host } = this.cluster.lab.node(name);
+    const daemons = this.cluster.lab.node(name).daemonProcesses();
     const found = host
       .processes()
       .filter(({ pid, state }) => pid !== host.pid && before.has(pid) && state !== "Z")
@@ -96,7 +96,7 @@ class Audits {
   }
 
   private unknownFiles(name: Name): readonly string[] {
-    const node = this.cluster.node(name);
+    const node = this.cluster.lab.node(name);
     const root = node.outside("/");
     const files = ["run", "var/lib/systole"].flatMap((directory) =>
       readdirSync(`${root}${directory}`, { recursive: true, encoding: "utf8" }).map(
@@ -109,8 +109,8 @@ class Audits {
   }
 
   private async unanswered(sinceMs: number): Promise<readonly string[]> {
-    const lately = () => this.cluster.answers.since(sinceMs).filter(({ sentMs }) => sentMs >= sinceMs);
-    await this.cluster.until("users to ask", () => lately().length >= ASKED_TIMES);
+    const lately = () => this.cluster.lab.answers.since(sinceMs).filter(({ sentMs }) => sentMs >= sinceMs);
+    await this.cluster.lab.until("users to ask", () => lately().length >= ASKED_TIMES);
     const failed = lately().filter(({ answeredBy }) => answeredBy === undefined);
     if (failed.length === 0) return [];
     return [`users: ${String(failed.length)} of ${String(lately().length)} attempts failed`];
@@ -120,12 +120,13 @@ class Audits {
 export function declareClasses(title: string, kind: Kind, classes: readonly DoneClass[]): void {
   describeInLab(title, () => {
     const seed = seedOfRun();
-    let cluster: Cluster;
+    let cluster: Exerciser;
     let audits: Audits;
 
     beforeAll(async () => {
       process.stdout.write(`CTS: ${title}, SYSTOLE_CTS_SEED=${String(seed)}\n`);
-      cluster = await Cluster.open(kind);
+      cluster = new Exerciser(await openCtsLab(kind), kind.fenced);
+      await cluster.restore();
       audits = new Audits(cluster);
     });
 
@@ -143,7 +144,7 @@ export function declareClasses(title: string, kind: Kind, classes: readonly Done
     }
 
     afterAll(async () => {
-      await cluster?.close();
+      await cluster?.lab.close();
     });
   });
 }
@@ -153,7 +154,7 @@ type Source = "heartbeat" | "Pacemaker" | "both";
 
 export interface Stage {
   /** Healthy and settled when a class begins. Faults that a class leaves behind are ended after it. */
-  readonly cluster: Cluster;
+  readonly cluster: Exerciser;
   readonly dice: Dice;
   /** Prints a figure. */
   readonly tell: (figure: string) => void;

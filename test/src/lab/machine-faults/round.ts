@@ -1,13 +1,16 @@
 // One round: a cluster from the table of planned changes lives through a few faults, and after each its status is compared with what a client sees.
-import type { Attempt } from "../answer-log.js";
-import { Cluster } from "../changes/cluster.js";
-import { isPromotable, type Name, WEB } from "../changes/setup-files.js";
+import type { Attempt } from "../../lab-kit/answer-log.js";
+import type { StatusDocument } from "../../lab-kit/daemon-status.js";
+import { Dice } from "../../lab-kit/dice.js";
+import { faultText, isolates, type LabFault } from "../../lab-kit/faults.js";
+import type { Lab } from "../../lab-kit/lab.js";
+import { WEB } from "../../lab-kit/machine-files.js";
+import { POWER_REFUSES } from "../../lab-kit/power.js";
+import { LabError, monotonicMs, pause, waitFor } from "../../lab-kit/wait.js";
+import { openSetup } from "../changes/cluster.js";
+import { isPromotable } from "../changes/setup-files.js";
 import { DIMENSIONS, type Setup, setupName, table } from "../changes/table.js";
-import { Dice } from "../cts/dice.js";
-import { askStatus, type StatusDocument } from "../daemon-status.js";
-import { LabPower } from "../power.js";
-import { LabError, monotonicMs, pause, waitFor } from "../wait.js";
-import { type Fault, FAULTS, MOUNT_DISKS } from "./faults.js";
+import { MOUNT_DISKS, possibleFaults } from "./faults.js";
 
 const STEPS = 4;
 const DEADTIME_SECONDS = 4;
@@ -19,12 +22,6 @@ const SETTLED_MS = 60_000;
 const AGREED_MS = 8000;
 const LOOK_EVERY_MS = 1000;
 
-interface Chosen {
-  readonly name: string;
-  readonly node: Name;
-  readonly fault: Fault;
-}
-
 const CELLS = table();
 const ONLY = new RegExp(process.env.SYSTOLE_CHAOS_FAULTS ?? "");
 
@@ -33,8 +30,8 @@ export class Round {
   readonly story: string[] = [];
   readonly counts = { faults: 0, lossesWhileStable: 0 };
   private readonly dice: Dice;
-  private cluster!: Cluster;
-  private power!: LabPower<Name>;
+  private lab!: Lab;
+  private setup!: Setup;
   private attempts: readonly Attempt[] = [];
   private seen = "";
 
@@ -44,24 +41,18 @@ export class Round {
 
   /** Throws LabError when a rule is broken. */
   async run(): Promise<void> {
-    const setup = this.randomSetup();
+    const setup = (this.setup = this.randomSetup());
     const fittings = Object.entries(setup.fittings ?? {}).flatMap(([name, has]) =>
       has === true ? name : [],
     );
     this.story.push([setupName(setup), ...fittings].join(" "));
-    const cluster = (this.cluster = await Cluster.open(setup));
-    const { lab, names } = cluster;
-    const forget = `ip address del ${WEB}/24 dev eth0; nft flush ruleset; rm -rf /run/systole /run/*.pid* /run/role`;
-    const afterPowerLoss = async (name: Name): Promise<void> =>
-      void (await lab.node(name).host.run(["sh", "-c", forget]));
-    this.power = new LabPower({ names, node: (name) => lab.node(name), afterPowerLoss });
+    const lab = (this.lab = await openSetup(setup));
     try {
       this.attempts = lab.askAlways(WEB, 1000, 200);
       for (let step = 0; step < STEPS; step += 1) await this.step();
     } catch (error) {
-      throw new LabError([String(error), ...this.story, cluster.logs()].join("\n"));
+      throw new LabError([String(error), ...this.story, lab.logs(45)].join("\n"));
     } finally {
-      this.power.close();
       await lab.close();
     }
   }
@@ -83,53 +74,46 @@ export class Round {
   }
 
   private async step(): Promise<void> {
-    const { cluster } = this;
+    const { lab } = this;
     const chosen = this.randomFaults(this.server());
     const beganMs = monotonicMs();
-    const undos = [];
-    for (const { name, node, fault } of chosen) {
-      this.note(`${node}: ${name}`);
-      undos.unshift(await fault.begin(cluster, node));
-      this.counts.faults += 1;
-    }
-    const witnesses = cluster.names.filter(
-      (name) => !chosen.some((one) => one.node === name && one.fault.isolates),
-    );
+    for (const fault of chosen) this.note(faultText(fault));
+    await lab.inject(...chosen);
+    this.counts.faults += chosen.length;
+    const witnesses = lab.names.filter((name) => !chosen.some((fault) => isolates(fault, name)));
     await this.statusAgreesWithClient(witnesses);
-    if (chosen.length === 1 && chosen[0]?.name !== "fence device refuses") await this.served("one fault");
+    if (chosen.length === 1 && !chosen.some((fault) => "path" in fault && fault.path === POWER_REFUSES))
+      await this.served("one fault");
     if (await this.staysStable(beganMs)) {
       const server = this.server();
       this.note(`the status is stable; ${server} loses its power`);
-      await this.power.switchOff(server);
+      await lab.inject({ kind: "power-off", node: server });
       await pause(1000);
       await this.served("the loss of the serving node");
       this.counts.lossesWhileStable += 1;
     }
     this.note("all faults end");
-    for (const undo of undos) await undo();
+    await lab.end(...chosen.toReversed());
     await this.recovered();
   }
 
   /** One fault, or two. At most one node is cut off, so that the others can know what the client sees. */
-  private randomFaults(server: Name): readonly Chosen[] {
-    const { dice, cluster } = this;
-    const possible = Object.entries(FAULTS).flatMap(([part, faults]) =>
-      Object.entries(faults).flatMap(([name, fault]) =>
-        fault.needs?.(cluster.setup) === false || !ONLY.test(`${part}: ${name}`) ? [] : { part, name, fault },
-      ),
-    );
+  private randomFaults(server: string): readonly LabFault[] {
+    const { dice, lab } = this;
     const [first, second] = [0, 1].map(() => {
-      const one = dice.one(possible);
-      const spare = dice.one(cluster.names.filter((name) => name !== server));
-      return { ...one, node: dice.isHead() || one.fault.ofSpare === true ? spare : server };
+      const node = dice.isHead() ? dice.one(lab.names.filter((name) => name !== server)) : server;
+      const possible = Object.entries(possibleFaults(this.setup, node, node !== server)).flatMap(
+        ([part, faults]) => faults.map((fault) => ({ part, node, fault })),
+      );
+      return dice.one(possible.filter(({ part, fault }) => ONLY.test(`${part}: ${faultText(fault)}`)));
     });
     if (first === undefined || second === undefined) return [];
     const clash = first.part === second.part && (first.node === second.node || first.part === "card");
-    return dice.isHead() || clash ? [first] : [first, second];
+    return dice.isHead() || clash ? [first.fault] : [first.fault, second.fault];
   }
 
   /** The first rule. */
-  private async statusAgreesWithClient(witnesses: readonly Name[]): Promise<void> {
+  private async statusAgreesWithClient(witnesses: readonly string[]): Promise<void> {
     await this.holdsFor(AGREED_MS, "the status to say what the client sees", async () => {
       const statuses = await this.statuses(witnesses);
       return statuses.every((status) => saysServed(status) === this.isAnswered());
@@ -138,7 +122,7 @@ export class Round {
 
   /** The condition of the second rule. */
   private async staysStable(sinceMs: number): Promise<boolean> {
-    const noticedMs = this.cluster.setup.fittings?.fencing === true ? NOTICED_MS.fencing : NOTICED_MS.other;
+    const noticedMs = this.setup.fittings?.fencing === true ? NOTICED_MS.fencing : NOTICED_MS.other;
     while (await this.isStable("some")) {
       if (monotonicMs() > sinceMs + noticedMs) return true;
       await pause(LOOK_EVERY_MS);
@@ -148,7 +132,7 @@ export class Round {
 
   private served(after: string): Promise<void> {
     return this.holdsFor(2000, `answers after ${after}`, async () => {
-      await this.statuses(this.cluster.names);
+      await this.statuses(this.lab.names);
       return this.isAnswered();
     });
   }
@@ -156,23 +140,21 @@ export class Round {
   /** Without any command of an operator. */
   private async recovered(): Promise<void> {
     await this.holdsFor(3000, "a stable cluster after the end of all faults", async () => {
-      for (const node of this.cluster.nodes)
-        if (this.power.isOff(node.name)) await this.power.switchOn(node.name);
+      for (const node of this.lab.names)
+        if (this.lab.power.isOff(node)) await this.lab.inject({ kind: "start", node });
       return (await this.isStable("every")) && this.isAnswered();
     });
   }
 
   private async isStable(which: "some" | "every"): Promise<boolean> {
-    const { names } = this.cluster;
+    const { names } = this.lab;
     const statuses = await this.statuses(names);
     return statuses.length === names.length && statuses[which](({ alerts }) => alerts?.length === 0);
   }
 
   /** Of the daemons that answer, as `systole status` gets them. */
-  private async statuses(names: readonly Name[]): Promise<readonly StatusDocument[]> {
-    const all = await Promise.all(
-      names.map((name) => askStatus(this.cluster.lab.node(name).host, { peers: true })),
-    );
+  private async statuses(names: readonly string[]): Promise<readonly StatusDocument[]> {
+    const all = await Promise.all(names.map((name) => this.lab.status(name, { peers: true })));
     const statuses = all.filter((status) => status !== undefined);
     const lines = statuses.map(
       ({ node, why, alerts = [] }) => `\n  ${node}: ${why} [${alerts.map(({ text }) => text).join("; ")}]`,
@@ -185,8 +167,8 @@ export class Round {
     return this.attempts.at(-1)?.answeredBy !== undefined;
   }
 
-  private server(): Name {
-    const [holder] = this.cluster.lab.holdersOf(WEB);
+  private server(): string {
+    const [holder] = this.lab.holdersOf(WEB);
     if (holder === undefined) throw new LabError(`no node has the address; ${this.seen}`);
     return holder;
   }

@@ -1,8 +1,8 @@
 // Declares safety scenarios as tests: each runs on Systole's set-ups that it names, and every promise is checked.
 import { expect, it } from "vitest";
-import { describeInLab } from "../in-lab.js";
-import { NODE_NAMES } from "../index.js";
-import { labAbility } from "../requirements.js";
+import { NODE_NAMES } from "../../lab-kit/cluster-files.js";
+import { describeInLab } from "../../lab-kit/in-lab.js";
+import { labAbility } from "../../lab-kit/requirements.js";
 import type { Promised, RowResult, Scenario } from "./row.js";
 import { runScenario } from "./run-scenario.js";
 import { SET_UPS, type SetUpId } from "./set-up.js";

@@ -7,8 +7,8 @@ import { readFileSync } from "node:fs";
 import { connect } from "node:net";
 import { networkInterfaces } from "node:os";
 import { argv, stdin, stdout } from "node:process";
-import { Silence } from "../silence.js";
-import { monotonicMs } from "../wait.js";
+import { Silence } from "../../lab-kit/silence.js";
+import { monotonicMs } from "../../lab-kit/wait.js";
 import type { Sight } from "./owner-log.js";
 
 const ASK_TIMEOUT_MS = 250;

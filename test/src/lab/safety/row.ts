@@ -1,14 +1,12 @@
 // The parts of a row of docs/safety.md: what is done to the cluster, what Systole promises, and what was measured.
-import { NODE_NAMES, type Lab, type NodeName, type Variant } from "../index.js";
-import type { PowerRack } from "./power-rack.js";
+import { NODE_NAMES, type NodeName, type Variant } from "../../lab-kit/cluster-files.js";
+import type { Lab } from "../../lab-kit/lab.js";
 import type { SetUp, SetUpId } from "./set-up.js";
 
 /** What a row works with. When a scenario begins, the cluster runs and `master` serves. */
 export interface Stage {
   readonly lab: Lab;
   readonly setUp: SetUp;
-  /** The power switch. Set-ups without a fence device have it too, and never use it. */
-  readonly rack: PowerRack;
 }
 
 export interface Promised {

@@ -2,11 +2,12 @@
 import type { ChildProcess } from "node:child_process";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { settled } from "../acts.js";
-import { closeLab } from "../in-lab.js";
-import { CLUSTER_ADDRESS, Lab, LabError, monotonicMs, NODE_NAMES, pause, waitFor } from "../index.js";
+import { settled } from "../../lab-kit/acts.js";
+import { CLUSTER_ADDRESS, NODE_NAMES } from "../../lab-kit/cluster-files.js";
+import type { Lab } from "../../lab-kit/lab.js";
+import { openPair } from "../../lab-kit/pair.js";
+import { LabError, monotonicMs, pause, waitFor } from "../../lab-kit/wait.js";
 import { OwnerLog, type Sight } from "./owner-log.js";
-import { PowerRack } from "./power-rack.js";
 import type { Ending, Promised, Row, RowResult, Scenario, Stage } from "./row.js";
 import type { SetUp } from "./set-up.js";
 
@@ -33,42 +34,42 @@ export async function runScenario(
   options: RunOptions,
   tell: (result: RowResult, row: Row, lab: Lab) => void,
 ): Promise<void> {
-  const lab = await Lab.open({
+  const lab = await openPair({
     implementation: setUp.implementation,
     variant: { ...setUp.variant, ...scenario.variant },
-    files: { master: setUp.files, cluster1: setUp.files },
+    files: setUp.files,
     clientIntervalMs: options.clientIntervalMs,
   });
   if (options.expectPromised) await keepNeighbours(lab);
-  const rack = new PowerRack(lab);
+
   let watch: OwnerWatch | undefined;
   try {
     watch = await OwnerWatch.start(lab);
     await setUp.prepare?.(lab);
-    const stage: Stage = { lab, setUp, rack };
+    const stage: Stage = { lab, setUp };
     await scenario.prepare?.(stage);
     await Promise.all(NODE_NAMES.map((name) => lab.node(name).start()));
     await settled(lab, "master", setUp.settleMs, COLD_START_MS);
     for (const row of scenario.rows) tell(await runRow(row, stage, watch.log, options), row, lab);
   } finally {
     watch?.close();
-    await rack.close();
-    await closeLab(lab);
+
+    await lab?.close();
   }
 }
 
 /**
  * Makes the client keep a wrong neighbour entry for a minute instead of eight seconds, so that a missing announcement differs from a slow machine.
  */
-async function keepNeighbours({ clientHost }: Lab): Promise<void> {
+async function keepNeighbours({ client }: Lab): Promise<void> {
   const files = "/proc/sys/net/ipv4/neigh/*/delay_first_probe_time";
-  await clientHost.must(["sh", "-c", `for file in ${files}; do echo 60 > $file; done`]);
+  await client.must(["sh", "-c", `for file in ${files}; do echo 60 > $file; done`]);
 }
 
 async function runRow(row: Row, stage: Stage, owners: OwnerLog, options: RunOptions): Promise<RowResult> {
   const { lab, setUp } = stage;
   const startMs = monotonicMs();
-  const switchedBefore = stage.rack.done.length;
+  const switchedBefore = lab.power.done.length;
   await row.perform(stage);
   await untilSettled(
     stage,
@@ -88,7 +89,7 @@ async function runRow(row: Row, stage: Stage, owners: OwnerLog, options: RunOpti
     gapMs: Math.round(lab.answers.longestGap(startMs, endMs)),
     served: lab.answers.firstGood(endMs - ARRIVAL_MS) !== undefined,
     ends,
-    switched: stage.rack.done.slice(switchedBefore),
+    switched: lab.power.done.slice(switchedBefore),
     blindMs: Math.round(owners.longestBlind(startMs, endMs)),
     lastedMs: Math.round(endMs - startMs),
   };

@@ -1,19 +1,11 @@
 // The clusters that safety scenarios run on: Systole alone, with a ping node, a witness, fencing or sealed frames; heartbeat; keepalived.
 import { fileURLToPath } from "node:url";
-import { clusterKey } from "@systole/witness";
-import { systole } from "../in-lab.js";
-import {
-  GATEWAY,
-  LAUNCHER,
-  NODE_NAMES,
-  waitFor,
-  type Implementation,
-  type Lab,
-  type NodeName,
-  type Variant,
-  type ViewFile,
-} from "../index.js";
-import { MODE_FILE } from "./rig.js";
+import { WITNESS_URL, startWitness, exchangeKeys } from "../../lab-kit/cluster-commands.js";
+import type { NodeName, Variant } from "../../lab-kit/cluster-files.js";
+import type { ViewFile } from "../../lab-kit/host-view.js";
+import type { Lab } from "../../lab-kit/lab.js";
+import { powerFiles } from "../../lab-kit/power.js";
+import type { Implementation } from "../../lab-kit/programs.js";
 
 export type SetUpId =
   | "plain"
@@ -41,55 +33,28 @@ export interface SetUp {
   readonly settleMs: number;
 }
 
-const KEYS = "/etc/ha.d/keys";
-
-/** Creates a key on each node and copies its public half to the other one. */
-async function giveKeys(lab: Lab): Promise<void> {
-  for (const name of NODE_NAMES) await systole(lab, name, "keys", "new", "--node", name);
-  for (const from of NODE_NAMES) {
-    const path = `${KEYS}/${from}.pub`;
-    const text = lab.node(from).read(path);
-    for (const to of NODE_NAMES.filter((name) => name !== from)) lab.node(to).write([{ path, text }]);
-  }
-}
-
 /** Gives the node a key that its peer has never seen. */
 export async function giveUnknownKey(lab: Lab, node: NodeName): Promise<void> {
-  await systole(lab, node, "keys", "new", "--replace", "--node", node);
+  await lab.systole(node, "keys", "new", "--replace", "--node", node);
 }
 
-const SECRET = "the secret of this lab's witness, and of nothing else";
-const CLUSTER = "lab";
-const PORT = 8470;
 const KEY_FILE = "/etc/ha.d/witness.key";
 /** A witness without records grants no lease for this time, which is shorter than a cold start. */
 const LONGEST_LEASE_SECONDS = 2;
-const START_MS = 20_000;
 
 /** For `plugins` of systole.yaml. */
 const WITNESS_PLUGIN: readonly string[] = [
   "  - use: quorum-witness",
   "    with:",
-  `      cluster: ${CLUSTER}`,
-  `      witnesses: [{ url: "http://${GATEWAY}:${String(PORT)}/", key: { file: ${KEY_FILE} } }]`,
+  "      cluster: shop",
+  `      witnesses: [{ url: "${WITNESS_URL}", key: { file: ${KEY_FILE} } }]`,
   `      ttlMs: ${String(LONGEST_LEASE_SECONDS * 1000)}`,
   `      marginMs: ${String(LONGEST_LEASE_SECONDS * 250)}`,
 ];
 
-/** Starts a witness on the gateway; it ends with the lab. */
-async function startWitness(lab: Lab): Promise<void> {
-  const text = `${await clusterKey(SECRET, CLUSTER)}\n`;
-  for (const name of NODE_NAMES) lab.node(name).write([{ path: KEY_FILE, text, mode: 0o600 }]);
-  const listen = ["--listen", `${GATEWAY}:${String(PORT)}`, "--store", `${lab.directory}/witness`];
-  const lease = ["--longest-lease", String(LONGEST_LEASE_SECONDS)];
-  const env = { SYSTOLE_WITNESS_SECRET: SECRET };
-  lab.gateway.spawn([process.execPath, LAUNCHER, "witness", ...listen, ...lease], "ignore", env);
-  const port = `${GATEWAY}:${String(PORT)}`;
-  await waitFor(
-    "the witness to listen",
-    async () => (await lab.gateway.run(["ss", "-Hltn"])).stdout.includes(port) || undefined,
-    { timeoutMs: START_MS },
-  );
+async function addWitness(lab: Lab): Promise<void> {
+  const { key } = await startWitness(lab, LONGEST_LEASE_SECONDS);
+  for (const node of lab.nodes) node.write([{ path: KEY_FILE, text: `${key}\n`, mode: 0o600 }]);
 }
 
 /** The built file: the daemon imports it together with the SDK that it was built with. */
@@ -115,7 +80,7 @@ function systoleYaml(lines: readonly string[], plugins: readonly string[] = []):
 }
 
 /** Both nodes can fence. The one that serves has a head start, which must be longer than the device takes. */
-const FENCING = ["fence: [power-switch]", "fencing: { action: off, priority-delay: 3s }"];
+const FENCING = ["fence: [power]", "fencing: { action: off, priority-delay: 3s }"];
 
 const SYSTOLE = { implementation: "systole", fenced: false, settleMs: 1500 } as const;
 
@@ -135,14 +100,14 @@ export const SET_UPS: readonly SetUp[] = [
     title: "Systole, witness",
     variant: { ping: false },
     files: systoleYaml(["quorum: [witness]", "isolation: release"], WITNESS_PLUGIN),
-    prepare: startWitness,
+    prepare: addWitness,
   },
   {
     ...SYSTOLE,
     id: "fenced",
     title: "Systole, fencing",
     variant: {},
-    files: [...systoleYaml(FENCING), { path: MODE_FILE, text: "obeys\n" }],
+    files: [...systoleYaml(FENCING, ["  - use: ./power"]), ...powerFiles()],
     fenced: true,
   },
   {
@@ -151,7 +116,7 @@ export const SET_UPS: readonly SetUp[] = [
     title: "Systole, sealed frames",
     variant: { ping: false },
     files: systoleYaml(["security: { mode: enforce }"]),
-    prepare: giveKeys,
+    prepare: exchangeKeys,
   },
   {
     id: "heartbeat",

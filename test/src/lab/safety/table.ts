@@ -3,7 +3,7 @@
 // Usage: node table.js [--markdown] [--json] [--only SCENARIO,...] [--set-ups NAME,...] [--at-once N]
 import { cpus, release } from "node:os";
 import { parseArgs } from "node:util";
-import { LabError } from "../index.js";
+import { LabError } from "../../lab-kit/wait.js";
 import type { RowResult, Scenario } from "./row.js";
 import { runScenario } from "./run-scenario.js";
 import { SCENARIOS } from "./scenarios.js";

@@ -1,9 +1,9 @@
 // CTS classes in which a resource, a daemon or stored state fails, and those that measure traffic and memory.
 import { readFileSync } from "node:fs";
 import { expect } from "vitest";
-import { sendSignal } from "../../host.js";
-import { pause } from "../../wait.js";
-import { FreshLog, holdersOf, nginxOn, serves, type Cluster } from "../cluster.js";
+import { sendSignal } from "../../../lab-kit/host.js";
+import { pause } from "../../../lab-kit/wait.js";
+import { FreshLog, holdersOf, nginxOn, serves, type Exerciser } from "../cluster.js";
 import type { DoneClass, Stage } from "../run-classes.js";
 import { DEAD_MS, KEEPALIVE_MS, NAMES, type Group, type Name } from "../three-nodes.js";
 
@@ -14,22 +14,22 @@ const GUARD_OUTPUT =
 const STATE = "/var/lib/systole";
 
 /** The service of a group ends by itself; the cluster starts it again on the same node. */
-async function failService(cluster: Cluster, group: Group): Promise<void> {
+async function failService(cluster: Exerciser, group: Group): Promise<void> {
   const { home, service } = group;
   const before = nginxOn(cluster, home).map(({ pid }) => pid);
-  if (service.kind === "mark") cluster.node(home).remove(service.path);
+  if (service.kind === "mark") cluster.lab.node(home).remove(service.path);
   else for (const pid of before) sendSignal(pid, "SIGKILL");
   const isRestarted = (): boolean =>
     service.kind === "mark" || nginxOn(cluster, home).every(({ pid }) => !before.includes(pid));
-  await cluster.until(
+  await cluster.lab.until(
     `the service of ${group.address} to be back`,
     () => isRestarted() && serves(cluster, home, group),
   );
-  await cluster.systole(home, "cleanup");
+  await cluster.lab.systole(home, "cleanup");
 }
 
-async function loseAddress(cluster: Cluster, { home, address }: Group): Promise<void> {
-  await cluster.node(home).host.must(["ip", "address", "delete", `${address}/24`, "dev", "eth0"]);
+async function loseAddress(cluster: Exerciser, { home, address }: Group): Promise<void> {
+  await cluster.lab.inject({ kind: "crash", node: home, resource: address });
   await cluster.settle();
 }
 
@@ -38,7 +38,7 @@ async function stopOwner({ cluster, dice }: Stage): Promise<void> {
   const group = dice.one(cluster.groups);
   const [owner = group.home] = holdersOf(cluster, group);
   await cluster.stop(owner);
-  await cluster.until(`another to have ${group.address}`, () =>
+  await cluster.lab.until(`another to have ${group.address}`, () =>
     holdersOf(cluster, group).some((one) => one !== owner),
   );
   await cluster.start(owner);
@@ -51,7 +51,7 @@ async function measureDetection({ cluster, dice, tell }: Stage): Promise<void> {
     const logs = cluster.peersOf(name).map((one) => new FreshLog(cluster, one));
     const killedAtMs = Date.now();
     await cluster.kill(name);
-    await cluster.until(`${name} to be called dead`, () =>
+    await cluster.lab.until(`${name} to be called dead`, () =>
       logs.every((log) => log.deathsOf(name).length > 0),
     );
     tookMs.push(...logs.flatMap((log) => log.deathsOf(name)).map((atMs) => atMs - killedAtMs));
@@ -73,8 +73,8 @@ async function failComponents({ cluster, dice, tell }: Stage): Promise<void> {
   const name = dice.one(NAMES);
   const before = await guardOf(cluster, name);
   expect(before).toBeGreaterThan(0);
-  await cluster.node(name).host.must(["kill", "-9", String(before)]);
-  await cluster.until("another guard", async () => {
+  await cluster.lab.node(name).host.must(["kill", "-9", String(before)]);
+  await cluster.lab.until("another guard", async () => {
     const now = await guardOf(cluster, name);
     return now !== undefined && now !== before;
   });
@@ -82,14 +82,14 @@ async function failComponents({ cluster, dice, tell }: Stage): Promise<void> {
   for (const group of cluster.groups.filter(({ home }) => home === name)) await failService(cluster, group);
   const victim = dice.one(NAMES);
   tell(`guard and service of ${name}, daemon of ${victim}`);
-  const resets = cluster.power.orders("off").length;
+  const resets = cluster.lab.power.orders("off").length;
   await cluster.kill(victim);
-  await cluster.until(`${victim} to be reset`, () => cluster.power.orders("off").length > resets);
+  await cluster.lab.until(`${victim} to be reset`, () => cluster.lab.power.orders("off").length > resets);
 }
 
 /** Pid of the address guard, as its own host counts, while the guard watches. */
-async function guardOf(cluster: Cluster, name: Name): Promise<number | undefined> {
-  const guard = (await cluster.status(name))?.addressGuard;
+async function guardOf(cluster: Exerciser, name: Name): Promise<number | undefined> {
+  const guard = (await cluster.lab.status(name))?.addressGuard;
   return guard?.state === "watching" ? guard.pid : undefined;
 }
 
@@ -125,8 +125,8 @@ export const FAILURE_CLASSES: readonly DoneClass[] = [
       const name = dice.one(NAMES);
       await cluster.stop(name);
       for (const file of ["uuid", "generation"])
-        expect(cluster.node(name).has(`${STATE}/${file}`)).toBe(true);
-      await cluster.node(name).host.must(["find", STATE, "-mindepth", "1", "-delete"]);
+        expect(cluster.lab.node(name).has(`${STATE}/${file}`)).toBe(true);
+      await cluster.lab.inject({ kind: "lose-disk", node: name });
       await cluster.start(name);
       await cluster.settle();
     },
@@ -155,8 +155,8 @@ interface Sent {
 }
 
 /** What a node has sent over its second medium, which carries only the cluster's messages. */
-function traffic(cluster: Cluster, name: Name): Sent {
-  const text = readFileSync(`/proc/${String(cluster.node(name).host.pid)}/net/dev`, "utf8");
+function traffic(cluster: Exerciser, name: Name): Sent {
+  const text = readFileSync(`/proc/${String(cluster.lab.node(name).host.pid)}/net/dev`, "utf8");
   const [, after = ""] = text.split("eth1:");
   const counters = after.trim().split(/\s+/).map(Number);
   return { bytes: counters[8] ?? NaN, packets: counters[9] ?? NaN };
@@ -180,9 +180,9 @@ async function bandwidth({ cluster, tell }: Stage): Promise<void> {
 }
 
 /** Resident memory of the daemon of each node, in MB. */
-function residentMb(cluster: Cluster, names: readonly Name[]): readonly number[] {
+function residentMb(cluster: Exerciser, names: readonly Name[]): readonly number[] {
   return names.map((name) => {
-    const [main] = cluster.node(name).daemonProcesses();
+    const [main] = cluster.lab.node(name).daemonProcesses();
     const status = readFileSync(`/proc/${String(main?.pid)}/status`, "utf8");
     return Number(/VmRSS:\s+(\d+) kB/.exec(status)?.[1]) / 1024;
   });

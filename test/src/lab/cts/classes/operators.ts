@@ -1,6 +1,6 @@
 // CTS classes in which an operator asks a healthy cluster for something: standby, new keys, a new log, a new resource.
 import { expect } from "vitest";
-import { FreshLog, holdersOf, type Cluster } from "../cluster.js";
+import { FreshLog, holdersOf, type Exerciser } from "../cluster.js";
 import type { DoneClass, Stage } from "../run-classes.js";
 import { haresources, markGroup, NAMES, type Group, type Name } from "../three-nodes.js";
 
@@ -11,18 +11,18 @@ interface KeyReport {
   readonly peers: readonly { readonly node: string; readonly keys: readonly string[] }[];
 }
 
-async function keysOf(cluster: Cluster, name: Name): Promise<KeyReport> {
-  return JSON.parse(await cluster.systole(name, "keys", "status", "--json")) as KeyReport;
+async function keysOf(cluster: Exerciser, name: Name): Promise<KeyReport> {
+  return JSON.parse(await cluster.lab.systole(name, "keys", "status", "--json")) as KeyReport;
 }
 
 async function changeKeys({ cluster, dice }: Stage): Promise<void> {
   const name = dice.one(NAMES);
   const logs = NAMES.map((one) => new FreshLog(cluster, one));
   const before = (await keysOf(cluster, name)).own.keys;
-  expect(await cluster.systole(name, "keys", "rotate")).toMatch(/\ndone: /);
+  expect(await cluster.lab.systole(name, "keys", "rotate")).toMatch(/\ndone: /);
   const { keys } = (await keysOf(cluster, name)).own;
   expect(keys).not.toEqual(before);
-  await cluster.until("all others to know the new key alone", async () => {
+  await cluster.lab.until("all others to know the new key alone", async () => {
     const known = await Promise.all(cluster.peersOf(name).map((one) => keysOf(cluster, one)));
     return known.every(({ peers }) => peers.find(({ node }) => node === name)?.keys.join() === keys.join());
   });
@@ -31,14 +31,15 @@ async function changeKeys({ cluster, dice }: Stage): Promise<void> {
 
 async function renewLogs({ cluster, dice }: Stage): Promise<void> {
   const name = dice.one(NAMES);
-  const node = cluster.node(name);
+  const node = cluster.lab.node(name);
   await node.host.must(["mv", LOG, `${LOG}.1`]);
   node.reload();
-  await cluster.systole(name, "cleanup");
+  await cluster.lab.systole(name, "cleanup");
   await cluster.putInStandby(name);
   await cluster.endStandby(name);
   expect(node.read(LOG)).toMatch(/ group\.claimed .*standby/);
-  for (const other of cluster.peersOf(name)) expect(cluster.node(other).read(LOG)).toMatch(/ node\.changed /);
+  for (const other of cluster.peersOf(name))
+    expect(cluster.lab.node(other).read(LOG)).toMatch(/ node\.changed /);
 }
 
 /** `before` runs before each node reads the new file, and checks what must hold until all have read it. */
@@ -49,8 +50,8 @@ async function reconfigure(
 ): Promise<void> {
   for (const name of dice.shuffled(NAMES)) {
     before?.();
-    cluster.node(name).write([{ path: "/etc/ha.d/haresources", text: haresources(groups) }]);
-    await cluster.systole(name, "reload");
+    cluster.lab.node(name).write([{ path: "/etc/ha.d/haresources", text: haresources(groups) }]);
+    await cluster.lab.systole(name, "reload");
   }
   cluster.groups = groups;
   await cluster.settle();

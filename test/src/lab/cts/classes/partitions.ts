@@ -1,15 +1,16 @@
 // CTS classes that take away machines or paths: power, one medium of two, the network between nodes.
 import { expect } from "vitest";
-import { pause } from "../../wait.js";
-import { BEYOND_DEAD_MS, FreshLog, holdersOf, type Cluster } from "../cluster.js";
+import { cutsBetween } from "../../../lab-kit/faults.js";
+import { pause } from "../../../lab-kit/wait.js";
+import { BEYOND_DEAD_MS, FreshLog, holdersOf, type Exerciser } from "../cluster.js";
 import type { DoneClass, Stage } from "../run-classes.js";
 import { MEDIA, NAMES, type Name } from "../three-nodes.js";
 
 /** Waits until the other nodes have declared `name` dead and serve everything, and `name` serves nothing. */
-async function untilPeersServeWithout(cluster: Cluster, name: Name): Promise<void> {
+async function untilPeersServeWithout(cluster: Exerciser, name: Name): Promise<void> {
   const others = cluster.peersOf(name);
-  await cluster.until(`the others to serve without ${name}`, async () => {
-    const documents = await Promise.all(others.map((one) => cluster.status(one)));
+  await cluster.lab.until(`the others to serve without ${name}`, async () => {
+    const documents = await Promise.all(others.map((one) => cluster.lab.status(one)));
     const isDead = documents.every((one) => one?.nodes.find((node) => node.name === name)?.state === "dead");
     const owners = cluster.groups.map((group) => holdersOf(cluster, group));
     return isDead && owners.every(([owner]) => owner !== undefined && owner !== name);
@@ -18,14 +19,14 @@ async function untilPeersServeWithout(cluster: Cluster, name: Name): Promise<voi
 
 async function splitOne({ cluster, dice }: Stage): Promise<void> {
   const name = dice.one(NAMES);
-  await cluster.isolate(name);
+  await cluster.lab.inject({ kind: "isolate", node: name });
   await untilPeersServeWithout(cluster, name);
 }
 
 /** No node has a majority: nothing is served, and no node is fenced. */
 async function splitAll({ cluster }: Stage): Promise<void> {
-  await cluster.separate();
-  await cluster.until("every node to stop its groups", () =>
+  await cluster.lab.inject(...cutsBetween(NAMES));
+  await cluster.lab.until("every node to stop its groups", () =>
     cluster.groups.every((group) => holdersOf(cluster, group).length === 0),
   );
   await pause(BEYOND_DEAD_MS);
@@ -36,9 +37,9 @@ async function redundantPath({ cluster, dice }: Stage): Promise<void> {
   const name = dice.one(NAMES);
   for (const medium of MEDIA) {
     const logs = NAMES.map((one) => new FreshLog(cluster, one));
-    await cluster.pullCable(name, medium);
+    await cluster.lab.inject({ kind: "pull-cable", node: name, medium });
     await pause(BEYOND_DEAD_MS);
-    await cluster.plugCable(name, medium);
+    await cluster.lab.inject({ kind: "mend" });
     const said = logs.flatMap((log) => log.lines());
     expect(said.filter((line) => line.includes(`link=${medium}`) && line.includes("to=dead"))).not.toEqual(
       [],
@@ -48,8 +49,8 @@ async function redundantPath({ cluster, dice }: Stage): Promise<void> {
 }
 
 /** The nodes that were switched off after the first `count` orders. */
-function fencedSince({ power }: Cluster, count: number): readonly string[] {
-  return power
+function fencedSince({ lab }: Exerciser, count: number): readonly string[] {
+  return lab.power
     .orders("off")
     .slice(count)
     .map(({ node }) => node);
@@ -83,9 +84,9 @@ export const FENCED_PARTITION_CLASSES: readonly DoneClass[] = [
     what: "a machine loses its power: its peers declare it dead and reset it, and it joins again",
     perform: async ({ cluster, dice }) => {
       const name = dice.one(NAMES);
-      const count = cluster.power.orders("off").length;
-      await cluster.power.switchOff(name);
-      await cluster.until(`${name} to be reset`, () => fencedSince(cluster, count).length > 0);
+      const count = cluster.lab.power.orders("off").length;
+      await cluster.lab.inject({ kind: "power-off", node: name });
+      await cluster.lab.until(`${name} to be reset`, () => fencedSince(cluster, count).length > 0);
       expect(fencedSince(cluster, count)).toEqual([name]);
     },
   },
@@ -95,11 +96,11 @@ export const FENCED_PARTITION_CLASSES: readonly DoneClass[] = [
     what: "`systole fence NODE` on a peer: the machine is reset once, boots for longer than deadtime, and joins again",
     perform: async ({ cluster, dice }) => {
       const [name = "master", by = "cluster1"] = dice.shuffled(NAMES);
-      const count = cluster.power.orders("off").length;
-      cluster.power.bootMs = BEYOND_DEAD_MS; // Machines boot slowly: the node is silent for longer than deadtime.
-      expect(await cluster.systole(by, "fence", name, "--yes")).toContain(`${name} is fenced`);
+      const count = cluster.lab.power.orders("off").length;
+      cluster.lab.power.bootMs = BEYOND_DEAD_MS; // Machines boot slowly: the node is silent for longer than deadtime.
+      expect(await cluster.lab.systole(by, "fence", name, "--yes")).toContain(`${name} is fenced`);
       await cluster.settle();
-      cluster.power.bootMs = 0;
+      cluster.lab.power.bootMs = 0;
       expect(fencedSince(cluster, count)).toEqual([name]);
     },
   },
@@ -109,11 +110,11 @@ export const FENCED_PARTITION_CLASSES: readonly DoneClass[] = [
     what: "a node is cut off: the majority resets it and serves; until the network heals, the node runs alone, serves nothing and fences no peer",
     perform: async ({ cluster, dice }) => {
       const name = dice.one(NAMES);
-      const count = cluster.power.orders("off").length;
-      await cluster.isolate(name);
+      const count = cluster.lab.power.orders("off").length;
+      await cluster.lab.inject({ kind: "isolate", node: name });
       await untilPeersServeWithout(cluster, name);
-      await cluster.until(`${name} to be reset`, () => fencedSince(cluster, count).length > 0);
-      await cluster.until(`${name} to boot`, async () => (await cluster.status(name)) !== undefined);
+      await cluster.lab.until(`${name} to be reset`, () => fencedSince(cluster, count).length > 0);
+      await cluster.lab.until(`${name} to boot`, async () => (await cluster.lab.status(name)) !== undefined);
       await pause(BEYOND_DEAD_MS);
       expect(fencedSince(cluster, count)).toEqual([name]);
     },

@@ -1,25 +1,25 @@
 // CTS classes that start and stop daemons: one, all at once, one by one, or any mixture.
 import { expect } from "vitest";
-import { pause } from "../../wait.js";
-import { holdersOf, type Cluster } from "../cluster.js";
+import { pause } from "../../../lab-kit/wait.js";
+import { holdersOf, type Exerciser } from "../cluster.js";
 import type { DoneClass, Stage } from "../run-classes.js";
 import { NAMES, type Name } from "../three-nodes.js";
 
 /** Stops a node. Its groups move at once, because a node that stops in order announces it. */
-async function stopOne(cluster: Cluster, name: Name): Promise<void> {
+async function stopOne(cluster: Exerciser, name: Name): Promise<void> {
   await cluster.stop(name);
   await cluster.settle();
 }
 
 /** Stops a running node, or starts a stopped one. */
-async function flip(cluster: Cluster, name: Name): Promise<void> {
+async function flip(cluster: Exerciser, name: Name): Promise<void> {
   if (cluster.running().includes(name)) await cluster.stop(name);
   else await cluster.start(name);
   await cluster.settle();
 }
 
 /** Stops all nodes; nothing may be served afterwards. */
-async function stopAll(cluster: Cluster): Promise<void> {
+async function stopAll(cluster: Exerciser): Promise<void> {
   await cluster.stop(...cluster.running());
   for (const group of cluster.groups) expect(holdersOf(cluster, group)).toEqual([]);
 }

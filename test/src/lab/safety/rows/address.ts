@@ -1,5 +1,6 @@
 // The address is changed from outside: by an operator on the node, or by another machine in the network.
-import { CLUSTER_ADDRESS, pause } from "../../index.js";
+import { CLUSTER_ADDRESS } from "../../../lab-kit/cluster-files.js";
+import { pause } from "../../../lab-kit/wait.js";
 import { NOTHING_MOVES, type Row, type Scenario, type Stage } from "../row.js";
 import type { SetUpId } from "../set-up.js";
 
@@ -17,7 +18,7 @@ const deleted: Row = {
   id: "deleted",
   title: "address deleted by hand",
   perform: async ({ lab }) => {
-    await lab.node("master").host.must(["ip", "address", "del", `${CLUSTER_ADDRESS}/24`, "dev", "eth0"]);
+    await lab.inject({ kind: "crash", node: "master", resource: CLUSTER_ADDRESS });
     await pause(NOTICED_MS);
   },
   promised: () => ({ ...NOTHING_MOVES, gapMs: PUT_BACK_MS }),

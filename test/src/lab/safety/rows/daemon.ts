@@ -1,5 +1,5 @@
 // The daemon of the active node is killed, stopped, or busy for longer than deadtime.
-import { pause } from "../../index.js";
+import { pause } from "../../../lab-kit/wait.js";
 import { BUSY_FILE } from "../rig.js";
 import { SERVES_AT_HOME, TAKEN_OVER, type Promised, type Row, type Scenario } from "../row.js";
 import type { SetUpId } from "../set-up.js";
@@ -19,7 +19,7 @@ const killed: Row = {
   id: "kill-9",
   title: "kill -9 of the active daemon",
   perform: async ({ lab }) => {
-    await lab.node("master").killHard();
+    await lab.inject({ kind: "kill", node: "master" });
     await pause(NOTICED_MS);
   },
   promised: () => TAKEN_OVER,
@@ -29,9 +29,9 @@ const stopped: Row = {
   id: "stop-cont",
   title: "SIGSTOP 9 s, then SIGCONT",
   perform: async ({ lab }) => {
-    lab.node("master").freeze();
+    await lab.inject({ kind: "hang", node: "master" });
     await pause(STOPPED_MS);
-    lab.node("master").thaw();
+    await lab.inject({ kind: "thaw", node: "master" });
     await pause(AWAKE_MS);
   },
   promised: whenStopped,

@@ -1,21 +1,21 @@
 // The nodes lose contact and the power switch does not work: no node is known to be off, so none may take over.
-import { LabError, pause } from "../../index.js";
-import type { SwitchMode } from "../rig.js";
+import { LabError, pause } from "../../../lab-kit/wait.js";
 import { NOTHING_MOVES, type Row, type Scenario } from "../row.js";
 
 /** Longer than deadtime and priority-delay, so that both nodes have tried to fence. */
 const CUT_MS = 8000;
 const HEALED_MS = 2000;
 
-function withSwitch(mode: Exclude<SwitchMode, "obeys">, title: string): Scenario {
+function withSwitch(mode: "fails" | "hangs" | "lies", title: string): Scenario {
   const row: Row = {
     id: `fence-${mode}`,
     title: `the nodes do not hear each other, the fence device ${title}`,
-    perform: async ({ lab, rack }) => {
-      rack.behave(mode);
-      await lab.separateNodes();
+    perform: async ({ lab }) => {
+      for (const node of lab.names)
+        await lab.inject({ kind: "switch", node, behaviour: mode === "lies" ? "caught" : mode });
+      await lab.inject({ kind: "cut", left: "master", right: "cluster1" });
       await pause(CUT_MS);
-      if (rack.done.length > 0) throw new LabError(`the switch did ${rack.done.join(", ")}`);
+      if (lab.power.done.length > 0) throw new LabError(`the switch did ${lab.power.done.join(", ")}`);
       const log = lab.node("cluster1").read("/var/log/ha-log");
       if (!log.includes("fence.needed")) throw new LabError(`cluster1 did not think of fencing:\n${log}`);
     },
@@ -25,7 +25,7 @@ function withSwitch(mode: Exclude<SwitchMode, "obeys">, title: string): Scenario
     id: `fence-${mode}-mended`,
     title: "… heal",
     perform: async ({ lab }) => {
-      await lab.rejoinNodes();
+      await lab.inject({ kind: "mend" });
       await pause(HEALED_MS);
     },
     promised: () => NOTHING_MOVES,

@@ -1,7 +1,8 @@
 // Faults of the machine below the daemon: its power, its clock, its processors.
 import { cpus } from "node:os";
-import { LabError, NODE_NAMES, pause, type NodeName } from "../../index.js";
-import { giveClock, turnClock } from "../../lab-node.js";
+import { NODE_NAMES, type NodeName } from "../../../lab-kit/cluster-files.js";
+import { giveClock } from "../../../lab-kit/lab-node.js";
+import { LabError, pause } from "../../../lab-kit/wait.js";
 import { deaths, TAKEN_OVER, NOTHING_MOVES, type Row, type Scenario, type Stage } from "../row.js";
 
 const NOTICED_MS = 5000;
@@ -14,7 +15,7 @@ const powerCut: Row = {
   id: "power-cut",
   title: "power cut of the active node",
   perform: async ({ lab }) => {
-    await lab.cutPower("master");
+    await lab.inject({ kind: "power-off", node: "master" });
     await pause(NOTICED_MS);
   },
   promised: () => TAKEN_OVER,
@@ -27,8 +28,8 @@ function clock(node: NodeName, offset: "+1h" | "-1h"): Row {
     title: `clock of the ${which} node an hour ${offset === "+1h" ? "forward" : "back"}, and right again`,
     perform: async ({ lab }) => {
       const before = deaths(lab);
-      for (const step of [offset, "+0"]) {
-        turnClock(lab.node(node), step);
+      for (const hours of offset === "+1h" ? [1, -1] : [-1, 1]) {
+        await lab.inject({ kind: "set-clock", node, byMs: hours * 3_600_000 });
         await pause(TURNED_MS);
       }
       if (deaths(lab) > before) throw new LabError(`a node was called dead when the clock of ${node} went`);

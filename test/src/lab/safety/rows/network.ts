@@ -1,5 +1,7 @@
 // The network between the nodes fails, in one or both directions, with or without the carrier, and heals.
-import { NODE_NAMES, pause, type Lab, type Variant } from "../../index.js";
+import { NODE_NAMES, type Variant } from "../../../lab-kit/cluster-files.js";
+import { type LabFault, cutsBetween } from "../../../lab-kit/faults.js";
+import { pause } from "../../../lab-kit/wait.js";
 import {
   BOTH,
   YIELDS_TO_PEER,
@@ -34,8 +36,7 @@ const HEALED_MS = 2000;
 function partition(
   id: string,
   title: string,
-  part: (lab: Lab) => Promise<void>,
-  heal: (lab: Lab) => Promise<void>,
+  faults: readonly LabFault[],
   promised: (setUp: SetUpId) => Promised,
   tested: readonly SetUpId[],
   more: {
@@ -49,7 +50,7 @@ function partition(
     id,
     title,
     perform: async ({ lab }: Stage) => {
-      await part(lab);
+      await lab.inject(...faults);
       await pause(CUT_MS);
     },
     promised,
@@ -58,7 +59,7 @@ function partition(
     id: `${id}-healed`,
     title: "… heal",
     perform: async ({ lab }: Stage) => {
-      await heal(lab);
+      await lab.inject({ kind: "mend" });
       await pause(HEALED_MS);
     },
     promised: afterwards,
@@ -111,16 +112,14 @@ export const NETWORK_SCENARIOS: readonly Scenario[] = [
   partition(
     "cable",
     "cable of the active node pulled",
-    (lab) => lab.pullCable("master"),
-    (lab) => lab.plugCable("master"),
+    [{ kind: "pull-cable", node: "master" }],
     () => TAKEN_OVER,
     ["ping", "fenced"],
   ),
   partition(
     "both-cables",
     "cables of both nodes pulled",
-    async (lab) => void (await Promise.all(NODE_NAMES.map((name) => lab.pullCable(name)))),
-    async (lab) => void (await Promise.all(NODE_NAMES.map((name) => lab.plugCable(name)))),
+    NODE_NAMES.map((node) => ({ kind: "pull-cable", node })),
     () => ({ ends: ["neither"], unserved: true, twoOwnersMs: 0 }),
     ["ping"],
     { afterwards: afterHealWithoutFence },
@@ -128,8 +127,7 @@ export const NETWORK_SCENARIOS: readonly Scenario[] = [
   partition(
     "unheard",
     "half a cable: the active node is not heard",
-    (lab) => lab.mute("master"),
-    (lab) => lab.mendHalf("master"),
+    [{ kind: "mute", node: "master" }],
     whenUnheard,
     ["plain", "ping", "fenced"],
     {
@@ -141,8 +139,7 @@ export const NETWORK_SCENARIOS: readonly Scenario[] = [
   partition(
     "deaf",
     "half a cable: the active node does not hear",
-    (lab) => lab.deafen("master"),
-    (lab) => lab.mendHalf("master"),
+    [{ kind: "deafen", node: "master" }],
     whenDeaf,
     ["plain", "ping"],
     { ...HALF, afterwards: afterHealWithoutFence },
@@ -150,8 +147,7 @@ export const NETWORK_SCENARIOS: readonly Scenario[] = [
   partition(
     "deaf-idle",
     "half a cable: the idle node does not hear",
-    (lab) => lab.deafen("cluster1"),
-    (lab) => lab.mendHalf("cluster1"),
+    [{ kind: "deafen", node: "cluster1" }],
     whenIdleIsDeaf,
     ["ping"],
     { ...HALF, afterwards: () => SERVES_AT_HOME },
@@ -159,16 +155,14 @@ export const NETWORK_SCENARIOS: readonly Scenario[] = [
   partition(
     "beyond-switch",
     "active node cut off beyond the switch, carrier stays",
-    (lab) => lab.cutBeyondSwitch("master"),
-    (lab) => lab.mendBeyondSwitch("master"),
+    [{ kind: "isolate", node: "master" }],
     whenCutOff,
     ["ping", "fenced"],
   ),
   partition(
     "between-nodes",
     "the nodes do not hear each other, users reach both",
-    (lab) => lab.separateNodes(),
-    (lab) => lab.rejoinNodes(),
+    cutsBetween(NODE_NAMES),
     whenBothReachPing,
     ["plain", "witness", "fenced"],
     { afterwards: (setUp) => (setUp === "plain" || setUp === "ping" ? ONE_STOPS : SERVES_AT_HOME) },

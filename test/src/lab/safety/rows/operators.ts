@@ -1,6 +1,9 @@
 // The active node is lost while it is in maintenance; and a node is lost with as many groups as a cluster can have.
-import { LabError, monotonicMs, NODE_NAMES, pause } from "../../index.js";
-import { LAUNCHER } from "../../programs.js";
+import { NODE_NAMES } from "../../../lab-kit/cluster-files.js";
+import { MARK_SCRIPT } from "../../../lab-kit/machine-files.js";
+import { runningOn } from "../../../lab-kit/many-groups.js";
+import { LAUNCHER } from "../../../lab-kit/programs.js";
+import { pause } from "../../../lab-kit/wait.js";
 import {
   SERVES_AT_HOME,
   STOPPED_BY_ITSELF,
@@ -15,20 +18,15 @@ const CUT_MS = 5000;
 const HEALED_MS = 3000;
 /** With the group that users reach: 256. many-groups.lab.test.ts has the maximum of 1000. */
 const FURTHER_GROUPS = 255;
-const MARKS = "/run/marks";
-const DIRECTORY = "/etc/ha.d";
-const TAKEN_WITHIN_MS = 60_000;
 
-async function systole({ lab }: Stage, ...words: readonly string[]): Promise<void> {
-  await lab.node("cluster1").host.must([process.execPath, LAUNCHER, ...words]);
-}
+const DIRECTORY = "/etc/ha.d";
 
 const cutOff: Row = {
   id: "maintenance",
   title: "active node in maintenance, and cut off beyond the switch",
   perform: async (stage) => {
-    await systole(stage, "node", "maintenance", "master");
-    await stage.lab.cutBeyondSwitch("master");
+    await stage.lab.systole("cluster1", "node", "maintenance", "master");
+    await stage.lab.inject({ kind: "isolate", node: "master" });
     await pause(CUT_MS);
   },
   promised: () => STOPPED_BY_ITSELF,
@@ -38,7 +36,7 @@ const healed: Row = {
   id: "maintenance-healed",
   title: "… heal",
   perform: async ({ lab }) => {
-    await lab.mendBeyondSwitch("master");
+    await lab.inject({ kind: "mend" });
     await pause(HEALED_MS);
   },
   promised: () => ({ ...SERVES_AT_HOME, ends: ["cluster1"] }),
@@ -56,20 +54,8 @@ async function placeByRules({ lab }: Stage): Promise<void> {
   }
 }
 
-function marksOn({ lab }: Stage, name: "master" | "cluster1"): number {
-  const node = lab.node(name);
-  return Array.from({ length: FURTHER_GROUPS }, (_, index) => `${MARKS}/${String(index)}`).filter((path) =>
-    node.has(path),
-  ).length;
-}
-
-async function untilMarked(stage: Stage, name: "master" | "cluster1"): Promise<void> {
-  const untilMs = monotonicMs() + TAKEN_WITHIN_MS;
-  while (marksOn(stage, name) < FURTHER_GROUPS) {
-    if (monotonicMs() > untilMs)
-      throw new LabError(`${name} runs ${String(marksOn(stage, name))} of ${String(FURTHER_GROUPS)} groups`);
-    await pause(50);
-  }
+async function untilMarked({ lab }: Stage, name: string): Promise<void> {
+  await lab.until(`${name} to run all groups`, () => runningOn(lab.node(name)) === FURTHER_GROUPS);
 }
 
 const atTheLimit: Row = {
@@ -77,20 +63,11 @@ const atTheLimit: Row = {
   title: "power cut of a node with 255 groups, the other one serves",
   perform: async (stage) => {
     await untilMarked(stage, "cluster1");
-    await stage.lab.cutPower("cluster1");
+    await stage.lab.inject({ kind: "power-off", node: "cluster1" });
     await untilMarked(stage, "master");
   },
   promised: () => NOTHING_MOVES,
 };
-
-const MARK_SCRIPT = `#!/bin/sh
-mark=${MARKS}/$1
-case $2 in
-  start) mkdir -p ${MARKS} && : >"$mark" ;;
-  stop) rm -f "$mark" ;;
-  status) if [ -e "$mark" ]; then echo running; else echo stopped; exit 3; fi ;;
-esac
-`;
 
 export const OPERATOR_SCENARIOS: readonly Scenario[] = [
   {
@@ -110,8 +87,7 @@ export const OPERATOR_SCENARIOS: readonly Scenario[] = [
     },
     alone: true,
     prepare: async ({ lab }) => {
-      for (const name of NODE_NAMES)
-        lab.node(name).write([{ path: `${DIRECTORY}/resource.d/mark`, text: MARK_SCRIPT, mode: 0o755 }]);
+      for (const node of lab.nodes) node.write([MARK_SCRIPT]);
     },
   },
 ];

@@ -1,7 +1,9 @@
 // Messages and requests from outside the cluster, on the network and at the control socket.
 import { speak } from "../../../interop/strangers.js";
-import { CLUSTER1, LabError, MASTER, NODE_NAMES, nodeFiles, pause, waitFor, type Lab } from "../../index.js";
-import { CLUSTER_KEY, Intruder, signer } from "../../intruder.js";
+import { CLUSTER1, MASTER, NODE_NAMES, nodeFiles } from "../../../lab-kit/cluster-files.js";
+import { CLUSTER_KEY, Intruder, signer } from "../../../lab-kit/intruder.js";
+import type { Lab } from "../../../lab-kit/lab.js";
+import { LabError, pause, waitFor } from "../../../lab-kit/wait.js";
 import { deaths, TAKEN_OVER, NOTHING_MOVES, type Row, type Scenario, type Stage } from "../row.js";
 import { giveUnknownKey } from "../set-up.js";
 
