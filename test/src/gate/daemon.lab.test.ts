@@ -1,11 +1,5 @@
-// A daemon that is killed or stands still: its address guard removes the address before another node takes it.
+// Rows of docs/safety.md, one after the other on one cluster: the daemon's clock is set, it hangs, and it is killed.
 import { declareScenarios } from "../lab/safety/declare-scenarios.js";
-import { DAEMON_SCENARIOS } from "../lab/safety/rows/daemon.js";
+import { inSequence } from "../lab/safety/scenarios.js";
 
-const SHOWN = ["kill-9", "stop-cont"];
-
-declareScenarios(
-  "a daemon that fails",
-  DAEMON_SCENARIOS.filter(({ id }) => SHOWN.includes(id)),
-  ["plain"],
-);
+declareScenarios("a daemon that fails", [inSequence("plain", "clock-master", "stop-cont", "kill-9")]);

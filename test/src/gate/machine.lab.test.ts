@@ -1,11 +1,11 @@
-// A cable that is pulled and a clock that is set, with the carrier and the time of a real kernel.
+// Rows of docs/safety.md with the carrier and the addresses of a real kernel. They mostly wait, so their clusters run at the same time.
+import { describe } from "vitest";
 import { declareScenarios } from "../lab/safety/declare-scenarios.js";
-import { SCENARIOS } from "../lab/safety/scenarios.js";
+import { inSequence } from "../lab/safety/scenarios.js";
 
-const SHOWN = ["cable", "clock-master"];
-
-declareScenarios(
-  "a machine that changes under the daemon",
-  SCENARIOS.filter(({ id }) => SHOWN.includes(id)),
-  ["plain", "ping"],
-);
+describe.concurrent("a machine", () => {
+  declareScenarios("that changes under the daemon", [
+    inSequence("ping", "cable"),
+    inSequence("lease", "deleted"),
+  ]);
+});

@@ -98,5 +98,5 @@ describeInterop("nodes that joined by themselves, when the daemon is replaced", 
     await stopHeartbeat(cluster1);
   });
 
-  afterAll(() => lab?.close());
+  afterAll(() => lab.close());
 });

@@ -52,7 +52,7 @@ describeInLab("heartbeat's ipfail with Systole", () => {
 
   afterAll(async () => {
     const ended = programs.map((program) => (program.exitCode === null ? once(program, "close") : undefined));
-    await lab?.close();
+    await lab.close();
     await Promise.all(ended);
   });
 });

@@ -58,6 +58,6 @@ for (const [pair, title, medium] of CASES) {
       expect(await bothSee(lab, "active up", () => "eth0")).toBe("active up");
     });
 
-    afterAll(() => lab?.close());
+    afterAll(() => lab.close());
   });
 }

@@ -54,5 +54,5 @@ describeInLab("docs/migrate.md", () => {
     expect(lab.holders.now()).toEqual(["master"]);
   });
 
-  afterAll(() => lab?.close());
+  afterAll(() => lab.close());
 });

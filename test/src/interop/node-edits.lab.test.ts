@@ -118,5 +118,5 @@ describeInterop("changes to the list of nodes", () => {
     },
   );
 
-  afterAll(() => lab?.close());
+  afterAll(() => lab.close());
 });

@@ -61,7 +61,7 @@ for (const pair of [BOTH_SYSTOLE, { master: "systole", cluster1: "heartbeat" }] 
     });
 
     afterAll(async () => {
-      await lab?.close();
+      await lab.close();
       await modem.close();
     });
   });
@@ -105,7 +105,7 @@ for (const pair of [BOTH_SYSTOLE, { master: "heartbeat", cluster1: "systole" }] 
     });
 
     afterAll(async () => {
-      await lab?.close();
+      await lab.close();
       await modem.close();
     });
   });

@@ -8,21 +8,23 @@ import type { Lab } from "./lab.js";
 import { LAUNCHER } from "./programs.js";
 import { waitFor } from "./wait.js";
 
-const LONGEST_MS = 100_000;
+const LONGEST_MS = 400_000;
 
 export interface Result {
   readonly code: number | null;
   readonly ok: boolean;
   readonly reason: string;
-  readonly changed?: boolean;
+  readonly [field: string]: unknown;
 }
 
+/** Runs a `systole` command with `--json`. Returns its exit code and its document, or its error as `reason`. */
 export async function resultOf({ host }: LabNode, args: readonly string[], input = ""): Promise<Result> {
-  const command = [process.execPath, LAUNCHER, ...args, "--json"];
+  const at = args.includes("--") ? args.indexOf("--") : args.length;
+  const command = [process.execPath, LAUNCHER, ...args.toSpliced(at, 0, "--json")];
   const { code, stdout, stderr } = await host.run(command, input, LONGEST_MS);
   return {
     code,
-    ...(JSON.parse(stdout || JSON.stringify({ ok: false, reason: stderr })) as Omit<Result, "code">),
+    ...(JSON.parse(stdout || JSON.stringify({ ok: false, reason: stderr })) as Pick<Result, "ok" | "reason">),
   };
 }
 

@@ -1,5 +1,6 @@
 // Reads the status of a lab node's daemon over its control socket, from outside the host, without starting a program.
 import { connect } from "node:net";
+import type { ClusterRecord } from "@systole/core/ports";
 import type { Host } from "./host.js";
 
 const PATIENCE_MS = 3000;
@@ -55,7 +56,12 @@ export interface StatusDocument {
     readonly dialect: string;
     readonly generation: number;
   }[];
-  readonly alerts?: readonly { readonly level: string; readonly name: string; readonly text: string }[];
+  readonly alerts?: readonly {
+    readonly level: string;
+    readonly name: string;
+    readonly text: string;
+  }[];
+  readonly record?: ClusterRecord;
   readonly problems?: readonly string[];
   readonly addressGuard?: { readonly state: string; readonly pid?: number };
   readonly isolation?: { readonly rule: string; readonly serves: boolean };

@@ -66,9 +66,10 @@ export class Host {
       detached: true,
     });
     await readyLine(options.name, holder);
-    const pid = await waitFor(`pid 1 of ${options.name}`, () => childrenOf(holder.pid ?? -1)[0]?.pid, {
-      timeoutMs: 5000,
-    });
+    const pid = processesIn(readlinkSync(`/proc/${holder.pid}/ns/pid_for_children`)).find(
+      ({ parentPid }) => parentPid === holder.pid,
+    )?.pid;
+    if (pid === undefined) throw new LabError(`host ${options.name} has ended`);
     return new Host(options.name, pid, holder, options.asUser, openSync(`/proc/${String(pid)}/ns/pid`, "r"));
   }
 

@@ -93,9 +93,3 @@ export async function openWithReboots(options: RebootOptions): Promise<Lab> {
     await lab.servedBy("alpha");
   });
 }
-
-/** Runs a `systole` command. Returns its exit code and all its output, as one line. */
-export async function outputOf(lab: Lab, name: string, ...args: readonly string[]): Promise<string> {
-  const { code, stdout, stderr } = await lab.run(name, ...args);
-  return `${code}: ${stdout}${stderr}`.replaceAll(/\s+/g, " ");
-}

@@ -3,7 +3,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { ClusterProgram } from "./programs.js";
 import { LabError } from "./wait.js";
@@ -43,8 +43,14 @@ export const HOST_NAMESPACES = ["--mount", "--net", "--uts", "--pid", "--ipc"] a
 
 const TRIAL = "ip link add name trial type bridge && mount --bind /tmp /tmp";
 
-/** Tries to create namespaces as the lab does. Takes about 50 ms and leaves nothing behind. */
+let known: LabAbility | undefined;
+
 export function labAbility(): LabAbility {
+  return (known ??= tryAbility());
+}
+
+/** Tries to create namespaces as the lab does. Takes about 50 ms and leaves nothing behind. */
+function tryAbility(): LabAbility {
   const absent = PROGRAMS.filter(([program]) => !hasProgram(program));
   if (absent.length > 0) {
     return {
@@ -69,7 +75,7 @@ export function labAbility(): LabAbility {
 }
 
 export function hasProgram(program: string): boolean {
-  return spawnSync("sh", ["-c", `command -v ${program}`], { env: hostEnvironment() }).status === 0;
+  return (hostEnvironment()["PATH"] ?? "").split(":").some((place) => existsSync(resolve(place, program)));
 }
 
 /** Undefined when it works, otherwise the kernel's message. */

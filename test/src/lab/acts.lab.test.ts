@@ -15,7 +15,7 @@ describeInLab(`two nodes, one address, nginx: ${implementation}`, () => {
   let namespaces: (string | undefined)[] = [];
 
   beforeAll(async () => {
-    lab = await openPair({ implementation });
+    lab = await openPair({ implementation, clientIntervalMs: 20 });
     namespaces = NODE_NAMES.map((name) => pidNamespace(lab.node(name).host.pid));
   });
 
@@ -48,17 +48,15 @@ describeInLab(`two nodes, one address, nginx: ${implementation}`, () => {
     expect(line).toContain("eth0:0");
   });
 
-  it.runIf(implementation === "systole")(
-    "the status of both nodes names the node that has the address",
-    async () => {
+  if (implementation === "systole")
+    it("the status of both nodes names the node that has the address", async () => {
       const [holder] = reachableHolders(lab);
       for (const name of NODE_NAMES) {
         const status = await statusOf(lab, name);
         expect(status.node).toBe(name);
         expect(status.groups.map((group) => group.owner)).toEqual([holder]);
       }
-    },
-  );
+    });
 
   it("the lab leaves no process and no file behind", async () => {
     await lab.close();
@@ -68,5 +66,5 @@ describeInLab(`two nodes, one address, nginx: ${implementation}`, () => {
     }
   });
 
-  afterAll(() => lab?.close());
+  afterAll(() => lab.close());
 });

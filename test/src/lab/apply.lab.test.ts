@@ -33,8 +33,7 @@ describeInLab("systole apply", () => {
   let attempts: readonly Attempt[];
 
   beforeAll(async () => {
-    const files = yamlFiles(BEFORE);
-    lab = await Lab.withFiles({ files });
+    lab = await Lab.withFiles({ files: yamlFiles(BEFORE) });
     const exporter = resourceScript("exporter", readFileSync(SERVICE, "utf8"));
     for (const name of ["alpha", "bravo"] as const) lab.node(name).write([exporter]);
     await lab.start();

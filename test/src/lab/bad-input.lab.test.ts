@@ -104,7 +104,7 @@ describeInLab("invalid packets", () => {
 
   afterAll(async () => {
     intruder?.close();
-    await lab?.close();
+    await lab.close();
   });
 });
 

@@ -28,8 +28,7 @@ const LONG = { timeout: 240_000 };
 
 let lab: Lab;
 
-const sh = (node: NodeName, script: string): Promise<string> =>
-  lab.node(node).host.must(["sh", "-ec", script]);
+const sh = (node: NodeName, script: string): Promise<string> => lab.node(node).shell(script);
 const servedBy = (node: NodeName): Promise<unknown> => settled(lab, node, 1000, WAIT.timeout);
 
 /** Opens a lab in which `former` is about to start. */
@@ -216,7 +215,7 @@ describeInLab("docs/migrate-keepalived.md", () => {
     expect(lab.node("master").implementation).toBe("keepalived");
   });
 
-  afterAll(() => lab?.close());
+  afterAll(() => lab.close());
 });
 
 const COROSYNC_CONF = `totem {
@@ -317,5 +316,5 @@ describeInLab("docs/migrate-pacemaker.md", () => {
     expect(await sh("master", "crm_resource --locate --resource web")).toContain("master");
   });
 
-  afterAll(() => lab?.close());
+  afterAll(() => lab.close());
 });

@@ -1,18 +1,21 @@
 // `systole drill` on real daemons that fence by watchdog, with stand-ins for the devices.
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
+import { resultOf } from "../lab-kit/cluster-commands.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import type { Lab } from "../lab-kit/lab.js";
-import { openWithReboots, joinedThree, outputOf } from "../lab-kit/reboots.js";
+import { openWithReboots, joinedThree } from "../lab-kit/reboots.js";
 import { waitFor, pause } from "../lab-kit/wait.js";
 import { STAND_IN, WatchdogStandIn } from "../lab-kit/watchdog-stand-in.js";
 
 vi.setConfig({ testTimeout: 300_000 });
 
 const TIMEOUT_MS = 5000;
+const between = (least: number, most: number) => expect.toSatisfy((ms: number) => ms >= least && ms < most);
 const CONSENT = ["--ignore", "node-fenced"] as const;
 
 describeInLab("a drill with fencing by watchdog", () => {
   let lab: Lab;
+  const drill = (name: string, ...args: readonly string[]) => resultOf(lab.node(name), ["drill", ...args]);
   let watchdogs: readonly WatchdogStandIn[] = [];
   /** Long enough for the peers to take over. */
   let bootMs = 20_000;
@@ -42,24 +45,35 @@ describeInLab("a drill with fencing by watchdog", () => {
   });
 
   it("shows that a frozen node is reset, and that the takeover comes afterwards", async () => {
-    expect(await outputOf(lab, "bravo", "drill", "--freeze-daemon")).toMatch(/^1: .*will reset its machine/);
-    expect(await outputOf(lab, "bravo", "drill", "--freeze-daemon", ...CONSENT)).toMatch(
-      /^0: .*runs on alpha now.*reset: alpha was reset after [45]\.\d+ s; the takeover began after [12]\d\.\d+ s/,
-    );
+    expect(await drill("bravo", "--freeze-daemon")).toMatchObject({
+      code: 1,
+      result: "refused",
+      problem: expect.stringMatching(/reset/),
+    });
+    expect(await drill("bravo", "--freeze-daemon", ...CONSENT)).toMatchObject({
+      code: 0,
+      measured: {
+        reset: { happened: true, afterMs: between(4000, 6000), takeoverAfterMs: between(10_000, 30_000) },
+      },
+    });
+    await lab.servedBy("alpha");
     expect(watchdogs.map(({ resets }) => resets.join())).toEqual(["starved", "", ""]);
   });
 
   it("shows that a node which is cut off stays up", async () => {
-    expect(await outputOf(lab, "bravo", "drill", "--cut-link", ...CONSENT)).toMatch(
-      /^0: .*and stay up.*reset: alpha was not reset/,
-    );
+    expect(await drill("bravo", "--cut-link", ...CONSENT)).toMatchObject({
+      code: 0,
+      measured: { reset: { happened: false } },
+    });
     expect(watchdogs.map(({ resets }) => resets.join())).toEqual(["starved", "", ""]);
   });
 
   it("fails if the watchdog does nothing, although the daemon then resets the machine itself", async () => {
     [duds, bootMs] = [1, 0];
-    expect(await outputOf(lab, "bravo", "drill", "--freeze-daemon", ...CONSENT)).toMatch(
-      /^1: .*did not reset it within 10 s/,
-    );
+    expect(await drill("bravo", "--freeze-daemon", ...CONSENT)).toMatchObject({
+      code: 1,
+      result: "failed",
+      problem: expect.stringMatching(/did not reset/),
+    });
   });
 });

@@ -22,7 +22,7 @@ describeInLab("systole explain", () => {
   });
   afterAll(async () => {
     endFollowing();
-    await lab?.close();
+    await lab.close();
   });
 
   /** Runs `systole events --follow` on cluster1 and collects the names of the events. Returns a function that ends it. */

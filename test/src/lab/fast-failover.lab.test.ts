@@ -22,7 +22,7 @@ describeInLab("a deadtime of 100 ms", () => {
     lab = await openPair({ variant: { keepaliveMs: 20, deadtimeSeconds: 0.1, resources } });
     expect((await runNamedAct(lab, "cold-start")).reason).toBeUndefined();
   });
-  afterAll(() => lab?.close());
+  afterAll(() => lab.close());
 
   it("the other node takes over, and ends the connections of its own programs to the lost one", async () => {
     const { host } = lab.node("cluster1");

@@ -1,8 +1,8 @@
-// Faults without an announcement: a killed or frozen daemon, a network that fails beyond the switch or only between the nodes.
+// A killed daemon, and the one that is started after it. Other faults are in safety/.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { situation } from "../lab-kit/acts.js";
 import { namesOf } from "../lab-kit/answer-log.js";
-import { NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
+import type { NodeName } from "../lab-kit/cluster-files.js";
 import { describeInLab, joined, openStarted, PATIENCE_MS, settledOn } from "../lab-kit/in-lab.js";
 import type { Lab } from "../lab-kit/lab.js";
 import { monotonicMs, pause, waitFor } from "../lab-kit/wait.js";
@@ -26,8 +26,6 @@ describeInLab("faults without notice", () => {
     lab = await openStarted();
   });
 
-  // Users are served by the other node. The address also stays on the host of the killed daemon, unused, until a daemon is started there
-  // again: no process is left to remove it. Fencing would.
   it("kill -9 of the active daemon: the other node takes over", async () => {
     await lab.node("master").killHard();
     await waitFor("cluster1 to take the address", () => lab.holders.now().includes("cluster1"), {
@@ -54,33 +52,5 @@ describeInLab("faults without notice", () => {
     expect(await settledOn(lab, "master")).toBe("master");
   });
 
-  it("a fault beyond the switch, with the carrier intact, moves the address; after it one node has it", async () => {
-    await lab.inject({ kind: "isolate", node: "master" });
-    expect(await settledOn(lab, "cluster1")).toBe("cluster1");
-    await lab.inject({ kind: "mend" });
-    expect(await settledOn(lab, "master")).toBe("master");
-  });
-
-  it("after a partition between the nodes has healed, one node has the address", async () => {
-    await lab.inject({ kind: "cut", left: "master", right: "cluster1" });
-    await waitFor("both nodes to take the address", () => lab.holders.now().length === NODE_NAMES.length, {
-      timeoutMs: PATIENCE_MS,
-      describe: () => situation(lab),
-    });
-    await lab.inject({ kind: "mend" });
-    expect(await settledOn(lab, "master")).toBe("master");
-  });
-
-  it("after a daemon was frozen for longer than deadtime, one node has the address", async () => {
-    lab.node("master").freeze();
-    await waitFor("cluster1 to take the address", () => lab.holders.now().includes("cluster1"), {
-      timeoutMs: PATIENCE_MS,
-      describe: () => situation(lab),
-    });
-    await answeredOnlyBy(lab, "cluster1");
-    lab.node("master").thaw();
-    expect(await settledOn(lab, "master")).toBe("master");
-  });
-
-  afterAll(() => lab?.close());
+  afterAll(() => lab.close());
 });

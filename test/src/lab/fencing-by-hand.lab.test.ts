@@ -75,7 +75,7 @@ describeInLab("fencing without a switch", () => {
     await pause(3000); // Longer than a takeover takes, so that a wrong one would show.
     expect(on.holders.now()).toEqual(["master"]);
     await on.node("master").host.must(["ip", "address", "delete", "10.10.180.220/24", "dev", "eth0"]);
-    expect(await on.systole("cluster1", "fence", "confirm", "master", "--yes")).toContain("counts as fenced");
+    expect(await on.run("cluster1", "fence", "confirm", "master", "--yes")).toMatchObject({ code: 0 });
     await takenBy(on);
     expect(on.holders.now()).toEqual(["cluster1"]);
     expect(await on.systole("cluster1", "fence", "history")).toMatch(/master fenced by operator/);

@@ -23,8 +23,7 @@ describeInLab("a grown cluster on a narrow path that loses packets", () => {
     );
 
   beforeAll(async () => {
-    const files = yamlFiles(fileOf(60));
-    lab = await Lab.withFiles({ files });
+    lab = await Lab.withFiles({ files: yamlFiles(fileOf(60)) });
     const loss =
       "table ip loss { chain in { type filter hook input priority 0; udp dport 694 numgen random mod 20 0 drop; }; }";
     for (const name of THREE) await lab.node(name).host.must(["nft", loss]);

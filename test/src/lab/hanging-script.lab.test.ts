@@ -54,5 +54,5 @@ describeInLab("a resource script that hangs in start", () => {
     },
   );
 
-  afterAll(() => lab?.close());
+  afterAll(() => lab.close());
 });

@@ -41,8 +41,7 @@ groups:
 
 describeInLab("a pair whose systole.yaml needs no placement", () => {
   it("takes a configuration by `systole apply`", async () => {
-    const files = yamlFiles(PAIR);
-    const lab = await Lab.withFiles({ nodes: TWO, files });
+    const lab = await Lab.withFiles({ nodes: TWO, files: yamlFiles(PAIR) });
     onTestFinished(() => lab.close());
     await lab.start();
     await lab.settled("web alpha");

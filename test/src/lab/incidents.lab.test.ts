@@ -73,19 +73,8 @@ describeInLab("incidents", () => {
     await lab.servedBy("alpha");
     const server = 'require("node:http").createServer((_, answer) => answer.end()).listen(80)';
     for (const name of THREE) lab.node(name).host.spawn([process.execPath, "-e", server], "ignore");
-    const drill = await lab.run("bravo", "drill", "--stop-service", "--ignore", "runs-twice");
-    expect(drill.stdout + drill.stderr).toContain("the drill has passed");
-    const update = await lab.run(
-      "bravo",
-      "update",
-      "--nodes",
-      "alpha",
-      "--ignore",
-      "runs-twice",
-      "--",
-      "true",
-    );
-    expect(update.stdout + update.stderr).toContain("done");
+    await lab.systole("bravo", "drill", "--stop-service", "--ignore", "runs-twice");
+    await lab.systole("bravo", "update", "--nodes", "alpha", "--ignore", "runs-twice", "--", "true");
     await lab.systole("alpha", "move", "web", "charlie");
     await lab.servedBy("charlie");
     // A crash right after a move is told as a part of it.

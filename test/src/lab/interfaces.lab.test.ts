@@ -19,7 +19,7 @@ describeInLab("a change of the serving node's interface", () => {
     const variant = { deadtimeSeconds: 10, initdeadSeconds: 20, ping: false };
     lab = await openStarted({ variant });
   });
-  afterAll(() => lab?.close());
+  afterAll(() => lab.close());
 
   it.each([
     ["another hardware address", ["link set eth0 address 02:00:00:00:77:01"]],
@@ -90,7 +90,7 @@ describeInLab("the same link-local address on two interfaces", () => {
     await lab.start();
     await joined(lab, "master");
   });
-  afterAll(() => lab?.close());
+  afterAll(() => lab.close());
 
   it("is two addresses, which are restored, handed over and guarded each by itself", async () => {
     await expect.poll(owners, PATIENTLY).toBe("master master");

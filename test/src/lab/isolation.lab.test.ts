@@ -128,6 +128,6 @@ describeInLab("an isolated node", () => {
 
   afterAll(async () => {
     endListening();
-    await lab?.close();
+    await lab.close();
   });
 });

@@ -25,7 +25,7 @@ describeInLab("two nodes with heartbeat's files", () => {
     await joined(lab, "cluster1");
     sinceMs = monotonicMs();
   });
-  afterAll(() => lab?.close());
+  afterAll(() => lab.close());
   afterEach(() => {
     if (sinceMs === undefined) return;
     const attempts = lab.answers.since(sinceMs);

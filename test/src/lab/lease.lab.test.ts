@@ -132,7 +132,7 @@ describeInLab("an address with a lease", () => {
     expect(await settledOn(lab, "master")).toBe("master");
   });
 
-  afterAll(() => lab?.close());
+  afterAll(() => lab.close());
 });
 
 describeInLab("an address without a lease and a guard", () => {
@@ -164,7 +164,7 @@ describeInLab("an address without a lease and a guard", () => {
     expect(await settledOn(lab, "master")).toBe("master");
   });
 
-  afterAll(() => lab?.close());
+  afterAll(() => lab.close());
 });
 
 /** The kernel marks addresses with their owner since Linux 5.18. */

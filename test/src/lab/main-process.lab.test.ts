@@ -53,7 +53,7 @@ for (const service of ["nginx", "haproxy"] as const)
       await Promise.all(lab.nodes.map((node) => node.start()));
       await settledOn(lab, "master");
     });
-    afterAll(() => lab?.close());
+    afterAll(() => lab.close());
 
     it("is watched after a start, and after a restart", async () => {
       expect(await isRestartedAfterKill()).toBe(true);

@@ -104,5 +104,5 @@ describeInLab("twenty nodes with membership-swim", () => {
     await allSee(without(killed), [killed]);
   });
 
-  afterAll(() => lab?.close(), PATIENCE_MS);
+  afterAll(() => lab.close(), PATIENCE_MS);
 });

@@ -143,6 +143,6 @@ describe.skipIf(!HAS_BROKER)("with mosquitto", () => {
       expect(lab.holders.now()).toEqual(["cluster1"]);
     });
 
-    afterAll(() => lab?.close());
+    afterAll(() => lab.close());
   });
 });

@@ -78,5 +78,5 @@ describeInLab("nginx with warm, check and drain", () => {
     expect(lab.answers.longestGap(startMs, endMs)).toBeLessThan(DOWNLOAD_MS / 2);
   });
 
-  afterAll(() => lab?.close());
+  afterAll(() => lab.close());
 });

@@ -38,8 +38,7 @@ describeInLab("everyday work of operators", () => {
   let attempts: readonly Attempt[];
 
   beforeAll(async () => {
-    const files = yamlFiles(SYSTOLE_YAML);
-    lab = await Lab.withFiles({ nodes: FOUR, files });
+    lab = await Lab.withFiles({ nodes: FOUR, files: yamlFiles(SYSTOLE_YAML) });
     await lab.start(THREE);
     await settled("web alpha", THREE);
     attempts = lab.askAlways(WEB);

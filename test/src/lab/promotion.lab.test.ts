@@ -30,7 +30,7 @@ describeInLab("a clone that is promoted", () => {
   beforeAll(async () => {
     lab = await openPair({ yaml: CONFIGURATION });
   });
-  afterAll(() => lab?.close());
+  afterAll(() => lab.close());
 
   /** The role that the agent has stored on each node, and the nodes that have the address. */
   async function roles(): Promise<Readonly<Record<string, string>>> {

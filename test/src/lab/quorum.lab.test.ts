@@ -125,6 +125,6 @@ describeInLab("a quorum", () => {
   afterEach(async () => {
     endListening();
     third?.kill("SIGTERM");
-    await lab?.close();
+    await lab.close();
   });
 });

@@ -4,15 +4,14 @@ import { once } from "node:events";
 import { expect, it, onTestFinished } from "vitest";
 import { nginxConf } from "../lab-kit/cluster-files.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
+import { formCluster } from "../lab-kit/init-and-join.js";
 import { Lab } from "../lab-kit/lab.js";
-import { memberLines, TWO, WEB, yamlFiles } from "../lab-kit/machine-files.js";
+import { TWO, WEB } from "../lab-kit/machine-files.js";
 import { LAUNCHER } from "../lab-kit/programs.js";
 import { labAbility } from "../lab-kit/requirements.js";
 
 const SOON = { timeout: 60_000, interval: 500 };
-const YAML = `timings: { keepalive: 300ms, deadtime: 5s, initdead: 10s }
-${memberLines(TWO)}
-groups: { web: { resources: [${WEB}/24/eth0, nginx], prefer: [alpha], failback: auto } }
+const YAML = `groups: { web: { resources: [${WEB}/24/eth0, nginx], prefer: [alpha], failback: auto } }
 alerts: [{ program: /etc/ha.d/tell, on: [problem] }]
 `;
 const TELL = '#!/bin/sh\necho "$CRM_alert_attribute_name $CRM_alert_attribute_value" >> /var/log/told\n';
@@ -22,17 +21,14 @@ const FREEZE =
 
 async function started(prepare: string, directives = "") {
   const files = [
-    ...yamlFiles(YAML),
     { path: "/etc/ha.d/tell", text: TELL, mode: 0o755 },
     { path: "/etc/nginx/nginx.conf", text: nginxConf(directives) },
   ];
   const lab = await Lab.withFiles({ nodes: TWO, files });
   onTestFinished(() => lab.close());
-  for (const name of ["alpha", "bravo"] as const) {
-    await lab.node(name).host.must(["sh", "-ec", prepare]);
-    await lab.node(name).start();
-  }
-  await lab.settled("web alpha", ["alpha", "bravo"]);
+  for (const node of lab.nodes) await node.shell(prepare);
+  await formCluster(lab, { apply: YAML });
+  await lab.settled("web alpha");
   const problems = async () => (await lab.status("alpha", { peers: true }))?.alerts?.map(({ text }) => text);
   return { lab, problems };
 }

@@ -176,7 +176,7 @@ describeInLab("a service that fails", () => {
     await settledOn(lab, "master");
   });
 
-  afterAll(() => lab?.close());
+  afterAll(() => lab.close());
 });
 
 function isIntruder({ commandLine }: HostProcess): boolean {

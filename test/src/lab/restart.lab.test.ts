@@ -37,7 +37,7 @@ describeInLab("a daemon that is restarted", () => {
     writeFileSync(lab.node("master").outside("/var/www/html/big"), Buffer.alloc(BYTES));
     await joined(lab, "master");
   });
-  afterAll(() => lab?.close());
+  afterAll(() => lab.close());
 
   it("loses nothing after kill -9", async () => {
     const master = lab.node("master");

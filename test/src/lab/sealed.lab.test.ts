@@ -242,7 +242,7 @@ describeInLab("sealed frames", () => {
 
   afterAll(async () => {
     intruder?.close();
-    await lab?.close();
+    await lab.close();
   });
 });
 

@@ -60,5 +60,5 @@ describeInLab("a node with a watchdog", () => {
     expect(deviceText()).toMatch(/^\0+$/);
   });
 
-  afterAll(() => lab?.close());
+  afterAll(() => lab.close());
 });

@@ -21,7 +21,7 @@ describeInLab("systole.yaml as the whole configuration", () => {
   });
 
   it("passes `systole check` on both nodes", async () => {
-    for (const name of NODE_NAMES) expect(await lab.systole(name, "check")).toContain("is good");
+    for (const name of NODE_NAMES) expect(await lab.run(name, "check")).toMatchObject({ code: 0 });
   });
 
   it("places the group on the preferred node, and on the other one when that is stopped", async () => {
@@ -65,5 +65,5 @@ describeInLab("systole.yaml as the whole configuration", () => {
     expect(await held()).toContain("10.10.180.219/24");
   });
 
-  afterAll(() => lab?.close());
+  afterAll(() => lab.close());
 });

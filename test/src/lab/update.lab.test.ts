@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from "vitest";
+import { resultOf } from "../lab-kit/cluster-commands.js";
 import { nginxConf } from "../lab-kit/cluster-files.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import type { Lab } from "../lab-kit/lab.js";
@@ -12,7 +13,6 @@ import {
   type RebootOptions,
   openWithReboots,
   joinedThree,
-  outputOf,
   HEARTBEAT_PAIR,
 } from "../lab-kit/reboots.js";
 import { monotonicMs, pause } from "../lab-kit/wait.js";
@@ -33,6 +33,7 @@ const UPGRADE = program(
 const inCheckout = (path: string): string => fileURLToPath(new URL(`../../../${path}`, import.meta.url));
 
 let lab: Lab;
+const update = (name: string, ...args: readonly string[]) => resultOf(lab.node(name), ["update", ...args]);
 /** The hosts that were rebooted, in order. */
 const reboots: string[] = [];
 /** False: a host stays off after its shutdown. */
@@ -82,54 +83,63 @@ describeInLab("an update of three nodes with placement", () => {
   it("reboots each, the starting node too, and users lose nothing", async () => {
     const losses = await lossesDuring(async () => {
       // Each of these commands dies with its host.
-      expect(await outputOf(lab, "bravo", "update", "--", "upgrade", "kernel")).toContain(
-        "charlie is updated",
-      );
-      expect(await outputOf(lab, "charlie", "update", "--follow")).toMatch(/^0: .*the update is done/);
+      await update("bravo", "--", "upgrade", "kernel");
+      expect(await update("charlie", "--follow")).toMatchObject({ code: 0, state: "done" });
     });
     expect(losses).toEqual([]);
     expect(reboots).toEqual(["charlie", "bravo", "alpha"]);
     expect(runs(THREE)).toBe("alpha bravo charlie");
     await lab.servedBy("alpha");
-    expect(await outputOf(lab, "alpha", "status", "--check")).toMatch(/^0/);
+    expect(await lab.run("alpha", "status", "--check")).toMatchObject({ code: 0 });
   });
 
   it("stops at a failed command, keeps the lock, continues, and leaves a node in standby that was so", async () => {
-    await outputOf(lab, "charlie", "node", "standby");
+    await lab.run("charlie", "node", "standby");
     lab.node("bravo").write([{ path: "/run/broken", text: "" }]);
-    expect(await outputOf(lab, "alpha", "update", "--nodes", "bravo,charlie", "--", "upgrade")).toMatch(
-      /^1: .*stopped at bravo.*exit code 100.*E: no space left.*not begun: charlie bravo is in standby/,
-    );
-    expect(await outputOf(lab, "charlie", "drill")).toMatch(/^1: .*has stopped at bravo/);
+    expect(await update("alpha", "--nodes", "bravo,charlie", "--", "upgrade")).toMatchObject({
+      code: 1,
+      state: "stopped",
+      node: "bravo",
+      waiting: ["charlie"],
+      problem: expect.stringMatching(/100[^]*E: no space left/),
+    });
+    expect(await lab.run("charlie", "drill")).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/bravo/),
+    });
     lab.node("bravo").remove("/run/broken");
-    expect(await outputOf(lab, "charlie", "update", "--continue")).toMatch(
-      /^0: .*charlie is updated, and stays in standby/,
-    );
+    expect(await update("charlie", "--continue")).toMatchObject({ code: 0, state: "done" });
     expect(runs(THREE)).toBe("bravo bravo charlie");
     expect(await lab.status("alpha")).toHaveProperty("record.modes", { charlie: "standby" });
     expect(reboots).toEqual([]);
   });
 
   it("does not take the last node that is online out of service", async () => {
-    await outputOf(lab, "bravo", "node", "standby");
-    expect(await outputOf(lab, "alpha", "update", "--local", "--", "upgrade")).toMatch(
-      /^1: .*nothing was changed: no node would serve web without alpha/,
-    );
-    for (const name of THREE) await outputOf(lab, name, "node", "online");
+    await lab.run("bravo", "node", "standby");
+    expect(await update("alpha", "--local", "--", "upgrade")).toMatchObject({
+      code: 1,
+      state: "refused",
+      problem: expect.stringMatching(/web without alpha/),
+    });
+    for (const name of THREE) await lab.run(name, "node", "online");
   });
 
   it("stops when a node does not come back, and a node that returns after it was abandoned does not go on", async () => {
     boots = false;
-    expect(
-      await outputOf(lab, "alpha", "update", "--reboot-timeout", "10s", "--", "upgrade", "kernel"),
-    ).toMatch(/^1: .*bravo is not back from its reboot/);
-    expect(await outputOf(lab, "charlie", "update", "--abandon")).toMatch(/^0: .*systole node online bravo/);
-    expect(await outputOf(lab, "alpha", "update", "--", "upgrade")).toMatch(
-      /^1: .*every node must answer; bravo/,
-    );
+    expect(await update("alpha", "--reboot-timeout", "10s", "--", "upgrade", "kernel")).toMatchObject({
+      code: 1,
+      state: "stopped",
+      node: "bravo",
+      problem: expect.stringMatching(/reboot/),
+    });
+    expect(await update("charlie", "--abandon")).toMatchObject({ code: 0, state: "abandoned" });
+    expect(await update("alpha", "--", "upgrade")).toMatchObject({
+      code: 1,
+      reason: expect.stringMatching(/must answer; bravo/),
+    });
     await lab.inject({ kind: "start", node: "bravo" });
     await lab.until("bravo to learn of the end", () => !lab.node("bravo").has("/var/lib/systole/job"));
-    expect(await outputOf(lab, "bravo", "update", "--status", "--json")).toContain('"state": "abandoned"');
+    expect(await update("bravo", "--status")).toMatchObject({ state: "abandoned" });
     expect(runs(THREE)).toBe("bravo");
   });
 });
@@ -154,13 +164,14 @@ describeInLab("an update of two nodes with heartbeat's files", () => {
   });
 
   it("runs a peer's command only with permission, and then users lose nothing", async () => {
-    expect(await outputOf(lab, "alpha", "update", "--", "upgrade")).toMatch(
-      /^1: .*bravo: it runs no commands for other nodes/,
-    );
+    expect(await update("alpha", "--", "upgrade")).toMatchObject({
+      code: 1,
+      reason: expect.stringMatching(/bravo: it runs no commands/),
+    });
     for (const name of TWO) lab.node(name).write([{ path: "/etc/ha.d/allow-updates", text: "" }]);
     const losses = await lossesDuring(async () => {
-      await outputOf(lab, "alpha", "update", "--reboot", "always", "--", "upgrade");
-      expect(await outputOf(lab, "bravo", "update", "--follow")).toMatch(/^0: .*the update is done/);
+      await update("alpha", "--reboot", "always", "--", "upgrade");
+      expect(await update("bravo", "--follow")).toMatchObject({ code: 0, state: "done" });
     });
     expect(losses).toEqual([]);
     expect(reboots).toEqual(["bravo", "alpha"]);
@@ -169,21 +180,27 @@ describeInLab("an update of two nodes with heartbeat's files", () => {
 
   it("does not reboot a node whose service the command has broken", async () => {
     const command = ["sed", "-i", "s/listen/lissten/", "/etc/nginx/nginx.conf"];
-    expect(await outputOf(lab, "alpha", "update", "--reboot", "always", "--", ...command)).toMatch(
-      /^1: .*stopped at bravo.*lissten/,
-    );
+    expect(await update("alpha", "--reboot", "always", "--", ...command)).toMatchObject({
+      code: 1,
+      state: "stopped",
+      node: "bravo",
+      problem: expect.stringMatching(/lissten/),
+    });
     expect(reboots).toEqual([]);
     lab.node("bravo").write([{ path: "/etc/nginx/nginx.conf", text: nginxConf() }]);
-    await outputOf(lab, "alpha", "update", "--abandon");
+    await update("alpha", "--abandon");
   });
 
   it("does not repeat a command that a reboot has interrupted", async () => {
-    expect(await outputOf(lab, "alpha", "update", "--", "sh", "-c", "upgrade; reboot; sleep 60")).toMatch(
-      /^1: .*Its result is unknown/,
-    );
+    expect(await update("alpha", "--", "sh", "-c", "upgrade; reboot; sleep 60")).toMatchObject({
+      code: 1,
+      state: "stopped",
+      node: "bravo",
+      problem: expect.stringMatching(/unknown/),
+    });
     expect(runs(TWO)).toBe("bravo");
-    expect(await outputOf(lab, "alpha", "update", "--abandon")).toContain("systole node online bravo");
-    await outputOf(lab, "alpha", "node", "online", "bravo");
+    expect(await lab.systole("alpha", "update", "--abandon")).toMatchInlineSnapshot();
+    await lab.run("alpha", "node", "online", "bravo");
   });
 
   it("replaces the daemons when the command installs another version of Systole", async () => {
@@ -191,19 +208,8 @@ describeInLab("an update of two nodes with heartbeat's files", () => {
     const text = readFileSync(manifest, "utf8").replace(/"version": "[^"]*"/, '"version": "9.9.9"');
     for (const name of TWO) lab.node(name).write([{ path: "/var/www/package.json", text }]);
     expect(
-      await outputOf(
-        lab,
-        "alpha",
-        "update",
-        "--wait",
-        "30s",
-        "--",
-        "mount",
-        "--bind",
-        "/var/www/package.json",
-        manifest,
-      ),
-    ).toMatch(/^0/);
+      await update("alpha", "--wait", "30s", "--", "mount", "--bind", "/var/www/package.json", manifest),
+    ).toMatchObject({ code: 0, state: "done" });
     for (const name of TWO) expect(lab.node(name).logTail(500)).toMatch(/daemon.starting .*version=9.9.9/);
   });
 });

@@ -6,10 +6,8 @@ import type { Lab } from "../lab-kit/lab.js";
 import { openPair } from "../lab-kit/pair.js";
 
 const VARIANTS: readonly (readonly [name: string, variant: Variant])[] = [
-  ["bcast", { medium: "bcast" }],
-  ["mcast", { medium: "mcast" }],
-  ["crc", { auth: "crc" }],
-  ["sha1", { auth: "sha1" }],
+  ["bcast and crc", { medium: "bcast", auth: "crc" }],
+  ["mcast and sha1", { medium: "mcast", auth: "sha1" }],
 ];
 
 for (const [name, variant] of VARIANTS) {
@@ -26,7 +24,7 @@ for (const [name, variant] of VARIANTS) {
       });
     }
 
-    afterAll(() => lab?.close());
+    afterAll(() => lab.close());
   });
 }
 
@@ -66,5 +64,5 @@ describeInLab("a cluster with auto_failback off", () => {
     expect(await settledOn(lab, "master")).toBe("master");
   });
 
-  afterAll(() => lab?.close());
+  afterAll(() => lab.close());
 });

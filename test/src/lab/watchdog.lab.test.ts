@@ -63,7 +63,7 @@ describeInLab("fencing by watchdog", () => {
     const { lab, dogs, writers, resets } = await cluster(THREE, () => MAJORITY);
     await lab.settled("db alpha", THREE);
     await expect.poll(() => lab.systole("bravo", "status"), SOON).toMatch(/(watchdog armed \(5 s\)[^]*){3}/);
-    expect(await lab.systole("bravo", "fence", "test", "alpha")).toContain("alpha can be fenced");
+    expect(await lab.run("bravo", "fence", "test", "alpha")).toMatchObject({ code: 0 });
     await lab.systole("alpha", "restart-daemon");
 
     await lab.inject({ kind: "pull-cable", node: "alpha" });

@@ -51,7 +51,7 @@ describeInLab("systole web", () => {
     lab.client.spawn(["prometheus", ...options, "--log.level=error"], ["ignore", "inherit", "inherit"]);
   });
   afterAll(async () => {
-    await lab?.close();
+    await lab.close();
     rmSync(directory, { recursive: true, force: true });
   });
 

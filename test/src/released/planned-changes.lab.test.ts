@@ -70,7 +70,7 @@ describeInLab("release 1.0.0 and today's program", () => {
   beforeAll(async () => {
     released = await releasedLauncher("1.0.0");
   }, 1_000_000);
-  afterEach(() => lab?.close());
+  afterEach(() => lab.close());
 
   // With placement, one of the two nodes is the coordinator, so it is old once and new once.
   it.each(["haresources", "placement"].flatMap((policy) => NODE_NAMES.map((old) => ({ policy, old }))))(

@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import { askStatus } from "../lab-kit/daemon-status.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import type { LabNode } from "../lab-kit/lab-node.js";
 import { Lab } from "../lab-kit/lab.js";
@@ -73,8 +74,8 @@ async function settledStatus(node: LabNode, members: number): Promise<Status> {
   await waitFor(
     `${node.name} to hear ${members} nodes`,
     async () => {
-      status = JSON.parse(await run(node, "status", "--json")) as Status;
-      return status.nodes.filter(({ state }) => state === "active").length === members;
+      status = (await askStatus(node.host)) as Status | undefined;
+      return status?.nodes.filter(({ state }) => state === "active").length === members;
     },
     { timeoutMs: PATIENCE_MS, everyMs: 200, describe: () => JSON.stringify(status) + node.logTail() },
   );
@@ -112,7 +113,7 @@ function drillsIn(answer: object, self: string): readonly string[] {
 
 async function knownNow(node: LabNode, directory: string): Promise<object> {
   if (!existsSync(join(directory, "says"))) return {};
-  const { record } = JSON.parse(await run(node, "status", "--json")) as Status;
+  const record = (await askStatus(node.host))?.record;
   return {
     record,
     drills: drillsIn(JSON.parse(await run(node, "drill", "--list", "--json")) as object, node.name),

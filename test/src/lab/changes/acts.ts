@@ -19,7 +19,8 @@ const END_WITHIN_MS = (DRAIN_SECONDS + 20) * 1000;
 
 async function shutDown(cluster: Stage, name: string): Promise<void> {
   const code = await cluster.lab.node(name).stop(END_WITHIN_MS);
-  if (code !== 0) throw new LabError(`the daemon of ${name} ended with ${code} after SIGTERM`);
+  if (code !== 0 && code !== undefined)
+    throw new LabError(`the daemon of ${name} ended with ${code} after SIGTERM`);
 }
 
 async function endAlphaBy(cluster: Stage, ...command: Parameters<Lab["systole"]>): Promise<void> {

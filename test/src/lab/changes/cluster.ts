@@ -1,6 +1,7 @@
 // One cluster of the table of planned changes. Between two acts it is at home: all nodes are active, and alpha serves.
 import { exchangeKeys } from "../../lab-kit/cluster-commands.js";
 import { startBackEnd } from "../../lab-kit/haproxy.js";
+import { formCluster, editConfiguration } from "../../lab-kit/init-and-join.js";
 import { Lab } from "../../lab-kit/lab.js";
 import { MAKE_DOWNLOAD } from "../../lab-kit/lasting-connections.js";
 import { WEB } from "../../lab-kit/machine-files.js";
@@ -12,6 +13,7 @@ import {
   namesOf,
   OCF_DIRECTORY,
   serviceFiles,
+  joinedCluster,
 } from "./setup-files.js";
 import type { Setup } from "./table.js";
 
@@ -25,9 +27,10 @@ export interface Stage {
 
 /** Throws LabError when the cluster does not come up. */
 export async function openSetup(setup: Setup): Promise<Lab> {
+  const joined = joinedCluster(setup);
   const lab = await Lab.withFiles({
     nodes: namesOf(setup),
-    files: (name) => [...configurationFiles(setup), ...serviceFiles(setup, name)],
+    files: (name) => [...(joined ? [] : configurationFiles(setup)), ...serviceFiles(setup, name)],
     hasSecondNetwork: setup.fittings?.secondNetwork === true,
   });
   return lab.prepare(async () => {
@@ -36,8 +39,10 @@ export async function openSetup(setup: Setup): Promise<Lab> {
       await node.host.must(MAKE_DOWNLOAD);
       if (isPromotable(setup)) await node.shell(`mount --bind ${OCF_DIRECTORY} /usr/lib/ocf/resource.d`);
     }
-    if (setup.frames === "sealed") await exchangeKeys(lab);
+
     if (setup.service === "haproxy") await startBackEnd(lab.client);
+    if (joined) await formCluster(lab, joined);
+    else if (setup.frames === "sealed") await exchangeKeys(lab);
     await comeHome(lab);
   });
 }
@@ -52,7 +57,9 @@ export function groupOf(setup: Setup): string {
 export async function reconfigure({ lab, setup }: Stage, edit: Edit): Promise<void> {
   const files = configurationFiles(setup, edit);
   if (setup.rules === "placement") {
-    lab.node("bravo").write([{ path: NEW_FILE, text: files[0]?.text ?? "" }]);
+    const joined = joinedCluster(setup, edit);
+    if (joined) editConfiguration(lab.node("bravo"), joined.apply, NEW_FILE);
+    else lab.node("bravo").write([{ path: NEW_FILE, text: files[0]?.text ?? "" }]);
     return void (await lab.systole("bravo", "apply", NEW_FILE));
   }
   for (const node of lab.nodes) node.write(files);

@@ -36,6 +36,8 @@ export function isPromotable({ service }: Setup): boolean {
   return service === "promotable" || service === "database";
 }
 
+const COMMON_LINES = [`addresses: { drain: ${DRAIN_SECONDS}s }`, "defaults: { monitor: { every: 2s } }"];
+
 export function configurationFiles(setup: Setup, edit: Edit = {}): readonly ViewFile[] {
   const isHeartbeats = setup.rules === "heartbeat-files";
   const {
@@ -53,8 +55,7 @@ export function configurationFiles(setup: Setup, edit: Edit = {}): readonly View
   const resources = [...RESOURCES[setup.service], ...(check ? [CHECK] : [])];
   const yaml = [
     ...(isHeartbeats ? [] : [...clusterLines(setup), ...groupLines(setup, edit)]),
-    `addresses: { drain: ${DRAIN_SECONDS}s }`,
-    "defaults: { monitor: { every: 2s } }",
+    ...COMMON_LINES,
     ...(setup.frames === "sealed" ? ["security: { mode: enforce }"] : []),
     ...(plugins.length > 0 ? [`plugins: [${plugins.map((use) => `{ use: ${use} }`).join(", ")}]`] : []),
     ...(fencing ? ["fence: [power]"] : []),
@@ -75,6 +76,24 @@ export function configurationFiles(setup: Setup, edit: Edit = {}): readonly View
     { path: "/etc/ha.d/authkeys", text: "auth 1\n1 sha1 a-key-of-this-test\n", mode: 0o600 },
     { path: "/etc/ha.d/haresources", text: `${edit.home ?? "alpha"} ${WEB}/24/eth0 ${setup.service}\n` },
   ];
+}
+
+/** Placement with sealed frames is what `init` and `join` make. Undefined: the cluster needs `configurationFiles`. */
+export function joinedCluster(
+  setup: Setup,
+  edit: Edit = {},
+): { readonly settings: string; readonly apply: string } | undefined {
+  if (setup.rules !== "placement" || setup.frames !== "sealed" || setup.fittings !== undefined)
+    return undefined;
+  const groups = groupLines(setup, edit);
+  const constraints = groups.some((line) => line.startsWith("constraints")) ? [] : ["constraints: []"];
+  return {
+    settings: [
+      `timings: { keepalive: 300ms, deadtime: ${DEADTIME_SECONDS}s, initdead: 30s }`,
+      ...COMMON_LINES,
+    ].join("\n"),
+    apply: [...groups, ...constraints, `resources: { ${RESOURCES[setup.service].join(", ")} }`].join("\n"),
+  };
 }
 
 /** Three nodes with placement have a majority, as `systole init` writes them. */

@@ -7,6 +7,7 @@ import { MACHINE_SCENARIOS } from "./rows/machine.js";
 import { NETWORK_SCENARIOS } from "./rows/network.js";
 import { OPERATOR_SCENARIOS } from "./rows/operators.js";
 import { WIRE_SCENARIOS } from "./rows/wire.js";
+import type { SetUpId } from "./set-up.js";
 
 export const SCENARIOS: readonly Scenario[] = [
   ...DAEMON_SCENARIOS,
@@ -17,3 +18,16 @@ export const SCENARIOS: readonly Scenario[] = [
   ...WIRE_SCENARIOS,
   ...OPERATOR_SCENARIOS,
 ];
+
+/** One scenario with the rows of several, on the cluster of the first. Each but the last must leave master serving. */
+export function inSequence(setUp: SetUpId, ...ids: readonly string[]): Scenario {
+  const chosen = ids.flatMap((id) => SCENARIOS.filter((scenario) => scenario.id === id));
+  if (chosen.length !== ids.length) throw new Error(`not all of these are scenarios: ${ids.join(", ")}`);
+  return {
+    ...chosen[0],
+    id: ids.join(", "),
+    rows: chosen.flatMap(({ rows }) => rows),
+    setUps: [setUp],
+    tested: [setUp],
+  };
+}

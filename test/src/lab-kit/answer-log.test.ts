@@ -1,6 +1,6 @@
 // The longest gap, the figure that all comparisons use, computed from attempts made by hand.
 import { describe, expect, it } from "vitest";
-import { longestGapMs, longestPauseMs, type Attempt } from "../lab-kit/answer-log.js";
+import { longestGapMs, longestPauseMs, type Attempt } from "./answer-log.js";
 
 const good = (sentMs: number, tookMs = 1): Attempt => ({
   sentMs,
