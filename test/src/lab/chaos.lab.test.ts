@@ -1,57 +1,33 @@
-// Random faults and operators' commands on three real daemons. Users must never reach two owners of a group, and in the end every group
-// must be served.
-// SYSTOLE_CHAOS_SEED=N repeats one round; SYSTOLE_CHAOS_MINUTES=60 sets how long the test runs.
-import { expect, it } from "vitest";
-import { ChaosCluster, actionText, randomPlan } from "./chaos-cluster.js";
-import { describeInLab } from "./in-lab.js";
-import { monotonicMs, pause } from "./wait.js";
+// Random faults and operators' commands on a cluster of `init` and `join`. chaos/checks.ts lists what must hold.
+// SYSTOLE_CHAOS_SEED=N repeats the rounds; SYSTOLE_CHAOS_MINUTES=60 sets how long the test runs; SYSTOLE_CHAOS_NODES=5 takes up to five nodes.
+import { it, onTestFinished, expect } from "vitest";
+import { seedOfRun, Dice } from "../lab-kit/dice.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { monotonicMs } from "../lab-kit/wait.js";
+import { openChaosLab } from "./chaos/cluster.js";
+import { ChaosRounds } from "./chaos/round.js";
 
-const ROUND_MS = 90_000;
-const SETTLE_MS = 90_000;
 const MINUTES = Number(process.env.SYSTOLE_CHAOS_MINUTES ?? "3");
-const GIVEN = process.env.SYSTOLE_CHAOS_SEED;
 
-/** Returns the violations, followed by the actions of the round and the logs. Empty when there were none. */
-async function round(seed: number): Promise<readonly string[]> {
-  const cluster = await ChaosCluster.open();
-  const done: string[] = [];
-  try {
-    await untilSettled(cluster);
-    const beganMs = monotonicMs();
-    for (const { atMs, action: deed } of randomPlan(seed, ROUND_MS)) {
-      await pause(Math.max(0, beganMs + atMs - monotonicMs()));
-      done.push(`${(atMs / 1000).toFixed(1)} s  ${actionText(deed)}`);
-      cluster.begin(deed);
-    }
-    await cluster.endAllFaults();
-    process.stdout.write(`  ${String(done.length)} faults and commands\n`);
-    const wrong = [...cluster.violations, ...(await untilSettled(cluster))];
-    return wrong.length === 0 ? [] : [...wrong, ...done, cluster.logs(60)];
-  } finally {
-    await cluster.close();
-  }
-}
-
-async function untilSettled(cluster: ChaosCluster): Promise<readonly string[]> {
-  const untilMs = monotonicMs() + SETTLE_MS;
-  for (;;) {
-    const unrest = await cluster.remainingProblems();
-    if (unrest.length === 0 || monotonicMs() > untilMs) return unrest;
-    await pause(200);
-  }
-}
-
-describeInLab("three nodes under random faults", () => {
+describeInLab("a cluster under random faults and commands", () => {
   it(
-    "never serve a group twice, and serve every group once the faults end",
+    "keeps what it has confirmed, runs no group twice, and serves once the faults end",
+    { timeout: (MINUTES + 15) * 60_000 },
     async () => {
-      const untilMs = monotonicMs() + (GIVEN === undefined ? MINUTES * 60_000 : 0);
-      do {
-        const seed = Number(GIVEN ?? Math.floor(Math.random() * 2 ** 31));
-        process.stdout.write(`chaos: SYSTOLE_CHAOS_SEED=${String(seed)}\n`);
-        expect(await round(seed), `SYSTOLE_CHAOS_SEED=${String(seed)}`).toEqual([]);
-      } while (monotonicMs() < untilMs);
+      const seed = seedOfRun("SYSTOLE_CHAOS_SEED");
+      const lab = await openChaosLab(Number(process.env.SYSTOLE_CHAOS_NODES ?? "3"));
+      onTestFinished(() => lab.close());
+      const rounds = new ChaosRounds(lab);
+      for (let round = 1, untilMs = monotonicMs() + MINUTES * 60_000; monotonicMs() < untilMs; round += 1) {
+        const violations = await rounds
+          .play(new Dice(seed, `round ${round}`))
+          .catch((error: unknown) => [String(error)]);
+        const logs = violations.length > 0 ? [lab.logs(150)] : [];
+        process.stdout.write(
+          [`SYSTOLE_CHAOS_SEED=${seed}, round ${round}`, ...rounds.story.splice(0), ...logs, ""].join("\n"),
+        );
+        expect(violations, `SYSTOLE_CHAOS_SEED=${seed}`).toEqual([]);
+      }
     },
-    (MINUTES + 10) * 60_000,
   );
 });
