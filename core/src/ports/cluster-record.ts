@@ -88,7 +88,7 @@ export interface AgreementView {
   readonly voters: readonly string[];
   /** The node that writes the record. Absent: this node cannot have it changed now. */
   readonly leader?: string;
-  /** What an operator must mend, as a sentence. Absent: nothing. */
+  /** A problem that an operator must solve, as a sentence. Absent: none. */
   readonly problem?: string;
 }
 

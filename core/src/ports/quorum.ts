@@ -37,7 +37,7 @@ export interface Quorum {
    * or return anything. Absent: this can only be found out by asking.
    */
   check?(signal: AbortSignal): Promise<string | undefined>;
-  /** Who votes on changes of the cluster record. Of several quorums, the first that has it counts. Absent: this quorum has no voters. */
+  /** The voters on changes of the cluster record. Of several quorums, the first that has it counts. Absent: this quorum has no voters. */
   readonly voting?: Voting;
 }
 

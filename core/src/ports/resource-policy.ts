@@ -124,7 +124,7 @@ export interface PolicyInit {
   readonly mayBeOutdated?: boolean;
   /** The host answers with `state.saved`. Absent: a state is durable before the outputs that follow it take effect. */
   readonly confirmsSaves?: boolean;
-  /** Who votes on the cluster record. Needs `entropy`. Absent: there are no voters. */
+  /** The voters on the cluster record. Needs `entropy`. Absent: there are no voters. */
   readonly voting?: VotingRule;
   /** Secret random bytes in hexadecimal, at least 32, and others at each start. */
   readonly entropy?: string;

@@ -385,7 +385,7 @@ export async function run(
   parts: RunParts = PROCESS_PARTS,
 ): Promise<number> {
   const load = { ...loadOptions(options), machine: parts.machine };
-  // What a deleted node remembers is void, and it serves nothing before its peers accept it.
+  // The state of a deleted node is void, and it serves nothing before its peers accept it.
   const { loaded, ...shared }: StartingConfiguration = new NewcomerFile(options.stateDir).exists()
     ? { loaded: await readConfig(load) }
     : await startingConfiguration(load, options.stateDir);

@@ -128,7 +128,7 @@ export function serviceProblems(cluster: SimulatedCluster, around: Surroundings)
   const { placement } = cluster.plan;
   if (placement === undefined) return [];
   const claimed = claimedGroups(cluster.plan);
-  const wanted = place(placement, stateOf(cluster, claimed)).instances;
+  let wanted: readonly PlacedInstance[] | undefined;
   return claimed.flatMap(({ key, group, resources, ignored, node }) => {
     if (node !== undefined || ignored.length > 0) return [];
     const holders = cluster.names.filter((name) =>
@@ -139,9 +139,11 @@ export function serviceProblems(cluster: SimulatedCluster, around: Surroundings)
       (name) => around === "fencing" || cluster.nodes.get(name)?.alive === true,
     );
     if (stoppable.length > 1) return [`${key} runs on ${stoppable.join(" and ")}`];
+    if (holders.length > 0) return [];
+    wanted ??= place(placement, stateOf(cluster, claimed)).instances;
     const placed = wanted.find((one) => one.group === group);
     const isPossible = placed?.node !== undefined && !isInMaintenance(cluster, placed.node, group);
-    return holders.length === 0 && isPossible ? [`no node serves ${key}, although ${placed.node} can`] : [];
+    return isPossible ? [`no node serves ${key}, although ${placed.node} can`] : [];
   });
 }
 

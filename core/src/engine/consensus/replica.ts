@@ -32,7 +32,7 @@ export interface ReplicaInit<Value> {
   readonly emit: (output: PolicyOutput) => void;
 }
 
-/** What a node publishes. */
+/** The state that a node publishes. */
 export interface ReplicaStatus {
   /** Undefined: it has no voter on its disk. */
   readonly report?: Report | undefined;
@@ -129,7 +129,7 @@ export class Replica<Value> {
     return true;
   }
 
-  /** What a witness must be told. It gets values only while it is a voter. */
+  /** The call that a witness needs. It gets values only while it is a voter. */
   callTo({ report }: WitnessState): WitnessCall<Value> {
     const { term, accepted, committed } = this.voter;
     if (report === undefined) return {};

@@ -33,7 +33,7 @@ export interface Proposal<Value> extends Position {
   readonly value: Value;
 }
 
-/** What a voter keeps on its disk. `committed` is never later than `accepted`. */
+/** The state that a voter keeps on its disk. `committed` is never later than `accepted`. */
 export interface Voter<Value> {
   readonly id: string;
   readonly term: number;

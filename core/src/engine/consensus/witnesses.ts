@@ -26,14 +26,14 @@ export function calledWitness<Value>(
   return accepted === undefined ? informed : accept(informed, accepted);
 }
 
-/** What is known of one witness. Neither `report` nor `failure`: it has not been tried. */
+/** The last known state of a witness. Neither `report` nor `failure`: it has not been tried. */
 export interface WitnessState {
   readonly name: string;
   report?: Report | undefined;
   failure?: Extract<WitnessAnswer, { readonly failure: string }> | undefined;
   /** The id of the call under way. */
   call?: number | undefined;
-  /** What the last call has said. */
+  /** The content of the last call. */
   said?: string;
   /** When the last call began or ended. */
   atMs: number;

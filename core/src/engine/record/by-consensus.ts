@@ -186,7 +186,7 @@ export class ByConsensus {
     );
   }
 
-  /** What is wrong with the voters, as parts of a sentence. */
+  /** The problems of the voters, as parts of a sentence. */
   troubles(): readonly string[] {
     const { around } = this.init;
     const reports = this.replica.reports();

@@ -1,4 +1,4 @@
-// Who has changed each setting since all nodes had the same record: a dotted version vector. Two histories tell what each side has changed since their
+// The node that has changed each setting since all nodes had the same record: a dotted version vector. Two histories tell what each side has changed since their
 // common ancestor, without a copy of it.
 import type { ClusterRecord, RecordStamp } from "../../ports/index.js";
 import { RECORD_LIMITS } from "../limits.js";

@@ -1,4 +1,4 @@
-// What the leader proposes: the requested changes, other voters, or a new era.
+// The leader's proposals: the requested changes, other voters, or a new era.
 //
 //   situation                                                    proposal                        needs
 //   a quorum supports this node                                  changes; other voters, or none  a quorum

@@ -1,4 +1,4 @@
-// What each node publishes about its record. Every status message may carry it, so it is written as a short list.
+// The status that each node publishes about its record. Every status message may carry it, so it is written as a short list.
 import type { RecordStamp } from "../../ports/index.js";
 import type { ReplicaStatus } from "../consensus/replica.js";
 import { type Position, positionOf } from "../consensus/rules.js";

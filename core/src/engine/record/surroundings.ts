@@ -3,7 +3,7 @@ import type { ClusterRecord } from "../../ports/index.js";
 import type { PeerRecord, RecordStatus } from "./record-status.js";
 import { entryOf } from "./settings.js";
 
-/** What the policy has found out in its last step. */
+/** The policy's findings in its last step. */
 export interface Situation {
   /** Undefined: no node may change the record. */
   readonly coordinator: string | undefined;
