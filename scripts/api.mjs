@@ -9,44 +9,23 @@ const root = fileURLToPath(new URL("..", import.meta.url));
 const page = `${root}sdk/api.md`;
 const COMMAND = "npm run api";
 const entries = [
-  { name: "@systole/sdk", file: `${root}sdk/src/index.ts` },
-  { name: "@systole/sdk/functions", file: `${root}sdk/src/functions/index.ts` },
-  { name: "@systole/sdk/functions/node", file: `${root}sdk/src/functions/node.ts` },
-  { name: "@systole/sdk/functions/settings", file: `${root}sdk/src/functions/settings.ts` },
-  { name: "@systole/sdk/http", file: `${root}sdk/src/http/index.ts` },
-  { name: "@systole/sdk/node", file: `${root}sdk/src/node/index.ts` },
-  { name: "@systole/sdk/testkit", file: `${root}sdk/src/testkit/index.ts` },
+  { name: "@systole/sdk", file: `${root}sdk/dist/index.d.ts` },
+  { name: "@systole/sdk/functions", file: `${root}sdk/dist/functions/index.d.ts` },
+  { name: "@systole/sdk/functions/node", file: `${root}sdk/dist/functions/node.d.ts` },
+  { name: "@systole/sdk/functions/settings", file: `${root}sdk/dist/functions/settings.d.ts` },
+  { name: "@systole/sdk/http", file: `${root}sdk/dist/http/index.d.ts` },
+  { name: "@systole/sdk/node", file: `${root}sdk/dist/node/index.d.ts` },
+  { name: "@systole/sdk/testkit", file: `${root}sdk/dist/testkit/index.d.ts` },
 ];
 
-/** Compiles the SDK from source. `published`: the text of the declaration file for each source file. */
-function compile() {
-  const { config } = ts.readConfigFile(`${root}tsconfig.base.json`, ts.sys.readFile);
-  const { options } = ts.convertCompilerOptionsFromJson(config.compilerOptions, root);
-  const program = ts.createProgram(
-    // The ports are listed by path, because the compiler emits no declarations for files that it finds in node_modules.
-    [
-      ...["ports/index", "http/index", "host/replace-file", "host/systemd"].map(
-        (name) => `${root}core/src/${name}.ts`,
-      ),
-      ...entries.map(({ file }) => file),
-    ],
-    {
-      ...options,
-      composite: false,
-      declarationMap: false,
-      emitDeclarationOnly: true,
-      customConditions: ["@systole/source"],
-      outDir: `${root}dist`,
-    },
-  );
-  const published = new Map();
-  program.emit(undefined, (_path, text, _mark, _error, [source]) => published.set(source.fileName, text));
-  return { program, published };
-}
+/** The declaration files that `tsc -b` has written. */
+const program = ts.createProgram(
+  entries.map(({ file }) => file),
+  { module: ts.ModuleKind.NodeNext, noLib: true, types: [] },
+);
 
 /** Returns the statements of a declaration file by the names that they declare. */
-function statementsOf(text) {
-  const source = ts.createSourceFile("published.d.ts", text, ts.ScriptTarget.ES2023, true);
+function statementsOf(source) {
   const found = new Map();
   for (const statement of source.statements) {
     const named = ts.isVariableStatement(statement) ? statement.declarationList.declarations : [statement];
@@ -72,18 +51,18 @@ function textOf(statement) {
 }
 
 /** Returns the exported declarations of an entry point, grouped by source file. Files and names are in alphabetical order. */
-function exportsOf(entry, { program, published }) {
+function exportsOf(entry) {
   const checker = program.getTypeChecker();
   const module = checker.getSymbolAtLocation(program.getSourceFile(entry.file));
   const files = new Map();
   for (const symbol of checker.getExportsOfModule(module)) {
     const target = symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
     const file = target.declarations[0].getSourceFile().fileName;
-    const statements = statementsOf(published.get(file)).get(target.name) ?? [];
+    const statements = statementsOf(program.getSourceFile(file)).get(target.name) ?? [];
     files.set(file, [...(files.get(file) ?? []), { name: symbol.name, text: statements.join("\n\n") }]);
   }
   return [...files]
-    .map(([file, names]) => ({ title: basename(file, ".ts"), names: names.toSorted(byName) }))
+    .map(([file, names]) => ({ title: basename(file, ".d.ts"), names: names.toSorted(byName) }))
     .toSorted((one, other) => (one.title < other.title ? -1 : 1));
 }
 
@@ -91,9 +70,9 @@ function byName(one, other) {
   return one.name < other.name ? -1 : 1;
 }
 
-function pageText(compiled) {
+function pageText() {
   const parts = entries.map((entry) => {
-    const sections = exportsOf(entry, compiled).map(
+    const sections = exportsOf(entry).map(
       ({ title, names }) =>
         `### ${title}\n\n\`\`\`ts\n${names.map(({ text }) => text).join("\n\n")}\n\`\`\`\n`,
     );
@@ -103,7 +82,7 @@ function pageText(compiled) {
   return `# The public interface of @systole/sdk\n\n${intro}\n\n${parts.join("\n")}`;
 }
 
-const text = pageText(compile());
+const text = pageText();
 if (!process.argv.includes("--check")) writeFileSync(page, text);
 else if (text !== readFileSync(page, "utf8")) {
   console.error(

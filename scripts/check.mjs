@@ -8,7 +8,10 @@ const IMPORTING = "core/src sdk/src witness/src sim/src plugins daemon/src test/
 /** The longest first, so that the short ones run beside it. */
 const CHECKS = new Map([
   ["unit", "node scripts/test.mjs unit"],
-  ["layers", `node_modules/.bin/depcruise ${IMPORTING} --config .dependency-cruiser.cjs --cache`],
+  [
+    "layers",
+    `node --max-semi-space-size=64 --no-turbo-inlining node_modules/.bin/depcruise ${IMPORTING} --config .dependency-cruiser.cjs --cache`,
+  ],
   ["api", "node scripts/api.mjs --check"],
   ["lint", "node_modules/.bin/oxlint"],
   ["format", "node_modules/.bin/oxfmt --check ."],

@@ -1,28 +1,30 @@
 // `npm test`, and `npm run test:PART`.
 // Usage: node scripts/test.mjs [PART[,PART] [part of a file name ...] [option of vitest ...]]
+import { availableParallelism } from "node:os";
 import { GATE, itemsOf, PARTS, vitestCommand } from "./tests/parts.mjs";
 import { run, step } from "./tests/run.mjs";
 
 const parts = new Map([...PARTS, GATE].filter(({ commands }) => !commands).map((part) => [part.name, part]));
 
-/** @type {(name: string) => string[]} */
-const commandOf = (name) => vitestCommand(parts.get(name), itemsOf(parts.get(name)));
+/** @type {(name: string, ...options: string[]) => string[]} */
+const commandOf = (name, ...options) => vitestCommand(parts.get(name), itemsOf(parts.get(name)), options);
 
-/** Labs and Debian's installer mostly wait, so the simulator computes beside them, with the lowest priority. */
+/** Labs and Debian's installer mostly wait, so the simulator computes beside them. */
 async function runGate() {
   console.log("Installing, building and testing. Each step prints a line when it ends.");
   const installed = step("Debian's programs", "node scripts/setup.mjs --interop --no-build");
   if (!(await step("build", "node scripts/setup.mjs"))) return;
-  const wait = async () => {
+  const others = async () => {
     await step("package", "node scripts/package.mjs");
     await step("unit", commandOf("unit"));
-    if (await installed) await step("labs", commandOf("gate"));
+    await Promise.all([
+      installed.then((ok) => ok && step("labs", commandOf("gate"))),
+      step("static checks", "nice -n 19 node scripts/check.mjs layers api lint format"),
+    ]);
   };
-  const compute = async () => {
-    await step("static checks", "nice -n 19 node scripts/check.mjs layers api lint format");
-    await step("simulated", ["nice", "-n", "19", ...commandOf("simulated")]);
-  };
-  await Promise.all([wait(), compute()]);
+  // Half of the cores, because each further worker spends half a minute on optimizing the engine.
+  const workers = `--maxWorkers=${Math.ceil(availableParallelism() / 2)}`;
+  await Promise.all([others(), step("simulated", commandOf("simulated", workers))]);
   console.log(`${process.exitCode ? "Failed" : "Passed"} in ${process.uptime().toFixed(0)} s.`);
 }
 

@@ -1,5 +1,6 @@
 // Test fixture: runs a real nginx with its own configuration in a temporary directory, on a free port of the loopback interface, and an agent for it.
 import { spawnSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { mkdtemp, readdir, readFile, readlink, rm, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -99,7 +100,7 @@ http { access_log off; ${temporary} ${http}
 export async function nginxOf(directory: string): Promise<number[]> {
   const found: number[] = [];
   for (const pid of await readdir("/proc")) {
-    if (!/^\d+$/.test(pid)) continue;
+    if (!/^\d+$/.test(pid) || !isNginx(pid)) continue;
     const descriptors = await readdir(`/proc/${pid}/fd`).catch(() => []);
     for (const descriptor of descriptors) {
       const target = await readlink(`/proc/${pid}/fd/${descriptor}`).catch(() => "");
@@ -110,6 +111,14 @@ export async function nginxOf(directory: string): Promise<number[]> {
     }
   }
   return found;
+}
+
+function isNginx(pid: string): boolean {
+  try {
+    return readFileSync(`/proc/${pid}/comm`, "utf8").startsWith("nginx");
+  } catch {
+    return false;
+  }
 }
 
 /** Waits for the two workers. A new worker has its master's title until it runs for the first time. */
