@@ -35,6 +35,8 @@ import { isLive, isReached, isReady, peerOf, type World } from "./world.js";
 export interface HandoverTerms {
   /** Another node makes the claims for a node that leaves. */
   readonly claimsComeLater: boolean;
+  /** That node must read the agreed configuration first, as it does after each start. */
+  readonly isCoordinatorBehind: boolean;
   /** Why a group that leaves this node must not run on here, as a sentence. Undefined: it may. */
   obstacle(group: GroupClaim): string | undefined;
   /** Whether the primary to which the group belongs is still being demoted here. Undefined: it belongs to none. */
@@ -51,6 +53,7 @@ export interface HandoverTerms {
 
 export const UNCONSTRAINED: HandoverTerms = {
   claimsComeLater: false,
+  isCoordinatorBehind: false,
   obstacle: () => undefined,
   demotion: () => undefined,
   mayPrepare: () => true,
@@ -87,7 +90,7 @@ export class PlannedChanges {
       this.#underWay.add(group);
       if (stage === "offered" || stage === "preparing" || stage === "released")
         this.reportStage(group, stage);
-      runner.enter(stage, group.claim.owner, nowMs + limitOf(stage, group, world), nowMs);
+      runner.enter(stage, group.claim.owner, nowMs + limitOf(stage, group, world, this.init.terms()), nowMs);
     }
     handover.drain(stage === "draining" || this.servesDrain(group));
     if (stage === "none" && !isNew) return decision;
@@ -208,10 +211,15 @@ function isConfirmed({ spec, claim }: GroupClaim, { peers }: World): boolean {
     .every(({ report }) => sameClaim(report?.groups.get(spec.key)?.claim ?? claim, claim));
 }
 
-function limitOf(stage: Stage, { runner: { handover } }: GroupClaim, { leaving }: World): number {
+function limitOf(
+  stage: Stage,
+  { runner: { handover } }: GroupClaim,
+  { leaving }: World,
+  terms: HandoverTerms,
+): number {
   switch (stage) {
     case "awaiting-claim":
-      return LIMITS.claimMs;
+      return terms.isCoordinatorBehind ? LIMITS.handoverMs : LIMITS.claimMs;
     // Whatever stops the daemon has a time limit of its own.
     case "offered":
       return LIMITS.handoverMs + (leaving ? 0 : handover.longestPreparationMs());
@@ -285,7 +293,7 @@ function ownObstacle({ spec, claim, runner: { handover } }: GroupClaim, world: W
   if (world.nowMs < handover.untilMs) return undefined;
   if (handover.isIn("offered")) return `${owner} has not prepared it in time`;
   return handover.isIn("awaiting-claim") && owner === world.self
-    ? `no other node was given it within ${LIMITS.claimMs / 1000} s`
+    ? "no other node was given it in time"
     : undefined;
 }
 

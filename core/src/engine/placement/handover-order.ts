@@ -19,6 +19,7 @@ export class HandoverOrder implements HandoverTerms {
     private readonly situation: Situation,
     /** This node does not use the agreed configuration yet. */
     private readonly isBehind: boolean,
+    readonly isCoordinatorBehind: boolean,
   ) {}
 
   obstacle(group: GroupClaim): string | undefined {

@@ -39,6 +39,8 @@ export interface DirectorInit {
   readonly isBehind: () => boolean;
   /** This node may lack confirmed changes of the record, with the same consequences. */
   readonly lacksRecord: (world: World) => boolean;
+  /** That peer does not use the configuration of this node's record yet. */
+  readonly isPeerBehind: (node: string) => boolean;
 }
 
 const RESTARTED = because("operator", [], "an operator restarts it");
@@ -70,15 +72,23 @@ export class ScoredDirector implements Director {
     this.world = world;
     this.#byKey = undefined;
     const order = (this.#order = new Order(groups, world, this.situation(), this.init.record()));
-    this.#handoverOrder = new HandoverOrder(order, groups, world, this.situation(), this.init.isBehind());
-    this.noteReady(groups, world);
     const coordinator = coordinatorOf(world);
+    const [isBehind, isCoordinatorBehind] = [this.init.isBehind(), this.init.isPeerBehind(coordinator ?? "")];
+    this.#handoverOrder = new HandoverOrder(
+      order,
+      groups,
+      world,
+      this.situation(),
+      isBehind,
+      isCoordinatorBehind,
+    );
+    this.noteReady(groups, world);
     if (coordinator !== this.coordinator) {
       this.coordinator = coordinator;
       const fields = { coordinator };
       this.init.emit({ kind: "event", event: { name: "coordinator.changed", level: "info", fields } });
     }
-    const mayDecide = world.standing.take !== "no" && !this.init.isBehind() && !world.peers.some(isUnknown);
+    const mayDecide = world.standing.take !== "no" && !isBehind && !world.peers.some(isUnknown);
     this.lacksRecord = this.init.lacksRecord(world);
     const decides = coordinator === world.self && mayDecide && !this.lacksRecord;
     this.decided = decides ? this.decide(groups, order, world) : undefined;

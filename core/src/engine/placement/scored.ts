@@ -51,6 +51,7 @@ export class ScoredStrategy extends RecordStrategy implements PlacementStrategy 
       elections: this.cooperation.elections,
       emit,
       isBehind: () => this.agreed.isBehind(),
+      isPeerBehind: (node) => (this.told.get(node)?.follows ?? Infinity) < this.record().version,
       lacksRecord: (world) => this.lacksRecord(world),
     });
   }
