@@ -188,24 +188,26 @@ describe.each([
     expect(rows.every(({ name }) => name === writer())).toBe(true);
   });
 
-  it.runIf(fencing === WITNESS)("survive a cut, without a reset", async () => {
-    const first = writer();
-    expect(await takeover(cut)).toBe(false);
-    await cut(first, "del");
-    await healed();
-  });
+  if (fencing === WITNESS)
+    it("survive a cut, without a reset", async () => {
+      const first = writer();
+      expect(await takeover(cut)).toBe(false);
+      await cut(first, "del");
+      await healed();
+    });
 
-  it.runIf(fencing === SHARED_DISK)("survive a cut, by a message that Debian's sbd can read", async () => {
-    const first = writer();
-    await cut(first);
-    await expect.poll(() => machine(other(first)).isOff(), PATIENCE).toBe(true);
-    expect(await machine(first).must(`${SBD} -d /dev/vdb list`)).toContain(
-      `${other(first)}\treset\t${first}`,
-    );
-    await cut(first, "del");
-    await healed();
-    expect(writer()).toBe(first);
-  });
+  if (fencing === SHARED_DISK)
+    it("survive a cut, by a message that Debian's sbd can read", async () => {
+      const first = writer();
+      await cut(first);
+      await expect.poll(() => machine(other(first)).isOff(), PATIENCE).toBe(true);
+      expect(await machine(first).must(`${SBD} -d /dev/vdb list`)).toContain(
+        `${other(first)}\treset\t${first}`,
+      );
+      await cut(first, "del");
+      await healed();
+      expect(writer()).toBe(first);
+    });
 
   it("survive a frozen daemon", async () => {
     expect(await takeover((name) => machine(name).must(`kill -STOP ${DAEMON}`))).toBe(true);
@@ -219,12 +221,13 @@ describe.each([
     await healed();
   });
 
-  it.runIf(fencing === SHARED_DISK)("obey a message of Debian's sbd", async () => {
-    expect(
-      await takeover((name) => machine(other(name)).must(`${SBD} -d /dev/vdb message ${name} reset`)),
-    ).toBe(true);
-    await healed();
-  });
+  if (fencing === SHARED_DISK)
+    it("obey a message of Debian's sbd", async () => {
+      expect(
+        await takeover((name) => machine(other(name)).must(`${SBD} -d /dev/vdb message ${name} reset`)),
+      ).toBe(true);
+      await healed();
+    });
 
   it("stay up after an orderly stop", async () => {
     await Promise.all(NAMES.map((name) => machine(name).must(`${SYSTOLE} stop`)));
