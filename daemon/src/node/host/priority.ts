@@ -16,8 +16,13 @@ const SCHED_OTHER = 0;
 const SCHED_RR = 2;
 const SCHED_RESET_ON_FORK = 0x40000000;
 
-/** Called first, before the daemon starts any program. Only root may do it; others run with ordinary priority. */
-export function raisePriority(nice = NICE, thread = 0): void {
+/** Called first, because a daemon that starts late cannot adopt its groups. Only root may do it; others run with ordinary priority. */
+export function raisePriority(): void {
+  setNice(NICE);
+  raiseSessionPriority();
+}
+
+function setNice(nice: number, thread = 0): void {
   try {
     setPriority(thread, nice);
   } catch {
@@ -31,14 +36,13 @@ export function keepPriority(
   log: Logger,
   schedule: (policy: Policy) => boolean = scheduleThreads,
 ): void {
-  raiseSessionPriority();
   if (deadMs < REAL_TIME_BELOW_MS) {
     if (schedule("real-time")) return log.info("daemon.real-time", { priority: REAL_TIME_PRIORITY });
     const advice = "start it as root with koffi installed, or use a deadtime of 500 ms or more";
     log.warn("daemon.not-real-time", { deadMs, advice });
   }
   // Otherwise all programs would inherit the daemon's priority.
-  if (!schedule("ordinary")) raisePriority(0);
+  if (!schedule("ordinary")) setNice(0);
 }
 
 /** With the kernel's autogroups, a nice value counts only within a session. A session that the daemon does not lead belongs to someone's shell. */
@@ -64,7 +68,7 @@ function scheduleThreads(policy: Policy): boolean {
     const schedule = (thread: number, kind: number, priority: number): boolean =>
       call(thread, kind | SCHED_RESET_ON_FORK, new Int32Array([priority])) === 0;
     for (const thread of readdirSync("/proc/self/task").map(Number))
-      if (thread !== process.pid && schedule(thread, SCHED_OTHER, 0)) raisePriority(NICE, thread);
+      if (thread !== process.pid && schedule(thread, SCHED_OTHER, 0)) setNice(NICE, thread);
     return policy === "real-time" ? schedule(0, SCHED_RR, REAL_TIME_PRIORITY) : schedule(0, SCHED_OTHER, 0);
   } catch {
     return false;
