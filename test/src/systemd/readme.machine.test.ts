@@ -80,6 +80,9 @@ describe.each([
       await alpha.must(`systole join ${address}`, token);
       await Promise.all(all.map(healthy));
     });
-    expect(visit.lost).toEqual([]);
+    const logs = await Promise.all(
+      all.map((machine) => machine.run("journalctl -o cat | grep not-handed-over")),
+    );
+    expect(visit.lost, `the nodes say: ${logs.map(({ stdout }) => stdout).join("")}`).toEqual([]);
   });
 });
