@@ -1,5 +1,7 @@
 // Runs the installed `systole` as a subprocess and reads its JSON, for work that would block this process or must use the newest code.
+import { existsSync } from "node:fs";
 import { json } from "node:stream/consumers";
+import { fileURLToPath } from "node:url";
 import { NodeProcesses } from "@systole/core/node";
 import { type ProcessRequest, type ProcessResult, parsedJson } from "@systole/core/ports";
 import { posixSpawn } from "./posix-spawn.js";
@@ -31,13 +33,19 @@ export async function runSystole(args: readonly string[], request: SystoleReques
   const env = process.env as Record<string, string>;
   const program = {
     command,
-    args: [...first, PROGRAM, ...args],
+    args: [...first, bundledProgram() ?? PROGRAM, ...args],
     env,
     ...limits,
     ...(input !== undefined && { input: JSON.stringify(input) }),
   };
   const { stdout, ...result } = await new NodeProcesses(posixSpawn()).run(program, signal);
   return { ...result, document: documentIn(stdout) };
+}
+
+/** The bundle starts in a fraction of the time. In a checkout, the launcher knows whether it is up to date. */
+function bundledProgram(): string | undefined {
+  const paths = ["../../../bin/systole", "../bundle/main.js"];
+  return paths.map((path) => fileURLToPath(new URL(path, import.meta.url))).find((path) => existsSync(path));
 }
 
 /** The document begins at the last line that begins with a brace, because plugins may print something while they are loaded. */

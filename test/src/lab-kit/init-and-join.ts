@@ -19,9 +19,10 @@ export interface ClusterOptions {
 export async function formCluster(lab: Lab, options: ClusterOptions = {}): Promise<void> {
   const { members = lab.names, init = ["--address", WEB], settings, apply } = options;
   const [first = "", ...others] = members;
-  await lab.systole(
+  let printed = await lab.systole(
     first,
     "init",
+    "--json",
     "--preset",
     "vm",
     ...init,
@@ -31,8 +32,9 @@ export async function formCluster(lab: Lab, options: ClusterOptions = {}): Promi
     editConfiguration(lab.node(first), settings);
     await lab.start([first]);
     await lab.settled("1", [first], activeCount);
+    printed = await lab.systole(first, "invite", "--json");
   }
-  for (const name of others) await joinCluster(lab, name, first);
+  for (const name of others) printed = await joinWith(lab, name, printed);
   if (apply !== undefined) {
     editConfiguration(lab.node(first), apply);
     await lab.systole(first, "apply");
@@ -46,8 +48,18 @@ export async function joinCluster(
   inviter: string,
   ...options: readonly string[]
 ): Promise<void> {
-  const { token } = JSON.parse(await lab.systole(inviter, "invite", "--json")) as { token: string };
-  await lab.systole(name, "join", lab.node(inviter).address, token, ...options);
+  await joinWith(lab, name, await lab.systole(inviter, "invite", "--json"), options);
+}
+
+/** `init`, `invite` and `join` each print an invitation for the next machine. */
+function joinWith(
+  lab: Lab,
+  name: string,
+  invitation: string,
+  options: readonly string[] = [],
+): Promise<string> {
+  const { address, token } = JSON.parse(invitation) as { address: string; token: string };
+  return lab.systole(name, "join", address, token, "--json", ...options);
 }
 
 /** Replaces top-level keys of the node's systole.yaml, and writes the result to `path`. `plugins` are added to those that it has. */
