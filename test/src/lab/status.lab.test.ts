@@ -98,7 +98,7 @@ describeInLab("systole status --check", () => {
     // After the outage either node may serve, and `hold` would keep the group on this one.
     await lab.systole("master", "takeover", "all");
     await lab.inject({ kind: "pull-cable", node: "cluster1" });
-    expect(await checked("cluster1", "cut-off")).toBe(7);
+    for (const name of ["group-unserved", "cut-off"]) expect(await checked("cluster1", name)).toBe(7);
     expect(await checked("master", "node-silent", "cluster1")).toBe(190);
     await lab.inject({ kind: "mend" });
     for (const name of NODE_NAMES) expect(await checked(name)).toBe(0);

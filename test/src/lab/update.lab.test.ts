@@ -199,7 +199,13 @@ describeInLab("an update of two nodes with heartbeat's files", () => {
       problem: expect.stringMatching(/unknown/),
     });
     expect(runs(TWO)).toBe("bravo");
-    expect(await lab.systole("alpha", "update", "--abandon")).toMatchInlineSnapshot();
+    expect(await lab.systole("alpha", "update", "--abandon")).toMatchInlineSnapshot(`
+      "update of bravo, alpha, started on alpha: sh -c upgrade; reboot; sleep 60
+      the update was abandoned at bravo, in the step "command"
+      updated: no node; not begun: alpha
+      bravo is in standby; when it is fit, run \`systole node online bravo\`
+      "
+    `);
     await lab.run("alpha", "node", "online", "bravo");
   });
 

@@ -8,7 +8,7 @@ import { runScenario } from "./run-scenario.js";
 import { SET_UPS, type SetUpId } from "./set-up.js";
 
 /** For a machine that runs several scenarios at once. */
-const RUN = { clientIntervalMs: 20, patienceMs: 45_000, expectPromised: true } as const;
+const RUN = { clientIntervalMs: 50, patienceMs: 45_000, expectPromised: true } as const;
 /** Lines of each daemon's log that are shown with a broken promise. */
 const LOG_LINES = 60;
 
