@@ -7,7 +7,7 @@ import type { Logger } from "@systole/core/ports";
 import { EXIT_CODES } from "../kit/exit-codes.js";
 import { orUndefined } from "../kit/or-undefined.js";
 import type { Terminal } from "../kit/terminal.js";
-import { daemonVersion } from "../kit/version.js";
+import { currentBuild, daemonVersion } from "../kit/version.js";
 import { composeCluster, type ComposeOptions } from "./compose.js";
 import type { Machine } from "./config/local-machine.js";
 import { CLIENT_API } from "./config/model-plugins.js";
@@ -335,6 +335,7 @@ async function openSockets(
   const version = daemonVersion();
   const shared = {
     version,
+    build: currentBuild(),
     log,
     readers: security.readers,
     operators: security.operators,
@@ -384,7 +385,7 @@ export async function run(
   parts: RunParts = PROCESS_PARTS,
 ): Promise<number> {
   const load = { ...loadOptions(options), machine: parts.machine };
-  // What a deleted node remembers is void, and it serves nothing before its peers accept it.
+  // The state of a deleted node is void, and it serves nothing before its peers accept it.
   const { loaded, ...shared }: StartingConfiguration = new NewcomerFile(options.stateDir).exists()
     ? { loaded: await readConfig(load) }
     : await startingConfiguration(load, options.stateDir);
