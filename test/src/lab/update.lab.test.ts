@@ -1,5 +1,4 @@
 // `systole update` on real daemons with nginx, whose hosts reboot.
-import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from "vitest";
 import { resultOf } from "../lab-kit/cluster-commands.js";
@@ -210,11 +209,11 @@ describeInLab("an update of two nodes with heartbeat's files", () => {
   });
 
   it("replaces the daemons when the command installs another version of Systole", async () => {
-    const manifest = inCheckout("daemon/package.json");
-    const text = readFileSync(manifest, "utf8").replace(/"version": "[^"]*"/, '"version": "9.9.9"');
-    for (const name of TWO) lab.node(name).write([{ path: "/var/www/package.json", text }]);
+    const manifest = inCheckout("daemon/dist/version.json");
+    const text = JSON.stringify({ version: "9.9.9" });
+    for (const name of TWO) lab.node(name).write([{ path: "/var/www/version.json", text }]);
     expect(
-      await update("alpha", "--wait", "30s", "--", "mount", "--bind", "/var/www/package.json", manifest),
+      await update("alpha", "--wait", "30s", "--", "mount", "--bind", "/var/www/version.json", manifest),
     ).toMatchObject({ code: 0, state: "done" });
     for (const name of TWO) expect(lab.node(name).logTail(500)).toMatch(/daemon.starting .*version=9.9.9/);
   });
