@@ -115,7 +115,11 @@ export class Lab {
     for (let first = 0; first < names.length; first += STARTS_AT_ONCE) {
       const some = names.slice(first, first + STARTS_AT_ONCE);
       await Promise.all(some.map((node) => this.inject({ kind: "start", node })));
-      for (const name of some) await this.until(`${name} to run`, () => this.status(name));
+      for (const name of some) {
+        await this.until(`${name} to run`, async () => this.node(name).hasFailed() || this.status(name));
+        if (this.node(name).hasFailed())
+          throw new LabError(`the daemon of ${name} has ended\n${this.logs()}`);
+      }
     }
   }
 

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { resultOf } from "../lab-kit/cluster-commands.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import type { Lab } from "../lab-kit/lab.js";
+import { WEB } from "../lab-kit/machine-files.js";
 import { openWithReboots, joinedThree } from "../lab-kit/reboots.js";
 import { waitFor, pause } from "../lab-kit/wait.js";
 import { STAND_IN, WatchdogStandIn } from "../lab-kit/watchdog-stand-in.js";
@@ -30,7 +31,8 @@ describeInLab("a drill with fencing by watchdog", () => {
       await lab.inject({ kind: "start", node });
     };
     lab = await openWithReboots({
-      ...joinedThree("manual", `watchdog: ${STAND_IN}\nfencing: { watchdog: true }`),
+      ...joinedThree("manual", `watchdog: ${STAND_IN}`),
+      init: ["--address", WEB, "--watchdog"],
       prepare: ({ nodes }) => {
         watchdogs = nodes.map((node) => new WatchdogStandIn(node, TIMEOUT_MS, () => reset(node.name)));
       },

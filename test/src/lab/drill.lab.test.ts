@@ -15,7 +15,7 @@ let lab: Lab;
 /** Every drill that ends must leave the group where it was. */
 async function drill(name: string, ...args: readonly string[]): Promise<Result> {
   const result = await resultOf(lab.node(name), ["drill", ...args]);
-  if ("measured" in result) await expect.poll(() => lab.holdersOf(WEB)).toEqual(["alpha"]);
+  if ("measured" in result) await lab.until("web on alpha", () => lab.holdersOf(WEB).join() === "alpha");
   return result;
 }
 

@@ -50,12 +50,6 @@ describeInLab("systole explain", () => {
     return () => child.kill("SIGKILL");
   }
 
-  const until = (what: string, probe: () => boolean | Promise<boolean>): Promise<unknown> =>
-    waitFor(what, probe, {
-      timeoutMs: PATIENCE_MS,
-      everyMs: 100,
-      describe: () => lab.node("cluster1").logTail(),
-    });
   const explain = (name: string, ...more: readonly string[]): Promise<string> =>
     lab.systole("cluster1", "explain", name, ...more);
   async function explains(name: string, chain: RegExp): Promise<void> {
@@ -73,14 +67,14 @@ describeInLab("systole explain", () => {
 
   it("shows how the active node's death led to a takeover, and how long the group was not served", async () => {
     await lab.inject({ kind: "power-off", node: "master" });
-    await until("cluster1 to serve", () => lab.holders.now().join() === "cluster1");
+    await lab.until("cluster1 to serve", () => lab.holders.now().join() === "cluster1");
     await explains(
       CLUSTER_ADDRESS,
       /master is heard for the last time[^]*cluster1 declares master dead[^]*cluster1 claims 10\.10\.180\.220\S*: master is dead[^]*has started nginx \(\d+\.\d\ds\)[^]*was not served for \d+\.\d\ds, as seen by cluster1/,
     );
     expect(await explain("nginx")).toContain("This shows only what cluster1 saw");
     expect(await explain("master")).toContain("claims 10.10.180.220");
-    await until("the follower to have heard it", () => followed.includes("resource.started"));
+    await lab.until("the follower to have heard it", () => followed.includes("resource.started"));
     expect(followed.indexOf("node.changed")).toBeLessThan(followed.indexOf("group.claimed"));
     expect(followed.indexOf("group.claimed")).toBeLessThan(followed.indexOf("resource.started"));
   });
@@ -96,7 +90,7 @@ describeInLab("systole explain", () => {
     );
     await lab.node("cluster1").start();
     await settledOn(lab, "master");
-    await until(
+    await lab.until(
       "the follower to have found the new daemon",
       () => followed.lastIndexOf("daemon.configured") > followed.indexOf("daemon.stopped"),
     );

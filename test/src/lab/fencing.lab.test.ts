@@ -1,14 +1,13 @@
 // Fencing with a power switch: a silent node loses its power before its groups start elsewhere, even when the switch fails at first. When
 // two nodes lose contact, the one that serves stays.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { situation } from "../lab-kit/acts.js";
 import { NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
 import { sendSignal } from "../lab-kit/host.js";
 import { describeInLab, joined, PATIENCE_MS, settledOn } from "../lab-kit/in-lab.js";
 import type { Lab } from "../lab-kit/lab.js";
 import { openPair, peerOf } from "../lab-kit/pair.js";
 import { powerFiles } from "../lab-kit/power.js";
-import { monotonicMs, pause, waitFor } from "../lab-kit/wait.js";
+import { monotonicMs, pause } from "../lab-kit/wait.js";
 
 const DEAD_MS = 2000;
 const AFTER_HOOK = "/etc/ha.d/told";
@@ -61,17 +60,9 @@ describeInLab("fencing", () => {
     return JSON.parse(answer.stdout) as Document;
   }
 
-  function waitUntil(
-    what: string,
-    probe: () => boolean | Promise<boolean>,
-    timeoutMs = PATIENCE_MS,
-  ): Promise<boolean> {
-    return waitFor(what, probe, { timeoutMs, everyMs: 50, describe: () => situation(lab) });
-  }
-
   /** Waits until the other node has lost its power and `by` serves. */
   async function takenOver(by: NodeName): Promise<NodeName> {
-    await waitUntil(`${peerOf(by)} to lose its power`, () => lab.power.isOff(peerOf(by)));
+    await lab.until(`${peerOf(by)} to lose its power`, () => lab.power.isOff(peerOf(by)));
     return settledOn(lab, by);
   }
 
@@ -89,7 +80,7 @@ describeInLab("fencing", () => {
     const sinceMs = monotonicMs();
     await lab.inject({ kind: "switch", node: "master", behaviour: "hangs" });
     lab.node("master").freeze();
-    await waitUntil("an attempt to fail", async () => {
+    await lab.until("an attempt to fail", async () => {
       const { cases } = await ask<{ cases: readonly { failures: number }[] }>("cluster1", "status");
       return (cases[0]?.failures ?? 0) > 0;
     });
@@ -107,7 +98,7 @@ describeInLab("fencing", () => {
     expect(records.some(({ ok }) => !ok)).toBe(true);
     expect(records.at(-1)).toMatchObject({ node: "master", by: "cluster1", ok: true });
     expect(records.at(-1)?.how).toBe("off by power, whose status says so");
-    await waitUntil("the program to be told", () =>
+    await lab.until("the program to be told", () =>
       lab.node("cluster1").read(HOOK_LOG).includes("master ok\n"),
     );
     expect(lab.node("cluster1").read(HOOK_LOG)).toContain("master failed\n");
@@ -123,7 +114,7 @@ describeInLab("fencing", () => {
     const sinceMs = monotonicMs();
     await lab.inject({ kind: "switch", node: "master", behaviour: "caught" });
     await lab.node("master").killHard();
-    await waitUntil(
+    await lab.until(
       "the lie to be caught",
       () =>
         /fence\.device-failed.*its status is still on/.test(lab.node("cluster1").read("/var/log/daemon.log")),
@@ -147,7 +138,7 @@ describeInLab("fencing", () => {
       const sinceMs = monotonicMs();
       const before = lab.power.orders("off").length;
       await lab.inject({ kind: "cut", left: "master", right: "cluster1" });
-      await waitUntil(`${other} to lose its power`, () => lab.power.isOff(other));
+      await lab.until(`${other} to lose its power`, () => lab.power.isOff(other));
       await pause(DEAD_MS + 4000); // Longer than deadtime and priority-delay, so that a wrong fencing of the owner would show.
       expect(lab.node(owner).daemonProcesses().length).toBeGreaterThan(0);
       expect(lab.power.orders("off").slice(before)).toMatchObject([{ by: owner, node: other }]);
