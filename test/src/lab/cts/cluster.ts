@@ -89,8 +89,8 @@ export class Exerciser {
 
   /** Stops daemons in order. Throws LabError when one ends with an error. */
   async stop(...names: readonly Name[]): Promise<void> {
-    await Promise.all(names.map((node) => this.lab.inject({ kind: "stop", node })));
     for (const name of names) this.up.delete(name);
+    await Promise.all(names.map((node) => this.lab.inject({ kind: "stop", node })));
   }
 
   /** Like `stop`, but the daemon may have been started so recently that the signal itself ends it. */
