@@ -139,7 +139,8 @@ export function declareClasses(title: string, kind: Kind, classes: readonly Done
         } finally {
           await cluster.restore();
         }
-        expect(await audits.after(sinceMs, allows ?? [])).toEqual([]);
+        const problems = await audits.after(sinceMs, allows ?? []);
+        expect(problems, `${problems.join("; ")}`).toEqual([]);
       });
     }
 
