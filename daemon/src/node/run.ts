@@ -445,5 +445,6 @@ export function openResources(): OpenResources {
 /** Counts, by name, the resources that were opened since `before` and are still open. */
 export function leftOpen(before: OpenResources, now: OpenResources): Readonly<Record<string, number>> {
   const more = [...now].map(([kind, count]) => [kind, count - (before.get(kind) ?? 0)] as const);
-  return Object.fromEntries(more.filter(([, count]) => count > 0));
+  // A request to the file system ends by itself, and the log may still be writing its last line.
+  return Object.fromEntries(more.filter(([kind, count]) => count > 0 && !kind.startsWith("FSReq")));
 }

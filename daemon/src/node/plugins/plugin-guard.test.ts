@@ -123,4 +123,8 @@ describe("resources that are left open", () => {
     clearInterval(unheld);
     expect(leftOpen(before, openResources())).toEqual({});
   });
+
+  it("do not include a write that is under way", () => {
+    expect(leftOpen(new Map(), new Map([["FSReqCallback", 1]]))).toEqual({});
+  });
 });
