@@ -13,7 +13,8 @@ const AGENTS = [
   ["pacemaker:ping", "host_list: 192.0.2.1, multiplier: 100, dampen: 1s, attempts: 1", "pingd", /^100$/],
   ["pacemaker:HealthCPU", "yellow_limit: 0, red_limit: 0", "#health-cpu", /^green$/],
   ["pacemaker:HealthIOWait", "yellow_limit: 101, red_limit: 101", "#health-iowait", /^green$/],
-  ["pacemaker:SysInfo", "", "cpu_cores", /^\d+$/],
+  // Its validate-all fails without this parameter, and `apply` then refuses it.
+  ["pacemaker:SysInfo", "min_disk_free: 1M", "cpu_cores", /^\d+$/],
   ["pacemaker:attribute", "name: marked, active_value: here", "marked", /^here$/],
   ["pacemaker:ifspeed", "iface: eth0, dampen: 0", "ifspeed", /^\d+$/],
   ["heartbeat:SysInfo", "", "arch", /^\w+$/],

@@ -36,7 +36,10 @@ function useCluster(names: readonly string[], text: string): void {
     await waitFor("the client to send requests", () => attempts.length > 10, { timeoutMs: 30_000 });
   });
   afterEach(() => {
-    expect(attempts.filter(({ answeredBy }) => answeredBy !== "alpha")).toEqual([]);
+    expect(
+      attempts.filter(({ answeredBy }) => answeredBy !== "alpha"),
+      `${lab.logs(40)}`,
+    ).toEqual([]);
   });
   afterAll(() => lab.close());
 }
