@@ -13,6 +13,7 @@ export const LONG: readonly string[] = [
   "test/src/lab/cts-plain.lab.test.ts",
   "test/src/lab/cts-fenced.lab.test.ts",
   "plugins/agent-ipaddr/src/planned-move.lab.test.ts",
+  "test/src/gate/readme.lab.test.ts",
   "test/src/gate/planned-changes.lab.test.ts",
   "test/src/gate/machine.lab.test.ts",
   "test/src/gate/daemon.lab.test.ts",

@@ -2,10 +2,10 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { describeInLab } from "./in-lab.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
 import { makePackage, run } from "./linux-package.js";
-import { mayBootSystemd, SystemdHost } from "./systemd-host.js";
-import { waitFor } from "./wait.js";
+import { mayBootSystemd, SystemdHost } from "../lab-kit/systemd-host.js";
+import { waitFor } from "../lab-kit/wait.js";
 
 /** Modules that the former version has and the new one lacks. The daemon may load them late. */
 const FORMER_MODULES = ["former-module.js", "former-module.cjs"].map(

@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { expect, it } from "vitest";
 import { makePackage } from "./linux-package.js";
-import { hasProgram } from "./requirements.js";
+import { hasProgram } from "../lab-kit/requirements.js";
 
 it.runIf(hasProgram("lintian") || process.env.CI === "true")(
   "lintian finds no errors in the Debian package",

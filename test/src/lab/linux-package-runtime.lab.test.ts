@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { hasProgram } from "./requirements.js";
+import { hasProgram } from "../lab-kit/requirements.js";
 
 const ROOT = join(import.meta.dirname, "../../..");
 const ARCHIVE = `node-v24.99.0-linux-${process.arch}.tar.gz`;

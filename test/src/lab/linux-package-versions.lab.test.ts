@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { run } from "./linux-package.js";
-import { hasProgram } from "./requirements.js";
+import { hasProgram } from "../lab-kit/requirements.js";
 
 const ROOT = join(import.meta.dirname, "../../..");
 const { buildVersion, packageVersions } = (await import(join(ROOT, "scripts/version.mjs"))) as {

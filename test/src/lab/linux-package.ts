@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
-import { LAUNCHER } from "./programs.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
 
 const ROOT = dirname(dirname(LAUNCHER));
 

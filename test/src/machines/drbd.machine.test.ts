@@ -4,9 +4,9 @@ import { mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { Host } from "../lab/host.js";
-import { documented } from "../lab/page-steps.js";
-import { LAUNCHER } from "../lab/programs.js";
+import { Host } from "../lab-kit/host.js";
+import { documented } from "../lab-kit/page-steps.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
 import { bootMachine, type VirtualMachine } from "./virtual-machine.js";
 
 const SYSTOLE = `${process.execPath} ${LAUNCHER}`;

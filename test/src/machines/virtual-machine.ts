@@ -3,8 +3,8 @@
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { childrenOf, sendSignal, type Host } from "../lab/host.js";
-import { LabError } from "../lab/wait.js";
+import { childrenOf, sendSignal, type Host } from "../lab-kit/host.js";
+import { LabError } from "../lab-kit/wait.js";
 
 const CACHE = fileURLToPath(new URL("../../../node_modules/.cache/systole-machines", import.meta.url));
 /** Debian's program. `sbd watch` may run only in a virtual machine. */

@@ -4,10 +4,10 @@ import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { Host } from "../lab/host.js";
-import { documented } from "../lab/page-steps.js";
-import { LAUNCHER } from "../lab/programs.js";
-import { pause } from "../lab/wait.js";
+import { Host } from "../lab-kit/host.js";
+import { documented } from "../lab-kit/page-steps.js";
+import { LAUNCHER } from "../lab-kit/programs.js";
+import { pause } from "../lab-kit/wait.js";
 import { bootMachine, HOST_ADDRESS, SBD, type VirtualMachine } from "./virtual-machine.js";
 
 const SYSTOLE = `${process.execPath} ${LAUNCHER}`;

@@ -1,7 +1,7 @@
 // The play of docs/cluster.md, run by Debian's Ansible over ssh.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { makePackage } from "../lab/linux-package.js";
-import { documented } from "../lab/page-steps.js";
+import { documented } from "../lab-kit/page-steps.js";
 import { bootThree, explainFailures, type Three } from "./guide.js";
 import { Site } from "./site.js";
 import { healthy } from "./web-cluster.js";

@@ -1,9 +1,9 @@
 // The container image, built and run by the commands of docs/container.md. Each container has the network of a machine whose nginx always runs.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { documented } from "../lab/page-steps.js";
-import type { CommandResult } from "../lab/host.js";
+import { documented } from "../lab-kit/page-steps.js";
+import type { CommandResult } from "../lab-kit/host.js";
 import { makePackage } from "../lab/linux-package.js";
-import { waitFor } from "../lab/wait.js";
+import { waitFor } from "../lab-kit/wait.js";
 import { CACHE, Site, type Machine } from "./site.js";
 import { Visitors, writePages } from "./visitors.js";
 import { ADDRESS } from "./web-cluster.js";

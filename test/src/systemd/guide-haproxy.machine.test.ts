@@ -1,6 +1,6 @@
 // docs/guides/haproxy.md, and on its cluster replace-a-machine.md and backup.md.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { DOWNLOAD_BYTES } from "../lab/lasting-connections.js";
+import { DOWNLOAD_BYTES } from "../lab-kit/lasting-connections.js";
 import { makePackage } from "../lab/linux-package.js";
 import { bootThree, explainFailures, Guide, type Three } from "./guide.js";
 import { type Machine, Site } from "./site.js";

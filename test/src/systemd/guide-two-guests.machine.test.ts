@@ -2,7 +2,7 @@
 // watchdog is tested in test/src/machines.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { makePackage } from "../lab/linux-package.js";
-import { STAND_IN, WatchdogStandIn } from "../lab/watchdog-stand-in.js";
+import { STAND_IN, WatchdogStandIn } from "../lab-kit/watchdog-stand-in.js";
 import { bootThree, explainFailures, Guide, type Three } from "./guide.js";
 import { type Machine, Site } from "./site.js";
 import { Visitors, writePages } from "./visitors.js";

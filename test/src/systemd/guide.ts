@@ -1,7 +1,7 @@
 // Follows a page of docs/guides on the machines of a site, as its reader would.
 import { afterEach } from "vitest";
 import { isMap, isSeq, parseDocument, type YAMLMap } from "yaml";
-import { documented } from "../lab/page-steps.js";
+import { documented } from "../lab-kit/page-steps.js";
 import type { Machine, Site } from "./site.js";
 
 const SYSTOLE_YAML = "/etc/ha.d/systole.yaml";

@@ -1,6 +1,6 @@
 // Each package on a new machine: it is installed, serves an address, and is removed.
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { documented } from "../lab/page-steps.js";
+import { documented } from "../lab-kit/page-steps.js";
 import { makePackage, packageIn, run } from "../lab/linux-package.js";
 import { Site, type Machine } from "./site.js";
 import { ADDRESS, RUNTIME, runtimesOf } from "./web-cluster.js";

@@ -1,6 +1,6 @@
 // Two machines with the package, which `systole init` has made a cluster. alpha is the home of its group, with the address 192.0.2.10.
 import { makePackage } from "../lab/linux-package.js";
-import { waitFor } from "../lab/wait.js";
+import { waitFor } from "../lab-kit/wait.js";
 import type { Machine, Site } from "./site.js";
 import { ADDRESS } from "./web-cluster.js";
 

@@ -1,6 +1,6 @@
 // The first commands of the README on three fresh machines, and the commands that must work at once afterwards.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { documented } from "../lab/page-steps.js";
+import { documented } from "../lab-kit/page-steps.js";
 import { makePackage } from "../lab/linux-package.js";
 import { bootThree, type Three } from "./guide.js";
 import { type Machine, Site } from "./site.js";

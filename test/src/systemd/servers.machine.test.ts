@@ -1,7 +1,7 @@
 // The built-in agents run nginx and HAProxy as the units of their packages, so that the habits and tools of operators work.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { LastingConnections } from "../lab/lasting-connections.js";
-import { monotonicMs, pause } from "../lab/wait.js";
+import { LastingConnections } from "../lab-kit/lasting-connections.js";
+import { monotonicMs, pause } from "../lab-kit/wait.js";
 import { eventsDuring, PATIENCE, runsOn, startPair } from "./pair.js";
 import { Site, type Machine } from "./site.js";
 import { Visitors, writePages } from "./visitors.js";

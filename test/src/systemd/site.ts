@@ -5,8 +5,8 @@ import { once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { Host, type CommandResult } from "../lab/host.js";
-import { LabError, waitFor } from "../lab/wait.js";
+import { Host, type CommandResult } from "../lab-kit/host.js";
+import { LabError, waitFor } from "../lab-kit/wait.js";
 
 export const CACHE = fileURLToPath(new URL("../../../node_modules/.cache/systole-systemd", import.meta.url));
 const MACHINE = fileURLToPath(new URL("machine", import.meta.url));

@@ -1,10 +1,10 @@
 // The users of a web server on machines of a site: a request on a new connection every 20 ms, and one slow download after the other.
 import type { ChildProcess } from "node:child_process";
 import { createInterface } from "node:readline";
-import { AnswerLog, namesOf, type Attempt } from "../lab/answer-log.js";
-import { LastingConnections, MAKE_DOWNLOAD } from "../lab/lasting-connections.js";
-import { CLIENT_PROGRAM } from "../lab/requirements.js";
-import { monotonicMs, waitFor } from "../lab/wait.js";
+import { AnswerLog, namesOf, type Attempt } from "../lab-kit/answer-log.js";
+import { LastingConnections, MAKE_DOWNLOAD } from "../lab-kit/lasting-connections.js";
+import { CLIENT_PROGRAM } from "../lab-kit/requirements.js";
+import { monotonicMs, waitFor } from "../lab-kit/wait.js";
 import type { Machine, Site } from "./site.js";
 
 const INTERVAL_MS = 20;

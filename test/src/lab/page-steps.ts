@@ -1,2 +1,0 @@
-// Moved to lab-kit.
-export * from "../lab-kit/page-steps.js";
