@@ -64,6 +64,8 @@ export interface SimulatedQuorum {
   ask(question: QuorumQuestion, report: (answer: QuorumAnswer) => void): void;
   /** Answers `witness.call`. Absent: it is no voter. */
   vote?(from: string, call: unknown, report: (answer: unknown) => void): void;
+  /** It has lost its store, and has accepted no record since. */
+  hasForgotten?(): boolean;
 }
 
 export interface ClusterPlan {

@@ -29,6 +29,7 @@ export function majorityOf(
       );
     },
     vote: (...call) => witness?.vote?.(...call),
+    hasForgotten: () => witness?.hasForgotten?.() === true,
   };
 }
 
@@ -83,6 +84,7 @@ export class SimulatedWitness implements SimulatedQuorum {
   /** The lease of each node, as the node itself counts it. */
   private readonly leases = new Map<string, { readonly epoch: number; readonly untilMs: number }>();
   private date = 0;
+  private wasWiped = false;
   private voter: Parameters<typeof calledWitness>[0] | undefined;
 
   /** The witness has already known the cluster for `ttlMs`, so it grants leases immediately. */
@@ -100,6 +102,11 @@ export class SimulatedWitness implements SimulatedQuorum {
   wipe(): void {
     this.record = undefined;
     this.voter = undefined;
+    this.wasWiped = true;
+  }
+
+  hasForgotten(): boolean {
+    return this.wasWiped && this.voter?.accepted === undefined;
   }
 
   vote(from: string, call: unknown, report: (answer: unknown) => void): void {

@@ -70,7 +70,11 @@ export class LateServiceCheck implements Observer {
     const living = [...nodes.values()].filter(({ alive }) => alive);
     const isFair = network.cuts.size === 0 && loss + corruption <= FAIR_LOSS && lateShare === 0;
     const isHealthy = failures.size === 0 && switches.size === 0 && squatted.size === 0;
-    const isMajority = this.around !== "majority" || living.length * 2 > plan.nodes.length;
+    // A witness without its store cannot tell what it has confirmed to the nodes that are down (docs/record.md).
+    const needsMajority =
+      this.around === "majority" ||
+      (plan.placement !== undefined && plan.quorums.get("witness")?.hasForgotten?.() === true);
+    const isMajority = !needsMajority || living.length * 2 > plan.nodes.length;
     return (
       isFair &&
       isHealthy &&

@@ -8,7 +8,7 @@ const first = (count: number) => Array.from({ length: count }, (_, index) => ind
 const fresh = (count: number) => first(count).map(() => randomInt(1_000_000, 2_000_000_000));
 
 const LIVES = [
-  { kind: "init", seeds: [...first(15), ...fresh(15)] },
+  { kind: "init", seeds: [...first(13), 489, 621, ...fresh(15)] },
   { kind: "agreement", seeds: [...first(15), ...fresh(10)] },
   { kind: "placed", seeds: [1, 6, 7, 8, 10] },
   { kind: undefined, seeds: [...first(20), ...fresh(10)] },
