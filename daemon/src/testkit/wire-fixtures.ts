@@ -93,7 +93,7 @@ export class WireNamespace {
   /** Sends a file as one datagram to 127.0.0.1. */
   send(file: string, port = 694): void {
     const [program = "", ...args] = this.prefix;
-    execFileSync(program, [...args, "bash", "-c", `cat "$0" > /dev/udp/127.0.0.1/${port}`, file]);
+    execFileSync(program, [...args, "bash", "--norc", "-c", `cat "$0" > /dev/udp/127.0.0.1/${port}`, file]);
   }
 
   /** Captures packets while `talk` sends them. Ends after `options.count` packets, or when `talk` calls `stop`. */

@@ -71,5 +71,5 @@ function withoutFixedPath(script: AgentProgram): AgentProgram {
   const fixed = FIXED_PATHS.get(command.split("/").slice(-2).join(":"));
   if (fixed === undefined) return script;
   const text = `eval "$(sed 's|${fixed}|${basename(fixed)}|' "$0")"`;
-  return { ...script, command: "bash", args: ["-c", text, command, ...args] };
+  return { ...script, command: "bash", args: ["--norc", "-c", text, command, ...args] };
 }

@@ -85,7 +85,7 @@ async function secondsUntil(
 /** Processor time of `systole check`. The shell command `times` prints that of its child processes in the last line, as in `0m1.230s 0m0.110s`. */
 async function cpuOfCheckS([node]: readonly LabNode[]): Promise<number> {
   const script = '"$0" "$1" check > /dev/null; times';
-  const result = await node?.host.run(["bash", "-c", script, process.execPath, LAUNCHER]);
+  const result = await node?.host.run(["bash", "--norc", "-c", script, process.execPath, LAUNCHER]);
   const times = result?.stdout.trim().split("\n").at(-1)?.split(" ") ?? [];
   return times.reduce((sum, text) => {
     const [, minutes = "0", seconds = "0"] = /^(\d+)m([\d.]+)s$/.exec(text) ?? [];

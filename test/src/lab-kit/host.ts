@@ -57,9 +57,10 @@ export class Host {
       options.joinUserOf === undefined || !options.asUser
         ? []
         : ["nsenter", "-t", String(options.joinUserOf), "--user", "--preserve-credentials"];
-    // bash reaps the orphans of the daemons, as an init does; `read` ends when the test's pipe closes.
+    // bash reaps the orphans of the daemons, as an init does; `read` ends when the test's pipe closes. That pipe is a socket, for
+    // which bash would run ~/.bashrc.
     const script = `set -e; hostname ${options.name}; ip link set lo up; ${NO_RESET}\n${options.mounts}\necho ready; exec 1>&-; read -r _ || true`;
-    const [program = "unshare", ...args] = [...join, ...unshare, "bash", "-c", script];
+    const [program = "unshare", ...args] = [...join, ...unshare, "bash", "--norc", "-c", script];
     const holder = spawn(program, args, {
       stdio: ["pipe", "pipe", "pipe"],
       env: hostEnvironment(),
@@ -234,8 +235,8 @@ export function childrenOf(parentPid: number): HostProcess[] {
   return processesWhere(() => true).filter((found) => found.parentPid === parentPid);
 }
 
-/** Identifies a pid namespace, also after its host has closed. */
-export function pidNamespace(pid: number): string | undefined {
+/** Identifies a pid namespace while it exists. The kernel reuses the name afterwards. */
+function pidNamespace(pid: number): string | undefined {
   try {
     return readlinkSync(`/proc/${String(pid)}/ns/pid`);
   } catch {

@@ -40,7 +40,7 @@ export async function runPrinted(
   timeoutMs = PATIENCE_MS,
 ): Promise<void> {
   const [command = "", word = ""] = line.split(/\s+# /);
-  const script = ["bash", "-c", `PATH=${path}:$PATH\n${command}`];
+  const script = ["bash", "--norc", "-c", `PATH=${path}:$PATH\n${command}`];
   let said: unknown;
   await waitFor(
     `"${line}" on ${node.name}`,

@@ -64,10 +64,11 @@ exec env container=lab ${SYSTEMD} --system --unit=only.target --log-target=conso
       "--kill-child",
       "--mount-proc",
       "bash",
+      "--norc",
       "-c",
       script,
     ];
-    const holder = spawn("bash", ["-c", join, "bash", ...unshare], {
+    const holder = spawn("bash", ["--norc", "-c", join, "bash", ...unshare], {
       env: hostEnvironment(),
       stdio: "ignore",
     });

@@ -253,7 +253,7 @@ describeInLab("a plugin outside the checkout", () => {
     const { where, command, prints } = step;
     if (command.endsWith("npm install")) return { said: prints, prints };
     const script = `export HOME=${site.directory} PATH=${site.path("node_modules/.bin")}:$PATH\n${command}`;
-    if (where !== "a node") return { said: await site.run(".", "bash", "-c", script), prints };
+    if (where !== "a node") return { said: await site.run(".", "bash", "--norc", "-c", script), prints };
     if (command.startsWith("systemctl")) {
       if (lab !== undefined) new InstalledNodes(lab, site).start("master");
       return { said: prints, prints };
@@ -268,7 +268,7 @@ describeInLab("a plugin outside the checkout", () => {
     await waitFor(
       script,
       async () => {
-        const answer = await master?.host.run(["bash", "-c", script]);
+        const answer = await master?.host.run(["bash", "--norc", "-c", script]);
         said = `${answer?.stdout ?? ""}${answer?.stderr ?? ""}`;
         return answer?.code === 0 && said.includes(prints);
       },

@@ -65,7 +65,7 @@ const statusFor = (user: string): Promise<string> =>
 
 /** The answers to an HTTP probe and to a TCP probe. */
 async function probed({ address }: Machine): Promise<string> {
-  const { code } = await site.host.run(["bash", "-c", `: < /dev/tcp/${address}/9667`]);
+  const { code } = await site.host.run(["bash", "--norc", "-c", `: < /dev/tcp/${address}/9667`]);
   return `${await curl("-H", "Host: balancer.example", `http://${address}:9665/group/web`)} ${code === 0 ? "open" : "closed"}`;
 }
 
