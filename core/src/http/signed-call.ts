@@ -169,5 +169,7 @@ function causeOf(cause: unknown): string {
   const inner = cause instanceof Error && cause.cause instanceof Error ? cause.cause : cause;
   if (!(inner instanceof Error)) return String(inner);
   const isUnknownSigner = "code" in inner && UNKNOWN_SIGNER.has(inner.code);
-  return `${inner.message || inner.name}${isUnknownSigner ? "; `ca` names an authority of one's own" : ""}`;
+  if (!isUnknownSigner) return inner.message || inner.name;
+  // After a semicolon, Node.js 24 advises an option of its own.
+  return `${inner.message.split(";")[0]}; \`ca\` names an authority of one's own`;
 }
