@@ -16,7 +16,7 @@ async function runGate() {
   if (!(await step("build", "node scripts/setup.mjs"))) return;
   const others = async () => {
     await step("package", "node scripts/package.mjs");
-    await step("unit", commandOf("unit", `--maxWorkers=${availableParallelism()}`));
+    await step("unit", commandOf("unit"));
     await Promise.all([
       installed.then((ok) => ok && step("labs", commandOf("gate"))),
       step("static checks", "nice -n 19 node scripts/check.mjs layers api lint format"),
