@@ -29,13 +29,18 @@ const SIGNAL = new AbortController().signal;
 let made: HaDirectory;
 let cluster: FakeCluster;
 let logged: string[];
+const agreements: Agreement[] = [];
 
 beforeEach(() => {
   made = makeWholeDirectory(FILE);
   cluster = new FakeCluster();
   logged = [];
 });
-afterEach(() => made.remove());
+afterEach(async () => {
+  // A node writes its files after it has reconfigured itself.
+  for (const one of agreements.splice(0)) await one.caughtUp();
+  made.remove();
+});
 
 /** Gives the cluster a record, with the shared configuration if there is one. */
 function record(configuration?: string): void {
@@ -54,12 +59,14 @@ function record(configuration?: string): void {
 
 function agreement(by = examine): Agreement {
   const log = loggerOf((level, name) => void logged.push(`${level} ${name}`));
-  return new Agreement({
+  const one = new Agreement({
     handle: cluster,
     configuration: runningIn(made.path, log, by),
     log,
     followKeys: async () => undefined,
   });
+  agreements.push(one);
+  return one;
 }
 
 async function applied(given: GivenFile | undefined): Promise<Answer> {
