@@ -1,4 +1,4 @@
-// The four kinds of test, by what they need. scripts/tests/parts.mjs groups their files, and CONTRIBUTING.md says what is run when.
+// Defines the four kinds of test: unit, simulated, lab and machine. scripts/tests/parts.mjs divides their files into parts.
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 import { LongestFirst } from "./test/src/longest-first.js";
 

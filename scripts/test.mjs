@@ -32,7 +32,8 @@ async function runGate() {
 async function runParts(names, args) {
   if (!names.every((name) => parts.has(name)))
     refuse(`Unknown part: ${names}. Use one of: ${[...parts.keys()].join(", ")}.`);
-  for (const name of names) if (!(await run(parts.get(name).needs)).ok) process.exit(1);
+  for (const needs of new Set(names.map((name) => parts.get(name).needs)))
+    if (!(await run(needs)).ok) process.exit(1);
   const { parseCLI } = await import("vitest/node");
   const { filter } = parseCLI(["vitest", "run", ...args]);
   const options = args.filter((arg) => !filter.includes(arg));

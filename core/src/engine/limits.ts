@@ -28,7 +28,10 @@ export const LIMITS = {
   stuckStopRetryMs: 30_000,
   /** In a planned change, the old node waits at most this long for the new one to prepare the group, beyond the time limits of its starts, and again to start it. */
   handoverMs: 60_000,
-  /** A node that leaves waits at most this long for the coordinator to give its groups to other nodes, or `handoverMs` if that is still reading the configuration. After the same time, a group moves to a node that could not prepare it. */
+  /**
+   * A node that leaves waits at most this long for the coordinator to give its groups to other nodes, or `handoverMs` while the coordinator
+   * reads the configuration. A group also moves after `claimMs` to a node that could not prepare it.
+   */
   claimMs: 5000,
   /** A claim that takes a group from a node with Systole 1.0 waits at most this long for the new node to prepare the group. */
   olderOwnerMs: 10_000,
