@@ -92,21 +92,25 @@ export function raceAgainst(
   init: PolicyInit,
 ): Race | undefined {
   const { self, nodes: order, fencing } = init;
+  const { kind = "normal", heardAtMs } = nodes.find(({ name }) => name === victim) ?? {};
   // A ping node runs nothing.
-  if (nodes.some(({ name, kind }) => name === victim && kind !== "normal")) return undefined;
+  if (kind !== "normal") return undefined;
   const owned = groups.filter(({ claim }) => claim.owner === victim);
   if (owned.length === 0 && !fencing) return undefined;
   const isStopped = groups.every(({ spec }) => report?.groups.get(spec.key)?.state === "stopped");
   const living = livingOf(nodes, order, self);
-  const here = groups.filter(({ claim }) => claim.owner !== undefined && living.includes(claim.owner));
-  const wasHeard = report !== undefined || owned.length > 0;
-  const groupsThere = wasHeard ? groups.length - here.length : undefined;
+  // The other side must come to the same numbers, so a group without an owner counts for neither.
+  const owners = groups.flatMap(({ claim }) => claim.owner ?? []);
+  const groupsHere = owners.filter((owner) => living.includes(owner)).length;
+  // A daemon that has replaced another has no reports at first, but knows the claims, and which nodes were heard.
+  const wasHeard = heardAtMs !== undefined || owned.length > 0;
+  const groupsThere = wasHeard ? owners.length - groupsHere : undefined;
   const idle = owned.length === 0 && isStopped;
   return {
     victim,
     order,
     living,
-    groupsHere: here.length,
+    groupsHere,
     groupsThere,
     idle,
     doubtMs: doubtMs(victim, nodes, init),
