@@ -7,7 +7,7 @@ import { monotonicMs } from "./wait.js";
 
 interface WatchedHost {
   readonly name: string;
-  readonly host: Pick<Host, "pid" | "spawn">;
+  readonly host: Pick<Host, "pid" | "enter">;
 }
 
 interface Change {
@@ -31,10 +31,7 @@ export class HolderLog {
 
   start(): void {
     this.silences = new Map(
-      this.hosts.map(({ name, host }) => [
-        name,
-        new Silence(this.address, (argv, stdio) => host.spawn(argv, stdio)),
-      ]),
+      this.hosts.map(({ name, host }) => [name, new Silence(this.address, (argv) => host.enter(argv))]),
     );
     this.sample();
     this.timer = setInterval(() => this.sample(), this.everyMs);
@@ -77,14 +74,24 @@ export class HolderLog {
     const answers = ({ name, host }: WatchedHost): boolean =>
       this.silences.get(name)?.isSilent !== true && holdsAddress(host.pid, this.address);
     const found = this.hosts.filter(answers);
-    // Hosts are read one after the other. The second reading drops a host that gave the address up while the next one was read.
-    const confirmed = found.length > 1 ? found.filter(answers) : found;
-    const holders = confirmed.map((host) => host.name);
     const last = this.changes.at(-1);
+    const isNew = found.some(({ name }) => last?.holders.includes(name) !== true);
+    const holders = (isNew && found.length > 1 ? this.confirmed(found) : found).map(({ name }) => name);
     if (last !== undefined && last.holders.join() === holders.join()) return;
     this.changes.push({ atMs: monotonicMs(), holders });
     if (this.changes.length > CHANGE_LIMIT) this.changes = this.changes.slice(CHANGE_LIMIT / 2);
     for (const listener of this.listeners) listener(holders);
+  }
+
+  /**
+   * A sample is no snapshot: hosts are read one after the other, and news of a silence can be late. So the kernels are asked before a second holder
+   * counts. The hosts that pass twice have all answered between the two readings.
+   */
+  private confirmed(hosts: readonly WatchedHost[]): readonly WatchedHost[] {
+    const answers = ({ name, host }: WatchedHost): boolean =>
+      this.silences.get(name)?.isSilentNow() !== true && holdsAddress(host.pid, this.address);
+    const once = hosts.filter(answers);
+    return once.length > 1 ? once.filter(answers) : once;
   }
 }
 

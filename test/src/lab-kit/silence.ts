@@ -1,21 +1,34 @@
 // Whether a host answers for an address that it has. In a planned move one of two hosts is silent: it has the address in a table of nftables, which is
 // there before the address and after it.
-import type { ChildProcess, StdioOptions } from "node:child_process";
+import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { createInterface } from "node:readline";
+import { hostEnvironment } from "./requirements.js";
 
 const RESTART_MS = 200;
 
 export class Silence {
+  /** According to `nft monitor`, whose lines can arrive later than the address. */
   isSilent = false;
   private monitor: ChildProcess | undefined;
   private restart: NodeJS.Timeout | undefined;
+  /** Version 1.0.0 has the address only in the table's name. */
+  private readonly tableName: string;
 
-  /** `spawn` starts a program on the host. */
+  /** `enter` returns the command line that runs a program on the host. */
   constructor(
     private readonly address: string,
-    private readonly spawn: (argv: readonly string[], stdio: StdioOptions) => ChildProcess,
+    private readonly enter: (argv: readonly string[]) => readonly string[] = (argv) => argv,
   ) {
+    this.tableName = `systole_${Buffer.from(address.split(".").map(Number)).toString("hex")}`;
     this.watch();
+  }
+
+  /** Asks the kernel, which blocks for some milliseconds. */
+  isSilentNow(): boolean {
+    const [program = "nft", ...args] = this.enter(["nft", "list", "ruleset", "arp"]);
+    const { stdout } = spawnSync(program, args, { env: hostEnvironment(), encoding: "utf8" });
+    const signs = [`table arp ${this.tableName} {`, `elements = { ${this.address} }`];
+    return signs.some((sign) => stdout?.includes(sign));
   }
 
   close(): void {
@@ -24,28 +37,26 @@ export class Silence {
   }
 
   private watch(): void {
-    const { address } = this;
-    this.monitor = this.spawn(["nft", "monitor"], ["ignore", "pipe", "ignore"]);
+    const [program = "nft", ...args] = this.enter(["nft", "monitor"]);
+    const monitor = spawn(program, args, { stdio: ["ignore", "pipe", "ignore"], env: hostEnvironment() });
+    this.monitor = monitor;
     // A reset of the machine kills all its processes.
-    this.monitor.on("exit", (_, signal) => {
+    monitor.on("exit", (_, signal) => {
       if (signal !== "SIGKILL") return;
       this.isSilent = false;
       this.restart = setTimeout(() => this.watch(), RESTART_MS);
     });
     // Without nftables no address can be silent.
-    this.monitor.on("error", () => undefined);
-    if (this.monitor.stdout === null) return;
-    const hex = address.split(".").map((byte) => Number(byte).toString(16).padStart(2, "0"));
+    monitor.on("error", () => undefined);
     const tables = new Set<string>();
-    createInterface({ input: this.monitor.stdout }).on("line", (line) => {
+    createInterface({ input: monitor.stdout }).on("line", (line) => {
       const [, verb, kind, table, rest = ""] =
         /^(add|delete) (table|element) arp (systole_[0-9a-f_]+)(?: (.*))?$/u.exec(line) ?? [];
       // A table may be replaced within a transaction, which ends with this line.
       if (line.startsWith("# new generation")) this.isSilent = tables.size > 0;
       if (table === undefined) return;
       if (verb === "delete" && kind === "table") tables.delete(table);
-      // Version 1.0.0 has the address only in the table's name.
-      else if (verb === "add" && (table === `systole_${hex.join("")}` || rest === `silent { ${address} }`))
+      else if (verb === "add" && (table === this.tableName || rest === `silent { ${this.address} }`))
         tables.add(table);
     });
   }

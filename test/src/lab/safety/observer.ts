@@ -2,7 +2,6 @@
 // interface with a carrier, and nginx serves a page at it. It sends its requests on the node itself, so that the network to the users plays
 // no part. It prints one line of JSON for each change, and ends when its standard input closes.
 // Usage: node observer.js ADDRESS LOOK_EVERY_MS ASK_EVERY_MS
-import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { connect } from "node:net";
 import { networkInterfaces } from "node:os";
@@ -25,7 +24,7 @@ let asking = false;
 let askDueMs = 0;
 let lookedMs = monotonicMs();
 
-const silence = new Silence(address, ([program = "nft", ...args], stdio) => spawn(program, args, { stdio }));
+const silence = new Silence(address);
 
 /** True when the kernel has the address and answers for it, whatever the state of the interface. */
 function isConfigured(): boolean {
