@@ -1,6 +1,7 @@
 // Of two nodes that lose contact, only one may fence the other: the one that runs more groups, or else the first.
 import { describe, expect, it } from "vitest";
-import { booted } from "./placed-cluster.js";
+import { SimulatedCluster } from "../simulated-cluster.js";
+import { configured } from "./placed-cluster.js";
 
 const nodes = ["alpha", "bravo"] as const;
 const fencingRules = { delayMs: {}, priorityDelayMs: 2000, retryMs: 1000, longestRetryMs: 8000, attempts: 0 };
@@ -25,15 +26,15 @@ describe.each([[[]], [["alpha"]], [["bravo"]], [nodes]])(
         name: `group${index}`,
         prefer: [place === "disabled" ? "alpha" : place],
       }));
-      const cluster = booted({
+      const cluster = new SimulatedCluster({
         nodes,
-        groups,
+        ...configured({ nodes, groups }),
         fencing: true,
         fencingRules,
-        quorum: undefined,
-        isolation: "hold",
         guardAfterMs: 700,
       });
+      for (const name of nodes) cluster.start(name);
+      cluster.until(() => cluster.stable(), 5000, "stable");
       for (const { name: group } of groups.filter((_, index) => places[index] === "disabled"))
         cluster.ask("alpha", { kind: "record", change: { kind: "disable", on: true, group } });
       cluster.run(3000);
