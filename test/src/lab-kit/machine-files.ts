@@ -31,7 +31,7 @@ export function machineFiles(name: string, addresses: Readonly<Record<string, st
 
 export const SHARED_KEY = "a-key-of-this-test";
 
-/** A systole.yaml that is written by hand, and the key beside it. */
+/** A systole.yaml that is written by hand, and the key beside it. Only for tests of such a file; others use `Lab.open`. */
 export function yamlFiles(text: string): readonly ViewFile[] {
   return [
     { path: YAML_FILE, text },

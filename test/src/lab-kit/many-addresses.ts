@@ -1,4 +1,5 @@
 // A lab in which two nodes, of Systole or keepalived, share many addresses in front of a client. `alpha` is preferred.
+// The benchmarks time both programs from their first start, so both get a finished file.
 import type { ChildProcess } from "node:child_process";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";

@@ -1,4 +1,4 @@
-// Requests that last, on two real daemons under the home rule.
+// Requests that last, on two real daemons under the home rule. `init` does not make such a cluster, so the files are written by hand.
 import { expect, it, onTestFinished } from "vitest";
 import { describeInLab, joined, openStarted, settledOn, statusOf } from "../lab-kit/in-lab.js";
 import { Lab } from "../lab-kit/lab.js";

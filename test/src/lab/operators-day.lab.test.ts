@@ -1,5 +1,6 @@
 // Everyday work of operators on three real daemons and a fourth that joins and leaves: groups, keys, nodes, restarts, a broken nginx. After
 // each step all nodes agree, and users have lost no more than planned moves cost.
+// It is the work on a cluster with a shared key, whose files are written and copied by hand. join.lab.test.ts has that on a cluster of `init`.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Attempt } from "../lab-kit/answer-log.js";
 import { placesOf } from "../lab-kit/daemon-status.js";

@@ -1,4 +1,5 @@
 // Runs the README's configuration and its plugin on three nodes. test/src/systemd/readme.machine.test.ts types its commands.
+// The nodes get the file that the README shows, because that file is what is tested.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { haproxyFile } from "../lab-kit/haproxy.js";
 import { describeInLab } from "../lab-kit/in-lab.js";

@@ -1,4 +1,5 @@
 // The files of a cluster in the table of planned changes: its configuration, and its service.
+// Files are written by hand where `init` and `join` make no such cluster: for the home rule, a shared key, and the fittings that vary the media.
 import { fileURLToPath } from "node:url";
 import { CLIENT, nginxConf } from "../../lab-kit/cluster-files.js";
 import { haproxyFile, WEB_SERVER } from "../../lab-kit/haproxy.js";
