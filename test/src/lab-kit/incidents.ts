@@ -30,7 +30,9 @@ export interface IncidentOptions {
   readonly names: readonly string[];
   /** Further lines of `groups`. */
   readonly groups?: string;
-  /** Further lines of a systole.yaml that is written by hand. Absent: `init` and `join` make the cluster. */
+  /** Further keys that are set before the first daemon starts. */
+  readonly settings?: string;
+  /** Further lines of a systole.yaml that is written by hand, for the home rule or an older release. Absent: `init` and `join` make the cluster. */
   readonly byHand?: string;
   /** Runs before the first daemon starts. */
   readonly prepare?: (lab: Lab) => unknown;
@@ -43,12 +45,14 @@ export interface IncidentOptions {
 export async function openIncidentLab({
   names,
   groups = "",
+  settings = "",
   byHand,
   receivers = [],
   files = [],
   prepare,
 }: IncidentOptions): Promise<Lab> {
   const timings = "timings: { keepalive: 200ms, deadtime: 4s, warntime: 3s, initdead: 10s }";
+  const first = `${timings}\n${settings}`;
   const yaml = `alerts: [${["{ program: /etc/ha.d/tell, on: [incident] }", ...receivers].join(", ")}]
 resources:
   store: { agent: "heartbeat:store", monitor: { every: 500ms }, migration-threshold: 3 }
@@ -61,11 +65,11 @@ ${groups}`;
     ...files,
   ];
   if (byHand !== undefined)
-    own.push(...yamlFiles(["cluster: shop", timings, memberLines(names), yaml, byHand].join("\n")));
+    own.push(...yamlFiles(["cluster: shop", first, memberLines(names), yaml, byHand].join("\n")));
   const lab = await Lab.withFiles({ nodes: names, files: own });
   return lab.prepare(async () => {
     await prepare?.(lab);
-    await (byHand === undefined ? formCluster(lab, { settings: timings, apply: yaml }) : lab.start());
+    await (byHand === undefined ? formCluster(lab, { settings: first, apply: yaml }) : lab.start());
     await lab.servedBy("alpha");
   });
 }

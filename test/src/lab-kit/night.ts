@@ -7,8 +7,8 @@ const KINDS = ["api", "cache", "files", "ldap", "mail", "proxy", "queue", "searc
 const NAMES = Array.from({ length: 58 }, (_, index) => `${KINDS[Math.floor(index / 6)]}-${(index % 6) + 1}`);
 const each = (line: (name: string, index: number) => string): string => NAMES.map(line).join("\n");
 
-const GROUPS = `timings: { keepalive: 500ms, warntime: 2s, deadtime: 8s }
-groups:
+const TIMINGS = "{ keepalive: 500ms, warntime: 2s, deadtime: 8s }";
+const GROUPS = `groups:
   web: { resources: [10.10.180.20/24/eth0, nginx], prefer: [alpha, charlie, bravo] }
   db: { resources: [10.10.180.30/24/eth0, store], prefer: [bravo, alpha, charlie] }
 ${each((name, index) => `  ${name}: { resources: [${name}-service], prefer: [${THREE[index % 3]}] }`)}
@@ -22,10 +22,9 @@ sync: { web: { paths: [/etc/nginx] } }
 export async function openNight(): Promise<
   PageLab & { readonly systole: (...words: string[]) => Promise<string> }
 > {
-  const lab = await openPageLab(GROUPS);
+  const lab = await openPageLab(GROUPS, TIMINGS);
   const systole = (...words: string[]): Promise<string> => lab.cluster.systole("charlie", ...words);
   await lab.cluster.prepare(async () => {
-    await systole("keys", "seal");
     await systole("update", "--reboot", "never", "--", "true");
     await pause(3000);
     await systole("drill", "web");

@@ -5,19 +5,16 @@ import { join } from "node:path";
 import { chromium, type Page } from "playwright-core";
 import { startWeb } from "./lab-web.js";
 import { Lab } from "./lab.js";
-import { memberLines, THREE, yamlFiles, resourceScript } from "./machine-files.js";
+import { resourceScript } from "./machine-files.js";
 import { LabError } from "./wait.js";
 
 /** Only root can become another user. Every Debian has the two groups. */
 const GROUPS = process.getuid?.() === 0 ? ["users", "staff"] : undefined;
 const CLUSTER = `cluster: shop
-${memberLines(THREE)}
-plugins: [{ use: quorum-majority }]
-quorum: [majority]
-${GROUPS === undefined ? "" : "security: { readers: users, operators: staff }"}
+${GROUPS === undefined ? "" : "security: { mode: enforce, readers: users, operators: staff }"}
 `;
-const SHOP = `timings: { keepalive: 500ms, deadtime: 4s }
-groups:
+const TIMINGS = "{ keepalive: 500ms, deadtime: 4s }";
+const SHOP = `groups:
   web: { resources: [10.10.180.20/24/eth0, nginx], prefer: [alpha, charlie, bravo], failback: auto }
   db: { resources: [10.10.180.30/24/eth0, store], prefer: [bravo, alpha, charlie], failback: auto }
   metrics: { resources: [exporter], clone: {} }
@@ -77,16 +74,17 @@ export interface PageLab extends OpenPage {
   readonly cluster: Lab;
 }
 
-/** Resolves when the page shows a healthy cluster. `groups`: the times, groups and resources of systole.yaml. */
-export async function openPageLab(groups = SHOP): Promise<PageLab> {
-  const cluster = await Lab.withFiles({
-    files: [...yamlFiles(CLUSTER + groups), resourceScript("service", SERVICE)],
+/** Resolves when the page shows a healthy cluster. `groups`: the groups and resources of systole.yaml. */
+export async function openPageLab(groups = SHOP, timings = TIMINGS): Promise<PageLab> {
+  const cluster = await Lab.open({
+    files: [resourceScript("service", SERVICE)],
+    settings: `${CLUSTER}timings: ${timings}`,
+    apply: groups,
   });
   let page!: Page;
   await cluster.prepare(async () => {
     const browser = await openBrowser();
     cluster.onClose(browser.close);
-    await cluster.start();
     const web = await startWeb(cluster.node("charlie"), GROUPS);
     cluster.onClose(web.close);
     ({ page } = browser);

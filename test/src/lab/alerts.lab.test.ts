@@ -2,8 +2,9 @@
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { describeInLab } from "../lab-kit/in-lab.js";
+import { editConfiguration } from "../lab-kit/init-and-join.js";
 import { Lab } from "../lab-kit/lab.js";
-import { memberLines, TWO, WEB, yamlFiles } from "../lab-kit/machine-files.js";
+import { TWO, WEB } from "../lab-kit/machine-files.js";
 import { waitFor } from "../lab-kit/wait.js";
 
 const AGENT = "/etc/ha.d/alert.sh";
@@ -11,11 +12,7 @@ const FILE = "/var/log/alerts";
 const OTHER_FILE = "/var/log/claims";
 const PATIENCE_MS = 60_000;
 
-const SYSTOLE_YAML = `cluster: shop
-preset: lan
-${memberLines(TWO)}
-isolation: hold
-groups:
+const SETTINGS = `groups:
   web: { resources: [${WEB}/24/eth0], prefer: [alpha], failback: auto }
 alerts:
   - { program: ${AGENT}, recipients: [${FILE}] }
@@ -28,9 +25,11 @@ describeInLab("alerts", () => {
   let lab: Lab;
 
   beforeAll(async () => {
-    const files = [...yamlFiles(SYSTOLE_YAML), { path: AGENT, text: agent, mode: 0o755 }];
-    lab = await Lab.withFiles({ nodes: TWO, files });
-    await lab.start();
+    lab = await Lab.open({
+      nodes: TWO,
+      files: [{ path: AGENT, text: agent, mode: 0o755 }],
+      settings: SETTINGS,
+    });
     await lab.settled("web alpha", TWO);
   });
   afterAll(() => lab.close());
@@ -71,7 +70,7 @@ describeInLab("alerts", () => {
   it("a changed list holds after a reload, for what happens from then on", async () => {
     const alpha = lab.node("alpha");
     const other = `  - { program: ${AGENT}, recipients: [${OTHER_FILE}], on: [group.claimed] }\n`;
-    alpha.write([{ path: "/etc/ha.d/systole.yaml", text: `${SYSTOLE_YAML}${other}` }]);
+    editConfiguration(alpha, SETTINGS + other);
     expect(await lab.systole("alpha", "reload")).toContain("alerts changed");
     expect(alpha.read(OTHER_FILE)).toBe("");
     await lab.systole("alpha", "standby");

@@ -6,19 +6,11 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Attempt } from "../lab-kit/answer-log.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import { Lab } from "../lab-kit/lab.js";
-import { memberLines, THREE, WEB, yamlFiles, resourceScript, YAML_FILE } from "../lab-kit/machine-files.js";
+import { THREE, WEB, resourceScript, YAML_FILE } from "../lab-kit/machine-files.js";
 
 const PATIENCE_MS = 60_000;
 
 const PAGE = readFileSync(fileURLToPath(new URL("../../../docs/operating.md", import.meta.url)), "utf8");
-const BEFORE = `cluster: shop
-preset: vm
-policy: placement
-${memberLines(THREE)}
-groups:
-  web: { resources: [${WEB}/24/eth0, nginx], prefer: [alpha] }
-`;
-const AFTER = `${BEFORE}${documented("added")}`;
 const SERVICE = fileURLToPath(new URL("../../../examples/five-node/service", import.meta.url));
 
 /** The block of docs/operating.md below the comment `mark`, which was made with this very cluster. */
@@ -30,38 +22,40 @@ function documented(mark: string): string {
 
 describeInLab("systole apply", () => {
   let lab: Lab;
+  let [before, after] = ["", ""];
   let attempts: readonly Attempt[];
 
   beforeAll(async () => {
-    lab = await Lab.withFiles({ files: yamlFiles(BEFORE) });
+    lab = await Lab.open({ init: ["--address", WEB, "--service", "nginx"] });
+    before = lab.node("bravo").read(YAML_FILE);
+    after = before.replace(/^(?=sync:)/m, documented("added"));
     const exporter = resourceScript("exporter", readFileSync(SERVICE, "utf8"));
     for (const name of ["alpha", "bravo"] as const) lab.node(name).write([exporter]);
-    await lab.start();
     await lab.settled("web alpha", THREE);
     attempts = lab.askAlways(WEB);
-  });
+  }, 240_000);
   afterAll(() => lab.close());
 
   it("refuses a file that one node cannot use, and changes nothing on any node", async () => {
-    lab.node("bravo").write([{ path: "/etc/ha.d/new.yaml", text: AFTER }]);
+    lab.node("bravo").write([{ path: "/etc/ha.d/new.yaml", text: after }]);
     const plan = await lab.run("bravo", "plan", "/etc/ha.d/new.yaml");
     expect([plan.code, plan.stdout]).toEqual([2, documented("plan")]);
     const applied = await lab.run("bravo", "apply", "/etc/ha.d/new.yaml");
     expect([applied.code, applied.stderr]).toEqual([1, documented("refused")]);
-    for (const name of THREE) expect(lab.node(name).read(YAML_FILE)).toBe(BEFORE);
+    for (const name of THREE) expect(lab.node(name).read(YAML_FILE)).toBe(before);
     await lab.settled("web alpha", THREE);
   });
 
   it("configures every running node, and no request is lost", async () => {
-    expect(await lab.node("charlie").stop()).toBe(0);
+    await lab.node("charlie").stop();
     const from = attempts.length;
     const applied = await lab.run("bravo", "apply", "/etc/ha.d/new.yaml");
     expect([applied.code, applied.stderr]).toEqual([0, ""]);
     expect(applied.stdout).toContain(documented("applied"));
     await lab.settled("web alpha, metrics bravo", ["alpha", "bravo"]);
     for (const name of ["alpha", "bravo"] as const) {
-      expect(lab.node(name).read(YAML_FILE)).toBe(AFTER);
-      expect(lab.node(name).read(`${YAML_FILE}.former`)).toBe(BEFORE);
+      expect(lab.node(name).read(YAML_FILE)).toBe(after);
+      expect(lab.node(name).read(`${YAML_FILE}.former`)).toBe(before);
     }
     expect((await lab.run("alpha", "plan")).code).toBe(0);
     const during = attempts.slice(from);
@@ -73,12 +67,12 @@ describeInLab("systole apply", () => {
     lab.node("charlie").write([resourceScript("exporter", readFileSync(SERVICE, "utf8"))]);
     await lab.node("charlie").start();
     await lab.settled("web alpha, metrics bravo", THREE);
-    await expect.poll(() => lab.node("charlie").read(YAML_FILE), { timeout: PATIENCE_MS }).toBe(AFTER);
+    await expect.poll(() => lab.node("charlie").read(YAML_FILE), { timeout: PATIENCE_MS }).toBe(after);
     expect(lab.node("charlie").read("/var/log/daemon.log")).not.toContain("resource.started");
   });
 
   it("a reload refuses a file that was changed on one node only", async () => {
-    lab.node("alpha").write([{ path: YAML_FILE, text: BEFORE }]);
+    lab.node("alpha").write([{ path: YAML_FILE, text: before }]);
     const reload = await lab.run("alpha", "reload");
     expect([reload.code, reload.stderr]).toEqual([
       1,

@@ -3,15 +3,17 @@
 import { randomBytes } from "node:crypto";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { describeInLab } from "../lab-kit/in-lab.js";
+import { editConfiguration, formCluster } from "../lab-kit/init-and-join.js";
 import { Lab } from "../lab-kit/lab.js";
-import { memberLines, THREE, yamlFiles, YAML_FILE } from "../lab-kit/machine-files.js";
+import { THREE, YAML_FILE } from "../lab-kit/machine-files.js";
 
-const fileOf = (groups: number, commentLines = 0) => `cluster: shop
-timings: { keepalive: 250ms, deadtime: 4s, initdead: 10s }
-policy: placement
-${memberLines(THREE)}
-${Array.from({ length: commentLines }, () => `# Größe, "${randomBytes(66).toString("base64")}"\n`).join("")}groups:
-${Array.from({ length: groups }, (_, index) => `  site${index}: { resources: [10.10.180.${100 + index}/24/eth0], prefer: [alpha] }\n`).join("")}`;
+const NEXT = "/etc/ha.d/next.yaml";
+const TIMINGS = "timings: { keepalive: 250ms, deadtime: 4s, initdead: 10s }";
+
+const sites = (count: number) => `groups:
+${Array.from({ length: count }, (_, index) => `  site${index}: { resources: [10.10.180.${100 + index}/24/eth0], prefer: [alpha] }\n`).join("")}`;
+const comments = (lines: number) =>
+  Array.from({ length: lines }, () => `# Größe, "${randomBytes(66).toString("base64")}"\n`).join("");
 
 describeInLab("a grown cluster on a narrow path that loses packets", () => {
   let lab: Lab;
@@ -23,13 +25,13 @@ describeInLab("a grown cluster on a narrow path that loses packets", () => {
     );
 
   beforeAll(async () => {
-    lab = await Lab.withFiles({ files: yamlFiles(fileOf(60)) });
+    lab = await Lab.withFiles();
     const loss =
       "table ip loss { chain in { type filter hook input priority 0; udp dport 694 numgen random mod 20 0 drop; }; }";
     for (const name of THREE) await lab.node(name).host.must(["nft", loss]);
-    await lab.start();
+    await formCluster(lab, { settings: TIMINGS, apply: sites(60) });
     await serves("alpha", 60, THREE);
-  });
+  }, 240_000);
   afterAll(() => lab.close());
 
   it("is a path that drops fragments", async () => {
@@ -41,9 +43,13 @@ describeInLab("a grown cluster on a narrow path that loses packets", () => {
 
   it("applies a file of 2 MB on all nodes, also on one that was off", { timeout: 240_000 }, async () => {
     await lab.node("charlie").stop();
-    const text = fileOf(120, 20_000);
-    lab.node("bravo").write([{ path: "/etc/ha.d/next.yaml", text }]);
-    expect(await lab.run("bravo", "apply", "/etc/ha.d/next.yaml")).toMatchObject({ code: 0 });
+    editConfiguration(lab.node("bravo"), sites(120), NEXT);
+    const text = lab
+      .node("bravo")
+      .read(NEXT)
+      .replace(/^(?=groups:)/m, comments(20_000));
+    lab.node("bravo").write([{ path: NEXT, text }]);
+    expect(await lab.run("bravo", "apply", NEXT)).toMatchObject({ code: 0 });
     await lab.node("charlie").start();
     await serves("alpha", 120, THREE);
     expect(THREE.filter((name) => lab.node(name).read(YAML_FILE) !== text)).toEqual([]);

@@ -3,15 +3,18 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { expect, it, onTestFinished } from "vitest";
 import { describeInLab } from "../lab-kit/in-lab.js";
-import type { Lab } from "../lab-kit/lab.js";
-import { TWO } from "../lab-kit/machine-files.js";
-import { openManyGroups, runningOn } from "../lab-kit/many-groups.js";
+import { editConfiguration } from "../lab-kit/init-and-join.js";
+import { Lab } from "../lab-kit/lab.js";
+import { MARK_SCRIPT, TWO, YAML_FILE } from "../lab-kit/machine-files.js";
+import { MANY_GROUPS_TIMINGS, manyGroups, runningOn } from "../lab-kit/many-groups.js";
 import { labAbility } from "../lab-kit/requirements.js";
 import { pause } from "../lab-kit/wait.js";
 
 const GROUPS = 4;
-const SETTINGS = "policy: placement\nlogging: { file: /var/log/info, debug-file: /var/log/debug }\n";
+const SETTINGS = `${MANY_GROUPS_TIMINGS}\nlogging: { file: /var/log/info, debug-file: /var/log/debug }\n`;
 const TWO_DEADTIMES_MS = 4000;
+/** Of the daemons that the test has started, without those of `init` and `join`. */
+const LOG = "/var/log/daemon.log";
 const DISK = "/run/disk";
 const MOUNT = `
   truncate -s 32M ${DISK}.img && mkfs.ext4 -q ${DISK}.img && mkdir ${DISK} && mount -o loop ${DISK}.img ${DISK}
@@ -27,9 +30,18 @@ async function withFrozenAlpha(): Promise<{
   readonly lab: Lab;
   readonly thaw: () => Promise<unknown>;
 }> {
-  const lab = await openManyGroups(TWO, GROUPS, SETTINGS);
+  const lab = await Lab.open({
+    nodes: TWO,
+    files: [MARK_SCRIPT],
+    settings: SETTINGS,
+    apply: manyGroups(TWO, GROUPS),
+  });
   const { host } = lab.node("alpha");
   onTestFinished(() => lab.close());
+  for (const node of lab.nodes) {
+    await node.stop();
+    node.remove(LOG);
+  }
   await host.must(["sh", "-ec", MOUNT]);
   await lab.start();
   await lab.until("all groups to run", () => lab.nodes.every((one) => runningOn(one) === GROUPS / 2));
@@ -46,7 +58,7 @@ async function deathsSeenByBravo(lab: Lab): Promise<readonly string[]> {
   return (
     lab
       .node("bravo")
-      .logTail(Infinity)
+      .read(LOG)
       .match(/node\.changed .* to=dead/g) ?? []
   );
 }
@@ -68,16 +80,13 @@ describeInLab("a node whose disk hangs", () => {
   it.runIf(isRoot)("stays alive while it applies a configuration, and writes the file later", async () => {
     const { lab, thaw } = await withFrozenAlpha();
     const [alpha, bravo] = [lab.node("alpha"), lab.node("bravo")];
-    const path = "/etc/ha.d/systole.yaml";
-    bravo.write([{ path, text: bravo.read(path).replace("arguments: [g0]", "arguments: [changed]") }]);
+    editConfiguration(bravo, manyGroups(TWO, GROUPS).replace("arguments: [g0]", "arguments: [changed]"));
     const applied = lab.run("bravo", "apply");
-    await lab.until("alpha to use the change", () => alpha.logTail(Infinity).includes("daemon.reconfigured"));
+    await lab.until("alpha to use the change", () => alpha.read(LOG).includes("daemon.reconfigured"));
     expect(await deathsSeenByBravo(lab)).toEqual([]);
     await thaw();
     await applied;
-    await lab.until("the file to be written", () =>
-      alpha.logTail(Infinity).includes("configuration.written"),
-    );
-    expect(await alpha.host.must(["cat", path])).toContain("arguments: [changed]");
+    await lab.until("the file to be written", () => alpha.read(LOG).includes("configuration.written"));
+    expect(await alpha.host.must(["cat", YAML_FILE])).toMatch(/arguments:[\s[-]+changed/);
   });
 });

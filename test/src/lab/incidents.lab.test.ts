@@ -83,14 +83,18 @@ describeInLab("incidents", () => {
     await untilTold(lab, /store has failed/);
     await lab.systole("alpha", "restart-daemon");
     await untilTold(lab, /Resolved/);
-    expect(titlesIn(lab)).toEqual([
-      "alpha: charlie finds that store has failed; web restarted on charlie",
-      "alpha: Resolved: charlie finds that store has failed",
-    ]);
+    // A snapshot of a concurrent test needs the `expect` of that test.
+    const { expect } = context;
+    expect(titlesIn(lab)).toMatchInlineSnapshot(`
+      [
+        "alpha: charlie finds that store has failed; web restarted on charlie",
+        "alpha: Resolved: charlie finds that store has failed",
+      ]
+    `);
   });
 
   it.concurrent("a service that cannot start again is moved, and the incident lasts until the cleanup", async (context) => {
-    const lab = await started(context, { names: TWO, byHand: "isolation: hold" });
+    const lab = await started(context, { names: TWO });
     const alpha = lab.node("alpha");
     alpha.write([{ path: BROKEN, text: "no licence" }]);
     alpha.remove(RUNNING);
@@ -117,7 +121,7 @@ describeInLab("incidents", () => {
   });
 
   it.concurrent("an update that stops is one, until it is abandoned", async (context) => {
-    const lab = await started(context, { names: TWO, byHand: "isolation: hold" });
+    const lab = await started(context, { names: TWO });
     await lab.run("alpha", "update", "--ignore", "runs-twice", "--", "false");
     await untilTold(lab, /update/);
     expect(toldIn(lab)[0]?.fields.text).toContain("`systole update --continue`");
@@ -129,7 +133,7 @@ describeInLab("incidents", () => {
   it.concurrent("a fenced node is one incident", async (context) => {
     const lab = await started(context, {
       names: TWO,
-      byHand: "plugins: [{ use: ./power }]\nfence: [power]\nfencing: { action: off }",
+      settings: "plugins: [{ use: ./power }]\nfence: [power]\nfencing: { action: off }",
       files: powerFiles(TWO),
     });
 

@@ -12,10 +12,10 @@ const PATIENTLY = { timeout: 60_000, interval: 250 };
 let lab: PageLab;
 let page: Page;
 
-function withCluster(groups?: string): void {
+function withCluster(groups?: string, timings?: string): void {
   const errors: string[] = [];
   beforeAll(async () => {
-    lab = await openPageLab(groups);
+    lab = await openPageLab(groups, timings);
     ({ page } = lab);
     page.on("pageerror", ({ message }) => errors.push(message));
   }, 240_000);
@@ -234,7 +234,7 @@ describeInLab("the page with 250 groups", () => {
     (index) =>
       `r${index}: { agent: "heartbeat:service", arguments: [r${index}], monitor: { every: ${index === 200 ? 1 : 600}s } }`,
   );
-  withCluster(`timings: { keepalive: 2s, deadtime: 30s }\ngroups:\n${groups}resources:\n${resources}`);
+  withCluster(`groups:\n${groups}resources:\n${resources}`, "{ keepalive: 2s, deadtime: 30s }");
 
   it("shows the first ones, and finds the others", async () => {
     const names = page.locator(".heading a");

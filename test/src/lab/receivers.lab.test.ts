@@ -79,7 +79,7 @@ function subjectOf(mail: string | undefined): string {
 async function start(): Promise<void> {
   lab = await openIncidentLab({
     names: ["alpha", "bravo"],
-    byHand: "isolation: hold",
+    settings: "cluster: shop",
     receivers: [
       "{ mail: ops@example.com }",
       "{ mail: log@example.com, on: [resource.start-failed] }",
@@ -124,15 +124,16 @@ const isPossible = hasProgram("exim4") && hasProgram("prometheus-alertmanager") 
 
 describe.skipIf(!isPossible)("with Exim and Alertmanager", () =>
   describeInLab("alerts", () => {
-    beforeAll(start);
+    beforeAll(start, 240_000);
     afterAll(() => lab.close());
 
     it("systole alerts test reaches each receiver", async () => {
       expect(await lab.systole("alpha", "alerts", "test")).not.toContain("failed");
       expect(await alertsNamed("SystoleTest")).toHaveLength(1);
-      await expect
-        .poll(() => subjectOf(mailsTo("ops")[0]))
-        .toBe("[shop] Test: alpha is not heard; web moved to bravo");
+      await expect.poll(() => subjectOf(mailsTo("ops")[0])).not.toBe("");
+      expect(subjectOf(mailsTo("ops")[0])).toMatchInlineSnapshot(
+        `"[shop] Test: alpha is not heard; web moved to bravo"`,
+      );
     });
 
     it("an incident fires in Alertmanager for as long as it lasts, and its mails are a thread", async () => {
@@ -168,12 +169,18 @@ describe.skipIf(!isPossible)("with Exim and Alertmanager", () =>
       alpha().write([{ path: "/etc/ha.d/token", text: `Basic ${wrong}\n`, mode: 0o600 }]);
       for (const name of lab.names) lab.node(name).remove(RUNNING);
       const status = async (): Promise<string> => (await lab.run("alpha", "status", "--json")).stdout;
-      await waitFor("the refusal", async () => (await status()).includes("answered 401"), PATIENCE);
+      const refusal = { name: "alerts-not-delivered", text: expect.stringContaining("401") };
+      await expect
+        .poll(async () => JSON.parse(await status()).alerts, {
+          timeout: PATIENCE.timeoutMs,
+          interval: PATIENCE.everyMs,
+        })
+        .toContainEqual(expect.objectContaining(refusal));
       const events = await lab.systole("alpha", "events", "--json");
-      expect(events).toContain("it was refused permanently: answered 401");
+      expect(events).toMatch(/"alert\.dropped".*refused permanently: answered 401/);
       expect(events + (await status()) + alpha().logTail(1000)).not.toContain(wrong);
       await lab.systole("alpha", "reload");
-      expect(await status()).not.toContain("answered 401");
+      expect(await status()).not.toMatch(/alerts-not-delivered|answered 401/);
     });
   }),
 );

@@ -6,17 +6,16 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { CLIENT } from "../lab-kit/cluster-files.js";
 import { sendSignal } from "../lab-kit/host.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
+import { formCluster } from "../lab-kit/init-and-join.js";
 import { Lab } from "../lab-kit/lab.js";
-import { memberLines, TWO, yamlFiles } from "../lab-kit/machine-files.js";
+import { TWO } from "../lab-kit/machine-files.js";
 import { confirmedFact, PATIENTLY, recordOn, untilConsensus, writeFact } from "../lab-kit/record-commands.js";
 
 const [ADDRESS, SPARE] = ["10.10.180.220", "10.10.180.230"];
 const ETCD = `http://${CLIENT}:2379`;
 const LONG = { timeout: 240_000 };
 
-const SYSTOLE_YAML = `policy: placement
-timings: { keepalive: 200ms, deadtime: 3s, initdead: 6s }
-${memberLines(TWO)}
+const SETTINGS = `timings: { keepalive: 200ms, deadtime: 3s, initdead: 6s }
 plugins:
   - use: quorum-etcd
     with: { cluster: shop, endpoints: ["${ETCD}"], ttlSeconds: 4, onlyVoter: { secret: { file: /etc/ha.d/record.secret } } }
@@ -27,7 +26,6 @@ groups:
 `;
 const secretFile = (text: string) => ({ path: "/etc/ha.d/record.secret", text, mode: 0o600 });
 const SECRET = secretFile("the secret with which this test encrypts its record\n");
-const FILES = [...yamlFiles(SYSTOLE_YAML), SECRET];
 
 let lab: Lab;
 let data: string;
@@ -49,10 +47,10 @@ async function restartWithoutState(secret = SECRET): Promise<void> {
 describe.runIf(HAS_ETCD)("with etcd as the only voter", () => {
   describeInLab("the record", () => {
     beforeAll(async () => {
-      lab = await Lab.withFiles({ nodes: TWO, files: FILES });
+      lab = await Lab.withFiles({ nodes: TWO, files: [SECRET] });
       data = join(lab.directory, "etcd");
       startEtcd();
-      for (const name of TWO) await lab.node(name).start();
+      await formCluster(lab, { settings: SETTINGS });
     }, LONG.timeout);
     afterAll(() => lab.close());
 
