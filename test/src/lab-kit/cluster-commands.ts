@@ -28,6 +28,19 @@ export async function resultOf({ host }: LabNode, args: readonly string[], input
   };
 }
 
+export interface Finding {
+  readonly name: string;
+  readonly about: readonly string[];
+  readonly text: string;
+  /** Absent: it concerns the cluster. */
+  readonly node?: string;
+}
+
+/** What `systole doctor` finds. */
+export async function findingsOf(node: LabNode, ...options: readonly string[]): Promise<readonly Finding[]> {
+  return (await resultOf(node, ["doctor", ...options]))["findings"] as readonly Finding[];
+}
+
 /** Kills the command as soon as `isHalfDone`. */
 export async function interrupt(
   node: LabNode,

@@ -55,10 +55,12 @@ export interface StatusDocument {
     readonly state: string;
     readonly dialect: string;
     readonly generation: number;
+    readonly watchdog?: { readonly state: string; readonly timeoutMs?: number };
   }[];
   readonly alerts?: readonly {
     readonly level: string;
     readonly name: string;
+    readonly about: readonly string[];
     readonly text: string;
   }[];
   readonly record?: ClusterRecord;
@@ -68,9 +70,11 @@ export interface StatusDocument {
   readonly groups: readonly {
     readonly key: string;
     readonly owner: string | null;
+    readonly obstacles?: readonly { readonly node: string; readonly reason: string }[];
     readonly failures?: readonly {
       readonly node: string;
       readonly count: number;
+      readonly reason?: string;
       readonly exhausted: boolean;
     }[];
     readonly resources: readonly { readonly name: string; readonly agent: string; readonly state: string }[];

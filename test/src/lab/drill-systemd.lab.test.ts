@@ -49,8 +49,13 @@ describeInLab("a drill under systemd", () => {
         timeoutMs: 60_000,
         everyMs: 1000,
       });
-      const { stdout, stderr } = systole("drill", "--kill-daemon");
-      expect(stdout + stderr).toMatch(/served by n2, and runs on n1 now\nthe drill has passed/);
+      const { stdout } = systole("drill", "--kill-daemon", "--json");
+      expect(JSON.parse(stdout)).toMatchObject({
+        result: "passed",
+        owner: "n1",
+        measured: { takenOverBy: "n2", back: expect.anything() },
+      });
+      expect(JSON.parse(systole("status", "--json").stdout)).toMatchObject({ groups: [{ owner: "n1" }] });
       const unit = host.run("systemctl", "show", "n1", "--property=RestartUSec,ActiveState,DropInPaths");
       expect(unit.stdout).toBe("RestartUSec=100ms\nActiveState=active\nDropInPaths=\n");
     },

@@ -38,7 +38,7 @@ describeInLab("a drill with fencing by watchdog", () => {
       },
     });
     const allArmed = async (): Promise<boolean> =>
-      /(watchdog armed[^]*){3}/.test(await lab.systole("bravo", "status"));
+      (await lab.status("bravo"))?.nodes.filter(({ watchdog }) => watchdog?.state === "armed").length === 3;
     await waitFor("armed watchdogs", allArmed, { timeoutMs: 30_000, everyMs: 200 });
   });
   afterAll(async () => {

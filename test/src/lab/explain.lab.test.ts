@@ -1,12 +1,19 @@
 // A cluster loses its active node, gets it back, and moves a group for an operator. `systole explain` on the other node shows cause and
 // effect, `systole events` follows it all, and a restart of the daemon loses nothing.
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, vi } from "vitest";
+import { resultOf } from "../lab-kit/cluster-commands.js";
 import { CLUSTER_ADDRESS } from "../lab-kit/cluster-files.js";
+import { explained, expectInOrder, type Explanation, type Step } from "../lab-kit/explained.js";
 import { describeInLab, joined, PATIENCE_MS, settledOn } from "../lab-kit/in-lab.js";
 import type { Lab } from "../lab-kit/lab.js";
 import { openPair } from "../lab-kit/pair.js";
 import { LAUNCHER } from "../lab-kit/programs.js";
-import { waitFor } from "../lab-kit/wait.js";
+
+const GROUP = expect.stringContaining(CLUSTER_ADDRESS);
+const DEAD = { on: "cluster1", event: "node.changed", node: "master", to: "dead" };
+const CLAIMED = { on: "cluster1", event: "group.claimed", group: GROUP, owner: "cluster1" };
+const STARTED = { event: "resource.started", resource: "nginx", tookMs: expect.any(Number) };
+const STOPPED = { event: "resource.stopped", resource: "nginx" };
 
 describeInLab("systole explain", () => {
   let lab: Lab;
@@ -50,30 +57,29 @@ describeInLab("systole explain", () => {
     return () => child.kill("SIGKILL");
   }
 
-  const explain = (name: string, ...more: readonly string[]): Promise<string> =>
-    lab.systole("cluster1", "explain", name, ...more);
-  async function explains(name: string, chain: RegExp): Promise<void> {
-    let text = "";
-    const isExplained = async (): Promise<boolean> => {
-      text = await explain(name);
-      return chain.test(text.replaceAll(/\s+/g, " "));
+  const explain = (...args: readonly string[]): Promise<Explanation> => explained(lab, "cluster1", ...args);
+  /** Waits until the story has these steps. */
+  function explains(name: string, ...steps: readonly Step[]): Promise<Explanation> {
+    const look = async (): Promise<Explanation> => {
+      const explanation = await explain(name);
+      expectInOrder(explanation, ...steps);
+      return explanation;
     };
-    await waitFor(`a story like ${String(chain)}`, isExplained, {
-      timeoutMs: PATIENCE_MS,
-      everyMs: 200,
-      describe: () => text,
-    });
+    return vi.waitFor(look, { timeout: PATIENCE_MS, interval: 200 });
   }
 
   it("shows how the active node's death led to a takeover, and how long the group was not served", async () => {
     await lab.inject({ kind: "power-off", node: "master" });
     await lab.until("cluster1 to serve", () => lab.holders.now().join() === "cluster1");
-    await explains(
+    const { stories } = await explains(
       CLUSTER_ADDRESS,
-      /master is heard for the last time[^]*cluster1 declares master dead[^]*cluster1 claims 10\.10\.180\.220\S*: master is dead[^]*has started nginx \(\d+\.\d\ds\)[^]*was not served for \d+\.\d\ds, as seen by cluster1/,
+      { ...DEAD, silentMs: expect.any(Number) },
+      { ...CLAIMED, cause: "node-lost", about: ["master"] },
+      STARTED,
     );
-    expect(await explain("nginx")).toContain("This shows only what cluster1 saw");
-    expect(await explain("master")).toContain("claims 10.10.180.220");
+    expect(stories.at(-1)?.unserved).toEqual([{ group: GROUP, ms: expect.any(Number) }]);
+    expect(await explain("nginx")).toMatchObject({ seenBy: ["cluster1"], notAsked: ["master"] });
+    expectInOrder(await explain("master"), CLAIMED);
     await lab.until("the follower to have heard it", () => followed.includes("resource.started"));
     expect(followed.indexOf("node.changed")).toBeLessThan(followed.indexOf("group.claimed"));
     expect(followed.indexOf("group.claimed")).toBeLessThan(followed.indexOf("resource.started"));
@@ -83,11 +89,16 @@ describeInLab("systole explain", () => {
     const moment = new Date().toISOString();
     await lab.inject({ kind: "start", node: "master" });
     await settledOn(lab, "master");
-    await explains("nginx", /gives 10\.10\.180\.220\S* to master[^]*started on master[^]*has stopped nginx/);
-    await lab.node("cluster1").stop();
-    expect(await explain("nginx", "--at", moment)).toMatch(
-      /started on cluster1[^]*declares master dead[^]*has started nginx/,
+    await explains(
+      "nginx",
+      { event: "group.claimed", group: GROUP, owner: "master" },
+      { owner: "master", state: "started" },
+      STOPPED,
     );
+    await lab.node("cluster1").stop();
+    const then = await explain("nginx", "--at", moment);
+    expect(then).toMatchObject({ stands: expect.stringContaining("started on cluster1") });
+    expectInOrder(then, DEAD, STARTED);
     await lab.node("cluster1").start();
     await settledOn(lab, "master");
     await lab.until(
@@ -98,18 +109,17 @@ describeInLab("systole explain", () => {
 
   it("shows that an operator moved a group and restarted a resource", async () => {
     await joined(lab, "cluster1");
-    expect(await lab.systole("cluster1", "move", "nginx", "cluster1")).toContain("runs on cluster1");
+    const ask = (...args: readonly string[]) => resultOf(lab.node("cluster1"), args);
+    expect(await ask("move", "nginx", "cluster1")).toMatchObject({ code: 0, ok: true });
+    expect((await lab.status("cluster1"))?.groups).toMatchObject([{ owner: "cluster1" }]);
+    await explains("nginx", { event: "operator.requested", kind: "move", to: "cluster1" }, CLAIMED, STARTED);
+    expect(await ask("restart", "nginx")).toMatchObject({ code: 0, ok: true });
     await explains(
       "nginx",
-      /receives an operator's command: move \S+ cluster1[^]*claims 10\.10\.180\.220[^]*has started nginx/,
-    );
-    expect(JSON.parse(await lab.systole("cluster1", "restart", "nginx", "--json"))).toMatchObject({
-      ok: true,
-      reason: "nginx was restarted",
-    });
-    await explains(
-      "nginx",
-      /command: restart nginx[^]*restarts nginx[^]*has stopped nginx[^]*has started nginx/,
+      { event: "operator.requested", kind: "restart", name: "nginx" },
+      { event: "group.restarted", resource: "nginx" },
+      STOPPED,
+      STARTED,
     );
     expect(lab.holders.now()).toEqual(["cluster1"]);
   });

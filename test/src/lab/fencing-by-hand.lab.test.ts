@@ -1,6 +1,7 @@
 // Fencing without a power switch: by the `stonith` line of heartbeat's ha.cf with the program of cluster-glue, and by a person.
 import { afterEach, expect, it } from "vitest";
 import { situation } from "../lab-kit/acts.js";
+import { resultOf } from "../lab-kit/cluster-commands.js";
 import { NODE_NAMES, nodeFiles } from "../lab-kit/cluster-files.js";
 import type { ViewFile } from "../lab-kit/host-view.js";
 import { describeInLab, joined, PATIENCE_MS, settledOn } from "../lab-kit/in-lab.js";
@@ -34,6 +35,9 @@ describeInLab("fencing without a switch", () => {
     );
   }
 
+  const fence = (on: Lab, ...question: readonly string[]) =>
+    resultOf(on.node("cluster1"), ["fence", ...question]);
+
   const takenBy = (on: Lab, timeoutMs = PATIENCE_MS) =>
     waitFor("cluster1 to take the address", () => on.holders.now().includes("cluster1"), {
       timeoutMs,
@@ -44,9 +48,10 @@ describeInLab("fencing without a switch", () => {
   it("stonith_host in ha.cf: the program stonith fences before the takeover, and its success is logged as not verified", async () => {
     if (!hasProgram("stonith")) throw new LabError("missing: apt-get install cluster-glue");
     const on = await open([{ path: "/etc/ha.d/ha.cf", text: "stonith_host * null master cluster1\n" }]);
-    expect(await on.systole("cluster1", "fence", "test", "master")).toContain(
-      "stonith knows it, status unknown",
-    );
+    expect(await fence(on, "test", "master")).toMatchObject({
+      code: 0,
+      devices: [{ device: "stonith", lists: true, status: "unknown" }],
+    });
     await on.node("master").killHard();
     await takenBy(on);
     const story = /fence\.not-verified.*stonith[^]*fence\.done[^]*group\.claimed/;
@@ -54,7 +59,11 @@ describeInLab("fencing without a switch", () => {
       timeoutMs: PATIENCE_MS,
       describe: () => on.node("cluster1").read(LOG),
     });
-    expect(await on.systole("cluster1", "fence", "history")).toContain("reset by stonith, unverified");
+    expect(await fence(on, "history")).toMatchObject({
+      records: [
+        { node: "master", ok: true, steps: [{ device: "stonith", action: "reset", verified: false }] },
+      ],
+    });
   });
 
   // The address guard is off, so that only the person's answer prevents two owners.
@@ -71,14 +80,16 @@ describeInLab("fencing without a switch", () => {
         everyMs: 50,
       },
     );
-    expect(await on.systole("cluster1", "fence", "status")).toMatch(/A person is asked: is master off\?/);
+    expect(await fence(on, "status")).toMatchObject({ code: 0, questions: ["master"] });
     await pause(3000); // Longer than a takeover takes, so that a wrong one would show.
     expect(on.holders.now()).toEqual(["master"]);
     await on.node("master").host.must(["ip", "address", "delete", "10.10.180.220/24", "dev", "eth0"]);
     expect(await on.run("cluster1", "fence", "confirm", "master", "--yes")).toMatchObject({ code: 0 });
     await takenBy(on);
     expect(on.holders.now()).toEqual(["cluster1"]);
-    expect(await on.systole("cluster1", "fence", "history")).toMatch(/master fenced by operator/);
+    expect((await fence(on, "history"))["records"]).toContainEqual(
+      expect.objectContaining({ node: "master", ok: true, by: "operator" }),
+    );
   });
 
   afterEach(async () => {

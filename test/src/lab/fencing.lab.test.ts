@@ -85,7 +85,9 @@ describeInLab("fencing", () => {
       return (cases[0]?.failures ?? 0) > 0;
     });
     expect(lab.holders.now()).toEqual(["master"]);
-    expect(await lab.systole("cluster1", "status")).toMatch(/master must be fenced: master is dead/);
+    const { alerts, nodes } = (await lab.status("cluster1")) ?? {};
+    expect(alerts).toContainEqual(expect.objectContaining({ name: "fence-needed", about: ["master"] }));
+    expect(nodes).toContainEqual(expect.objectContaining({ name: "master", state: "dead" }));
     await lab.inject({ kind: "switch", node: "master", behaviour: "works" });
     expect(await takenOver("cluster1")).toBe("cluster1");
     expect(lab.node("master").daemonProcesses()).toEqual([]);
@@ -93,11 +95,13 @@ describeInLab("fencing", () => {
   });
 
   it("the fence history survives a restart, programs in `after` are run, and the return of a fenced node is logged", async () => {
-    type History = { readonly records: readonly { node: string; ok: boolean; how: string; by: string }[] };
+    type History = { readonly records: readonly { node: string; ok: boolean; by: string }[] };
     const { records } = await ask<History>("cluster1", "history");
     expect(records.some(({ ok }) => !ok)).toBe(true);
     expect(records.at(-1)).toMatchObject({ node: "master", by: "cluster1", ok: true });
-    expect(records.at(-1)?.how).toBe("off by power, whose status says so");
+    expect(records.at(-1)).toMatchObject({
+      steps: [{ device: "power", action: "off", ok: true, verified: true }],
+    });
     await lab.until("the program to be told", () =>
       lab.node("cluster1").read(HOOK_LOG).includes("master ok\n"),
     );

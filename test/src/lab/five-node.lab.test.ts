@@ -1,9 +1,12 @@
 // examples/five-node with five real daemons, nginx and addresses. Groups move as its page says when two machines lose their power at once
 // and when they return, `systole explain` gives the reason on each node, and requests of operators take effect.
+// The nodes get the example's file, because that file is what is tested.
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { resultOf } from "../lab-kit/cluster-commands.js";
 import type { StatusDocument } from "../lab-kit/daemon-status.js";
+import { explained, expectInOrder, stepsOf } from "../lab-kit/explained.js";
 import type { ViewFile } from "../lab-kit/host-view.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import { Lab } from "../lab-kit/lab.js";
@@ -66,7 +69,7 @@ describeInLab("examples/five-node", () => {
   }
 
   it("every node accepts the file, and each group starts on the first node that it prefers", async () => {
-    expect(await lab.systole("alpha", "check")).toContain("is good: 0 errors, 0 warnings");
+    expect(await resultOf(lab.node("alpha"), ["check"])).toMatchObject({ code: 0, ok: true, problems: [] });
     await lab.start();
     await settled(`db alpha, web delta, copy charlie, metrics ${FIVE.join(" ")}`, FIVE);
     expect(await shopPage()).toBe("delta: the data is on alpha");
@@ -78,30 +81,46 @@ describeInLab("examples/five-node", () => {
     await settled("db charlie, web delta, copy echo, metrics charlie delta echo", living);
     expect(await shopPage()).toBe("delta: the data is on charlie");
     expect([lab.holdersOf(DB), lab.holdersOf(WEB)]).toEqual([["charlie"], ["delta"]]);
-    expect(await lab.systole("charlie", "explain", "db")).toMatch(
-      /declares alpha dead[^]*db: alpha was lost; charlie has[^]*has started store/,
+    expectInOrder(
+      await explained(lab, "charlie", "db"),
+      { event: "node.changed", node: "alpha", to: "dead" },
+      { group: "db", cause: "node-lost", about: expect.arrayContaining(["alpha", "charlie"]) },
+      { event: "resource.started", resource: "store" },
     );
-    expect(await lab.systole("delta", "explain", "web")).toMatch(
-      /stops web: it starts only after db[^]*started nginx/,
+    expectInOrder(
+      await explained(lab, "delta", "web"),
+      { group: "web", state: "stopping", cause: "start-order", about: expect.arrayContaining(["db"]) },
+      { event: "resource.started", resource: "nginx" },
     );
   });
 
   it("the two machines return: groups stay where they are, and the clone runs on every node again", async () => {
     await Promise.all(NORTH.map((name) => lab.inject({ kind: "start", node: name })));
     await settled(`db charlie, web delta, copy echo, metrics ${FIVE.join(" ")}`, FIVE);
-    expect(await lab.systole("charlie", "explain", "alpha")).toMatch(/hears alpha, which is active/);
+    expect(stepsOf(await explained(lab, "charlie", "alpha"))).toContainEqual(
+      expect.objectContaining({ event: "node.changed", node: "alpha", to: "active" }),
+    );
   });
 
   it("an operator moves a group from any node, and the groups that depend on it follow", async () => {
-    expect(await lab.systole("echo", "move", "db", "alpha")).toContain("alpha");
+    expect(await resultOf(lab.node("echo"), ["move", "db", "alpha"])).toMatchObject({
+      code: 0,
+      reason: expect.stringContaining("alpha"),
+    });
     await settled(`db alpha, web delta, copy echo, metrics ${FIVE.join(" ")}`, FIVE);
     expect(await shopPage()).toBe("delta: the data is on alpha");
-    expect(await lab.systole("alpha", "explain", "db")).toMatch(/an operator moved it to alpha/);
+    expectInOrder(await explained(lab, "alpha", "db"), { group: "db", owner: "alpha", cause: "operator" });
   });
 
   it("a node in standby gives up its groups, and gets them back when it is online", async () => {
     await lab.systole("echo", "node", "standby", "delta");
-    expect(await lab.systole("bravo", "status")).toContain("`systole node online delta` ends that");
+    expect((await lab.status("bravo"))?.alerts).toContainEqual(
+      expect.objectContaining({
+        name: "node-standby",
+        about: ["delta"],
+        advice: expect.stringContaining("`systole node online delta`"),
+      }),
+    );
     await settled("db alpha, web charlie, copy echo, metrics alpha bravo charlie echo", FIVE);
     expect(await shopPage()).toBe("charlie: the data is on alpha");
     await lab.systole("delta", "node", "online", "delta");
@@ -115,7 +134,8 @@ describeInLab("examples/five-node", () => {
     await lab.systole("bravo", "maintenance", "off");
     await lab.systole("charlie", "clear");
     await settled(`db alpha, web delta, copy charlie, metrics ${FIVE.join(" ")}`, FIVE);
-    expect(await lab.systole("delta", "status")).not.toContain("ends that");
+    const { modes, maintenance, wishes, disabled = [] } = (await lab.status("delta"))?.record ?? {};
+    expect([modes, maintenance, wishes, disabled]).toEqual([{}, [], [], []]);
   });
 
   it("a service that fails in maintenance is restarted on the same node when the maintenance ends", async () => {

@@ -3,6 +3,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Attempt } from "../lab-kit/answer-log.js";
+import { resultOf } from "../lab-kit/cluster-commands.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import { Lab } from "../lab-kit/lab.js";
 import { YAML_FILE, resourceScript } from "../lab-kit/machine-files.js";
@@ -98,7 +99,11 @@ describeInLab("a cluster made by init and join", () => {
   it("stays as it was after a wrong token, a machine that cannot serve, and a firewall", LONG, async () => {
     const before = [await stateOf("mike"), await stateOf("bravo")];
     const wrong = await json("bravo", "join", NODES.mike, "0123456789abcdef".repeat(2));
-    expect(wrong.reason).toContain("does not know this token");
+    expect(wrong).toMatchObject({
+      code: 1,
+      changed: false,
+      reason: expect.stringContaining("does not know this token"),
+    });
     lab.node("bravo").write([{ path: NGINX.path, text: "nonsense;\n" }]);
     expect(await join("bravo")).toMatchObject({ code: 6, reason: expect.stringContaining("nonsense") });
     lab.node("bravo").write([OTHER_NGINX]);
@@ -146,7 +151,11 @@ describeInLab("a cluster made by init and join", () => {
   );
 
   it("has no warning on the node that serves, and can be drilled with two nodes", LONG, async () => {
-    expect(JSON.stringify(await lab.run("mike", "check"))).not.toContain("cuts open connections");
+    expect(await json("mike", "check")).toMatchObject({
+      code: 0,
+      problems: [],
+      moves: [{ keepsConnections: true }],
+    });
     expect(await lab.run("bravo", "drill")).toMatchObject({ code: 0 });
     const { acts } = await json("bravo", "simulate", "--power-off", "mike");
     expect(acts[0].groups).toMatchObject([{ servedBy: ["bravo"] }]);
@@ -237,8 +246,9 @@ describeInLab("a cluster made by init and join", () => {
   it("takes a replaced machine with its old files, also with the token on standard input", LONG, async () => {
     await lab.systole("bravo", "stop");
     ({ token } = await json("mike", "node", "replace", "bravo"));
-    const command = [process.execPath, LAUNCHER, "join", NODES.mike];
-    expect((await lab.node("bravo").host.run(command, token, 200_000)).stdout).toContain("bravo has joined");
+    const command = [process.execPath, LAUNCHER, "join", NODES.mike, "--json"];
+    const { stdout } = await lab.node("bravo").host.run(command, token, 200_000);
+    expect(JSON.parse(stdout)).toMatchObject({ ok: true, changed: true });
     await healthy("mike", "bravo", "spare");
   });
 
@@ -300,13 +310,19 @@ describeInLab("two nodes with copied files, the home rule and a shared key", () 
 
   it("are sealed, take a third node, and then have a majority, with no request lost", LONG, async () => {
     const attempts = lab.askAlways(ADDRESS, 3000, 20);
-    expect((await lab.run("bravo", "invite")).stderr).toContain("systole keys seal");
+    expect(await lab.run("bravo", "invite")).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining("systole keys seal"),
+    });
     await lab.systole("bravo", "keys", "seal");
     const { token } = JSON.parse((await lab.run("bravo", "invite", "--json")).stdout);
     // Before the third node, whose join may end at any moment.
     expect(lab.node("mike").read(YAML_FILE)).toContain("quorum: [ majority ]");
-    const { stdout, stderr } = await lab.run("charlie", "join", NODES.bravo, token);
-    expect(stdout + stderr).toContain("With 3 nodes any one can fail");
+    expect(await resultOf(lab.node("charlie"), ["join", NODES.bravo, token])).toMatchObject({
+      code: 0,
+      changed: true,
+      reason: expect.stringContaining("With 3 nodes any one can fail"),
+    });
     await lab.settled("web mike", ALL);
     expect(attempts.filter(({ failure }) => failure !== undefined)).toEqual([]);
     await lab.inject({ kind: "isolate", node: "mike" });

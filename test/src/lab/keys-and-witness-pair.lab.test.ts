@@ -72,9 +72,10 @@ describeInLab("two nodes with heartbeat's files", () => {
     await lab.systole("master", "restart-daemon");
     await joined(lab, "master");
     expect(await resultOf(lab.node("master"), ["keys", "seal"])).toMatchObject(UNCHANGED);
-    expect(await lab.systole("master", "keys", "status")).toMatch(
-      /mode enforce[^]*cluster1 +sealed +enforce/,
-    );
+    expect(await resultOf(lab.node("master"), ["keys", "status"])).toMatchObject({
+      mode: "enforce",
+      peers: [{ node: "cluster1", sends: "sealed", mode: "enforce" }],
+    });
   });
 
   it("run no update of a peer without permission, because their first key was short", async () => {

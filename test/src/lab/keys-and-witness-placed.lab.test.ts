@@ -1,4 +1,5 @@
 // Clusters with placement get a new shared key, sealed frames and a witness, by one command each, while a client sends requests.
+// The files are written by hand, because a cluster of `init` has no shared key and is sealed from the start.
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import type { Attempt } from "../lab-kit/answer-log.js";
 import { interrupt, type LabWitness, resultOf, startWitness } from "../lab-kit/cluster-commands.js";
@@ -70,14 +71,15 @@ describeInLab("three nodes with a majority", () => {
 
   it("change nothing while a node is down", async () => {
     await lab.node("charlie").stop();
-    for (const result of [
+    const results = [
       await on("alpha", "keys", "seal"),
       await on("alpha", "keys", "rotate"),
       await addWitness("alpha"),
-    ]) {
-      expect(result).toMatchObject(REFUSED);
-      expect(result.reason).toBe("nothing was changed: no answer from charlie: its daemon is stopped");
-    }
+    ];
+    expect(results).toMatchObject([REFUSED, REFUSED, REFUSED]);
+    expect([...new Set(results.map(({ reason }) => reason))].join("\n")).toMatchInlineSnapshot(
+      `"nothing was changed: no answer from charlie: its daemon is stopped"`,
+    );
     expect([lab.node("alpha").read(YAML_FILE), lab.node("alpha").has("/etc/ha.d/keys")]).toEqual([
       BEFORE,
       false,
@@ -166,9 +168,10 @@ describeInLab("two nodes without a quorum", () => {
   });
 
   it("refuse a witness while a file has changes that were not applied", async () => {
-    expect((await addWitness("bravo")).reason).toContain(
-      "nothing was changed: alpha: its files have changes",
-    );
+    expect(await addWitness("bravo")).toMatchObject({
+      ...REFUSED,
+      reason: expect.stringContaining("alpha: its files have changes"),
+    });
     lab.node("alpha").write([{ path: YAML_FILE, text: BEFORE }]);
   });
 

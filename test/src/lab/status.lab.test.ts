@@ -1,8 +1,10 @@
 // What `systole status` reports about a service that starts on no node, a node without its cable, and a killed daemon, as JSON and as
 // an exit code; and what `systole doctor` finds on a standby node before it has to take over.
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { findingsOf } from "../lab-kit/cluster-commands.js";
 import { CLUSTER_ADDRESS, GATEWAY, NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
 import type { StatusDocument } from "../lab-kit/daemon-status.js";
+import { explained, expectInOrder } from "../lab-kit/explained.js";
 import { describeInLab, joined, settledOn } from "../lab-kit/in-lab.js";
 import type { Lab } from "../lab-kit/lab.js";
 import { resourceScript } from "../lab-kit/machine-files.js";
@@ -62,14 +64,14 @@ describeInLab("systole status --check", () => {
     const good = lab.node("cluster1").read(path);
     lab.node("cluster1").write([{ path, text: good.replace("listen 80;", "lissten 80;") }]);
     expect(await checked("master", "cannot-serve", "lissten")).toBe(190);
-    const doctor = async (node: NodeName): Promise<string> => {
-      const { stdout } = await lab.run(node, "doctor", "--node", node);
-      return stdout.replaceAll(/\s+/g, " ");
-    };
-    expect(await doctor("cluster1")).toMatch(/! nginx cannot run on this node: .*"lissten"/);
-    expect(await doctor("master")).not.toContain("cannot run on this node");
+    const unfit = async (node: NodeName) =>
+      (await findingsOf(lab.node(node), "--node", node)).filter(({ name }) => name === "resource-unfit");
+    expect(await unfit("cluster1")).toMatchObject([
+      { about: ["nginx"], text: expect.stringContaining('"lissten"') },
+    ]);
+    expect(await unfit("master")).toEqual([]);
     lab.node("cluster1").write([{ path, text: good }]);
-    expect(await doctor("cluster1")).not.toContain("cannot run on this node");
+    expect(await unfit("cluster1")).toEqual([]);
     expect(await checked("master")).toBe(0);
   });
 
@@ -107,12 +109,16 @@ describeInLab("systole status --check", () => {
   it("is followed by `systole explain`, which reports a killed daemon before and after its next start", async () => {
     await lab.node("cluster1").killHard();
     expect((await lab.run("cluster1", "status", "--check")).code).toBe(102);
-    const explained = (): Promise<string> => lab.systole("cluster1", "explain", "cluster1");
-    expect(await explained()).toMatch(/^the daemon of cluster1 is not running: it was killed or crashed/);
+    expect(await explained(lab, "cluster1", "cluster1")).toMatchObject({
+      endedDaemon: { node: "cluster1", died: true },
+    });
     await lab.node("cluster1").start();
     await joined(lab, "cluster1");
-    expect((await explained()).replaceAll(/\s+/g, " ")).toMatch(
-      /cluster1 had died: its daemon was killed or crashed after/,
-    );
+    expectInOrder(await explained(lab, "cluster1", "cluster1"), {
+      on: "cluster1",
+      event: "daemon.died",
+      cause: "process",
+      lastSignAt: expect.any(String),
+    });
   });
 });

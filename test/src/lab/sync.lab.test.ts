@@ -1,9 +1,11 @@
 // Three nodes with nginx keep their files equal: a renewed certificate reaches all of them, and broken or stale files reach none.
+// One cluster has a file that is written by hand, because a cluster of `init` cannot be without sealed frames.
 import { X509Certificate } from "node:crypto";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { exchangeKeys } from "../lab-kit/cluster-commands.js";
+import { exchangeKeys, resultOf } from "../lab-kit/cluster-commands.js";
 import { CLUSTER_ADDRESS, nginxConf } from "../lab-kit/cluster-files.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
+import { formCluster } from "../lab-kit/init-and-join.js";
 import { Lab } from "../lab-kit/lab.js";
 import { memberLines, THREE, yamlFiles } from "../lab-kit/machine-files.js";
 import { LAUNCHER } from "../lab-kit/programs.js";
@@ -21,88 +23,105 @@ const GOOD = nginxConf().replace(
     ssl_certificate_key ${TLS}/live/privkey.pem;
     include local.conf;`,
 );
-const SYSTOLE_YAML = `timings: { keepalive: 500ms, warntime: 2s, deadtime: 3s, initdead: 60s }
+const TIMINGS = "timings: { keepalive: 500ms, warntime: 2s, deadtime: 3s, initdead: 60s }";
+const GROUPS = `groups:
+  web: { resources: [${CLUSTER_ADDRESS}/24/eth0, nginx], prefer: [alpha, bravo], failback: auto }
+`;
+const UNSEALED = `${TIMINGS}
 ${memberLines(THREE)}
 security: { mode: "off" }
 plugins: [{ use: quorum-majority }]
 quorum: [majority]
-groups:
-  web: { resources: [${CLUSTER_ADDRESS}/24/eth0, nginx], prefer: [alpha, bravo], failback: auto }
-`;
+${GROUPS}`;
 const SYNC = "sync: { web: { paths: [/etc/nginx, /var/www/html], exclude: [local.conf], copy: manual } }\n";
 
-describeInLab("equal files on three nodes", () => {
-  let lab: Lab;
-  const read = (name: string, path: string): string => lab.node(name).read(path);
-  const write = (name: string, path: string, text: string): void => lab.node(name).write([{ path, text }]);
-  const logOf = (name: string): string => read(name, "/var/log/daemon.log");
-  const serialOn = (name: string): number =>
-    Number(new X509Certificate(read(name, CERTIFICATE)).serialNumber);
+let lab: Lab;
+const read = (name: string, path: string): string => lab.node(name).read(path);
+const write = (name: string, path: string, text: string): void => lab.node(name).write([{ path, text }]);
+const logOf = (name: string): string => lab.node(name).logTail(Infinity);
+const serialOn = (name: string): number => Number(new X509Certificate(read(name, CERTIFICATE)).serialNumber);
 
-  async function run(name: string, command: readonly string[], exitCode = 0): Promise<string> {
-    const { code, stdout, stderr } = await lab.node(name).host.run(command, "", 160_000);
-    const output = stdout + stderr;
-    expect({ code, output }).toEqual({ code: exitCode, output });
-    return output;
-  }
-  const shell = (name: string, script: string) => run(name, ["sh", "-ec", script]);
-  const systole = (name: string, words: string, exitCode = 0) =>
-    run(name, [process.execPath, LAUNCHER, ...words.split(" ")], exitCode);
+async function run(name: string, command: readonly string[], exitCode = 0): Promise<string> {
+  const { code, stdout, stderr } = await lab.node(name).host.run(command, "", 160_000);
+  const output = stdout + stderr;
+  expect({ code, output }).toEqual({ code: exitCode, output });
+  return output;
+}
+const shell = (name: string, script: string) => run(name, ["sh", "-ec", script]);
+const systole = (name: string, words: string, exitCode = 0) =>
+  run(name, [process.execPath, LAUNCHER, ...words.split(" ")], exitCode);
 
-  /** As certbot does: new files in archive, and then the links in live. */
-  const renew = (name: string, serial: number, links = "fullchain privkey") =>
-    shell(
-      name,
-      `mkdir -p ${TLS}/archive ${TLS}/live; cd ${TLS}/archive
+const diff = (name: string, ...group: readonly string[]) => resultOf(lab.node(name), ["diff", ...group]);
+
+/** As certbot does: new files in archive, and then the links in live. */
+const renew = (name: string, serial: number, links = "fullchain privkey") =>
+  shell(
+    name,
+    `mkdir -p ${TLS}/archive ${TLS}/live; cd ${TLS}/archive
       openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=example.com -set_serial ${serial} \
         -keyout privkey${serial}.pem -out fullchain${serial}.pem 2>/dev/null
       for one in ${links}; do ln -sf ../archive/\${one}${serial}.pem ../live/$one.pem; done`,
+  );
+
+const serves = (name: string, serial: number) =>
+  lab.until(`${name} to serve the certificate ${serial}`, async () => {
+    const script = `timeout 3 openssl s_client -connect ${CLUSTER_ADDRESS}:443 | openssl x509 -noout -serial`;
+    const owner = (await lab.status("charlie"))?.groups[0]?.owner;
+    return (
+      owner === name &&
+      (await lab.node("charlie").host.run(["sh", "-c", script])).stdout === `serial=0${serial}\n`
     );
+  });
 
-  const serves = (name: string, serial: number) =>
-    lab.until(`${name} to serve the certificate ${serial}`, async () => {
-      const script = `timeout 3 openssl s_client -connect ${CLUSTER_ADDRESS}:443 | openssl x509 -noout -serial`;
-      const owner = (await lab.status("charlie"))?.groups[0]?.owner;
-      return (
-        owner === name &&
-        (await lab.node("charlie").host.run(["sh", "-c", script])).stdout === `serial=0${serial}\n`
-      );
-    });
+/** Each node has its own certificate, and only alpha has a page. */
+async function writeServiceFiles(): Promise<void> {
+  for (const name of THREE) {
+    write(name, CONF, GOOD);
+    write(name, "/etc/nginx/local.conf", name === "charlie" ? "gzip on;\n" : "");
+    lab.node(name).remove("/var/www/html");
+    await renew(name, 1);
+  }
+  write("alpha", PAGE, "first\n");
+}
 
+describeInLab("files on three nodes without sealed frames", () => {
   beforeAll(async () => {
-    lab = await Lab.withFiles({ files: yamlFiles(SYSTOLE_YAML) });
+    lab = await Lab.withFiles({ files: yamlFiles(UNSEALED) });
     await exchangeKeys(lab);
-    for (const name of THREE) {
-      write(name, CONF, GOOD);
-      write(name, "/etc/nginx/local.conf", name === "charlie" ? "gzip on;\n" : "");
-      lab.node(name).remove("/var/www/html");
-      await renew(name, 1);
-    }
-    write("alpha", PAGE, "first\n");
+    await writeServiceFiles();
     await lab.start();
     await serves("alpha", 1);
   });
+  afterAll(() => lab.close());
 
   it("compares the files of nginx without `sync` and without sealed frames, but shows no content", async () => {
-    const shown = await systole("bravo", "diff web", 2);
-    expect(shown).toContain(`${CERTIFICATE}: differs between alpha and bravo`);
-    expect(shown).toContain("local.conf: differs between alpha and charlie");
-    expect(shown).not.toMatch(/nginx\.conf|gzip/);
+    const differences = expect.arrayContaining([
+      expect.objectContaining({ node: "bravo", path: CERTIFICATE, kind: "content" }),
+      expect.objectContaining({ node: "charlie", path: "/etc/nginx/local.conf", kind: "content" }),
+    ]);
+    expect(await diff("bravo", "web")).toMatchObject({
+      code: 2,
+      groups: [{ reference: "alpha", differences }],
+    });
+    expect(await systole("bravo", "diff web", 2)).not.toMatch(/nginx\.conf|gzip/);
   });
 
   it("copies nothing before frames are sealed, and says how to seal them", async () => {
-    write("alpha", YAML, SYSTOLE_YAML + SYNC);
+    write("alpha", YAML, UNSEALED + SYNC);
     expect(await systole("alpha", "check")).toContain("systole keys seal");
     await systole("alpha", "apply");
     expect(await systole("bravo", "sync web", 1)).toContain("systole keys seal");
     expect(read("bravo", PAGE)).toBe("");
-    for (const name of THREE) {
-      await lab.inject({ kind: "power-off", node: name });
-      write(name, YAML, read(name, YAML).replace(/mode: \S+/, "mode: enforce"));
-    }
-    await lab.start();
-    await serves("alpha", 1);
   });
+});
+
+describeInLab("equal files on three nodes", () => {
+  beforeAll(async () => {
+    lab = await Lab.withFiles();
+    await writeServiceFiles();
+    await formCluster(lab, { settings: TIMINGS, apply: GROUPS + SYNC });
+    await serves("alpha", 1);
+  }, 240_000);
 
   it("shows changed lines but no key, and copies on request with owners and modes", async () => {
     write("bravo", CONF, GOOD.replace("1024", "512"));
@@ -111,7 +130,10 @@ describeInLab("equal files on three nodes", () => {
     expect(shown).toContain("+events { worker_connections 512; }");
     expect(shown).not.toContain(read("alpha", `${TLS}/live/privkey.pem`).split("\n")[2]);
     await systole("charlie", "sync web");
-    expect(await systole("charlie", "diff")).toBe("web: the files are equal on alpha, bravo, charlie\n");
+    expect(await diff("charlie")).toMatchObject({
+      code: 0,
+      groups: [{ group: "web", compared: THREE, differences: [], unanswered: [], problems: [] }],
+    });
     const stat = `stat -c '%U %G %a %Y' ${PAGE} ${TLS}/archive/privkey1.pem`;
     expect(await shell("bravo", stat)).toBe(await shell("alpha", stat));
     expect(read("charlie", "/etc/nginx/local.conf")).toBe("gzip on;\n");
@@ -128,7 +150,7 @@ describeInLab("equal files on three nodes", () => {
 
   it("waits for the key of a new certificate", async () => {
     await renew("alpha", 3, "fullchain");
-    await lab.until("the refusal", () => logOf("alpha").includes("does not match the key"));
+    await lab.until("the refusal", () => /sync\.failed.*does not match the key/.test(logOf("alpha")));
     expect(THREE.map(serialOn)).toEqual([3, 2, 2]);
     await shell("alpha", `ln -sf ../archive/privkey3.pem ${TLS}/live/privkey.pem`);
     await lab.until("the certificate on all nodes", () => THREE.every((name) => serialOn(name) === 3));
@@ -138,10 +160,13 @@ describeInLab("equal files on three nodes", () => {
     write("alpha", CONF, GOOD.replace("listen", "lissten"));
     await lab.until("the refusal", () => /sync\.failed.*lissten/.test(logOf("alpha")));
     expect(await systole("bravo", "sync web", 1)).toContain('unknown directive "lissten"');
-    expect(await systole("bravo", "diff web", 2)).toContain("The last copy has failed");
+    expect(await diff("bravo", "web")).toMatchObject({
+      code: 2,
+      groups: [{ problems: [expect.stringContaining("lissten")] }],
+    });
     expect([read("bravo", CONF), read("charlie", CONF)]).toEqual([GOOD, GOOD]);
-    const [last] = (await systole("alpha", "sync web --versions")).match(/(?<=^ +)\d+/gm)?.slice(-1) ?? [];
-    await systole("alpha", `sync web --restore ${last}`);
+    const { versions } = JSON.parse(await systole("alpha", "sync web --versions --json"));
+    await systole("alpha", `sync web --restore ${versions.at(-1).number}`);
     expect(read("alpha", CONF)).toBe(GOOD);
   });
 
@@ -159,7 +184,10 @@ describeInLab("equal files on three nodes", () => {
   it("gives newer files to a node that returns and takes the group back", async () => {
     await lab.inject({ kind: "power-off", node: "alpha" });
     await serves("bravo", 3);
-    expect(await systole("bravo", "diff web", 1)).toContain("alpha was not compared");
+    expect(await diff("bravo", "web")).toMatchObject({
+      code: 1,
+      groups: [{ unanswered: [{ node: "alpha" }] }],
+    });
     await renew("bravo", 4);
     await lab.until("the certificate on charlie", () => serialOn("charlie") === 4);
     await lab.inject({ kind: "start", node: "alpha" });

@@ -3,9 +3,11 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { expect, it, onTestFinished } from "vitest";
+import { resultOf } from "../lab-kit/cluster-commands.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
+import { formCluster } from "../lab-kit/init-and-join.js";
 import { Lab } from "../lab-kit/lab.js";
-import { memberLines, yamlFiles, resourceScript, THREE } from "../lab-kit/machine-files.js";
+import { resourceScript, THREE, WEB } from "../lab-kit/machine-files.js";
 import { pause } from "../lab-kit/wait.js";
 import { STAND_IN, WatchdogStandIn } from "../lab-kit/watchdog-stand-in.js";
 
@@ -23,18 +25,18 @@ status) grep -qs sleep "/proc/$(cat /run/writer 2>/dev/null)/cmdline" && echo ru
 esac
 `;
 
-async function cluster(names: readonly string[], settings: (directory: string) => string, armed = names) {
+/** `sharedDisk`: returns the settings of a fence device. Without it the nodes fence by watchdog alone. */
+async function cluster(names: readonly string[], armed = names, sharedDisk?: (directory: string) => string) {
   const directory = await mkdtemp(`${tmpdir()}/systole-watchdog-`);
   const rows = `${directory}/rows`;
 
-  const yaml = `timings: { keepalive: 300ms, deadtime: 3s, initdead: 20s }
-${memberLines(names)}
-groups: { db: { resources: [writer], prefer: [${names.join()}], failback: manual } }
+  const settings = `timings: { keepalive: 300ms, deadtime: 3s, initdead: 20s }
 watchdog: ${STAND_IN}
-${settings(directory)}
+${sharedDisk?.(directory) ?? ""}
 `;
-  const files = [...yamlFiles(yaml), resourceScript("writer", writer(rows))];
-  const lab = await Lab.withFiles({ nodes: names, files });
+  // Without a gateway either of two nodes may serve alone, so that only the disk decides between them.
+  const files = [resourceScript("writer", writer(rows))];
+  const lab = await Lab.withFiles({ nodes: names, files, hasGateway: false });
   const standIn = (name: string) =>
     new WatchdogStandIn(lab.node(name), TIMEOUT_MS, () => lab.inject({ kind: "power-off", node: name }));
   const dogs = new Map(armed.map((name) => [name, standIn(name)]));
@@ -45,7 +47,12 @@ ${settings(directory)}
     await lab.close();
     await rm(directory, { recursive: true });
   });
-  for (const name of names) await lab.node(name).start();
+  await formCluster(lab, {
+    members: [...new Set([...armed, ...names])],
+    init: ["--address", WEB, ...(sharedDisk === undefined ? ["--watchdog"] : [])],
+    settings,
+    apply: `groups: { db: { resources: [writer], prefer: [${names.join()}], failback: manual } }`,
+  });
   /** The writers in the order of time, each once for an unbroken run of rows. */
   const writers = (): string =>
     (existsSync(rows) ? readFileSync(rows, "utf8").split("\n") : [])
@@ -56,19 +63,25 @@ ${settings(directory)}
   return { lab, dogs, writers, resets };
 }
 
-const MAJORITY = "plugins: [{ use: quorum-majority }]\nquorum: [majority]\nfencing: { watchdog: true }";
+async function alertsOn(lab: Lab, name: string, alert: string) {
+  return (await lab.status(name))?.alerts?.filter((one) => one.name === alert);
+}
 
 describeInLab("fencing by watchdog", () => {
   it("resets a node only if it has not stopped its groups, and never for a restart or a stop", async () => {
-    const { lab, dogs, writers, resets } = await cluster(THREE, () => MAJORITY);
+    const { lab, dogs, writers, resets } = await cluster(THREE);
     await lab.settled("db alpha", THREE);
-    await expect.poll(() => lab.systole("bravo", "status"), SOON).toMatch(/(watchdog armed \(5 s\)[^]*){3}/);
+    await expect
+      .poll(() => lab.status("bravo"), SOON)
+      .toMatchObject({ nodes: THREE.map(() => ({ watchdog: { state: "armed", timeoutMs: TIMEOUT_MS } })) });
     expect(await lab.run("bravo", "fence", "test", "alpha")).toMatchObject({ code: 0 });
     await lab.systole("alpha", "restart-daemon");
 
     await lab.inject({ kind: "pull-cable", node: "alpha" });
     await expect.poll(writers, SOON).toBe("alpha bravo");
-    expect(await lab.systole("bravo", "fence", "history")).toContain("alpha fenced by watchdog");
+    expect((await resultOf(lab.node("bravo"), ["fence", "history"]))["records"]).toContainEqual(
+      expect.objectContaining({ node: "alpha", ok: true, by: "watchdog" }),
+    );
     await lab.inject({ kind: "mend" });
     await lab.settled("db bravo", THREE);
     expect(resets()).toBe("");
@@ -98,20 +111,26 @@ describeInLab("fencing by watchdog", () => {
   }, 300_000);
 
   it("keeps a database from a node without a watchdog, and resets a node for an operator", async () => {
-    const { lab, writers, resets } = await cluster(THREE, () => MAJORITY, ["bravo", "charlie"]);
+    const { lab, writers, resets } = await cluster(THREE, ["bravo", "charlie"]);
     await lab.settled("db bravo", THREE);
-    expect((await lab.run("charlie", "status")).stdout).toMatch(
-      /alpha cannot serve db: the watchdog is not armed/,
-    );
+    expect((await lab.status("charlie"))?.groups).toMatchObject([
+      {
+        key: "db",
+        obstacles: [{ node: "alpha", reason: expect.stringContaining("the watchdog is not armed") }],
+      },
+    ]);
     expect((await lab.run("charlie", "fence", "test", "alpha")).code).toBe(1);
-    expect((await lab.run("charlie", "fence", "bravo", "--yes")).stdout).toContain("bravo is fenced");
+    expect(await resultOf(lab.node("charlie"), ["fence", "bravo", "--yes"])).toMatchObject({
+      code: 0,
+      ok: true,
+    });
     await expect.poll(writers, SOON).toBe("bravo charlie");
     expect(resets()).toBe("bravo asked");
-  }, 180_000);
+  }, 300_000);
 
   it("works for two nodes with a shared disk, and a node that comes back behind the cut fences no one", async () => {
     const names = ["alpha", "bravo"] as const;
-    const { lab, writers, resets } = await cluster(names, (directory) => {
+    const { lab, writers, resets } = await cluster(names, names, (directory) => {
       const header = Buffer.from(
         "SBD_SBD_\x02\xff\0\0\0\0\x02\0\0\0\0\x05\0\0\0\x02\0\0\0\x01\0\0\0\x0a",
         "latin1",
@@ -128,13 +147,13 @@ describeInLab("fencing by watchdog", () => {
     await pause(1000);
     await lab.inject({ kind: "start", node: "bravo" });
     await expect
-      .poll(async () => (await lab.run("bravo", "status")).stdout, SOON)
-      .toContain("alpha has fenced it");
+      .poll(() => alertsOn(lab, "bravo", "mailbox-unusable"), SOON)
+      .toMatchObject([{ text: expect.stringContaining("alpha has fenced it") }]);
     await pause(35_000);
     await lab.inject({ kind: "mend" });
     await lab.settled("db alpha", names);
     await expect
-      .poll(async () => (await lab.run("alpha", "status", "--check")).stdout, SOON)
+      .poll(async () => JSON.stringify(await resultOf(lab.node("alpha"), ["status", "--check"])), SOON)
       .not.toContain("mailbox");
 
     lab.node("alpha").freeze();

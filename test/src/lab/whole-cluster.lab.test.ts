@@ -4,11 +4,14 @@ import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, statSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { findingsOf, resultOf } from "../lab-kit/cluster-commands.js";
 import { nginxConf } from "../lab-kit/cluster-files.js";
+import { explained, expectInOrder, type JournalEntry, type Step, stepOf } from "../lab-kit/explained.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
+import { formCluster } from "../lab-kit/init-and-join.js";
 import { giveClock } from "../lab-kit/lab-node.js";
 import { Lab } from "../lab-kit/lab.js";
-import { memberLines, THREE, WEB, SHARED_KEY, yamlFiles, resourceScript } from "../lab-kit/machine-files.js";
+import { THREE, WEB, resourceScript } from "../lab-kit/machine-files.js";
 import { LAUNCHER } from "../lab-kit/programs.js";
 
 const NGINX_CONF = "/etc/nginx/nginx.conf";
@@ -17,31 +20,27 @@ const PATIENCE = { timeout: 60_000, interval: 500 };
 /** Four full files of a journal. */
 const OLD_ENTRIES = 48_000;
 
-const SYSTOLE_YAML = `cluster: shop
-preset: vm
-policy: placement
-${memberLines(THREE)}
-logging: { file: /var/log/systole.log }
-security: { readers: nogroup }
-groups:
+const PASSWORD = "a-password-of-this-test";
+const SETTINGS = `logging: { file: /var/log/systole.log }
+security: { mode: enforce, readers: nogroup }
+`;
+const GROUPS = `groups:
   web: { resources: [${WEB}/24/eth0, nginx, shop], prefer: [alpha, bravo], failback: auto }
+resources:
+  shop: { agent: "heartbeat:shop", arguments: [password=${PASSWORD}] }
 `;
 /** A careless script, which prints a secret when it fails. */
 const SHOP = `#!/bin/sh
-case "$1" in
-  start) if [ -e /run/expired ]; then echo "the licence of customer-42 has expired, ${SHARED_KEY}" >&2; exit 1; fi; touch /run/shop ;;
+case "$2" in
+  start) if [ -e /run/expired ]; then echo "the licence of customer-42 has expired, ${PASSWORD}" >&2; exit 1; fi; touch /run/shop ;;
   stop) rm -f /run/shop ;;
   status) if [ -e /run/shop ]; then echo running; else echo stopped; exit 3; fi ;;
 esac
 `;
 
-function openLab(settings = ""): Promise<Lab> {
-  const files = [...yamlFiles(SYSTOLE_YAML + settings), resourceScript("shop", SHOP)];
-  return Lab.withFiles({ files });
-}
-
-/** Starts all daemons, that of bravo with a long journal. */
-async function start(lab: Lab): Promise<void> {
+/** bravo has a long journal. */
+async function openLab(settings = ""): Promise<Lab> {
+  const lab = await Lab.withFiles({ files: [resourceScript("shop", SHOP)] });
   const lines = Array.from({ length: OLD_ENTRIES }, (_, at) => {
     const time = new Date(Date.now() - 86_400_000 + at * 1000).toISOString();
     const fields = { reason: crypto.randomUUID() };
@@ -54,8 +53,10 @@ async function start(lab: Lab): Promise<void> {
         text: lines.splice(0, OLD_ENTRIES / 4).join(""),
       },
     ]);
-  await lab.start();
-  await lab.settled("web alpha", THREE);
+  return lab.prepare(async () => {
+    await formCluster(lab, { settings: SETTINGS + settings, apply: GROUPS });
+    await lab.settled("web alpha", THREE);
+  });
 }
 
 async function oldEntriesSeenBy(lab: Lab, name: string): Promise<number> {
@@ -68,15 +69,10 @@ describeInLab("the whole cluster from any node", () => {
 
   beforeAll(async () => {
     lab = await openLab();
-    await start(lab);
-  });
+  }, 240_000);
   afterAll(() => lab.close());
 
-  /** Both outputs on one line. */
-  async function said(name: string, ...args: readonly string[]): Promise<string> {
-    const { stdout, stderr } = await lab.run(name, ...args);
-    return (stdout + stderr).replaceAll(/\s+/g, " ");
-  }
+  const on = (name: string, ...args: readonly string[]) => resultOf(lab.node(name), args);
   const tar = (name: string, flags: string, ...files: readonly string[]): string =>
     execFileSync(
       "tar",
@@ -97,38 +93,62 @@ describeInLab("the whole cluster from any node", () => {
     const follower = lab
       .node("bravo")
       .host.spawn(
-        [process.execPath, LAUNCHER, "events", "--follow", "--since", "10m"],
+        [process.execPath, LAUNCHER, "events", "--follow", "--since", "10m", "--json"],
         ["ignore", "pipe", "ignore"],
       );
     let followed = "";
     follower.stdout?.on("data", (bytes: Buffer) => (followed += bytes.toString()));
-    await expect.poll(() => followed, PATIENCE).toContain("alpha has started nginx");
+    const seen = (step: Step): readonly Step[] =>
+      followed
+        .split("\n")
+        .slice(0, -1)
+        .map((line) => stepOf(JSON.parse(line) as JournalEntry))
+        .filter((one) => Object.entries(step).every(([key, value]) => one[key] === value));
+    await expect
+      .poll(() => seen({ on: "alpha", event: "resource.started", resource: "nginx" }), PATIENCE)
+      .not.toEqual([]);
     const before = lab.node("alpha").read("/run/nginx.pid");
-    expect(await said("charlie", "restart", "nginx")).toBe("on alpha: nginx was restarted ");
+    const { code, reason } = await on("charlie", "restart", "nginx");
+    expect(code).toBe(0);
+    expect(reason).toMatchInlineSnapshot(`"on alpha: nginx was restarted"`);
     expect(lab.node("alpha").read("/run/nginx.pid")).not.toBe(before);
-    await expect.poll(() => followed, PATIENCE).toContain("alpha has finished restart");
-    expect(followed.split("command from charlie: restart nginx")).toHaveLength(2);
+    const restart = { on: "alpha", kind: "restart", name: "nginx", from: "charlie" };
+    await expect.poll(() => seen({ ...restart, event: "operator.done" }), PATIENCE).toHaveLength(1);
+    expect(seen({ ...restart, event: "operator.requested" })).toHaveLength(1);
     follower.kill("SIGKILL");
   });
 
   it("shows why a resource failed on another node, and clears failures node by node", async () => {
     await lab.node("alpha").host.must(["touch", "/run/expired"]);
-    expect(await said("charlie", "restart", "shop")).toContain("on alpha: shop was stopped");
+    expect(await on("charlie", "restart", "shop")).toMatchObject({
+      code: 1,
+      reason: expect.stringContaining("on alpha: shop was stopped"),
+    });
     await lab.settled("web bravo", THREE);
-    const remembered = /failed [\w ]+ on alpha \(shop: [^)]*has expired/;
-    expect(await said("charlie", "explain", "web")).toMatch(
-      /alpha [^→]*shop[^→]*has expired.*bravo has started shop/,
+    const expired = expect.stringMatching(/the licence of customer-42 has expired/);
+    expectInOrder(
+      await explained(lab, "charlie", "web"),
+      { on: "alpha", event: "resource.start-failed", resource: "shop", reason: expired },
+      { on: "bravo", event: "resource.started", resource: "shop" },
     );
-    expect(await said("charlie", "cleanup", "--node", "bravo")).toContain(
-      "on bravo: the failures of web are cleared",
-    );
-    await expect.poll(() => said("charlie", "status"), PATIENCE).toMatch(remembered);
+    const { code, reason } = await on("charlie", "cleanup", "--node", "bravo");
+    expect(code).toBe(0);
+    expect(reason).toMatchInlineSnapshot(`"on bravo: the failures of web are cleared"`);
+    await expect
+      .poll(() => on("charlie", "status"), PATIENCE)
+      .toMatchObject({ groups: [{ failures: [{ node: "alpha", reason: expired }] }] });
     await lab.node("alpha").host.must(["rm", "/run/expired"]);
-    await said("charlie", "cleanup", "--node", "ALPHA");
+    await lab.systole("charlie", "cleanup", "--node", "ALPHA");
     await lab.settled("web alpha", THREE);
-    expect(await said("charlie", "status", "--check", "--node", "bravo")).toMatch(/^bravo is stable/);
+    expect(await on("charlie", "status", "--check", "--node", "bravo")).toMatchObject({
+      node: "bravo",
+      stable: true,
+    });
     for (const command of ["status", "events", "doctor", "cleanup"])
-      expect(await said("charlie", command, "--node", "zulu")).toContain("the cluster has no such node");
+      expect(await lab.run("charlie", command, "--node", "zulu")).toMatchObject({
+        code: 1,
+        stderr: expect.stringContaining("the cluster has no such node"),
+      });
   });
 
   it("lets a reader explain, but not report", async () => {
@@ -148,7 +168,10 @@ describeInLab("the whole cluster from any node", () => {
           "",
           60_000,
         );
-    expect((await asReader("explain", "web")).stdout).toContain("alpha has started");
+    expectInOrder(JSON.parse((await asReader("explain", "web", "--json")).stdout), {
+      on: "alpha",
+      event: "resource.started",
+    });
     await lab.node("charlie").host.must(["mkdir", "-m", "777", "/run/open"]);
     expect((await asReader("report", "/run/open/report.tar.gz")).stderr).toContain("root");
     expect(lab.node("charlie").has("/run/open/report.tar.gz")).toBe(false);
@@ -159,21 +182,33 @@ describeInLab("the whole cluster from any node", () => {
       { path: NGINX_CONF, text: nginxConf().replace("listen 80;", "lissten 80;") },
       { path: "/var/www/only-here", text: "" },
     ]);
-    const found = await said("alpha", "doctor", "--compare", "/var/www");
-    expect(found).toMatch(/On bravo ! nginx cannot run on this node: .*"lissten"/);
-    expect(found).toContain(`${NGINX_CONF} (differs between alpha and bravo)`);
-    expect(found).toContain("/var/www/only-here (on bravo, but not on alpha)");
+    const found = await findingsOf(lab.node("alpha"), "--compare", "/var/www");
+    for (const finding of [
+      { name: "resource-unfit", node: "bravo", about: ["nginx"], text: expect.stringContaining('"lissten"') },
+      {
+        name: "files-differ",
+        about: ["web"],
+        text: expect.stringContaining(`${NGINX_CONF} (differs between alpha and bravo)`),
+      },
+      {
+        name: "files-differ",
+        text: expect.stringContaining("/var/www/only-here (on bravo, but not on alpha)"),
+      },
+    ])
+      expect(found).toContainEqual(expect.objectContaining(finding));
     lab.node("bravo").write([{ path: NGINX_CONF, text: nginxConf() }]);
-    expect(await said("alpha", "doctor")).not.toMatch(/nginx|ahead of/);
+    expect(JSON.stringify(await findingsOf(lab.node("alpha")))).not.toMatch(/nginx|clocks-differ/);
   });
 
   it("writes a report of all nodes without secrets", async () => {
-    expect(await said("charlie", "report", "/var/log/all.tar.gz", "--mask", "customer-\\d+")).toContain(
-      "the report of charlie, alpha, bravo",
-    );
+    expect(await on("charlie", "report", "/var/log/all.tar.gz", "--mask", "customer-\\d+")).toMatchObject({
+      code: 0,
+      nodes: ["charlie", "alpha", "bravo"],
+      unanswered: [],
+    });
     expect(statSync(lab.node("charlie").outside("/var/log/all.tar.gz")).mode & 0o777).toBe(0o600);
-    expect(lab.node("alpha").read("/var/log/systole.log")).toContain(SHARED_KEY);
-    expect(tar("all", "-xzOf").match(new RegExp(`${SHARED_KEY}|customer-42`))?.[0]).toBeUndefined();
+    expect(lab.node("alpha").read("/var/log/systole.log")).toContain(PASSWORD);
+    expect(tar("all", "-xzOf").match(new RegExp(`${PASSWORD}|customer-42`))?.[0]).toBeUndefined();
     expect(tar("all", "-xzOf", "nodes/alpha/logs/logfile.log")).toContain(
       "the licence of *** has expired, ***",
     );
@@ -209,12 +244,15 @@ describeInLab("the whole cluster from any node", () => {
 
   it("names a node that is frozen, and then dead", async () => {
     lab.node("bravo").freeze();
-    expect(await said("charlie", "status", "--json")).toMatch(/"unanswered": \[[^\]]*"node": "bravo"/);
+    expect(await on("charlie", "status")).toMatchObject({ unanswered: [{ node: "bravo" }] });
     await lab.inject({ kind: "power-off", node: "bravo" });
     await expect
-      .poll(() => said("charlie", "explain", "web"), PATIENCE)
-      .toContain("no answer from bravo: the node is dead");
-    expect(await said("charlie", "cleanup")).toContain("except bravo (not heard)");
+      .poll(() => explained(lab, "charlie", "web"), PATIENCE)
+      .toMatchObject({ unanswered: [{ node: "bravo", code: "dead" }] });
+    expect(await on("charlie", "cleanup")).toMatchObject({
+      code: 0,
+      reason: expect.stringContaining("except bravo (not heard)"),
+    });
   });
 
   it("finds a clock that is wrong", async () => {
@@ -223,12 +261,22 @@ describeInLab("the whole cluster from any node", () => {
     node.setClock(90_000);
     await lab.inject({ kind: "start", node: "bravo" });
     await lab.settled("web alpha", THREE);
-    expect(await said("alpha", "doctor")).toMatch(/the clock of bravo is (89|90|91) s ahead/);
+    expect(await findingsOf(lab.node("alpha"))).toContainEqual(
+      expect.objectContaining({
+        name: "clocks-differ",
+        about: ["bravo", expect.any(String)],
+        text: expect.stringMatching(/ (89|90|91) s /),
+      }),
+    );
   });
 
   it("reports on this machine while its daemon is stopped", async () => {
     await lab.node("charlie").stop();
-    expect(await said("charlie", "report", "/var/log/down.tar.gz")).toContain("no answer from alpha, bravo");
+    expect(await on("charlie", "report", "/var/log/down.tar.gz")).toMatchObject({
+      code: 0,
+      nodes: ["charlie"],
+      unanswered: [{ node: "alpha" }, { node: "bravo" }],
+    });
     expect(tar("down", "-xzOf", "events.txt")).toContain("charlie was stopped");
   });
 });
@@ -237,7 +285,6 @@ describeInLab("with membership swim", () => {
   it("a long journal arrives whole", async () => {
     const lab = await openLab("membership: swim\nplugins: [{ use: membership-swim }]\n");
     try {
-      await start(lab);
       expect(await oldEntriesSeenBy(lab, "charlie")).toBe(OLD_ENTRIES);
     } finally {
       await lab.close();
