@@ -120,6 +120,8 @@ export class Prober {
 
   private startProbes(nowMs: number, isJoining: boolean): void {
     const { members, outbox, random, sum } = this.parts;
+    // The probes are also the pulse that keeps this node's addresses, so the only node of a cluster sends one to itself.
+    if (members.peers.length === 0) return outbox.send(members.own.name, { kind: "ping" });
     const count = isJoining || this.failuresAreLikely() ? Math.min(EXTRA_PROBES, members.peers.length) : 1;
     for (let sent = 0; sent < count; sent += 1) {
       const target = this.nextTarget(isJoining);

@@ -1,5 +1,5 @@
 // The contract of membership protocols: nodes find each other, detect failed nodes and links, and deliver messages.
-import type { Membership } from "@systole/core/ports";
+import { type Membership, textField } from "@systole/core/ports";
 import type { ContractCase } from "./contract.js";
 import { expectEqual, expectThat } from "./expectations.js";
 import { MembershipCluster, note, SETTLE_MS, TIMINGS } from "./membership-cluster.js";
@@ -69,6 +69,26 @@ export const membershipContract: readonly ContractCase<MembershipSubject>[] = [
       cluster.run(60_000);
       for (const kind of ["node.changed", "link.changed"] as const)
         expectEqual(cluster.outputs("master", kind, sinceMs).length, 0, `${kind} within a quiet minute`);
+    },
+  },
+  {
+    id: "keeps-the-pulse",
+    name: "sends a message of type status in each keepalive, also without a living peer, because addresses and the watchdog depend on it",
+    async run({ membership }) {
+      for (const peers of [[], ["cluster1"], ["cluster1", "cluster2"]]) {
+        const cluster = startCluster(membership, ["master", ...peers]);
+        const sinceMs = cluster.nowMs;
+        for (const peer of peers) cluster.kill(peer);
+        cluster.run(SETTLE_MS);
+        const times = cluster
+          .outputs("master", "message.send", sinceMs)
+          .flatMap(({ atMs, output }) => (textField(output.message, "t") === "status" ? [atMs] : []));
+        const pauses = [...times, cluster.nowMs].map((atMs, index) => atMs - (times[index - 1] ?? sinceMs));
+        expectThat(
+          Math.max(...pauses) <= TIMINGS.keepaliveMs,
+          `with ${peers.length} peers, no status message was sent for ${Math.max(...pauses)} ms`,
+        );
+      }
     },
   },
   {

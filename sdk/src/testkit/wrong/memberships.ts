@@ -101,6 +101,11 @@ const CHANGES: readonly (readonly [string, Change, ...string[]])[] = [
     },
     "rests",
   ],
+  [
+    "sends too few status messages",
+    { init: (init) => ({ ...init, timings: { ...init.timings, keepaliveMs: 2 * TIMINGS.keepaliveMs } }) },
+    "keeps-the-pulse",
+  ],
   ["reports a dead node too late", { init: timedBy(3) }, "notices-death"],
   ["reports a dead node too early", { init: timedBy(0.4) }, "notices-death"],
   ["does not report dead links", { output: without("link.changed") }, "notices-dead-link"],
