@@ -295,6 +295,8 @@ function decodeGroup(entry: unknown): readonly [string, GroupReport] | undefined
   if (typeof key !== "string" || !isCount(epoch) || typeof owner !== "string") return undefined;
   const known = STATES.find((candidate) => candidate === state);
   if (known === undefined || !isCount(flags)) return undefined;
+  // Version 1.0 and earlier do not mask the output of agents.
+  const [whyText = "", reasonText] = [why, reason].map((text) => (isText(text) ? withoutSecrets(text) : ""));
   return [
     key,
     {
@@ -305,9 +307,8 @@ function decodeGroup(entry: unknown): readonly [string, GroupReport] | undefined
       down: (flags & FLAGS.down) !== 0,
       fence: (flags & FLAGS.fence) !== 0,
       failures: Array.isArray(failures) ? failures.filter(isCount) : [],
-      // Version 1.0 and earlier do not mask the output of agents.
-      why: typeof why === "string" && why !== "" ? reasonIn(withoutSecrets(why), cause) : undefined,
-      ...(typeof reason === "string" && reason !== "" ? { reason: withoutSecrets(reason) } : {}),
+      why: whyText === "" ? undefined : reasonIn(whyText, cause),
+      ...(reasonText !== "" && { reason: reasonText }),
       ...((flags & FLAGS.obstacle) !== 0 && {
         obstacle: isText(obstacle) ? withoutSecrets(obstacle) : UNTOLD_OBSTACLE,
       }),
