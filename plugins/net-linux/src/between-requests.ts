@@ -13,8 +13,6 @@ import { Rtnetlink } from "./rtnetlink.js";
 const IDLE_MS = 1000;
 /** A busy connection is ended this soon after a response, when its next request is furthest away. */
 const AFTER_RESPONSE_MS = 6;
-/** After this share of the time, any moment between two requests will do. */
-const CHOOSY_SHARE = 2 / 3;
 /** A client delays the acknowledgement of at most this many segments, and sends it with its next request. */
 const DELAYED_SEGMENTS = 2;
 /** The most connections that are ended without a pause for other work. */
@@ -55,16 +53,19 @@ export function observe(before: History | undefined, now: SocketActivity, nowMs:
   return { last: now, lookedMs: nowMs, activeAfterMs: before.lookedMs, exchange };
 }
 
-/** `isChoosy`: there is time to wait for the best moment. */
+/**
+ * `share`: how much of the time is used up, from 0 to 1. A busy machine misses the first milliseconds after each response, so the time in which a
+ * connection may be ended grows with it, slowly at first. The connection then ends as early in its pause as this machine can manage.
+ */
 export function isBetweenRequests(
   { last, lookedMs, activeAfterMs, exchange }: History,
-  isChoosy: boolean,
+  share: number,
 ): boolean {
   if (last.waitingBytes > 0 || last.isRetransmitting || exchange === "requested") return false;
   if (last.sentAgoMs > last.receivedAgoMs) return false;
   if (last.sentAgoMs >= IDLE_MS) return last.unacknowledgedSegments === 0;
   if (exchange !== "answered" || last.unacknowledgedSegments > DELAYED_SEGMENTS) return false;
-  return !isChoosy || lookedMs - activeAfterMs <= AFTER_RESPONSE_MS;
+  return lookedMs - activeAfterMs <= AFTER_RESPONSE_MS * (IDLE_MS / AFTER_RESPONSE_MS) ** share;
 }
 
 /** A call of `end`. */
@@ -145,10 +146,9 @@ export class BetweenRequests {
         const history = observe(earlier, socket, nowMs);
         known.set(socket.cookie, history);
         // Unchanged since the last look, because a response may be written in parts.
-        const isDue =
-          earlier && isUnchanged(earlier.last, socket) && isBetweenRequests(history, share < CHOOSY_SHARE);
+        const isDue = earlier && isUnchanged(earlier.last, socket) && isBetweenRequests(history, share);
         if (isDue !== true || (tries += 1) > MAX_ENDED_AT_ONCE) continue;
-        const result = resetIfUnchanged(netlink, socket);
+        const result = resetIfStillDue(netlink, socket, history, share);
         if (result === "ended") wait.ended += 1;
         isOver ||= result === "unsupported";
       }
@@ -195,12 +195,18 @@ function establishedSockets(netlink: Rtnetlink, ips: readonly IpAddress[]): read
   });
 }
 
-/** Looks at this socket once more, because a request may have come while others were ended. */
-function resetIfUnchanged(netlink: Rtnetlink, socket: DiagSocket): "ended" | "left" | "unsupported" {
+/** Looks at this socket once more, because its moment may have passed while others were ended, or while this process waited for a processor. */
+function resetIfStillDue(
+  netlink: Rtnetlink,
+  socket: DiagSocket,
+  history: History,
+  share: number,
+): "ended" | "left" | "unsupported" {
   const request = encodeRequest(socket.family, socket.id);
   const answer = netlink.get(SOCK_DIAG_BY_FAMILY, request);
   const [now] = answer.ok ? answer.messages.map(decodeSocket) : [];
-  if (now === undefined || !isUnchanged(socket, now) || now.waitingBytes > 0) return "left";
+  if (now === undefined || !isUnchanged(socket, now)) return "left";
+  if (!isBetweenRequests(observe(history, now, performance.now()), share)) return "left";
   const reset = netlink.change(SOCK_DESTROY, 0, request);
   if (reset.ok) return "ended";
   return reset.errno === Errno.EOPNOTSUPP || reset.errno === Errno.EPERM ? "unsupported" : "left";
