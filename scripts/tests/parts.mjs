@@ -46,7 +46,13 @@ export const PARTS = [
   { name: "hosts", needs: PROGRAMS, files: /^test\/src\/hosts\//, workers: 2 },
   { name: "released", needs: PROGRAMS, files: /^test\/src\/released\//, workers: 2 },
   { name: "interop", needs: PROGRAMS, files: /^test\/src\/(interop|placement)\//, workers: 3 },
-  { name: "busy", needs: PROGRAMS, files: /^test\/src\/lab\/safety\/busy\./, workers: 1 },
+  // Each of these keeps all cores busy by itself.
+  {
+    name: "busy",
+    needs: PROGRAMS,
+    files: /^test\/src\/lab\/(safety\/busy|many-(addresses|groups))\./,
+    workers: 1,
+  },
   { name: "safety", needs: PROGRAMS, files: /^test\/src\/lab\/safety\//, workers: 5 },
   { name: "databases", needs: `${BUILD} --databases`, files: /^test\/src\/databases\//, workers: 1 },
   {

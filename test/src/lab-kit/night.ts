@@ -9,7 +9,7 @@ const each = (line: (name: string, index: number) => string): string => NAMES.ma
 
 const TIMINGS = "{ keepalive: 500ms, warntime: 2s, deadtime: 8s }";
 const GROUPS = `groups:
-  web: { resources: [10.10.180.20/24/eth0, nginx], prefer: [alpha, charlie, bravo] }
+  web: { resources: [10.10.180.20/24, nginx], prefer: [alpha, charlie, bravo] }
   db: { resources: [10.10.180.30/24/eth0, store], prefer: [bravo, alpha, charlie] }
 ${each((name, index) => `  ${name}: { resources: [${name}-service], prefer: [${THREE[index % 3]}] }`)}
 resources:

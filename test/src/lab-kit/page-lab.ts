@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { chromium, type Page } from "playwright-core";
 import { startWeb } from "./lab-web.js";
 import { Lab } from "./lab.js";
-import { resourceScript } from "./machine-files.js";
+import { resourceScript, WEB } from "./machine-files.js";
 import { LabError } from "./wait.js";
 
 /** Only root can become another user. Every Debian has the two groups. */
@@ -78,6 +78,7 @@ export interface PageLab extends OpenPage {
 export async function openPageLab(groups = SHOP, timings = TIMINGS): Promise<PageLab> {
   const cluster = await Lab.open({
     files: [resourceScript("service", SERVICE)],
+    init: ["--address", WEB, "--service", "nginx"],
     settings: `${CLUSTER}timings: ${timings}`,
     apply: groups,
   });

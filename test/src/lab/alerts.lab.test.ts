@@ -67,11 +67,11 @@ describeInLab("alerts", () => {
     expect(lines("alpha").filter((line) => line.includes("bravo"))).toEqual([]);
   });
 
-  it("a changed list holds after a reload, for what happens from then on", async () => {
+  it("a changed list holds after an apply, for what happens from then on", async () => {
     const alpha = lab.node("alpha");
     const other = `  - { program: ${AGENT}, recipients: [${OTHER_FILE}], on: [group.claimed] }\n`;
     editConfiguration(alpha, SETTINGS + other);
-    expect(await lab.systole("alpha", "reload")).toContain("alerts changed");
+    expect(await lab.systole("alpha", "apply")).toContain("alerts changed");
     expect(alpha.read(OTHER_FILE)).toBe("");
     await lab.systole("alpha", "standby");
     await lab.settled("web bravo", TWO);

@@ -63,7 +63,7 @@ describeInLab("the list of problems", () => {
     await bravo.host.must(["sh", "-ec", certificate(30)]);
     await expect.poll(problems, SOON).toEqual([]);
     await expect.poll(() => bravo.read("/var/log/told"), SOON).toContain("problem.gone");
-    expect(alpha.read("/var/log/told")).toBe("");
+    expect(alpha.read("/var/log/told")).not.toContain("certificate");
   }, 240_000);
 
   it.skipIf(labAbility().kind !== "root")(

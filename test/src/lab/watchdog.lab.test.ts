@@ -120,10 +120,7 @@ describeInLab("fencing by watchdog", () => {
       },
     ]);
     expect((await lab.run("charlie", "fence", "test", "alpha")).code).toBe(1);
-    expect(await resultOf(lab.node("charlie"), ["fence", "bravo", "--yes"])).toMatchObject({
-      code: 0,
-      ok: true,
-    });
+    await lab.systole("charlie", "fence", "bravo", "--yes");
     await expect.poll(writers, SOON).toBe("bravo charlie");
     expect(resets()).toBe("bravo asked");
   }, 300_000);

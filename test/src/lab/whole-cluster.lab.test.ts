@@ -11,7 +11,7 @@ import { describeInLab } from "../lab-kit/in-lab.js";
 import { formCluster } from "../lab-kit/init-and-join.js";
 import { giveClock } from "../lab-kit/lab-node.js";
 import { Lab } from "../lab-kit/lab.js";
-import { THREE, WEB, resourceScript } from "../lab-kit/machine-files.js";
+import { memberLines, THREE, WEB, resourceScript, YAML_FILE, yamlFiles } from "../lab-kit/machine-files.js";
 import { LAUNCHER } from "../lab-kit/programs.js";
 
 const NGINX_CONF = "/etc/nginx/nginx.conf";
@@ -38,9 +38,10 @@ case "$2" in
 esac
 `;
 
-/** bravo has a long journal. */
-async function openLab(settings = ""): Promise<Lab> {
-  const lab = await Lab.withFiles({ files: [resourceScript("shop", SHOP)] });
+/** bravo has a long journal. Without `byHand`, a whole systole.yaml, `init` and `join` make the cluster. */
+async function openLab(byHand?: string): Promise<Lab> {
+  const files = [resourceScript("shop", SHOP), ...(byHand === undefined ? [] : yamlFiles(byHand))];
+  const lab = await Lab.withFiles({ files });
   const lines = Array.from({ length: OLD_ENTRIES }, (_, at) => {
     const time = new Date(Date.now() - 86_400_000 + at * 1000).toISOString();
     const fields = { reason: crypto.randomUUID() };
@@ -54,7 +55,7 @@ async function openLab(settings = ""): Promise<Lab> {
       },
     ]);
   return lab.prepare(async () => {
-    await formCluster(lab, { settings: SETTINGS + settings, apply: GROUPS });
+    await (byHand === undefined ? formCluster(lab, { settings: SETTINGS, apply: GROUPS }) : lab.start());
     await lab.settled("web alpha", THREE);
   });
 }
@@ -207,7 +208,8 @@ describeInLab("the whole cluster from any node", () => {
       unanswered: [],
     });
     expect(statSync(lab.node("charlie").outside("/var/log/all.tar.gz")).mode & 0o777).toBe(0o600);
-    expect(lab.node("alpha").read("/var/log/systole.log")).toContain(PASSWORD);
+    expect(lab.node("alpha").read(YAML_FILE)).toContain(PASSWORD);
+    expect(lab.node("alpha").read("/var/log/systole.log")).toContain("customer-42");
     expect(tar("all", "-xzOf").match(new RegExp(`${PASSWORD}|customer-42`))?.[0]).toBeUndefined();
     expect(tar("all", "-xzOf", "nodes/alpha/logs/logfile.log")).toContain(
       "the licence of *** has expired, ***",
@@ -283,7 +285,9 @@ describeInLab("the whole cluster from any node", () => {
 
 describeInLab("with membership swim", () => {
   it("a long journal arrives whole", async () => {
-    const lab = await openLab("membership: swim\nplugins: [{ use: membership-swim }]\n");
+    // With swim, nodes cannot join a running cluster.
+    const swim = "preset: vm\nmembership: swim\nplugins: [{ use: membership-swim }]";
+    const lab = await openLab([swim, memberLines(THREE), GROUPS].join("\n"));
     try {
       expect(await oldEntriesSeenBy(lab, "charlie")).toBe(OLD_ENTRIES);
     } finally {
