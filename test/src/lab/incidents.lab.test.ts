@@ -12,9 +12,8 @@ import {
   toldIn,
 } from "../lab-kit/incidents.js";
 import type { Lab } from "../lab-kit/lab.js";
-import { TWO, THREE, WEB } from "../lab-kit/machine-files.js";
+import { TWO, THREE } from "../lab-kit/machine-files.js";
 import { powerFiles } from "../lab-kit/power.js";
-import { pause } from "../lab-kit/wait.js";
 
 vi.setConfig({ testTimeout: 400_000, maxConcurrency: 3 });
 
@@ -77,9 +76,6 @@ describeInLab("incidents", () => {
     await lab.systole("bravo", "update", "--nodes", "alpha", "--ignore", "runs-twice", "--", "true");
     await lab.systole("alpha", "move", "web", "charlie");
     await lab.servedBy("charlie");
-    await lab.until("alpha to stop the group", () => lab.holdersOf(WEB).join() === "charlie");
-    // A crash right after a move is told as a part of it.
-    await pause(3000);
     lab.node("charlie").remove(RUNNING);
     await untilTold(lab, /store has failed/);
     await lab.systole("alpha", "restart-daemon");

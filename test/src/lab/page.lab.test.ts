@@ -234,7 +234,7 @@ describeInLab("the page with 250 groups", () => {
     (index) =>
       `r${index}: { agent: "heartbeat:service", arguments: [r${index}], monitor: { every: ${index === 200 ? 1 : 600}s } }`,
   );
-  withCluster(`groups:\n${groups}resources:\n${resources}`, "{ keepalive: 2s, deadtime: 30s }");
+  withCluster(`sync: {}\ngroups:\n${groups}resources:\n${resources}`, "{ keepalive: 2s, deadtime: 30s }");
 
   it("shows the first ones, and finds the others", async () => {
     const names = page.locator(".heading a");

@@ -64,3 +64,21 @@ it("a group that starts twice on its new node has still moved", () => {
   }
   expect(changes.all(statusDocument(sampleStatus()), 0)).toMatchObject([{ from: "master", to: "cluster1" }]);
 });
+
+it.each([
+  ["is no change that a fault could claim", [], []],
+  ["is one if the group was not served", [["master", "stopped", "failed"]], [{ to: "cluster1" }]],
+])("a move by an operator %s", (_, before, expected) => {
+  const changes = new GroupChanges();
+  const states = [
+    ["master", "started", "placement"],
+    ...before,
+    ["cluster1", "starting", "operator"],
+    ["cluster1", "started", "operator"],
+  ];
+  for (const [index, [owner, state, cause]] of states.entries()) {
+    const [time, fields] = [new Date(index * 100).toISOString(), { group: "web", owner, state, cause }];
+    changes.take({ seq: 1, time, node: "x", level: "info", name: "group.seen", fields }, 0);
+  }
+  expect(changes.all(statusDocument(sampleStatus()), 0)).toMatchObject(expected);
+});

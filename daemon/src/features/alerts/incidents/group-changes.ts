@@ -33,6 +33,8 @@ export class GroupChanges {
   /** By group: the node that serves it, or has served it last. */
   private readonly servers = new Map<string, string>();
   private readonly failedHere = new Set<string>();
+  /** The groups that are served, or were until an operator moved them. Such a move is not the effect of a fault. */
+  private readonly undisturbed = new Set<string>();
   private readonly recent = new Map<string, Recent>();
   private groups = new Map<string, StatusDocument["groups"][number]>();
   /** By group or copy: what its last `group.seen` has said. */
@@ -46,8 +48,8 @@ export class GroupChanges {
   /** Makes up for the entries that the journal leaves out when many groups move at once. Their times are those of this call. */
   catchUp(status: StatusDocument, nowMs: number, wallMs: number): void {
     this.use(status);
-    for (const { key: group, owner, state, role, disabledBy, unservedMs = 0 } of status.groups) {
-      const fields = { group, owner, state, role, disabledBy };
+    for (const { key: group, owner, state, role, cause, disabledBy, unservedMs = 0 } of status.groups) {
+      const fields = { group, owner, state, role, cause, disabledBy };
       if (this.seen.get(group) === standingIn(fields)) continue;
       const time = new Date(wallMs - unservedMs).toISOString();
       this.take({ seq: 0, time, node: status.node, level: "info", name: "group.seen", fields }, nowMs);
@@ -63,16 +65,20 @@ export class GroupChanges {
     const entry = this.withoutCopies(original);
     if (entry === undefined) return;
     const [span] = this.spans.endedBy(entry);
-    const { group, owner: to, state } = entry.fields;
+    const { group, owner: to, state, cause } = entry.fields;
     if (typeof group !== "string") return;
     if (RESOURCE_FAILURE.test(entry.name)) this.failedHere.add(group);
-    if (entry.name !== "group.seen" || state !== "started" || typeof to !== "string") return;
+    if (entry.name !== "group.seen") return;
     const isSameNode = (this.servers.get(group) ?? to) === to;
+    const isPlanned = cause === "operator" && !isSameNode && this.undisturbed.has(group);
+    if (state === "started" || isPlanned) this.undisturbed.add(group);
+    else this.undisturbed.delete(group);
+    if (state !== "started" || typeof to !== "string") return;
     const { change: earlier, hasFailedHere: hadFailedHere = false } = this.justBefore(group, nowMs) ?? {};
     const from = earlier?.from ?? this.servers.get(group) ?? to;
     this.servers.set(group, to);
     const hasFailedHere = this.failedHere.delete(group) || hadFailedHere;
-    if (isSameNode && span === undefined) return;
+    if ((isSameNode && span === undefined) || (isPlanned && !hasFailedHere)) return;
     this.recent.set(group, {
       change: { group, from, to, waitedMs: Math.max(earlier?.waitedMs ?? 0, span?.ms ?? 0) },
       atMs: nowMs,
