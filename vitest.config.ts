@@ -8,7 +8,9 @@ const FROM_SOURCE = ["@systole/source", "node"];
 /** Almost everything that an engine allocates is garbage a moment later, and the other cores are busy. */
 const COMPUTING = ["--max-semi-space-size=64", "--single-threaded-gc"];
 /** Optimizing the code of a short test takes longer than running it. */
-const SHORT = [...COMPUTING, "--max-optimized-bytecode-size=300", "--no-turbo-inlining"];
+const SHORT = ["--max-optimized-bytecode-size=300", "--no-turbo-inlining"];
+/** The time to start a program grows with the memory of the process that starts it. */
+const SPAWNING = ["--max-semi-space-size=8", "--single-threaded-gc"];
 
 const setupFiles = ["test/src/end-with-runner.ts"];
 
@@ -42,7 +44,7 @@ export default defineConfig({
       kind(".test.ts", {
         name: "unit",
         exclude: ["**/*.{sim,lab,machine}.test.ts"],
-        execArgv: SHORT,
+        execArgv: [...COMPUTING, ...SHORT],
         maxConcurrency: 40,
       }),
       // Node.js loads the built packages itself, because vitest's loader slows down each call from one module to another.
@@ -54,7 +56,7 @@ export default defineConfig({
       kind(".lab.test.ts", {
         name: "lab",
         setupFiles,
-        execArgv: SHORT,
+        execArgv: [...SPAWNING, ...SHORT],
         // The table of docs/safety.md keeps the machine busy for two minutes.
         env: { SAFETY_BUSY_SECONDS: process.env.SAFETY_BUSY_SECONDS ?? "10" },
         globalSetup: ["test/src/interop/act-records.ts"],

@@ -2,10 +2,9 @@
 // Usage: node scripts/api.mjs [--check]      --check: writes nothing, and fails if the file is out of date
 import { readFileSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
-import { fileURLToPath } from "node:url";
 import ts from "typescript";
+import { root } from "./package-tools.mjs";
 
-const root = fileURLToPath(new URL("..", import.meta.url));
 const page = `${root}sdk/api.md`;
 const COMMAND = "npm run api";
 const entries = [

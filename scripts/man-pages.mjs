@@ -1,11 +1,10 @@
 // The man pages: commands from their declarations, keys from the schema, everything else from docs/. Needs a build.
 import { readFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
 import { makeProgram } from "../daemon/dist/cli.js";
 import { everyKey, findKey } from "../daemon/dist/features/config/explain-key.js";
 import { escaped, inline, sections, term, verbatim } from "./markdown-to-man.mjs";
+import { root } from "./package-tools.mjs";
 
-const root = fileURLToPath(new URL("..", import.meta.url));
 const page = (name) => readFileSync(`${root}docs/${name}.md`, "utf8");
 const code = (text) => `\\fB${escaped(text, true)}\\fR`;
 
