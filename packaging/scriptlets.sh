@@ -1,5 +1,6 @@
 # What the Debian package and the RPM do when they are installed and removed. scripts/package-linux.mjs puts this in place of #SCRIPTLETS#.
 program=/usr/lib/systole
+socket=/run/systole/control.sock
 # On Debian the administrator can forbid packages to start and stop services.
 control_units=$(command -v deb-systemd-invoke || echo systemctl)
 
@@ -8,26 +9,31 @@ has_systemd() { [ -d /run/systemd/system ]; }
 # The daemon continues to run during and after an upgrade, and loads parts of its program when it first needs them. They are set aside before the
 # files are replaced.
 save_modules() (
-	forget_modules
 	cd "$program"
+	rm -rf .former
 	mkdir .former
+	# A daemon that is older than the last upgrade still needs the files that were kept for it then.
+	if [ -S $socket ] && [ $socket -ot former-files ]; then
+		xargs -d '\n' cp --link --parents -t .former <former-files || true
+	fi
+	remove_former_files
 	find node_modules/@systole -type f -path '*/dist/bundle/*js' -exec cp --link --parents -t .former {} +
 )
 
 # Adds what the former version had and this one lacks, and lists it in former-files.
 restore_modules() (
 	cd "$program/.former" 2>/dev/null || return 0
-	find . -type f -printf '%P\n' | while read -r file; do
+	find . -type f ! -name '*.dpkg-*' -printf '%P\n' | while read -r file; do
 		[ -e "../$file" ] || { cp --link --parents "$file" .. && echo "$file" >>../former-files; }
 	done
 	rm -rf "$program/.former"
 )
 
 # Plugins of the administrator stay.
-forget_modules() (
+remove_former_files() (
 	cd "$program" 2>/dev/null || return 0
 	[ ! -e former-files ] || xargs -d '\n' rm -f <former-files
-	rm -rf former-files .former
+	rm -f former-files
 	for directory in node_modules runtime; do
 		[ ! -d $directory ] || find $directory -depth -type d -empty -delete
 	done
@@ -41,7 +47,7 @@ after_installation() {
 	systemctl daemon-reload || true
 	if systemctl --quiet is-active systole-web.service; then $control_units try-restart systole-web.service || true; fi
 	if systemctl --quiet is-active systole.service; then
-		echo "systole: the daemon still runs the former version. Replace it, without moving its groups: systole restart-daemon"
+		echo "systole: the daemon still runs the former program. Replace it, without moving its groups: systole restart-daemon"
 	fi
 }
 
@@ -53,7 +59,8 @@ before_removal() {
 }
 
 after_removal() {
-	forget_modules
+	remove_former_files
+	rm -rf "$program/.former"
 	rmdir "$program" 2>/dev/null || true
 	rm -rf /var/cache/systole
 	if has_systemd; then systemctl daemon-reload || true; fi

@@ -4,10 +4,12 @@ import { makePackage } from "../lab/linux-package.js";
 import { Site } from "./site.js";
 import { healthy, RUNTIME, runtimesOf, startWebCluster, type WebCluster } from "./web-cluster.js";
 
-/** Makes /root/VERSION.deb of the package in /root. */
+/** Makes /root/VERSION.deb of the package in /root. As in any new build, a module that the daemon loads late has another name. */
 const repack = (version: string): string => `dpkg-deb --raw-extract systole_*.deb tree
 sed -i 's/^Version: .*/Version: ${version}/' tree/DEBIAN/control
 sed -i 's/"version": ".*"/"version": "${version}"/' tree/usr/lib/systole/node_modules/@systole/daemon/package.json
+grep -rlE 'calls-[^"/]+\\.cjs' tree/usr/lib/systole/node_modules/@systole | xargs sed -i -E 's,calls-[^"/]+\\.cjs,calls-${version}.cjs,g'
+(cd tree/usr/lib/systole/node_modules/@systole/daemon/dist/bundle && mv calls-*.cjs calls-${version}.cjs)
 dpkg-deb -Znone --build tree ${version}.deb && rm -r tree`;
 
 let site: Site;
@@ -33,11 +35,14 @@ it("loses nothing when nginx is upgraded", async () => {
   expect(visit).toEqual({ lost: [], servers: ["alpha"] });
 });
 
-it("loses nothing when the runtime is replaced under the daemon, and then the daemon", async () => {
+it("loses nothing when program and runtime are replaced twice under the daemon, and then the daemon", async () => {
   const { alpha, visitors } = cluster;
   await alpha.must(repack("99.0.0"));
   const visit = await visitors.during(async () => {
     expect(await alpha.must("apt-get -y install ./99.0.0.deb 2>&1")).toContain("systole restart-daemon");
+    await alpha.must("apt-get -y --reinstall install ./99.0.0.deb");
+    const left = await alpha.must("find /usr/lib/systole -name 'calls-*.cjs' -o -name '*.dpkg-*'");
+    expect(left.trim().split("\n")).toHaveLength(2);
     await alpha.must("pkill -KILL -x systole-guard && systole reload");
     await expect.poll(() => runtimesOf(alpha)).toEqual([`${RUNTIME} (deleted)`, RUNTIME, RUNTIME]);
     await alpha.must("systole restart-daemon");
