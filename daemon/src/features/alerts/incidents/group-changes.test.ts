@@ -73,6 +73,7 @@ it.each([
   const states = [
     ["master", "started", "placement"],
     ...before,
+    ["master", "stopping", "operator"],
     ["cluster1", "starting", "operator"],
     ["cluster1", "started", "operator"],
   ];

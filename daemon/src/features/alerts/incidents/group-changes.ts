@@ -70,7 +70,7 @@ export class GroupChanges {
     if (RESOURCE_FAILURE.test(entry.name)) this.failedHere.add(group);
     if (entry.name !== "group.seen") return;
     const isSameNode = (this.servers.get(group) ?? to) === to;
-    const isPlanned = cause === "operator" && !isSameNode && this.undisturbed.has(group);
+    const isPlanned = cause === "operator" && this.undisturbed.has(group);
     if (state === "started" || isPlanned) this.undisturbed.add(group);
     else this.undisturbed.delete(group);
     if (state !== "started" || typeof to !== "string") return;
