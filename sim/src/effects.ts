@@ -55,6 +55,8 @@ export function performEffect(cluster: SimulatedCluster, node: SimNode, effect: 
     case "quorum.ask":
       return askQuorum(cluster, node, effect.id, effect.question);
     case "fence.request":
+      if (effect.onlyIfOff === true && !isSeenOff(cluster, effect.node))
+        return refuseFence(cluster, node, effect.id);
       if (cluster.plan.watchdog?.byMailbox === true)
         return cluster.disk.fence(node, effect.id, effect.node, effect.waitMs ?? 0);
       return fence(cluster, node, effect.id, effect.node);
@@ -260,6 +262,17 @@ function askQuorum(cluster: SimulatedCluster, node: SimNode, id: number, questio
         cluster.offer(node, { kind: "quorum.reported", id, answers });
     });
   }
+}
+
+function isSeenOff(cluster: SimulatedCluster, victim: string): boolean {
+  return cluster.nodes.get(victim)?.powered !== true && (cluster.switches.get(victim) ?? "works") === "works";
+}
+
+function refuseFence(cluster: SimulatedCluster, by: SimNode, id: number): void {
+  const [{ daemons }, result] = [by, { ok: false, kind: "error", reason: "it is not off" } as const];
+  cluster.later(SWITCH_MS, () => {
+    if (by.daemons === daemons) cluster.offer(by, { kind: "fence.reported", id, result });
+  });
 }
 
 function fence(cluster: SimulatedCluster, by: SimNode, id: number, victim: string): void {

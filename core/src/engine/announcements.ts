@@ -13,10 +13,10 @@ export class Announcements {
   inOrder(
     outputs: readonly PolicyOutput[],
     placement: Pick<PlacementStrategy, "published" | "persisted" | "receipt">,
-    ofWatchdog: object | undefined,
+    ofFencing: object,
   ): readonly PolicyOutput[] {
     const [published, receipt] = [placement.published(), placement.receipt()];
-    const persisted = { ...ofWatchdog, ...placement.persisted() };
+    const persisted = { ...ofFencing, ...placement.persisted() };
     const text = JSON.stringify(published);
     const parts = Object.values(persisted);
     let publishes = text !== this.published;

@@ -39,9 +39,21 @@ export const LIMITS = {
   surveyMs: 60_000,
   /** Pause before a failed start is tried again on this node when no other node can run the group. */
   startRetryMs: 30_000,
+  /** How long checks may time out or be impossible before the resource has failed, unless its rules say otherwise. */
+  graceMs: 30_000,
+  /** Pause before a resource in doubt is checked again. */
+  checkAgainMs: { least: 500, most: 10_000 },
+  /** A resource that was stopped on purpose is left alone for this long. */
+  longestPauseMs: 600_000,
   /** Pause before the second restart of a failing resource. It doubles with each further failure, up to `longestHoldDownMs`. */
   holdDownMs: 1000,
   longestHoldDownMs: 60_000,
+  /** How long after a cut the other side may still win the race to fence. */
+  fenceRaceMs: 120_000,
+  /** How long a fenced machine may need to boot, and to fence in turn. */
+  fenceRevengeMs: 600_000,
+  /** Pause before the devices are asked again whether a peer is off. */
+  powerAgainMs: 10_000,
   /** Pause after the first failed attempt to fence a node. It doubles with each further failure, up to `longestFenceRetryMs`. */
   fenceRetryMs: 5000,
   longestFenceRetryMs: 60_000,

@@ -22,6 +22,7 @@ import type {
 } from "../ports/index.js";
 import { Announcements } from "./announcements.js";
 import { fenceMessage, readFenceMessage } from "./fencing/fence-message.js";
+import { BlindFences } from "./fencing/blind-fences.js";
 import { FencingCases } from "./fencing/fencing.js";
 import { livingOf } from "./fencing/race.js";
 import { isolationOf, type IsolationWatch, UNWATCHED } from "./isolation/isolation.js";
@@ -95,7 +96,8 @@ class Policy implements PolicyMachine {
     const { self, fencing: configured, fencingRules: rules, requestTimeoutMs: timeoutMs } = init;
     this.watchdog = WatchdogFencing.of(init, () => this.fencing);
     const watchdog = this.watchdog && { verdicts: this.watchdog.verdicts, isOnlyWay: !given.fencing };
-    this.fencing = new FencingCases({ self, configured, watchdog, rules, nextId, emit });
+    const blind = given.fencing ? new BlindFences({ policy: this.init, groups: this.groups.all }) : undefined;
+    this.fencing = new FencingCases({ self, configured, watchdog, rules, blind, nextId, emit });
     this.isolation = isolationOf(configuration, this.placement, nextId, emit, this.watchdog?.lease);
     const { director } = this.placement;
     this.restarts = new Restarts({
@@ -146,11 +148,8 @@ class Policy implements PolicyMachine {
     if (this.stepAtRest(input, nodes)) return this.outputs.splice(0);
     this.#cached = {};
     this.decide(input, nodes, nowMs);
-    const outputs = this.announcements.inOrder(
-      this.outputs.splice(0),
-      this.placement,
-      this.watchdog?.persisted(),
-    );
+    const ofFencing = { ...this.fencing.persisted(), ...this.watchdog?.persisted() };
+    const outputs = this.announcements.inOrder(this.outputs.splice(0), this.placement, ofFencing);
     this.considerRest(input, nodes, outputs);
     return outputs;
   }
@@ -193,7 +192,7 @@ class Policy implements PolicyMachine {
     if (this.groups.forgetStopped(nowMs)) this.placement.follow(this.groups.all);
     // Operations that are due.
     if (left.kind === "process.ended")
-      for (const { runner } of this.groups.all) runner.recovery.suspect(left.resource);
+      for (const { runner } of this.groups.all) runner.suspect(left.resource);
     for (const { id, result } of this.placement.heldResults()) this.groups.report(id, result, nowMs);
     for (const { runner } of this.groups.all) runner.tick(nowMs);
     // Which node runs which group, by claims or by heartbeat's protocol.
@@ -212,7 +211,7 @@ class Policy implements PolicyMachine {
       }
       this.r1.step(left, nodes, nowMs);
     }
-    this.fencing.keepOnly(nodes);
+    this.fencing.watch(nodes, this.isolation.current().missing, nowMs);
     this.fencing.tick(livingOf(nodes, this.init.nodes, this.init.self), this.isolation.mayFence(), nowMs);
     this.restarts.advance(nowMs);
     const mayRunLater = nodes[0]?.state === "active" && !this.leaving;
@@ -234,7 +233,8 @@ class Policy implements PolicyMachine {
 
   private deadlineOfDecisions(): number {
     const protocolMs = this.r1?.deadline() ?? this.ownership.deadline(this.nowMs);
-    return Math.min(protocolMs, this.placement.deadline(), this.restarts.deadline());
+    const { fencing, placement, restarts } = this;
+    return Math.min(protocolMs, fencing.memoryDueMs(this.nowMs), placement.deadline(), restarts.deadline());
   }
 
   view(nodes: readonly NodeView[]): PolicyView {

@@ -249,6 +249,8 @@ export type PolicyOutput =
       readonly node: string;
       readonly why?: string;
       readonly waitMs?: number;
+      /** Fails without any effect unless a device says that the node is off already. */
+      readonly onlyIfOff?: boolean;
     }
   /** The first one opens the device. */
   | { readonly kind: "watchdog.feed" }
@@ -284,6 +286,8 @@ export interface ResourceView {
   /** The state on the owner, as that node reports it. */
   readonly state: RunState;
   readonly reason?: string;
+  /** Only on the owner: its checks do not say whether it works, and `reason` says why. It is left as it is. */
+  readonly inDoubt?: boolean;
   /** Number of failures on the owner. Absent: none. */
   readonly failures?: number;
 }

@@ -372,7 +372,7 @@ class RunningCluster implements Cluster {
       },
       runAgent: (id, order) => this.operations.run(id, order),
       cancelAgent: (id) => this.operations.cancel(id),
-      fence: (id, node, why, waitMs) => this.fencingOthers.request(id, node, why, waitMs),
+      fence: (id, node, why, terms) => this.fencingOthers.request(id, node, why, terms),
       watchdog: (effect) => this.watchdog?.perform(effect),
       askQuorum: (id, question) => this.quorums.ask(id, question),
       callWitness: (witness, call) => this.quorums.witnesses.call(witness, call),

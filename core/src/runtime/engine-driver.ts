@@ -10,6 +10,7 @@ import type {
   OperatorRequest,
   QuorumQuestion,
 } from "../ports/index.js";
+import type { FenceTerms } from "./fencing/fencing.js";
 
 export type WatchdogEffect = Extract<EngineEffect, { readonly kind: `watchdog.${string}` | "mailbox.clear" }>;
 
@@ -18,7 +19,7 @@ export interface EffectHandlers {
   send(frame: Extract<EngineEffect, { readonly kind: "frame.send" }>): void;
   runAgent(id: number, order: AgentOrder): void;
   cancelAgent(id: number): void;
-  fence(id: number, node: string, why: string, waitMs: number | undefined): void;
+  fence(id: number, node: string, why: string, terms: FenceTerms): void;
   /** Absent: no fence ends in the watchdog. */
   watchdog?(effect: WatchdogEffect): void;
   askQuorum(id: number, question: QuorumQuestion): void;
@@ -153,12 +154,7 @@ export class Driver {
       case "agent.cancel":
         return this.handlers.cancelAgent(effect.id);
       case "fence.request":
-        return this.handlers.fence(
-          effect.id,
-          effect.node,
-          effect.why ?? "the policy asked for it",
-          effect.waitMs,
-        );
+        return this.handlers.fence(effect.id, effect.node, effect.why ?? "the policy asked for it", effect);
       case "watchdog.feed":
       case "mailbox.clear":
         return this.handlers.watchdog?.(effect);

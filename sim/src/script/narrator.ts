@@ -46,7 +46,8 @@ export class Narrator implements Observer {
   stepped({ name }: SimNode, _input: EngineInput, effects: readonly EngineEffect[]): void {
     for (const effect of effects) {
       if (effect.kind === "event") this.addEvent(name, effect.event);
-      if (effect.kind === "fence.request") this.add(name, `orders ${effect.node} to be switched off`);
+      if (effect.kind === "fence.request" && effect.onlyIfOff !== true)
+        this.add(name, `orders ${effect.node} to be switched off`);
       if (effect.kind === "operator.answered")
         this.add(name, `answers the operator: ${effect.ok ? "" : "no, "}${effect.reason}`);
       if (effect.kind === "halt") this.add(name, `halts: ${effect.violations.join("; ")}`);

@@ -1,6 +1,7 @@
 // One node that must be fenced, from the moment when this is known until the fence is confirmed.
 import type { FenceCaseView, FencingRules } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
+import type { Restraint } from "./blind-fences.js";
 
 /**
  * `silent`: the node died without a goodbye, and may still run groups. `idle`: it died and ran none. `asked`: it asks to be fenced, because it has
@@ -26,6 +27,8 @@ export interface FenceCase {
   abandoned: boolean;
   /** It is another node's turn to fence. */
   elsewhere: boolean;
+  /** Why the last attempt that was due has not begun, or only on a condition. */
+  restraint: Restraint | undefined;
 }
 
 export function openCase(
@@ -46,6 +49,7 @@ export function openCase(
     waiting: [],
     abandoned: false,
     elsewhere: false,
+    restraint: undefined,
   };
 }
 
@@ -103,7 +107,7 @@ export function caseView(open: FenceCase, rules: FencingRules, nowMs: number): F
     node: open.node,
     why: open.why,
     phase,
-    waitsFor: waitsFor(open, phase, nextInMs ?? 0),
+    waitsFor: open.restraint?.waitsFor ?? waitsFor(open, phase, nextInMs ?? 0),
     failures: open.failures,
     ...(open.lastFailure !== undefined && { lastFailure: open.lastFailure }),
     ...(nextInMs !== undefined && { nextInMs }),
@@ -111,6 +115,7 @@ export function caseView(open: FenceCase, rules: FencingRules, nowMs: number): F
 }
 
 function phaseOf(open: FenceCase, rules: FencingRules): FenceCaseView["phase"] {
+  if (open.restraint !== undefined) return "delayed";
   if (open.requestId !== undefined) return "under-way";
   if (isGivenUp(open, rules)) return "given-up";
   if (open.elsewhere) return "elsewhere";

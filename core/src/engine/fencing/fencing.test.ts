@@ -264,9 +264,9 @@ it("a node that asked to be fenced is not fenced when it has recovered first; a 
 it("a node that an operator has deleted no longer blocks anything", () => {
   const one = new Coordinator();
   one.died();
-  one.cases.keepOnly(one.nodes);
+  one.cases.watch(one.nodes, [], 0);
   expect(one.unsettled).toEqual(["master"]);
-  one.cases.keepOnly([view("cluster1", "active", 1)]);
+  one.cases.watch([view("cluster1", "active", 1)], [], 0);
   expect(one.unsettled).toEqual([]);
 });
 

@@ -10,6 +10,7 @@ import {
 import { LIMITS } from "../limits.js";
 import { hasLeft, isLive } from "../ownership/world.js";
 import type { Verdicts } from "../watchdog/verdicts.js";
+import type { BlindFences } from "./blind-fences.js";
 import {
   caseView,
   DEFAULT_RULES,
@@ -176,12 +177,22 @@ export class FencingCases {
     return this.fenced.forgetAll(beforeMs);
   }
 
-  /** Drops the cases of nodes that an operator has deleted. */
-  keepOnly(nodes: readonly NodeView[]): void {
+  /** Called in each step. Drops the cases of nodes that an operator has deleted. `missing`: see `BlindFences.watch`. */
+  watch(nodes: readonly NodeView[], missing: readonly string[], nowMs: number): void {
+    this.init.blind?.watch(nodes, missing, nowMs);
     for (const open of this.cases.values()) {
       if (!nodes.some(({ name }) => name === open.node))
         this.abandon(open, `${open.node} is no longer a node of this cluster`);
     }
+  }
+
+  persisted(): object | undefined {
+    return this.init.blind?.persisted();
+  }
+
+  /** When `persisted` changes by itself. */
+  memoryDueMs(nowMs: number): number {
+    return this.init.blind?.deadline(nowMs) ?? Infinity;
   }
 
   /** Called for every message of a node. */
@@ -218,12 +229,22 @@ export class FencingCases {
       const others = living.filter((name) => name !== open.node);
       open.elsewhere =
         open.waiting.length === 0 && !isTurnOf(this.init.self, others, open.failedBy, turnsGone(open, nowMs));
-      if (this.isWaiting(open) || open.elsewhere || nowMs < open.notBeforeMs) continue;
-      open.requestId = this.init.nextId();
-      const { node, why } = open;
-      const waitMs = this.init.watchdog?.verdicts.waitMsOf(node);
-      this.init.emit({ kind: "fence.request", id: open.requestId, node, why, ...(waitMs && { waitMs }) });
+      if (!this.isWaiting(open) && !open.elsewhere && nowMs >= open.notBeforeMs)
+        this.begin(open, living, nowMs);
     }
+  }
+
+  private begin(open: FenceCase, living: readonly string[], nowMs: number): void {
+    const { node, why, cause } = open;
+    const isOwnIdea = open.waiting.length === 0 && (cause === "silent" || cause === "idle");
+    open.restraint = isOwnIdea ? this.init.blind?.restraint(node, living, nowMs) : undefined;
+    const { againAtMs = nowMs, onlyIfOff } = open.restraint ?? {};
+    open.notBeforeMs = againAtMs;
+    if (open.restraint !== undefined && onlyIfOff === undefined) return;
+    open.requestId = this.init.nextId();
+    const waitMs = this.init.watchdog?.verdicts.waitMsOf(node);
+    const terms = { ...(waitMs && { waitMs }), ...(onlyIfOff && { onlyIfOff }) };
+    this.init.emit({ kind: "fence.request", id: open.requestId, node, why, ...terms });
   }
 
   /** An operator gets an answer even if the node does not fall silent. */
@@ -246,6 +267,8 @@ export class FencingCases {
       return this.settle(open.node, { by: this.init.self, how }, nodes, nowMs, byMessage);
     }
     if (open.abandoned) return void this.cases.delete(open.node);
+    // Its condition was not met, which is no failure.
+    if (open.restraint !== undefined) return;
     this.outcomes.push({ node: open.node, ok: false, reason: result.reason });
     this.failed(open, result.reason, nowMs);
   }
@@ -328,6 +351,7 @@ export class FencingCases {
     const open = this.cases.get(node);
     this.cases.delete(node);
     this.fenced.note(node, nodes, nowMs, mayBeUp);
+    this.init.blind?.fenced(node, by === this.init.self, nowMs);
     if (open === undefined) return;
     const tookMs = Math.round(nowMs - open.openedAtMs);
     this.event("fence.done", "warn", { node, by, how, why: open.why, tookMs });
@@ -399,6 +423,8 @@ export interface FencingInit {
   /** Absent: no fence ends in the watchdog. `isOnlyWay`: there is no fence device. */
   readonly watchdog?: { readonly verdicts: Verdicts; readonly isOnlyWay: boolean } | undefined;
   readonly rules?: FencingRules | undefined;
+  /** Absent: there is no fence device. */
+  readonly blind?: BlindFences | undefined;
   readonly nextId: () => number;
   readonly emit: (output: PolicyOutput) => void;
 }

@@ -465,6 +465,10 @@ export class Elsewhere {
     }
   }
 
+  isAsking(): boolean {
+    return this.open.size > 0;
+  }
+
   /** Returns whether the question was one of this group. A question that fails does not prevent a start. */
   report(id: number, result: OperationResult, nowMs: number): boolean {
     const resource = this.open.get(id);

@@ -28,6 +28,12 @@ interface FencingInit {
   readonly report: (id: number, result: FenceResult, how: string) => void;
 }
 
+/** See `fence.request`. */
+export interface FenceTerms {
+  readonly waitMs?: number;
+  readonly onlyIfOff?: boolean;
+}
+
 interface Attempt {
   readonly result: FenceResult;
   readonly how: string;
@@ -42,9 +48,9 @@ export class Fencing {
     this.calls = new DeviceCalls(init.clock, init.config.timeoutMs, this.ended.signal);
   }
 
-  /** Fences a node. Answered by `report` with the same id, exactly once. `waitMs`: see `fence.request`. */
-  request(id: number, node: string, why: string, waitMs?: number): void {
-    void this.fenceAndReport(id, node, why, waitMs);
+  /** Fences a node. Answered by `report` with the same id, exactly once. */
+  request(id: number, node: string, why: string, terms: FenceTerms = {}): void {
+    void this.fenceAndReport(id, node, why, terms);
   }
 
   /** Cancels running fences. They are answered nevertheless. */
@@ -52,10 +58,34 @@ export class Fencing {
     this.ended.abort(new Error("this node has left"));
   }
 
-  private async fenceAndReport(id: number, node: string, why: string, waitMs?: number): Promise<void> {
+  private async fenceAndReport(
+    id: number,
+    node: string,
+    why: string,
+    { waitMs, onlyIfOff }: FenceTerms,
+  ): Promise<void> {
+    if (onlyIfOff === true && !(await this.isOff(node))) {
+      const { result, how } = refused(`no device says that ${node} is off`);
+      return this.init.report(id, result, how);
+    }
     const { result, how } = await this.fence(node, why, waitMs);
     this.init.report(id, result, how);
     await this.init.hooks?.after({ node, why, ok: result.ok, how }, this.ended.signal);
+  }
+
+  /** Every device of some level says so: a machine with two power supplies runs on one. */
+  private async isOff(node: string): Promise<boolean> {
+    for (const level of levelsOf(node, this.init.config)) {
+      const states = await Promise.all(
+        this.devicesOf(level).map(({ device }) => this.calls.status(device, node)),
+      );
+      if (states.length > 0 && states.every((state) => state.ok && state.value === "off")) return true;
+    }
+    return false;
+  }
+
+  private devicesOf(level: FenceLevel): readonly NamedFenceDevice[] {
+    return level.flatMap((name) => this.init.devices.find((device) => device.name === name) ?? []);
   }
 
   /** Never rejects. */
@@ -85,9 +115,8 @@ export class Fencing {
   }
 
   private async tryLevel(level: FenceLevel, node: string, waitMs?: number) {
-    const { devices, clock, config } = this.init;
-    const meant = level.flatMap((name) => devices.find((device) => device.name === name) ?? []);
-    const run = await new LevelRun(meant, node, this.calls, clock, waitMs).run(config.action);
+    const { clock, config } = this.init;
+    const run = await new LevelRun(this.devicesOf(level), node, this.calls, clock, waitMs).run(config.action);
     for (const step of run.steps) this.reportStep(node, step);
     return run;
   }

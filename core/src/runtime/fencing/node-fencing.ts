@@ -12,7 +12,7 @@ import { StateWriter } from "../saved-state.js";
 import { DeviceCalls, type NamedFenceDevice, type PowerState } from "./fence-devices.js";
 import { FenceHistory, type FenceRecord } from "./fence-history.js";
 import { FENCING_LIMITS, levelsOf, type FencingConfig } from "./fencing-config.js";
-import { FenceHooks, Fencing, OwnEnd } from "./fencing.js";
+import { FenceHooks, Fencing, OwnEnd, type FenceTerms } from "./fencing.js";
 
 interface NodeFencingInit {
   readonly self: string;
@@ -55,8 +55,8 @@ export class NodeFencing {
     this.desk = fenceDesk({ clock, nodes, isHeard, config, devices, history, confirmations });
   }
 
-  request(id: number, node: string, why: string, waitMs?: number): void {
-    this.fencing.request(id, node, why, waitMs);
+  request(id: number, node: string, why: string, terms?: FenceTerms): void {
+    this.fencing.request(id, node, why, terms);
   }
 
   /** Passes the engine's events to the history, and to the part that fences this node itself. */

@@ -100,6 +100,7 @@ export class FunctionEffects {
           this.begin("fence", effect.id, life),
           effect.node,
           effect.why ?? "the policy asked for it",
+          effect,
         );
       case "quorum.ask":
         return this.quorums.ask(this.begin("quorum", effect.id, life), effect.question);

@@ -53,3 +53,71 @@ describe.each([[[]], [["alpha"]], [["bravo"]], [nodes]])(
     });
   },
 );
+
+describe("two nodes that boot again after each fence", () => {
+  /** `seesAddress`: the cut stops only the daemons' frames, as a firewall does. */
+  function pair(seesAddress: boolean): SimulatedCluster {
+    const { groups, ...rules } = configured({ nodes, groups: [{ name: "web", prefer: ["alpha"] }] });
+    const cluster = new SimulatedCluster({
+      nodes,
+      ...rules,
+      groups: groups.map((group) => ({
+        ...group,
+        resources: group.resources.map((one) => ({ ...one, tellsElsewhere: seesAddress })),
+      })),
+      fencing: true,
+      fencingRules,
+    });
+    for (const name of nodes) cluster.start(name);
+    cluster.until(() => cluster.stable() && cluster.holders("web").length > 0, 30_000, "stable");
+    return cluster;
+  }
+
+  /** Returns the nodes that were fenced, in order. */
+  function bootAgain(cluster: SimulatedCluster, names: readonly string[] = nodes): string[] {
+    const from = cluster.events.length;
+    for (let round = 0; round < 4; round += 1) {
+      for (const name of names) if (!cluster.node(name).alive) cluster.start(name);
+      cluster.run(10_000);
+    }
+    const done = cluster.events.slice(from).filter(({ event }) => event.name === "fence.done");
+    return done.map(({ event }) => String(event.fields["node"]));
+  }
+
+  it.each([true, false])(
+    "fence once after a cut, and the loser serves when the winner is off (%s)",
+    (sees) => {
+      const cluster = pair(sees);
+      cluster.cut(...nodes);
+      expect(bootAgain(cluster)).toEqual(["bravo"]);
+      cluster.kill("bravo", true);
+      expect(bootAgain(cluster)).toEqual([]);
+      expect(cluster.serving("web")).toEqual(["alpha"]);
+      cluster.kill("alpha", true);
+      expect(bootAgain(cluster, ["bravo"])).toEqual(["alpha"]);
+      expect(cluster.serving("web")).toEqual(["bravo"]);
+    },
+  );
+
+  it.each([
+    [true, []],
+    [false, ["alpha", "bravo"]],
+  ])("come to rest when one boots into a cut (%s)", (sees, fenced) => {
+    const cluster = pair(sees);
+    cluster.stop("bravo");
+    cluster.run(10_000);
+    cluster.cut(...nodes);
+    expect(bootAgain(cluster)).toEqual(fenced);
+    expect(cluster.serving("web")).toEqual(["alpha"]);
+  });
+
+  it.each(nodes)("let %s serve alone after a power failure, even if the other machine is on", (name) => {
+    const cluster = pair(true);
+    for (const one of nodes) cluster.kill(one, true);
+    const other = name === "alpha" ? "bravo" : "alpha";
+    cluster.start(other);
+    cluster.kill(other);
+    expect(bootAgain(cluster, [name])).toEqual([other]);
+    expect(cluster.serving("web")).toEqual([name]);
+  });
+});
