@@ -28,6 +28,7 @@ export const commands: Commands = (program, terminal) => {
     .description("apply a changed configuration on every node; if one node refuses it, none applies it")
     .argument("[file]", "path of a systole.yaml; unless given, the one that the daemon reads")
     .option("--overwrite", OVERWRITE)
+    .option("--no-undo", "keep the change even if a group that was served is not served with it")
     .addOption(runDir())
     .addOption(timeout())
     .addOption(jsonAnswer())

@@ -14,6 +14,8 @@ export interface PlanOptions {
   readonly runDir: string;
   readonly json?: boolean;
   readonly overwrite?: boolean;
+  /** Of `apply`. */
+  readonly undo?: boolean;
 }
 
 /** Long, because a plan may have to load every plugin. */
@@ -73,7 +75,8 @@ export async function apply(
     return hasErrors(planned.problems) ? EXIT_CODES.notConfigured : EXIT_CODES.error;
   const given = file === undefined ? undefined : givenFile(file);
   const systoleYaml = typeof given === "object" ? { systoleYaml: given } : {};
-  return operate({ command: "apply", overwrite: options.overwrite, ...systoleYaml }, options, terminal);
+  const how = { overwrite: options.overwrite, ...(options.undo === false && { undo: false }) };
+  return operate({ command: "apply", ...how, ...systoleYaml }, options, terminal);
 }
 
 /** Its text; or why it cannot be read, as a sentence. */

@@ -95,8 +95,12 @@ export interface DaemonRequests {
   };
   /** Returns what another configuration would change. Changes nothing. */
   plan(systoleYaml: PlanQuestion["systoleYaml"], overwrite?: boolean): Promise<PlanDocument>;
-  /** Applies another configuration on every node, or on none. `overwrite`: the file wins where it conflicts with another change. */
-  apply(systoleYaml: PlanQuestion["systoleYaml"], signal: AbortSignal, overwrite?: boolean): Promise<Answer>;
+  /** Applies another configuration on every node, or on none. `overwrite`: the file wins where it conflicts with another change. `undo`: see `applyOrUndo`. */
+  apply(
+    systoleYaml: PlanQuestion["systoleYaml"],
+    signal: AbortSignal,
+    how?: { readonly overwrite?: boolean | undefined; readonly undo?: boolean | undefined },
+  ): Promise<Answer>;
   /** Adds or deletes nodes, or changes weight or site of one, on all nodes. */
   editNodes(edit: NodeEdit, signal: AbortSignal): Promise<Answer>;
   /** Reads the configuration and the keys again. */

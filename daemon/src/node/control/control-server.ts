@@ -316,7 +316,7 @@ function perform(
     case "restart-daemon":
       return requests.restart();
     case "apply":
-      return requests.apply(operation.systoleYaml, signal, operation.overwrite);
+      return requests.apply(operation.systoleYaml, signal, operation);
     case "node":
       return requests.editNodes(operation, signal);
     case "stop":

@@ -103,7 +103,7 @@ const PlanQuestion = v.object({ command: v.literal("plan"), systoleYaml, overwri
 export type PlanQuestion = v.InferOutput<typeof PlanQuestion>;
 
 const CHANGE_OPERATIONS = [
-  v.object({ command: v.literal("apply"), systoleYaml, overwrite, timeoutMs }),
+  v.object({ command: v.literal("apply"), systoleYaml, overwrite, undo: v.optional(v.boolean()), timeoutMs }),
   v.object({ command: v.literal("reload"), timeoutMs }),
 ] as const;
 

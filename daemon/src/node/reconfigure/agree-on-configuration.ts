@@ -34,6 +34,12 @@ const OVERTAKEN: Answer = {
     "nothing was changed, because another configuration was applied meanwhile; run the command again, which keeps that change",
 };
 
+const NOT_AT_REST: Answer = {
+  ok: false,
+  reason: "the cluster has not come to rest with the change; see `systole status`",
+  mayStillHappen: true,
+};
+
 const Crc = v.object({ method: v.literal("crc") });
 const Keys = v.object({ keys: v.array(v.unknown()) });
 
@@ -162,7 +168,9 @@ export class Agreement {
     const commit = async (remarks: readonly string[]): Promise<Answer> => {
       // A coordinator of an earlier release ignores `base`.
       if (![base, text].includes(this.recorded()?.text ?? "")) return OVERTAKEN;
-      const recorded = await handle.request(request, signal);
+      // Until this returns, all nodes are reserved, and would refuse a correction of a change that never comes to rest.
+      const answered = handle.request(request, signal);
+      const recorded = (await (more.join ? answered : waitFor(answered, { signal }))) ?? NOT_AT_REST;
       if (!recorded.ok) return recorded;
       // The file is brought up to date even if the record stays as it is.
       if (text === base && examined.wasMerged === true) this.followed = undefined;

@@ -1,7 +1,7 @@
 // Handles SIGHUP, and the requests that concern the configuration of a running daemon, such as `systole plan`, `apply` and `reload`.
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorText } from "@systole/core/errors";
-import type { Logger } from "@systole/core/ports";
+import { type Logger, timeLimit } from "@systole/core/ports";
 import type { GivenFile } from "../config/config-file.js";
 import { errorsAmong, Problems, WHOLE_FILE } from "../config/problem.js";
 import type { GoodConfig } from "../config/read-config.js";
@@ -12,10 +12,13 @@ import { NodeEdits } from "./edit-nodes.js";
 import { MemberKeys } from "./member-keys.js";
 import type { KeyReload } from "./reload-keys.js";
 import { nothingChanged, type Proposal, type RunningConfiguration } from "./running-configuration.js";
+import { applyOrUndo } from "./undo-change.js";
 
 /** How often a node looks for keys and merges that it must record, and its pause after a merge was refused. */
 const UPKEEP_MS = 1000;
 const REFUSED_MS = 15_000;
+/** How long an undo waits for the cluster to come to rest. */
+const UNDO_MS = 150_000;
 
 export class Reloads {
   private keys: KeyReload | undefined;
@@ -101,16 +104,40 @@ export class Reloads {
           handle,
         );
       },
-      apply: async (systoleYaml, signal, overwrite) => {
+      apply: async (systoleYaml, signal, { overwrite, undo = true } = {}) => {
         const proposal = await this.withPendingKeys(handle, systoleYaml, overwrite, agreement.isPossible);
         configuration.propose(proposal);
-        return agreement.apply(proposal, signal);
+        return undo
+          ? this.applyOnTrial(handle, agreement, proposal, signal)
+          : agreement.apply(proposal, signal);
       },
       editNodes: (edit, signal) => nodes.edit(edit, signal),
       editFile: (edit, options) => configuration.editFile(edit, options),
       reload: () => this.all(handle),
       reloadKeys: async () => this.reloadKeys(handle, (await configuration.consider()).keys),
     };
+  }
+
+  /** A change of the members is never undone, because a node that was deleted has to join again. */
+  private applyOnTrial(
+    handle: ClusterHandle,
+    agreement: Agreement,
+    proposal: Proposal,
+    signal: AbortSignal,
+  ): Promise<Answer> {
+    const { configuration } = this;
+    const { path, text: before, model } = configuration;
+    const next = proposal.change?.next;
+    const apply = (until: AbortSignal): Promise<Answer> => agreement.apply(proposal, until);
+    if (before === undefined || next?.model.nodes.join() !== model.nodes.join()) return apply(signal);
+    const undo = async (why: string): Promise<Answer> => {
+      this.log.warn("daemon.configuration.undone", { reason: why });
+      const former = await this.withPendingKeys(handle, { path: `${path}.former`, text: before }, true, true);
+      configuration.propose(former);
+      return agreement.apply(former, timeLimit(UNDO_MS));
+    };
+    const isInForce = (): boolean => agreement.agreed === next.systoleYamlText;
+    return applyOrUndo({ view: () => handle.status().policy, apply, isInForce, undo }, signal);
   }
 
   /** Keeps this node and the cluster record in step, until the node has left. */

@@ -66,6 +66,11 @@ export class RunningConfiguration {
     return this.running.agreed;
   }
 
+  /** The systole.yaml by which this node runs. */
+  get text(): string | undefined {
+    return this.running.systoleYamlText;
+  }
+
   get model(): ClusterModel {
     return this.running.model;
   }

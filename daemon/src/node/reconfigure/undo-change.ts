@@ -1,0 +1,98 @@
+// Undoes an `apply` that has cost a group its service. The daemon does it, not the command, because the operator's connection may be among the losses.
+import { setTimeout as sleep } from "node:timers/promises";
+import { firstOnes } from "@systole/core";
+import type { GroupView } from "@systole/core/ports";
+import type { Answer } from "../control/cluster-handle.js";
+
+const LOOK_EVERY_MS = 100;
+/** How long a change is watched whose starts neither succeed nor fail. */
+const LONGEST_WATCH_MS = 900_000;
+
+export interface ChangeOnTrial {
+  readonly view: () => { readonly stable: boolean; readonly groups: readonly GroupView[] };
+  /** Resolves when the cluster is at rest, or when `signal` aborts. */
+  readonly apply: (signal: AbortSignal) => Promise<Answer>;
+  /** The cluster record has the change, and no later one. */
+  readonly isInForce: () => boolean;
+  /** Applies the former configuration. `why` is a sentence. */
+  readonly undo: (why: string) => Promise<Answer>;
+}
+
+/**
+ * A change has failed if a group that was served is not, and either a resource has failed since, or the cluster has come to rest like that. It is
+ * watched beyond `signal`, because a start may fail after the operator has stopped waiting.
+ */
+export async function applyOrUndo(change: ChangeOnTrial, signal: AbortSignal): Promise<Answer> {
+  const losses = new Losses(change.view().groups);
+  const hasFailed = new AbortController();
+  let answer: Answer | undefined;
+  const applied = change.apply(AbortSignal.any([signal, hasFailed.signal])).then((done) => (answer = done));
+  for (let watchedMs = 0; watchedMs < LONGEST_WATCH_MS; watchedMs += LOOK_EVERY_MS) {
+    const pause = sleep(LOOK_EVERY_MS, undefined, { ref: false });
+    await (answer === undefined ? Promise.race([applied, pause]) : pause);
+    const { stable, groups } = change.view();
+    const isInForce = change.isInForce();
+    const isOver = answer !== undefined && (answer.mayStillHappen !== true || stable || !isInForce);
+    const why = losses.look(groups, isOver);
+    if (why !== undefined && isInForce) {
+      hasFailed.abort();
+      await applied;
+      return undone(why, await change.undo(why));
+    }
+    if (isOver) break;
+  }
+  return applied;
+}
+
+function undone(why: string, { ok, reason }: Answer): Answer {
+  if (ok)
+    return {
+      ok: false,
+      reason: `the change was undone, because ${why}; your version is in systole.yaml.former`,
+    };
+  return { ok: false, reason: `${why}, and the change could not be undone: ${reason}`, mayStillHappen: true };
+}
+
+class Losses {
+  private readonly wereServed: ReadonlySet<string>;
+  private failures: ReadonlyMap<string, number>;
+  private hasNewFailure = false;
+
+  constructor(before: readonly GroupView[]) {
+    this.wereServed = servedAmong(before);
+    this.failures = failuresOf(before);
+  }
+
+  /** Why the change has failed. Undefined: it has not, so far. */
+  look(groups: readonly GroupView[], isAtRest: boolean): string | undefined {
+    const [before, served] = [this.failures, servedAmong(groups)];
+    this.failures = failuresOf(groups);
+    this.hasNewFailure ||= [...this.failures].some(([key, count]) => count > (before.get(key) ?? 0));
+    const lost = groups.filter(
+      ({ key, copyOf: name = key, disabledBy }) =>
+        this.wereServed.has(name) && !served.has(name) && disabledBy === undefined,
+    );
+    const isFailing = this.hasNewFailure && groups.some(isFailingGroup);
+    if (lost.length === 0 || !(isAtRest || isFailing)) return undefined;
+    const told = new Set([...lost, ...groups.filter(isFailingGroup)]);
+    return firstOnes([...told].map(({ key, why }) => `${key} did not start with it (${why})`)).join(", ");
+  }
+}
+
+function isFailingGroup({ state, failures = [] }: GroupView): boolean {
+  return state !== "started" && failures.length > 0;
+}
+
+/** One running copy is enough; of a promotable group it must be a promoted one. */
+function servedAmong(groups: readonly GroupView[]): ReadonlySet<string> {
+  const serving = groups.filter(
+    ({ state, promotable, role }) => state === "started" && (!promotable || role),
+  );
+  return new Set(serving.map(({ key, copyOf = key }) => copyOf));
+}
+
+function failuresOf(groups: readonly GroupView[]): ReadonlyMap<string, number> {
+  return new Map(
+    groups.flatMap(({ key, failures = [] }) => failures.map(({ node, count }) => [`${key} ${node}`, count])),
+  );
+}
