@@ -97,6 +97,10 @@ const SENTENCES: Readonly<Record<string, (fields: EventFields, self: string) => 
   "group.cleaned-up": ({ group, resource }) => `clears the failures of ${text(resource ?? group)}`,
   "resource.failed": ({ resource, reason, failures }) =>
     `finds that ${text(resource)} has failed: ${text(reason)}${times(failures)}`,
+  "resource.in-doubt": ({ resource, reason }) =>
+    `cannot tell whether ${text(resource)} works, and leaves it as it is: ${text(reason)}`,
+  "resource.paused": ({ resource, reason }) => `leaves ${text(resource)} alone: ${text(reason)}`,
+  "resource.confirmed": ({ resource }) => `finds that ${text(resource)} works`,
   "resource.recovered": ({ resource, afterMs }) =>
     `finds ${text(resource)} working again${isLater(afterMs) ? `, after ${secondsText(Number(afterMs))}` : ""}`,
   "resource.held-down": ({ resource, restartInMs }) =>

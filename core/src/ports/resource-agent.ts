@@ -82,6 +82,11 @@ export type OperationResult =
       /** With `stopped`: a planned move has left it running without serving its group. A `stop` ends it. */
       readonly idle?: boolean;
       /**
+       * Of `status`, unless `running`: who has stopped it on purpose and is still at work, such as `the package manager`. It is started again when
+       * `status` no longer says so, and that is no failure.
+       */
+      readonly pausedBy?: string;
+      /**
        * With `running`, of `start` and `status`: the id of the service's main process on this node. When it ends, the resource is monitored at once;
        * that `status` may name a successor. Absent: only the regular monitor finds the end.
        */
@@ -89,8 +94,12 @@ export type OperationResult =
     }
   | {
       readonly ok: false;
-      /** `timeout`: the result is unknown. `not-here`: this node cannot run it, but another may. `error`: it failed. */
-      readonly kind: "timeout" | "not-here" | "error";
+      /**
+       * `timeout`: it did not end in time, and may have taken effect. `not-here`: this node cannot run it, but another may. `error`: it failed.
+       * `unknown`, of `status`: something other than the resource does not answer, such as the API of a cloud. The resource is left as it is, however
+       * long that lasts. Of other operations it means the same as `error`.
+       */
+      readonly kind: "timeout" | "not-here" | "error" | "unknown";
       /** A sentence for operators, with the output of the program if there is any. */
       readonly reason: string;
     };
@@ -233,6 +242,11 @@ export interface RecoveryRules {
   readonly monitorEveryMs: number;
   /** The same while the resource is promoted. Absent: `monitorEveryMs`. */
   readonly promotedMonitorEveryMs?: number;
+  /**
+   * How long checks may go on timing out, or be impossible, before the resource has failed. 0: the first check that does not succeed decides. Absent:
+   * 30 s, but a timeout decides at once if `operationTimeoutMs` has `status`.
+   */
+  readonly graceMs?: number;
   readonly onFail: OnFail;
   /** Number of failures on one node after which the group moves to another one. 0: it never moves for this reason. */
   readonly migrationThreshold: number;

@@ -81,7 +81,9 @@ export function isOperationResult(answer: unknown): answer is OperationResult {
   if (!isRecord(answer)) return false;
   if (answer["ok"] === true) return isOneOf(answer["state"], "running", "stopped", "failed");
   return (
-    answer["ok"] === false && isOneOf(answer["kind"], "timeout", "not-here", "error") && hasReason(answer)
+    answer["ok"] === false &&
+    isOneOf(answer["kind"], "timeout", "not-here", "error", "unknown") &&
+    hasReason(answer)
   );
 }
 

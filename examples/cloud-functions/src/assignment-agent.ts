@@ -41,7 +41,7 @@ export class AssignmentAgent implements ResourceAgent {
   }
 
   status(resource: ResourceSpec, signal: AbortSignal, options?: OperationOptions): Promise<OperationResult> {
-    return this.#operate(resource, options, signal, async () => undefined);
+    return this.#operate(resource, options, signal);
   }
 
   async validate(resource: ResourceSpec): Promise<readonly string[]> {
@@ -49,12 +49,12 @@ export class AssignmentAgent implements ResourceAgent {
     return typeof found === "string" ? [found] : [];
   }
 
-  /** Does the work, and then returns the state that the provider reports. */
+  /** Does the work, if any, and then returns the state that the provider reports. */
   async #operate(
     resource: ResourceSpec,
     { node }: OperationOptions = {},
     signal: AbortSignal,
-    work: (assignment: Assignment, node: string) => Promise<void>,
+    work?: (assignment: Assignment, node: string) => Promise<void>,
   ): Promise<OperationResult> {
     const assignment = this.init.find(resource);
     if (typeof assignment === "string") return { ok: false, kind: "error", reason: assignment };
@@ -62,10 +62,12 @@ export class AssignmentAgent implements ResourceAgent {
       return { ok: false, kind: "not-here", reason: `the function does not know the node ${node}` };
     try {
       signal.throwIfAborted();
-      await work(assignment, node);
+      await work?.(assignment, node);
       return { ok: true, state: (await assignment.holder(signal)) === node ? "running" : "stopped" };
     } catch (cause) {
-      return { ok: false, kind: signal.aborted ? "timeout" : "error", reason: messageOf(cause) };
+      // An address goes on working while the provider's API does not.
+      const kind = work === undefined ? "unknown" : "error";
+      return { ok: false, kind: signal.aborted ? "timeout" : kind, reason: messageOf(cause) };
     }
   }
 }

@@ -193,12 +193,12 @@ describe("a status call", () => {
     });
   });
 
-  it("fails at its time limit when the function stays down", async () => {
+  it("answers unknown at its time limit when the function stays down", async () => {
     const agent = await open();
     await lampFunction.close();
     expect(await agent.status(resource, live(), { withinMs: 300 })).toMatchObject({
       ok: false,
-      kind: "timeout",
+      kind: "unknown",
       reason: expect.stringContaining("no answer") as string,
     });
     expect(await agent.validate(resource, AbortSignal.timeout(100))).toEqual([

@@ -84,10 +84,24 @@ export class FunctionAgent implements ResourceAgent {
     return this.#work("stop", resource, signal, options);
   }
 
+  /** A function that cannot be called, or that is late, says nothing about the resource. */
   async status(
     resource: ResourceSpec,
     signal: AbortSignal,
     options: OperationOptions = {},
+  ): Promise<OperationResult> {
+    if (signal.aborted) return GIVEN_UP;
+    const result = await this.#status(resource, signal, options);
+    if (result.ok) return result;
+    const isUnknown =
+      result.kind === "timeout" || (result.kind === "not-here" && options.monitor !== undefined);
+    return isUnknown ? { ...result, kind: "unknown" } : result;
+  }
+
+  async #status(
+    resource: ResourceSpec,
+    signal: AbortSignal,
+    options: OperationOptions,
   ): Promise<OperationResult> {
     if (signal.aborted) return GIVEN_UP;
     const endMs = this.#endMs(options);
@@ -142,12 +156,13 @@ export class FunctionAgent implements ResourceAgent {
     // The last call may time out. Then the reason names the state from the last call that was answered.
     let lastAnswer: OperationResult | undefined;
     for (;;) {
-      const status = await this.status(resource, signal, {
+      const status = await this.#status(resource, signal, {
         ...options,
         withinMs: Math.max(1, endMs - this.clock.nowMs()),
       });
       if (status.ok && status.state === STATE_AFTER[work]) return status;
-      if (!status.ok && status.kind !== "timeout") return unconfirmed(work, status);
+      if (!status.ok && status.kind !== "timeout" && status.kind !== "unknown")
+        return unconfirmed(work, status);
       if (status.ok) lastAnswer = status;
       if (!(await this.#pause(pauseMs, endMs, signal))) return unconfirmed(work, lastAnswer ?? status);
       pauseMs = Math.min(2 * pauseMs, LONGEST_STATUS_PAUSE_MS);

@@ -91,6 +91,7 @@ export class HaproxyAgent implements ResourceAgent {
     return this.#with(resource, signal, async (proxy) => {
       const found = await this.#afterUnit(proxy, await this.#settled(proxy, signal), signal);
       if (signal.aborted) return ABORTED;
+      if (found.pausedBy !== undefined) return { ok: true, state: found.state, pausedBy: found.pausedBy };
       if (found.state === "stopped") return STOPPED;
       if ((await readRecord(proxy))?.idle === true) return { ...STOPPED, idle: true };
       if (found.state !== "running") return { ok: true, state: "failed", reason: found.reason ?? "" };
@@ -178,10 +179,16 @@ export class HaproxyAgent implements ResourceAgent {
   }
 
   /** `systemctl restart` is no failure: if HAProxy does not work, this waits for its unit and looks again. */
-  async #afterUnit(proxy: Proxy, found: Survey, signal: AbortSignal): Promise<Survey> {
+  async #afterUnit(
+    proxy: Proxy,
+    found: Survey,
+    signal: AbortSignal,
+  ): Promise<Survey & { readonly pausedBy?: string }> {
     const unit = found.state === "running" ? undefined : await this.#control.unitOf(proxy, signal);
     const ofUnit = unit === undefined ? undefined : await this.#control.units.status(unit, signal);
-    if (ofUnit?.ok !== true || ofUnit.state === "stopped") return found;
+    if (ofUnit?.ok !== true) return found;
+    if (ofUnit.pausedBy !== undefined) return { ...found, pausedBy: ofUnit.pausedBy };
+    if (ofUnit.state === "stopped") return found;
     if (ofUnit.state === "failed")
       return { processes: found.processes, state: "failed", reason: ofUnit.reason ?? "" };
     this.#mains.delete(proxy.pidFile);

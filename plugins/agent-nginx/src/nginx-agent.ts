@@ -44,6 +44,8 @@ interface Observation extends Survey {
   readonly record: SiteRecord | undefined;
   /** False for an nginx that is only kept warm. It counts as stopped, whatever its state. */
   readonly forGroup: boolean;
+  /** Who has stopped its unit, and is still at work. */
+  readonly pausedBy?: string;
 }
 
 /**
@@ -133,6 +135,8 @@ export class NginxAgent implements ResourceAgent {
         signal,
       );
       if (signal.aborted) return timeout("the checks of nginx did not end in time");
+      if (checked.pausedBy !== undefined)
+        return { ok: true, state: checked.state, pausedBy: checked.pausedBy };
       if (checked.state === "stopped") return STOPPED;
       if (checked.state === "failed") return { ok: true, state: "failed", reason: checked.why };
       await this.#loaded.handleChange(located, checked, signal);
@@ -285,7 +289,9 @@ export class NginxAgent implements ResourceAgent {
     const unit =
       found.state === "running" ? undefined : await unitOf(located.site, this.#control.units, signal);
     const ofUnit = unit === undefined ? undefined : await this.#control.units.status(unit, signal);
-    if (ofUnit?.ok !== true || ofUnit.state === "stopped") return found;
+    if (ofUnit?.ok !== true) return found;
+    if (ofUnit.pausedBy !== undefined) return { ...found, pausedBy: ofUnit.pausedBy };
+    if (ofUnit.state === "stopped") return found;
     if (ofUnit.state === "failed")
       return { ...found, state: "failed", why: found.why || (ofUnit.reason ?? "") };
     const isSame = found.masters.some(({ pid }) => pid === ofUnit.pid);

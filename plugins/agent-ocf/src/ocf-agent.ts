@@ -164,6 +164,9 @@ export class OcfAgent implements ResourceAgent {
     if (!answer.ok) return answer;
     if (answer.state === "failed" || run.result.exitCode === 190 || run.result.exitCode === 191)
       this.#services.log.warn("ocf.monitor-complains", { resource: resource.name, reason: run.reason });
+    // Agents give the same exit code for a service that is broken and for a check that could not connect once, so it must be confirmed.
+    if (answer.state === "failed" && answer.role === undefined && options?.monitor !== undefined)
+      return { ok: false, kind: "error", reason: run.reason };
     if (answer.state === "running" && !hasRun) {
       this.#running.set(resource.name, agent);
       if (promotable) await takeOverScore(resource, this.#config, this.#services, signal);

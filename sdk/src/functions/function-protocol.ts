@@ -174,7 +174,7 @@ const isFenceFailure = failure("timeout", "unknown-node", "error");
 const isFenceSuccess = isObjectOf({ ok: isTrue });
 const isPower = isObjectOf({ state: isOneOf("on", "off", "unknown") });
 const isNodeList = isObjectOf({ nodes: isListOf(name) });
-const isOperationFailure = failure("timeout", "not-here", "error");
+const isOperationFailure = failure("timeout", "not-here", "error", "unknown");
 const isOperationSuccess = isObjectOf(
   { ok: isTrue, state: isOneOf("running", "stopped", "failed") },
   { reason: sentence },

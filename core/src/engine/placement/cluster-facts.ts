@@ -14,6 +14,7 @@ import {
   type World,
 } from "../ownership/world.js";
 import { promotedBy } from "./copies.js";
+import { movesAfter, recoveryOf } from "./rules/node-scores.js";
 import type {
   FailureRecord,
   NodeInPlacement,
@@ -193,9 +194,13 @@ function failuresOf(
   rules: PlacementRules,
 ): readonly FailureRecord[] {
   const rule = rules.groups.find(({ name }) => name === (group.spec.copyOf ?? group.spec.key));
-  const counted = (rule?.resources ?? []).flatMap(({ name }, index): readonly FailureRecord[] => {
+  const counted = (rule?.resources ?? []).flatMap((resource, index): readonly FailureRecord[] => {
     const count = report.failures[index] ?? 0;
-    return count === 0 ? [] : [{ node, resource: name, count, lastAtMs: Number.POSITIVE_INFINITY }];
+    // A node spares a resource that a change has just added. It would fail on the next node too, and take the group down there.
+    const isSpared = count >= movesAfter(recoveryOf(resource)) && !report.exhausted && !report.failed;
+    return count === 0 || isSpared
+      ? []
+      : [{ node, resource: resource.name, count, lastAtMs: Number.POSITIVE_INFINITY }];
   });
   const [first, ...others] = counted;
   return report.failed && first !== undefined ? [{ ...first, start: true }, ...others] : counted;

@@ -22,12 +22,8 @@ export class Adoption {
   /** The next step of the adoption, which goes on in maintenance too. Undefined: no group is being adopted, or the adoption is complete. */
   next(): NextStep {
     if (!this.underWay) return undefined;
-    const next =
-      stepOf(firstOf(this.members, isUnknown), "look") ??
-      stepOf(
-        firstOf(this.members, ({ confirmed }) => !confirmed),
-        "adopt",
-      );
+    // Addresses come first, because nobody renews their leases until they are adopted, and the status of a service may take longer than those last.
+    const next = nextOf(this.members.filter(({ isAddress }) => isAddress)) ?? nextOf(this.members);
     this.underWay = next !== undefined;
     return next;
   }
@@ -41,4 +37,9 @@ export class Adoption {
     if (failed) this.underWay = false;
     return failed;
   }
+}
+
+function nextOf(members: readonly Member[]): NextStep {
+  const unconfirmed = firstOf(members, ({ confirmed }) => !confirmed);
+  return stepOf(firstOf(members, isUnknown), "look") ?? stepOf(unconfirmed, "adopt");
 }

@@ -8,21 +8,15 @@ import type {
   RunState,
 } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
+import type { Doubt } from "./diagnosis.js";
+
+export type Failure = Extract<OperationResult, { readonly ok: false }>;
 
 /** Why the last start of the group failed. */
 export interface StartFailure {
   readonly resource: string;
-  readonly kind: "timeout" | "not-here" | "error";
+  readonly kind: Failure["kind"];
   readonly reason: string;
-}
-
-/** An agent that was missing at the start, and still is at the stop, has started nothing. Such a stop must not get the node fenced. */
-export function wasNeverHere(
-  member: Member,
-  stop: Pick<StartFailure, "kind">,
-  start: StartFailure | undefined,
-): boolean {
-  return start?.resource === member.name && start.kind === "not-here" && stop.kind === "not-here";
 }
 
 export const UNMONITORED =
@@ -50,8 +44,14 @@ export class Member {
   mustStop = false;
   /** It has failed, and its rules say that failures are ignored. */
   ignored = false;
+  /** Its last check has not said whether it works. */
+  doubt: Doubt | undefined;
+  /** How its last start has failed, until a stop has ended. */
+  failedStart: Failure["kind"] | undefined;
   /** A status has reported that it runs. */
   private seenRunning = false;
+  /** A start has succeeded. */
+  private wasStarted = false;
   /** Old init scripts may never report "running". Their "stopped" counts only after they have reported "running" once. */
   private readonly silentStatus: boolean;
   private monitorAtMs = Number.POSITIVE_INFINITY;
@@ -95,6 +95,28 @@ export class Member {
     else this.monitorAtMs = this.isAddress ? (Math.floor(nowMs / everyMs) + 1) * everyMs : nowMs + everyMs;
   }
 
+  /** Replaces the time of the next monitor. */
+  doubtUntil(doubt: Doubt, checkAtMs: number): void {
+    this.doubt = doubt;
+    this.monitorAtMs = checkAtMs;
+  }
+
+  /**
+   * Processes a failed stop, and returns whether it counts. A fence can only protect what may run, and a resource with a mistake in its definition
+   * often fails to stop for the same reason for which it has failed to start.
+   */
+  mayRunAfter(stop: Failure): boolean {
+    const { failedStart } = this;
+    this.failedStart = undefined;
+    // Its agent was missing at the start, and still is.
+    if (failedStart === "not-here" && stop.kind === "not-here") this.settle("stopped");
+    // It has never run here, so its status decides. If that does not say "stopped", the next stop counts.
+    else if (failedStart !== undefined && stop.kind === "error" && !this.wasStarted && !this.seenRunning)
+      this.state = "unknown";
+    else return true;
+    return false;
+  }
+
   /** Processes a status. Returns true when it does not report "running" and never has, so that it must be ignored. */
   noteStatus(result: OperationResult): boolean {
     if (!result.ok) return false;
@@ -112,18 +134,26 @@ export class Member {
   /** The status says that it runs, as the last one did. */
   isConfirmedBy(result: OperationResult): boolean {
     const runs = result.ok && result.state === "running" && result.idle !== true;
-    return runs && this.reason === undefined && !this.isIdle;
+    return runs && this.reason === undefined && this.doubt === undefined && !this.isIdle;
   }
 
   isStarted(): boolean {
     return this.state === "started" && this.confirmed;
   }
 
+  /** Somebody else has stopped it on purpose. It counts as started, so that it is left alone, but it serves nobody. */
+  isPaused(): boolean {
+    return this.doubt?.kind === "paused";
+  }
+
   /** A start or a stop has succeeded. */
   settle(state: "started" | "stopped"): void {
     this.state = state;
     this.confirmed = state === "started";
+    this.wasStarted ||= state === "started";
     this.reason = undefined;
+    this.doubt = undefined;
+    this.failedStart = undefined;
     this.ignored = false;
     this.warmed = false;
     this.isIdle = false;
@@ -141,18 +171,21 @@ export class Member {
   changeRules(spec: GroupMember, nowMs: number): void {
     const { everyMs } = this.monitoring();
     this.canHandOver = spec.canHandOver === true;
-    Object.assign(this.rules, { promotedMonitorEveryMs: undefined }, rulesOf(spec));
+    Object.assign(this.rules, { promotedMonitorEveryMs: undefined, graceMs: undefined }, rulesOf(spec));
     if (everyMs !== this.monitoring().everyMs) this.scheduleMonitor(nowMs);
   }
 
   view(): ResourceView {
-    const { name, agent, state, reason } = this;
+    const { name, agent, doubt } = this;
+    const state = this.isPaused() ? "stopped" : this.state;
+    const reason = doubt?.reason ?? this.reason;
     const failures = this.failures.count();
     return {
       name,
       agent,
       state,
       ...(reason === undefined ? {} : { reason }),
+      ...(doubt !== undefined && !this.isPaused() && { inDoubt: true }),
       ...(failures === 0 ? {} : { failures }),
     };
   }

@@ -118,6 +118,7 @@ export class CurrentOperations {
       if (step === "stop" || step === "release") member.state = "stopping";
       if (step === "start" || step === "reload") member.mustReload = false;
       if (step === "monitor") member.mustMonitor = false;
+      else if (step !== "look") member.doubt = undefined;
       const id = this.init.nextId();
       this.open.set(id, { id, member, step, cancelled: false });
       this.ask(member, ACTIONS[step], id, step === "monitor" ? { monitor: member.monitoring() } : how);
@@ -206,7 +207,7 @@ export function groupState({ members, shouldRun, recovering, stuck }: GroupFacto
     if (member.state === "stopped") stopped += 1;
     else if (member.state === "started") started += 1;
     else if (member.state === "unknown") unknown += 1;
-    confirmed &&= member.confirmed;
+    confirmed &&= member.confirmed && !member.isPaused();
   }
   if (stopped === members.length) return shouldRun && recovering ? "starting" : "stopped";
   if (started === members.length) {

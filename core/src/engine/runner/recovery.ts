@@ -1,6 +1,7 @@
 // Recovery from failures of a group on this node: which resources are stopped and started again, how long they are held down, and whether the group
 // should move to another node.
 import type { EngineEvent, OperationResult, RecoveryRules } from "../../ports/index.js";
+import { diagnose } from "./diagnosis.js";
 import { type Member, UNMONITORED } from "./member.js";
 
 interface Trouble {
@@ -43,30 +44,46 @@ export class Recovery {
     if (runs) this.fenceWanted = false;
   }
 
-  /** The next monitor of a resource is due now, if it is monitored at all. Names of other groups are ignored. */
-  suspect(resource: string): void {
-    const member = this.members.find(({ name }) => name === resource);
-    if (member !== undefined && member.monitoring().everyMs > 0) member.mustMonitor = true;
+  /** If the result of a check leaves doubt, notes that and returns when to check again. Nothing else may follow from such a result. */
+  doubts(member: Member, result: OperationResult, nowMs: number): number | undefined {
+    const diagnosis = diagnose(member.doubt, result, member.rules, nowMs);
+    if (diagnosis.kind !== "doubt" || member.ignored) return undefined;
+    const { doubt, checkAtMs } = diagnosis;
+    const name = doubt.kind === "paused" ? "resource.paused" : "resource.in-doubt";
+    if (doubt.kind !== member.doubt?.kind) this.event(name, "warn", member, { reason: doubt.reason });
+    member.doubtUntil(doubt, checkAtMs);
+    return checkAtMs;
   }
 
   /** Processes the result of a monitor. */
   monitored(member: Member, result: OperationResult, nowMs: number): void {
     member.scheduleMonitor(nowMs);
-    if (member.noteStatus(result)) {
-      if (member.reason === undefined)
-        this.event("resource.not-watched", "warn", member, { why: UNMONITORED });
-      member.reason = UNMONITORED;
-      return;
+    if (!member.noteStatus(result)) return this.checked(member, result, nowMs);
+    if (member.reason === undefined) this.event("resource.not-watched", "warn", member, { why: UNMONITORED });
+    member.reason = UNMONITORED;
+    member.doubt = undefined;
+  }
+
+  /** Applies the remedy, if any, for the result of a check of a resource that should be running. */
+  checked(member: Member, result: OperationResult, nowMs: number): void {
+    const { doubt } = member;
+    const diagnosis = diagnose(doubt, result, member.rules, nowMs);
+    if (diagnosis.kind === "doubt") return void this.doubts(member, result, nowMs);
+    member.doubt = undefined;
+    if (diagnosis.kind === "resume") return this.restart(member.name);
+    if (diagnosis.kind === "failed") {
+      const isStillPaused = result.ok && result.pausedBy !== undefined;
+      return this.monitorFailed(member, diagnosis.reason, nowMs, isStillPaused);
     }
-    const reason = faultOf(result);
-    if (reason !== undefined) return this.monitorFailed(member, reason, nowMs);
+    if (doubt !== undefined)
+      this.event("resource.confirmed", "info", member, { afterMs: Math.round(nowMs - doubt.sinceMs) });
     if (member.ignored) this.event("resource.recovered", "info", member, {});
     member.ignored = false;
     member.reason = undefined;
   }
 
-  /** A monitor has found that a started resource does not work. */
-  monitorFailed(member: Member, reason: string, nowMs: number): void {
+  /** A started resource does not work. `mustLeave`: a restart on this node would do harm. */
+  monitorFailed(member: Member, reason: string, nowMs: number, mustLeave = false): void {
     if (member.ignored) return;
     const { onFail } = member.rules;
     const failures = member.failures.note(nowMs);
@@ -78,7 +95,7 @@ export class Recovery {
     }
     if (onFail === "stop") this.givenUp = givenUpText(member, reason);
     if (onFail === "fence") this.fenceWanted = true;
-    this.repair(member, reason, onFail === "move" || onFail === "fence", nowMs);
+    this.repair(member, reason, mustLeave || onFail === "move" || onFail === "fence", nowMs);
   }
 
   /** A resource that cannot apply its changed definition is restarted with it. */
@@ -179,7 +196,8 @@ export class Recovery {
 
   /** What is being done, as a sentence. Undefined: nothing. */
   note(): string | undefined {
-    if (this.givenUp !== undefined || this.trouble === undefined) return this.givenUp;
+    if (this.givenUp !== undefined) return this.givenUp;
+    if (this.trouble === undefined) return pauseText(this.members.find((one) => one.isPaused()));
     const { member, reason, holdDownMs } = this.trouble;
     const next =
       holdDownMs === 0 ? "it is restarted here" : `it waits ${holdDownMs / 1000} s before it is restarted`;
@@ -201,9 +219,8 @@ export class Recovery {
   }
 }
 
-export function stuckText(member: Member): string {
-  const reason = member.reason ?? "unknown reason";
-  return `${member.name} cannot be stopped: ${reason}; no other node may start the group: stop it by hand, or reset this node`;
+function pauseText(member: Member | undefined): string | undefined {
+  return member && `${member.name} is started again later: ${member.doubt?.reason}`;
 }
 
 function failureText(member: Member, reason: string): string {
@@ -215,15 +232,4 @@ function failureText(member: Member, reason: string): string {
 
 function givenUpText(member: Member, reason: string): string {
   return `${failureText(member, reason)}; its on-fail is stop, so it stays down until \`systole cleanup\` or \`systole takeover\``;
-}
-
-/** Why a started resource does not work as it should. Undefined: it does. */
-export function faultOf(result: OperationResult): string | undefined {
-  if (!result.ok)
-    return result.kind === "timeout" ? `its monitor timed out: ${result.reason}` : result.reason;
-  if (result.state === "running") return undefined;
-  return (
-    result.reason ??
-    (result.state === "stopped" ? "it is not running any more" : "it runs, and does not work")
-  );
 }

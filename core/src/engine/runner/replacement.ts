@@ -1,7 +1,9 @@
 // Changes the resources of a group while it runs. Resources that do not depend on the change keep running; the others are replaced once they have
 // stopped.
-import type { GroupMember, OperationResult } from "../../ports/index.js";
+import type { GroupMember } from "../../ports/index.js";
 import { Member } from "./member.js";
+
+const UNTRIED = { onFail: "restart", migrationThreshold: 0 } as const;
 
 type Named = Pick<GroupMember, "name" | "isAddress">;
 
@@ -37,11 +39,14 @@ export class Replacement {
   isHeld = false;
   /** All resources of the changed group. Those of `members` that are not among them must stop first. */
   private next: ReadonlySet<Member> | undefined;
-  /** Resources that a change has added and that have never run here, by name. */
+  /** Resources that a change has added while the group ran here, and that have not run yet, by name. */
   private readonly untried = new Map<string, GroupMember>();
 
   /** `members` belongs to the runner, and is modified in place. */
-  constructor(private readonly members: Member[]) {}
+  constructor(
+    private readonly members: Member[],
+    private readonly shouldRun: () => boolean,
+  ) {}
 
   /**
    * Plans the change to `resources`. `former`: resources whose definition changed under the same name, and the name that each old one has until it
@@ -57,11 +62,12 @@ export class Replacement {
     const byName = new Map(this.members.map((member) => [member.name, member]));
     const next = resources.map((spec) => {
       const member = kept.has(spec.name) ? byName.get(spec.name) : undefined;
-      const isUntried = member === undefined || this.untried.has(spec.name);
-      if (isUntried) this.untried.set(spec.name, spec);
-      else member.changeRules(spec, nowMs);
-      // Until a new resource has run once, a failure only leads to another attempt, whatever its rules say.
-      return member ?? new Member({ ...spec, rules: { ...spec.rules, onFail: "restart" } });
+      if (member !== undefined && !this.isUntried(member)) member.changeRules(spec, nowMs);
+      else if (this.shouldRun()) this.untried.set(spec.name, spec);
+      // Until a new resource has run once, a failure only leads to another attempt on this node, whatever its rules say.
+      return (
+        member ?? new Member(this.shouldRun() ? { ...spec, rules: { ...spec.rules, ...UNTRIED } } : spec)
+      );
     });
     this.next = new Set(next);
     const replaced = this.members.filter((member) => this.replaces(member));
@@ -103,16 +109,23 @@ export class Replacement {
     return true;
   }
 
-  /**
-   * Processes the result of a start. Returns why it failed if a change has added the resource and it has never run; such a failure must not stop the
-   * rest of the group.
-   */
-  firstStartFailed(member: Member, result: OperationResult, nowMs: number): string | undefined {
+  /** A change has added the resource, and it has never run. */
+  isUntried({ name }: Member): boolean {
+    return this.untried.has(name);
+  }
+
+  /** The group leaves this node. If it comes back, it starts as any other does. */
+  endTrials(nowMs: number): void {
+    for (const member of this.next ?? this.members) this.endTrial(member, nowMs);
+    this.untried.clear();
+  }
+
+  /** From its first start on, a new resource has its own rules, and no failures. */
+  endTrial(member: Member, nowMs: number): void {
     const spec = this.untried.get(member.name);
-    if (spec === undefined) return undefined;
-    if (!result.ok && result.kind !== "not-here") return `it does not start: ${result.reason}`;
+    if (spec === undefined) return;
     this.untried.delete(member.name);
+    member.failures.clear();
     member.changeRules(spec, nowMs);
-    return undefined;
   }
 }

@@ -9,15 +9,16 @@ import type {
   ResourceView,
   RunState,
 } from "../../ports/index.js";
-import { LIMITS } from "../limits.js";
 import { isAmong } from "../lookups.js";
 import { Adoption } from "./adoption.js";
+import { FailedStops, stuckText } from "./failed-stops.js";
 import { Handover, type Stage } from "./handover.js";
+import { Looks } from "./looks.js";
 import { Maintenance, type Wish } from "./maintenance.js";
-import { Member, type StartFailure, wasNeverHere } from "./member.js";
+import { type Failure, Member, type StartFailure } from "./member.js";
 import { CurrentOperations, groupState, type Operation, type OperationInit } from "./operation.js";
 import { Promotion, type Role } from "./promotion.js";
-import { faultOf, Recovery, stuckText } from "./recovery.js";
+import { Recovery } from "./recovery.js";
 import { Replacement } from "./replacement.js";
 import { Sequence } from "./sequence.js";
 
@@ -38,9 +39,8 @@ export class Runner {
   /** Another node may run the group already, so stops do not wait for anything to finish first. */
   private urgent = false;
   private readonly operation: CurrentOperations;
-  private stopFailures = 0;
-  /** One of the current stops has failed. Together they count as one attempt. */
-  private hasStopFailed = false;
+  private readonly failedStops: FailedStops;
+  /** A failed stop, or a `look` that has left doubt, is repeated at this time. */
   private retryAtMs: number | undefined;
   /** Set when a start failed. After a failed first start the group is stopped, and must be told to run again; a failed restart is retried. */
   startFailure: StartFailure | undefined;
@@ -50,6 +50,7 @@ export class Runner {
   readonly handover: Handover;
   private readonly adoption: Adoption;
   private readonly maintenance: Maintenance;
+  private readonly looks: Looks;
   private readonly sequence: Sequence;
 
   constructor(private readonly init: RunnerInit) {
@@ -58,16 +59,20 @@ export class Runner {
     this.operation = new CurrentOperations(init);
     // The state before this node restarted is unknown: each resource is checked, and stopped if it runs, before anything else.
     this.members = group.resources.map((resource) => new Member(resource));
-    this.replacement = new Replacement(this.members);
+    const shouldRun = (): boolean => this.shouldRun();
+    this.replacement = new Replacement(this.members, shouldRun);
     this.handover = new Handover(this.members, this.operation);
     this.maintenance = new Maintenance(this.members);
     this.adoption = new Adoption(this.members);
     const event = this.event.bind(this);
     this.recovery = new Recovery(this.members, event, init.movesAfter);
-    const shouldRun = (): boolean => this.shouldRun();
+    this.failedStops = new FailedStops(init.canFence === true, event);
     const { attribute = () => undefined } = init;
     this.promotion = new Promotion({ recovery: this.recovery, event, shouldRun, attribute });
-    const { members, maintenance, promotion, recovery, replacement, handover } = this;
+    const { members, adoption, maintenance, promotion, recovery, replacement, handover } = this;
+    const cannotRunHere = this.startFailed.bind(this);
+    const waitUntil = (atMs: number): void => void (this.retryAtMs = atMs);
+    this.looks = new Looks({ adoption, maintenance, recovery, shouldRun, cannotRunHere, waitUntil });
     this.sequence = new Sequence({
       members,
       maintenance,
@@ -119,7 +124,7 @@ export class Runner {
     const hurries = wish === "stop" && urgent && !this.urgent;
     if (wish === this.wish && !hurries) return;
     this.urgent = wish === "stop" && urgent;
-    if (wish !== this.wish) this.resetFor(wish);
+    if (wish !== this.wish) this.resetFor(wish, nowMs);
     this.operation.cancel(
       wish === "run"
         ? ["warm", "prepare", "release", "quit"]
@@ -128,14 +133,14 @@ export class Runner {
     this.advance(nowMs);
   }
 
-  private resetFor(wish: Wish): void {
+  private resetFor(wish: Wish, nowMs: number): void {
     this.wish = wish;
     this.adoption.underWay = false;
     this.retryAtMs = undefined;
     this.recovery.reset(wish === "run");
-    if (wish === "stop") return;
+    if (wish === "stop") return this.replacement.endTrials(nowMs);
     this.startFailure = undefined;
-    this.stopFailures = 0;
+    this.failedStops.forget();
     for (const member of this.members) member.confirmed = false;
   }
 
@@ -156,9 +161,10 @@ export class Runner {
     if (on === this.maintenance.isOn) return;
     this.maintenance.isOn = on;
     this.maintenance.hadToStop = false;
+    for (const member of this.members) member.doubt = undefined;
     if (on) return this.operation.cancel(["monitor"]);
     this.maintenance.doubtAll();
-    this.stopFailures = 0;
+    this.failedStops.forget();
     this.retryAtMs = undefined;
     // The failed resource may have been repaired during maintenance.
     if (this.recovery.underWay()) this.recovery.allStopped();
@@ -189,6 +195,14 @@ export class Runner {
   /** The agents of these resources can apply their changed definitions. Names of other groups are ignored. */
   reload(names: readonly string[]): void {
     for (const member of this.members) member.mustReload ||= isAmong(member.name, names);
+  }
+
+  /** The next monitor of a resource is due now, if it is monitored at all. Names of other groups are ignored. */
+  suspect(resource: string): void {
+    const member = this.members.find(({ name }) => name === resource);
+    if (member === undefined || member.monitoring().everyMs === 0) return;
+    member.mustMonitor = true;
+    this.operation.cancel(["monitor"], (other) => other !== member && other.doubt !== undefined);
   }
 
   /** Monitors the running resources now. */
@@ -240,6 +254,7 @@ export class Runner {
   /** Returns true when the report belongs to this group. */
   report(id: number, result: OperationResult, nowMs: number): boolean {
     const isOwn = this.operation.end(id, result, (operation, answer) => {
+      if (this.leavesDoubt(operation, answer, nowMs)) return;
       const left = this.promotion.handleResult(operation, answer, nowMs);
       if (left !== undefined) this.settle(operation, left, nowMs);
     });
@@ -252,9 +267,8 @@ export class Runner {
   isSteady(): boolean {
     const { recovery, replacement, promotion, maintenance } = this;
     if (recovery.underWay() || recovery.stopsFrom() !== undefined || replacement.isUnderWay()) return false;
-    return (
-      this.shouldRun() && this.startFailure === undefined && !maintenance.isOn && !promotion.isUnderWay()
-    );
+    if (this.startFailure !== undefined || this.members.some((member) => member.isPaused())) return false;
+    return this.shouldRun() && !maintenance.isOn && !promotion.isUnderWay();
   }
 
   /** The result is that of a monitor, and confirms what is known. */
@@ -337,9 +351,9 @@ export class Runner {
     return (stuck === undefined ? this.recovery.note() : stuckText(stuck)) ?? this.promotion.note();
   }
 
-  /** A resource cannot be stopped. If the node can be fenced, that is quicker and surer than another attempt. */
+  /** A resource cannot be stopped. */
   stuck(): boolean {
-    return this.stopFailures > (this.init.canFence === true ? 0 : LIMITS.stopRetries);
+    return this.failedStops.isStuck();
   }
 
   wanted(): Wish {
@@ -367,7 +381,7 @@ export class Runner {
   private advance(nowMs: number): void {
     if (this.maintenance.hadToStop) this.maintenance.noteState(this.state());
     if (this.operation.isRunning()) return;
-    this.hasStopFailed = false;
+    this.failedStops.nextAttempt();
     const check = this.adoption.next() ?? (this.isMaintained() ? this.maintenance.nextStep() : undefined);
     if (check !== undefined) return this.operation.begin(...check);
     if (this.isMaintained() || nowMs < (this.retryAtMs ?? nowMs)) return;
@@ -377,15 +391,21 @@ export class Runner {
     if (next !== undefined) this.operation.begin(...next, { urgent, restarts });
   }
 
+  /** A check that leaves doubt has no other effect. */
+  private leavesDoubt(
+    { member, step, cancelled }: Operation,
+    result: OperationResult,
+    nowMs: number,
+  ): boolean {
+    if (step === "look") return this.looks.leavesDoubt(member, result, nowMs);
+    return step === "monitor" && !cancelled && this.recovery.doubts(member, result, nowMs) !== undefined;
+  }
+
   private settle(operation: Operation, result: OperationResult, nowMs: number): void {
     const { member, step, cancelled } = operation;
     switch (step) {
       case "look":
-        if (this.maintenance.looked(member)) this.foundAfterMaintenance(member, result, nowMs);
-        else this.foundAtStart(member, result, nowMs);
-        // The claim can arrive first. Agents of databases refuse to start a crashed server before they have stopped it.
-        if (result.ok && result.state === "failed" && result.needsNotifications)
-          this.recovery.restart(member.name);
+        this.looks.found(member, result, nowMs);
         if (this.adoption.fails(member)) this.wish = "stop";
         return;
       case "monitor":
@@ -409,61 +429,34 @@ export class Runner {
     if (member.state === "failed" && !cancelled) this.operation.cancel(["start", "monitor"]);
   }
 
-  private foundAtStart(member: Member, result: OperationResult, nowMs: number): void {
-    const runsUnseen = member.noteStatus(result) && this.adoption.isUnmonitored(member);
-    member.state = member.isFoundStopped(result) && !runsUnseen ? "stopped" : "started";
-    if (result.ok || result.kind !== "not-here") return;
-    member.state = "stopped"; // A resource that this node cannot run does not run here.
-    this.startFailed(member, result, nowMs);
-  }
-
-  private foundAfterMaintenance(member: Member, result: OperationResult, nowMs: number): void {
-    const ran = member.state === "started" || member.state === "failed";
-    const unseen = member.noteStatus(result);
-    member.scheduleMonitor(nowMs);
-    if (unseen && member.state === "started") return;
-    if (member.isFoundStopped(result)) {
-      member.state = "stopped";
-      member.confirmed = false;
-      member.reason = undefined;
-      // Resources after it depend on it, and are restarted too.
-      if (ran && this.shouldRun()) this.recovery.restart(member.name);
-      return;
-    }
-    const fault = faultOf(result);
-    member.state = "started";
-    if (fault === undefined) member.reason = undefined;
-    else if (ran && this.shouldRun()) this.recovery.monitorFailed(member, fault, nowMs);
-  }
-
   private ended({ member, step, cancelled }: Operation, result: OperationResult, nowMs: number): void {
-    const failure =
-      step === "start" && !cancelled ? this.replacement.firstStartFailed(member, result, nowMs) : undefined;
-    if (failure !== undefined) return this.recovery.monitorFailed(member, failure, nowMs);
+    if (step === "start" && !result.ok) member.failedStart = result.kind;
+    if (step === "start" && result.ok) this.replacement.endTrial(member, nowMs);
     const starts = step === "start" || step === "adopt";
     if (result.ok) {
       member.settle(starts ? "started" : "stopped");
       if (starts) member.scheduleMonitor(nowMs, true);
-      else if (!this.hasStopFailed) this.stopFailures = 0;
+      else this.failedStops.succeeded();
       // It may have ended since its status was checked.
       if (step === "adopt" && !cancelled && result.state !== "running")
         this.recovery.monitored(member, result, nowMs);
       return;
     }
-    if (!starts && wasNeverHere(member, result, this.startFailure)) return member.settle("stopped");
+    if (!starts && !member.mayRunAfter(result)) return;
     member.state = "failed";
     member.reason = result.reason;
     // A cancelled operation is repeated at once.
     if (cancelled) return;
-    if (starts) this.startFailed(member, result, nowMs);
-    else if (!this.hasStopFailed) this.stopFailed(member, result.reason, nowMs);
+    if (starts) return this.startFailed(member, result, nowMs);
+    const retryInMs = this.failedStops.failed(member, result.reason);
+    if (retryInMs !== undefined) this.retryAtMs = nowMs + retryInMs;
   }
 
-  private startFailed(
-    member: Member,
-    { kind, reason }: OperationResult & { ok: false },
-    nowMs: number,
-  ): void {
+  private startFailed(member: Member, { kind, reason }: Failure, nowMs: number): void {
+    member.failedStart = kind;
+    // Its failure must not stop the rest of the group.
+    if (this.replacement.isUntried(member))
+      return this.recovery.monitorFailed(member, `it does not start: ${reason}`, nowMs);
     const failures = member.failures.note(nowMs);
     this.startFailure = { resource: member.name, kind, reason };
     this.event("resource.start-failed", "error", member, { kind, reason, failures });
@@ -471,14 +464,6 @@ export class Runner {
     else this.wish = "stop";
     this.adoption.underWay = false;
     this.operation.cancel(["adopt"]);
-  }
-
-  private stopFailed(member: Member, reason: string, nowMs: number): void {
-    this.hasStopFailed = true;
-    this.stopFailures += 1;
-    const retryInMs = this.stopFailures > LIMITS.stopRetries ? LIMITS.stuckStopRetryMs : LIMITS.stopRetryMs;
-    this.retryAtMs = nowMs + retryInMs;
-    this.event("resource.stop-failed", "error", member, { reason, attempt: this.stopFailures, retryInMs });
   }
 
   private forgetExpired(member: Member, nowMs: number): void {

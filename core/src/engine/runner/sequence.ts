@@ -60,10 +60,14 @@ export class Sequence {
       const changed = this.init.members.find(({ mustReload }) => mustReload);
       if (changed !== undefined) return [[changed], "reload"];
     }
-    return stepOf(
-      firstOf(this.init.members, (member) => nowMs >= member.nextMonitorMs()),
-      "monitor",
-    );
+    return this.nextMonitor(nowMs);
+  }
+
+  /** Resources in doubt come last, because their checks may take long and follow each other closely. */
+  private nextMonitor(nowMs: number): NextStep {
+    const isDue = (member: Member): boolean => nowMs >= member.nextMonitorMs();
+    const usual = firstOf(this.init.members, (member) => isDue(member) && member.doubt === undefined);
+    return stepOf(usual.length > 0 ? usual : firstOf(this.init.members, isDue), "monitor");
   }
 
   /** The next step for stopping some resources: check, demote, stop; then the changed resources replace them. */

@@ -44,6 +44,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   "starts-at-boot": { matters: RUNS_TWICE },
   "runs-unmanaged": { matters: RUNS_TWICE },
   "resource-failed": { matters: FAILS_AGAIN },
+  "resource-in-doubt": { matters: "a failure of the resource may go unnoticed" },
   "copy-failed": { matters: "there is one copy less that can take over" },
   "node-silent": { matters: FEWER_NODES },
   "node-stopped": { matters: FEWER_NODES },

@@ -177,6 +177,7 @@ const RULES: Readonly<Record<string, Rules>> = {
   },
   "resource.started": { ...BEFORE_A_START, "resource.stopped": both(sameGroup, sameResource) },
   "resource.start-failed": BEFORE_A_START,
+  "resource.confirmed": { "resource.in-doubt": sameResource, "resource.paused": sameResource },
   "resource.held-down": { "resource.failed": sameResource, "resource.start-failed": sameResource },
   "resource.promoted": {
     "group.claimed": both(same("copyOf"), ownedHere),

@@ -26,6 +26,7 @@ export function alertsOf(status: Situation, reported: readonly Alert[] = []): Al
     ...serviceAlerts(status),
     ...recordAlerts(status),
     ...failureAlerts(status),
+    ...doubtAlerts(status),
     // Two features may find the same.
     ...new Map(others.map((alert) => [alert.text, alert])).values(),
     ...operatorAlerts(status).map(explained),
@@ -451,6 +452,18 @@ function failureAlerts({ groups }: Situation): readonly Alert[] {
           ]),
     ];
   });
+}
+
+function doubtAlerts({ node, groups }: Situation): readonly Alert[] {
+  const doubted = groups.flatMap(({ resources }) => resources.filter(({ inDoubt }) => inDoubt === true));
+  return doubted.map(({ name, reason }) =>
+    degraded(
+      "resource-in-doubt",
+      [name],
+      `${node} cannot tell whether ${name} works, and leaves it as it is: ${reason}`,
+      "find out why its check does not succeed",
+    ),
+  );
 }
 
 export function checkCode({ alerts = [] }: Pick<StatusDocument, "alerts">): number {

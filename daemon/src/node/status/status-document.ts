@@ -96,6 +96,7 @@ function groupDocument(
       agent: resource.agent,
       state: resource.state,
       ...(resource.reason !== undefined && { reason: resource.reason }),
+      ...(resource.inDoubt === true && { inDoubt: true }),
       ...(resource.failures !== undefined && { failures: resource.failures }),
     })),
   };

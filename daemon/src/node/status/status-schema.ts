@@ -28,6 +28,10 @@ const Resource = z.object({
   agent: z.string(),
   state: RunState.describe("the state on the owner, as the owner reports it"),
   reason: z.string().optional().describe("why the resource is not in its intended state"),
+  inDoubt: z
+    .boolean()
+    .optional()
+    .describe("only on the owner: its checks do not say whether it works, and `reason` says why"),
   failures: Count.optional().describe("recent failures on the owner"),
 });
 

@@ -12,6 +12,7 @@ import {
 } from "@systole/core/ports";
 import { endingOf, type FailedOperation, quotedWords } from "../../agent-program.js";
 import { bootAdvice } from "./dependencies.js";
+import { isPackageManagerAtWork } from "./package-locks.js";
 import { orderBefore, orderProblem, waitsForDaemon } from "./shutdown-order.js";
 import { type Answered, Systemctl } from "./systemctl.js";
 import { commandOf } from "./unit-command.js";
@@ -28,6 +29,7 @@ import {
   stateText,
   type Unit,
   type UnitWithParts,
+  wasStopped,
 } from "./unit-state.js";
 
 /** The pause between two looks at a unit that is changing its state doubles from the first to the longest. */
@@ -113,10 +115,16 @@ export class SystemdUnits {
     return { ok: true, state: "stopped" };
   }
 
-  /** Waits for the end of a start, stop or restart. A unit whose first start still waits, as at boot, has `failed`, so that a stop follows. */
+  /**
+   * Waits for the end of a start, stop or restart. A unit whose first start still waits, as at boot, has `failed`, so that a stop follows. One that was
+   * stopped while the package manager is at work has `pausedBy`, because packages stop their service to work on its files.
+   */
   async status(name: string, signal: AbortSignal): Promise<OperationResult> {
     const unit = await this.settled(name, signal);
-    return unit.ok ? resultOf(unit.value) : unit.answer;
+    if (!unit.ok) return unit.answer;
+    const down = unit.value.filter((one) => stateOf(one) !== "running");
+    const isPaused = down.length > 0 && down.every(wasStopped) && (await isPackageManagerAtWork());
+    return { ...resultOf(unit.value), ...(isPaused && { pausedBy: "the package manager" }) };
   }
 
   /** Why the unit cannot be started on this node. */

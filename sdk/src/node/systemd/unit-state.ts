@@ -12,6 +12,8 @@ const PROPERTIES = [
   "Result",
   "Job",
   "InactiveExitTimestampMonotonic",
+  "ActiveExitTimestampMonotonic",
+  "ExecMainExitTimestampMonotonic",
   "ConditionResult",
   "ConditionTimestampMonotonic",
   "ControlGroup",
@@ -69,6 +71,14 @@ export function isRestarting(unit: Unit): boolean {
 
 export function hasRun({ InactiveExitTimestampMonotonic }: Unit): boolean {
   return Number(InactiveExitTimestampMonotonic) > 0;
+}
+
+/** It does not run because somebody has stopped it: its main process, if it had one, has ended only after the stop began. */
+export function wasStopped(unit: Unit): boolean {
+  const exitUs = Number(unit.ExecMainExitTimestampMonotonic);
+  const hasEndedByItself =
+    unit.Type !== "oneshot" && exitUs > 0 && exitUs <= Number(unit.ActiveExitTimestampMonotonic);
+  return ["inactive", "failed"].includes(unit.ActiveState) && !hasEndedByItself;
 }
 
 /** systemd has given up a stop, because a process cannot be killed. */

@@ -256,7 +256,7 @@ export function freshFailures(rules: PlacementRules, state: PlacementState): Fre
   return { failures: sorted, againAtMs };
 }
 
-function recoveryOf({ rules }: PlacementResource) {
+export function recoveryOf({ rules }: PlacementResource) {
   return { ...RECOVERY_DEFAULTS, ...rules };
 }
 

@@ -252,6 +252,7 @@ export function recoveryRules(rules: ResourceRules = {}): Partial<RecoveryRules>
   return {
     ...(monitor?.every !== undefined && { monitorEveryMs: monitor.every }),
     ...(monitor?.promoted !== undefined && { promotedMonitorEveryMs: monitor.promoted }),
+    ...(monitor?.grace !== undefined && { graceMs: monitor.grace }),
     ...(onFail !== undefined && { onFail }),
     ...(threshold !== undefined && { migrationThreshold: threshold }),
     ...(failureTimeoutMs !== undefined && { failureTimeoutMs }),

@@ -26,6 +26,11 @@ const Monitor = mapping({
     .describe(
       "Pause between two checks while the resource is promoted, e.g. `5s`. Default: that of `every`.",
     ),
+  grace: duration({ leastMs: 100, zero: "none" })
+    .optional()
+    .describe(
+      "How long checks may go on timing out before the resource has failed, e.g. `30s`. `0s`: the first check that does not succeed decides.",
+    ),
 });
 
 const URL_FORM = "write an http or https URL without a password, such as `http://127.0.0.1/health`";

@@ -1,0 +1,18 @@
+// Finds out whether dpkg, apt or rpm is at work, from the locks that the kernel lists. It takes no lock itself, because they would fail on that.
+import { readFile, stat } from "node:fs/promises";
+
+const LOCK_FILES = [
+  "/var/lib/dpkg/lock",
+  // apt holds this one also between its runs of dpkg.
+  "/var/lib/dpkg/lock-frontend",
+  "/var/lib/rpm/.rpm.lock",
+  "/usr/lib/sysimage/rpm/.rpm.lock",
+];
+
+export async function isPackageManagerAtWork(files: readonly string[] = LOCK_FILES): Promise<boolean> {
+  const locks = await readFile("/proc/locks", "utf8").catch(() => "");
+  // A line has `MAJOR:MINOR:INODE`. The device is not compared, because btrfs and overlayfs show another one to `stat`.
+  const locked = new Set(locks.match(/(?<= WRITE +\S+ [\da-f]+:[\da-f]+:)\d+/g));
+  const found = await Promise.all(files.map((file) => stat(file, { bigint: true }).catch(() => undefined)));
+  return found.some((file) => locked.has(String(file?.ino)));
+}
