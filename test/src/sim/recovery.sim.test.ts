@@ -50,10 +50,11 @@ describe("a single failure", () => {
     expect(named("resource.failures-forgotten")).toEqual(["master"]);
   });
 
-  it("a monitor that times out counts as a failure, with that reason", () => {
+  it("monitors that go on timing out count as a failure, with that reason", () => {
     cluster.failures.set("master nginx status", { ok: false, kind: "timeout", reason: "no answer in 20 s" });
-    cluster.until(() => named("resource.failed").length === 1, SOON_MS, "seen");
-    const [failed] = cluster.events;
+    cluster.until(() => named("resource.failed").length === 1, 30_000 + SOON_MS, "seen");
+    const [doubted, failed] = cluster.events;
+    expect([doubted?.event.name, failed?.event.name]).toEqual(["resource.in-doubt", "resource.failed"]);
     expect(failed?.event.fields["reason"]).toBe("its monitor timed out: no answer in 20 s");
   });
 

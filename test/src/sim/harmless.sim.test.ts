@@ -1,0 +1,72 @@
+// Random disturbances that leave every service and its node healthy. Then nothing may be stopped, demoted or fenced, and no address may go.
+import { befall, clusterOf, type Fault, lifeOfSeed, Random, type SimulatedCluster } from "@systole/sim";
+import { expect, it } from "vitest";
+import { AUTHENTICATOR } from "./simulated-cluster.js";
+
+const SEEDS = Array.from({ length: Number(process.env.SYSTOLE_SIM_SEEDS ?? 6) }, (_, at) => at + 1);
+const DISTURBANCES = 10;
+/** Long enough for one good check. */
+const REST_MS = 11_000;
+/** Of deadtime. The address of a daemon that hangs for longer must go, because another node may be about to take it. */
+const LONGEST_PAUSE = 0.75;
+
+const WELL = { kind: "agents-well" } as const;
+const ERROR = { ok: false, kind: "error", reason: "too many connections" } as const;
+const MISSING = { ok: false, kind: "not-here", reason: "its script is being replaced" } as const;
+const UNKNOWN = { ok: false, kind: "unknown", reason: "the API answers 503" } as const;
+
+const whatRuns = ({ nodes }: SimulatedCluster): string =>
+  [...nodes.values()].map((node) => `${node.name}: ${[...node.running]} ${[...node.promoted]}`).join("; ");
+
+it.each(SEEDS)("seed %i: the cluster of init goes on serving", (seed) => {
+  const life = lifeOfSeed(seed, AUTHENTICATOR, "init");
+  const { nodes, groups, deadMs } = life.scene;
+  const { cluster, witness } = clusterOf(life.scene, life.seed, AUTHENTICATOR);
+  for (const name of nodes) cluster.start(name);
+  cluster.run(4 * deadMs);
+  cluster.until(() => cluster.stable(), 20 * deadMs, "stable");
+
+  const before = whatRuns(cluster);
+  const story: string[] = [];
+  const random = new Random(seed);
+  const run = (forMs: number): void =>
+    cluster.run(forMs, () => {
+      if (whatRuns(cluster) !== before) expect(whatRuns(cluster), story.join("\n")).toBe(before);
+    });
+  const disturb = (fault: Fault, mostMs: number, end: Fault = WELL): void => {
+    const forMs = Math.round(random.next() * mostMs);
+    story.push(`${Math.round(cluster.nowMs)}: ${JSON.stringify(fault)} for ${forMs} ms`);
+    befall(cluster, fault, witness);
+    run(forMs);
+    befall(cluster, end, witness);
+  };
+  // A second error in a row would be a failure.
+  cluster.observers.push({
+    done: ({ name }, resource, action) => {
+      if (cluster.troubleOf(name, resource, action) === ERROR) cluster.failures.clear();
+    },
+  });
+  for (let count = 0; count < DISTURBANCES; count += 1) {
+    const node = random.pick(nodes);
+    const { name: resource } = random.pick(random.pick(groups).resources);
+    const check = { kind: "agent", node, resource, action: "status" } as const;
+    random.pick([
+      () => disturb({ ...check, trouble: random.pick([ERROR, MISSING]) }, 20_000),
+      () => disturb({ ...check, trouble: UNKNOWN }, 60_000),
+      // The check that hangs must have ended before the next disturbance.
+      () => [disturb({ ...check, trouble: { kind: "hangs" } }, 15_000), run(20_000)],
+      () => disturb({ kind: "witness", does: "go" }, 5 * deadMs, { kind: "witness", does: "return" }),
+      () =>
+        disturb({ kind: random.pick(["hang", "freeze"]), node }, LONGEST_PAUSE * deadMs, {
+          kind: "thaw",
+          node,
+        }),
+      () =>
+        disturb({ kind: "slow", node, slowMs: deadMs / 10 }, 3 * deadMs, { kind: "slow", node, slowMs: 0 }),
+      () => disturb({ kind: "replace", node, afterMs: (random.next() * deadMs) / 5 }, deadMs),
+    ])();
+    run(REST_MS);
+  }
+  const harm = cluster.events.filter(({ event }) => /^(fence\.|resource\.failed)/.test(event.name));
+  expect(harm, story.join("\n")).toEqual([]);
+});
