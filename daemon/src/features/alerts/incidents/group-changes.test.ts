@@ -71,6 +71,7 @@ it.each([
 ])("a move by an operator %s", (_, before, expected) => {
   const changes = new GroupChanges();
   const states = [
+    ["cluster1", "started", "placement"],
     ["master", "started", "placement"],
     ...before,
     ["master", "stopping", "operator"],

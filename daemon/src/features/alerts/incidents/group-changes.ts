@@ -78,7 +78,9 @@ export class GroupChanges {
     const from = earlier?.from ?? this.servers.get(group) ?? to;
     this.servers.set(group, to);
     const hasFailedHere = this.failedHere.delete(group) || hadFailedHere;
-    if ((isSameNode && span === undefined) || (isPlanned && !hasFailedHere)) return;
+    if (isSameNode && span === undefined) return;
+    // What happened before the move cannot be the effect of a fault after it either.
+    if (isPlanned && !hasFailedHere) return void this.recent.delete(group);
     this.recent.set(group, {
       change: { group, from, to, waitedMs: Math.max(earlier?.waitedMs ?? 0, span?.ms ?? 0) },
       atMs: nowMs,
