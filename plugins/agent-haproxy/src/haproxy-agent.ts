@@ -14,7 +14,7 @@ import {
 import { isAlive, type ProcessIdentity } from "@systole/sdk/node";
 import { ABORTED, Control, isOutdated } from "./control.js";
 import { DEFAULTS_FILE, digestOf, type Proxy, proxyOf, statsSockets } from "./proxy.js";
-import { readRecord, type Running, survey, type Survey, writeRecord, workerName } from "./survey.js";
+import { pidsOf, readRecord, type Running, survey, type Survey, writeRecord, workerName } from "./survey.js";
 
 /** During a reload the process table shows no working HAProxy for a moment. It is read this often, with this pause, before that counts. */
 const LOOKS = 4;
@@ -167,14 +167,17 @@ export class HaproxyAgent implements ResourceAgent {
   }
 
   async #settled(proxy: Proxy, signal: AbortSignal): Promise<Survey> {
-    for (let looks = 1; ; looks += 1) {
+    for (let looks = 1, before = ""; ; looks += 1) {
       // A reload keeps the main process, or ends it only when its successor listens.
       const main = this.#mains.get(proxy.pidFile);
       const hasEnded = main !== undefined && !isAlive(main);
       const found = await survey(proxy);
       const isUnknown = found.state === "stopped" && (await readRecord(proxy)) === undefined;
-      if (found.state === "running" || isUnknown || hasEnded || looks === LOOKS) return found;
-      await pause(this.clock, LOOK_EVERY_MS, signal);
+      // A survey takes time, in which the successor may have been replaced in turn. Two that find the same processes have missed nothing.
+      const isOver = hasEnded && pidsOf(found.processes) === before;
+      if (found.state === "running" || isUnknown || isOver || looks === LOOKS) return found;
+      before = pidsOf(found.processes);
+      if (!hasEnded) await pause(this.clock, LOOK_EVERY_MS, signal);
     }
   }
 
