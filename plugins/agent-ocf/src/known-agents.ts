@@ -8,6 +8,21 @@ const USEFUL_WITHOUT_PROMOTION: ReadonlySet<string> = new Set([
   "heartbeat:db2",
   "heartbeat:mysql",
   "heartbeat:pgsql",
+  "heartbeat:portblock",
+]);
+
+/** Agents that serve nobody unless one of their copies is promoted. */
+const NEED_PROMOTION: ReadonlySet<string> = new Set([
+  "heartbeat:Stateful",
+  "heartbeat:conntrackd",
+  "heartbeat:galera",
+  "heartbeat:mariadb",
+  "heartbeat:mpathpersist",
+  "heartbeat:pgsqlms",
+  "heartbeat:redis",
+  "heartbeat:sg_persist",
+  "linbit:drbd",
+  "pacemaker:Stateful",
 ]);
 
 const WRITES_PAGE = "it runs crm_mon to write a page; use `systole web`";
@@ -98,7 +113,18 @@ export function refusalOf(
   const promotes = description?.actions.some((action) => action.name === "promote");
   if (promotable && promotes === false)
     return `ocf:${name} cannot be promoted: move it to another group, which starts after this one`;
-  if (!promotable && promotes === true && !USEFUL_WITHOUT_PROMOTION.has(name))
+  if (!promotable && promotes === true && NEED_PROMOTION.has(name))
     return `ocf:${name} is useful only when one of its copies is promoted: make its group promotable`;
   return undefined;
+}
+
+/** A warning for an agent that offers a promotion and runs without. It is not refused, because an upgrade may add the action to an agent in use. */
+export function unpromotedRemark(
+  name: string,
+  { actions }: Pick<AgentDescription, "actions">,
+): string | undefined {
+  const isKnown = USEFUL_WITHOUT_PROMOTION.has(name) || NEED_PROMOTION.has(name);
+  return !isKnown && actions.some((action) => action.name === "promote")
+    ? `ocf:${name} can be promoted, and may serve nobody until it is; if so, make its group promotable`
+    : undefined;
 }

@@ -187,14 +187,13 @@ describe("an agent that cannot be run on this node", () => {
   });
 
   it("is run with no action but meta-data once it is refused, and counts as stopped", async () => {
-    const promotes = METADATA.replace("<actions>", '<actions><action name="promote"/>');
-    await ocf.write("Refused", `case $1 in ${promotes} *) echo "$1" >> "$HERE/ran" ;; esac`);
-    const resource = ocf.resource("Refused", { file: "x" });
+    await ocf.write("Refused", `case $1 in ${METADATA} *) echo "$1" >> "$HERE/ran" ;; esac`);
+    const resource = { ...ocf.resource("Refused", { file: "x" }), promotable: { copies: 2, promoted: 1 } };
     for (const action of ["start", "promote", "demote", "notify", "reload"] as const)
       expect(await agent[action](resource, live())).toMatchObject({ ok: false, kind: "not-here" });
     for (const action of ["status", "stop"] as const)
       expect(await agent[action](resource, live())).toEqual({ ok: true, state: "stopped" });
-    expect(await agent.validate(resource, live())).toEqual([expect.stringContaining("promotable")]);
+    expect(await agent.validate(resource, live())).toEqual([expect.stringMatching(/promoted|programs/)]);
     expect(existsSync(join(ocf.directory, "ran"))).toBe(false);
   });
 
@@ -205,6 +204,16 @@ describe("an agent that cannot be run on this node", () => {
     const path = join(ocf.directory, "resource.d/fixture/Odd");
     await writeFile(path, "#!/no/such/interpreter\n", { mode: 0o755 });
     expect(await agent.start(ocf.resource("Odd"), live())).toMatchObject({ ok: false, kind: "not-here" });
+  });
+
+  it("gets only a warning when it offers a promotion, and nothing else is known of it", async () => {
+    const description =
+      '<resource-agent name="New"><actions><action name="promote"/></actions></resource-agent>';
+    await ocf.write("New", `case $1 in meta-data) echo '${description}' ;; esac`);
+    expect(await agent.validate(ocf.resource("New"), live())).toEqual([]);
+    expect(await agent.remarks(ocf.resource("New"), live())).toContainEqual(
+      expect.stringContaining("promotable"),
+    );
   });
 
   it.runIf(hasPackage)("is refused when it is useful only with promotion, which pgsql is not", async () => {

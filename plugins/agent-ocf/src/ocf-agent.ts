@@ -8,7 +8,7 @@ import type {
   ResourceAgent,
   ResourceSpec,
 } from "@systole/sdk";
-import { ADD_ADDRESS, NEED_ADDRESSES, ONE_AT_A_TIME, refusalOf } from "./known-agents.js";
+import { ADD_ADDRESS, NEED_ADDRESSES, ONE_AT_A_TIME, refusalOf, unpromotedRemark } from "./known-agents.js";
 import {
   type ActionRun,
   type ActionServices,
@@ -215,10 +215,12 @@ export class OcfAgent implements ResourceAgent {
     return accepted.includes(run.result.exitCode ?? 1) ? undefined : run.reason;
   }
 
-  async remarks(_resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
+  async remarks(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
     const nothing = { command: "true", args: [], env: commonEnvironment(this.#config) };
     this.#canIsolate ??= tryScript(this.#services, nothing, signal).then((run) => run !== undefined);
-    return (await this.#canIsolate) ? [] : [NOT_ISOLATED];
+    const { description } = resource.promotable ? {} : await this.#suitability(resource, signal);
+    const remark = description && unpromotedRemark(resource.args.join(":"), description);
+    return [(await this.#canIsolate) ? [] : NOT_ISOLATED, remark ?? []].flat();
   }
 
   #startLock({ name, args, clone }: ResourceSpec): StartLock | undefined {
