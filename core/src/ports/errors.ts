@@ -66,6 +66,9 @@ export class SystoleError extends Error {
 
 /** The message of whatever was thrown. */
 export function errorText(thrown: unknown): string {
+  // As of a host none of whose addresses could be reached.
+  if (thrown instanceof AggregateError && thrown.message === "")
+    return thrown.errors.map(errorText).join("; ");
   return thrown instanceof Error ? thrown.message : String(thrown);
 }
 

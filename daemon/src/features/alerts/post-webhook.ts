@@ -5,6 +5,7 @@ import type { Delivered } from "@systole/core";
 import { readParameters, readSecret, withoutSecrets } from "@systole/sdk";
 import { postOver } from "@systole/sdk/functions/node";
 import { LOCAL_SECRETS } from "@systole/sdk/node";
+import { PATIENT } from "../../kit/patient-connect.js";
 import type { Message } from "./message.js";
 import type { Webhook } from "./settings.js";
 import { FORMATS } from "./webhook-formats.js";
@@ -34,7 +35,7 @@ export async function postWebhook(to: Webhook, message: Message, signal: AbortSi
   ];
   if (path !== undefined && url.pathname === "/") url.pathname = path;
   // Without keepAlive the connection ends with the answer.
-  const agent = url.protocol === "https:" ? new SecureAgent() : new Agent();
+  const agent = url.protocol === "https:" ? new SecureAgent(PATIENT) : new Agent(PATIENT);
   const headers = headersOf({ "user-agent": "systole", ...request.headers }, values);
   const response = await postOver(agent, url, { headers, body, signal }, MAX_ANSWER_BYTES);
   const output = withoutSecrets(

@@ -10,6 +10,7 @@ import { type ClusterModel, secretsIn } from "@systole/core";
 import { FileStore } from "@systole/core/node";
 import { errnoOf, errorText, timeLimit, waitFor } from "@systole/core/ports";
 import { unknownOutcome } from "../../kit/exit-codes.js";
+import { PATIENT } from "../../kit/patient-connect.js";
 import { orUndefined } from "../../kit/or-undefined.js";
 import { askSecret, confirmation } from "../../kit/questions.js";
 import type { Terminal } from "../../kit/terminal.js";
@@ -176,7 +177,7 @@ async function reach(
 ): Promise<{ socket: Socket; channel: JoinChannel<FromMachine> }> {
   const untilMs = performance.now() + waitMs;
   for (;;) {
-    const socket = connect({ host, port }).on("error", () => undefined);
+    const socket = connect({ host, port, ...PATIENT }).on("error", () => undefined);
     socket.setTimeout(CONNECT_MS).on("timeout", () => socket.destroy(new Error("it does not answer")));
     let reason = `${host} does not know this token: it is mistyped, used or expired; \`systole invite\` there makes another`;
     try {
