@@ -24,7 +24,6 @@ import { EXIT_CODES } from "../kit/exit-codes.js";
 import { watchByPidfd } from "../kit/pidfd.js";
 import { posixSpawn } from "../kit/posix-spawn.js";
 import { withoutSettings } from "./config/feature-settings.js";
-import { DEFAULT_WATCHDOG } from "./config/watchdog-config.js";
 import type { ClusterHandle } from "./control/cluster-handle.js";
 import { ClientSupervisor } from "./heartbeat/client-programs.js";
 import { HeartbeatState } from "./heartbeat/saved-state.js";
@@ -318,7 +317,7 @@ export class Companions {
     { systemd, runDirectory }: Pick<ComposeOptions, "systemd" | "runDirectory"> = {},
   ) {
     this.systemd = systemd;
-    this.watchdog = new Watchdog(model.watchdog?.device ?? DEFAULT_WATCHDOG, log, runDirectory);
+    this.watchdog = new Watchdog(model.watchdog?.device, log, runDirectory);
     this.supervisor = new ClientSupervisor({
       clients: model.clients ?? [],
       environment: model.clientEnvironment ?? {},
@@ -345,7 +344,7 @@ export class Companions {
   useWatchdog(fences: boolean): void {
     this.watchdog.fences = fences;
     this.isWatchdogPlain = !fences;
-    this.watchdog.disarmLeftover(this.model.watchdog?.device ?? (fences ? DEFAULT_WATCHDOG : undefined));
+    this.watchdog.disarmLeftover(fences || this.model.watchdog !== undefined);
     this.feedWatchdog();
   }
 

@@ -218,7 +218,9 @@ export class WatchdogFencing {
       return { node: name, state: heard === undefined ? "unknown" : "unused", waitMs };
     });
     const note = this.ownNote();
-    return [viewOf(this.init.self, note, note.waitMs || this.waitMsFor(this.longestTimeoutMs)), ...peers];
+    const own = viewOf(this.init.self, note, note.waitMs || this.waitMsFor(this.longestTimeoutMs));
+    const driver = this.own.state?.armed === true ? this.own.state.driver : undefined;
+    return [{ ...own, ...(driver !== undefined && { driver }) }, ...peers];
   }
 
   deadline(nowMs: number): number {

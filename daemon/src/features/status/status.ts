@@ -156,8 +156,9 @@ function nodeRows(node: Node, self: string): readonly (Row | Sentence)[] {
   ];
 }
 
-function watchdogText({ state, timeoutMs = 0, reason }: NonNullable<Node["watchdog"]>): string {
-  if (state === "armed") return `watchdog armed (${timeoutMs / 1000} s)`;
+function watchdogText({ state, timeoutMs = 0, driver, reason }: NonNullable<Node["watchdog"]>): string {
+  if (state === "armed")
+    return `watchdog armed (${timeoutMs / 1000} s)${driver === undefined ? "" : `, driver ${driver}`}`;
   return `watchdog ${state.replace("-", " ")}${reason === undefined ? "" : ` (${reason})`}`;
 }
 

@@ -94,7 +94,7 @@ describe("the watchdog device", () => {
     const run = mkdtempSync(join(directory, "run"));
     new Watchdog(device, log, run).feed(5000);
     const next = new Watchdog(device, log, run);
-    next.disarmLeftover(device);
+    next.disarmLeftover(true);
     expect(written()).toBe("\0");
     next.disarmLeftover();
     expect([written(), readdirSync(run)]).toEqual(["V", []]);

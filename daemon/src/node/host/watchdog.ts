@@ -13,7 +13,14 @@ import { join } from "node:path";
 import type { WatchdogDevice } from "@systole/core";
 import { errorText, type Logger, type WatchdogState } from "@systole/core/ports";
 import { orUndefined } from "../../kit/or-undefined.js";
-import { disarm, hasNoWayOut, type OpenDevice, openDevice, openFailure } from "./watchdog-device.js";
+import {
+  devicesToTry,
+  disarm,
+  hasNoWayOut,
+  type OpenDevice,
+  openDevice,
+  openFailure,
+} from "./watchdog-device.js";
 
 const SYSRQ = "/proc/sysrq-trigger";
 
@@ -28,25 +35,31 @@ export class Watchdog implements WatchdogDevice {
   /** Names the device that a daemon has left armed. */
   private readonly armedFile: string | undefined;
 
+  /** The device that is open, or that was tried last. */
+  private path: string;
+
+  /** `named`: undefined if the configuration names no device, so that the best one is chosen. */
   constructor(
-    private readonly path: string,
+    private readonly named: string | undefined,
     private readonly log: Logger,
     runDirectory?: string,
   ) {
+    this.path = named ?? "";
     this.armedFile = runDirectory === undefined ? undefined : join(runDirectory, "watchdog");
   }
 
   /** Opens the device if it is not open. A problem is logged once. */
   feed(timeoutMs: number): WatchdogState {
     if (this.phase === "fed") {
-      const problem = (this.open === undefined ? this.arm(timeoutMs) : undefined) ?? this.write("\0");
+      const problem = (this.open === undefined ? this.armAny(timeoutMs) : undefined) ?? this.write("\0");
       const event = this.open === undefined ? "watchdog.missing" : "watchdog.write-failed";
       if (problem !== undefined && problem !== this.problem)
         this.log.error(event, { device: this.path, error: problem });
       this.problem = problem;
     }
+    const { driver } = this.open ?? {};
     return this.problem === undefined
-      ? { armed: true, timeoutMs: this.timeoutMs }
+      ? { armed: true, timeoutMs: this.timeoutMs, ...(driver && { driver }) }
       : { armed: false, reason: this.problem };
   }
 
@@ -82,13 +95,30 @@ export class Watchdog implements WatchdogDevice {
     this.noteArmed(undefined);
   }
 
-  /** Disarms the device that the last daemon has left armed, unless it is `kept`. */
-  disarmLeftover(kept?: string): void {
-    const { armedFile } = this;
-    const path = armedFile && orUndefined(() => readFileSync(armedFile, "utf8"));
-    if (!path || path === kept) return;
+  /** Disarms the device that the last daemon has left armed, unless `isUsed`, and this daemon will go on with it. */
+  disarmLeftover(isUsed = false): void {
+    const path = this.leftover();
+    if (path === undefined || (isUsed && path === (this.named ?? path))) return;
     orUndefined(() => disarm(openSync(path, constants.O_WRONLY | constants.O_NONBLOCK)));
     this.noteArmed(undefined);
+  }
+
+  private leftover(): string | undefined {
+    const { armedFile } = this;
+    return (armedFile && orUndefined(() => readFileSync(armedFile, "utf8"))) || undefined;
+  }
+
+  /** Returns the problems of all devices if none can be used. One that the last daemon has left armed comes first, because it must be fed. */
+  private armAny(wantedMs: number): string | undefined {
+    const problems: string[] = [];
+    const paths = this.named === undefined ? [this.leftover() ?? [], devicesToTry()].flat() : [this.named];
+    for (const path of new Set(paths)) {
+      this.path = path;
+      const problem = this.arm(wantedMs);
+      if (problem === undefined) return undefined;
+      problems.push(problem);
+    }
+    return problems.join("; ");
   }
 
   /** Returns the problem, if there is one. */
@@ -108,12 +138,12 @@ export class Watchdog implements WatchdogDevice {
       (fstatSync(open.descriptor).isCharacterDevice() ? disarm : closeSync)(open.descriptor);
       return open.flaw;
     }
-    const { timeoutSeconds } = (this.open = open);
+    const { timeoutSeconds, driver } = (this.open = open);
     this.timeoutMs = (timeoutSeconds ?? wantedSeconds) * 1000;
     this.noteArmed(device);
     const problem = open.flaw ?? `its own timeout counts: ${timeoutSeconds} s`;
-    if (timeoutSeconds === wantedSeconds) log.info("watchdog.opened", { device, timeoutSeconds });
-    else log.warn("watchdog.own-timeout", { device, wantedSeconds, problem });
+    if (timeoutSeconds === wantedSeconds) log.info("watchdog.opened", { device, driver, timeoutSeconds });
+    else log.warn("watchdog.own-timeout", { device, driver, wantedSeconds, problem });
     return undefined;
   }
 

@@ -18,6 +18,7 @@ const Watchdog = z.object({
     .enum(["armed", "not-armed", "unknown", "unused"])
     .describe("as the node has reported it last; `unused`: that node does not fence by watchdog"),
   timeoutMs: Count.optional().describe("the timeout that an armed device really has"),
+  driver: z.string().optional().describe("only of the node that answers: the driver of its armed device"),
   waitMs: Count.describe("how long the node must be silent before it counts as fenced"),
   reason: z.string().optional().describe("why it is not armed, or why the node cannot rely on its mailbox"),
 });
