@@ -55,6 +55,7 @@ interface FenceOutcome {
 }
 
 interface FenceOptions {
+  readonly onlyIfOff?: boolean;
   readonly config?: Partial<FencingConfig>;
   /** The exit codes of programs by their paths. Default 0. */
   readonly exitCodes?: Readonly<Record<string, number>>;
@@ -65,7 +66,7 @@ interface FenceOptions {
 /** Fences the node `two` and returns the result. `devices`: by name, the methods in which each device differs from a working `Switch`. */
 export async function fence(
   devices: Readonly<Record<string, Partial<FenceDevice>>>,
-  { config = {}, exitCodes = {}, stderr = "no\n" }: FenceOptions = {},
+  { config = {}, exitCodes = {}, stderr = "no\n", onlyIfOff = false }: FenceOptions = {},
 ): Promise<FenceOutcome> {
   const clock = new JumpingClock();
   const asked: string[] = [];
@@ -101,7 +102,7 @@ export async function fence(
       report({ result, how });
     },
   });
-  fencing.request(7, "two", "it fell silent");
+  fencing.request(7, "two", "it fell silent", { onlyIfOff });
   const settled = await clock.until(reported);
   if (settled.status === "rejected") throw settled.reason;
   const elapsedMs = clock.nowMs();

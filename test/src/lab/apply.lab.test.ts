@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Attempt } from "../lab-kit/answer-log.js";
+import { resultOf } from "../lab-kit/cluster-commands.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import { Lab } from "../lab-kit/lab.js";
 import { THREE, WEB, resourceScript, YAML_FILE } from "../lab-kit/machine-files.js";
@@ -69,6 +70,32 @@ describeInLab("systole apply", () => {
     await lab.settled("web alpha, metrics bravo", THREE);
     await expect.poll(() => lab.node("charlie").read(YAML_FILE), { timeout: PATIENCE_MS }).toBe(after);
     expect(lab.node("charlie").read("/var/log/daemon.log")).not.toContain("resource.started");
+  });
+
+  it("undoes a new resource that neither starts nor stops, and no request is lost", async () => {
+    const script = '#!/bin/sh\n[ "$1" = status ] || exit 1\necho stopped; exit 3\n';
+    for (const node of lab.nodes) node.write([resourceScript("mistaken", script)]);
+    const mistaken = after.replace(/(?<=resources: \[.*nginx)/, ", mistaken");
+    const from = attempts.length;
+    lab.node("bravo").write([{ path: YAML_FILE, text: mistaken }]);
+    expect(await resultOf(lab.node("bravo"), ["apply"])).toMatchObject({ code: 1, ok: false });
+    await lab.settled("web alpha, metrics bravo", THREE);
+    for (const node of lab.nodes) await expect.poll(() => node.read(YAML_FILE)).toBe(after);
+    expect(lab.node("bravo").read(`${YAML_FILE}.former`)).toBe(mistaken);
+    expect(attempts.slice(from).filter(({ answeredBy }) => answeredBy !== "alpha")).toEqual([]);
+  });
+
+  it("undoes rules that leave a group no node, unless it is told not to", async () => {
+    const nowhere = after.replace("[exporter] }", "[exporter], never: [bravo, charlie] }");
+    lab.node("alpha").write([{ path: "/etc/ha.d/new.yaml", text: nowhere }]);
+    const apply = (...args: readonly string[]) => resultOf(lab.node("alpha"), ["apply", ...args]);
+    expect(await apply("/etc/ha.d/new.yaml")).toMatchObject({ code: 1, ok: false });
+    await lab.settled("web alpha, metrics bravo", THREE);
+    lab.node("alpha").write([{ path: "/etc/ha.d/new.yaml", text: nowhere }]);
+    await apply("--no-undo", "/etc/ha.d/new.yaml");
+    expect(lab.node("alpha").read(YAML_FILE)).toBe(nowhere);
+    expect(await apply(`${YAML_FILE}.former`)).toMatchObject({ code: 0 });
+    await lab.settled("web alpha, metrics bravo", THREE);
   });
 
   it("a reload refuses a file that was changed on one node only", async () => {

@@ -31,7 +31,8 @@ it.each(SEEDS)("seed %i: the cluster of init goes on serving", (seed) => {
   const random = new Random(seed);
   const run = (forMs: number): void =>
     cluster.run(forMs, () => {
-      if (whatRuns(cluster) !== before) expect(whatRuns(cluster), story.join("\n")).toBe(before);
+      const now = whatRuns(cluster);
+      if (now !== before) throw new Error([before, ...story, now].join("\n"));
     });
   const disturb = (fault: Fault, mostMs: number, end: Fault = WELL): void => {
     const forMs = Math.round(random.next() * mostMs);
@@ -68,5 +69,5 @@ it.each(SEEDS)("seed %i: the cluster of init goes on serving", (seed) => {
     run(REST_MS);
   }
   const harm = cluster.events.filter(({ event }) => /^(fence\.|resource\.failed)/.test(event.name));
-  expect(harm, story.join("\n")).toEqual([]);
+  expect({ harm, story }).toEqual({ harm: [], story });
 });

@@ -102,6 +102,29 @@ it.each([
   await alpha.must(`${runs}; systole cleanup`);
 });
 
+it("leaves a unit stopped while the package manager works, but restarts one that crashes meanwhile", async () => {
+  const runs = async () => (await alpha.run("systemctl is-active postgresql@15-main")).stdout.trim();
+  await alpha.must("systemd-run --unit=installer flock /var/lib/dpkg/lock sleep 600");
+  const events = await eventsDuring(alpha, async () => {
+    await alpha.must("systemctl stop postgresql@15-main");
+    await expect.poll(() => statusOf(alpha), PATIENCE).toContain("the package manager is at work");
+    await alpha.must("sleep 3");
+    expect(await runs()).toBe("inactive");
+    await alpha.must("systemctl stop installer");
+    await runsOn(alpha);
+  });
+  expect([events.includes("resource.paused"), events.includes("resource.failed")]).toEqual([true, false]);
+
+  await alpha.must("systemd-run --unit=installer flock /var/lib/dpkg/lock sleep 600");
+  const crash = await eventsDuring(alpha, async () => {
+    await alpha.must("kill -9 $(pgrep -o postgres)");
+    await expect.poll(() => statusOf(alpha), PATIENCE).toContain("failed");
+    await runsOn(alpha);
+  });
+  expect(crash).not.toContain("resource.paused");
+  await alpha.must("systemctl stop installer; systole cleanup");
+});
+
 it("sees no failure while systemd executes itself again", async () => {
   const events = await eventsDuring(alpha, () =>
     alpha.must("for _ in $(seq 60); do systemctl daemon-reexec || :; sleep 0.2; done"),

@@ -63,6 +63,15 @@ it("prepares, releases and adopts them together", () => {
   expect(rounds(adopted)).toEqual(["status a, status b", "adopt a, adopt b"]);
 });
 
+it("adopts them before it waits for the status of a service, which may outlast their leases", () => {
+  const members = ["disk", "a", "web"].map((name) => ({ name, agent: "any", isAddress: name === "a" }));
+  const adopted = new PlacedGroup(members);
+  for (const service of adopted.services.values()) service.runs = true;
+  adopted.runner.adopt();
+  adopted.runner.tick(0);
+  expect(rounds(adopted).slice(0, 3)).toEqual(["status a", "adopt a", "status disk"]);
+});
+
 it("counts the first failed start only, cancels those after it, and stops all when they have ended", () => {
   const group = groupOf("a b c d web");
   group.settle();

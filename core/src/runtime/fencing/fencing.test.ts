@@ -43,6 +43,23 @@ describe("a reset", () => {
   });
 });
 
+describe("a fence only of a node that is off", () => {
+  const off = { status: async () => "off" as const };
+  const options = { onlyIfOff: true, config: { nodes: { two: [["left", "right"]] } } };
+
+  it.each([{}, { status: blind }])(
+    "switches and records nothing while one supply may be on",
+    async (right) => {
+      const { result, asked, record } = await fence({ left: off, right }, options);
+      expect([result.ok, asked, record]).toEqual([false, [], undefined]);
+    },
+  );
+
+  it("is an ordinary fence when all are off", async () => {
+    expect((await fence({ left: off, right: off }, options)).record).toMatchObject({ ok: true });
+  });
+});
+
 describe("a device that only cuts the node off", () => {
   const both = { config: { nodes: { two: [["disks", "rack"]] } } };
 
