@@ -1,14 +1,7 @@
 /** Provides the fence device `sbd`, which leaves messages on shared disks in the format of SBD. @packageDocumentation */
-import {
-  Clock,
-  ClusterAccess,
-  definePlugin,
-  FenceDevice,
-  Logger,
-  NodeProblems,
-  Processes,
-} from "@systole/sdk";
+import { Clock, ClusterAccess, definePlugin, FenceDevice, Logger, NodeProblems } from "@systole/sdk";
 import * as v from "valibot";
+import { DirectIo } from "./direct-io.js";
 import { SbdDevice } from "./sbd-device.js";
 import { SbdDisk } from "./sbd-disk.js";
 
@@ -35,10 +28,11 @@ const plugin = definePlugin({
   runtimes: ["node"],
   config: SbdConfig,
   register(host, config) {
+    const io = new DirectIo();
     host.provide(FenceDevice, "sbd", {
-      inject: [Processes, Clock, ClusterAccess, NodeProblems, Logger],
-      create: (processes, clock, cluster, problems, log) => {
-        const disks = config.disks.map((path) => new SbdDisk(path, processes));
+      inject: [Clock, ClusterAccess, NodeProblems, Logger],
+      create: (clock, cluster, problems, log) => {
+        const disks = config.disks.map((path) => new SbdDisk(path, io));
         return new SbdDevice({ disks, clock, cluster, problems, log });
       },
     });

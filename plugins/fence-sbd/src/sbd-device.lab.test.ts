@@ -1,10 +1,11 @@
-// The device on files, with the real `dd`. Debian's `sbd` reads and writes the same format in test/src/machines.
+// The device on files. Debian's `sbd` reads and writes the same format in test/src/machines.
+import { execFileSync } from "node:child_process";
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { NodeClock, NodeProcesses } from "@systole/core/node";
-import { Clock, FenceDevice, type Mailbox, type NodeView, Processes } from "@systole/sdk";
+import { NodeClock } from "@systole/core/node";
+import { Clock, FenceDevice, type Mailbox, type NodeView } from "@systole/sdk";
 import { contractFor, runContract, service, TestHost } from "@systole/sdk/testkit";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import plugin from "./index.js";
@@ -25,8 +26,8 @@ function format(name: string, sectorBytes = 512): string {
   return join(directory, name);
 }
 
-async function on(node: string, disks: readonly string[], processes: Processes = new NodeProcesses()) {
-  const services = [service(Clock, new NodeClock()), service(Processes, processes)];
+async function on(node: string, disks: readonly string[]) {
+  const services = [service(Clock, new NodeClock())];
   const host = await TestHost.boot(plugin, { config: { disks }, services });
   const nodes = ["alpha", "bravo", "charlie"].map((name) => ({ name, kind: "normal" }) as NodeView);
   host.cluster.situation = { ...host.cluster.situation, node, nodes };
@@ -94,7 +95,7 @@ it("works with two of three disks, shows the lost one, and ignores an old messag
   expect(await bravo.read()).toEqual(FENCED);
   await bravo.mailbox.clear("bravo", signal);
   expect(await bravo.read()).toEqual(EMPTY);
-  expect(bravo.host.problems.reported.get("fence-sbd")).toContain("three: No such file");
+  expect(bravo.host.problems.reported.get("fence-sbd")).toContain("three: no such file");
   renameSync(join(directory, "away"), disks[2] ?? "");
   expect(await bravo.read()).toEqual(EMPTY);
   await expect.poll(shows).not.toContain("\x02alpha");
@@ -103,15 +104,12 @@ it("works with two of three disks, shows the lost one, and ignores an old messag
   expect((await alpha.device.execute("reset", "bravo", signal)).ok).toBe(false);
 });
 
-it("does not wait for a disk that hangs, and starts no further reads there", async () => {
-  const disks = ["one", "two", "hung"].map((name) => format(name));
-  const real = new NodeProcesses();
-  let hung = 0;
-  const run: Processes["run"] = (request, abort) =>
-    request.args.join().includes("/hung") ? new Promise(() => (hung += 1)) : real.run(request, abort);
-  const bravo = await on("bravo", disks, { run });
-  for (let count = 0; count < 3; count += 1) expect(await bravo.read()).toEqual(EMPTY);
-  expect(hung).toBe(1);
+it("does not wait for a disk that hangs, and leaves threads for the other disks", async () => {
+  const hung = join(directory, "hung");
+  execFileSync("mkfifo", [hung]);
+  const bravo = await on("bravo", [format("one"), format("two"), hung]);
+  for (let count = 0; count < 30; count += 1) expect(await bravo.read()).toEqual(EMPTY);
+  expect(bravo.host.problems.reported.get("fence-sbd")).toContain("hung: it hangs");
 });
 
 it("writes nothing to a disk that has another format", async () => {

@@ -4,18 +4,14 @@
 //            watchdog, allocate, loop and msgwait
 //   1 + 2n   slot n: 1 if it is in use, and the name of its node
 //   2 + 2n   its mailbox: a command, and the name of the sender
-//
-// `dd` reads and writes, past the page cache. An access can hang for ever, which must not happen to a thread of the daemon.
-import { endingOf, type Processes, type ProcessRequest } from "@systole/sdk";
+import { addAbortListener } from "node:events";
+import { type Access, type DirectIo, MOST_ACCESSES } from "./direct-io.js";
 
 const MAGIC = "SBD_SBD_";
 const VERSION = 2;
 const LARGEST_SECTOR = 4096;
 /** With the zero at its end. */
 const NAME_BYTES = 64;
-/** An access that hangs is waited for, so that no others pile up behind it. */
-const ACCESS_MS = 3_600_000;
-const MOST_ACCESSES = 8;
 
 export const COMMANDS = ["empty", "test", "reset", "off", "exit", "crashdump"] as const;
 export type Command = (typeof COMMANDS)[number];
@@ -42,7 +38,7 @@ export class SbdDisk {
 
   constructor(
     readonly path: string,
-    private readonly processes: Processes,
+    private readonly io: Pick<DirectIo, "access">,
   ) {}
 
   /** `allocates`: a node without a slot gets one. */
@@ -91,41 +87,27 @@ export class SbdDisk {
     return this.write({ ...slot, sector: slot.sector + 1 }, text, signal);
   }
 
-  private async read({ sectorBytes, sector }: Slot, count: number, signal: AbortSignal): Promise<Buffer> {
-    const operands = [
-      `if=${this.path}`,
-      "iflag=direct",
-      `bs=${sectorBytes}`,
-      `skip=${sector}`,
-      `count=${count}`,
-    ];
-    const args = ["-c", 'dd status=none "$@" | base64 -w 0', "sh", ...operands];
-    const bytes = Buffer.from(
-      await this.run({ command: "sh", args, maxOutputBytes: 2 * count * sectorBytes }, signal),
-      "base64",
-    );
-    if (bytes.length < count * sectorBytes) throw new Error("it is too small for the format of SBD");
-    return bytes;
+  private read({ sectorBytes, sector }: Slot, count: number, signal: AbortSignal): Promise<Buffer> {
+    return this.access({ position: sector * sectorBytes, length: count * sectorBytes }, signal);
   }
 
   private async write({ sectorBytes, sector }: Slot, text: string, signal: AbortSignal): Promise<void> {
-    const flags = ["status=none", "iflag=fullblock", "oflag=direct,sync", "conv=notrunc,nocreat"];
-    const args = [`of=${this.path}`, `bs=${sectorBytes}`, `seek=${sector}`, "count=1", ...flags];
-    await this.run({ command: "dd", args, input: text.padEnd(sectorBytes, "\0") }, signal);
+    const bytes = Buffer.alloc(sectorBytes);
+    bytes.write(text);
+    await this.access({ position: sector * sectorBytes, length: sectorBytes, bytes }, signal);
   }
 
-  private async run(request: Omit<ProcessRequest, "timeoutMs">, signal: AbortSignal): Promise<string> {
+  private async access(access: Omit<Access, "path">, signal: AbortSignal): Promise<Buffer> {
     if (this.accesses >= MOST_ACCESSES) throw new Error("it hangs");
+    if (signal.aborted) throw new Error("it does not answer");
     this.accesses += 1;
-    try {
-      const result = await this.processes.run({ ...request, timeoutMs: ACCESS_MS }, signal);
-      if (result.timedOut) throw new Error("it does not answer");
-      // A pipeline has the exit code of its last program.
-      if (result.exitCode === 0 && result.stderr === "") return result.stdout;
-      throw new Error(result.stderr.trim().split(": ").at(-1) || `dd ${endingOf(result)}`);
-    } finally {
-      this.accesses -= 1;
-    }
+    const done = this.io.access({ ...access, path: this.path }).finally(() => (this.accesses -= 1));
+    const bytes = await new Promise<Buffer>((resolve, reject) => {
+      const listener = addAbortListener(signal, () => reject(new Error("it does not answer")));
+      void done.then(resolve, reject).finally(() => listener[Symbol.dispose]());
+    });
+    if (bytes.length < access.length) throw new Error("it is too small for the format of SBD");
+    return bytes;
   }
 }
 
