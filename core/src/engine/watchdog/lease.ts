@@ -6,6 +6,9 @@
 //
 // With both `byQuorum` and `byMailbox` it needs the last two together. Invariant: no node counts this one as fenced before the lease has ended and
 // twice its watchdog's timeout has passed.
+//
+// A disk may stall for a while, as when multipath changes the path. So a node whose lease has ended only for want of its mailbox keeps its groups until
+// the mailbox has been unread for the watchdog's timeout. It neither feeds nor starts anything meanwhile, so the invariant holds.
 import type { NodeView, WatchdogRules } from "../../ports/index.js";
 import { hasLeft } from "../ownership/world.js";
 import type { Receipts } from "./receipts.js";
@@ -33,6 +36,8 @@ export class Lease {
   /** For how long there was no lease before the present one. Undefined: that was dealt with, see `takeGap`. */
   private gapMs: number | undefined;
   private activeSinceMs = Infinity;
+  /** Until when running groups stay although the mailbox is not read. */
+  private patientUntilMs = NEVER;
   private quorumUntilMs = NEVER;
   private mailboxUntilMs = NEVER;
   /** Undefined: there is none now. */
@@ -57,7 +62,12 @@ export class Lease {
 
   /** A node that has just become active has some time to get its first lease. It starts nothing meanwhile. */
   hasLapsed(nowMs: number): boolean {
-    return nowMs >= (this.untilMs === NEVER ? this.activeSinceMs + this.init.leaseMs : this.untilMs);
+    return nowMs >= (this.untilMs === NEVER ? this.activeSinceMs + this.init.leaseMs : this.lapsesAtMs());
+  }
+
+  /** When running groups must stop. */
+  lapsesAtMs(): number {
+    return Math.max(this.untilMs, this.patientUntilMs);
   }
 
   /** The nodes as isolation must see them: one that was added and has not been heard yet confirms nothing, so the quorum is needed. */
@@ -79,15 +89,16 @@ export class Lease {
     const peers = peersIn(nodes).flatMap((one) => (hasLeft(one) && gaveWay.has(one.name) ? [] : one.name));
     const byAllMs = receipts.confirmedBy(peers, nowMs) + leaseMs;
     this.granted(grant, nowMs);
-    const byFencesMs = Math.min(
-      rules.byQuorum ? this.quorumUntilMs : Infinity,
-      rules.byMailbox ? this.mailboxUntilMs : Infinity,
-    );
+    const byQuorumMs = rules.byQuorum ? this.quorumUntilMs : Infinity;
+    const byFencesMs = Math.min(byQuorumMs, rules.byMailbox ? this.mailboxUntilMs : Infinity);
     if (grant?.isLease === false && this.quorumUntilMs > nowMs) this.majority = grant.side;
     else if (byAllMs > Math.max(nowMs, this.untilMs)) this.majority = peers;
     const untilMs = Math.max(this.untilMs, byAllMs, byFencesMs);
-    if (!this.isHeld(nowMs) && untilMs > nowMs) this.gapMs = Math.max(this.gapMs ?? 0, nowMs - this.untilMs);
+    if (nowMs >= this.lapsesAtMs() && untilMs > nowMs)
+      this.gapMs = Math.max(this.gapMs ?? 0, nowMs - this.untilMs);
     this.untilMs = untilMs;
+    if (rules.byMailbox && nowMs < this.lapsesAtMs())
+      this.patientUntilMs = Math.min(byQuorumMs, this.mailboxUntilMs - leaseMs + rules.timeoutMs);
   }
 
   private granted(grant: Grant | undefined, nowMs: number): void {
@@ -130,6 +141,7 @@ export class Lease {
   /** This node was suspended, and its clock may not show for how long. */
   revoke(awayMs: number): void {
     this.untilMs -= awayMs;
+    this.patientUntilMs -= awayMs;
     this.quorumUntilMs -= awayMs;
     this.mailboxUntilMs -= awayMs;
     this.grantedUntilMs = NEVER;

@@ -179,7 +179,9 @@ export class WatchdogFencing {
     const lapsed =
       this.load === "nothing" || mayRun
         ? undefined
-        : "this node may not serve, and has not stopped its groups yet";
+        : nowMs < this.lease.lapsesAtMs()
+          ? "this node waits for the disk with its mailbox"
+          : "this node may not serve, and has not stopped its groups yet";
     this.own.step(this.load === "lost" ? "this node has lost control of a resource" : lapsed, nowMs);
     return this.outputs.splice(0);
   }
@@ -224,7 +226,8 @@ export class WatchdogFencing {
   }
 
   deadline(nowMs: number): number {
-    return Math.min(this.own.deadline(nowMs), this.lease.isHeld(nowMs) ? this.lease.untilMs : Infinity);
+    const ends = [this.lease.untilMs, this.lease.lapsesAtMs()].filter((atMs) => atMs > nowMs);
+    return Math.min(this.own.deadline(nowMs), ...ends);
   }
 
   left(nowMs: number): LeftWatchdog | undefined {
