@@ -73,18 +73,29 @@ export class Shell {
 
 /** One word for each started resource, in a file, so that the next daemon can adopt or stop the resource. */
 export class StateFiles {
+  /** By path: what a full disk has not taken. */
+  private readonly unwritten = new Map<string, string>();
+
   constructor(private readonly directory: string) {}
 
   read(resource: ResourceSpec): string | undefined {
-    return existsSync(this.path(resource)) ? readFileSync(this.path(resource), "utf8") : undefined;
+    const path = this.path(resource);
+    return this.unwritten.get(path) ?? (existsSync(path) ? readFileSync(path, "utf8") : undefined);
   }
 
   write(resource: ResourceSpec, state: string): void {
-    mkdirSync(this.directory, { recursive: true, mode: 0o700 });
-    writeFileSync(this.path(resource), state);
+    this.unwritten.delete(this.path(resource));
+    try {
+      mkdirSync(this.directory, { recursive: true, mode: 0o700 });
+      writeFileSync(this.path(resource), state);
+    } catch {
+      // An empty file may be left. The next daemon then stops the resource, and starts it again.
+      this.unwritten.set(this.path(resource), state);
+    }
   }
 
   remove(resource: ResourceSpec): void {
+    this.unwritten.delete(this.path(resource));
     rmSync(this.path(resource), { force: true });
   }
 

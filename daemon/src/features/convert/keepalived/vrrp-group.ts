@@ -173,8 +173,20 @@ function routeOf(line: Statement): Mapping {
 
 function ruleOf(line: Statement): Mapping {
   const { ip, words } = ipCommand(line);
-  const stop = `${ip} rule del ${words.join(" ")} || true`;
-  return { "on-start": `${stop}; ${ip} rule add ${words.join(" ")}`, stop };
+  const rule = words.join(" ");
+  const [add, stop] = [`${ip} rule add ${rule}`, `${ip} rule del ${rule} || true`];
+  // `ip rule` cannot replace, and adds a rule without a priority again and again.
+  const monitor = `${ip} rule list ${selectorOf(words)} | grep -q . || ${add} || true`;
+  return { "on-start": `${stop}; ${add}`, monitor, stop };
+}
+
+/** The words of a rule by which `ip rule list` can find it. */
+function selectorOf(words: readonly string[]): string {
+  const selects = (word = ""): boolean =>
+    /^(from|to|iif|oif|fwmark|table|lookup|priority|pref(erence)?)$/.test(word);
+  return words
+    .filter((word, index) => word === "not" || selects(word) || selects(words[index - 1]))
+    .join(" ");
 }
 
 /** `account`: user and group; empty for those of `script_user`. */
