@@ -35,7 +35,7 @@ export function found(answers: Answers, options: FoundOptions, terminal: Termina
   return untilInterrupted(async (signal) => {
     const { NewNode, givenTokens, invitation, quorumSentence } = await loadFounding();
     const node = new NewNode(options, terminal, signal);
-    const tokens = await givenTokens(options);
+    const tokens = await givenTokens(options, terminal);
     // A file that is only written, into a new directory, does not concern the node that this machine may be.
     const replaces = options.start !== false || existsSync(join(options.haDir, "systole.yaml"));
     if (replaces && (await node.hasDaemon()))

@@ -84,6 +84,7 @@ export class Admission {
         source,
       });
       channel.send(offer);
+      log.info("join.offered", { node: name, from: source, has: "the configuration and its secret files" });
       expected("ready", await channel.receive(FromMachine));
       const mode = handle.status().policy.record?.modes[name] ?? "online";
       const isKeyRecorded = (await this.membersOnPeers(name)).every(({ followsRecord }) => followsRecord);

@@ -52,10 +52,11 @@ export async function invitation(
   return tokens.length === 0 ? invited : { ...invited, token: "" };
 }
 
-export async function givenTokens({
-  tokenFile,
-}: Pick<InviteOptions, "tokenFile">): Promise<readonly string[]> {
-  return tokenFile === undefined ? [] : tokensIn(tokenFile);
+export async function givenTokens(
+  { tokenFile }: Pick<InviteOptions, "tokenFile">,
+  terminal: Terminal,
+): Promise<readonly string[]> {
+  return tokenFile === undefined ? [] : tokensIn(tokenFile, terminal);
 }
 
 export function invite(options: InviteOptions, terminal: Terminal): Promise<number> {
@@ -67,7 +68,7 @@ export function invite(options: InviteOptions, terminal: Terminal): Promise<numb
     const node = options.unlessJoined?.toLowerCase();
     if (node !== undefined && (await askOwnDaemon<boolean>(options.runDir, { ask: "has-joined", node })))
       return { changed: false, sentences: [`${node} is a node of this cluster already.`] };
-    const tokens = await givenTokens(options);
+    const tokens = await givenTokens(options, terminal);
     const added = await addMajority(options.runDir);
     const invited = await invitation(options, tokens);
     const dead = (await statusOf(options.runDir)).nodes.filter(
@@ -119,7 +120,7 @@ export function replaceNode(written: string, options: InviteOptions, terminal: T
     const others = members.flatMap((node) => (node.name === name ? [] : node.name));
     const answers = await askNodes(options.runDir, "nodes", { ask: "members" }, { nodes: others });
     expectAll(answers, "the new machine must hear every other node, so start it, or restore the connection");
-    const invited = await invitation(options, await givenTokens(options));
+    const invited = await invitation(options, await givenTokens(options, terminal));
     const isRevoked = await vacate(name, answers, options.runDir);
     const sentences = [
       `The key of ${name} is revoked; the old machine stops serving if it reaches a node.`,

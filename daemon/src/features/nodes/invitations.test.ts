@@ -12,6 +12,7 @@ const [TOKEN, OTHER] = [newToken(), newToken()];
 let invitations: Invitations;
 let log: ReturnType<typeof recordingLogger>;
 let port = 0;
+let served: string[];
 const sockets: Socket[] = [];
 
 /** Answers each text with itself, and takes the machine that has said "join". */
@@ -21,8 +22,10 @@ beforeEach(async () => {
   ({ port } = free.address() as AddressInfo);
   await once(free.close(), "close");
   log = recordingLogger();
+  served = [];
   invitations = new Invitations({
     log,
+    served: () => served,
     admit: async ({ channel }) => {
       const reason = await channel.receive(v.string()).catch(String);
       channel.send({ say: "failed", reason });
@@ -72,6 +75,23 @@ it("keeps a token through a failed join, spends it on one that succeeds, and clo
 it("ends a token when its time is over", async () => {
   await invitations.open([TOKEN], 20, port);
   await expect.poll(() => say(TOKEN, "again").catch(String)).toContain("ECONNREFUSED");
+});
+
+it("ends a join that has begun when its token is revoked", async () => {
+  await invitations.open([TOKEN], 60_000, port);
+  const socket = connect(port, "127.0.0.1");
+  sockets.push(socket);
+  const channel = await openChannel<string>(socket, TOKEN);
+  await expect.poll(() => invitations["current"]).toBeDefined();
+  invitations.revoke();
+  expect(await channel?.receive(FromNode)).toMatchObject({ reason: expect.stringContaining("revoked") });
+  await invitations.inTurn(async () => undefined);
+});
+
+it("does not open the port at an address of a group", async () => {
+  served = ["127.0.0.1"];
+  await invitations.open([TOKEN], 60_000, port);
+  await expect(say(TOKEN, "join")).rejects.toThrow("ECONNREFUSED");
 });
 
 it("judges few wrong tokens of one address at a time, and logs them once", async () => {

@@ -1,9 +1,11 @@
 // The tokens with which machines may join, and the TCP port on which they do. The port is open only while there is a token. Tokens are kept in memory.
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { createServer, type Server, type Socket } from "node:net";
+import { BlockList, createServer, isIPv6, type Server, type Socket } from "node:net";
+import { networkInterfaces } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorText, type Logger, Mutex } from "@systole/core/ports";
+import { errnoOf } from "@systole/core/errors";
 import { acceptChannel, type JoinChannel, REFUSAL } from "./join-channel.js";
 import type { FromNode } from "./join-messages.js";
 
@@ -27,6 +29,8 @@ export interface Guest {
 
 interface InvitationsInit {
   readonly log: Logger;
+  /** The addresses of the groups. Clients reach those, so the port is not opened there. */
+  readonly served: () => readonly string[];
   /** Resolves to whether the machine has joined. Called for one machine at a time. */
   readonly admit: (guest: Guest) => Promise<boolean>;
 }
@@ -42,7 +46,9 @@ export class Invitations {
   private readonly sockets = new Set<Socket>();
   private readonly admissions = new Mutex();
   private readonly openings = new Mutex();
-  private server: Server | undefined;
+  private servers: readonly Server[] = [];
+  /** The join that is under way. */
+  private current: { readonly token: string; readonly abort: (reason: string) => void } | undefined;
   private refusals = { times: 0, loggedAtMs: -Infinity };
 
   constructor(private readonly init: InvitationsInit) {}
@@ -55,7 +61,7 @@ export class Invitations {
         throw new Error(
           `at most ${JOIN_LIMITS.tokens} tokens can be open; \`systole invite --revoke\` ends all`,
         );
-      this.server ??= await this.listen(port);
+      if (this.servers.length === 0) this.servers = await this.listen(port);
       for (const token of tokens) {
         clearTimeout(this.tokens.get(token));
         this.tokens.set(
@@ -68,7 +74,7 @@ export class Invitations {
     });
   }
 
-  /** Ends all tokens, and returns their number. A join that is under way goes on. */
+  /** Ends all tokens, and the join that is under way. Returns the number of tokens. */
   revoke(): number {
     const { size } = this.tokens;
     for (const token of this.tokens.keys()) this.end(token);
@@ -81,6 +87,7 @@ export class Invitations {
   }
 
   close(): void {
+    this.current = undefined;
     this.revoke();
     for (const socket of this.sockets) socket.destroy();
   }
@@ -88,19 +95,31 @@ export class Invitations {
   private end(token: string): void {
     clearTimeout(this.tokens.get(token));
     this.tokens.delete(token);
+    if (this.current?.token === token) this.current.abort(ENDED);
     if (this.tokens.size > 0) return;
-    this.server?.close();
-    this.server = undefined;
+    for (const server of this.servers) server.close();
+    this.servers = [];
   }
 
-  private async listen(port: number): Promise<Server> {
-    const server = createServer((socket) => void this.serve(socket)).listen(port);
-    await once(server, "listening").catch((error: unknown) => {
-      throw new Error(`TCP port ${port}, on which machines join, cannot be opened: ${errorText(error)}`);
-    });
-    return server.on("error", (error) =>
-      this.init.log.warn("join.port-failed", { reason: errorText(error) }),
-    );
+  private async listen(port: number): Promise<readonly Server[]> {
+    const servers: Server[] = [];
+    for (const host of ownAddresses(this.init.served())) {
+      const server = createServer((socket) => void this.serve(socket)).listen(port, host);
+      try {
+        await once(server, "listening");
+      } catch (error) {
+        // The address has just gone, or IPv6 still checks that no other host has it.
+        if (errnoOf(error) === "EADDRNOTAVAIL") continue;
+        for (const opened of servers) opened.close();
+        throw new Error(`TCP port ${port}, on which machines join, cannot be opened: ${errorText(error)}`, {
+          cause: error,
+        });
+      }
+      servers.push(
+        server.on("error", (error) => this.init.log.warn("join.port-failed", { reason: errorText(error) })),
+      );
+    }
+    return servers;
   }
 
   private async serve(socket: Socket): Promise<void> {
@@ -115,7 +134,14 @@ export class Invitations {
           socket.destroy(new Error("the machine has fallen silent")),
         );
         if (!this.tokens.has(token)) return channel.send({ say: "failed", reason: USED });
-        if (await this.init.admit({ channel, address })) this.end(token);
+        const abort = (reason: string): void => {
+          channel.send({ say: "failed", reason, isPending: true });
+          socket.end(() => socket.destroy(new Error(reason)));
+        };
+        this.current = { token, abort };
+        const hasJoined = await this.init.admit({ channel, address });
+        this.current = undefined;
+        if (hasJoined) this.end(token);
       });
     }
     socket.end(() => socket.destroy());
@@ -147,4 +173,17 @@ export class Invitations {
   }
 }
 
+function ownAddresses(served: readonly string[]): readonly string[] {
+  const familyOf = (address: string): "ipv4" | "ipv6" => (isIPv6(address) ? "ipv6" : "ipv4");
+  const omitted = new BlockList();
+  for (const address of served) omitted.addAddress(address, familyOf(address));
+  const own = Object.entries(networkInterfaces()).flatMap(([name, addresses = []]) =>
+    addresses
+      .filter(({ address }) => !omitted.check(address, familyOf(address)))
+      .map(({ address, scopeid = 0 }) => (scopeid === 0 ? address : `${address}%${name}`)),
+  );
+  return [...new Set(own)];
+}
+
+const ENDED = "the token has expired or was revoked; `systole invite` on a node makes another";
 const USED = "another machine has used the token meanwhile; `systole invite` on a node makes another";

@@ -83,7 +83,12 @@ export function joinCluster(
     const onOffer = (): void => void (mayBeMember = false);
     try {
       const waitMs = mayBeMember ? 0 : (options.wait ?? 0);
-      const { socket, channel } = await reach(target, await tokenOf(typed, options), waitMs, signal);
+      const { socket, channel } = await reach(
+        target,
+        await tokenOf(typed, options, terminal),
+        waitMs,
+        signal,
+      );
       const init = { name, node, channel, options, invitesNext: typed !== undefined, onOffer, signal };
       return await new Join(init).run().finally(() => socket.destroy());
     } catch (error) {
@@ -161,9 +166,13 @@ async function askForToken({ tokenFile }: JoinOptions): Promise<string | undefin
   return checkedToken(answer, "that");
 }
 
-async function tokenOf(typed: string | undefined, { tokenFile }: JoinOptions): Promise<string> {
+async function tokenOf(
+  typed: string | undefined,
+  { tokenFile }: JoinOptions,
+  terminal: Terminal,
+): Promise<string> {
   if (typed !== undefined) return checkedToken(typed, "the second argument");
-  const [token = "", ...others] = await tokensIn(tokenFile ?? "-");
+  const [token = "", ...others] = await tokensIn(tokenFile ?? "-", terminal);
   if (others.length > 0) throw new Error("there are several tokens; give each machine one of its own");
   return token;
 }

@@ -1,6 +1,7 @@
 // The service `nodes`, and its work in the daemon: invitations, and the end of a join that the last daemon has left unfinished.
 import { networkInterfaces } from "node:os";
-import { isIPv6 } from "node:net";
+import { isIP, isIPv6 } from "node:net";
+import type { ClusterModel } from "@systole/core";
 import { errorText } from "@systole/core/ports";
 import * as v from "valibot";
 import { pause } from "../../kit/until-interrupted.js";
@@ -83,7 +84,8 @@ class Reception {
       if (!hasJoined) void this.withdrawUnfinished();
       return hasJoined;
     };
-    this.invitations = new Invitations({ log: context.log, admit });
+    const served = (): readonly string[] => servedAddresses(context.model());
+    this.invitations = new Invitations({ log: context.log, served, admit });
     void context.handle.done.finally(() => {
       this.stopping.abort();
       this.invitations.close();
@@ -117,4 +119,13 @@ class Reception {
     }
     if (reason !== undefined) this.context.log.error("join.failed", { reason });
   }
+}
+
+function servedAddresses({ groups, resources }: ClusterModel): readonly string[] {
+  const members = groups.flatMap((group) => group.resources);
+  const names = new Set(members.flatMap(({ name, agent }) => (agent === "ipaddr" ? name : [])));
+  const texts = resources.map(({ name, args: [first = ""], parameters }) =>
+    names.has(name) ? first : (parameters["ip"] ?? ""),
+  );
+  return texts.map((text) => text.replace(/\/.*/, "")).filter((address) => isIP(address) !== 0);
 }
