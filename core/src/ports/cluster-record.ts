@@ -90,6 +90,8 @@ export interface AgreementView {
   readonly leader?: string;
   /** A problem that an operator must solve, as a sentence. Absent: none. */
   readonly problem?: string;
+  /** The peers that are heard have the quorum only together with this node. Absent: they do not need it, or the quorum has no voters. */
+  readonly needsThisNode?: boolean;
 }
 
 /** A change of the record. A change that has no effect creates no new version. */

@@ -25,7 +25,7 @@ import { isSame, type KeptRecord } from "./kept-record.js";
 import { Leader } from "./leader.js";
 import { changeMessage, type RecordMessage, recordMessage } from "./record-messages.js";
 import { entryOf, sameData } from "./settings.js";
-import { nameOfVoter, whyNoVoters } from "./voters.js";
+import { hasQuorum, nameOfVoter, whyNoVoters } from "./voters.js";
 
 interface ByConsensusInit extends RecordParts {
   readonly merging: ByMerging;
@@ -167,11 +167,23 @@ export class ByConsensus {
     return Math.min(this.replica.deadline(), this.leader.dueMs, this.strayOffers.dueMs);
   }
 
-  view(): Pick<AgreementView, "by" | "voters"> {
+  view(): Pick<AgreementView, "by" | "voters" | "needsThisNode"> {
+    const voters = Object.keys(this.taken?.voters ?? {}).map(nameOfVoter);
     return {
       by: this.isInForce() ? "consensus" : "merge",
-      voters: Object.keys(this.taken?.voters ?? {}).map(nameOfVoter),
+      voters,
+      ...(this.isNeeded(voters) && { needsThisNode: true }),
     };
+  }
+
+  private isNeeded(voters: readonly string[]): boolean {
+    const { around, copy, rule } = this.init;
+    if (rule === undefined) return false;
+    const counts = (name: string): boolean =>
+      rule.shrinks !== true || voters.includes(name) || around.peers.has(name);
+    const members = around.members(copy.current).filter(counts);
+    const peers = members.filter((name) => around.peers.has(name));
+    return hasQuorum([around.self, ...peers], members, rule) && !hasQuorum(peers, members, rule);
   }
 
   /** Why consensus cannot begin, as a sentence. Undefined: it can. */

@@ -33,6 +33,16 @@ export function whyNoVoters(rule: VotingRule | undefined, members: number): stri
   return "a majority needs three nodes, or two and a witness";
 }
 
+/** Whether the quorum would be granted to these members, provided that its witnesses answer. */
+export function hasQuorum(side: readonly string[], members: readonly string[], rule: VotingRule): boolean {
+  const { witnesses = [], witnessRole: role = "tie", splitsInTwo = false } = rule;
+  const isPair = members.length === 2;
+  const hasWitness = witnesses.length > 0 && (role !== "pair" || isPair);
+  if ((hasWitness && role !== "tie") || (isPair && splitsInTwo)) return side.length > 0;
+  const lead = 2 * totalOf(side, rule) - totalOf(members, rule);
+  return lead > 0 || (lead === 0 && (hasWitness || side.includes(tieBreakerAmong(members, rule) ?? "")));
+}
+
 export interface Electorate {
   /** In the order in which they are preferred. */
   readonly members: readonly string[];

@@ -73,7 +73,8 @@ describe("requests that last until an operator ends them", () => {
     ],
     ["node attribute master disk", record({ kind: "attribute", node: "master", name: "disk" })],
   ])("%s", async (line, request) => {
-    expect(await said(line)).toEqual({ exitCode: 0, out: "done\n", err: "" });
+    const err = line.startsWith("node standby") ? expect.stringMatching(/^warning: /) : "";
+    expect(await said(line)).toEqual({ exitCode: 0, out: "done\n", err });
     expect(daemon.cluster.requests).toEqual([request]);
   });
 
@@ -194,5 +195,32 @@ describe("the status", () => {
     const document = statusDocument({ ...status, policy: { ...status.policy, record: kept } });
     expect(document.record).toMatchObject({ version: 3, by: "alpha", agreedConfiguration: true });
     expect(JSON.stringify(document)).not.toContain("secret");
+  });
+});
+
+describe("a command that takes a node out", () => {
+  const [alpha] = sampleStatus().nodes;
+  const agreement = { by: "consensus", voters: [] } as const;
+
+  it.each([
+    ["stop", "master b c", {}, /^$/],
+    ["stop", "master b", {}, /no node can take over if b fails/],
+    ["stop", "master b", { needsThisNode: true }, /no quorum, so every group stops/],
+    ["node standby", "master b", { needsThisNode: true }, /no node can take over if b fails/],
+    ["node standby B", "master b resting", {}, /no node can take over if master fails/],
+    ["node standby", "master resting", {}, /the last node that can serve/],
+    ["node standby resting", "master resting", {}, /^$/],
+  ])("%s among %s %o warns, and goes on without a terminal", async (line, names, needs, warning) => {
+    const status = sampleStatus();
+    const record: ClusterRecord = { ...EMPTY_RECORD, modes: { resting: "standby" } };
+    daemon.cluster.current = {
+      ...status,
+      nodes: names.split(" ").map((name) => ({ ...alpha!, name })),
+      policy: { ...status.policy, record, agreement: { ...agreement, ...needs } },
+    };
+    const result = said(line);
+    await expect.poll(() => daemon.cluster.stops + daemon.cluster.requests.length).toBe(1);
+    if (line === "stop") await daemon.close();
+    expect((await result).err.replace(/^systole stop:.*\n/m, "")).toMatch(warning);
   });
 });

@@ -11,6 +11,9 @@ import {
 } from "../../kit/options.js";
 import { operate, type OperateOptions } from "../../node/control/operate.js";
 import { addAttributeCommands } from "./attributes.js";
+import { type CostOptions, takeOut } from "./cost.js";
+
+const YES = ["--yes", "do not ask, even if this costs the quorum or the last spare node"] as const;
 
 const groupSet = () =>
   new Argument("[groups]", "all, those whose home is this node (local), or another node (foreign)")
@@ -53,9 +56,9 @@ export const commands: Commands = (program, terminal) => {
     .action((name: string | undefined, options: OperateOptions & OneNode) =>
       operate({ command: "cleanup", name, node: options.node }, options, terminal),
     );
-  operation("stop", "stop the daemon after it has handed over or stopped its groups").action(
-    (options: OperateOptions) => operate({ command: "stop" }, options, terminal),
-  );
+  operation("stop", "stop the daemon after it has handed over or stopped its groups")
+    .option(...YES)
+    .action((options: CostOptions) => takeOut({ command: "stop" }, options, terminal));
   addNodeCommands(program, terminal);
   addAttributeCommands(program, terminal);
 };
@@ -160,7 +163,13 @@ const MODES = {
 
 /** Adds the subcommands of `node` for modes and attributes. */
 const addModeCommands: Commands = (node, terminal) => {
-  for (const mode of ["standby", "online", "maintenance"] as const)
+  addOperation(node, "standby", MODES.standby)
+    .argument("[node]", "as `systole status` shows it; without it, this node")
+    .option(...YES)
+    .action((name: string | undefined, options: CostOptions) =>
+      takeOut({ command: "node-mode", mode: "standby", node: name }, options, terminal),
+    );
+  for (const mode of ["online", "maintenance"] as const)
     addOperation(node, mode, MODES[mode])
       .argument("[node]", "as `systole status` shows it; without it, this node")
       .action((name: string | undefined, options: OperateOptions) =>

@@ -233,6 +233,10 @@ const Agreement = z.object({
     .optional()
     .describe("the node that writes the record; absent: the answering node cannot have it changed now"),
   problem: z.string().optional().describe("what an operator must mend, as a sentence"),
+  needsThisNode: z
+    .boolean()
+    .optional()
+    .describe("true: the other nodes lose the quorum if the answering node stops"),
 });
 
 const QuorumCheck = z.object({
