@@ -38,7 +38,7 @@ import {
 
 type Outcome = Promise<FailedOperation | undefined>;
 
-const UNIT = "haproxy.service";
+export const UNIT = "haproxy.service";
 /** How long a stop waits for systemd. It ends the processes itself, so it succeeds without an answer too. */
 const UNIT_STOP_MS = 5000;
 const POLL_MS = 10;

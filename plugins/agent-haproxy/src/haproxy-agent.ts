@@ -10,9 +10,10 @@ import {
   type ResourceAgent,
   type ResourceSpec,
   pause,
+  timeLimit,
 } from "@systole/sdk";
-import { isAlive, type ProcessIdentity } from "@systole/sdk/node";
-import { ABORTED, Control, isOutdated } from "./control.js";
+import { isAlive, type ProcessIdentity, type UnitInvocation } from "@systole/sdk/node";
+import { ABORTED, Control, isOutdated, UNIT } from "./control.js";
 import { DEFAULTS_FILE, digestOf, type Proxy, proxyOf, statsSockets } from "./proxy.js";
 import { pidsOf, readRecord, type Running, survey, type Survey, writeRecord, workerName } from "./survey.js";
 
@@ -23,6 +24,7 @@ const LOOK_EVERY_MS = 100;
 const LONG_DRAIN_MS = 3000;
 /** A configuration that is refused or not loaded is reported again after this time. */
 const REPORT_INTERVAL_MS = 60_000;
+const ASK_UNIT_MS = 2000;
 const RUNNING: OperationResult = { ok: true, state: "running" };
 const STOPPED: OperationResult = { ok: true, state: "stopped" };
 
@@ -36,6 +38,8 @@ export class HaproxyAgent implements ResourceAgent {
   readonly #reported = new Map<string, { readonly digest: string; readonly atMs: number }>();
   /** By pid file: the main process that was reported last. */
   readonly #mains = new Map<string, ProcessIdentity>();
+  /** What systemd has said last. Checks and moves rely on it, so that they need no `systemctl`. */
+  #unit: UnitInvocation | undefined;
 
   constructor(
     processes: Processes,
@@ -51,27 +55,27 @@ export class HaproxyAgent implements ResourceAgent {
   }
 
   async files(resource: ResourceSpec): Promise<readonly string[]> {
-    return (await proxyOf(resource, this.defaultsFile)).files;
+    return (await this.#proxyOf(resource)).files;
   }
 
   async directories(resource: ResourceSpec): Promise<readonly string[]> {
-    const proxy = await proxyOf(resource, this.defaultsFile);
+    const proxy = await this.#proxyOf(resource);
     return [proxy.pidFile, ...statsSockets(proxy)].map((path) => dirname(path));
   }
 
   async test(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {
-    return (await this.#control.test(await proxyOf(resource, this.defaultsFile), signal))?.reason;
+    return (await this.#control.test(await this.#proxyOf(resource), signal))?.reason;
   }
 
   async isOutdated(resource: ResourceSpec): Promise<boolean> {
-    const proxy = await proxyOf(resource, this.defaultsFile);
+    const proxy = await this.#proxyOf(resource);
     const [found, record] = [await survey(proxy), await readRecord(proxy)];
     return found.state === "running" && record?.idle !== true && isOutdated(proxy, found);
   }
 
   /** An idle HAProxy loads its files when it starts. */
   async reload(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
-    const proxy = await proxyOf(resource, this.defaultsFile);
+    const proxy = await this.#proxyOf(resource);
     const [found, record] = [await survey(proxy), await readRecord(proxy)];
     if (found.state !== "running" || record?.idle === true) return STOPPED;
     if (record?.worker === workerName(found) && record.digest === (await digestOf(proxy))) return RUNNING;
@@ -132,19 +136,26 @@ export class HaproxyAgent implements ResourceAgent {
   }
 
   async validate(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
-    const proxy = await proxyOf(resource, this.defaultsFile);
+    const proxy = await this.#proxyOf(resource);
     if (proxy.problems.length > 0) return proxy.problems;
     const refusal = await this.#control.test(proxy, signal);
     return refusal === undefined ? [] : [refusal.reason];
   }
 
   async unit(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {
-    return this.#control.unitOf(await proxyOf(resource, this.defaultsFile), signal);
+    return this.#control.unitOf(await this.#proxyOf(resource), signal);
   }
 
   async remarks(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
     const unit = await this.unit(resource, signal);
     return unit === undefined ? [] : this.#control.units.remarks(unit, signal);
+  }
+
+  async #proxyOf(resource: ResourceSpec, known?: UnitInvocation): Promise<Proxy> {
+    const unit = known ?? (await this.#control.units.invocationOf(UNIT, timeLimit(ASK_UNIT_MS)));
+    // A systemd that does not answer has not changed the unit.
+    if (unit.command.length > 0) this.#unit = unit;
+    return proxyOf(resource, this.#unit ?? unit, this.defaultsFile);
   }
 
   async #with(
@@ -153,7 +164,7 @@ export class HaproxyAgent implements ResourceAgent {
     operation: (proxy: Proxy) => Promise<OperationResult>,
   ): Promise<OperationResult> {
     try {
-      return signal.aborted ? ABORTED : await operation(await proxyOf(resource, this.defaultsFile));
+      return signal.aborted ? ABORTED : await operation(await this.#proxyOf(resource, this.#unit));
     } catch (cause) {
       return programNotStarted(cause);
     }

@@ -1,9 +1,11 @@
-// Finds how one HAProxy is run, from the parameters of its resource and from /etc/default/haproxy, and which files it reads.
+// Finds how one HAProxy is run, from the parameters of its resource and from its unit, and which files it reads. Without systemd, /etc/default/haproxy
+// stands for the unit.
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { readdir, readFile, stat } from "node:fs/promises";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import type { AgentParameter, ResourceSpec } from "@systole/sdk";
+import { samePath, type UnitInvocation } from "@systole/sdk/node";
 
 export const DEFAULTS_FILE = "/etc/default/haproxy";
 const CONFIG_FILE = "/etc/haproxy/haproxy.cfg";
@@ -38,31 +40,64 @@ export interface Proxy {
   readonly problems: readonly string[];
 }
 
-export async function proxyOf(resource: ResourceSpec, defaultsFile: string): Promise<Proxy> {
+export async function proxyOf(
+  resource: ResourceSpec,
+  unit: UnitInvocation,
+  defaultsFile: string,
+): Promise<Proxy> {
   const { given, problems } = parametersOf(resource);
-  const defaults = variablesIn(await textOf(defaultsFile));
-  const usual = defaults["CONFIG"] ?? CONFIG_FILE;
-  const config = given["configfile"] ?? usual;
-  const environment = config === usual ? defaults : {};
-  const extra = given["extraopts"] ?? environment["EXTRAOPTS"] ?? "";
-  const options = ["-f", ...wordsOf(config), ...wordsOf(extra)];
+  const binary = given["binpath"] ?? installedBinary();
+  const usual = usualIn(unit, binary) ?? usualBy(variablesIn(await textOf(defaultsFile)));
+  const config = given["configfile"] ?? usual.config;
+  const isUsual = samePath(config, usual.config);
+  const extra = given["extraopts"] === undefined ? [] : wordsOf(given["extraopts"]);
+  const addsNothing =
+    given["extraopts"] === undefined ||
+    (usual.isOfUnit && extra.every((word) => unit.command.includes(word)));
+  const options = ["-f", ...wordsOf(config), ...(isUsual && addsNothing ? usual.extra : extra)];
   const sources = await filesAt(valuesOf(options, "-f"), /^[^.].*\.cfg$/);
   const lines = (await Promise.all(sources.map(textOf))).flatMap((text) => text.split("\n").map(wordsOf));
   const ownPidFile = settingOf(lines, "pidfile") ?? `/run/haproxy-${sha256(config).slice(0, 8)}.pid`;
-  const binary = given["binpath"] ?? installedBinary();
   if (!existsSync(binary))
     problems.push(`there is no ${binary}: install HAProxy, or name its binary with the parameter binpath`);
   return {
     binary,
     config: options[1] ?? config,
     options,
-    environment,
-    pidFile: given["pidfile"] ?? (config === usual ? (defaults["PIDFILE"] ?? PID_FILE) : ownPidFile),
+    environment: isUsual ? usual.environment : {},
+    pidFile: given["pidfile"] ?? (isUsual ? usual.pidFile : ownPidFile),
     lines,
     files: [...new Set([...sources, ...(await filesAt(namedPaths(lines), /^[^.]/))])],
     reloadsOnChange: given["reload"] === "on-change",
     problems,
   };
+}
+
+/** How this machine runs HAProxy by itself. */
+interface Usual extends Pick<Proxy, "config" | "environment" | "pidFile"> {
+  readonly isOfUnit: boolean;
+  /** The options beside the first `-f`, without those for a master process. */
+  readonly extra: readonly string[];
+}
+
+/** Undefined: there is no unit, or it runs another program. */
+function usualIn(
+  { command: [program = "", ...args], environment }: UnitInvocation,
+  binary: string,
+): Usual | undefined {
+  const first = args.indexOf("-f");
+  const config = args[first + 1];
+  if (!samePath(program, binary) || first < 0 || config === undefined) return undefined;
+  const isOmitted = (index: number): boolean => index === first || /^-[pS]$/.test(args[index] ?? "");
+  const extra = args.filter(
+    (word, index) => !/^-(Ws?|D)$/.test(word) && !isOmitted(index) && !isOmitted(index - 1),
+  );
+  return { isOfUnit: true, config, extra, environment, pidFile: valuesOf(args, "-p")[0] ?? PID_FILE };
+}
+
+function usualBy(environment: Proxy["environment"]): Usual {
+  const { CONFIG: config = CONFIG_FILE, PIDFILE: pidFile = PID_FILE, EXTRAOPTS: extra = "" } = environment;
+  return { isOfUnit: false, config, extra: wordsOf(extra), environment, pidFile };
 }
 
 /** Changes when the content of one of the files changes. */

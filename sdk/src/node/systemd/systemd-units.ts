@@ -15,7 +15,7 @@ import { bootAdvice } from "./dependencies.js";
 import { isPackageManagerAtWork } from "./package-locks.js";
 import { orderBefore, orderProblem, waitsForDaemon } from "./shutdown-order.js";
 import { type Answered, Systemctl } from "./systemctl.js";
-import { commandOf } from "./unit-command.js";
+import { invocationOf, NO_INVOCATION, type UnitInvocation } from "./unit-command.js";
 import {
   hasRun,
   hasSurvivors,
@@ -64,7 +64,14 @@ export class SystemdUnits {
 
   /** The words of the command that the unit runs. Empty if it is missing or masked, or if no systemd runs it in the network of this process. */
   async commandOf(name: string, signal: AbortSignal): Promise<readonly string[]> {
-    return hasSystemd() && sharesNetworkWithSystemd() ? commandOf(this.systemctl, name, signal) : [];
+    return (await this.invocationOf(name, signal)).command;
+  }
+
+  /** That command, and its variables. */
+  async invocationOf(name: string, signal: AbortSignal): Promise<UnitInvocation> {
+    return hasSystemd() && sharesNetworkWithSystemd()
+      ? invocationOf(this.systemctl, name, signal)
+      : NO_INVOCATION;
   }
 
   /** After an abort systemd is asked to stop the unit, so that it does not start later. */
