@@ -1,6 +1,6 @@
 /** Provides fence devices that call functions in a cloud, one for each configured name. @packageDocumentation */
 import { Clock, definePlugin, FenceDevice, Logger } from "@systole/sdk";
-import { LOCAL_SECRETS } from "@systole/sdk/node";
+import { LOCAL_KEYS } from "@systole/sdk/node";
 import { FunctionConfig, FunctionDevice } from "./function-device.js";
 
 const plugin = definePlugin({
@@ -16,7 +16,7 @@ const plugin = definePlugin({
           new FunctionDevice({
             name,
             settings,
-            places: LOCAL_SECRETS,
+            places: LOCAL_KEYS,
             clock,
             log: log.child({ device: name }),
           }),

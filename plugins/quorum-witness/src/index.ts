@@ -1,6 +1,6 @@
 /** Provides the quorum `witness`: the side that has the lease of a majority of witnesses may serve. @packageDocumentation */
 import { Clock, definePlugin, Logger, Quorum } from "@systole/sdk";
-import { LOCAL_SECRETS } from "@systole/sdk/node";
+import { LOCAL_KEYS } from "@systole/sdk/node";
 import { WitnessConfig } from "./witness-config.js";
 import { WitnessQuorum } from "./witness-quorum.js";
 
@@ -12,7 +12,7 @@ export default definePlugin({
   register(host, config) {
     host.provide(Quorum, "witness", {
       inject: [Clock, Logger],
-      create: (clock, log) => new WitnessQuorum({ config, places: LOCAL_SECRETS, clock, log }),
+      create: (clock, log) => new WitnessQuorum({ config, places: LOCAL_KEYS, clock, log }),
     });
   },
 });

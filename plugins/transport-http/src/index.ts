@@ -1,6 +1,6 @@
 /** Provides media to nodes that are cloud functions, each as `http:NAME` with its configured name. @packageDocumentation */
 import { Clock, ClusterAccess, definePlugin, readSecret, Transport } from "@systole/sdk";
-import { LOCAL_SECRETS } from "@systole/sdk/node";
+import { LOCAL_KEYS } from "@systole/sdk/node";
 import { HttpConfig } from "./http-config.js";
 import { HttpTransport } from "./http-transport.js";
 
@@ -18,7 +18,7 @@ export default definePlugin({
             medium: `http:${name}`,
             link,
             clock,
-            readKey: () => readSecret(link.key, LOCAL_SECRETS),
+            readKey: () => readSecret(link.key, LOCAL_KEYS),
             self: () => cluster.view().node,
           }),
       });

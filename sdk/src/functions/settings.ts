@@ -1,7 +1,7 @@
 // The settings that every plugin has which calls a function from a machine, and the client that is made from them.
 import type { Clock, Logger } from "@systole/core/ports";
 import * as v from "valibot";
-import { LOCAL_SECRETS } from "../node/local-secrets.js";
+import { LOCAL_KEYS } from "../node/local-secrets.js";
 import type { SecretPlaces } from "../secrets.js";
 import { FunctionClient } from "./function-client.js";
 import { ATTEMPT_TIMEOUT_MS, CALL_WITHIN_MS } from "./function-protocol.js";
@@ -51,7 +51,7 @@ export function functionClient(
   { url, key, ca, cluster, timeoutMs }: Common,
   clock: Clock,
   log: Logger,
-  places: SecretPlaces = LOCAL_SECRETS,
+  places: SecretPlaces = LOCAL_KEYS,
 ): FunctionClient {
   return new FunctionClient({
     url,

@@ -8,3 +8,4 @@ export * from "./service-request.js";
 export { hasSystemd, serviceOf } from "@systole/core/systemd";
 export { type Answered, Systemctl } from "./systemd/systemctl.js";
 export { SystemdUnits } from "./systemd/systemd-units.js";
+export type { UnitInvocation } from "./systemd/unit-command.js";

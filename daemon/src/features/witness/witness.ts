@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { SystoleError, errorText } from "@systole/core/ports";
 import { readSecret } from "@systole/sdk";
 import { listen } from "@systole/sdk/functions/node";
-import { LOCAL_SECRETS } from "@systole/sdk/node";
+import { LOCAL_KEYS } from "@systole/sdk/node";
 import { clusterKey, keysFrom, MAX_CALL_BYTES, witness, type WitnessEvent } from "@systole/witness";
 import { LeaseFiles } from "@systole/witness/node";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
@@ -102,7 +102,7 @@ export async function secretOf(
   { secretFile }: WitnessKeyOptions,
   { env }: Pick<WitnessSurroundings, "env">,
 ): Promise<string> {
-  const places = { ...LOCAL_SECRETS, env };
+  const places = { ...LOCAL_KEYS, env };
   const secret = await readSecret(secretFile === undefined ? { env: SECRET } : { file: secretFile }, places);
   if (secret.length < 32)
     throw new SystoleError(
