@@ -1,6 +1,7 @@
 import {
   EMPTY_RECORD,
   type ClusterRecord,
+  type NodeView,
   type OperatorRequest,
   type RecordChange,
 } from "@systole/core/ports";
@@ -73,7 +74,7 @@ describe("requests that last until an operator ends them", () => {
     ],
     ["node attribute master disk", record({ kind: "attribute", node: "master", name: "disk" })],
   ])("%s", async (line, request) => {
-    const err = line.startsWith("node standby") ? expect.stringMatching(/^warning: /) : "";
+    const err = expect.stringMatching(line.startsWith("node standby") ? /^warning: / : /^$/);
     expect(await said(line)).toEqual({ exitCode: 0, out: "done\n", err });
     expect(daemon.cluster.requests).toEqual([request]);
   });
@@ -215,7 +216,7 @@ describe("a command that takes a node out", () => {
     const record: ClusterRecord = { ...EMPTY_RECORD, modes: { resting: "standby" } };
     daemon.cluster.current = {
       ...status,
-      nodes: names.split(" ").map((name) => ({ ...alpha!, name })),
+      nodes: names.split(" ").map((name) => ({ ...(alpha as NodeView), name })),
       policy: { ...status.policy, record, agreement: { ...agreement, ...needs } },
     };
     const result = said(line);
