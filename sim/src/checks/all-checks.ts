@@ -117,7 +117,7 @@ function neighboursOf(
   return undefined;
 }
 
-/** Check `growth`: epochs and generations only grow, unless the node's disk was lost. */
+/** Check `growth`: epochs and generations only grow. A new daemon knows only the epochs that have reached its disk. */
 class EpochCheck implements Observer {
   private readonly epochs = new Map<string, number>();
   private readonly generations = new Map<string, number>();
@@ -139,8 +139,8 @@ class EpochCheck implements Observer {
         this.cluster.nowMs,
         `${name} starts with generation ${generation} after generation ${before}`,
       );
-    if (node.disk.read("policy") === undefined || isTorn(node.disk.read("policy")))
-      for (const key of this.epochs.keys()) if (key.startsWith(`${name} `)) this.epochs.delete(key);
+    for (const key of this.epochs.keys()) if (key.startsWith(`${name} `)) this.epochs.delete(key);
+    this.compare(node, node.disk.read("policy") ?? {});
   }
 
   stepped(node: SimNode, _input: EngineInput, effects: readonly EngineEffect[]): void {
@@ -176,10 +176,6 @@ class EpochCheck implements Observer {
         );
     }
   }
-}
-
-function isTorn(state: unknown): boolean {
-  return typeof state === "object" && state !== null && !("epochs" in state);
 }
 
 const FORGOTTEN_EVERY_MS = 1000;
