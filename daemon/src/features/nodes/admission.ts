@@ -66,7 +66,7 @@ export class Admission {
   }
 
   /** Resolves to whether the machine has joined. Never rejects. */
-  async admit({ channel, address: source }: Guest): Promise<boolean> {
+  async admit({ channel, address: source, signal }: Guest): Promise<boolean> {
     const { log, directories, model, handle } = this.context;
     let name = source;
     try {
@@ -101,6 +101,7 @@ export class Admission {
       channel.send({ say: "admitted", ...trustedIn(keyDirectoryOf(this.context)), generation });
       expected("started", await channel.receive(FromMachine));
       const sentences = await this.complete(hello, mode);
+      signal.throwIfAborted();
       await rm(this.pendingPath);
       log.info("join.done", { node: name, from: source });
       const next = hello.invitesNext ? await this.invite(systoleYaml).catch(() => undefined) : undefined;

@@ -25,6 +25,8 @@ export interface Guest {
   readonly channel: JoinChannel<FromNode>;
   /** The address from which it connects. */
   readonly address: string;
+  /** Aborts when its token ends. The connection is closed then. */
+  readonly signal: AbortSignal;
 }
 
 interface InvitationsInit {
@@ -48,7 +50,7 @@ export class Invitations {
   private readonly openings = new Mutex();
   private servers: readonly Server[] = [];
   /** The join that is under way. */
-  private current: { readonly token: string; readonly abort: (reason: string) => void } | undefined;
+  private current: { readonly token: string; readonly join: AbortController } | undefined;
   private refusals = { times: 0, loggedAtMs: -Infinity };
 
   constructor(private readonly init: InvitationsInit) {}
@@ -95,7 +97,7 @@ export class Invitations {
   private end(token: string): void {
     clearTimeout(this.tokens.get(token));
     this.tokens.delete(token);
-    if (this.current?.token === token) this.current.abort(ENDED);
+    if (this.current?.token === token) this.current.join.abort(new Error(ENDED));
     if (this.tokens.size > 0) return;
     for (const server of this.servers) server.close();
     this.servers = [];
@@ -134,12 +136,13 @@ export class Invitations {
           socket.destroy(new Error("the machine has fallen silent")),
         );
         if (!this.tokens.has(token)) return channel.send({ say: "failed", reason: USED });
-        const abort = (reason: string): void => {
-          channel.send({ say: "failed", reason, isPending: true });
-          socket.end(() => socket.destroy(new Error(reason)));
-        };
-        this.current = { token, abort };
-        const hasJoined = await this.init.admit({ channel, address });
+        const join = new AbortController();
+        join.signal.addEventListener("abort", () => {
+          channel.send({ say: "failed", reason: ENDED, isPending: true });
+          socket.end(() => socket.destroy(new Error(ENDED)));
+        });
+        this.current = { token, join };
+        const hasJoined = await this.init.admit({ channel, address, signal: join.signal });
         this.current = undefined;
         if (hasJoined) this.end(token);
       });
