@@ -13,12 +13,11 @@ function files(pattern: RegExp): readonly string[] {
 }
 
 describe("the published code", () => {
-  it("starts a shell only for client commands of ha.cf, those of agent-command and an OCF agent, which are written for a shell, and for one fixed pipeline", () => {
+  it("starts a shell only for client commands of ha.cf, those of agent-command and an OCF agent, which are written for a shell", () => {
     expect(files(/\["\/bin\/sh"|command: "(ba)?sh"/)).toEqual([
       "daemon/src/node/heartbeat/client-programs.ts",
       "plugins/agent-command/src/shell.ts",
       "plugins/agent-ocf/src/run-script.ts",
-      "plugins/fence-sbd/src/sbd-disk.ts",
     ]);
     expect(
       files(/\bshell: (true|["'`])|import \{[^}]*\bexec(Sync)?\b[^}]*\} from "node:child_process"/),
@@ -39,6 +38,7 @@ describe("the published code", () => {
       "daemon/src/node/host/log.ts",
       "daemon/src/node/host/systemd.ts",
       "plugins/fence-agents/src/agents-config.ts",
+      "plugins/fence-sbd/src/direct-io.ts",
       "plugins/fence-stonith/src/stonith-config.ts",
       "plugins/net-linux/src/guard/process-guard.ts",
       "plugins/net-linux/src/ip-command.ts",
