@@ -29,6 +29,9 @@ stop) sleep 2; pkill -x labour && pkill -x session && echo worker >> /root/stopp
 status) pgrep -x labour >/dev/null && echo running || echo stopped ;;
 esac
 `;
+/** `systemd-run` returns before its program has begun. */
+const HOLD_LOCK = `systemd-run --unit=installer flock /var/lib/dpkg/lock sleep 600
+for _ in $(seq 300); do flock --nonblock /var/lib/dpkg/lock true || exit 0; sleep 0.1; done; exit 1`;
 const SERVICES = ["systemd:storage", "systemd:postgresql", "lsb:old", "worker", "systemd:shop"];
 
 let site: Site;
@@ -104,7 +107,7 @@ it.each([
 
 it("leaves a unit stopped while the package manager works, but restarts one that crashes meanwhile", async () => {
   const runs = async () => (await alpha.run("systemctl is-active postgresql@15-main")).stdout.trim();
-  await alpha.must("systemd-run --unit=installer flock /var/lib/dpkg/lock sleep 600");
+  await alpha.must(HOLD_LOCK);
   const events = await eventsDuring(alpha, async () => {
     await alpha.must("systemctl stop postgresql@15-main");
     await expect.poll(() => statusOf(alpha), PATIENCE).toContain("the package manager is at work");
@@ -115,7 +118,7 @@ it("leaves a unit stopped while the package manager works, but restarts one that
   });
   expect([events.includes("resource.paused"), events.includes("resource.failed")]).toEqual([true, false]);
 
-  await alpha.must("systemd-run --unit=installer flock /var/lib/dpkg/lock sleep 600");
+  await alpha.must(HOLD_LOCK);
   const crash = await eventsDuring(alpha, async () => {
     await alpha.must("kill -9 $(pgrep -o postgres)");
     await expect.poll(() => statusOf(alpha), PATIENCE).toContain("failed");

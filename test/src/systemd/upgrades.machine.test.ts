@@ -8,7 +8,7 @@ import { healthy, RUNTIME, runtimesOf, startWebCluster, type WebCluster } from "
 const repack = (version: string): string => `dpkg-deb --raw-extract systole_*.deb tree
 sed -i 's/^Version: .*/Version: ${version}/' tree/DEBIAN/control
 sed -i 's/"version": ".*"/"version": "${version}"/' tree/usr/lib/systole/node_modules/@systole/daemon/package.json
-grep -rlE 'calls-[^"/]+\\.cjs' tree/usr/lib/systole/node_modules/@systole | xargs sed -i -E 's,calls-[^"/]+\\.cjs,calls-${version}.cjs,g'
+grep -rlE '/calls-[^"/]+\\.cjs' tree/usr/lib/systole/node_modules/@systole | xargs sed -i -E 's,/calls-[^"/]+\\.cjs,/calls-${version}.cjs,g'
 (cd tree/usr/lib/systole/node_modules/@systole/daemon/dist/bundle && mv calls-*.cjs calls-${version}.cjs)
 dpkg-deb -Znone --build tree ${version}.deb && rm -r tree`;
 
