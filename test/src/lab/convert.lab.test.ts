@@ -149,8 +149,6 @@ describeInLab("docs/migrate-keepalived.md", () => {
 
   it("Systole on the backup leaves the address to keepalived, and then replaces it", LONG, async () => {
     await expectStates("MASTER", "BACKUP");
-    await sh("master", "ip route del 198.51.100.0/24; ip rule del priority 70");
-    await expect.poll(() => routing("master"), WAIT).toBe(2);
     await step("convert");
     expect(lab.node("master").read("/etc/ha.d/systole.yaml")).not.toContain("TODO");
     await step("backup");
@@ -160,6 +158,8 @@ describeInLab("docs/migrate-keepalived.md", () => {
     await joined(lab, "master");
     await expectStates("MASTER", "BACKUP");
     tellGap("from keepalived", sinceMs);
+    await sh("master", "ip route del 198.51.100.0/24; ip rule del priority 70");
+    await expect.poll(() => routing("master"), WAIT).toBe(2);
   });
 
   it.each([
