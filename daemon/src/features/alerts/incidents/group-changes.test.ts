@@ -67,6 +67,7 @@ it("a group that starts twice on its new node has still moved", () => {
 
 it.each([
   ["is no change that a fault could claim", [], []],
+  ["is none if the stop is heard before its reason", [["master", "stopping", "unheard"]], []],
   ["is one if the group was not served", [["master", "stopped", "failed"]], [{ to: "cluster1" }]],
 ])("a move by an operator %s", (_, before, expected) => {
   const changes = new GroupChanges();

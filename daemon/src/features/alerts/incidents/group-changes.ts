@@ -70,6 +70,8 @@ export class GroupChanges {
     if (RESOURCE_FAILURE.test(entry.name)) this.failedHere.add(group);
     if (entry.name !== "group.seen") return;
     const isSameNode = (this.servers.get(group) ?? to) === to;
+    // A peer can hear of a stop before it hears why, and then has the cause `unheard`. The next entry tells.
+    if (state === "stopping" && cause === "unheard") return;
     const isPlanned = cause === "operator" && this.undisturbed.has(group);
     if (state === "started" || isPlanned) this.undisturbed.add(group);
     else this.undisturbed.delete(group);
