@@ -2,39 +2,26 @@
 import { once } from "node:events";
 import { mkdir, readFile } from "node:fs/promises";
 import { connect, type Socket } from "node:net";
-import { dirname } from "node:path";
 import {
   type Clock,
   endingOf,
   type FailedOperation,
   type Processes,
   runAgentProgram,
-  type Logger,
   pause,
   timeLimit,
 } from "@systole/sdk";
 import {
-  changedSince,
   isAlive,
   type RunningProcess,
   removeNote,
   replaceFile,
   samePath,
   serviceOf,
-  SystemdUnits,
+  type SystemdUnits,
 } from "@systole/sdk/node";
-import { digestOf, type Proxy, statsSockets, valuesOf } from "./proxy.js";
-import {
-  ownPath,
-  pidsOf,
-  processesOf,
-  readRecord,
-  type Running,
-  survey,
-  type Survey,
-  workerName,
-  writeRecord,
-} from "./survey.js";
+import { ownPath, type Proxy, statsSockets, valuesOf } from "./proxy.js";
+import { pidsOf, processesOf, type Running, survey, type Survey } from "./survey.js";
 
 type Outcome = Promise<FailedOperation | undefined>;
 
@@ -55,7 +42,7 @@ const MAX_REASON_CHARACTERS = 1000;
 const MAX_ANSWER_CHARACTERS = 4_194_304;
 const NEVER = new AbortController().signal;
 
-export const ABORTED: FailedOperation = {
+const ABORTED: FailedOperation = {
   ok: false,
   kind: "timeout",
   reason: "HAProxy did not finish in time",
@@ -63,15 +50,11 @@ export const ABORTED: FailedOperation = {
 const failed = (reason: string): FailedOperation => ({ ok: false, kind: "error", reason });
 
 export class Control {
-  readonly units: SystemdUnits;
-
   constructor(
     private readonly processes: Processes,
     private readonly clock: Clock,
-    log: Logger,
-  ) {
-    this.units = new SystemdUnits(processes, clock, log);
-  }
+    readonly units: SystemdUnits,
+  ) {}
 
   /** The unit of HAProxy's package, if it runs this binary with all the options of the resource. */
   async unitOf(
@@ -127,12 +110,13 @@ export class Control {
    * A reload would close at once each connection that waits for its next request, which may be on its way. `shutdown frontend` leaves those alone, and
    * adds `Connection: close` to the next answer. A reload must do where there is no command socket.
    */
-  async renew(proxy: Proxy, before: Running, signal: AbortSignal): Outcome {
+  async renew(proxy: Proxy, before: Running, isIdle: boolean, signal: AbortSignal): Outcome {
     const { worker, master } = before;
     const hasOwnSocket = worker.args.includes(ownPath(proxy, "cfg"));
     const path = hasOwnSocket ? ownPath(proxy, "sock") : statsSockets(proxy, "admin")[0];
     if (path === undefined) return this.reload(proxy, before, signal);
-    if (worker.args.includes("-Ws")) return this.renewInUnit(proxy, before, path, signal);
+    if (worker.args.includes("-Ws"))
+      return isIdle ? this.renewInUnit(proxy, before, path, signal) : this.reload(proxy, before, signal);
     const frontends = await frontendsAt(path, signal);
     // Opened now, because the path will lead to the new worker.
     const old = await connected(path, signal);
@@ -153,7 +137,6 @@ export class Control {
 
   /** systemd allows no second master. So only an HAProxy that gets no new connections can close its frontends, which the reload opens again. */
   private async renewInUnit(proxy: Proxy, before: Running, path: string, signal: AbortSignal): Outcome {
-    if ((await readRecord(proxy))?.idle !== true) return this.reload(proxy, before, signal);
     const frontends = await frontendsAt(path, signal);
     const socket = await connected(path, signal);
     socket.write(shutdownOf(frontends));
@@ -207,7 +190,7 @@ export class Control {
   private async launch(proxy: Proxy, further: readonly string[], signal: AbortSignal): Outcome {
     const { options, pidFile } = proxy;
     // After a boot, only HAProxy's init script or systemd would create /run/haproxy.
-    for (const path of [pidFile, ...statsSockets(proxy)]) await mkdir(dirname(path), { recursive: true });
+    for (const path of proxy.directories) await mkdir(path, { recursive: true });
     const addition = ownPath(proxy, "cfg");
     const socket = `stats socket "${ownPath(proxy, "sock")}" mode 600 level admin expose-fd listeners`;
     // On a full disk HAProxy starts without the agent's command socket.
@@ -253,18 +236,6 @@ export class Control {
   }
 }
 
-/**
- * Returns whether the files on disk differ from those that the worker has loaded. A worker that the record does not know, as after an operator's
- * reload, has loaded them unless they are newer than it.
- */
-export async function isOutdated(proxy: Proxy, running: Running): Promise<boolean> {
-  const [record, digest, worker] = [await readRecord(proxy), await digestOf(proxy), workerName(running)];
-  if (record?.worker === worker) return record.digest !== digest;
-  const hasChanged = await changedSince(running.worker, proxy.files);
-  await writeRecord(proxy, { idle: record?.idle ?? false, worker, digest: hasChanged ? "" : digest });
-  return hasChanged;
-}
-
 function isReplaced(now: Survey, before: Running | undefined): boolean {
   return now.state === "running" && now.worker.pid !== before?.worker.pid;
 }
@@ -292,7 +263,7 @@ function send(target: RunningProcess, signal: NodeJS.Signals): void {
 async function removeFiles(proxy: Proxy): Promise<void> {
   const pid = await readFile(proxy.pidFile, "utf8").catch(() => "");
   const command = await readFile(`/proc/${Number(pid)}/cmdline`, "utf8").catch(() => "");
-  const own = (["state", "cfg", "sock"] as const).map((kind) => ownPath(proxy, kind));
+  const own = (["cfg", "sock"] as const).map((kind) => ownPath(proxy, kind));
   const isStale = /^\d+\s*$/.test(pid) && !command.includes("haproxy");
   for (const path of isStale ? [proxy.pidFile, ...own] : own) await removeNote(path);
 }

@@ -170,17 +170,17 @@ describe.runIf(existsSync(BINARY))("HAProxy", () => {
     "started by %s is outdated until it loads a change",
     async (starter) => {
       await mkdir(join(directory, "run"));
-      expect(await agent.isOutdated(resource)).toBe(false);
+      expect(await agent.isOutdated(resource, signal)).toBe(false);
       await (starter === "the agent" ? agent.start(resource, signal) : asInitScript());
       await expect.poll(page).toBe("one");
       // Longer than the unit of a process's start time.
       await sleep(50);
       await configure("two");
       expect(await agent.status(resource, signal)).toEqual(RUNNING);
-      expect(await agent.isOutdated(resource)).toBe(true);
+      expect(await agent.isOutdated(resource, signal)).toBe(true);
       expect(await agent.reload(resource, signal)).toEqual(RUNNING);
       await expect.poll(page).toBe("two");
-      expect(await agent.isOutdated(resource)).toBe(false);
+      expect(await agent.isOutdated(resource, signal)).toBe(false);
     },
   );
 

@@ -1,131 +1,83 @@
-// The resource agent for HAProxy: start, stop, status, and the steps of a planned move.
-import { dirname } from "node:path";
+// The resource agent for HAProxy: the steps that `ProxyAgent` asks for, and the drain after a planned move.
 import {
   type Clock,
+  type FailedOperation,
   type Logger,
   type OperationOptions,
   type OperationResult,
   type Processes,
-  programNotStarted,
-  type ResourceAgent,
   type ResourceSpec,
   pause,
   timeLimit,
 } from "@systole/sdk";
-import { isAlive, type ProcessIdentity, type UnitInvocation } from "@systole/sdk/node";
-import { ABORTED, Control, isOutdated, UNIT } from "./control.js";
-import { DEFAULTS_FILE, digestOf, type Proxy, proxyOf, statsSockets } from "./proxy.js";
-import { pidsOf, readRecord, type Running, survey, type Survey, writeRecord, workerName } from "./survey.js";
+import {
+  isAlive,
+  type ProcessIdentity,
+  ProxyAgent,
+  readNote,
+  SystemdUnits,
+  type UnitInvocation,
+} from "@systole/sdk/node";
+import { Control, UNIT } from "./control.js";
+import { DEFAULTS_FILE, type Proxy, proxyOf } from "./proxy.js";
+import { pidsOf, type Running, survey, type Survey } from "./survey.js";
 
 /** During a reload the process table shows no working HAProxy for a moment. It is read this often, with this pause, before that counts. */
 const LOOKS = 4;
 const LOOK_EVERY_MS = 100;
 /** An HAProxy that goes on serving is renewed only if a drain lasts this long, because a renewal resets its counters and the states of its servers. */
 const LONG_DRAIN_MS = 3000;
-/** A configuration that is refused or not loaded is reported again after this time. */
-const REPORT_INTERVAL_MS = 60_000;
 const ASK_UNIT_MS = 2000;
 const RUNNING: OperationResult = { ok: true, state: "running" };
-const STOPPED: OperationResult = { ok: true, state: "stopped" };
 
-/** Runs one HAProxy for each resource, in master-worker mode. One that `warm` has started or left running counts as stopped until a start. */
-export class HaproxyAgent implements ResourceAgent {
-  readonly supports = { announce: false, handover: true };
+type Outcome = Promise<FailedOperation | undefined>;
+
+/** Runs one HAProxy for each resource, in master-worker mode. */
+export class HaproxyAgent extends ProxyAgent<Proxy, Survey> {
   readonly #control: Control;
   /** By resource: a renewal under way. A start and a stop wait for it, because it replaces processes. */
   readonly #renewals = new Map<string, Promise<unknown>>();
-  /** By resource: the last changed configuration that was reported. */
-  readonly #reported = new Map<string, { readonly digest: string; readonly atMs: number }>();
-  /** By pid file: the main process that was reported last. */
+  /** By pid file: the main process, if the last survey has found one. */
   readonly #mains = new Map<string, ProcessIdentity>();
   /** What systemd has said last. Checks and moves rely on it, so that they need no `systemctl`. */
   #unit: UnitInvocation | undefined;
 
   constructor(
     processes: Processes,
-    private readonly log: Logger,
-    private readonly clock: Clock,
+    log: Logger,
+    clock: Clock,
     private readonly defaultsFile = DEFAULTS_FILE,
   ) {
-    this.#control = new Control(processes, clock, log);
+    const units = new SystemdUnits(processes, clock, log);
+    super("haproxy", units, log, clock);
+    this.#control = new Control(processes, clock, units);
   }
 
-  start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
-    return this.#with(resource, signal, (proxy) => this.#bringUp(resource, proxy, { idle: false }, signal));
+  override async start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+    await this.#renewals.get(resource.name);
+    return super.start(resource, signal);
   }
 
-  async files(resource: ResourceSpec): Promise<readonly string[]> {
-    return (await this.#proxyOf(resource)).files;
+  override async stop(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+    await this.#renewals.get(resource.name);
+    return super.stop(resource, signal);
   }
 
-  async directories(resource: ResourceSpec): Promise<readonly string[]> {
-    const proxy = await this.#proxyOf(resource);
-    return [proxy.pidFile, ...statsSockets(proxy)].map((path) => dirname(path));
-  }
-
-  async test(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {
-    return (await this.#control.test(await this.#proxyOf(resource), signal))?.reason;
-  }
-
-  async isOutdated(resource: ResourceSpec): Promise<boolean> {
-    const proxy = await this.#proxyOf(resource);
-    const [found, record] = [await survey(proxy), await readRecord(proxy)];
-    return found.state === "running" && record?.idle !== true && isOutdated(proxy, found);
-  }
-
-  /** An idle HAProxy loads its files when it starts. */
-  async reload(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
-    const proxy = await this.#proxyOf(resource);
-    const [found, record] = [await survey(proxy), await readRecord(proxy)];
-    if (found.state !== "running" || record?.idle === true) return STOPPED;
-    if (record?.worker === workerName(found) && record.digest === (await digestOf(proxy))) return RUNNING;
-    return (await this.#control.reload(proxy, found, signal)) ?? RUNNING;
-  }
-
-  stop(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
-    return this.#with(resource, signal, async (proxy) => {
-      await this.#renewals.get(resource.name);
-      this.#reported.delete(resource.name);
-      this.#mains.delete(proxy.pidFile);
-      return (await this.#control.end(proxy, signal)) ?? STOPPED;
-    });
-  }
-
-  status(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
-    return this.#with(resource, signal, async (proxy) => {
-      const found = await this.#afterUnit(proxy, await this.#settled(proxy, signal), signal);
-      if (signal.aborted) return ABORTED;
-      if (found.pausedBy !== undefined) return { ok: true, state: found.state, pausedBy: found.pausedBy };
-      if (found.state === "stopped") return STOPPED;
-      if ((await readRecord(proxy))?.idle === true) return { ...STOPPED, idle: true };
-      if (found.state !== "running") return { ok: true, state: "failed", reason: found.reason ?? "" };
-      if (await isOutdated(proxy, found)) await this.#handleChange(resource, proxy, found, signal);
-      return this.#running(proxy, found);
-    });
-  }
-
-  warm(
+  override async warm(
     resource: ResourceSpec,
     signal: AbortSignal,
-    { handover }: OperationOptions = {},
+    options?: OperationOptions,
   ): Promise<OperationResult> {
-    return this.#with(resource, signal, async (proxy) => {
-      if (handover !== true) return STOPPED;
-      const found = await this.#settled(proxy, signal);
-      if (found.state === "stopped" || (await readRecord(proxy))?.idle === true)
-        return await this.#bringUp(resource, proxy, { idle: true }, signal);
-      if (found.state !== "running") return { ok: true, state: "failed" };
-      await recordRole(proxy, found, { idle: true });
-      return STOPPED;
-    });
+    await this.#renewals.get(resource.name);
+    return super.warm(resource, signal, options);
   }
 
   drain(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
-    return this.#with(resource, signal, async (proxy) => {
-      if ((await readRecord(proxy))?.idle !== true) await pause(this.clock, LONG_DRAIN_MS, signal);
+    return this.operate(resource, signal, async (proxy) => {
+      if (!(await this.isIdle(proxy))) await pause(this.clock, LONG_DRAIN_MS, signal);
       // The drains of several addresses need only one renewal at a time.
       if (signal.aborted || this.#renewals.has(resource.name)) return RUNNING;
-      const renewal = this.#with(resource, signal, (current) => this.#renew(current, signal));
+      const renewal = this.operate(resource, signal, (current) => this.#renew(current, signal));
       this.#renewals.set(resource.name, renewal);
       const result = await renewal;
       this.#renewals.delete(resource.name);
@@ -136,45 +88,46 @@ export class HaproxyAgent implements ResourceAgent {
   }
 
   async validate(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
-    const proxy = await this.#proxyOf(resource);
+    const proxy = await this.locate(resource, signal, false);
     if (proxy.problems.length > 0) return proxy.problems;
-    const refusal = await this.#control.test(proxy, signal);
-    return refusal === undefined ? [] : [refusal.reason];
+    const refusal = await this.refusalOf(proxy, signal);
+    return refusal === undefined ? [] : [refusal];
   }
 
-  async unit(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {
-    return this.#control.unitOf(await this.#proxyOf(resource), signal);
-  }
-
-  async remarks(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
-    const unit = await this.unit(resource, signal);
-    return unit === undefined ? [] : this.#control.units.remarks(unit, signal);
-  }
-
-  async #proxyOf(resource: ResourceSpec, known?: UnitInvocation): Promise<Proxy> {
+  protected async locate(resource: ResourceSpec, _signal: AbortSignal, isUrgent: boolean): Promise<Proxy> {
+    const known = isUrgent ? this.#unit : undefined;
     const unit = known ?? (await this.#control.units.invocationOf(UNIT, timeLimit(ASK_UNIT_MS)));
     // A systemd that does not answer has not changed the unit.
     if (unit.command.length > 0) this.#unit = unit;
     return proxyOf(resource, this.#unit ?? unit, this.defaultsFile);
   }
 
-  async #with(
-    resource: ResourceSpec,
-    signal: AbortSignal,
-    operation: (proxy: Proxy) => Promise<OperationResult>,
-  ): Promise<OperationResult> {
-    try {
-      return signal.aborted ? ABORTED : await operation(await this.#proxyOf(resource, this.#unit));
-    } catch (cause) {
-      return programNotStarted(cause);
-    }
+  protected async survey(proxy: Proxy, signal: AbortSignal): Promise<Survey> {
+    const found = await this.#settled(proxy, signal);
+    if (found.state === "running") this.#mains.set(proxy.pidFile, found.master ?? found.worker);
+    else this.#mains.delete(proxy.pidFile);
+    return found;
   }
 
-  #running({ pidFile }: Proxy, found: Survey): OperationResult {
-    if (found.state !== "running") return RUNNING;
-    const main = found.master ?? found.worker;
-    this.#mains.set(pidFile, main);
-    return { ok: true, state: "running", pid: main.pid };
+  protected async refusalOf(proxy: Proxy, signal: AbortSignal): Promise<string | undefined> {
+    return (await this.#control.test(proxy, signal))?.reason;
+  }
+
+  protected launch(proxy: Proxy, _found: Survey, _isIdle: boolean, signal: AbortSignal): Outcome {
+    return this.#control.start(proxy, signal);
+  }
+
+  protected load(proxy: Proxy, running: Running, signal: AbortSignal): Outcome {
+    return this.#control.reload(proxy, running, signal);
+  }
+
+  protected end(proxy: Proxy, _isUrgent: boolean, signal: AbortSignal): Outcome {
+    this.#mains.delete(proxy.pidFile);
+    return this.#control.end(proxy, signal);
+  }
+
+  protected unitOf(proxy: Proxy, signal: AbortSignal): Promise<string | undefined> {
+    return this.#control.unitOf(proxy, signal);
   }
 
   async #settled(proxy: Proxy, signal: AbortSignal): Promise<Survey> {
@@ -183,7 +136,7 @@ export class HaproxyAgent implements ResourceAgent {
       const main = this.#mains.get(proxy.pidFile);
       const hasEnded = main !== undefined && !isAlive(main);
       const found = await survey(proxy);
-      const isUnknown = found.state === "stopped" && (await readRecord(proxy)) === undefined;
+      const isUnknown = found.state === "stopped" && (await readNote(proxy.notePath)) === "";
       // A survey takes time, in which the successor may have been replaced in turn. Two that find the same processes have missed nothing.
       const isOver = hasEnded && pidsOf(found.processes) === before;
       if (found.state === "running" || isUnknown || isOver || looks === LOOKS) return found;
@@ -192,85 +145,11 @@ export class HaproxyAgent implements ResourceAgent {
     }
   }
 
-  /** `systemctl restart` is no failure: if HAProxy does not work, this waits for its unit and looks again. */
-  async #afterUnit(
-    proxy: Proxy,
-    found: Survey,
-    signal: AbortSignal,
-  ): Promise<Survey & { readonly pausedBy?: string }> {
-    const unit = found.state === "running" ? undefined : await this.#control.unitOf(proxy, signal);
-    const ofUnit = unit === undefined ? undefined : await this.#control.units.status(unit, signal);
-    if (ofUnit?.ok !== true) return found;
-    if (ofUnit.pausedBy !== undefined) return { ...found, pausedBy: ofUnit.pausedBy };
-    if (ofUnit.state === "stopped") return found;
-    if (ofUnit.state === "failed")
-      return { processes: found.processes, state: "failed", reason: ofUnit.reason ?? "" };
-    this.#mains.delete(proxy.pidFile);
-    return this.#settled(proxy, signal);
-  }
-
-  /** One that was idle loads changed files first, as a new one would. If it refuses them, it serves with the old ones. */
-  async #bringUp(
-    resource: ResourceSpec,
-    proxy: Proxy,
-    role: Role,
-    signal: AbortSignal,
-  ): Promise<OperationResult> {
-    await this.#renewals.get(resource.name);
-    const found = await this.#settled(proxy, signal);
-    if (found.state === "running") {
-      const wasIdle = (await readRecord(proxy))?.idle === true;
-      if (wasIdle && (await isOutdated(proxy, found))) await this.#load(resource, proxy, found, signal);
-    } else {
-      const failure = await this.#control.start(proxy, signal);
-      if (failure !== undefined) return failure;
-    }
-    const after = await survey(proxy);
-    await recordRole(proxy, after, role);
-    return role.idle ? STOPPED : this.#running(proxy, after);
-  }
-
   async #renew(proxy: Proxy, signal: AbortSignal): Promise<OperationResult> {
     const found = await survey(proxy);
-    if (found.state !== "running") return STOPPED;
-    // A renewal would load files that no operator has asked to load.
-    if (await isOutdated(proxy, found))
+    if (found.state !== "running") return { ok: true, state: "stopped" };
+    if (await this.hasChanged(proxy, found))
       return { ok: false, kind: "error", reason: "its configuration was changed and not loaded yet" };
-    return (await this.#control.renew(proxy, found, signal)) ?? RUNNING;
+    return (await this.#control.renew(proxy, found, await this.isIdle(proxy), signal)) ?? RUNNING;
   }
-
-  async #handleChange(
-    resource: ResourceSpec,
-    proxy: Proxy,
-    found: Running,
-    signal: AbortSignal,
-  ): Promise<void> {
-    const [last, digest, atMs] = [
-      this.#reported.get(resource.name),
-      await digestOf(proxy),
-      this.clock.nowMs(),
-    ];
-    if (last?.digest === digest && atMs - last.atMs < REPORT_INTERVAL_MS) return;
-    this.#reported.set(resource.name, { digest, atMs });
-    if (proxy.reloadsOnChange) return this.#load(resource, proxy, found, signal);
-    const advice = `load it with kill -USR2 $(cat ${proxy.pidFile}), or set reload=on-change`;
-    const fields = { resource: resource.name, file: proxy.config };
-    this.log.info("haproxy.configuration-changed", found.master ? { ...fields, advice } : fields);
-  }
-
-  async #load({ name }: ResourceSpec, proxy: Proxy, found: Running, signal: AbortSignal): Promise<void> {
-    const fields = { resource: name, file: proxy.config };
-    const refusal = await this.#control.reload(proxy, found, signal);
-    if (refusal === undefined) this.log.info("haproxy.reloaded", fields);
-    else this.log.warn("haproxy.reload-refused", { ...fields, why: refusal.reason });
-  }
-}
-
-interface Role {
-  readonly idle: boolean;
-}
-
-async function recordRole(proxy: Proxy, found: Survey, role: Role): Promise<void> {
-  if (found.state === "running") await isOutdated(proxy, found);
-  await writeRecord(proxy, { worker: "", digest: "", ...(await readRecord(proxy)), ...role });
 }

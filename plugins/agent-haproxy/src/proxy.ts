@@ -5,7 +5,7 @@ import { existsSync } from "node:fs";
 import { readdir, readFile, stat } from "node:fs/promises";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import type { AgentParameter, ResourceSpec } from "@systole/sdk";
-import { samePath, type UnitInvocation } from "@systole/sdk/node";
+import { type ProxySetup, samePath, type UnitInvocation } from "@systole/sdk/node";
 
 export const DEFAULTS_FILE = "/etc/default/haproxy";
 const CONFIG_FILE = "/etc/haproxy/haproxy.cfg";
@@ -23,7 +23,7 @@ export const PARAMETERS: readonly AgentParameter[] = [
   ["reload", "never or on-change", "With on-change, a status check loads a changed configuration."],
 ].map(([name = "", type = "", title = ""]) => ({ name, type, title, required: false, text: "" }));
 
-export interface Proxy {
+export interface Proxy extends ProxySetup {
   readonly binary: string;
   /** The first `-f`. It tells the processes of this HAProxy from those of others. */
   readonly config: string;
@@ -35,7 +35,6 @@ export interface Proxy {
   readonly lines: readonly (readonly string[])[];
   /** The configuration, and the certificates, maps, lists, scripts and pages that it names. */
   readonly files: readonly string[];
-  readonly reloadsOnChange: boolean;
   /** Why it cannot be started. Stop and status work all the same. */
   readonly problems: readonly string[];
 }
@@ -60,12 +59,15 @@ export async function proxyOf(
   const ownPidFile = settingOf(lines, "pidfile") ?? `/run/haproxy-${sha256(config).slice(0, 8)}.pid`;
   if (!existsSync(binary))
     problems.push(`there is no ${binary}: install HAProxy, or name its binary with the parameter binpath`);
+  const pidFile = given["pidfile"] ?? (isUsual ? usual.pidFile : ownPidFile);
   return {
     binary,
     config: options[1] ?? config,
     options,
     environment: isUsual ? usual.environment : {},
-    pidFile: given["pidfile"] ?? (isUsual ? usual.pidFile : ownPidFile),
+    pidFile,
+    notePath: ownPath({ pidFile }, "state"),
+    directories: [pidFile, ...statsSockets({ lines })].map((path) => dirname(path)),
     lines,
     files: [...new Set([...sources, ...(await filesAt(namedPaths(lines), /^[^.]/))])],
     reloadsOnChange: given["reload"] === "on-change",
@@ -100,15 +102,13 @@ function usualBy(environment: Proxy["environment"]): Usual {
   return { isOfUnit: false, config, extra: wordsOf(extra), environment, pidFile };
 }
 
-/** Changes when the content of one of the files changes. */
-export async function digestOf({ files }: Proxy): Promise<string> {
-  const hash = createHash("sha256");
-  for (const file of files) hash.update(`${file}\0${await textOf(file)}\0`);
-  return hash.digest("hex");
+/** The agent's files: its note, its addition to the configuration, and its command socket. */
+export function ownPath({ pidFile }: Pick<Proxy, "pidFile">, kind: "state" | "cfg" | "sock"): string {
+  return `${pidFile}.systole.${kind}`;
 }
 
 /** The paths of the command sockets in the configuration. `admin`: only those that accept every command. */
-export function statsSockets({ lines }: Proxy, level?: "admin"): readonly string[] {
+export function statsSockets({ lines }: Pick<Proxy, "lines">, level?: "admin"): readonly string[] {
   return lines
     .filter(([first, second]) => first === "stats" && second === "socket")
     .filter((words) => level === undefined || valuesOf(words, "level").includes(level))

@@ -1,28 +1,29 @@
-// Determines the state of one HAProxy from the process table, also if another program has started or reloaded it. A file records the remaining facts.
+// Determines the state of one HAProxy from the process table, also if another program has started or reloaded it.
 import { basename } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ResourceState } from "@systole/sdk";
 import {
   everyProcess,
   openSockets,
+  type ProxyState,
   type RunningProcess,
   samePath,
   socketInodesOf,
-  readNote,
-  writeNote,
 } from "@systole/sdk/node";
 import { type Proxy, valuesOf } from "./proxy.js";
 
 const EXEC_POLL_MS = 5;
 const EXEC_LOOKS = 100;
 
-export type Survey = {
+interface Found {
   /** Masters and workers, also old ones that finish their connections after a reload. */
   readonly processes: readonly RunningProcess[];
-} & (Running | { readonly state: Exclude<ResourceState, "running">; readonly reason?: string });
+}
 
-export interface Running {
+export type Survey = Running | (Found & Exclude<ProxyState, { readonly state: "running" }>);
+
+export interface Running extends Found {
   readonly state: "running";
+  readonly pid: number;
   /** The newest process that accepts connections. */
   readonly worker: RunningProcess;
   /** Undefined for an HAProxy that an init script has started or reloaded. */
@@ -48,7 +49,8 @@ export async function survey(proxy: Proxy): Promise<Survey> {
   }
   const master = masterOf(worker);
   const frozen = processes.filter((one) => one.frozen && (one === worker || one === master));
-  if (frozen.length === 0) return { processes, state: "running", worker, master };
+  if (frozen.length === 0)
+    return { processes, state: "running", pid: (master ?? worker).pid, worker, master };
   const reason = `the processes ${pidsOf(frozen)} of HAProxy are stopped by a signal (SIGSTOP)`;
   return { processes, state: "failed", reason };
 }
@@ -78,32 +80,4 @@ function runs({ binary, config }: Proxy, args: readonly string[]): boolean {
 
 function hasMasterMode({ lines }: Proxy, { args }: RunningProcess): boolean {
   return args.includes("-W") || args.includes("-Ws") || lines.some(([first]) => first === "master-worker");
-}
-
-/** Stored beside the pid file, so that the next daemon and `systole sync` know it too. */
-export interface ProxyRecord {
-  /** It runs for a planned move, and does not serve its group. */
-  readonly idle: boolean;
-  /** The worker that has loaded the files with this digest. */
-  readonly worker: string;
-  readonly digest: string;
-}
-
-export function workerName({ worker }: Running): string {
-  return `${worker.pid}@${worker.startedAt}`;
-}
-
-export async function readRecord(proxy: Proxy): Promise<ProxyRecord | undefined> {
-  const text = await readNote(ownPath(proxy, "state"));
-  const [state, worker = "", digest] = text.split("\n");
-  return digest === undefined ? undefined : { idle: state === "idle", worker, digest };
-}
-
-export function writeRecord(proxy: Proxy, { idle, worker, digest }: ProxyRecord): Promise<void> {
-  return writeNote(ownPath(proxy, "state"), `${idle ? "idle" : "serving"}\n${worker}\n${digest}\n`);
-}
-
-/** The agent's files: its record, its addition to the configuration, and its command socket. */
-export function ownPath({ pidFile }: Proxy, kind: "state" | "cfg" | "sock"): string {
-  return `${pidFile}.systole.${kind}`;
 }

@@ -1,7 +1,6 @@
-// Reads the pid file, the listening sockets and a digest of all files from nginx's configuration. `nginx -T` is not used, because it opens the
+// Reads the pid file, the listening sockets and the names of all files from nginx's configuration. `nginx -T` is not used, because it opens the
 // sockets for a moment and fails if one of their addresses is missing, as on a standby node. Status and stop must work there, and also after an edit
 // that broke the configuration.
-import { createHash, type Hash } from "node:crypto";
 import { readdir, readFile, stat } from "node:fs/promises";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { matchesSegment } from "@systole/sdk";
@@ -18,9 +17,9 @@ export interface NginxConfiguration {
   readonly daemon: boolean;
   /** False if the configuration contains `master_process off`. */
   readonly masterProcess: boolean;
-  /** Digest of the contents of every file that nginx reads when it loads this configuration. Empty if the main file cannot be read. */
-  readonly digest: string;
-  /** The paths of these files. Some may be missing. */
+  /** False if the main file cannot be read. */
+  readonly isRead: boolean;
+  /** Every file that nginx reads when it loads this configuration. Some may be missing. */
   readonly files: readonly string[];
   /** The directories of its pid file, and of the logs, caches and temporary files that the configuration names. */
   readonly directories: readonly string[];
@@ -46,22 +45,18 @@ interface Reading {
   readonly directory: string;
   filesLeft: number;
   readonly texts: Map<string, string>;
-  readonly hash: Hash;
   readonly written: Set<string>;
 }
 
 /** Reads the configuration from disk. Rejects if the main file cannot be read. Included files may be missing. */
 export async function readConfiguration(file: string, build: NginxBuild): Promise<NginxConfiguration> {
   const text = await readFile(file, "utf8");
-  const hash = createHash("sha256");
   const reading: Reading = {
     directory: dirname(file),
     filesLeft: MAX_FILES,
     texts: new Map(),
-    hash,
     written: new Set(),
   };
-  hash.update(text);
   const directives = await withIncludes(parseDirectives(text), reading);
   const pidFile = resolve(build.prefix, lastArgument(directives, "pid") ?? build.pidFile);
   return {
@@ -70,7 +65,7 @@ export async function readConfiguration(file: string, build: NginxBuild): Promis
     listens: distinct(directives.flatMap((directive) => listensOf(directive))),
     daemon: lastArgument(directives, "daemon") !== "off",
     masterProcess: lastArgument(directives, "master_process") !== "off",
-    digest: hash.digest("base64url"),
+    isRead: true,
     files: [file, ...reading.texts.keys()],
     directories: [...reading.written.add(dirname(pidFile))],
   };
@@ -84,7 +79,7 @@ export function unreadConfiguration(file: string, build: NginxBuild): NginxConfi
     listens: [],
     daemon: true,
     masterProcess: true,
-    digest: "",
+    isRead: false,
     files: [file],
     directories: [],
   };
@@ -127,7 +122,6 @@ async function contentOf(file: string, reading: Reading): Promise<string> {
   const info = await stat(file).catch(() => undefined);
   const isReadable = info !== undefined && info.isFile() && info.size <= MAX_FILE_BYTES;
   const text = isReadable ? await readFile(file, "utf8").catch(() => "") : "";
-  reading.hash.update(`\0${file}\0`).update(text);
   reading.texts.set(file, text);
   return text;
 }

@@ -1,7 +1,8 @@
 // Finds the binary and the configuration of an nginx resource, and the problems that prevent a start.
 import { realpath, stat } from "node:fs/promises";
 import { isAbsolute, join, resolve } from "node:path";
-import { type OperationResult, type Processes, type ResourceSpec, errorText } from "@systole/sdk";
+import { type FailedOperation, type Processes, type ResourceSpec, errorText } from "@systole/sdk";
+import type { ProxySetup } from "@systole/sdk/node";
 import { type NginxConfiguration, readConfiguration, unreadConfiguration } from "./configuration.js";
 import { type Site, timeout } from "./nginx-state.js";
 import { type NginxParameters, readParameters } from "./parameters.js";
@@ -14,9 +15,7 @@ const NO_BUILD: NginxBuild = {
   pidFile: "/run/nginx.pid",
 };
 
-export interface Located {
-  readonly ok: true;
-  readonly name: string;
+export interface Located extends ProxySetup {
   readonly site: Site;
   readonly parameters: NginxParameters;
   /** Sentences that say why nginx cannot be started. Stop and status work all the same. */
@@ -27,19 +26,28 @@ export async function locate(
   resource: ResourceSpec,
   finder: NginxFinder,
   signal: AbortSignal,
-): Promise<Located | { readonly ok: false; readonly answer: OperationResult }> {
-  if (signal.aborted) return { ok: false, answer: timeout("aborted before it began") };
+): Promise<Located | FailedOperation> {
   const { parameters, problems } = readParameters(resource);
   const found = await finder.find(parameters.httpd, signal);
-  if (!found.found && found.timedOut) return { ok: false, answer: timeout(found.problem) };
+  if (!found.found && found.timedOut) return timeout(found.problem);
   const build = found.found ? found.build : NO_BUILD;
   const file = resolve(build.prefix, parameters.configFile ?? build.configFile);
   const binaryProblems = found.found ? [] : [found.problem];
   const read = await configurationAt(file, build);
   // Without a binary, problems of the configuration do not matter.
   const obstacles = binaryProblems.length > 0 ? binaryProblems : read.problems;
-  const site = { build, configuration: read.configuration };
-  return { ok: true, name: resource.name, site, parameters, problems: [...problems, ...obstacles] };
+  const { configuration } = read;
+  return {
+    config: file,
+    files: configuration.files,
+    directories: configuration.directories,
+    notePath: `${configuration.pidFile}.systole`,
+    reloadsOnChange: parameters.reloadOnChange,
+    isKeptWarm: parameters.warm,
+    site: { build, configuration },
+    parameters,
+    problems: [...problems, ...obstacles],
+  };
 }
 
 async function configurationAt(

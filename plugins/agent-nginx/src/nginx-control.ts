@@ -1,14 +1,16 @@
 // Starts, reloads, drains and ends one nginx. The agent decides when to do so.
 import { lstat, readFile, rm } from "node:fs/promises";
+import { resolve } from "node:path";
 import {
   type Clock,
+  type FailedOperation,
   type Logger,
   type OperationResult,
   type Processes,
   pause,
   timeLimit,
 } from "@systole/sdk";
-import { SystemdUnits } from "@systole/sdk/node";
+import { samePath, type SystemdUnits } from "@systole/sdk/node";
 import type { NginxConfiguration } from "./configuration.js";
 import { listenText, isOnThisNode, type Listen } from "./listen.js";
 import {
@@ -29,7 +31,6 @@ import {
   masterByPidFile,
   notHere,
   pidsOf,
-  removeRecord,
   rootsOf,
   type Site,
   survey,
@@ -37,8 +38,10 @@ import {
   timeout,
   outputOf,
 } from "./nginx-state.js";
-import { unitOf } from "./nginx-unit.js";
 
+type Outcome = Promise<FailedOperation | undefined>;
+
+const UNIT = "nginx.service";
 /** Time limits of nginx's own commands, for operations without a time limit. */
 const TEST_TIMEOUT_MS = 60_000;
 const LAUNCH_TIMEOUT_MS = 60_000;
@@ -53,21 +56,29 @@ const UNIT_STOP_MS = 5000;
 
 /** Controls the processes of one nginx, and its unit if it has one. */
 export class SiteControl {
-  readonly units: SystemdUnits;
+  readonly #units: SystemdUnits;
   readonly #processes: Processes;
   readonly #log: Logger;
   readonly #clock: Clock;
 
-  constructor(processes: Processes, log: Logger, clock: Clock) {
+  constructor(processes: Processes, log: Logger, clock: Clock, units: SystemdUnits) {
     this.#processes = processes;
     this.#log = log;
     this.#clock = clock;
-    this.units = new SystemdUnits(processes, clock, log);
+    this.#units = units;
+  }
+
+  /** The unit of nginx's package, if it runs this binary with this configuration. */
+  async unitOf({ build, configuration }: Site, signal: AbortSignal): Promise<string | undefined> {
+    const [binary, ...args] = await this.#units.commandOf(UNIT, signal);
+    if (binary === undefined || !samePath(binary, build.binary)) return undefined;
+    const file = args.find((_, index) => args[index - 1] === "-c") ?? build.configFile;
+    return samePath(resolve(build.prefix, file), configuration.file) ? UNIT : undefined;
   }
 
   /** Tests the configuration, ends the remains of an earlier nginx and starts a new one. Returns undefined when it accepts connections. */
-  async bringUp(site: Site, before: Survey, signal: AbortSignal): Promise<OperationResult | undefined> {
-    const unit = await unitOf(site, this.units, signal);
+  async bringUp(site: Site, before: Survey, signal: AbortSignal): Outcome {
+    const unit = await this.unitOf(site, signal);
     // The unit has a test of its own, so this one is only needed to leave processes alone, or to learn the reason.
     const testsFirst = unit === undefined || before.state !== "stopped";
     const obstacle =
@@ -80,7 +91,7 @@ export class SiteControl {
   }
 
   /** Makes nginx load the configuration from disk. Returns undefined on success. After a failure nginx keeps the old configuration. */
-  async reload(site: Site, { masters }: Survey, signal: AbortSignal): Promise<OperationResult | undefined> {
+  async reload(site: Site, { masters }: Survey, signal: AbortSignal): Outcome {
     const refused = await this.#test(site, signal);
     if (refused !== undefined) return refused;
     const [master] = masters;
@@ -109,24 +120,23 @@ export class SiteControl {
   }
 
   /** Ends every process of the site, beginning with the signal `first`. Returns undefined when none is left. */
-  async end(site: Site, signal: AbortSignal, first: EndingSignal): Promise<OperationResult | undefined> {
+  async end(site: Site, signal: AbortSignal, first: EndingSignal): Outcome {
     const limit = timeLimit(UNIT_STOP_MS, signal);
-    const unit = await unitOf(site, this.units, limit);
+    const unit = await this.unitOf(site, limit);
     // The unit alone would wait seconds for long requests, and does not know an nginx that was started outside of it.
     const [left] = await Promise.all([
       this.#endAll(site, signal, first),
-      unit && this.units.stop(unit, limit),
+      unit && this.#units.stop(unit, limit),
     ]);
     return left;
   }
 
-  async #endAll(site: Site, signal: AbortSignal, first: EndingSignal): Promise<OperationResult | undefined> {
+  async #endAll(site: Site, signal: AbortSignal, first: EndingSignal): Outcome {
     let pids = "";
     for (let round = 0; round <= STOP_ROUNDS; round += 1) {
       const roots = await rootsOf(site);
       if (roots.length === 0) {
         await removePidFile(site.configuration);
-        await removeRecord(site.configuration);
         await removeUnixSockets(site.configuration);
         return undefined;
       }
@@ -148,12 +158,12 @@ export class SiteControl {
    */
   async configurationProblem(site: Site, serves: boolean, signal: AbortSignal): Promise<string | undefined> {
     const refusal = await this.#test(site, signal);
-    if (refusal === undefined || refusal.ok) return undefined;
+    if (refusal === undefined) return undefined;
     return !serves && /\bbind\(\) to \S+ failed/.test(refusal.reason) ? undefined : refusal.reason;
   }
 
   /** Tests the configuration with `nginx -t`. This comes first, so that a refused configuration changes nothing. */
-  async #test({ build, configuration }: Site, signal: AbortSignal): Promise<OperationResult | undefined> {
+  async #test({ build, configuration }: Site, signal: AbortSignal): Outcome {
     const test = await this.#processes.run(
       { command: build.binary, args: ["-t", "-q", "-c", configuration.file], timeoutMs: TEST_TIMEOUT_MS },
       signal,
@@ -163,9 +173,9 @@ export class SiteControl {
   }
 
   /** Ends the remains of an earlier nginx with this configuration. Another program on its sockets is reported, but not ended. */
-  async #endLeftovers(site: Site, before: Survey, signal: AbortSignal): Promise<OperationResult | undefined> {
-    if (before.state !== "stopped") {
-      this.#log.warn("nginx.leftovers-ended", { why: before.why });
+  async #endLeftovers(site: Site, before: Survey, signal: AbortSignal): Outcome {
+    if (before.state === "failed") {
+      this.#log.warn("nginx.leftovers-ended", { why: before.reason });
       const ended = await this.end(site, signal, "SIGKILL");
       if (ended !== undefined) return ended;
     }
@@ -174,14 +184,10 @@ export class SiteControl {
     return foreign === undefined ? undefined : failed(await foreignSocketProblem(foreign));
   }
 
-  async #launch(
-    site: Site,
-    unit: string | undefined,
-    signal: AbortSignal,
-  ): Promise<OperationResult | undefined> {
+  async #launch(site: Site, unit: string | undefined, signal: AbortSignal): Outcome {
     const launch = await (unit === undefined
       ? this.#runBinary(site, signal)
-      : this.units.start(unit, signal));
+      : this.#units.start(unit, signal));
     if (!launch.ok && launch.kind !== "timeout") {
       const [foreign] = (await survey(site)).foreign;
       const cause = foreign === undefined ? "" : `; ${await foreignSocketProblem(foreign)}`;
@@ -214,9 +220,9 @@ export class SiteControl {
   }
 
   /** Ends a started nginx even after the caller's signal has aborted, because another node may be about to start its own. */
-  async undo(site: Site, answer: OperationResult): Promise<OperationResult> {
+  async undo(site: Site, answer: FailedOperation): Promise<FailedOperation> {
     const left = await this.end(site, new AbortController().signal, "SIGKILL");
-    return !answer.ok && answer.kind === "timeout" ? answer : (left ?? answer);
+    return answer.kind === "timeout" ? answer : (left ?? answer);
   }
 }
 

@@ -1,69 +1,34 @@
-// Lists, tests and loads the files of an nginx resource.
-import type { Clock, Logger, Processes, ResourceSpec, OperationResult } from "@systole/sdk";
-import { changedSince } from "@systole/sdk/node";
-import { currentWorkersOf } from "./listening-processes.js";
-import { locate, NginxFinder } from "./locate-nginx.js";
-import { SiteControl } from "./nginx-control.js";
-import { readRecord, survey, writeRecord } from "./nginx-state.js";
+// The entry `@systole/agent-nginx/files`, for programs that were written before agents had these methods.
+import type { Clock, Logger, OperationResult, Processes, ResourceSpec } from "@systole/sdk";
+import { NginxAgent } from "./nginx-agent.js";
 
 export { matchesSegment } from "@systole/sdk";
 
-const NO_ANSWER = "nginx -V did not answer in time";
-
 export class NginxFiles {
-  readonly #finder: NginxFinder;
-  readonly #control: SiteControl;
+  readonly #agent: NginxAgent;
 
   constructor(processes: Processes, log: Logger, clock: Clock) {
-    this.#finder = new NginxFinder(processes);
-    this.#control = new SiteControl(processes, log, clock);
+    this.#agent = new NginxAgent(processes, log, clock);
   }
 
-  /** The configuration with its included files, certificates and keys. */
-  async list(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
-    const located = await locate(resource, this.#finder, signal);
-    return located.ok ? located.site.configuration.files : [];
+  list(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
+    return this.#agent.files(resource, signal);
   }
 
-  async directories(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
-    const located = await locate(resource, this.#finder, signal);
-    return located.ok ? located.site.configuration.directories : [];
+  directories(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
+    return this.#agent.directories(resource, signal);
   }
 
-  /** Returns why nginx could not start with the files on disk, or undefined. The group's addresses need not be on this node. */
-  async test(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {
-    const located = await locate(resource, this.#finder, signal);
-    if (!located.ok) return NO_ANSWER;
-    return located.problems[0] ?? this.#control.configurationProblem(located.site, false, signal);
+  test(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {
+    return this.#agent.test(resource, signal);
   }
 
-  /** The record does not know of an operator's reload at once, so the workers must be older than the files too. */
-  async isOutdated(resource: ResourceSpec, signal: AbortSignal): Promise<boolean> {
-    const located = await locate(resource, this.#finder, signal);
-    if (!located.ok) return false;
-    const { configuration } = located.site;
-    const [record, { masters }] = [await readRecord(configuration), await survey(located.site)];
-    if (record?.serving === false || record?.loaded === configuration.digest) return false;
-    for (const worker of (await Promise.all(masters.map(currentWorkersOf))).flat())
-      if (await changedSince(worker, configuration.files)) return true;
-    return false;
+  isOutdated(resource: ResourceSpec, signal: AbortSignal): Promise<boolean> {
+    return this.#agent.isOutdated(resource, signal);
   }
 
-  /** Makes an nginx that serves load changed files; a warm one loads them when it takes over. */
-  async load(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
-    const located = await locate(resource, this.#finder, signal);
-    if (!located.ok) return { ok: false, kind: "timeout", reason: NO_ANSWER };
-    const { site } = located;
-    const { configuration } = site;
-    const [record, running] = [await readRecord(configuration), await survey(site)];
-    if (running.masters.length === 0 || record?.serving === false) return { ok: true, state: "stopped" };
-    if (record?.loaded === configuration.digest) return { ok: true, state: "running" };
-    const refusal = await this.#control.reload(site, running, signal);
-    if (refusal?.ok === false) return refusal;
-    // The group may have moved during the reload.
-    if ((await readRecord(configuration))?.serving === true)
-      await writeRecord(configuration, { serving: true, loaded: configuration.digest });
-    return { ok: true, state: "running" };
+  load(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+    return this.#agent.reload(resource, signal);
   }
 
   /** As `load`. Returns why it has failed, or undefined. */

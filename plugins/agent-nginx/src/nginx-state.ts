@@ -1,16 +1,12 @@
-// Determines the state of one nginx on this node: its master, workers whose master is dead, other programs on its sockets, and the agent's own
-// record. Also puts the reasons for failures into sentences.
+// Determines the state of one nginx on this node: its master, workers whose master is dead, and other programs on its sockets. Also puts the reasons
+// for failures into sentences.
 import { readFile } from "node:fs/promises";
-import {
-  type OperationResult,
-  type ProcessResult,
-  programNotStarted,
-  type ResourceState,
-} from "@systole/sdk";
-import { readNote, removeNote, writeNote } from "@systole/sdk/node";
+import type { FailedOperation, ProcessResult } from "@systole/sdk";
+import type { ProxyState } from "@systole/sdk/node";
 import type { NginxConfiguration } from "./configuration.js";
 import {
   blocks,
+  currentWorkersOf,
   descendantsOf,
   everyNginx,
   holderOf,
@@ -31,7 +27,7 @@ export interface Site {
   readonly configuration: NginxConfiguration;
 }
 
-export interface Survey {
+interface Found {
   readonly masters: readonly NginxProcess[];
   /** Workers without a running master that have nginx's sockets open. */
   readonly orphans: readonly NginxProcess[];
@@ -39,10 +35,10 @@ export interface Survey {
   readonly foreign: readonly OpenSocket[];
   /** Sockets that a master has open. Without permission to read them: all sockets that match the configuration. */
   readonly own: readonly OpenSocket[];
-  readonly state: ResourceState;
-  /** Why the state is `failed`; else empty. */
-  readonly why: string;
 }
+
+export type Survey = Found & ProxyState;
+export type Running = Extract<Survey, { readonly state: "running" }>;
 
 /** Determines the state. Changes nothing and opens no connection. */
 export async function survey(site: Site): Promise<Survey> {
@@ -118,17 +114,34 @@ async function stateOf(
   masters: readonly NginxProcess[],
   orphans: readonly NginxProcess[],
   own: readonly OpenSocket[],
-): Promise<Pick<Survey, "state" | "why">> {
-  if (masters.length > 0) {
-    if (listens.length > 0 && own.length === 0) {
-      return { state: "failed", why: `the master ${pidsOf(masters)} runs, but has no listening socket` };
-    }
-    const frozen = (await Promise.all(masters.map(frozenOf))).flat();
-    if (frozen.length === 0) return { state: "running", why: "" };
-    return { state: "failed", why: `nginx processes ${pidsOf(frozen)} are stopped by a signal (SIGSTOP)` };
+): Promise<ProxyState> {
+  const [master] = masters;
+  if (master === undefined) {
+    if (orphans.length === 0) return { state: "stopped" };
+    return {
+      state: "failed",
+      reason: `the master is dead, and its workers ${pidsOf(orphans)} hold its sockets`,
+    };
   }
-  if (orphans.length === 0) return { state: "stopped", why: "" };
-  return { state: "failed", why: `the master is dead, and its workers ${pidsOf(orphans)} hold its sockets` };
+  const { pid } = master;
+  if (listens.length > 0 && own.length === 0)
+    return {
+      state: "failed",
+      pid,
+      reason: `the master ${pidsOf(masters)} runs, but has no listening socket`,
+    };
+  const frozen = (await Promise.all(masters.map(frozenOf))).flat();
+  if (frozen.length > 0)
+    return {
+      state: "failed",
+      pid,
+      reason: `nginx processes ${pidsOf(frozen)} are stopped by a signal (SIGSTOP)`,
+    };
+  // A younger worker may have replaced one that crashed, without loading anything.
+  const [worker = master] = (await currentWorkersOf(master)).toSorted(
+    (one, other) => Number(one.startedAt) - Number(other.startedAt) || one.pid - other.pid,
+  );
+  return { state: "running", pid, worker };
 }
 
 /** Returns the processes that a signal has stopped. Returns none while the master and at least one worker run. */
@@ -142,50 +155,13 @@ export function pidsOf(processes: readonly { readonly pid: number }[]): string {
   return processes.map(({ pid }) => pid).join(", ");
 }
 
-/**
- * What the process table does not show about a running nginx. It is stored beside nginx's pid file, so that a restarted daemon and `systole check`
- * know it too. A record from before the last boot is ignored.
- */
-export interface SiteRecord {
-  /** nginx was started for the group and has not been stopped since. False: it is only kept warm. */
-  readonly serving: boolean;
-  /** `NginxConfiguration.digest` of the configuration that nginx has loaded. */
-  readonly loaded: string;
-}
-
-/** Returns undefined if there is no record, or if it was written before the last boot. */
-export async function readRecord(configuration: NginxConfiguration): Promise<SiteRecord | undefined> {
-  const text = await readNote(pathOf(configuration));
-  const [boot, state, loaded, ...rest] = text.split("\n");
-  if (boot !== (await bootId()) || loaded === undefined || rest.join("") !== "") return undefined;
-  return state === "serving" || state === "warm" ? { serving: state === "serving", loaded } : undefined;
-}
-
-export async function writeRecord(configuration: NginxConfiguration, record: SiteRecord): Promise<void> {
-  const lines = [await bootId(), record.serving ? "serving" : "warm", record.loaded, ""];
-  await writeNote(pathOf(configuration), lines.join("\n"));
-}
-
-/** Call this only when no process is left. If the record cannot be removed then, it does no harm. */
-export async function removeRecord(configuration: NginxConfiguration): Promise<void> {
-  await removeNote(pathOf(configuration));
-}
-
-function pathOf({ pidFile }: NginxConfiguration): string {
-  return `${pidFile}.systole`;
-}
-
-async function bootId(): Promise<string> {
-  return (await readFile("/proc/sys/kernel/random/boot_id", "utf8").catch(() => "")).trim();
-}
-
 /** Lines of nginx's output in a reason. */
 const LAST_LINES = 4;
 const MAX_REASON_CHARACTERS = 1000;
 
-export const timeout = (reason: string): OperationResult => ({ ok: false, kind: "timeout", reason });
-export const notHere = (reason: string): OperationResult => ({ ok: false, kind: "not-here", reason });
-export const failed = (reason: string): OperationResult => ({ ok: false, kind: "error", reason });
+export const timeout = (reason: string): FailedOperation => ({ ok: false, kind: "timeout", reason });
+export const notHere = (reason: string): FailedOperation => ({ ok: false, kind: "not-here", reason });
+export const failed = (reason: string): FailedOperation => ({ ok: false, kind: "error", reason });
 
 /** Names the program that uses one of nginx's sockets, and says what to do. */
 export async function foreignSocketProblem(socket: OpenSocket): Promise<string> {
@@ -204,13 +180,4 @@ export function outputOf({ stdout, stderr, exitCode, signal }: ProcessResult): s
   const last = lines.filter((line) => line !== "").slice(-LAST_LINES);
   if (last.length === 0) return `nginx ended with ${exitCode ?? signal}, without any output`;
   return last.join(" | ").slice(-MAX_REASON_CHARACTERS);
-}
-
-/** Runs an operation and turns an exception into a result, for example when the program cannot be started. */
-export async function resultOf(operation: () => Promise<OperationResult>): Promise<OperationResult> {
-  try {
-    return await operation();
-  } catch (cause) {
-    return programNotStarted(cause);
-  }
 }

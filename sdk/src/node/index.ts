@@ -1,9 +1,10 @@
-/** For plugins on a Linux node: files, secrets, processes, listening sockets, units of systemd, and requests that check a service. @packageDocumentation */
+/** For plugins on a Linux node: files, secrets, processes, listening sockets, units of systemd, requests that check a service, and the base of agents for proxies. @packageDocumentation */
 export { replaceFile, type ReplaceOptions } from "@systole/core/files";
 export * from "./local-secrets.js";
 export * from "./notes.js";
 export * from "./open-sockets.js";
 export * from "./process-table.js";
+export { ProxyAgent, type ProxySetup, type ProxyState } from "./proxy/proxy-agent.js";
 export * from "./service-request.js";
 export { hasSystemd, serviceOf } from "@systole/core/systemd";
 export { type Answered, Systemctl } from "./systemd/systemctl.js";

@@ -1,0 +1,66 @@
+// What the process table does not show about a proxy: whether it serves its group, and which files it has loaded. It is noted beside the pid file, so
+// that the next daemon and commands know it too.
+import { createHash } from "node:crypto";
+import { readFile, stat } from "node:fs/promises";
+import { readNote, writeNote } from "../notes.js";
+import { changedSince, type ProcessIdentity } from "../process-table.js";
+
+const MAX_FILE_BYTES = 16_777_216;
+
+export interface ProxyNote {
+  /** It runs for a planned move or as a warm standby, and does not serve its group. */
+  readonly isIdle: boolean;
+  /** `worker` has loaded the files with this digest. Empty: others than those on disk. */
+  readonly digest: string;
+  /** As `nameOf` writes it. Empty: unknown. */
+  readonly worker: string;
+}
+
+/** Undefined if there is none, or if it was written before the last boot. */
+export async function readProxyNote(path: string): Promise<ProxyNote | undefined> {
+  const [first, second = "", third] = (await readNote(path)).split("\n");
+  if (third === undefined) return undefined;
+  // The format of HAProxy's agent in release 1.0.
+  if (first === "idle" || first === "serving")
+    return { isIdle: first === "idle", worker: second, digest: third };
+  if (first !== (await bootId()) || (second !== "warm" && second !== "serving")) return undefined;
+  const [digest = "", worker = ""] = third.split(" ");
+  return { isIdle: second === "warm", digest, worker };
+}
+
+export async function writeProxyNote(path: string, { isIdle, digest, worker }: ProxyNote): Promise<void> {
+  await writeNote(path, `${await bootId()}\n${isIdle ? "warm" : "serving"}\n${digest} ${worker}\n`);
+}
+
+export function nameOf(worker: ProcessIdentity): string {
+  return `${worker.pid}@${worker.startedAt}`;
+}
+
+/** Changes when the content of one of the files changes. One that is missing, too large or no regular file counts as empty. */
+export async function digestOf(files: readonly string[]): Promise<string> {
+  const hash = createHash("sha256");
+  for (const path of files) {
+    const file = await stat(path).catch(() => undefined);
+    const isRead = file?.isFile() === true && file.size <= MAX_FILE_BYTES;
+    hash.update(`${path}\0${isRead ? await readFile(path, "utf8").catch(() => "") : ""}\0`);
+  }
+  return hash.digest("hex");
+}
+
+/**
+ * The digest of the files on disk, and of those that `worker` has loaded. A worker that the note does not know, as after an operator's reload, has
+ * loaded those on disk unless they are newer than it.
+ */
+export async function digestsOf(
+  files: readonly string[],
+  worker: ProcessIdentity,
+  note: ProxyNote | undefined,
+): Promise<{ readonly onDisk: string; readonly loaded: string }> {
+  const onDisk = await digestOf(files);
+  if (note?.worker === nameOf(worker)) return { onDisk, loaded: note.digest };
+  return { onDisk, loaded: (await changedSince(worker, files)) ? "" : onDisk };
+}
+
+async function bootId(): Promise<string> {
+  return (await readFile("/proc/sys/kernel/random/boot_id", "utf8").catch(() => "")).trim();
+}
