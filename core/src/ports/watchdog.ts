@@ -12,7 +12,7 @@ export interface WatchdogRules {
 
 /** `timeoutMs`: what the device has answered, which may differ from what it was asked for. */
 export type WatchdogState =
-  | { readonly armed: true; readonly timeoutMs: number; readonly driver?: string }
+  | { readonly armed: true; readonly timeoutMs: number; readonly driver?: string; readonly provenAt?: string }
   | { readonly armed: false; readonly reason: string };
 
 export type MailboxContent =
@@ -43,6 +43,8 @@ export interface WatchdogView {
   readonly timeoutMs?: number;
   /** Of this node's own armed device: the name that its driver gives itself. */
   readonly driver?: string;
+  /** Of the same: when a drill has seen it reset the machine, as ISO 8601. Absent: none has. */
+  readonly provenAt?: string;
   /** How long the node must be silent before it counts as fenced. */
   readonly waitMs: number;
   /** Why it is not armed, or why the node cannot rely on its mailbox. */

@@ -314,10 +314,10 @@ export class Companions {
     private readonly model: ClusterModel,
     clock: Clock,
     log: Logger,
-    { systemd, runDirectory }: Pick<ComposeOptions, "systemd" | "runDirectory"> = {},
+    { systemd, runDirectory, stateDirectory }: Partial<ComposeOptions> = {},
   ) {
     this.systemd = systemd;
-    this.watchdog = new Watchdog(model.watchdog?.device, log, runDirectory);
+    this.watchdog = new Watchdog(model.watchdog?.device, log, runDirectory, stateDirectory);
     this.supervisor = new ClientSupervisor({
       clients: model.clients ?? [],
       environment: model.clientEnvironment ?? {},

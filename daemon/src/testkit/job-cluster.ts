@@ -450,6 +450,7 @@ export class JobCluster {
         return startDaemon().then(() => "");
       },
       bootId: async () => String(node.boots),
+      noteWatchdog: async () => undefined,
       isRebootRequired: async () => false,
       disabledUnit: async () => undefined,
       reboot: async () => {

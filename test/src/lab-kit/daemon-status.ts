@@ -55,7 +55,7 @@ export interface StatusDocument {
     readonly state: string;
     readonly dialect: string;
     readonly generation: number;
-    readonly watchdog?: { readonly state: string; readonly timeoutMs?: number };
+    readonly watchdog?: { readonly state: string; readonly timeoutMs?: number; readonly reason?: string };
   }[];
   readonly alerts?: readonly {
     readonly level: string;

@@ -46,7 +46,11 @@ describeInLab("a drill with fencing by watchdog", () => {
     await lab.close();
   });
 
+  const ownWatchdog = async () =>
+    (await lab.status("alpha"))?.nodes.find(({ name }) => name === "alpha")?.watchdog;
+
   it("shows that a frozen node is reset, and that the takeover comes afterwards", async () => {
+    expect(await ownWatchdog()).not.toHaveProperty("provenAt");
     expect(await drill("bravo", "--freeze-daemon")).toMatchObject({
       code: 1,
       result: "refused",
@@ -59,6 +63,7 @@ describeInLab("a drill with fencing by watchdog", () => {
       },
     });
     await lab.servedBy("alpha");
+    expect(await ownWatchdog()).toMatchObject({ state: "armed", provenAt: expect.any(String) });
     expect(watchdogs.map(({ resets }) => resets.join())).toEqual(["starved", "", ""]);
   });
 
@@ -77,5 +82,13 @@ describeInLab("a drill with fencing by watchdog", () => {
       result: "failed",
       problem: expect.stringMatching(/did not reset/),
     });
+  });
+
+  it("leaves that device unused until the operator has deleted its note", async () => {
+    await expect.poll(ownWatchdog, { timeout: 60_000 }).toMatchObject({ state: "not-armed" });
+    const [path = ""] = /\/\S+watchdog-drill/.exec((await ownWatchdog())?.reason ?? "") ?? [];
+    await lab.node("alpha").shell('rm "$1"', path);
+    await expect.poll(ownWatchdog, { timeout: 60_000 }).toMatchObject({ state: "armed" });
+    expect(await ownWatchdog()).not.toHaveProperty("provenAt");
   });
 });

@@ -221,8 +221,8 @@ export class WatchdogFencing {
     });
     const note = this.ownNote();
     const own = viewOf(this.init.self, note, note.waitMs || this.waitMsFor(this.longestTimeoutMs));
-    const driver = this.own.state?.armed === true ? this.own.state.driver : undefined;
-    return [{ ...own, ...(driver !== undefined && { driver }) }, ...peers];
+    const { driver, provenAt } = this.own.state?.armed === true ? this.own.state : {};
+    return [{ ...own, ...(driver && { driver }), ...(provenAt && { provenAt }) }, ...peers];
   }
 
   deadline(nowMs: number): number {

@@ -64,7 +64,11 @@ export function planDrill(request: DrillRequest, model: ClusterModel, status: St
     faultMs,
     resource: service?.name,
     maxGapMs,
-    watchdog: watchdog && { forecast: forecastOf(target, model), resetMs: resetMsOf(target) },
+    watchdog: watchdog && {
+      forecast: forecastOf(target, model),
+      resetMs: resetMsOf(target),
+      isAlone: !hasSwitch(model),
+    },
   };
 }
 
@@ -117,16 +121,19 @@ function resetMsOf({ fault, watchdog }: Target): number | undefined {
   return fault === "cut-link" || watchdog?.timeoutMs === undefined ? undefined : 2 * watchdog.timeoutMs;
 }
 
+function hasSwitch(model: ClusterModel): boolean {
+  return devicesOf(model).some((name) => name !== SHARED_DISK);
+}
+
 /** What becomes of the owner's machine in a cluster with fencing. */
 function forecastOf({ fault, owner, watchdog }: Target, model: ClusterModel): string {
   const fenced = `${owner} will be fenced: its machine is reset or switched off`;
-  const devices = devicesOf(model);
-  if (watchdog === undefined || devices.some((name) => name !== SHARED_DISK)) return fenced;
+  if (watchdog === undefined || hasSwitch(model)) return fenced;
   if (watchdog.timeoutMs === undefined)
     return `${owner} will count as fenced but not be reset, because its watchdog is not armed, so its groups may run on two nodes`;
   const timeout = durationText(watchdog.timeoutMs);
   if (fault !== "cut-link") return `the watchdog of ${owner} will reset its machine after about ${timeout}`;
-  return devices.length > 0
+  return devicesOf(model).length > 0
     ? fenced
     : `${owner} will stop its groups and stay up, but is reset if the stop takes longer than ${timeout}`;
 }

@@ -36,6 +36,7 @@ export function faultSteps(worker: Worker, order: DrillOrder): Steps {
   let hasAnnounced = false;
   return {
     async prepare() {
+      await watch.prepare();
       hasAnnounced = true;
       const line = `${owner} ${fault.text}${watchdog === undefined ? "" : `; ${watchdog.forecast}`}`;
       return { step: "fault", withinMs: faultMs + STEP_MS, line };

@@ -46,8 +46,10 @@ const DrillOrder = v.looseObject({
   faultMs: Count,
   resource: v.optional(Text),
   maxGapMs: v.optional(Count),
-  /** The fault silences a node that is fenced by its watchdog. `resetMs`: it must be reset within this time. */
-  watchdog: v.optional(v.looseObject({ forecast: Text, resetMs: v.optional(Count) })),
+  /** The fault silences a node that is fenced by its watchdog. `resetMs`: it must be reset within this time. `isAlone`: no power switch could do that. */
+  watchdog: v.optional(
+    v.looseObject({ forecast: Text, resetMs: v.optional(Count), isAlone: v.optional(v.boolean()) }),
+  ),
 });
 export type DrillOrder = v.InferOutput<typeof DrillOrder>;
 

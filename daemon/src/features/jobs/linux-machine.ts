@@ -14,6 +14,7 @@ import { orUndefined } from "../../kit/or-undefined.js";
 import { runSystole } from "../../kit/run-systole.js";
 import { daemonVersion, whyOutdated } from "../../kit/version.js";
 import { askDaemon } from "../../node/control/control-client.js";
+import { noteDrill } from "../../node/host/watchdog-drill.js";
 import type { ControlRequest } from "../../node/control/protocol.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
 import { startClient } from "./drill-client.js";
@@ -70,6 +71,7 @@ export function linuxMachine(place: Place): Machine {
     doctor: (scope) => doctor(place, scope),
     simulate: (absence) => simulate(place, absence),
     runCommand: (order) => runCommand(order, place),
+    noteWatchdog: (drill) => noteDrill(place.stateDir, drill),
     installedVersion: async () => daemonVersion(),
     isDaemonCurrent: async () => whyOutdated(await ask(place, { command: "status" })) === undefined,
     restartDaemon: async () =>

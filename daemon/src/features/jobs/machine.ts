@@ -1,6 +1,7 @@
 // All that a worker can see and do, on its machine and in the cluster. Every call may be its last: the worker can die before or after it.
 import type { Store } from "@systole/core/ports";
 import type { Operation } from "../../node/control/protocol.js";
+import type { WatchdogDrill } from "../../node/host/watchdog-drill.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import type { DrillClient } from "./drill-client.js";
 import { refusal, type UpdateOrder } from "./job.js";
@@ -31,6 +32,8 @@ export interface Machine {
   /** Returns the messages of `systole restart-daemon`. */
   restartDaemon(): Promise<string>;
   bootId(): Promise<string>;
+  /** Undefined: takes the last note back. */
+  noteWatchdog(drill: WatchdogDrill | undefined): Promise<void>;
   isRebootRequired(): Promise<boolean>;
   /** The daemon's unit, if systemd does not start it at boot. */
   disabledUnit(): Promise<string | undefined>;

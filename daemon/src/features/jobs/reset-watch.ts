@@ -1,6 +1,7 @@
 // Finds out whether and when a drill's fault resets the owner's machine. The worker writes signs of life to the disk, and its successor reads the last.
 import { durationText } from "@systole/core/durations";
 import * as v from "valibot";
+import type { WatchdogDrill } from "../../node/host/watchdog-drill.js";
 import { readStored, writeStored, type DrillOrder, type Reset } from "./job.js";
 import { STORED } from "./stored-names.js";
 import type { Worker } from "./worker.js";
@@ -17,6 +18,7 @@ const SignOfLife = v.object({
 
 export class ResetWatch {
   private readonly beganMs: number;
+  private drill: WatchdogDrill | undefined;
 
   /** Made just before the fault is announced. */
   constructor(
@@ -24,6 +26,16 @@ export class ResetWatch {
     private readonly order: DrillOrder,
   ) {
     this.beganMs = worker.jobs.clock.nowMs();
+  }
+
+  /** Called before the fault, while the daemon can still name its device. */
+  async prepare(): Promise<void> {
+    const { machine, jobs } = this.worker;
+    if (this.order.watchdog?.resetMs === undefined) return;
+    const own = (await this.worker.status()).nodes.find(({ name }) => name === machine.node);
+    this.drill = { driver: own?.watchdog?.driver, time: new Date(jobs.clock.wallMs()).toISOString() };
+    if (this.order.watchdog.isAlone === true)
+      await machine.noteWatchdog({ ...this.drill, endedBoot: await machine.bootId() });
   }
 
   /** Lets the fault last. It ends early if the watchdog fails, because the peers would soon start groups that still run here. */
@@ -38,6 +50,7 @@ export class ResetWatch {
       const isOverdue = nowMs >= endMs && watchdog.resetMs !== undefined;
       const sign = { job: job.id, bootId, afterMs: Math.round(nowMs - this.beganMs), isOverdue };
       await writeStored(machine.store, STORED.signOfLife, sign);
+      if (isOverdue) await machine.noteWatchdog(this.drill);
       if (nowMs >= endMs) return;
       await jobs.pause(SIGN_EVERY_MS);
     }
@@ -48,12 +61,16 @@ export class ResetWatch {
     const { machine, job } = this.worker;
     const { watchdog } = this.order;
     const sign = watchdog && (await readStored(machine.store, STORED.signOfLife, SignOfLife));
-    if (sign?.job !== job.id) return {};
-    const happened = sign.bootId !== (await machine.bootId());
+    const hasBegun = sign?.job === job.id;
+    const happened = hasBegun && sign.bootId !== (await machine.bootId());
+    const wasInterrupted = !happened && !(hasBegun && sign.isOverdue);
+    if (wasInterrupted && watchdog?.isAlone === true && watchdog.resetMs !== undefined)
+      await machine.noteWatchdog(undefined);
+    if (!hasBegun) return {};
     const reset = { happened, ...(happened && { afterMs: sign.afterMs }) };
     if (watchdog?.resetMs === undefined || (happened && !sign.isOverdue)) return { reset };
     const problem = sign.isOverdue
-      ? `its watchdog did not reset it within ${durationText(watchdog.resetMs)}, so the drill ended the fault. Until the device works, a group can run on two nodes; see docs/watchdog.md`
+      ? `its watchdog did not reset it within ${durationText(watchdog.resetMs)}, so the drill ended the fault. The node does not count on that device any more; see docs/watchdog.md`
       : "the drill was interrupted before the watchdog had reset the machine; try again";
     return { reset, problem };
   }

@@ -152,20 +152,26 @@ function nodeRows(node: Node, self: string): readonly (Row | Sentence)[] {
   const protocol = node.kind === "ping" || node.dialect === "unknown" ? "-" : node.dialect;
   return [
     stateRow(`${mark} ${node.name}`, node.state, node.reason, protocol, links || "-"),
-    ...nodeRemark(node),
+    ...nodeRemark(node, node.name === self),
   ];
 }
 
-function watchdogText({ state, timeoutMs = 0, driver, reason }: NonNullable<Node["watchdog"]>): string {
-  if (state === "armed")
-    return `watchdog armed (${timeoutMs / 1000} s)${driver === undefined ? "" : `, driver ${driver}`}`;
-  return `watchdog ${state.replace("-", " ")}${reason === undefined ? "" : ` (${reason})`}`;
+/** Only a node itself knows its driver and its drill. */
+function watchdogText(watchdog: NonNullable<Node["watchdog"]>, isSelf: boolean): string {
+  const { state, timeoutMs = 0, driver, provenAt, reason } = watchdog;
+  if (state !== "armed")
+    return `watchdog ${state.replace("-", " ")}${reason === undefined ? "" : ` (${reason})`}`;
+  const proof =
+    provenAt === undefined ? "not proven by a drill" : `proven by a drill on ${provenAt.slice(0, 10)}`;
+  return [`watchdog armed (${timeoutMs / 1000} s)`, driver && `driver ${driver}`, isSelf && proof]
+    .filter(Boolean)
+    .join(", ");
 }
 
 /** The node's watchdog, how it protects its frames, and the weight and site that an operator gave it. */
-function nodeRemark({ state, weight, site, frames, watchdog }: Node): readonly Sentence[] {
+function nodeRemark({ state, weight, site, frames, watchdog }: Node, isSelf: boolean): readonly Sentence[] {
   const said = [
-    ...(watchdog === undefined || state === "dead" ? [] : [watchdogText(watchdog)]),
+    ...(watchdog === undefined || state === "dead" ? [] : [watchdogText(watchdog, isSelf)]),
     ...(frames === undefined || frames === "nothing" ? [] : [`sends ${frames} frames`]),
     ...(weight === undefined ? [] : [`weight ${weight}`]),
     ...(site === undefined ? [] : [`site ${site}`]),

@@ -21,6 +21,7 @@ import {
   openDevice,
   openFailure,
 } from "./watchdog-device.js";
+import { drillPath, lastDrill } from "./watchdog-drill.js";
 
 const SYSRQ = "/proc/sysrq-trigger";
 
@@ -30,6 +31,7 @@ export class Watchdog implements WatchdogDevice {
   private open: OpenDevice | undefined;
   private timeoutMs = 0;
   private problem: string | undefined;
+  private provenAt: string | undefined;
   /** `starved`: the device is never fed or disarmed again. */
   private phase: "fed" | "starved" | "closed" = "fed";
   /** Names the device that a daemon has left armed. */
@@ -43,6 +45,7 @@ export class Watchdog implements WatchdogDevice {
     private readonly named: string | undefined,
     private readonly log: Logger,
     runDirectory?: string,
+    private readonly stateDirectory?: string,
   ) {
     this.path = named ?? "";
     this.armedFile = runDirectory === undefined ? undefined : join(runDirectory, "watchdog");
@@ -57,9 +60,9 @@ export class Watchdog implements WatchdogDevice {
         this.log.error(event, { device: this.path, error: problem });
       this.problem = problem;
     }
-    const { driver } = this.open ?? {};
+    const [driver, provenAt] = [this.open?.driver, this.provenAt];
     return this.problem === undefined
-      ? { armed: true, timeoutMs: this.timeoutMs, ...(driver && { driver }) }
+      ? { armed: true, timeoutMs: this.timeoutMs, ...(driver && { driver }), ...(provenAt && { provenAt }) }
       : { armed: false, reason: this.problem };
   }
 
@@ -123,7 +126,7 @@ export class Watchdog implements WatchdogDevice {
 
   /** Returns the problem, if there is one. */
   private arm(wantedMs: number): string | undefined {
-    const { path: device, fences, log } = this;
+    const { path: device, fences, log, stateDirectory } = this;
     if (fences && hasNoWayOut(device))
       return `${device} cannot be disarmed, so each stop of the daemon would reset the machine; load its driver with nowayout=0`;
     const wantedSeconds = Math.ceil(wantedMs / 1000);
@@ -133,11 +136,18 @@ export class Watchdog implements WatchdogDevice {
     } catch (error) {
       return openFailure(device, error);
     }
-    if (fences && open.flaw !== undefined) {
+    const drill = stateDirectory === undefined ? undefined : lastDrill(stateDirectory, open.driver);
+    const flaw =
+      drill?.hasReset === false
+        ? `${device} did not reset this machine in the drill of ${drill.time.slice(0, 10)}; repair it, delete ${drillPath(stateDirectory ?? "")}, and repeat the drill`
+        : open.flaw;
+    if (fences && flaw !== undefined) {
       // A file that was named by mistake is not written to.
-      (fstatSync(open.descriptor).isCharacterDevice() ? disarm : closeSync)(open.descriptor);
-      return open.flaw;
+      const isDevice = open.kind === "stand-in" || fstatSync(open.descriptor).isCharacterDevice();
+      (isDevice ? disarm : closeSync)(open.descriptor);
+      return flaw;
     }
+    this.provenAt = drill?.hasReset === true ? drill.time : undefined;
     const { timeoutSeconds, driver } = (this.open = open);
     this.timeoutMs = (timeoutSeconds ?? wantedSeconds) * 1000;
     this.noteArmed(device);

@@ -19,6 +19,10 @@ const Watchdog = z.object({
     .describe("as the node has reported it last; `unused`: that node does not fence by watchdog"),
   timeoutMs: Count.optional().describe("the timeout that an armed device really has"),
   driver: z.string().optional().describe("only of the node that answers: the driver of its armed device"),
+  provenAt: z
+    .string()
+    .optional()
+    .describe("of the same: when a drill has seen it reset the machine, as ISO 8601; absent: none has"),
   waitMs: Count.describe("how long the node must be silent before it counts as fenced"),
   reason: z.string().optional().describe("why it is not armed, or why the node cannot rely on its mailbox"),
 });
