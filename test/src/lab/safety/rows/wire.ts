@@ -4,7 +4,7 @@ import { CLUSTER1, MASTER, NODE_NAMES, nodeFiles } from "../../../lab-kit/cluste
 import { CLUSTER_KEY, Intruder, signer } from "../../../lab-kit/intruder.js";
 import type { Lab } from "../../../lab-kit/lab.js";
 import { LabError, pause, waitFor } from "../../../lab-kit/wait.js";
-import { deaths, TAKEN_OVER, NOTHING_MOVES, type Row, type Scenario, type Stage } from "../row.js";
+import { deaths, NOTHING_MOVES, type Row, type Scenario, type Stage } from "../row.js";
 import { giveUnknownKey } from "../set-up.js";
 
 const NOTICED_MS = 5000;
@@ -77,7 +77,7 @@ const wrongKeys: Row = {
     await cluster1.start();
     await pause(3 * NOTICED_MS);
   },
-  promised: (setUp) => (setUp === "fenced" ? TAKEN_OVER : NOTHING_MOVES),
+  promised: () => NOTHING_MOVES,
 };
 
 /** The request with which a user of the machine could move every group. */
