@@ -91,6 +91,8 @@ export type OperationResult =
        * that `status` may name a successor. Absent: only the regular monitor finds the end.
        */
       readonly pid?: number;
+      /** Added by the runtime, not by agents: the time limit of this operation, if `ResourceAgent.timeLimitMs` has lengthened it. */
+      readonly timeLimitMs?: number;
     }
   | {
       readonly ok: false;
@@ -190,6 +192,11 @@ export interface ResourceAgent {
    * Only after `status` has returned `needsNotifications`.
    */
   notify?(resource: ResourceSpec, signal: AbortSignal, options?: OperationOptions): Promise<OperationResult>;
+  /**
+   * How long the service says that this action may take, as in its unit or its metadata. Asked before each operation for which the operator has set no
+   * time limit, except an urgent stop, so it must be cheap. It can only lengthen the default, to one hour at most. Undefined: the default holds.
+   */
+  timeLimitMs?(resource: ResourceSpec, action: AgentAction, signal: AbortSignal): Promise<number | undefined>;
   /** Whether `reload` can apply this change of the parameters. Changes nothing. Absent or false: the resource is restarted. */
   canReload?(before: ResourceSpec, after: ResourceSpec, signal: AbortSignal): Promise<boolean>;
   /** The absolute paths of the files that the service reads, such as its configuration and certificates. `systole diff` and `doctor` compare them between nodes. */

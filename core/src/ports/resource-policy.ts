@@ -216,6 +216,8 @@ export interface AgentOrder extends Pick<OperationOptions, "monitor" | "transiti
   readonly resource: string;
   readonly action: AgentAction;
   readonly timeoutMs: number;
+  /** No operator has set `timeoutMs`, so `ResourceAgent.timeLimitMs` may lengthen it. Absent: false. */
+  readonly isDefaultTimeout?: boolean;
   /** For a stop: another node may run the resource already, so the stop must not wait for anything. Absent: false. */
   readonly urgent?: boolean;
   /** For a stop: a start follows, so a service is stopped even if other groups use it. Absent: false. */

@@ -94,6 +94,43 @@ beforeEach(() => {
   });
 });
 
+describe("the time limit that an agent asks for", () => {
+  const DEFAULT = { resource: "web", action: "stop", timeoutMs: 1000, isDefaultTimeout: true } as const;
+
+  it.each([
+    ["lengthens the default", DEFAULT, () => Promise.resolve(5000), 5000],
+    ["does not shorten it", DEFAULT, () => Promise.resolve(10), 1000],
+    ["is at most an hour", DEFAULT, () => Promise.resolve(Infinity), 3_600_000],
+    ["is ignored if it is no number", DEFAULT, () => Promise.resolve(NaN), 1000],
+    ["is ignored if the agent throws", DEFAULT, () => Promise.reject(new Error("no unit")), 1000],
+    [
+      "gives way to the operator's",
+      { ...DEFAULT, isDefaultTimeout: false },
+      () => Promise.resolve(5000),
+      1000,
+    ],
+    ["does not delay an urgent stop", { ...DEFAULT, urgent: true }, () => Promise.resolve(5000), 1000],
+  ])("%s", async (_, order, timeLimitMs, limitMs) => {
+    Object.assign(operations.resources.get("web")?.agent ?? {}, { timeLimitMs });
+    operations.run(1, order);
+    await settled();
+    expect([call(0).options?.withinMs, operations.views()[0]?.timeoutMs]).toEqual([limitMs, limitMs]);
+    clock.advance(limitMs - 1);
+    expect(call(0).signal.aborted).toBe(false);
+    clock.advance(1);
+    expect(call(0).signal.aborted).toBe(true);
+  });
+
+  it("is reported with a start, so that a planned move waits as long for the next node", async () => {
+    Object.assign(operations.resources.get("web")?.agent ?? {}, { timeLimitMs: async () => 5000 });
+    operations.run(1, { ...DEFAULT, action: "start" });
+    await settled();
+    call(0).end(running);
+    await settled();
+    expect(reports).toEqual([[1, { ...running, timeLimitMs: 5000 }]]);
+  });
+});
+
 describe("operations of a resource", () => {
   it("are listed while they run, and a successful start or stop is reported with its duration", async () => {
     operations.run(1, { resource: "web", action: "start", timeoutMs: 1000 });

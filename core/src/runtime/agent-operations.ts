@@ -54,6 +54,8 @@ export interface OperationView {
 
 interface UnderWay {
   readonly order: AgentOrder;
+  /** That of the order, until the agent has lengthened it. */
+  timeoutMs: number;
   readonly controller: AbortController;
   readonly queue: ResourceQueue | undefined;
   readonly sinceMs: number;
@@ -62,6 +64,7 @@ interface UnderWay {
 /** Operations of one pace tend to end together: those of addresses within milliseconds, of services when programs end, and those that wait for the network. */
 type Pace = "address" | "service" | "waits";
 
+const LONGEST_AGENT_LIMIT_MS = 3_600_000;
 const IDLE: OperationResult = { ok: true, state: "stopped", idle: true };
 
 export class Operations {
@@ -99,18 +102,17 @@ export class Operations {
 
   /** Runs an operation that the engine has not requested, after the engine has failed. Cancels all requested operations of this resource first. */
   execute(order: AgentOrder): Promise<OperationResult> {
-    const queue = this.queueOf(order);
-    queue?.cancel(
+    this.queueOf(order)?.cancel(
       () => true,
       () => new Error(`gave way to a ${order.action}`),
     );
-    return this.enqueue(order, queue, new AbortController());
+    return this.enqueue(this.operationOf(order));
   }
 
   /** Operations that are running or waiting, the oldest first. */
   views(): readonly OperationView[] {
     const nowMs = this.init.clock.nowMs();
-    return [...this.underWay.values()].map(({ order: { resource, action, timeoutMs }, sinceMs }) => {
+    return [...this.underWay.values()].map(({ order: { resource, action }, timeoutMs, sinceMs }) => {
       return { resource, action, timeoutMs, forMs: Math.round(nowMs - sinceMs) };
     });
   }
@@ -138,17 +140,24 @@ export class Operations {
   }
 
   private async runAndReport(id: number, order: AgentOrder): Promise<void> {
-    const controller = new AbortController();
-    const sinceMs = this.init.clock.nowMs();
-    const queue = this.queueOf(order);
-    this.underWay.set(id, { order, controller, queue, sinceMs });
+    const operation = this.operationOf(order);
+    this.underWay.set(id, operation);
     const pace = this.paceOf(order);
     this.outstanding[pace] += 1;
-    const result = await this.enqueue(order, queue, controller);
+    const result = await this.enqueue(operation);
     this.outstanding[pace] -= 1;
     this.underWay.delete(id);
-    if (result.ok) this.emit(order, Math.round(this.init.clock.nowMs() - sinceMs));
+    if (result.ok) this.emit(order, Math.round(this.init.clock.nowMs() - operation.sinceMs));
     this.init.report(id, result, this.outstanding[pace] > 0);
+  }
+
+  private operationOf(order: AgentOrder): UnderWay {
+    const [controller, queue, sinceMs] = [
+      new AbortController(),
+      this.queueOf(order),
+      this.init.clock.nowMs(),
+    ];
+    return { order, timeoutMs: order.timeoutMs, controller, queue, sinceMs };
   }
 
   private paceOf({ resource, action }: AgentOrder): Pace {
@@ -164,33 +173,34 @@ export class Operations {
     this.init.done?.({ name, level: "info", fields: { resource: known, tookMs } });
   }
 
-  private enqueue(
-    order: AgentOrder,
-    queue: ResourceQueue | undefined,
-    controller: AbortController,
-  ): Promise<OperationResult> {
+  private enqueue(operation: UnderWay): Promise<OperationResult> {
+    const { order, queue, controller } = operation;
     const { resource, action, timeoutMs, urgent = false } = order;
     const target = this.resources.get(resource);
     if (target === undefined || queue === undefined)
       return Promise.resolve({ ok: false, kind: "error", reason: `no such resource: ${resource}` });
     const { monitor, transition, notification } = order;
-    const options = {
-      node: this.init.node,
-      withinMs: timeoutMs,
-      ...(monitor && { monitor }),
-      ...(transition && { transition }),
-      ...(notification && { notification }),
-    };
-    const perform = async (signal: AbortSignal): Promise<OperationResult> => {
-      const { spec } = target;
+    const perform = async (signal: AbortSignal, limitTo: (ms: number) => void): Promise<OperationResult> => {
+      const { spec, agent } = target;
+      if (order.isDefaultTimeout === true && !urgent && agent.timeLimitMs !== undefined) {
+        operation.timeoutMs = await agentsLimitMs(target, order, signal);
+        limitTo(operation.timeoutMs);
+      }
+      const options = {
+        node: this.init.node,
+        withinMs: operation.timeoutMs,
+        ...(monitor && { monitor }),
+        ...(transition && { transition }),
+        ...(notification && { notification }),
+      };
       if (action === "stop" && this.services.isStillUsed(spec, order)) return { ok: true, state: "stopped" };
       if (order.handover === true) return this.handOver(target, order, options, signal);
       if (action === "stop") this.unwatch(spec.name);
       const result = await performed(target, order, options, signal);
       if (result.ok && result.state === "running") this.watch(spec.name, result.pid);
-      if ((action === "start" || action === "adopt") && result.ok)
-        this.services.use(spec, resource, "serves");
-      return result;
+      if ((action !== "start" && action !== "adopt") || !result.ok) return result;
+      this.services.use(spec, resource, "serves");
+      return operation.timeoutMs > timeoutMs ? { ...result, timeLimitMs: operation.timeoutMs } : result;
     };
     return queue.run({ action, urgent, timeoutMs, controller, perform });
   }
@@ -228,6 +238,21 @@ export class Operations {
 
 function isAddress(target: Target | undefined): boolean {
   return target?.agent.supports.announce === true;
+}
+
+/** The time limit that the agent asks for, within its bounds. An agent that cannot tell gets that of the order. */
+async function agentsLimitMs(
+  { agent, spec }: Target,
+  order: AgentOrder,
+  signal: AbortSignal,
+): Promise<number> {
+  try {
+    const action = order.handover === true || order.action === "adopt" ? "start" : order.action;
+    const askedMs = (await agent.timeLimitMs?.(spec, action, signal)) ?? 0;
+    return askedMs > order.timeoutMs ? Math.min(askedMs, LONGEST_AGENT_LIMIT_MS) : order.timeoutMs;
+  } catch {
+    return order.timeoutMs;
+  }
 }
 
 /** An exception of an agent counts as a failed operation. */

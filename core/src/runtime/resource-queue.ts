@@ -11,8 +11,8 @@ interface Turn {
   /** Time limit, counted from the beginning of the operation. It may wait for its turn just as long. */
   readonly timeoutMs: number;
   readonly controller: AbortController;
-  /** Calls the agent. The operation lasts until this promise settles, even if its result was reported earlier. */
-  readonly perform: (signal: AbortSignal) => Promise<OperationResult>;
+  /** Calls the agent. The operation lasts until this promise settles, even if its result was reported earlier. `limitTo` replaces `timeoutMs`. */
+  readonly perform: (signal: AbortSignal, limitTo: (timeoutMs: number) => void) => Promise<OperationResult>;
 }
 
 /** How long an agent may take to end after the time limit, before the operation is reported as hanging. */
@@ -124,24 +124,30 @@ export class ResourceQueue {
   }
 
   async #begin(turn: Turn, resolve: (result: OperationResult) => void): Promise<void> {
-    const { action, timeoutMs, controller } = turn;
+    const { action, controller } = turn;
     const beganMs = this.clock.nowMs();
     const ended = this.admission.begun();
-    const cancelTimeout = this.clock.wakeAt(beganMs + timeoutMs, () =>
-      controller.abort(new Error(`${action} of ${this.resource} took longer than ${timeoutMs} ms`)),
-    );
-    const cancelGrace = this.clock.wakeAt(beganMs + timeoutMs + GRACE_MS, () => {
-      const reason = `the agent does not end its ${action} of ${this.resource}`;
-      resolve({ ok: false, kind: "timeout", reason });
-    });
+    let timers: readonly (() => void)[] = [];
+    const limitTo = (timeoutMs: number): void => {
+      for (const cancel of timers) cancel();
+      timers = [
+        this.clock.wakeAt(beganMs + timeoutMs, () =>
+          controller.abort(new Error(`${action} of ${this.resource} took longer than ${timeoutMs} ms`)),
+        ),
+        this.clock.wakeAt(beganMs + timeoutMs + GRACE_MS, () => {
+          const reason = `the agent does not end its ${action} of ${this.resource}`;
+          resolve({ ok: false, kind: "timeout", reason });
+        }),
+      ];
+    };
+    limitTo(turn.timeoutMs);
     try {
-      resolve(await turn.perform(controller.signal));
+      resolve(await turn.perform(controller.signal, limitTo));
     } catch (error) {
       const reason = errorText(error);
       resolve({ ok: false, kind: "error", reason });
     } finally {
-      cancelTimeout();
-      cancelGrace();
+      for (const cancel of timers) cancel();
       ended();
       this.#current = undefined;
       this.#next();

@@ -1,7 +1,7 @@
 // Runs init scripts. Under systemd most of them only call `systemctl`, and such a script is run as the unit that it stands for.
 import { readFile, realpath } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import type { OperationResult, ResourceAgent, ResourceSpec } from "@systole/sdk";
+import type { AgentAction, OperationResult, ResourceAgent, ResourceSpec } from "@systole/sdk";
 import { hasSystemd, type SystemdUnits } from "@systole/sdk/node";
 import type { ScriptAgent } from "./script-agent.js";
 
@@ -40,6 +40,15 @@ export class InitAgent implements ResourceAgent {
     return (await this.onlyScriptKnows(unit, found, signal))
       ? this.unredirected.confirm(resource, signal)
       : found;
+  }
+
+  async timeLimitMs(
+    resource: ResourceSpec,
+    action: AgentAction,
+    signal: AbortSignal,
+  ): Promise<number | undefined> {
+    const unit = action === "status" ? undefined : await this.unit(resource, signal);
+    return unit === undefined ? undefined : this.units.timeLimitMs(unit, action, signal);
   }
 
   validate(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {

@@ -1,6 +1,7 @@
 // The resource agent `ocf`: runs the actions of OCF agents that each operation needs, and checks whether an agent suits a resource.
 import { readFile } from "node:fs/promises";
 import type {
+  AgentAction,
   AgentDescription,
   Attributes,
   OperationOptions,
@@ -123,6 +124,15 @@ export class OcfAgent implements ResourceAgent {
   ): Promise<OperationResult> {
     const run = await this.#run(resource, "notify", signal, options);
     return run.ran ? answerToStart(run.result, run.reason, false) : run.answer;
+  }
+
+  /** The metadata has an entry for each role and depth of a check. */
+  async timeLimitMs(resource: ResourceSpec, action: AgentAction, signal: AbortSignal): Promise<number> {
+    const { description } = await this.#suitability(resource, signal);
+    const entries = description?.actions.filter(
+      ({ name }) => name === (action === "status" ? "monitor" : action),
+    );
+    return Math.max(0, ...(entries ?? []).map(({ timeoutMs = 0 }) => timeoutMs));
   }
 
   async canReload(before: ResourceSpec, after: ResourceSpec, signal: AbortSignal): Promise<boolean> {

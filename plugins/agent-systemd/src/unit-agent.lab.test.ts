@@ -50,6 +50,25 @@ describe("the contract for resource agents", () => {
   );
 });
 
+it.each([
+  ["start", "TimeoutStartUSec=1min 30s", 190_000],
+  ["stop", "TimeoutStopUSec=1h 500ms", 7_211_000],
+  ["stop", "TimeoutStopUSec=1.500000s", 13_000],
+  ["start", "TimeoutStartUSec=infinity", Infinity],
+  ["start", "TimeoutStartUSec=2d", Infinity],
+  ["start", "TimeoutStartUSec=infinity\nType=oneshot", 10_000],
+  ["status", "TimeoutStartUSec=1min", undefined],
+] as const)("the time limit of a %s follows %j", async (action, properties, limitMs) => {
+  await systemctl.set("properties", properties);
+  expect(await agent.timeLimitMs(web, action, live())).toBe(limitMs);
+});
+
+it("a slow restart is a pause, and no failure", { timeout: 20_000 }, async () => {
+  await systemctl.set("properties", "Job=17");
+  await systemctl.set("active", "activating:start");
+  expect(await agent.status(web, live())).toMatchObject({ ok: true, pausedBy: "systemd" });
+});
+
 describe("start", () => {
   it("that fails reports systemd's message and the state of the unit", async () => {
     await systemctl.simulate("start-fails");

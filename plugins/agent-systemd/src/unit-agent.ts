@@ -1,6 +1,13 @@
 // Units of systemd as resources, and their descriptions.
 import { existsSync } from "node:fs";
-import type { AgentCatalogue, AgentLookup, OperationResult, ResourceAgent, ResourceSpec } from "@systole/sdk";
+import type {
+  AgentAction,
+  AgentCatalogue,
+  AgentLookup,
+  OperationResult,
+  ResourceAgent,
+  ResourceSpec,
+} from "@systole/sdk";
 import type { Systemctl, SystemdUnits } from "@systole/sdk/node";
 import { unitName } from "./unit-name.js";
 
@@ -20,6 +27,15 @@ export class UnitAgent implements ResourceAgent {
 
   status(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     return this.operate("status", resource, signal);
+  }
+
+  async timeLimitMs(
+    { args }: ResourceSpec,
+    action: AgentAction,
+    signal: AbortSignal,
+  ): Promise<number | undefined> {
+    const name = unitName(args[0]);
+    return name.ok ? this.units.timeLimitMs(name.unit, action, signal) : undefined;
   }
 
   async unit({ args }: ResourceSpec): Promise<string | undefined> {

@@ -113,10 +113,12 @@ export class Handover {
     );
   }
 
-  /** The time that the services may take to start. */
+  /** The time that the services may take to start. On another node they are taken to need as long as here. */
   longestPreparationMs(): number {
     const services = this.able().filter(({ isAddress }) => !isAddress);
-    return services.reduce((sum, member) => sum + this.operation.timeoutOf(member, "start"), 0);
+    const limitOf = (member: Member): number =>
+      member.longStartMs ?? this.operation.timeoutOf(member, "start");
+    return services.reduce((sum, member) => sum + limitOf(member), 0);
   }
 
   /** The resource is a service, and all before it are there, so it should have been able to start. */

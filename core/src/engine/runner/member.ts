@@ -48,6 +48,8 @@ export class Member {
   doubt: Doubt | undefined;
   /** How its last start has failed, until a stop has ended. */
   failedStart: Failure["kind"] | undefined;
+  /** The time limit of its last start on this node, if its agent has asked for more than the default. */
+  longStartMs: number | undefined;
   /** A status has reported that it runs. */
   private seenRunning = false;
   /** A start has succeeded. */

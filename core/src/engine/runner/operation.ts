@@ -166,8 +166,7 @@ export class CurrentOperations {
   /** A drain does not have the resource's own limit of a stop, which may be short. */
   timeoutOf({ rules }: Member, action: AgentAction): number {
     if (action === "drain") return this.init.timeoutMs.stop;
-    const limited = action === "adopt" || action === "notify" || action === "reload" ? "start" : action;
-    return rules.operationTimeoutMs[limited] ?? this.init.timeoutMs[limited];
+    return rules.operationTimeoutMs[limitOf(action)] ?? this.init.timeoutMs[limitOf(action)];
   }
 
   private ask(
@@ -176,15 +175,23 @@ export class CurrentOperations {
     id: number,
     { urgent = false, restarts = false, handover = false, monitor }: Partial<AgentOrder> = {},
   ): void {
+    const limited = handover ? "start" : action;
+    const isDefault = limited !== "drain" && member.rules.operationTimeoutMs[limitOf(limited)] === undefined;
     const order = {
       id,
       resource: member.name,
       action,
-      timeoutMs: this.timeoutOf(member, handover ? "start" : action),
+      timeoutMs: this.timeoutOf(member, limited),
+      ...(isDefault && { isDefaultTimeout: true }),
     };
     const how = { ...(urgent && { urgent }), ...(restarts && { restarts }), ...(handover && { handover }) };
     this.init.emit({ kind: "agent.run", ...order, ...how, ...(monitor && { monitor }) });
   }
+}
+
+/** The action whose time limit applies. */
+function limitOf(action: Exclude<AgentAction, "drain">): ResourceAction {
+  return action === "adopt" || action === "notify" || action === "reload" ? "start" : action;
 }
 
 /** What determines the state of a group as a whole. */

@@ -435,6 +435,7 @@ export class Runner {
     const starts = step === "start" || step === "adopt";
     if (result.ok) {
       member.settle(starts ? "started" : "stopped");
+      if (starts) member.longStartMs = result.timeLimitMs;
       if (starts) member.scheduleMonitor(nowMs, true);
       else this.failedStops.succeeded();
       // It may have ended since its status was checked.

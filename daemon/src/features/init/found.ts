@@ -26,6 +26,7 @@ export interface FoundOptions extends NodePlaces {
   readonly json?: boolean;
 }
 
+/** It begins again while a start is under way, because that has a time limit of its own. */
 const SERVE_MS = 60_000;
 const ASK_MS = 10_000;
 /** The packages create this group for systole-web.service. */
@@ -57,7 +58,10 @@ export function found(answers: Answers, options: FoundOptions, terminal: Termina
           sentences: ["When the daemon runs, `systole invite` lets the next machine join."],
         };
       await node.start();
-      expectServing(await node.statusWhen((status) => isServing(status) || hasFailed(status), SERVE_MS));
+      let status: StatusDocument;
+      do status = await node.statusWhen((now) => isServing(now) || hasFailed(now), SERVE_MS);
+      while (!hasFailed(status) && status.operations?.some(({ action }) => action === "start") === true);
+      expectServing(status);
       const serves = `${name} serves ${[...answers.addresses, ...answers.services].join(", ")}.`;
       return {
         changed: true,

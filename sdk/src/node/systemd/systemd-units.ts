@@ -2,6 +2,7 @@
 import { readlinkSync } from "node:fs";
 import { hasSystemd } from "@systole/core/systemd";
 import {
+  type AgentAction,
   type Clock,
   type Logger,
   type OperationResult,
@@ -27,6 +28,7 @@ import {
   resultOf,
   stateOf,
   stateText,
+  timeoutMsOf,
   type Unit,
   type UnitWithParts,
   wasStopped,
@@ -38,6 +40,10 @@ const POLL_MS = { first: 10, longest: 100 } as const;
 const SURVIVOR_CHECKS = 20;
 /** Time limit for the request that cancels an aborted start. */
 const CANCEL_START_MS = 2000;
+/** The time that systemd may need to end a job after the unit's own time limits. */
+const JOB_ENDS_MS = 10_000;
+/** How long a check waits for a start, stop or restart that somebody has ordered. */
+const CHECK_WAITS_MS = 5000;
 
 const failed = (kind: FailedOperation["kind"], reason: string): FailedOperation => ({
   ok: false,
@@ -123,15 +129,35 @@ export class SystemdUnits {
   }
 
   /**
-   * Waits for the end of a start, stop or restart. A unit whose first start still waits, as at boot, has `failed`, so that a stop follows. One that was
-   * stopped while the package manager is at work has `pausedBy`, because packages stop their service to work on its files.
+   * Waits for the end of a start, stop or restart. If that takes long, the unit has `pausedBy`. So has one that was stopped while the package manager is
+   * at work, because packages stop their service to work on its files. A unit whose first start still waits, as at boot, has `failed`, so that a stop follows.
    */
   async status(name: string, signal: AbortSignal): Promise<OperationResult> {
-    const unit = await this.settled(name, signal);
+    const untilMs = this.clock.nowMs() + CHECK_WAITS_MS;
+    const isSlow = (one: Unit): boolean => one.Job !== "" && this.clock.nowMs() > untilMs;
+    const unit = await this.until(
+      name,
+      signal,
+      (one) => (isChanging(one) || isRestarting(one)) && !isSlow(one),
+    );
     if (!unit.ok) return unit.answer;
+    if (unit.value.some((one) => isChanging(one) || isRestarting(one)))
+      return { ...resultOf(unit.value), pausedBy: "systemd" };
     const down = unit.value.filter((one) => stateOf(one) !== "running");
     const isPaused = down.length > 0 && down.every(wasStopped) && (await isPackageManagerAtWork());
     return { ...resultOf(unit.value), ...(isPaused && { pausedBy: "the package manager" }) };
+  }
+
+  /**
+   * For `ResourceAgent.timeLimitMs`. systemd ends a start or stop that takes too long, and should be left to do so. It applies the unit's limit to each
+   * phase, such as `ExecStop` and then SIGTERM, so this allows for two of them.
+   */
+  async timeLimitMs(name: string, action: AgentAction, signal: AbortSignal): Promise<number | undefined> {
+    if (action !== "start" && action !== "stop") return undefined;
+    const unit = await readUnit(this.systemctl, name, signal);
+    return unit.ok
+      ? 2 * Math.max(...unit.value.map((one) => timeoutMsOf(one, action))) + JOB_ENDS_MS
+      : undefined;
   }
 
   /** Why the unit cannot be started on this node. */
@@ -172,14 +198,23 @@ export class SystemdUnits {
   }
 
   /** Waits until no unit is changing its state or `isPending`. */
-  private async settled(
+  private settled(
     name: string,
     signal: AbortSignal,
     isPending: (unit: Unit) => boolean = isRestarting,
   ): Promise<Answered<UnitWithParts>> {
+    return this.until(name, signal, (unit) => isChanging(unit) || isPending(unit));
+  }
+
+  /** Waits until no unit `isBusy`. */
+  private async until(
+    name: string,
+    signal: AbortSignal,
+    isBusy: (unit: Unit) => boolean,
+  ): Promise<Answered<UnitWithParts>> {
     for (let pauseMs: number = POLL_MS.first; ; pauseMs = Math.min(2 * pauseMs, POLL_MS.longest)) {
       const read = await readUnit(this.systemctl, name, signal);
-      const busy = read.ok ? read.value.find((unit) => isChanging(unit) || isPending(unit)) : undefined;
+      const busy = read.ok ? read.value.find(isBusy) : undefined;
       if (busy === undefined) return read;
       await pause(this.clock, pauseMs, signal);
       if (signal.aborted)

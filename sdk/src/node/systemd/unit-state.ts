@@ -19,6 +19,8 @@ const PROPERTIES = [
   "ControlGroup",
   "MainPID",
   "Type",
+  "TimeoutStartUSec",
+  "TimeoutStopUSec",
   "ConsistsOf",
   "TriggeredBy",
   "Wants",
@@ -103,6 +105,20 @@ export function stateText(unit: Unit): string {
   const { Id, ActiveState, SubState, Result } = unit;
   if (isAboutToStart(unit)) return `systemd is about to start ${Id}`;
   return `${Id} is ${ActiveState} (${SubState}${Result === "" ? "" : `, ${Result}`})`;
+}
+
+const SPAN_UNITS_MS: Readonly<Record<string, number>> = { us: 0, ms: 1, s: 1000, min: 60_000, h: 3_600_000 };
+
+/** The time that systemd gives each phase of a start or stop. 0 for a start of a `oneshot` without a limit, because that is only systemd's default. */
+export function timeoutMsOf(unit: Unit, action: "start" | "stop"): number {
+  const span = action === "start" ? unit.TimeoutStartUSec : unit.TimeoutStopUSec;
+  if (span === "infinity") return action === "start" && unit.Type === "oneshot" ? 0 : Infinity;
+  // As in `1min 30.500000s`. Days and longer units exceed every limit.
+  const parts = [...span.matchAll(/([\d.]{1,20})([a-z]{1,6})/g)];
+  return parts.reduce(
+    (sum, [, count, name = ""]) => sum + Number(count) * (SPAN_UNITS_MS[name] ?? Infinity),
+    0,
+  );
 }
 
 /** Why the unit cannot be started on this node. */
