@@ -108,14 +108,14 @@ it("shows a doubt, and repairs another resource meanwhile without waiting for th
   expect(group.service("address").runs).toBe(true);
 });
 
-it("a paused group is not served, and is started without a failure when the pause has ended", () => {
+it("a paused resource is not served, and is started alone and without a failure when the pause has ended", () => {
   const group = serving({ onFail: "stop" });
   group.service("address").runs = false;
   group.troubles.set("status address", PAUSED);
   expect(remedies(group.pass(60_000))).toEqual([]);
   expect(group.runner.state()).toBe("starting");
   group.troubles.clear();
-  expect(group.pass(LIMITS.checkAgainMs.least)).toContain("start address");
+  expect(remedies(group.pass(LIMITS.checkAgainMs.least))).toEqual(["stop address", "start address"]);
   expect(group.runner.state()).toBe("started");
   expect(group.events).not.toContain("resource.failed");
 });

@@ -24,8 +24,8 @@ export type MemberEvent = (
 
 export class Recovery {
   private trouble: Trouble | undefined;
-  /** Index of the first resource that must stop before anything is started again. The resources after it stop too. */
-  private from: number | undefined;
+  /** The resources that must stop before anything is started again. */
+  private readonly stops = new Set<Member>();
   private givenUp: string | undefined;
   private fenceWanted = false;
 
@@ -34,12 +34,13 @@ export class Recovery {
     private readonly event: MemberEvent,
     /** Number of failures of a resource after which the group runs here only when no other node can run it. */
     private readonly movesAfter: (rules: RecoveryRules) => number,
+    private readonly isUntried: (member: Member) => boolean,
   ) {}
 
   /** Called when the group is told to run or to stop. A request to fence this node stays until the group is told to run here again. */
   reset(runs: boolean): void {
     this.trouble = undefined;
-    this.from = undefined;
+    this.stops.clear();
     this.givenUp = undefined;
     if (runs) this.fenceWanted = false;
   }
@@ -70,7 +71,8 @@ export class Recovery {
     const diagnosis = diagnose(doubt, result, member.rules, nowMs);
     if (diagnosis.kind === "doubt") return void this.doubts(member, result, nowMs);
     member.doubt = undefined;
-    if (diagnosis.kind === "resume") return this.restart(member.name);
+    // Those after it have run on without it, as they do when a package restarts it.
+    if (diagnosis.kind === "resume") return void this.stops.add(member);
     if (diagnosis.kind === "failed") {
       const isStillPaused = result.ok && result.pausedBy !== undefined;
       return this.monitorFailed(member, diagnosis.reason, nowMs, isStillPaused);
@@ -113,18 +115,33 @@ export class Recovery {
 
   /** Stops and starts a resource and those after it, as an operator requested. Undefined: the whole group. */
   restart(resource: string | undefined): void {
-    const index = this.members.findIndex(({ name }) => name === resource);
-    this.from = Math.min(this.from ?? Number.POSITIVE_INFINITY, Math.max(0, index));
+    this.stopFrom(
+      Math.max(
+        0,
+        this.members.findIndex(({ name }) => name === resource),
+      ),
+    );
   }
 
-  /** Index of the first resource that must stop before the restart. Undefined: none. */
-  stopsFrom(): number | undefined {
-    return this.from;
+  /** Resources must stop before a restart. */
+  hasStops(): boolean {
+    return this.stops.size > 0;
+  }
+
+  mustStop(member: Member): boolean {
+    return this.stops.has(member);
   }
 
   /** All resources that had to stop have stopped. */
   allStopped(): void {
-    this.from = undefined;
+    this.stops.clear();
+  }
+
+  /** A change has replaced resources. The others do not wait for one that is gone. */
+  follow(): void {
+    const { trouble } = this;
+    if (trouble === undefined || this.members.includes(trouble.member)) return;
+    this.trouble = { ...trouble, restartAtMs: trouble.sinceMs, holdDownMs: 0, away: false };
   }
 
   /** All resources run again. */
@@ -132,7 +149,8 @@ export class Recovery {
     if (this.trouble === undefined) return;
     const { member, sinceMs } = this.trouble;
     this.trouble = undefined;
-    this.event("resource.recovered", "info", member, { afterMs: Math.round(nowMs - sinceMs) });
+    if (this.members.some(({ name }) => name === member.name))
+      this.event("resource.recovered", "info", member, { afterMs: Math.round(nowMs - sinceMs) });
   }
 
   underWay(): boolean {
@@ -204,11 +222,17 @@ export class Recovery {
     return `${failureText(member, reason)}; ${next}`;
   }
 
+  private stopFrom(index: number): void {
+    for (const member of this.members.slice(index)) this.stops.add(member);
+  }
+
   private repair(member: Member, reason: string, leave: boolean, nowMs: number): void {
     const { failures } = member;
     const holdDownMs = failures.holdDownMs();
     member.state = "failed";
-    this.from = Math.min(this.from ?? Number.POSITIVE_INFINITY, this.members.indexOf(member));
+    // No resource can depend on one that has never run.
+    if (this.isUntried(member)) this.stops.add(member);
+    else this.stopFrom(this.members.indexOf(member));
     const sinceMs = this.trouble?.sinceMs ?? nowMs;
     const restartAtMs = Math.max(this.trouble?.restartAtMs ?? nowMs, nowMs + holdDownMs);
     this.trouble = { member, reason, sinceMs, restartAtMs, holdDownMs, away: leave || failures.exhausted() };

@@ -1,5 +1,8 @@
 // Changes the resources of a group while it runs. Resources that do not depend on the change keep running; the others are replaced once they have
 // stopped.
+//
+// A new service may not start. So if all those after it may run on two nodes, which means that they keep no data, they are spared until it runs, and
+// are restarted then. Others stop first: a database must not run while a file system is mounted over its files.
 import type { GroupMember } from "../../ports/index.js";
 import { Member } from "./member.js";
 
@@ -41,6 +44,12 @@ export class Replacement {
   private next: ReadonlySet<Member> | undefined;
   /** Resources that a change has added while the group ran here, and that have not run yet, by name. */
   private readonly untried = new Map<string, GroupMember>();
+  /** Those of them that the group did not have before. */
+  private readonly added = new Set<string>();
+  /** Resources that run on although a change has put a new service before them, or has removed one that never ran. */
+  private spared: readonly Member[] = [];
+  /** The first service that has begun before a new one that precedes it. */
+  private follower: Member | undefined;
 
   /** `members` belongs to the runner, and is modified in place. */
   constructor(
@@ -53,14 +62,14 @@ export class Replacement {
    * has stopped. Returns whether a resource must stop or start.
    */
   plan(resources: readonly GroupMember[], former: Readonly<Record<string, string>>, nowMs: number): boolean {
-    const kept = undisturbed(
-      this.members,
-      resources,
-      (member, spec) =>
-        !this.replaces(member) && member.agent === spec.agent && !Object.hasOwn(former, spec.name),
-    );
+    const isSame = (member: Member, spec: GroupMember): boolean =>
+      !this.replaces(member) && member.agent === spec.agent && !Object.hasOwn(former, spec.name);
+    const kept = new Set(undisturbed(this.members, resources, isSame));
+    this.spared = this.toSpare(resources, isSame).filter(({ name }) => !kept.has(name));
+    for (const { name } of this.spared) kept.add(name);
     const byName = new Map(this.members.map((member) => [member.name, member]));
     const next = resources.map((spec) => {
+      if (this.shouldRun() && !byName.has(spec.name)) this.added.add(spec.name);
       const member = kept.has(spec.name) ? byName.get(spec.name) : undefined;
       if (member !== undefined && !this.isUntried(member)) member.changeRules(spec, nowMs);
       else if (this.shouldRun()) this.untried.set(spec.name, spec);
@@ -89,23 +98,28 @@ export class Replacement {
     return this.next?.has(member) === false;
   }
 
-  /** Some resources run, and the others are addresses that a change removes or adds. */
-  changesOnlyAddresses(): boolean {
+  /** Some resources run. The others are addresses that a change removes or adds, or new services that have not run yet. */
+  leavesServicesRunning(): boolean {
     if (!this.isUnderWay() && this.untried.size === 0) return false;
     const changing = this.members.filter((member) => !member.isStarted());
     const isChanged = (member: Member): boolean => this.replaces(member) || this.untried.has(member.name);
     if (changing.length === 0 || changing.length === this.members.length) return false;
-    return changing.every((member) => member.isAddress && isChanged(member));
+    return changing.every((member) => this.added.has(member.name) || (member.isAddress && isChanged(member)));
   }
 
   /** Replaces the resources if the old ones have stopped. Returns whether it did. */
   complete(): boolean {
     const { next } = this;
     if (next === undefined) return false;
-    if (this.members.some((member) => this.replaces(member) && (member.state !== "stopped" || member.isIdle)))
+    // A group that leaves is handed over as it was.
+    const mustStop = (member: Member): boolean =>
+      this.replaces(member) || (!this.shouldRun() && this.spared.includes(member));
+    if (this.members.some((member) => mustStop(member) && (member.state !== "stopped" || member.isIdle)))
       return false;
     this.members.splice(0, this.members.length, ...next);
     this.next = undefined;
+    for (const name of this.added)
+      if (!this.members.some((one) => one.name === name)) this.added.delete(name);
     return true;
   }
 
@@ -118,10 +132,51 @@ export class Replacement {
   endTrials(nowMs: number): void {
     for (const member of this.next ?? this.members) this.endTrial(member, nowMs);
     this.untried.clear();
+    this.added.clear();
+    this.follower = undefined;
+  }
+
+  /** A start has succeeded. */
+  started(member: Member, nowMs: number): void {
+    if (this.added.delete(member.name) && !member.isAddress) {
+      const later = this.members.slice(this.members.indexOf(member) + 1);
+      this.follower ??= later.find((one) => one.isStarted() && !one.isAddress);
+    }
+    this.endTrial(member, nowMs);
+  }
+
+  /** When all new services run: the first one that was spared, and must be restarted now. */
+  takeFollower(): Member | undefined {
+    const { follower, members } = this;
+    if (follower === undefined || this.isUnderWay() || !members.every((one) => one.isStarted()))
+      return undefined;
+    this.follower = undefined;
+    return members.includes(follower) ? follower : undefined;
+  }
+
+  /** All that run, if the change leaves them as they are, and adds services only before those that may run on two nodes. Otherwise none. */
+  private toSpare(
+    resources: readonly GroupMember[],
+    isSame: (member: Member, spec: GroupMember) => boolean,
+  ): readonly Member[] {
+    const specs = new Set(resources.map(({ name }) => name));
+    // An address that goes disturbs no service.
+    const running = this.members.filter(
+      ({ name, isAddress }) => !this.added.has(name) && (specs.has(name) || !isAddress),
+    );
+    if (!this.shouldRun() || !running.every((member) => member.isStarted())) return [];
+    let [found, followsNew] = [0, false];
+    for (const spec of resources) {
+      const member = running[found];
+      if (member?.name !== spec.name) followsNew ||= spec.isAddress !== true;
+      else if (isSame(member, spec) && (!followsNew || member.canHandOver || member.isAddress)) found += 1;
+      else return [];
+    }
+    return found === running.length ? running : [];
   }
 
   /** From its first start on, a new resource has its own rules, and no failures. */
-  endTrial(member: Member, nowMs: number): void {
+  private endTrial(member: Member, nowMs: number): void {
     const spec = this.untried.get(member.name);
     if (spec === undefined) return;
     this.untried.delete(member.name);

@@ -60,11 +60,7 @@ export class Restarts {
       const waits = restart.phase === "waits" ? followers.stopBlocker(key) : undefined;
       if (restart.phase === "waits" && waits === undefined && !runner.isMaintained())
         this.begin(restart, nowMs);
-      if (
-        restart.phase === "begun" &&
-        runner.recovery.stopsFrom() === undefined &&
-        runner.state() === "started"
-      )
+      if (restart.phase === "begun" && !runner.recovery.hasStops() && runner.state() === "started")
         restart.phase = "started";
       const isDone = restart.phase === "started" && followers.awaitsPromotion?.(key) !== true;
       return judge(restart, waits, { isDone, isLate });

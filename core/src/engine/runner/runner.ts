@@ -65,7 +65,9 @@ export class Runner {
     this.maintenance = new Maintenance(this.members);
     this.adoption = new Adoption(this.members);
     const event = this.event.bind(this);
-    this.recovery = new Recovery(this.members, event, init.movesAfter);
+    this.recovery = new Recovery(this.members, event, init.movesAfter, (one) =>
+      this.replacement.isUntried(one),
+    );
     this.failedStops = new FailedStops(init.canFence === true, event);
     const { attribute = () => undefined } = init;
     this.promotion = new Promotion({ recovery: this.recovery, event, shouldRun, attribute });
@@ -219,7 +221,7 @@ export class Runner {
 
   /** Resources are stopped in order to be started here again. */
   isRestarting(): boolean {
-    return this.shouldRun() && (this.recovery.stopsFrom() !== undefined || this.replacement.isUnderWay());
+    return this.shouldRun() && (this.recovery.hasStops() || this.replacement.isUnderWay());
   }
 
   timeoutOf(resource: string, action: AgentAction): number | undefined {
@@ -266,7 +268,7 @@ export class Runner {
   /** The group should run, and nothing is under way that could change its state without an event or an order to an agent. */
   isSteady(): boolean {
     const { recovery, replacement, promotion, maintenance } = this;
-    if (recovery.underWay() || recovery.stopsFrom() !== undefined || replacement.isUnderWay()) return false;
+    if (recovery.underWay() || recovery.hasStops() || replacement.isUnderWay()) return false;
     if (this.startFailure !== undefined || this.members.some((member) => member.isPaused())) return false;
     return this.shouldRun() && !maintenance.isOn && !promotion.isUnderWay();
   }
@@ -295,12 +297,12 @@ export class Runner {
     return this.state() === "stopped" && !this.handover.hasIdle() && this.operation.step() !== "prepare";
   }
 
-  /** Users are served although the group is not `started`: it is handed over, or only its addresses change. */
+  /** Users are served although the group is not `started`: it is handed over, or a change leaves its services running. */
   keepsServing(): boolean {
     const { handover } = this;
     if (this.wish === "stop") return handover.stage === "released" && handover.isWhole();
-    if (this.recovery.underWay()) return false;
-    return handover.stage === "preparing" ? handover.isWhole() : this.replacement.changesOnlyAddresses();
+    if (handover.stage !== "preparing") return this.replacement.leavesServicesRunning();
+    return handover.isWhole() && !this.recovery.underWay();
   }
 
   /** Prepares a stopped group for a quick start. Called whenever this node is active and may run the group later. */
@@ -431,7 +433,7 @@ export class Runner {
 
   private ended({ member, step, cancelled }: Operation, result: OperationResult, nowMs: number): void {
     if (step === "start" && !result.ok) member.failedStart = result.kind;
-    if (step === "start" && result.ok) this.replacement.endTrial(member, nowMs);
+    if (step === "start" && result.ok) this.replacement.started(member, nowMs);
     const starts = step === "start" || step === "adopt";
     if (result.ok) {
       member.settle(starts ? "started" : "stopped");

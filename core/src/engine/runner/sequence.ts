@@ -47,16 +47,18 @@ export class Sequence {
   }
 
   private nextStart(nowMs: number): NextStep {
-    const from = this.init.recovery.stopsFrom();
-    const down = from === undefined ? undefined : this.nextDown((_, index) => index >= from);
+    const { recovery, replacement } = this.init;
+    const follower = replacement.takeFollower();
+    if (follower !== undefined) recovery.restart(follower.name);
+    const down = recovery.hasStops() ? this.nextDown((one) => recovery.mustStop(one)) : undefined;
     if (down !== undefined) return down;
-    this.init.recovery.allStopped();
-    if (!this.init.recovery.isHeldDown(nowMs)) {
+    recovery.allStopped();
+    if (!recovery.isHeldDown(nowMs)) {
       const early = this.init.handover.nextToStart();
       const due = early.length > 0 ? early : firstOf(this.init.members, (one) => !one.isStarted());
       if (due.length > 0) return stepOf(due.filter(isUnknown), "look") ?? [due, "start"];
       this.init.allStarted();
-      this.init.recovery.done(nowMs);
+      recovery.done(nowMs);
       const changed = this.init.members.find(({ mustReload }) => mustReload);
       if (changed !== undefined) return [[changed], "reload"];
     }
@@ -71,7 +73,7 @@ export class Sequence {
   }
 
   /** The next step for stopping some resources: check, demote, stop; then the changed resources replace them. */
-  private nextDown(isMeant: (member: Member, index: number) => boolean): NextStep {
+  private nextDown(isMeant: (member: Member) => boolean): NextStep {
     const look = this.init.maintenance.nextLook();
     if (look !== undefined) return look;
     const promoted = this.init.members
@@ -81,6 +83,7 @@ export class Sequence {
     const stop = this.nextStop(this.init.members.filter(isMeant));
     if (stop !== undefined || !this.init.replacement.complete()) return stop;
     this.init.promotion.follow(this.init.members);
+    this.init.recovery.follow();
     return this.nextStop(this.init.members.filter(isMeant));
   }
 
