@@ -55,9 +55,10 @@ export async function refusals(
 export async function unfitResources(
   { draft, resourcePlaces, resourcesPath, problems }: LoadedConfig,
   withinMs?: number,
+  isAsked?: (spec: ResourceSpec) => boolean,
 ): Promise<readonly Problem[]> {
   const found = new Problems(resourcesPath);
-  const refusals = draft === undefined ? [] : await agentRefusals(draft, withinMs);
+  const refusals = draft === undefined ? [] : await agentRefusals(draft, withinMs, isAsked);
   for (const { resource, reason, mayPass } of refusals) {
     const place = resourcePlaces.get(resource) ?? WHOLE_FILE;
     const isKnown = ({ file, line, column }: Problem): boolean =>
@@ -163,8 +164,9 @@ interface Question {
 export async function agentRefusals(
   model: ClusterModel,
   withinMs = ALL_WITHIN_MS,
+  isAsked: (spec: ResourceSpec) => boolean = () => true,
 ): Promise<readonly AgentRefusal[]> {
-  const questions = questionsOf(model);
+  const questions = questionsOf(model).filter(({ spec }) => isAsked(spec));
   const agents = await agentsOf(model, [...new Set(questions.map(({ member }) => member.agent))]);
   const everything = timeLimit(withinMs);
   const answers = await new Semaphore(AT_ONCE).map(questions, async (question) => {

@@ -39,6 +39,8 @@ export interface ExamineRequest {
   readonly systoleYaml?: GivenFile;
   /** It is the agreed configuration of all nodes. Keys and settings that need a restart stay as they are on this node. */
   readonly isForAll?: boolean;
+  /** It takes a change back, while a group is not served. */
+  readonly isUndo?: boolean;
   /** Instead of a whole file: nodes to add to the running configuration, or to delete. */
   readonly nodes?: ListedNodes;
   /** This node took part in the check: `running` was the agreed configuration until now. */

@@ -197,7 +197,7 @@ function withoutDroppedKeys(found: Examined, given: GivenFile, haDirectory: stri
 }
 
 async function examined(
-  { options, running, systoleYaml, joining }: ExamineRequest,
+  { options, running, systoleYaml, joining, isForAll, isUndo }: ExamineRequest,
   machine: Machine | undefined,
   isAgreed = false,
 ): Promise<Examined> {
@@ -213,7 +213,7 @@ async function examined(
   const problems = [
     ...loaded.problems,
     ...(await refusals(loaded, options.haDirectory)),
-    ...(machine === undefined ? await unfit(loaded, running) : []),
+    ...(machine === undefined ? await unfit(loaded, running, isForAll === true || isUndo === true) : []),
   ].map(isAgreed ? (problem) => problem : endangering(loaded, running));
   const keys = readKeys(options.haDirectory, file, parsed);
   const common = { keys, settingsPath: loaded.settingsPath, resourcesPath: loaded.resourcesPath, problems };
@@ -222,8 +222,12 @@ async function examined(
   return { ...common, change: changeTo(loaded, running, reloaded) };
 }
 
-/** A resource that cannot run prevents the change only if the change would restart it. */
-async function unfit(loaded: LoadedConfig, { model }: Running): Promise<readonly Problem[]> {
+/** A resource that cannot run prevents the change only if the change would restart it. `isHurried`: the others are not asked, because a backend may be slow. */
+async function unfit(
+  loaded: LoadedConfig,
+  { model }: Running,
+  isHurried: boolean,
+): Promise<readonly Problem[]> {
   const isAsBefore = (name: string): boolean => {
     const [before, after] = [specOf(model, name), loaded.draft && specOf(loaded.draft, name)];
     return before !== undefined && after !== undefined && isSameResource(before, after);
@@ -231,10 +235,11 @@ async function unfit(loaded: LoadedConfig, { model }: Running): Promise<readonly
   const names = model.groups.flatMap(({ resources }) => resources.map(({ name }) => name));
   const there = new Set(names.filter(isAsBefore));
   const placesThere = [...there].map((name) => loaded.resourcePlaces.get(name));
-  return (await unfitResources(loaded, AGENTS_MS)).map((problem) =>
-    placesThere.some((place) => place?.line === problem.line && place.column === problem.column)
-      ? { ...problem, severity: "warning" }
-      : problem,
+  return (await unfitResources(loaded, AGENTS_MS, ({ name }) => !isHurried || !there.has(name))).map(
+    (problem) =>
+      placesThere.some((place) => place?.line === problem.line && place.column === problem.column)
+        ? { ...problem, severity: "warning" }
+        : problem,
   );
 }
 

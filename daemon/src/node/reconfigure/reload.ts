@@ -99,13 +99,16 @@ export class Reloads {
       plan: async (systoleYaml, overwrite) => {
         const { planOf } = await import("./plan-document.js");
         return planOf(
-          await this.withPendingKeys(handle, systoleYaml, overwrite),
+          await this.withPendingKeys(handle, systoleYaml, { overwrite }),
           configuration.model,
           handle,
         );
       },
       apply: async (systoleYaml, signal, { overwrite, undo = true } = {}) => {
-        const proposal = await this.withPendingKeys(handle, systoleYaml, overwrite, agreement.isPossible);
+        const proposal = await this.withPendingKeys(handle, systoleYaml, {
+          overwrite,
+          isShared: agreement.isPossible,
+        });
         configuration.propose(proposal);
         return undo
           ? this.applyOnTrial(handle, agreement, proposal, signal)
@@ -132,7 +135,11 @@ export class Reloads {
     if (before === undefined || next?.model.nodes.join() !== model.nodes.join()) return apply(signal);
     const undo = async (why: string): Promise<Answer> => {
       this.log.warn("daemon.configuration.undone", { reason: why });
-      const former = await this.withPendingKeys(handle, { path: `${path}.former`, text: before }, true, true);
+      const former = await this.withPendingKeys(
+        handle,
+        { path: `${path}.former`, text: before },
+        { overwrite: true, isUndo: true, isShared: true },
+      );
       configuration.propose(former);
       return agreement.apply(former, timeLimit(UNDO_MS));
     };
@@ -171,12 +178,12 @@ export class Reloads {
   private async withPendingKeys(
     handle: ClusterHandle,
     systoleYaml: GivenFile | undefined,
-    overwrite = false,
-    isShared = this.agreement?.agreed !== undefined,
+    { overwrite = false, isUndo = false, isShared = this.agreement?.agreed !== undefined } = {},
   ): Promise<Proposal> {
     await this.agreement?.caughtUp();
     const examined = await this.configuration.consider(systoleYaml, {
       onConflict: overwrite ? "overwrite" : "refuse",
+      ...(isUndo && { isUndo }),
     });
     const { change, settingsPath } = examined;
     const pending = (await this.keyReload()).pending(handle, examined.keys);
