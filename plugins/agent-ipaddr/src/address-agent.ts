@@ -192,9 +192,14 @@ export class AddressAgent implements ResourceAgent {
     return await answering(async () => {
       const id = await this.#identify(wanted.value);
       if (this.#moves?.isSilent(id) === true) return { ...succeeded("stopped"), idle: true };
+      let host = await lookAtHost(this.#network);
+      // A daemon that has hung restores a lapsed address and checks it at the same moment. That must not restart the group.
+      if (findAddress(wanted.value, host).here.length === 0 && this.#keeper.placeOf(id) !== undefined) {
+        await this.#keeper.settled(id);
+        host = await lookAtHost(this.#network);
+      }
       const trouble = this.#keeper.troubleOf(id);
       if (trouble !== undefined) return broken(trouble);
-      const host = await lookAtHost(this.#network);
       const {
         here: [held],
         moved: [moved],

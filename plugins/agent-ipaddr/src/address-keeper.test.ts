@@ -75,6 +75,17 @@ describe("a held address", () => {
     expect(host.network.announced).toHaveLength(2);
   });
 
+  it("has not failed for a check that comes while it is being restored", async () => {
+    await host.clock.advanceAsync(LEASE_MS + 500);
+    host.network.steal(ADDRESS);
+    const { addresses } = host.network;
+    const add = addresses.add.bind(addresses);
+    addresses.add = (...args) => settled().then(() => add(...args));
+    const checked = agent.status(VIP, signal);
+    host.pulse.beat();
+    expect(await checked).toEqual(running);
+  });
+
   it("is not restored after a silence in which another node may have taken it over, and the reason is reported", async () => {
     await host.clock.advanceAsync(9000);
     host.network.steal(ADDRESS);

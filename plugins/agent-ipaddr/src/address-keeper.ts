@@ -176,6 +176,11 @@ export class AddressKeeper implements Startable {
     return this.#kept.get(address)?.spec;
   }
 
+  /** Resolves when the change of the address that is under way has ended, such as its return after the daemon has hung. */
+  async settled(address: string): Promise<void> {
+    await this.#kept.get(address)?.change;
+  }
+
   /** Why an address that should be held is no longer kept. Undefined if it is kept. */
   troubleOf(address: string): string | undefined {
     return this.#kept.get(address)?.givenUp;
