@@ -9,6 +9,7 @@ import type {
   RunState,
 } from "../../ports/index.js";
 import { type NodeReport, sameClaim } from "./claim-report.js";
+import { isAmong } from "../lookups.js";
 import { because, inRetrospect, joined, type Reason } from "../reason.js";
 import type { GroupClaim } from "./group-claim.js";
 import { preparing } from "./planned-change.js";
@@ -91,8 +92,12 @@ function firstUnrest(
       if (!isAlone(peer) && !sameClaim(reported.claim, group.claim))
         return `${key}: ${peer.name} has not confirmed the new owner yet`;
     }
+    const { owner = "" } = group.claim;
     const runs = stateOn(group.claim.owner, group, reports, world);
-    const hasFailed = reports.get(group.claim.owner ?? "")?.groups.get(key)?.failed === true;
+    const isChanging =
+      owner === world.self ? group.runner.keepsServing() : isAmong(key, reports.get(owner)?.serves);
+    if (isChanging && !isMaintained(group)) return `${key} is about to change on ${owner}`;
+    const hasFailed = reports.get(owner)?.groups.get(key)?.failed === true;
     if (runs !== "started" && group.waiting === undefined && !hasFailed && !isMaintained(group))
       return `${key} is about to start on ${group.claim.owner}`;
   }

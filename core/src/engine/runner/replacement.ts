@@ -98,12 +98,13 @@ export class Replacement {
     return this.next?.has(member) === false;
   }
 
-  /** Some resources run. The others are addresses that a change removes or adds, or new services that have not run yet. */
+  /** A change is not over, and resources run. Any others are addresses that it removes or adds, or new services that have not run yet. */
   leavesServicesRunning(): boolean {
     if (!this.isUnderWay() && this.untried.size === 0) return false;
     const changing = this.members.filter((member) => !member.isStarted());
     const isChanged = (member: Member): boolean => this.replaces(member) || this.untried.has(member.name);
-    if (changing.length === 0 || changing.length === this.members.length) return false;
+    if (changing.length === this.members.length) return false;
+    if (changing.length === 0) return this.isUnderWay();
     return changing.every((member) => this.added.has(member.name) || (member.isAddress && isChanged(member)));
   }
 

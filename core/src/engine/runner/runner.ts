@@ -297,7 +297,7 @@ export class Runner {
     return this.state() === "stopped" && !this.handover.hasIdle() && this.operation.step() !== "prepare";
   }
 
-  /** Users are served although the group is not `started`: it is handed over, or a change leaves its services running. */
+  /** Users are served although the group is not at rest: it is handed over, or a change leaves its services running. */
   keepsServing(): boolean {
     const { handover } = this;
     if (this.wish === "stop") return handover.stage === "released" && handover.isWhole();

@@ -59,7 +59,11 @@ class Losses {
   private hasNewFailure = false;
 
   constructor(before: readonly GroupView[]) {
-    this.wereServed = servedAmong(before);
+    // A group that moves, or whose service a package restarts, is about to be served.
+    const starting = before.filter(
+      (group) => group.state === "starting" && !group.promotable && !isFailingGroup(group),
+    );
+    this.wereServed = new Set([...servedAmong(before), ...starting.map(({ key, copyOf = key }) => copyOf)]);
     this.failures = failuresOf(before);
   }
 

@@ -93,3 +93,34 @@ describe("new placement rules", () => {
     expect(whereabouts(cluster, "db")).toEqual({ db: "alpha bravo charlie" });
   });
 });
+
+describe("a resource that is added to a group", () => {
+  const constraints = [{ kind: "start-after", start: "batch", after: "web" }] as const;
+  const groupsWith = (...names: readonly string[]) => ({
+    groups: [{ ...WEB, resources: names.map((name) => ({ name })) }, DB, { name: "batch" }],
+    constraints,
+    monitorEveryMs: 1000,
+  });
+
+  beforeEach(() => {
+    reconfigure(cluster, groupsWith("web"));
+    rest();
+    deeds();
+    cluster.failures.set("alpha new start", { ok: false, kind: "error", reason: "a wrong path" });
+  });
+
+  it("stops no group that starts after that one, if it fails", () => {
+    reconfigure(cluster, groupsWith("web", "new"));
+    cluster.run(10_000);
+    expect(new Set(deeds())).toEqual(new Set(["alpha start new", "alpha stop new"]));
+  });
+
+  it("keeps every node from calling the cluster stable while its start waits for a slow check", () => {
+    cluster.failures.set("alpha web status", { kind: "hangs" });
+    cluster.run(1200);
+    reconfigure(cluster, groupsWith("web", "new"));
+    cluster.run(300);
+    expect(deeds()).toEqual([]);
+    expect(NODES.filter((name) => cluster.node(name).engine.view().stable)).toEqual([]);
+  });
+});
