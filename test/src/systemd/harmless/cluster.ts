@@ -8,8 +8,6 @@ import { Visitors, writePages } from "../visitors.js";
 import { ADDRESS, healthy } from "../web-cluster.js";
 
 export const BACKEND_PORT = 8787;
-/** Of the preset `vm`. */
-export const DEADTIME_S = 5;
 /** The package of the shop leaves this file if its service ran while it had stopped it. */
 export const RAN_MEANWHILE = "/root/ran-meanwhile";
 

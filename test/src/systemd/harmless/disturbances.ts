@@ -2,7 +2,7 @@
 import type { Dice } from "../../lab-kit/dice.js";
 import { YAML_FILE } from "../../lab-kit/machine-files.js";
 import type { Machine } from "../site.js";
-import { BACKEND_PORT, DEADTIME_S, edit, type HarmlessCluster } from "./cluster.js";
+import { BACKEND_PORT, edit, type HarmlessCluster } from "./cluster.js";
 
 export interface Scene extends HarmlessCluster {
   readonly dice: Dice;
@@ -30,8 +30,9 @@ export interface Disturbance {
   readonly cause: (scene: Scene) => Promise<unknown>;
 }
 
-/** A daemon that is silent for longer must lose its addresses, because its last message may be a `keepalive` older. */
-const shortSilence = (dice: Dice): number => (DEADTIME_S * (10 + dice.number(60))) / 100;
+/** A node must let go before its peers take over, so the preset `vm` rides out no longer ones. docs/systole-yaml.md has the rule. */
+const PAUSES_S = [1, 2.6, 3.3];
+const CUTS_S = [1, 2];
 
 const dropping = (rule: string, seconds: number): string =>
   `nft 'add table inet away; add chain inet away out { type filter hook output priority 0; }; add rule inet away out ${rule}'; sleep ${seconds}; nft delete table inet away`;
@@ -68,12 +69,12 @@ export const DISTURBANCES: Readonly<Record<string, Disturbance>> = {
     cause: ({ run, node, dice }) =>
       run(
         node,
-        `pid=$(systemctl show --value -p MainPID systole); [ $pid = 0 ] || { kill -STOP $pid; sleep ${shortSilence(dice)}; kill -CONT $pid; }`,
+        `pid=$(systemctl show --value -p MainPID systole); [ $pid = 0 ] || { kill -STOP $pid; sleep ${dice.one(PAUSES_S)}; kill -CONT $pid; }`,
       ),
   },
   "heartbeats that are lost": {
     touches: ["heartbeats"],
-    cause: ({ run, node, dice }) => run(node, dropping("meta l4proto udp drop", shortSilence(dice))),
+    cause: ({ run, node, dice }) => run(node, dropping("meta l4proto udp drop", dice.one(CUTS_S))),
   },
   "a move with a slow start and stop": {
     touches: ["placement"],
