@@ -371,6 +371,7 @@ class Policy implements PolicyMachine {
       case "watchdog.reported":
         return this.watchdog && this.noteObstacles();
       case "self.judged":
+        this.ownership.reports.wasAway(input.self.awayMs, this.nowMs);
         if (!this.isolation.judged(input.self, this.nowMs)) return;
         this.ownership.forgetReports(nodes);
         return this.r1?.wasSuspended();

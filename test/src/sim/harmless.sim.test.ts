@@ -64,6 +64,15 @@ it.each(SEEDS)("seed %i: the cluster of init goes on serving", (seed) => {
         }),
       () =>
         disturb({ kind: "slow", node, slowMs: deadMs / 10 }, 3 * deadMs, { kind: "slow", node, slowMs: 0 }),
+      // The peers have reported that they miss it, and are slow to take that back.
+      () => {
+        const peers = nodes.filter((name) => name !== node);
+        for (const peer of peers) befall(cluster, { kind: "slow", node: peer, slowMs: deadMs / 50 }, witness);
+        befall(cluster, { kind: "hang", node }, witness);
+        run(0.62 * deadMs);
+        disturb({ kind: "thaw", node }, deadMs);
+        for (const peer of peers) befall(cluster, { kind: "slow", node: peer, slowMs: 0 }, witness);
+      },
       () => disturb({ kind: "replace", node, afterMs: (random.next() * deadMs) / 5 }, deadMs),
     ])();
     run(REST_MS);

@@ -340,7 +340,7 @@ interface Seen {
 }
 
 /** Time that this node has to stop its groups before the peers start them. */
-const TIME_TO_STOP_MS = 500;
+export const TIME_TO_STOP_MS = 500;
 
 /**
  * A node counts as silent two keepalives before deadtime, or `TIME_TO_STOP_MS` if that is longer, but not before half of the time between one

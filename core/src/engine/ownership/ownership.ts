@@ -30,7 +30,7 @@ import type { Load, WatchdogFencing } from "../watchdog/watchdog-fencing.js";
 
 export class Ownership {
   private readonly groups: readonly GroupClaim[];
-  private readonly reports: PeerReports;
+  readonly reports: PeerReports;
   private standing: Standing;
   private readonly accusations: SilentNodes;
   private leaving = false;

@@ -2,7 +2,7 @@
 import type { Failback, NodeView, PolicyInit } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import { because, type Reason } from "../reason.js";
-import { patienceOf, type Standing } from "../isolation/isolation.js";
+import { patienceOf, type Standing, TIME_TO_STOP_MS } from "../isolation/isolation.js";
 import type { Protection } from "../watchdog/protection.js";
 import type { NodeReport } from "./claim-report.js";
 
@@ -154,6 +154,8 @@ export class PeerReports {
   /** A node reports a missing peer before it considers it dead; the missing peer may run its groups until then. */
   private readonly toldEarlierMs: number;
   private laggingSinceMs: number | undefined;
+  /** Until then a peer that does not hear this node may only have missed it while it hung. */
+  private excusedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly init: Pick<PolicyInit, "self" | "keepaliveMs" | "deadMs" | "quorum">) {
     const { keepaliveMs, deadMs, quorum = false } = init;
@@ -178,7 +180,20 @@ export class PeerReports {
   hearUnheard(from: string, unheard: readonly string[] | undefined, nowMs: number): void {
     if (unheard === undefined) return;
     if (!unheard.includes(this.init.self)) this.deafFromMs.delete(from);
-    else if (!this.deafFromMs.has(from)) this.deafFromMs.set(from, this.lostFromMs(from, nowMs));
+    else if (!this.deafFromMs.has(from))
+      this.deafFromMs.set(from, Math.max(this.lostFromMs(from, nowMs), this.excusedUntilMs));
+  }
+
+  /**
+   * This node has sent nothing for `awayMs`. The reports that have waited for it say that it is not heard, so its peers get a keepalive to correct
+   * that. If they do not, it still has time to stop its groups before they take them over.
+   */
+  wasAway(awayMs: number, nowMs: number): void {
+    const { keepaliveMs, deadMs = 0 } = this.init;
+    if (awayMs <= keepaliveMs) return;
+    const untilMs = nowMs + Math.min(keepaliveMs, deadMs - TIME_TO_STOP_MS - awayMs);
+    // Another pause proves no more than the first that this node is heard.
+    if (this.deafFromMs.size === 0) this.excusedUntilMs = untilMs;
   }
 
   /** A peer that was heard without interruption has lost the nodes that it reports as unheard. One that has just come back had no time to hear them. */
