@@ -13,7 +13,7 @@ import {
 } from "@systole/core/ports";
 import { endingOf, type FailedOperation, quotedWords } from "../../agent-program.js";
 import { bootAdvice } from "./dependencies.js";
-import { isPackageManagerAtWork } from "./package-locks.js";
+import { isBeingInstalled, isPackageManagerAtWork } from "./package-locks.js";
 import { orderBefore, orderProblem, waitsForDaemon } from "./shutdown-order.js";
 import { type Answered, Systemctl } from "./systemctl.js";
 import { invocationOf, NO_INVOCATION, type UnitInvocation } from "./unit-command.js";
@@ -36,6 +36,7 @@ import {
 
 /** The pause between two looks at a unit that is changing its state doubles from the first to the longest. */
 const POLL_MS = { first: 10, longest: 100 } as const;
+const PACKAGE_POLL_MS = 500;
 /** Number of times that a stop checks for processes that have survived SIGKILL, before it fails. */
 const SURVIVOR_CHECKS = 20;
 /** Time limit for the request that cancels an aborted start. */
@@ -80,13 +81,17 @@ export class SystemdUnits {
       : NO_INVOCATION;
   }
 
-  /** After an abort systemd is asked to stop the unit, so that it does not start later. */
+  /** Waits while its package is being installed, because that may be working on the service's data. After an abort systemd is asked to stop the unit, so that it does not start later. */
   async start(name: string, signal: AbortSignal): Promise<OperationResult> {
     const before = await this.settled(name, signal);
     if (!before.ok) return before.answer;
     if (resultOf(before.value).state === "running") return resultOf(before.value);
     const problem = loadProblem(name, before.value[0]);
     if (problem !== undefined) return failed("not-here", problem);
+    while (await isBeingInstalled(before.value[0].FragmentPath, this.processes, signal))
+      await pause(this.clock, PACKAGE_POLL_MS, signal);
+    if (signal.aborted)
+      return failed("timeout", `${name} was not started in time; its package may be being installed`);
     if (before.value[0].UnitFileState === "enabled") {
       const advice = `run systemctl disable ${name}, because the cluster starts it`;
       this.log.warn("systemd.enabled-at-boot", { unit: name, advice });

@@ -7,6 +7,7 @@ const PROPERTIES = [
   "LoadState",
   "LoadError",
   "UnitFileState",
+  "FragmentPath",
   "ActiveState",
   "SubState",
   "Result",
