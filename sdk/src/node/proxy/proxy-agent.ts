@@ -9,6 +9,7 @@
 // | do not work   | idle         | `stopped`, `idle` | launches it anew                   | launches it anew, idle               |
 //
 // Without a note it serves, unless it is kept warm. Files that it refuses never stop it: it goes on with those that it has loaded.
+import { isDeepStrictEqual } from "node:util";
 import type {
   Clock,
   Logger,
@@ -165,8 +166,19 @@ export abstract class ProxyAgent<
     });
   }
 
-  /** An idle proxy loads its files when it begins to serve. */
-  reload(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+  /** The parameter `reload` only concerns the agent. */
+  async canReload(before: ResourceSpec, after: ResourceSpec): Promise<boolean> {
+    const others = ({ args, parameters, parameterFiles }: ResourceSpec): unknown => [
+      args,
+      { ...parameters, reload: "" },
+      parameterFiles,
+    ];
+    return isDeepStrictEqual(others(before), others(after));
+  }
+
+  /** With `options` only a parameter has changed, which each operation reads anew. An idle proxy loads its files when it begins to serve. */
+  reload(resource: ResourceSpec, signal: AbortSignal, options?: OperationOptions): Promise<OperationResult> {
+    if (options !== undefined) return this.status(resource, signal);
     return this.operate(resource, signal, async (setup) => {
       const [found, note] = [await this.survey(setup, signal), await readProxyNote(setup.notePath)];
       if (!isRunning(found) || note?.isIdle === true) return STOPPED;
