@@ -45,6 +45,8 @@ export const LIMITS = {
   checkAgainMs: { least: 500, most: 10_000 },
   /** A resource that was stopped on purpose is left alone for this long. */
   longestPauseMs: 600_000,
+  /** A new or changed service counts as working when it has run for this long. */
+  trialMs: 3000,
   /** Pause before the second restart of a failing resource. It doubles with each further failure, up to `longestHoldDownMs`. */
   holdDownMs: 1000,
   longestHoldDownMs: 60_000,

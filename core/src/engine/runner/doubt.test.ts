@@ -113,8 +113,9 @@ it("a paused resource is not served, and is started alone and without a failure 
   group.service("address").runs = false;
   group.troubles.set("status address", PAUSED);
   expect(remedies(group.pass(60_000))).toEqual([]);
-  expect(group.runner.state()).toBe("starting");
+  expect([group.runner.state(), group.runner.keepsServing()]).toEqual(["starting", true]);
   group.troubles.clear();
+  group.onPerform = ({ action }) => expect(action === "status" || group.runner.keepsServing()).toBe(true);
   expect(remedies(group.pass(LIMITS.checkAgainMs.least))).toEqual(["stop address", "start address"]);
   expect(group.runner.state()).toBe("started");
   expect(group.events).not.toContain("resource.failed");

@@ -97,6 +97,11 @@ export class Member {
     else this.monitorAtMs = this.isAddress ? (Math.floor(nowMs / everyMs) + 1) * everyMs : nowMs + everyMs;
   }
 
+  /** The next monitor is due at this time at the latest. */
+  monitorBy(atMs: number): void {
+    this.monitorAtMs = Math.min(this.monitorAtMs, atMs);
+  }
+
   /** Replaces the time of the next monitor. */
   doubtUntil(doubt: Doubt, checkAtMs: number): void {
     this.doubt = doubt;

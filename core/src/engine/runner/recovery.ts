@@ -26,6 +26,8 @@ export class Recovery {
   private trouble: Trouble | undefined;
   /** The resources that must stop before anything is started again. */
   private readonly stops = new Set<Member>();
+  /** The resource that is being started again after its pause. */
+  private resumed: Member | undefined;
   private givenUp: string | undefined;
   private fenceWanted = false;
 
@@ -34,13 +36,15 @@ export class Recovery {
     private readonly event: MemberEvent,
     /** Number of failures of a resource after which the group runs here only when no other node can run it. */
     private readonly movesAfter: (rules: RecoveryRules) => number,
-    private readonly isUntried: (member: Member) => boolean,
+    /** See `Replacement.isAdded`. */
+    private readonly isAdded: (member: Member) => boolean,
   ) {}
 
   /** Called when the group is told to run or to stop. A request to fence this node stays until the group is told to run here again. */
   reset(runs: boolean): void {
     this.trouble = undefined;
     this.stops.clear();
+    this.resumed = undefined;
     this.givenUp = undefined;
     if (runs) this.fenceWanted = false;
   }
@@ -72,7 +76,7 @@ export class Recovery {
     if (diagnosis.kind === "doubt") return void this.doubts(member, result, nowMs);
     member.doubt = undefined;
     // Those after it have run on without it, as they do when a package restarts it.
-    if (diagnosis.kind === "resume") return void this.stops.add(member);
+    if (diagnosis.kind === "resume") return void this.stops.add((this.resumed = member));
     if (diagnosis.kind === "failed") {
       const isStillPaused = result.ok && result.pausedBy !== undefined;
       return this.monitorFailed(member, diagnosis.reason, nowMs, isStillPaused);
@@ -146,11 +150,19 @@ export class Recovery {
 
   /** All resources run again. */
   done(nowMs: number): void {
+    this.resumed = undefined;
     if (this.trouble === undefined) return;
     const { member, sinceMs } = this.trouble;
     this.trouble = undefined;
     if (this.members.some(({ name }) => name === member.name))
       this.event("resource.recovered", "info", member, { afterMs: Math.round(nowMs - sinceMs) });
+  }
+
+  /** A resource is paused, or is being started after that, and all others run. */
+  isOnlyPaused(): boolean {
+    const { members, resumed } = this;
+    if (resumed === undefined && !members.some((member) => member.isPaused())) return false;
+    return members.every((member) => member === resumed || member.isStarted());
   }
 
   underWay(): boolean {
@@ -222,17 +234,16 @@ export class Recovery {
     return `${failureText(member, reason)}; ${next}`;
   }
 
-  private stopFrom(index: number): void {
-    for (const member of this.members.slice(index)) this.stops.add(member);
+  private stopFrom(index: number, isMeant: (member: Member) => boolean = () => true): void {
+    for (const member of this.members.slice(index)) if (isMeant(member)) this.stops.add(member);
   }
 
   private repair(member: Member, reason: string, leave: boolean, nowMs: number): void {
     const { failures } = member;
     const holdDownMs = failures.holdDownMs();
     member.state = "failed";
-    // No resource can depend on one that has never run.
-    if (this.isUntried(member)) this.stops.add(member);
-    else this.stopFrom(this.members.indexOf(member));
+    this.resumed = undefined;
+    this.stopFrom(this.members.indexOf(member), this.isAdded(member) ? this.isAdded : undefined);
     const sinceMs = this.trouble?.sinceMs ?? nowMs;
     const restartAtMs = Math.max(this.trouble?.restartAtMs ?? nowMs, nowMs + holdDownMs);
     this.trouble = { member, reason, sinceMs, restartAtMs, holdDownMs, away: leave || failures.exhausted() };

@@ -9,7 +9,7 @@ const member = (name: string): GroupMember => ({
   agent: "any",
   isAddress: name.startsWith("ip"),
   canHandOver: /^(ip|nginx|cache)/.test(name),
-  rules: { monitorEveryMs: 0 },
+  rules: { monitorEveryMs: 10_000 },
 });
 
 const remedies = (asked: readonly string[]) => asked.filter((one) => !one.startsWith("status"));
@@ -44,6 +44,18 @@ describe("a new service before those that may run on two nodes", () => {
     expect(group.runner.state()).toBe("started");
   });
 
+  it.each([2, 4])("at position %i disturbs none if it dies soon after each start", (at) => {
+    const group = serving(BEFORE);
+    change(group, BEFORE.toSpliced(at, 0, "new"));
+    for (let second = 0; second < 30; second += 1) {
+      expect([group.runner.keepsServing(), group.runner.recovery.reasonToMove()]).toEqual([true, undefined]);
+      group.service("new").runs = false;
+      expect(remedies(group.pass(1000)).filter((one) => !one.endsWith("new"))).toEqual([]);
+    }
+    expect(change(group, BEFORE, 60_000).filter((one) => !one.endsWith("new"))).toEqual([]);
+    expect([group.runner.state(), group.runner.keepsServing()]).toEqual(["started", false]);
+  });
+
   it("restarts them only when all new ones run", () => {
     const group = serving(BEFORE);
     group.troubles.set("start second", BROKEN);
@@ -70,7 +82,11 @@ it("a new service before a database starts after that has stopped, and its remov
 it("after any changes the services have started in their order, and no database has run beside a start before it", () => {
   const names = fc.shuffledSubarray(["ip1", "ip2", "db", "disk", "cache", "nginx"], { minLength: 1 });
   const inserted = fc.tuple(fc.nat(6), fc.constantFrom("one", "two", "cache2"));
-  const step = fc.record({ edit: fc.oneof(names, inserted, inserted), fails: fc.boolean() });
+  const step = fc.record({
+    edit: fc.oneof(names, inserted, inserted),
+    fails: fc.boolean(),
+    forMs: fc.constantFrom(0, 1000, 5000),
+  });
   fc.assert(
     fc.property(names, fc.array(step, { maxLength: 5 }), (first, steps) => {
       let list: readonly string[] = first;
@@ -80,12 +96,12 @@ it("after any changes the services have started in their order, and no database 
         const isBeforeDb = action === "start" && !resource.startsWith("ip") && later.includes("db");
         expect(isBeforeDb && group.service("db").runs).toBe(false);
       };
-      for (const { edit, fails } of steps) {
+      for (const { edit, fails, forMs } of steps) {
         const [at, name] = edit;
         list = typeof at === "number" ? [...new Set(list.toSpliced(at, 0, name))] : (edit as string[]);
         group.troubles.clear();
         if (fails && typeof at === "number") group.troubles.set(`start ${name}`, BROKEN);
-        change(group, list, 5000);
+        change(group, list, forMs);
       }
       group.troubles.clear();
       group.pass(120_000);
@@ -93,7 +109,7 @@ it("after any changes the services have started in their order, and no database 
         .filter((name) => !name.startsWith("ip"))
         .map((name) => group.asked.lastIndexOf(`start ${name}`));
       expect(starts).toEqual(starts.toSorted((one, other) => one - other));
-      expect(group.runner.state()).toBe("started");
+      expect([group.runner.state(), group.runner.keepsServing()]).toEqual(["started", false]);
       expect([...group.services].flatMap(([name, { runs }]) => (runs ? name : [])).toSorted()).toEqual(
         list.toSorted(),
       );

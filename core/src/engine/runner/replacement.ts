@@ -1,9 +1,10 @@
 // Changes the resources of a group while it runs. Resources that do not depend on the change keep running; the others are replaced once they have
 // stopped.
 //
-// A new service may not start. So if all those after it may run on two nodes, which means that they keep no data, they are spared until it runs, and
-// are restarted then. Others stop first: a database must not run while a file system is mounted over its files.
+// A new service may not start. So if all those after it may run on two nodes, which means that they keep no data, they are spared and
+// are restarted when it has run for `LIMITS.trialMs`. Others stop first: a database must not run while a file system is mounted over its files.
 import type { GroupMember } from "../../ports/index.js";
+import { LIMITS } from "../limits.js";
 import { Member } from "./member.js";
 
 const UNTRIED = { onFail: "restart", migrationThreshold: 0 } as const;
@@ -42,10 +43,14 @@ export class Replacement {
   isHeld = false;
   /** All resources of the changed group. Those of `members` that are not among them must stop first. */
   private next: ReadonlySet<Member> | undefined;
-  /** Resources that a change has added while the group ran here, and that have not run yet, by name. */
+  /** Resources that a change has added while the group ran here, and that have not run for `LIMITS.trialMs` yet, by name. */
   private readonly untried = new Map<string, GroupMember>();
-  /** Those of them that the group did not have before. */
+  /** For those of them that run: when that time is over. */
+  private readonly passesAtMs = new Map<string, number>();
+  /** Those of them that the group did not have before, until one of its former services has started after them. */
   private readonly added = new Set<string>();
+  /** The resources that the change takes out of the group. */
+  private removed: readonly Member[] = [];
   /** Resources that run on although a change has put a new service before them, or has removed one that never ran. */
   private spared: readonly Member[] = [];
   /** The first service that has begun before a new one that precedes it. */
@@ -80,6 +85,7 @@ export class Replacement {
     });
     this.next = new Set(next);
     const replaced = this.members.filter((member) => this.replaces(member));
+    this.removed = replaced.filter(({ name }) => !resources.some((spec) => spec.name === name));
     for (const member of replaced) {
       member.name = former[member.name] ?? member.name;
       if ((member.warmed || member.isIdle) && member.state === "stopped") member.state = "stopping";
@@ -98,14 +104,16 @@ export class Replacement {
     return this.next?.has(member) === false;
   }
 
-  /** A change is not over, and resources run. Any others are addresses that it removes or adds, or new services that have not run yet. */
+  /** A change is not over, and resources run. Any others are addresses that it removes or adds, or services on which no other one depends. */
   leavesServicesRunning(): boolean {
     if (!this.isUnderWay() && this.untried.size === 0) return false;
     const changing = this.members.filter((member) => !member.isStarted());
     const isChanged = (member: Member): boolean => this.replaces(member) || this.untried.has(member.name);
     if (changing.length === this.members.length) return false;
-    if (changing.length === 0) return this.isUnderWay();
-    return changing.every((member) => this.added.has(member.name) || (member.isAddress && isChanged(member)));
+    if (changing.length === 0) return this.isUnderWay() || this.isOnTrial();
+    return changing.every((member) =>
+      member.isAddress ? isChanged(member) : this.isAdded(member) || this.removed.includes(member),
+    );
   }
 
   /** Replaces the resources if the old ones have stopped. Returns whether it did. */
@@ -119,12 +127,22 @@ export class Replacement {
       return false;
     this.members.splice(0, this.members.length, ...next);
     this.next = undefined;
-    for (const name of this.added)
-      if (!this.members.some((one) => one.name === name)) this.added.delete(name);
+    const gone = [...this.untried.keys()].filter((name) => !this.members.some((one) => one.name === name));
+    for (const name of gone) this.forget(name);
     return true;
   }
 
-  /** A change has added the resource, and it has never run. */
+  /** A resource has started, and has yet to show that it keeps running. */
+  isOnTrial(): boolean {
+    return this.passesAtMs.size > 0;
+  }
+
+  /** The resource is new, and only other new ones can depend on it. */
+  isAdded({ name }: Member): boolean {
+    return this.added.has(name);
+  }
+
+  /** A change has brought the resource, and its trial is not over. */
   isUntried({ name }: Member): boolean {
     return this.untried.has(name);
   }
@@ -132,24 +150,37 @@ export class Replacement {
   /** The group leaves this node. If it comes back, it starts as any other does. */
   endTrials(nowMs: number): void {
     for (const member of this.next ?? this.members) this.endTrial(member, nowMs);
-    this.untried.clear();
-    this.added.clear();
+    for (const name of this.untried.keys()) this.forget(name);
     this.follower = undefined;
   }
 
-  /** A start has succeeded. */
+  /** A start has succeeded. A unit without `Type=notify` starts even if its program ends at once, so that proves little. */
   started(member: Member, nowMs: number): void {
-    if (this.added.delete(member.name) && !member.isAddress) {
-      const later = this.members.slice(this.members.indexOf(member) + 1);
-      this.follower ??= later.find((one) => one.isStarted() && !one.isAddress);
-    }
-    this.endTrial(member, nowMs);
+    if (this.isFormerService(member))
+      for (const earlier of this.members.slice(0, this.members.indexOf(member)))
+        this.establish(earlier, member);
+    if (!this.isUntried(member)) return;
+    if (member.isAddress || member.monitoring().everyMs === 0) return this.endTrial(member, nowMs);
+    this.passesAtMs.set(member.name, nowMs + LIMITS.trialMs);
+  }
+
+  /** An operation has ended. The first check after the trial ends that, unless the resource has failed. */
+  observed(member: Member, isCheck: boolean, nowMs: number): void {
+    const atMs = this.passesAtMs.get(member.name);
+    if (atMs === undefined || !member.isStarted()) return;
+    if (isCheck && nowMs >= atMs) this.endTrial(member, nowMs);
+    else member.monitorBy(atMs);
   }
 
   /** When all new services run: the first one that was spared, and must be restarted now. */
   takeFollower(): Member | undefined {
     const { follower, members } = this;
-    if (follower === undefined || this.isUnderWay() || !members.every((one) => one.isStarted()))
+    if (
+      follower === undefined ||
+      this.isUnderWay() ||
+      this.isOnTrial() ||
+      !members.every((one) => one.isStarted())
+    )
       return undefined;
     this.follower = undefined;
     return members.includes(follower) ? follower : undefined;
@@ -176,11 +207,27 @@ export class Replacement {
     return found === running.length ? running : [];
   }
 
-  /** From its first start on, a new resource has its own rules, and no failures. */
+  /** Notes the first service that has begun before this new one. `except` has just started after it. */
+  private establish(member: Member, except?: Member): void {
+    if (!this.added.delete(member.name) || member.isAddress) return;
+    const later = this.members.slice(this.members.indexOf(member) + 1);
+    this.follower ??= later.find((one) => one.isStarted() && one !== except && this.isFormerService(one));
+  }
+
+  private isFormerService(member: Member): boolean {
+    return !member.isAddress && !this.isAdded(member);
+  }
+
+  private forget(name: string): void {
+    for (const known of [this.untried, this.passesAtMs, this.added]) known.delete(name);
+  }
+
+  /** After its trial a new resource has its own rules, and no failures. */
   private endTrial(member: Member, nowMs: number): void {
     const spec = this.untried.get(member.name);
     if (spec === undefined) return;
-    this.untried.delete(member.name);
+    this.establish(member);
+    this.forget(member.name);
     member.failures.clear();
     member.changeRules(spec, nowMs);
   }

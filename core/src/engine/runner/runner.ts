@@ -66,7 +66,7 @@ export class Runner {
     this.adoption = new Adoption(this.members);
     const event = this.event.bind(this);
     this.recovery = new Recovery(this.members, event, init.movesAfter, (one) =>
-      this.replacement.isUntried(one),
+      this.replacement.isAdded(one),
     );
     this.failedStops = new FailedStops(init.canFence === true, event);
     const { attribute = () => undefined } = init;
@@ -256,9 +256,11 @@ export class Runner {
   /** Returns true when the report belongs to this group. */
   report(id: number, result: OperationResult, nowMs: number): boolean {
     const isOwn = this.operation.end(id, result, (operation, answer) => {
-      if (this.leavesDoubt(operation, answer, nowMs)) return;
-      const left = this.promotion.handleResult(operation, answer, nowMs);
+      const { member, step, cancelled } = operation;
+      const isSure = !this.leavesDoubt(operation, answer, nowMs);
+      const left = isSure ? this.promotion.handleResult(operation, answer, nowMs) : undefined;
       if (left !== undefined) this.settle(operation, left, nowMs);
+      this.replacement.observed(member, step === "monitor" && !cancelled, nowMs);
     });
     if (!isOwn) return this.handover.drained(id);
     this.advance(nowMs);
@@ -269,6 +271,7 @@ export class Runner {
   isSteady(): boolean {
     const { recovery, replacement, promotion, maintenance } = this;
     if (recovery.underWay() || recovery.hasStops() || replacement.isUnderWay()) return false;
+    if (replacement.isOnTrial()) return false;
     if (this.startFailure !== undefined || this.members.some((member) => member.isPaused())) return false;
     return this.shouldRun() && !maintenance.isOn && !promotion.isUnderWay();
   }
@@ -297,11 +300,12 @@ export class Runner {
     return this.state() === "stopped" && !this.handover.hasIdle() && this.operation.step() !== "prepare";
   }
 
-  /** Users are served although the group is not at rest: it is handed over, or a change leaves its services running. */
+  /** Groups that start after this one may run on although it is not at rest: it is handed over, a change leaves its services running, or one is only paused. */
   keepsServing(): boolean {
     const { handover } = this;
     if (this.wish === "stop") return handover.stage === "released" && handover.isWhole();
-    if (handover.stage !== "preparing") return this.replacement.leavesServicesRunning();
+    if (handover.stage !== "preparing")
+      return this.replacement.leavesServicesRunning() || this.recovery.isOnlyPaused();
     return handover.isWhole() && !this.recovery.underWay();
   }
 

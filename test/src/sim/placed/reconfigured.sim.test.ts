@@ -115,6 +115,15 @@ describe("a resource that is added to a group", () => {
     expect(new Set(deeds())).toEqual(new Set(["alpha start new", "alpha stop new"]));
   });
 
+  it("stops none either when it works, or when it is removed again", () => {
+    cluster.failures.clear();
+    for (const names of [["web", "new"], ["web"]]) {
+      reconfigure(cluster, groupsWith(...names));
+      rest();
+    }
+    expect(deeds()).toEqual(["alpha start new", "alpha stop new"]);
+  });
+
   it("keeps every node from calling the cluster stable while its start waits for a slow check", () => {
     cluster.failures.set("alpha web status", { kind: "hangs" });
     cluster.run(1200);

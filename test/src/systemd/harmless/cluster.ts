@@ -35,12 +35,12 @@ deb-systemd-invoke restart shop.service || true
 END
 chmod +x DEBIAN/postinst && cd .. && dpkg-deb --build shop && dpkg --install shop.deb`;
 
-/** Its next check first runs the script /run/next-check. With the parameter `flaw` it never starts. */
+/** Its next check first runs the script /run/next-check. With the parameter `flaw` it never starts, or dies after a second. */
 const CACHE_AGENT = `#!/bin/sh
 mark=/run/cache-$OCF_RESOURCE_INSTANCE
 case $1 in
 meta-data) echo '<resource-agent name="cache"><parameters><parameter name="flaw"/></parameters><actions><action name="start"/><action name="stop"/><action name="monitor"/></actions></resource-agent>' ;;
-start) [ -z "$OCF_RESKEY_flaw" ] && touch $mark ;;
+start) [ "$OCF_RESKEY_flaw" != start ] && touch $mark || exit 1; [ -z "$OCF_RESKEY_flaw" ] || (sleep 1; rm -f $mark) >/dev/null 2>&1 & ;;
 stop) rm -f $mark ;;
 monitor) [ -e $mark ] || exit 7; ! mv /run/next-check /run/this-check 2>/dev/null || sh /run/this-check ;;
 esac

@@ -98,6 +98,14 @@ export const DISTURBANCES: Readonly<Record<string, Disturbance>> = {
     touches: ["packages", "placement"],
     cause: ({ run, node }) => run(node, "dpkg --install shop.deb"),
   },
+  "a move to a node that upgrades the shop": {
+    touches: ["packages", "placement"],
+    cause: ({ run, spare }) =>
+      run(
+        spare,
+        `dpkg --install shop.deb & sleep 1; systole move web ${spare.name}; wait; systole clear web`,
+      ),
+  },
   "an upgrade of nginx": {
     touches: ["packages", "placement", "nginx"],
     cause: ({ run, node }) => run(node, "apt-get -qy --reinstall install nginx"),
@@ -120,16 +128,25 @@ export const DISTURBANCES: Readonly<Record<string, Disturbance>> = {
     cause: ({ run, node, dice }) =>
       run(node, mistaken(YAML_FILE, `systole ${dice.one(["apply", "reload", "restart-daemon"])}`)),
   },
-  "a new resource that does not start": {
+  "a wrong monitor": {
+    touches: ["file", "placement"],
+    async cause({ run, node }) {
+      const nginx = { monitor: { http: "http://127.0.0.1:81/" } };
+      await node.must(`cp ${YAML_FILE} good.yaml`);
+      await edit(node, (file) => ({ ...file, resources: { ...file.resources, nginx } }));
+      await run(node, `systole apply || cp good.yaml ${YAML_FILE}; sleep 12`);
+    },
+  },
+  "a new resource that does not work": {
     touches: ["file"],
     async cause({ run, node, dice }) {
-      const at = 1 + dice.number(4);
+      const [at, flaw] = [1 + dice.number(4), dice.one(["start", "dies"])];
       await edit(node, (file) => {
         file.groups["web"]?.resources.splice(at, 0, "flawed");
-        const flawed = { agent: "ocf:test:cache", parameters: { flaw: "yes" } };
+        const flawed = { agent: "ocf:test:cache", parameters: { flaw } };
         return { ...file, resources: { ...file.resources, flawed } };
       });
-      await run(node, `systole apply --timeout 200 # at position ${at}`);
+      await run(node, `systole apply --timeout 200 # at position ${at}, flaw ${flaw}`);
       await edit(node, (file) => {
         delete file.resources["flawed"];
         for (const group of Object.values(file.groups))
