@@ -40,6 +40,8 @@ export function confirmation(
 ): (message: string) => Promise<boolean | undefined> {
   return async (message) => {
     if (options.yes === true || options.json === true || !hasTerminal()) return true;
+    // A terminal without a size would get one character on each line.
+    process.stdout.columns ||= 80;
     const answer = await confirm({ message, initialValue });
     return isCancel(answer) ? undefined : answer;
   };

@@ -65,7 +65,9 @@ export class Agreement {
     const { handle, configuration } = init;
     const check = async (text: string, joining?: string): Promise<Checked> => {
       const refusal = this.refusal();
-      return refusal === undefined ? configuration.check(text, joining) : { problems: [refusal] };
+      return refusal === undefined
+        ? configuration.check(text, joining, handle.status().policy.groups)
+        : { problems: [refusal] };
     };
     this.joint = new JointCheck({ handle, check });
     handle.onRecord(() => void this.caughtUp());

@@ -110,9 +110,7 @@ export class Reloads {
           isShared: agreement.isPossible,
         });
         configuration.propose(proposal);
-        return undo
-          ? this.applyOnTrial(handle, agreement, proposal, signal)
-          : agreement.apply(proposal, signal);
+        return this.applyOnTrial(handle, agreement, proposal, undo, signal);
       },
       editNodes: (edit, signal) => nodes.edit(edit, signal),
       editFile: (edit, options) => configuration.editFile(edit, options),
@@ -126,6 +124,7 @@ export class Reloads {
     handle: ClusterHandle,
     agreement: Agreement,
     proposal: Proposal,
+    mayUndo: boolean,
     signal: AbortSignal,
   ): Promise<Answer> {
     const { configuration } = this;
@@ -144,7 +143,10 @@ export class Reloads {
       return agreement.apply(former, timeLimit(UNDO_MS));
     };
     const isInForce = (): boolean => agreement.agreed === next.systoleYamlText;
-    return applyOrUndo({ view: () => handle.status().policy, apply, isInForce, undo }, signal);
+    return applyOrUndo(
+      { view: () => handle.status().policy, apply, isInForce, undo: mayUndo ? undo : undefined },
+      signal,
+    );
   }
 
   /** Keeps this node and the cluster record in step, until the node has left. */

@@ -4,7 +4,7 @@ import { resolve } from "node:path";
 import { type ClusterModel, firstOnes, isSameData, secretsIn } from "@systole/core";
 import { errorText } from "@systole/core/errors";
 import { replaceFile } from "@systole/core/files";
-import { type Logger, Mutex } from "@systole/core/ports";
+import { type Logger, Mutex, type GroupView } from "@systole/core/ports";
 import { decode, readConfigFile, type GivenFile } from "../config/config-file.js";
 import { errorsAmong, sentenceOf, type Problem } from "../config/problem.js";
 import type { Answer, ClusterHandle } from "../control/cluster-handle.js";
@@ -170,11 +170,14 @@ export class RunningConfiguration {
   }
 
   /** Checks a configuration that is proposed for all nodes. Changes nothing. */
-  async check(text: string, joining?: string): Promise<Checked> {
+  async check(text: string, joining?: string, groups: readonly GroupView[] = []): Promise<Checked> {
     this.asked = text;
     await this.settled();
     const examined = await this.consider(this.fileWith(text), { isForAll: true, wasAsked: true, joining });
     const problems = (examined.change?.needsRestart ?? errorsAmong(examined.problems)).map(sentenceOf);
+    const next = examined.change?.next.model;
+    if (next?.requests !== undefined)
+      problems.push(...(await (await import("./new-monitors.js")).failingMonitors(this.model, next, groups)));
     if (examined.isReadOnly === true)
       return { problems, remark: `${this.path} stays as it is, because it cannot be written` };
     const missing = examined.problems.flatMap(({ code, message }) =>

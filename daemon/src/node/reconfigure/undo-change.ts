@@ -14,8 +14,8 @@ export interface ChangeOnTrial {
   readonly apply: (signal: AbortSignal) => Promise<Answer>;
   /** The cluster record has the change, and no later one. */
   readonly isInForce: () => boolean;
-  /** Applies the former configuration. `why` is a sentence. */
-  readonly undo: (why: string) => Promise<Answer>;
+  /** Applies the former configuration. `why` is a sentence. Undefined: the change stays, and the operator is only told. */
+  readonly undo: ((why: string) => Promise<Answer>) | undefined;
 }
 
 /**
@@ -33,10 +33,13 @@ export async function applyOrUndo(change: ChangeOnTrial, signal: AbortSignal): P
     const { stable, groups } = change.view();
     const isInForce = change.isInForce();
     const isOver = answer !== undefined && (answer.mayStillHappen !== true || stable || !isInForce);
-    const why = losses.look(groups, isOver);
+    const why = losses.look(groups, isOver && change.undo !== undefined);
     if (why !== undefined && isInForce) {
       hasFailed.abort();
       await applied;
+      // The nodes are no longer reserved, so the operator can correct it at once.
+      if (change.undo === undefined)
+        return { ok: false, reason: `the change stays, but ${why}`, mayStillHappen: true };
       return undone(why, await change.undo(why));
     }
     if (isOver) break;

@@ -1,0 +1,33 @@
+// Tries the requests that a change gives to services which run here. A wrong URL would otherwise get a healthy service restarted, again and again.
+import { isDeepStrictEqual } from "node:util";
+import { type ClusterModel, isSameResource, specOf } from "@systole/core";
+import { NodeClock } from "@systole/core/node";
+import { type GroupView, timeLimit } from "@systole/core/ports";
+import { requestProblem } from "@systole/sdk/node";
+
+const REQUEST_MS = 5000;
+
+/** A sentence for each request that fails. */
+export async function failingMonitors(
+  before: ClusterModel,
+  after: ClusterModel,
+  groups: readonly GroupView[],
+): Promise<readonly string[]> {
+  const here = groups.filter(({ owner }) => owner === before.self).flatMap(({ resources }) => resources);
+  const asked = Object.entries(after.requests ?? {}).map(async ([name, request]) => {
+    const [former, next] = [specOf(before, name), specOf(after, name)];
+    const runsOn =
+      former &&
+      next &&
+      isSameResource(former, next) &&
+      here.some((one) => one.name === name && one.state === "started");
+    if (!runsOn || isDeepStrictEqual(request, before.requests?.[name])) return [];
+    const problem = await requestProblem(request, REQUEST_MS, new NodeClock(), timeLimit(REQUEST_MS));
+    return problem === undefined
+      ? []
+      : [
+          `${name} runs, but its new monitor would restart it: ${problem}; correct the monitor, or make the service answer first`,
+        ];
+  });
+  return (await Promise.all(asked)).flat();
+}
