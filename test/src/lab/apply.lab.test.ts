@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Attempt } from "../lab-kit/answer-log.js";
 import { resultOf } from "../lab-kit/cluster-commands.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
+import { editConfiguration } from "../lab-kit/init-and-join.js";
 import { Lab } from "../lab-kit/lab.js";
 import { THREE, WEB, resourceScript, YAML_FILE } from "../lab-kit/machine-files.js";
 
@@ -83,6 +84,26 @@ describeInLab("systole apply", () => {
     for (const node of lab.nodes) await expect.poll(() => node.read(YAML_FILE)).toBe(after);
     expect(lab.node("bravo").read(`${YAML_FILE}.former`)).toBe(mistaken);
     expect(attempts.slice(from).filter(({ answeredBy }) => answeredBy !== "alpha")).toEqual([]);
+  });
+
+  it("keeps that resource with --no-undo, says so at once, and takes the correction", async () => {
+    const apply = (...args: readonly string[]) => resultOf(lab.node("bravo"), ["apply", ...args]);
+    const [from, mistaken] = [attempts.length, after.replace(/(?<=resources: \[.*)nginx/, "mistaken, nginx")];
+    lab.node("bravo").write([{ path: YAML_FILE, text: mistaken }]);
+    expect(await apply("--no-undo")).toMatchObject({ code: 124, reason: expect.stringContaining("stays") });
+    lab.node("bravo").write([{ path: YAML_FILE, text: after }]);
+    expect(await apply()).toMatchObject({ code: 0 });
+    await lab.settled("web alpha, metrics bravo", THREE);
+    expect(attempts.slice(from).filter(({ answeredBy }) => answeredBy !== "alpha")).toEqual([]);
+  });
+
+  it("changes what nginx does with changed files without a restart", async () => {
+    const pid = lab.node("alpha").read("/run/nginx.pid");
+    editConfiguration(lab.node("alpha"), "resources: { nginx: { parameters: { reload: on-change } } }");
+    await lab.systole("alpha", "apply");
+    lab.node("alpha").write([{ path: YAML_FILE, text: after }]);
+    await lab.systole("alpha", "apply");
+    expect(lab.node("alpha").read("/run/nginx.pid")).toBe(pid);
   });
 
   it("undoes rules that leave a group no node, unless it is told not to", async () => {

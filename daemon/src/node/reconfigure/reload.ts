@@ -120,7 +120,7 @@ export class Reloads {
   }
 
   /** A change of the members is never undone, because a node that was deleted has to join again. */
-  private applyOnTrial(
+  private async applyOnTrial(
     handle: ClusterHandle,
     agreement: Agreement,
     proposal: Proposal,
@@ -143,10 +143,13 @@ export class Reloads {
       return agreement.apply(former, timeLimit(UNDO_MS));
     };
     const isInForce = (): boolean => agreement.agreed === next.systoleYamlText;
-    return applyOrUndo(
+    const answer = await applyOrUndo(
       { view: () => handle.status().policy, apply, isInForce, undo: mayUndo ? undo : undefined },
       signal,
     );
+    // A peer may report the failure first. The operator's correction must begin with a file that has the change.
+    if (!mayUndo && !signal.aborted) await agreement.caughtUp();
+    return answer;
   }
 
   /** Keeps this node and the cluster record in step, until the node has left. */
