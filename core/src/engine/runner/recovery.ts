@@ -119,12 +119,8 @@ export class Recovery {
 
   /** Stops and starts a resource and those after it, as an operator requested. Undefined: the whole group. */
   restart(resource: string | undefined): void {
-    this.stopFrom(
-      Math.max(
-        0,
-        this.members.findIndex(({ name }) => name === resource),
-      ),
-    );
+    const index = this.members.findIndex(({ name }) => name === resource);
+    this.stopFrom(Math.max(0, index));
   }
 
   /** Resources must stop before a restart. */

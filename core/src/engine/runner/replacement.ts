@@ -1,8 +1,8 @@
 // Changes the resources of a group while it runs. Resources that do not depend on the change keep running; the others are replaced once they have
 // stopped.
 //
-// A new service may not start. So if all those after it may run on two nodes, which means that they keep no data, they are spared and
-// are restarted when it has run for `LIMITS.trialMs`. Others stop first: a database must not run while a file system is mounted over its files.
+// A new service can fail. The services after it keep running while it is tried, if all of them can be handed over, and are restarted when it has run
+// for `LIMITS.trialMs`. Otherwise they stop first: a database must not run while a file system is mounted over its files.
 import type { GroupMember } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import { Member } from "./member.js";
@@ -45,9 +45,9 @@ export class Replacement {
   private next: ReadonlySet<Member> | undefined;
   /** Resources that a change has added while the group ran here, and that have not run for `LIMITS.trialMs` yet, by name. */
   private readonly untried = new Map<string, GroupMember>();
-  /** For those of them that run: when that time is over. */
+  /** For each untried resource that has started: when its trial ends. */
   private readonly passesAtMs = new Map<string, number>();
-  /** Those of them that the group did not have before, until one of its former services has started after them. */
+  /** The untried resources that are new to the group. One leaves this set when a former service starts after it, and so may depend on it. */
   private readonly added = new Set<string>();
   /** The resources that the change takes out of the group. */
   private removed: readonly Member[] = [];

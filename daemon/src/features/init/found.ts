@@ -26,7 +26,7 @@ export interface FoundOptions extends NodePlaces {
   readonly json?: boolean;
 }
 
-/** It begins again while a start is under way, because that has a time limit of its own. */
+/** How long `init` waits for the groups to be served. The wait is repeated while a start is under way, because a start has its own time limit. */
 const SERVE_MS = 60_000;
 const ASK_MS = 10_000;
 /** The packages create this group for systole-web.service. */

@@ -140,14 +140,10 @@ export class SystemdUnits {
   async status(name: string, signal: AbortSignal): Promise<OperationResult> {
     const untilMs = this.clock.nowMs() + CHECK_WAITS_MS;
     const isSlow = (one: Unit): boolean => one.Job !== "" && this.clock.nowMs() > untilMs;
-    const unit = await this.until(
-      name,
-      signal,
-      (one) => (isChanging(one) || isRestarting(one)) && !isSlow(one),
-    );
+    const isBusy = (one: Unit): boolean => isChanging(one) || isRestarting(one);
+    const unit = await this.until(name, signal, (one) => isBusy(one) && !isSlow(one));
     if (!unit.ok) return unit.answer;
-    if (unit.value.some((one) => isChanging(one) || isRestarting(one)))
-      return { ...resultOf(unit.value), pausedBy: "systemd" };
+    if (unit.value.some(isBusy)) return { ...resultOf(unit.value), pausedBy: "systemd" };
     const down = unit.value.filter((one) => stateOf(one) !== "running");
     const isPaused = down.length > 0 && down.every(wasStopped) && (await isPackageManagerAtWork());
     return { ...resultOf(unit.value), ...(isPaused && { pausedBy: "the package manager" }) };

@@ -30,7 +30,7 @@ export interface Disturbance {
   readonly cause: (scene: Scene) => Promise<unknown>;
 }
 
-/** A node must let go before its peers take over, so the preset `vm` rides out no longer ones. docs/systole-yaml.md has the rule. */
+/** Lengths of pauses and network cuts that the preset `vm` tolerates. Longer ones cost requests; docs/systole-yaml.md has the limits. */
 const PAUSES_S = [1, 2.6, 3.3];
 const CUTS_S = [1, 2];
 
