@@ -1,11 +1,11 @@
 // Test fixture: a shell script that answers as systemctl(1) and org.freedesktop.systemd1(5) document, for machines without systemd.
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 /**
  * Knows only the unit `web.service`, whose state is in the file `active`. Files such as `start-fails` make commands fail. Each call adds a line to
- * the file `calls`.
+ * the file `calls`. Files are replaced by renaming, because a call that runs meanwhile must not read an empty one.
  */
 const SCRIPT = `#!/bin/sh
 here=$(dirname "$0")
@@ -16,6 +16,7 @@ echo "$@" >> "$here/calls"
   exit 1
 }
 for unit; do :; done
+become() { echo "$1" > "$here/active.$$" && mv "$here/active.$$" "$here/active"; }
 show() {
   echo "Id=$unit"
   printf 'LoadState=%s\\nActiveState=%s\\nSubState=%s\\nResult=%s\\n' "$1" "$2" "$3" "$4"
@@ -41,20 +42,20 @@ case $1 in
     show "$(cat "$here/load")" "$active" "$sub" "$result" "$(cat "$here/file")" "A web server" /lib/systemd/system/web.service
     exit 0 ;;
   start)
-    [ -e "$here/slow" ] && { echo activating:start > "$here/active"; sleep 60; }
+    [ -e "$here/slow" ] && { become activating:start; sleep 60; }
     [ -e "$here/start-fails" ] && {
-      echo failed > "$here/active"
+      become failed
       echo "Job for web.service failed because the control process exited with error code." >&2
       echo 'See "systemctl status web.service" and "journalctl -xeu web.service" for details.' >&2
       exit 1
     }
-    if [ -e "$here/oneshot" ]; then echo inactive > "$here/active"; else echo active > "$here/active"; fi ;;
+    if [ -e "$here/oneshot" ]; then become inactive; else become active; fi ;;
   stop)
     [ -e "$here/stop-hangs" ] && sleep 60
     [ -e "$here/stop-fails" ] && { echo "Failed to stop web.service: Access denied" >&2; exit 4; }
     if [ -e "$here/dies-in-stop" ] || [ -e "$here/has-survivors" ] || [ "$(cat "$here/active")" = failed ]
-    then echo failed > "$here/active"; else echo inactive > "$here/active"; fi ;;
-  reset-failed) echo inactive > "$here/active" ;;
+    then become failed; else become inactive; fi ;;
+  reset-failed) become inactive ;;
 esac
 `;
 
@@ -82,7 +83,10 @@ export interface ScriptedSystemctl {
 
 export async function openScriptedSystemctl(): Promise<ScriptedSystemctl> {
   const directory = await mkdtemp(join(tmpdir(), "systole-systemctl-"));
-  const write = (name: string, text: string) => writeFile(join(directory, name), text);
+  const write = async (name: string, text: string): Promise<void> => {
+    await writeFile(join(directory, `${name}.new`), text);
+    await rename(join(directory, `${name}.new`), join(directory, name));
+  };
   const read = async (name: string) => (await readFile(join(directory, name), "utf8").catch(() => "")).trim();
   const program = join(directory, "systemctl");
   await writeFile(program, SCRIPT, { mode: 0o755 });
