@@ -36,7 +36,7 @@ export class Recovery {
     private readonly event: MemberEvent,
     /** Number of failures of a resource after which the group runs here only when no other node can run it. */
     private readonly movesAfter: (rules: RecoveryRules) => number,
-    /** See `Replacement.isAdded`. */
+    /** See `Trials.isAdded`. */
     private readonly isAdded: (member: Member) => boolean,
   ) {}
 

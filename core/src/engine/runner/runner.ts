@@ -21,6 +21,7 @@ import { Promotion, type Role } from "./promotion.js";
 import { Recovery } from "./recovery.js";
 import { Replacement } from "./replacement.js";
 import { Sequence } from "./sequence.js";
+import { Trials } from "./trials.js";
 
 export interface RunnerInit extends OperationInit {
   readonly group: GroupSpec;
@@ -46,6 +47,7 @@ export class Runner {
   startFailure: StartFailure | undefined;
   readonly recovery: Recovery;
   readonly promotion: Promotion;
+  private readonly trials: Trials;
   private readonly replacement: Replacement;
   readonly handover: Handover;
   private readonly adoption: Adoption;
@@ -60,18 +62,17 @@ export class Runner {
     // The state before this node restarted is unknown: each resource is checked, and stopped if it runs, before anything else.
     this.members = group.resources.map((resource) => new Member(resource));
     const shouldRun = (): boolean => this.shouldRun();
-    this.replacement = new Replacement(this.members, shouldRun);
+    this.trials = new Trials(this.members);
+    this.replacement = new Replacement(this.members, shouldRun, this.trials);
     this.handover = new Handover(this.members, this.operation);
     this.maintenance = new Maintenance(this.members);
     this.adoption = new Adoption(this.members);
     const event = this.event.bind(this);
-    this.recovery = new Recovery(this.members, event, init.movesAfter, (one) =>
-      this.replacement.isAdded(one),
-    );
+    this.recovery = new Recovery(this.members, event, init.movesAfter, (one) => this.trials.isAdded(one));
     this.failedStops = new FailedStops(init.canFence === true, event);
     const { attribute = () => undefined } = init;
     this.promotion = new Promotion({ recovery: this.recovery, event, shouldRun, attribute });
-    const { members, adoption, maintenance, promotion, recovery, replacement, handover } = this;
+    const { members, adoption, maintenance, promotion, recovery, replacement, trials, handover } = this;
     const cannotRunHere = this.startFailed.bind(this);
     const waitUntil = (atMs: number): void => void (this.retryAtMs = atMs);
     this.looks = new Looks({ adoption, maintenance, recovery, shouldRun, cannotRunHere, waitUntil });
@@ -81,6 +82,7 @@ export class Runner {
       promotion,
       recovery,
       replacement,
+      trials,
       handover,
       shouldRun,
       isUrgent: () => this.urgent,
@@ -260,7 +262,7 @@ export class Runner {
       const isSure = !this.leavesDoubt(operation, answer, nowMs);
       const left = isSure ? this.promotion.handleResult(operation, answer, nowMs) : undefined;
       if (left !== undefined) this.settle(operation, left, nowMs);
-      this.replacement.observed(member, step === "monitor" && !cancelled, nowMs);
+      this.trials.observed(member, step === "monitor" && !cancelled, nowMs);
     });
     if (!isOwn) return this.handover.drained(id);
     this.advance(nowMs);
@@ -271,7 +273,7 @@ export class Runner {
   isSteady(): boolean {
     const { recovery, replacement, promotion, maintenance } = this;
     if (recovery.underWay() || recovery.hasStops() || replacement.isUnderWay()) return false;
-    if (replacement.isOnTrial()) return false;
+    if (this.trials.isUnderWay()) return false;
     if (this.startFailure !== undefined || this.members.some((member) => member.isPaused())) return false;
     return this.shouldRun() && !maintenance.isOn && !promotion.isUnderWay();
   }
@@ -437,7 +439,7 @@ export class Runner {
 
   private ended({ member, step, cancelled }: Operation, result: OperationResult, nowMs: number): void {
     if (step === "start" && !result.ok) member.failedStart = result.kind;
-    if (step === "start" && result.ok) this.replacement.started(member, nowMs);
+    if (step === "start" && result.ok) this.trials.started(member, nowMs);
     const starts = step === "start" || step === "adopt";
     if (result.ok) {
       member.settle(starts ? "started" : "stopped");
@@ -462,7 +464,7 @@ export class Runner {
   private startFailed(member: Member, { kind, reason }: Failure, nowMs: number): void {
     member.failedStart = kind;
     // Its failure must not stop the rest of the group.
-    if (this.replacement.isUntried(member))
+    if (this.trials.has(member))
       return this.recovery.monitorFailed(member, `it does not start: ${reason}`, nowMs);
     const failures = member.failures.note(nowMs);
     this.startFailure = { resource: member.name, kind, reason };

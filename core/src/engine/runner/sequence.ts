@@ -6,6 +6,7 @@ import { firstOf, isUnknown, lastOf, type NextStep, stepOf } from "./operation.j
 import type { Promotion } from "./promotion.js";
 import type { Recovery } from "./recovery.js";
 import type { Replacement } from "./replacement.js";
+import type { Trials } from "./trials.js";
 
 interface SequenceInit {
   readonly members: readonly Member[];
@@ -13,6 +14,7 @@ interface SequenceInit {
   readonly promotion: Promotion;
   readonly recovery: Recovery;
   readonly replacement: Replacement;
+  readonly trials: Trials;
   readonly handover: Handover;
   readonly shouldRun: () => boolean;
   /** Another node may run the group already. */
@@ -47,8 +49,8 @@ export class Sequence {
   }
 
   private nextStart(nowMs: number): NextStep {
-    const { recovery, replacement } = this.init;
-    const follower = replacement.takeFollower();
+    const { recovery, replacement, trials } = this.init;
+    const follower = replacement.isUnderWay() ? undefined : trials.takeFollower();
     if (follower !== undefined) recovery.restart(follower.name);
     const down = recovery.hasStops() ? this.nextDown((one) => recovery.mustStop(one)) : undefined;
     if (down !== undefined) return down;
