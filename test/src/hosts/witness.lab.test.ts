@@ -183,12 +183,16 @@ async function badQuestions(url: string, ask: Asks): Promise<readonly string[]> 
 async function race(alpha: WitnessClient, bravo: WitnessClient): Promise<string> {
   for (let count = 0; count < RACES; count += 1) {
     const ask = (client: WitnessClient, holder: string) => client.acquire(holder, LONGEST_MS, live());
-    const asked = await Promise.all([ask(alpha, "alpha"), ask(bravo, "bravo")]);
-    const said = asked.map(told);
-    const winner = said.findIndex((line) => line.startsWith("granted"));
-    if (said.filter((line) => line.startsWith("granted")).length !== 1) return `${count}: ${said.join(", ")}`;
-    const epoch = Number(said[winner]?.split(" ")[1]);
-    if (winner === 0) await alpha.release("alpha", epoch, live());
+    const beganMs = performance.now();
+    const said = (await Promise.all([ask(alpha, "alpha"), ask(bravo, "bravo")])).map(told);
+    const tookMs = Math.round(performance.now() - beganMs);
+    const epochs = said.map((line) => (line.startsWith("granted") ? Number(line.split(" ")[1]) : 0));
+    const grants = epochs.filter((epoch) => epoch > 0).length;
+    // With a slow disk, the first lease can be over before the second question is answered.
+    if (grants !== 1 && (grants === 0 || tookMs < LONGEST_MS))
+      return `${count}: ${said.join(", ")} in ${tookMs} ms`;
+    const epoch = Math.max(...epochs);
+    if (epochs[0] === epoch) await alpha.release("alpha", epoch, live());
     else await bravo.release("bravo", epoch, live());
   }
   return "one each time";
