@@ -3,6 +3,7 @@
 const test = "\\.test\\.ts$";
 /** The folders of daemon/src/node. Each imports only those before it, so none is in a cycle. */
 const ROOMS = [
+  "problems",
   "config",
   "journal",
   "plugins",
@@ -77,13 +78,13 @@ module.exports = {
       name: "engine-is-pure",
       severity: "error",
       from: { path: "^core/src/engine", pathNot: test },
-      to: { pathNot: "^core/src/(ports|message|engine)" },
+      to: { pathNot: "^core/src/(ports|events|message|engine)" },
     },
     {
-      name: "words-are-pure",
+      name: "events-and-spans-are-pure",
       severity: "error",
-      from: { path: "^core/src/event-words", pathNot: test },
-      to: { pathNot: "^core/src/(ports|event-words)" },
+      from: { path: "^core/src/(events/|spans/|event-words)", pathNot: test },
+      to: { pathNot: "^core/src/(ports|events|spans|event-words)" },
     },
     {
       name: "message-is-pure-but-for-codecs",
@@ -98,7 +99,7 @@ module.exports = {
       severity: "error",
       from: { path: "^core/src/(runtime|di)", pathNot: test },
       to: {
-        pathNot: "^(core/src/(ports|message|engine|runtime|di)|node_modules/tsyringe)",
+        pathNot: "^(core/src/(ports|events|message|engine|runtime|di)|node_modules/tsyringe)",
       },
     },
     {
@@ -107,7 +108,7 @@ module.exports = {
       from: { path: "^core/src/host/(lambda|workers|cluster-function|function-|dynamo-)", pathNot: test },
       to: {
         pathNot:
-          "^core/src/((ports|engine|http|runtime)/|host/(cluster-function|function-|dynamo-|node-clock))",
+          "^core/src/((ports|events|engine|http|runtime)/|host/(cluster-function|function-|dynamo-|node-clock))",
       },
     },
     {

@@ -24,6 +24,8 @@ export interface Observer {
   lived?(node: SimNode, what: "begins" | "continues" | "killed" | "left" | "power-off"): void;
   /** All events of this moment have happened. */
   moment?(nowMs: number): void;
+  /** A life is over. */
+  ended?(): void;
 }
 
 /** An event of a node, with its time. */

@@ -1,5 +1,6 @@
 // The state machine of one node: data in, effects out. It connects membership (which nodes are there) with the policy (which groups run here) and
 // passes the outputs of each to the other. It does no I/O and has no timers, clock or random source: the time is an argument.
+import { newEvent } from "../events/index.js";
 import {
   type ClusterHappening,
   type EngineEvent,
@@ -424,12 +425,12 @@ function nodeEvent(
   const level = to === "dead" && reason !== "stopped" ? "warn" : "info";
   const heardAtMs = reason === "silent" ? nodes.find(({ name }) => name === node)?.heardAtMs : undefined;
   const silence = heardAtMs === undefined ? {} : { silentMs: Math.round(nowMs - heardAtMs) };
-  return { name: "node.changed", level, fields: { node, from, to, reason, ...silence } };
+  return newEvent("node.changed", { node, from, to, reason, ...silence }, level);
 }
 
 function linkEvent({ node, link, to }: LinkChanged): EngineEvent {
   const level = to === "dead" ? "warn" : "info";
-  return { name: "link.changed", level, fields: { node, link, to } };
+  return newEvent("link.changed", { node, link, to }, level);
 }
 
 // Membership and policy feed each other. Neither may receive an input while its earlier outputs are still being processed.

@@ -3,6 +3,7 @@
 //   runner/     starts, monitors and stops the resources        isolation/  decides whether this node may serve while it does not hear the others
 //   fencing/    fences silent nodes before their groups are taken   r1/         speaks heartbeat 3.0.6's own protocol while a peer runs it
 //   watchdog/   fencing that ends in the node's own watchdog
+import { eventEffect } from "../events/index.js";
 import type {
   FormerDaemon,
   Message,
@@ -343,11 +344,13 @@ class Policy implements PolicyMachine {
       // Peers that run Systole must not rely on this node's claims from now on.
       const fields = { [REPORT_FIELD]: encodeReport({ ready: false, pings: 0, groups: new Map() }) };
       this.emit({ kind: "publish", fields });
-      this.event("protocol.chosen", { protocol: "r1", why: "a peer runs heartbeat 3.0.6" });
+      this.emit(eventEffect("protocol.chosen", { protocol: "r1", why: "a peer runs heartbeat 3.0.6" }));
     } else if (dialects.includes("systole") && this.r1 !== undefined) {
       this.r1 = undefined;
       this.ownership.claimRunningGroups();
-      this.event("protocol.chosen", { protocol: "claims", why: "every living node runs Systole" });
+      this.emit(
+        eventEffect("protocol.chosen", { protocol: "claims", why: "every living node runs Systole" }),
+      );
     }
   }
 
@@ -482,7 +485,7 @@ class Policy implements PolicyMachine {
     for (const { key, resource } of meant) {
       const had = this.groups.find(key)?.runner.cleanup(resource, this.nowMs) ?? false;
       if (asked && this.r1 === undefined) this.ownership.cleaned(this.groups.find(key));
-      if (had) this.event("group.cleaned-up", { group: key, resource });
+      if (had) this.emit(eventEffect("group.cleaned-up", { group: key, resource }));
       this.r1?.cleaned(key);
     }
     return meant.map(({ key }) => key);
@@ -491,8 +494,4 @@ class Policy implements PolicyMachine {
   private readonly emit = (output: PolicyOutput): void => void this.outputs.push(output);
 
   private readonly nextId = (): number => (this.lastId += 1);
-
-  private event(name: string, fields: Readonly<Record<string, unknown>>): void {
-    this.emit({ kind: "event", event: { name, level: "info", fields } });
-  }
 }

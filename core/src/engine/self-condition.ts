@@ -1,5 +1,6 @@
 // Judges this node's own health from its late steps and from what the host measures. A node that was suspended must not conclude that its peers are
 // dead, and a node without a network link knows that it is the isolated one.
+import { newEvent } from "../events/index.js";
 import type { EngineEvent, SelfJudgement, SelfObserved, SelfView } from "../ports/index.js";
 import { LIMITS } from "./limits.js";
 
@@ -78,12 +79,7 @@ export class SelfCondition {
     const wasSuspended = suspendedMs > Math.max(SHORTEST_SUSPENSION_MS, this.timings.keepaliveMs);
     if (this.suspendedMs !== undefined)
       this.suspensionMs = (this.suspensionMs ?? 0) + (wasSuspended ? suspendedMs : 0);
-    if (wasSuspended)
-      events.push({
-        name: "self.suspended",
-        level: "warn",
-        fields: { suspendedMs: Math.round(suspendedMs) },
-      });
+    if (wasSuspended) events.push(newEvent("self.suspended", { suspendedMs: Math.round(suspendedMs) }));
     const matters = wasSuspended || this.cutOff !== wasCutOff;
     const awayMs = wasSuspended ? suspendedMs + (nowMs - this.saidAtMs) : 0;
     return { judgement: matters ? { awayMs, cutOff: this.cutOff } : undefined, events };
@@ -135,12 +131,10 @@ function grown(now: number | undefined, before: number | undefined): number {
 
 function carrierEvent(cutOff: boolean, { carriers }: SelfObserved): EngineEvent {
   const interfaces = carriers.map((carrier) => carrier.interface);
-  return cutOff
-    ? { name: "self.cut-off", level: "warn", fields: { interfaces } }
-    : { name: "self.reconnected", level: "info", fields: { interfaces } };
+  return cutOff ? newEvent("self.cut-off", { interfaces }) : newEvent("self.reconnected", { interfaces });
 }
 
-function strainEvent(name: string, begins: boolean, share: number): EngineEvent {
+function strainEvent(name: "self.steal" | "self.pressure", begins: boolean, share: number): EngineEvent {
   const fields = { begins, share: Math.round(share * 100) / 100 };
-  return { name, level: begins ? "warn" : "info", fields };
+  return newEvent(name, fields, begins ? "warn" : "info");
 }

@@ -1,5 +1,6 @@
-// Checks that `systole doctor` runs on every node.
+// Checks that `systole doctor` runs on every node, and how the problems that they find are declared.
 import { token, type Token } from "./plugin.js";
+import { filledIn, type Placeholders } from "./templates.js";
 
 /** Something that will go wrong at the next failover. The three texts are sentences for operators, without a full stop. */
 export interface Finding {
@@ -15,6 +16,39 @@ export interface Finding {
   readonly matters: string;
   /** What to do. */
   readonly advice: string;
+}
+
+/** The texts of a finding. `{node}` stands for a field. A part in square brackets is left out if a field in it is undefined or empty. */
+export interface ProblemDeclaration extends Pick<Finding, "text" | "matters" | "advice"> {
+  /** Default `degraded`. */
+  readonly level?: Finding["level"];
+}
+
+/** A value for each name in braces. `advice` and `level` replace those of the declaration. */
+export type ProblemFields<Declared extends ProblemDeclaration> = Record<
+  Placeholders<Declared["text" | "advice"]>,
+  string | number | undefined
+> & { readonly advice?: string | undefined; readonly level?: Finding["level"] };
+
+/** Takes declarations by the name of their problem, and returns a function that makes findings. A misspelt name or field does not compile. */
+export function problemMaker<const Catalogue extends Readonly<Record<string, ProblemDeclaration>>>(
+  catalogue: Catalogue,
+): <Name extends keyof Catalogue & string>(
+  name: Name,
+  about: readonly string[],
+  fields: ProblemFields<Catalogue[Name]>,
+) => Finding {
+  return (name, about, fields) => {
+    const { level = "degraded", text, matters, advice } = catalogue[name] as ProblemDeclaration;
+    return {
+      level: fields.level ?? level,
+      name,
+      about,
+      text: filledIn(text, fields),
+      matters,
+      advice: fields.advice ?? filledIn(advice, fields),
+    };
+  };
 }
 
 /** Every provider is run, as root, in a process beside the daemon. That process has no cluster: only this node is alive in it, and no group runs. */

@@ -1,4 +1,5 @@
 // Membership: which nodes are alive, and the health of this node itself. A membership protocol is a state machine without I/O.
+import type { EngineEvent } from "./events.js";
 import type { Message } from "./message.js";
 import { token, type Token } from "./plugin.js";
 
@@ -141,13 +142,6 @@ export type MembershipOutput =
   | { readonly kind: "expelled"; readonly by: string }
   /** For logs. */
   | { readonly kind: "event"; readonly event: EngineEvent };
-
-/** An event as data. The runtime logs, counts and forwards it. */
-export interface EngineEvent {
-  readonly name: string;
-  readonly level: "debug" | "info" | "warn" | "error";
-  readonly fields: Readonly<Record<string, unknown>>;
-}
 
 /** One instance of a membership protocol. All times are monotonic ms of the same clock; `wallMs` is only for fields of messages. */
 export interface MembershipMachine {

@@ -1,8 +1,9 @@
 // The resource policy decides which node runs which group. It is a state machine without I/O, on top of membership and agents.
 import type { AttributesView } from "./attributes.js";
 import type { AgreementView, ClusterRecord, RecordChange } from "./cluster-record.js";
+import type { EngineEvent } from "./events.js";
 import type { FenceCaseView, FenceResult, FencingRules } from "./fencing.js";
-import type { EngineEvent, FormerDaemon, NodeState, NodeView, SelfJudgement } from "./membership.js";
+import type { FormerDaemon, NodeState, NodeView, SelfJudgement } from "./membership.js";
 import type { Message } from "./message.js";
 import type { PlacementRules } from "./placement-rules.js";
 import { token, type Token } from "./plugin.js";
@@ -347,6 +348,8 @@ export interface GroupView {
   readonly obstacles?: readonly { readonly node: string; readonly reason: string }[];
   /** Set for a copy of this group, whose name is `GROUP@NODE`. Absent: the group runs once. */
   readonly copyOf?: string;
+  /** The node that serves the group although it is not `started`: it hands the group over, or a change leaves the services running. Absent: none. */
+  readonly servedBy?: string;
   /** Absent: it is not promoted. */
   readonly role?: "promoted";
   /** At least one copy of its group should be promoted. Absent: none. */

@@ -1,4 +1,5 @@
 // Runs the operations that the engine requests from resource agents. Each has a time limit and always ends with a report.
+import { newEvent } from "../events/index.js";
 import {
   SystoleError,
   type AgentOrder,
@@ -170,7 +171,7 @@ export class Operations {
     const name = action === "start" ? "resource.started" : "resource.stopped";
     // A resource can have another internal name since a change of the configuration. People know the configured one.
     const { name: known } = this.resources.get(resource)?.spec ?? { name: resource };
-    this.init.done?.({ name, level: "info", fields: { resource: known, tookMs } });
+    this.init.done?.(newEvent(name, { resource: known, tookMs }));
   }
 
   private enqueue(operation: UnderWay): Promise<OperationResult> {

@@ -1,5 +1,6 @@
 // A running node of a cluster. Connects the engine with the configured media, agents, fence devices, quorums, notifiers and stores.
 import { DEFAULT_FENCING_RULES, type ClusterView, type Engine } from "../engine/index.js";
+import { typed } from "../events/index.js";
 import {
   Notifier,
   textField,
@@ -491,8 +492,9 @@ function namesOf({ nodes }: ClusterView): ReadonlySet<string> {
   return new Set(nodes.filter(({ kind }) => kind === "normal").map(({ name }) => name));
 }
 
-function isOwnStart({ name, fields }: EngineEvent, self: string): boolean {
-  return name === "node.changed" && fields["node"] === self && fields["to"] === "active";
+function isOwnStart(event: EngineEvent, self: string): boolean {
+  const { name, fields } = typed(event);
+  return name === "node.changed" && fields.node === self && fields.to === "active";
 }
 
 /** How long the media stay open after the goodbye. */

@@ -1,4 +1,5 @@
 // Writes events to the log, with a limited rate for each name, so that a flood of frames cannot fill the disk or slow down the node.
+import { logEvent, newEvent } from "../events/index.js";
 import type { Clock, EngineEvent, Logger } from "../ports/index.js";
 
 const WINDOW_MS = 10_000;
@@ -21,22 +22,23 @@ export class EventLog {
 
   write(event: EngineEvent): void {
     // Debug events are not limited, because they are only written when an operator has enabled them.
-    if (event.level === "debug") return this.log.debug(event.name, event.fields);
+    const { level } = event;
+    if (level === "debug") return this.log.debug(event.name, event.fields);
     const nowMs = this.clock.nowMs();
-    const window = this.window(event, nowMs);
+    const window = this.window(event, level, nowMs);
     if (window.written >= this.perWindow) {
       window.suppressed += 1;
       return;
     }
     window.written += 1;
-    this.log[event.level](event.name, event.fields);
+    logEvent(this.log, event);
   }
 
-  private window(event: EngineEvent, nowMs: number): Window {
+  private window(event: EngineEvent, level: "info" | "warn" | "error", nowMs: number): Window {
     const current = this.windows.get(event.name);
     if (current !== undefined && nowMs - current.startedAtMs < WINDOW_MS) return current;
     if (current !== undefined && current.suppressed > 0) {
-      this.log[event.level]("log.suppressed", { event: event.name, times: current.suppressed });
+      logEvent(this.log, newEvent("log.suppressed", { event: event.name, times: current.suppressed }, level));
     }
     const window = { startedAtMs: nowMs, written: 0, suppressed: 0 };
     this.windows.set(event.name, window);

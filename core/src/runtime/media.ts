@@ -1,5 +1,6 @@
 // Sends the engine's messages on the media, and passes the messages of authenticated frames to the engine. Refused frames are counted and logged, and
 // never reach the engine.
+import { type FieldsOf, newEvent } from "../events/index.js";
 import {
   claimsSealed,
   textField,
@@ -65,7 +66,8 @@ export class Media {
       frame: (bytes, from) => this.incoming(transport, bytes, from),
       hinted: (node) => this.open && this.init.hinted?.(transport.medium, node.toLowerCase()),
       refused: (reason, from) => this.refuse({ medium: transport.medium, from, reason }),
-      failed: (error) => this.note("medium.failed", { medium: transport.medium, reason: error.message }),
+      failed: (error) =>
+        this.init.event(newEvent("medium.failed", { medium: transport.medium, reason: error.message })),
     });
   }
 
@@ -102,7 +104,7 @@ export class Media {
         mayReach(transport, to),
     );
     const { frames, tooLarge } = this.framing.frames(message, targets, whole);
-    if (tooLarge) this.note("message.too-large", { type }, "error");
+    if (tooLarge) this.init.event(newEvent("message.too-large", { type }));
     const kind = type === "status" ? "pulse" : type === "NS_systole_piece" ? "bulk" : "word";
     for (const { to, bytes } of frames) void this.transmit(to, bytes, kind);
   }
@@ -141,12 +143,13 @@ export class Media {
     try {
       await transport.send(frame, kind);
       this.sent += 1;
-      if (this.failing.delete(transport)) this.note("medium.recovered", { medium: transport.medium }, "info");
+      if (this.failing.delete(transport))
+        this.init.event(newEvent("medium.recovered", { medium: transport.medium }));
     } catch (error) {
       this.failures.set(transport.medium, (this.failures.get(transport.medium) ?? 0) + 1);
       if (this.failing.has(transport)) return;
       this.failing.add(transport);
-      this.note("medium.send-failed", { medium: transport.medium, reason: errorText(error) });
+      this.init.event(newEvent("medium.send-failed", { medium: transport.medium, reason: errorText(error) }));
     }
   }
 
@@ -180,16 +183,8 @@ export class Media {
     this.init.received(link, message);
   }
 
-  private refuse(fields: { readonly reason: string } & Readonly<Record<string, unknown>>): void {
+  private refuse(fields: FieldsOf<"frame.refused">): void {
     this.countRefused(fields.reason);
-    this.note("frame.refused", fields);
-  }
-
-  private note(
-    name: string,
-    fields: Readonly<Record<string, unknown>>,
-    level: EngineEvent["level"] = "warn",
-  ): void {
-    this.init.event({ name, level, fields });
+    this.init.event(newEvent("frame.refused", fields));
   }
 }

@@ -1,5 +1,6 @@
 // Knows which resources this node cannot serve, and why. It asks their agents whenever these report a change, and tells the engine.
 import { firstOnes } from "../engine/index.js";
+import { type FieldsOf, newEvent } from "../events/index.js";
 import {
   type Clock,
   type EngineEvent,
@@ -133,7 +134,7 @@ export class Obstacles {
     const all = new Semaphore(OBSTACLE_LIMITS.atOnce).map([...resources], ([name, spec]) =>
       ask([name, spec]).catch((error: unknown) => {
         const fields = { resource: name, reason: agentText(errorText(error), spec) };
-        if (one.hasFailed !== true) this.init.event({ name: "obstacle.unknown", level: "warn", fields });
+        if (one.hasFailed !== true) this.init.event(newEvent("obstacle.unknown", fields));
         one.hasFailed = true;
       }),
     );
@@ -165,16 +166,14 @@ export class Obstacles {
     if (!inAnyCase && JSON.stringify(obstacles) === JSON.stringify(before)) return;
     this.reported = obstacles;
     const { event, input } = this.init;
-    for (const fields of newReasons(obstacles, before))
-      event({ name: "obstacle.found", level: "warn", fields });
-    for (const fields of newReasons(before, obstacles))
-      event({ name: "obstacle.gone", level: "info", fields });
+    for (const fields of newReasons(obstacles, before)) event(newEvent("obstacle.found", fields));
+    for (const fields of newReasons(before, obstacles)) event(newEvent("obstacle.gone", fields));
     input({ kind: "obstacles.changed", obstacles, ...(passed.length > 0 && { passed }) });
   }
 }
 
 /** The reasons in `these` that are not in `others`, each with its resources. */
-function newReasons(these: Reasons, others: Reasons): readonly EngineEvent["fields"][] {
+function newReasons(these: Reasons, others: Reasons): readonly FieldsOf<"obstacle.found">[] {
   const reasons = new Set(these.map(([, reason]) => reason));
   for (const [, reason] of others) reasons.delete(reason);
   return [...reasons].map((reason) => {

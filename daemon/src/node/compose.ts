@@ -79,7 +79,7 @@ export async function composeCluster(model: ClusterModel, options: ComposeOption
   if (isFirst) await clearLeftovers(options.log);
   else options.log.info("daemon.continues", { why: "the last daemon has left its groups running" });
   const companions = new Companions(model, clock, options.log, options);
-  const watcher = new JournalWatcher(options.journal, clock);
+  const watcher = new JournalWatcher(options.journal, clock, model.self);
   try {
     const cluster = await startCluster(
       named,
@@ -209,6 +209,7 @@ function handleOf(
   const problemSources: ClusterHandle["problemSources"] = new Set();
   const beforeMoves: ClusterHandle["beforeMoves"] = new Set();
   return {
+    spans: watcher.spans,
     status: () => ({ ...status(), alerts: [...problemSources].flatMap((source) => source()) }),
     problemSources,
     beforeMoves,

@@ -2,6 +2,7 @@
 import { rmSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import type { ClusterModel } from "@systole/core";
+import { logEvent, newEvent } from "@systole/core/events";
 import { FileStore, NodeClock } from "@systole/core/node";
 import type { Logger } from "@systole/core/ports";
 import { EXIT_CODES } from "../kit/exit-codes.js";
@@ -28,7 +29,7 @@ import { Journal, teeToJournal } from "./journal/journal.js";
 import type { JournalEntry } from "./journal/journal-entry.js";
 import { Outbox, type Receiver } from "./journal/outbox.js";
 import { journalDirectory } from "./journal/read-journal.js";
-import { degraded } from "./status/alerts.js";
+import { newAlert } from "./problems/problems.js";
 import { DaemonServices } from "./peers/daemon-services.js";
 import type { LoadedPlugin } from "./plugins/load-plugins.js";
 import { PluginGuard } from "./plugins/plugin-guard.js";
@@ -89,7 +90,7 @@ interface SignalActions {
 /** SIGTERM and SIGINT stop the daemon. SIGHUP reopens the log files and reads the configuration again. */
 function listenToSignals(parts: RunParts, opened: OpenLog, { log, stop, reload }: SignalActions): () => void {
   const stopAt = (signal: SignalName) => () => {
-    log().info("daemon.signal", { signal });
+    logEvent(log(), newEvent("daemon.signal", { signal }));
     stop();
   };
   const ends = [
@@ -97,7 +98,7 @@ function listenToSignals(parts: RunParts, opened: OpenLog, { log, stop, reload }
     parts.onSignal("SIGINT", stopAt("SIGINT")),
     parts.onSignal("SIGHUP", () => {
       opened.reopen();
-      log().info("daemon.signal", { signal: "SIGHUP" });
+      logEvent(log(), newEvent("daemon.signal", { signal: "SIGHUP" }));
       reload();
     }),
   ];
@@ -206,12 +207,12 @@ async function serve(
     if (stopping.signal.aborted) void leave();
     else if (reloadWanted) reload();
     const end = await stopSignals.endOf(running);
-    log.info("daemon.stopped", { ...end });
+    logEvent(log, newEvent("daemon.stopped", { ...end }));
     result = answerToStop(running.status(), end);
     return end.exitCode;
   } catch (error) {
     if (stopping.signal.aborted && handle === undefined && sockets !== undefined) return stoppedEarly(log);
-    if (sockets !== undefined) journal.logger.error("daemon.failed", { reason: String(error) });
+    if (sockets !== undefined) journal.record(newEvent("daemon.failed", { reason: String(error) }));
     throw error;
   } finally {
     await services?.close();
@@ -223,7 +224,7 @@ async function serve(
 }
 
 function stoppedEarly(log: Logger): number {
-  log.info("daemon.stopped", { reason: "stopped while starting" });
+  logEvent(log, newEvent("daemon.stopped", { reason: "stopped while starting" }));
   return EXIT_CODES.ok;
 }
 
@@ -245,14 +246,7 @@ function attach(
   handle.problemSources.add(() =>
     outbox
       .refusing()
-      .map(({ name, reason }) =>
-        degraded(
-          "alerts-not-delivered",
-          [name],
-          `${name} does not accept alerts: ${reason}`,
-          "repair it, try it with `systole alerts test`, then run `systole reload` on each node",
-        ),
-      ),
+      .map(({ name, reason }) => newAlert("alerts-not-delivered", [name], { receiver: name, reason })),
   );
   const directories = { ha: resolve(haDir), state: resolve(stateDir), run: resolve(runDir) };
   const model = () => reloads.configuration.model;
@@ -321,7 +315,7 @@ function successionOf(handle: ClusterHandle, reloads: Reloads, journal: Journal)
       if (answer.ok) orUndefined(() => rmSync(quorumPath(dirname(reloads.configuration.path))));
       return answer;
     },
-    writeFinalEntry: () => journal.writeFinalEntry("daemon.replaced", {}, "info"),
+    writeFinalEntry: () => journal.writeFinalEntry(newEvent("daemon.replaced", {})),
   };
 }
 
@@ -346,7 +340,7 @@ async function openSockets(
   // `systole explain` reads only the journal, so the nodes and groups are written into it.
   logConfigured(journal, model);
   const fields = { node: model.self, version, pid: process.pid, haDir, runDir: resolve(runDirectory) };
-  log.info("daemon.starting", fields);
+  logEvent(log, newEvent("daemon.starting", fields));
   outbox.begin(model, receiversOf(outputs));
   return sockets;
 }
@@ -363,11 +357,15 @@ function storageOptions(
   return { stateDirectory: stateDir, runDirectory, heartbeatDirectory, log, logFiles, journal };
 }
 
-function logConfigured(journal: Journal, model: ClusterModel, name = "daemon.configured"): void {
+function logConfigured(
+  journal: Journal,
+  model: ClusterModel,
+  name: "daemon.configured" | "daemon.groups" = "daemon.configured",
+): void {
   const groups = model.groups.map(({ key, home, resources }) => {
     return { key, home, resources: resources.map(({ name }) => name) };
   });
-  journal.logger.info(name, { nodes: model.nodes, groups });
+  logEvent(journal.logger, newEvent(name, { nodes: model.nodes, groups }));
 }
 
 function loadOptions({ haDir, node, insecure }: RunOptions): ExamineRequest["options"] {
@@ -399,7 +397,7 @@ export async function run(
   const crashed = (error: Error) => {
     if (guard.survives(error)) return;
     opened.log.error("daemon.crashed", { error, stack: error.stack });
-    journal.writeFinalEntry("daemon.crashed", { reason: String(error) });
+    journal.writeFinalEntry(newEvent("daemon.crashed", { reason: String(error) }));
     process.stderr.write(`${error.stack ?? String(error)}\n`);
     process.exit(EXIT_CODES.software);
   };

@@ -15,6 +15,7 @@ import {
   type PlacementRules,
   type PlannedAction,
 } from "@systole/core/ports";
+import { SpanRecorder } from "@systole/core/spans";
 import type { RunningProgram } from "../kit/version.js";
 import type { Answer, ClusterHandle } from "../node/control/cluster-handle.js";
 import { ControlServer } from "../node/control/control-server.js";
@@ -137,6 +138,7 @@ export function sampleFencing(): FenceDesk {
 
 /** Records requests, and answers them with `answer`. */
 export class FakeCluster implements ClusterHandle {
+  readonly spans = new SpanRecorder("master");
   readonly problemSources: ClusterHandle["problemSources"] = new Set();
   readonly beforeMoves: ClusterHandle["beforeMoves"] = new Set();
   obstacles: ReadonlyMap<string, string> = new Map();

@@ -5,6 +5,7 @@ import { fileURLToPath } from "node:url";
 import { ClassicAuthenticator } from "@systole/auth-classic";
 import type { ClusterModel } from "@systole/core";
 import type { EngineEvent, AgentAction } from "@systole/core/ports";
+import { SpanRecorder } from "@systole/core/spans";
 import {
   clusterOf,
   designedPlan,
@@ -17,7 +18,6 @@ import {
 } from "@systole/sim";
 import { loadConfig } from "../node/config/load-config.js";
 import type { JournalEntry } from "../node/journal/journal-entry.js";
-import { GroupWatch } from "../node/journal/journal-watcher.js";
 import { makeWholeDirectory, seedMachine } from "./seed-files.js";
 
 const AUTHENTICATOR = new ClassicAuthenticator({
@@ -28,7 +28,7 @@ const STARTED_AT = Date.UTC(2026, 0, 5, 10, 0, 0);
 
 export class SimulatedJournals implements Observer {
   private readonly byNode = new Map<string, JournalEntry[]>();
-  private readonly watches = new Map<string, GroupWatch>();
+  readonly recorders = new Map<string, SpanRecorder>();
   /** When each action began, by `node resource`. */
   private readonly actionStartMs = new Map<string, number>();
 
@@ -52,7 +52,7 @@ export class SimulatedJournals implements Observer {
 
   lived({ name }: SimNode, event: "begins" | "killed" | "left" | "power-off"): void {
     if (event !== "begins") return;
-    this.watches.set(name, new GroupWatch());
+    this.recorders.set(name, new SpanRecorder(name));
     const groups = this.cluster.plan.groups.map(({ key, home, resources }) => {
       return { key, home, resources: resources.map((resource) => resource.name) };
     });
@@ -78,10 +78,12 @@ export class SimulatedJournals implements Observer {
     const { name } = node;
     if (input.kind === "operator.requested")
       this.add(name, { name: "operator.requested", level: "info", fields: { ...input.request } });
-    for (const effect of effects) if (effect.kind === "event") this.add(name, effect.event);
-    if (!node.alive) return;
-    for (const event of this.watches.get(name)?.changes(node.engine.view().groups) ?? [])
-      this.add(name, event);
+    const recorder = this.recorders.get(name);
+    const now = { nowMs: this.cluster.nowMs, wallMs: Math.floor(this.wallMs) };
+    const events = effects.flatMap((effect) => (effect.kind === "event" ? effect.event : []));
+    for (const event of events)
+      for (const one of [event, ...(recorder?.hear(event, now) ?? [])]) this.add(name, one);
+    if (node.alive) for (const event of recorder?.look(node.engine.view(), now) ?? []) this.add(name, event);
   }
 
   private add(node: string, { name, level, fields }: EngineEvent): void {

@@ -305,7 +305,7 @@ export class Contacts {
     this.outcomes = [];
     this.doubtSinceMs = Math.min(...failed.map((outcome) => outcome.sentMs));
     this.probeAtMs = nowMs;
-    this.outbox.event("self.doubts", "info", { unanswered: failed.length });
+    this.outbox.event("self.doubts", { unanswered: failed.length });
   }
 
   /** Whether the node has not been heard since this node began to doubt its own network. */

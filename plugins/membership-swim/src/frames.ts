@@ -1,6 +1,9 @@
 // The frames of the protocol, and how they are sent. A frame has an envelope, one content such as a probe or an answer, and rumours about nodes.
 import {
+  type EventFunction,
+  eventMaker,
   type Field,
+  MEMBERSHIP_EVENTS,
   type MembershipInit,
   type MembershipOutput,
   type Message,
@@ -156,13 +159,8 @@ export class Outbox {
     this.outputs.push(output);
   }
 
-  event(
-    name: string,
-    level: "debug" | "info" | "warn" | "error",
-    fields: Readonly<Record<string, unknown>>,
-  ): void {
-    this.emit({ kind: "event", event: { name, level, fields } });
-  }
+  readonly event: EventFunction<typeof MEMBERSHIP_EVENTS, void> = (...args) =>
+    this.emit({ kind: "event", event: eventMaker(MEMBERSHIP_EVENTS)(...args) });
 
   drain(): readonly MembershipOutput[] {
     const { outputs } = this;

@@ -27,7 +27,7 @@ export class SharedData {
     const body = textMessage({ ...fields });
     const [content] = publishedContents([{ ...entryOf(own), version: own.version + 1, body }]);
     if (content !== undefined && !this.outbox.fits(content))
-      return this.outbox.event("message.too-large", "error", { type: "status", advice: "publish less" });
+      return this.outbox.event("message.too-large", { type: "status", advice: "publish less" });
     own.version += 1;
     own.published = body;
     this.members.markChanged(own);
@@ -39,7 +39,7 @@ export class SharedData {
     const note = { message, ...(only !== undefined && { only }) };
     const content = noteContent(own, own.notes + 1, note);
     if (!this.outbox.fits(content))
-      return this.outbox.event("message.too-large", "error", { to: only, advice: "send less at once" });
+      return this.outbox.event("message.too-large", { to: only, advice: "send less at once" });
     if (only !== undefined && textField(message, "t")?.startsWith("NS_") === true)
       return this.outbox.sendExactly(only, noteContent(own, UNNUMBERED, note), "");
     own.notes += 1;
@@ -125,7 +125,7 @@ export class SharedData {
 
   private skipLost(member: Member, number: number, nowMs: number): void {
     if (number <= member.notes) return;
-    this.outbox.event("messages.lost", "warn", { node: member.name, lost: number - member.notes });
+    this.outbox.event("messages.lost", { node: member.name, lost: number - member.notes });
     member.notes = number;
     this.dataArrived(member, nowMs);
   }

@@ -66,7 +66,7 @@ export class NodeStates {
     members.markChanged(member);
     if (!isNew) return;
     if (by !== init.self) return confirmAccusation(member);
-    outbox.event("node.suspected", "info", { node: member.name });
+    outbox.event("node.suspected", { node: member.name });
     // The suspected node gets the accusation first, because only it can contradict.
     outbox.send(member.name, { kind: "tell" });
   }
@@ -118,7 +118,7 @@ export class NodeStates {
     own.incarnation = rumour.incarnation + 1;
     health.worse();
     members.markChanged(own);
-    outbox.event("self.suspected", "info", { by: sender });
+    outbox.event("self.suspected", { by: sender });
     outbox.send(sender, { kind: "tell" });
   }
 
@@ -140,7 +140,7 @@ export class NodeStates {
     else if (isHealed) {
       member.notes = rumour.notes;
       const silentMs = member.aliveUntilMs === undefined ? 0 : Math.round(nowMs - member.aliveUntilMs);
-      outbox.event("partition.healed", "warn", { node: member.name, silentMs });
+      outbox.event("partition.healed", { node: member.name, silentMs });
     }
     member.incarnation = rumour.incarnation;
     this.clearSuspicion(member);

@@ -165,7 +165,7 @@ class Swim implements MembershipMachine {
     if (lateMs > keepaliveMs / 2) this.health.worse();
     if (lateMs <= keepaliveMs) return;
     for (const part of [this.nodeStates, this.contacts, this.prober, this.pings]) part.postpone(lateMs);
-    this.outbox.event("self.late", "warn", { lateMs: Math.round(lateMs) });
+    this.outbox.event("self.late", { lateMs: Math.round(lateMs) });
   }
 
   private handle(input: MembershipInput, nowMs: number): void {
@@ -286,14 +286,13 @@ class Swim implements MembershipMachine {
       textField(message, "swim") === undefined
         ? `${source} uses another membership protocol on ${link}; set \`membership: swim\` on all nodes`
         : `${source} sends on ${link} with the key of this cluster and is not a node of it; add it to the configuration, or give its own cluster another port and key`;
-    if (this.openProblems.note(source, sentence))
-      this.outbox.event("message.foreign", "warn", { link, source });
+    if (this.openProblems.note(source, sentence)) this.outbox.event("message.foreign", { link, source });
   }
 
   private reportNameTaken(by: string): void {
     const { self } = this.init;
     const sentence = `another machine uses the name ${self} too (heard through ${by}); rename one of the two`;
-    if (this.openProblems.note(self, sentence)) this.outbox.event("node.name-taken", "error", { node: self });
+    if (this.openProblems.note(self, sentence)) this.outbox.event("node.name-taken", { node: self });
   }
 }
 

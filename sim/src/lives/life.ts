@@ -28,6 +28,8 @@ export interface LifeInit {
   readonly wholePeace?: boolean;
   /** Returns further observers of the cluster. */
   readonly observers?: (cluster: SimulatedCluster) => readonly Observer[];
+  /** Returns further checks. */
+  readonly checks?: (cluster: SimulatedCluster, complaints: Complaints) => readonly Observer[];
   /** Called after every fault that was possible at its moment. */
   readonly befell?: (cluster: SimulatedCluster, fault: Fault) => void;
   /** Creates the cluster, for example with a deliberately broken engine. Default: `clusterOf`. */
@@ -57,6 +59,7 @@ export function live(init: LifeInit): Life {
     fingerprint,
     decisions,
     ...allChecks(cluster, scene.around, complaints),
+    ...(init.checks?.(cluster, complaints) ?? []),
     ...(init.observers?.(cluster) ?? []),
   );
   const faults = new Map<FaultKind, number>();
@@ -70,6 +73,7 @@ export function live(init: LifeInit): Life {
     }
     for (const what of leaveInPeace(cluster, scene, witness, init.wholePeace === true))
       complaints.add("peace", cluster.nowMs, what);
+    for (const observer of cluster.observers) observer.ended?.();
   } catch (error) {
     complaints.add("halt", cluster.nowMs, errorText(error));
   }

@@ -1,5 +1,6 @@
 // Decides which nodes must be fenced before their groups may start elsewhere. A case stays open until a fence is confirmed by a device of this node,
 // by another node, by an operator or by the watchdog, or until the node is heard again. Without fence devices a dead node is assumed to be off, with a warning.
+import { eventEffect } from "../../events/index.js";
 import {
   type FenceCaseView,
   type FenceResult,
@@ -46,10 +47,12 @@ export class FencingCases {
     const node = race.victim;
     if (this.fenced.has(node) || this.leaving) return;
     if (!this.init.configured)
-      return this.event("fence.not-configured", "warn", {
-        node,
-        risk: "both nodes may run its resources",
-      });
+      return this.init.emit(
+        eventEffect("fence.not-configured", {
+          node,
+          risk: "both nodes may run its resources",
+        }),
+      );
     const delayMs = headStartMs(race, this.rules);
     const isNew = this.open(node, race.idle ? "idle" : "silent", whySilent(race), delayMs, nowMs);
     if (isNew) this.reconsider(race);
@@ -199,10 +202,10 @@ export class FencingCases {
   heard(node: string, nodes: readonly NodeView[], nowMs: number): void {
     const verdict = this.fenced.heard(node, nodes, nowMs);
     if (verdict === "back")
-      this.event("fence.node-back", "info", { node, why: "it was fenced, and has restarted" });
+      this.init.emit(eventEffect("fence.node-back", { node, why: "it was fenced, and has restarted" }));
     if (verdict !== "lied") return;
     const risk = "it was reported as fenced and is still running: the fence device did not switch it off";
-    this.event("fence.lied", "error", { node, risk });
+    this.init.emit(eventEffect("fence.lied", { node, risk }));
   }
 
   /** This node is leaving and takes over no groups, so it does not have to fence. */
@@ -337,7 +340,7 @@ export class FencingCases {
     // A delay that has begun already does not start again.
     if (known?.cause === "idle") open.notBeforeMs = known.notBeforeMs;
     this.cases.set(node, open);
-    this.event("fence.needed", "warn", { node, why, delayMs });
+    this.init.emit(eventEffect("fence.needed", { node, why, delayMs }));
     return known === undefined;
   }
 
@@ -354,7 +357,7 @@ export class FencingCases {
     this.init.blind?.fenced(node, by === this.init.self, nowMs);
     if (open === undefined) return;
     const tookMs = Math.round(nowMs - open.openedAtMs);
-    this.event("fence.done", "warn", { node, by, how, why: open.why, tookMs });
+    this.init.emit(eventEffect("fence.done", { node, by, how, why: open.why, tookMs }));
     for (const id of open.waiting) this.answer(id, true, `${node} is fenced: ${how}`);
   }
 
@@ -371,23 +374,23 @@ export class FencingCases {
     const next = isLast ? "" : ", and this is tried again";
     this.refuseWaiting(open, `${node} could not be fenced${next}: ${reason}`, !isLast);
     const fields = { node, reason, attempt: open.failures, ...(!isLast && { retryInMs }) };
-    this.event("fence.failed", "error", fields);
+    this.init.emit(eventEffect("fence.failed", fields));
     if (isGivenUp(open, this.rules) && open.cause !== "operator")
-      this.event("fence.given-up", "error", { node, attempts: open.failures });
+      this.init.emit(eventEffect("fence.given-up", { node, attempts: open.failures }));
   }
 
   /** A device that is at work cannot be stopped, so its case stays until it has answered. */
   private callOff(open: FenceCase, why: string): void {
     if (open.abandoned) return;
     if (open.requestId === undefined) return this.abandon(open, why);
-    this.event("fence.abandoned", "info", { node: open.node, why });
+    this.init.emit(eventEffect("fence.abandoned", { node: open.node, why }));
     this.refuseWaiting(open, `${open.node} has come back by itself`);
     open.abandoned = true;
   }
 
   private abandon(open: FenceCase, why: string): void {
     this.cases.delete(open.node);
-    this.event("fence.abandoned", "info", { node: open.node, why });
+    this.init.emit(eventEffect("fence.abandoned", { node: open.node, why }));
     this.refuseWaiting(open, why);
   }
 
@@ -399,14 +402,6 @@ export class FencingCases {
   private answer(id: number, ok: boolean, reason: string, mayStillHappen = false): void {
     const later = mayStillHappen && { mayStillHappen };
     this.init.emit({ kind: "operator.answered", id, ok, reason, ...later });
-  }
-
-  private event(
-    name: string,
-    level: "info" | "warn" | "error",
-    fields: Readonly<Record<string, unknown>>,
-  ): void {
-    this.init.emit({ kind: "event", event: { name, level, fields } });
   }
 }
 

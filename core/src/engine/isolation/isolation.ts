@@ -1,7 +1,7 @@
 // Decides at every moment whether this node may run groups although it does not hear all peers. The rules are in table.ts; this file provides their
 // input, and delays decisions when a node has just woken up or a network has just healed.
+import { eventEffect } from "../../events/index.js";
 import type {
-  EngineEvent,
   IsolationPolicy,
   IsolationView,
   NamedQuorumAnswer,
@@ -225,10 +225,10 @@ export class IsolationWatch {
     this.told = this.standing;
     // Hearing all peers is reported only as a return to that state.
     if (row.id === "in-company" && told.rule === UNJUDGED.rule && told.why === UNJUDGED.why) return;
-    const level: EngineEvent["level"] = serves && row.take === "yes" ? "info" : "warn";
+    const level = serves && row.take === "yes" ? "info" : "warn";
     const { isolation } = this.init;
     const fields = { rule: row.id, policy: isolation, serves, take: this.standing.take, missing, why };
-    this.init.emit({ kind: "event", event: { name: "isolation.judged", level, fields } });
+    this.init.emit(eventEffect("isolation.judged", fields, level));
   }
 
   /**

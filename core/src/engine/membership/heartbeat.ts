@@ -1,5 +1,6 @@
 // heartbeat's membership protocol as a state machine without I/O: which nodes are alive, over which links they are heard, and when they have
 // restarted.
+import { newEvent } from "../../events/index.js";
 import {
   type EngineEvent,
   type Membership,
@@ -86,7 +87,7 @@ class HeartbeatMembership implements MembershipMachine {
     const lateMs = ownLatenessMs(this.dueMs, nowMs, this.init.timings);
     if (lateMs > 0) {
       this.roster.extendSilence(lateMs);
-      this.outbox.event("self.late", "warn", { lateMs: Math.round(lateMs) });
+      this.outbox.event("self.late", { lateMs: Math.round(lateMs) });
     }
     this.absorb(input, now);
     if (!this.left) this.doWhatIsDue(now);
@@ -188,7 +189,7 @@ class HeartbeatMembership implements MembershipMachine {
     const type = textField(message, "t");
     const source = textField(message, "src")?.toLowerCase();
     if (type === undefined || source === undefined || numberField(message, "ts", 16) === undefined) {
-      return this.outbox.event("message.incomplete", "warn", { link, type, source });
+      return this.outbox.event("message.incomplete", { link, type, source });
     }
     if (source === this.init.self) return heardOwnName(message, link, this.identity);
     const node = this.roster.find(source);
@@ -204,7 +205,7 @@ class HeartbeatMembership implements MembershipMachine {
       `foreign ${source}`,
       `${source} sends on ${link} with the key of this cluster and is not a node of it; add it to ha.cf, or give its own cluster another port and key`,
     );
-    this.outbox.event("message.foreign", "warn", { link, source, type });
+    this.outbox.event("message.foreign", { link, source, type });
   }
 
   private heardEcho(node: NodeRecord, link: string, type: string, now: Instant): void {
@@ -219,7 +220,7 @@ class HeartbeatMembership implements MembershipMachine {
     const generation = numberField(message, "hg", 16) ?? node.generation;
     const sequence = isUnsequenced(type) ? undefined : numberField(message, "seq", 16);
     if (sequence === undefined && !isUnsequenced(type)) {
-      return this.outbox.event("message.incomplete", "warn", { link, type, source: node.name });
+      return this.outbox.event("message.incomplete", { link, type, source: node.name });
     }
     const verdict = judgeLife(node, generation, sequence ?? 0, isStatus);
     if (!this.acceptLife(node, verdict, generation, now)) return;
@@ -227,7 +228,7 @@ class HeartbeatMembership implements MembershipMachine {
     if (sequence !== undefined && node.isNews(link, sequence))
       this.roster.linkHeard(node, link, now.nowMs, this.outbox);
     if (sequence !== undefined && !this.reliability.arrived(node, sequence, now)) {
-      return this.outbox.event("message.duplicate", "debug", { node: node.name, link, sequence });
+      return this.outbox.event("message.duplicate", { node: node.name, link, sequence });
     }
     if (isAddressedTo(message, this.init)) this.dispatch(node, type, message, now);
   }
@@ -238,14 +239,14 @@ class HeartbeatMembership implements MembershipMachine {
       case "same":
         return true;
       case "stale":
-        this.outbox.event("message.stale", "debug", { node: node.name, generation });
+        this.outbox.event("message.stale", { node: node.name, generation });
         return false;
       case "replayed":
         this.troubles.note(
           `replayed ${node.name}`,
           `${node.name} sends generation ${generation} after ${node.generation}: its clock or its saved state was set back, or old frames are replayed; correct its clock and restart it`,
         );
-        this.outbox.event("message.replayed", "warn", {
+        this.outbox.event("message.replayed", {
           node: node.name,
           generation,
           known: node.generation,
@@ -260,7 +261,7 @@ class HeartbeatMembership implements MembershipMachine {
         this.pulse.sendStatus(now);
         return true;
       case "healed":
-        this.outbox.event("partition.healed", "warn", node.silence(now.nowMs));
+        this.outbox.event("partition.healed", node.silence(now.nowMs));
         node.returnReason = "partition-healed";
         node.forgetSequence();
         // Both sides need the state of the other one, and of the ping nodes, at once.
@@ -303,7 +304,7 @@ class HeartbeatMembership implements MembershipMachine {
       "expelled",
       `${from} says that this node was deleted from the cluster (hb_addnode brings it back)`,
     );
-    this.outbox.event("node.expelled", "error", { by: from });
+    this.outbox.event("node.expelled", { by: from });
     this.outbox.emit({ kind: "expelled", by: from });
   }
 
@@ -431,12 +432,12 @@ function judgeStatus(
   const silentMs = node.heardAtMs === undefined ? 0 : nowMs - node.heardAtMs;
   if (node.isLive() && silentMs > timings.warnMs) {
     const fields = { node: node.name, silentMs: Math.round(silentMs), warnMs: timings.warnMs };
-    events.push({ name: "node.late", level: "warn", fields });
+    events.push(newEvent("node.late", fields));
   }
   const text = textField(message, "st");
   const state = text === "active" ? "active" : text === "up" || text === "init" ? "up" : undefined;
   if (state === undefined) {
-    events.push({ name: "status.unknown", level: "warn", fields: { node: node.name, status: text } });
+    events.push(newEvent("status.unknown", { node: node.name, status: text }));
   }
   const dialect = textField(message, DIALECT_FIELD) === undefined ? "heartbeat" : "systole";
   const advertisedMs = numberField(message, "dt", 16);

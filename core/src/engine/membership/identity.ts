@@ -39,7 +39,7 @@ export function noteUuid(node: NodeRecord, message: Message, context: IdentityCo
   const sentence = `${node.name} and ${twin} have the same uuid, as after copying a disk; stop one of them, delete its files \`uuid\` (Systole) and \`hb_uuid\` (heartbeat), and start it again`;
   // The event does not depend on `isNew`: a node that starts from a copied disk has the uuid of its twin saved already.
   if (troubles.note(`uuid ${[node.name, twin].toSorted().join(" ")}`, sentence))
-    outbox.event("node.uuid-copied", "error", { node: node.name, uuidOf: twin });
+    outbox.event("node.uuid-copied", { node: node.name, uuidOf: twin });
   return isNew;
 }
 
@@ -50,7 +50,7 @@ export function heardOwnName(message: Message, link: string, context: IdentityCo
   if (uuid === undefined || sameBytes(uuid, init.uuid)) return;
   const sentence = `another machine on ${link} uses the name ${init.self} too; rename one of the two`;
   troubles.note(`name ${init.self}`, sentence);
-  outbox.event("node.name-taken", "error", { link, node: init.self });
+  outbox.event("node.name-taken", { link, node: init.self });
 }
 
 export function isAddressedTo(message: Message, init: MembershipInit): boolean {

@@ -88,7 +88,7 @@ export class NodeList {
       return true;
     const objection = request === undefined ? "the request is not valid" : objectionTo(request, this.roster);
     if (request !== undefined && objection === undefined) this.apply(request, from, now);
-    else this.outbox.event("nodes.edit-refused", "warn", { by: from, type, reason: objection });
+    else this.outbox.event("nodes.edit-refused", { by: from, type, reason: objection });
     return true;
   }
 
@@ -104,12 +104,12 @@ export class NodeList {
     const missingThere = this.roster.names().filter((name) => !theirs.includes(name));
     const unknownHere = theirs.filter((name) => !this.roster.names().includes(name));
     if (missingThere.length > 0 || unknownHere.length > 0)
-      this.outbox.event("nodes.differ", "warn", { peer: from, missingThere, unknownHere });
+      this.outbox.event("nodes.differ", { peer: from, missingThere, unknownHere });
     if (objectionTo({ kind: "add", nodes: unknownHere }, this.roster) === undefined) {
       this.add(unknownHere, undefined);
-      this.outbox.event("nodes.added", "info", { nodes: unknownHere, by: from });
+      this.outbox.event("nodes.added", { nodes: unknownHere, by: from });
     }
-    if (removed.length > 0) this.outbox.event("nodes.deleted", "info", { nodes: removed, by: from });
+    if (removed.length > 0) this.outbox.event("nodes.deleted", { nodes: removed, by: from });
     if (removed.length > 0 || unknownHere.length > 0) this.persist();
     return true;
   }
@@ -130,7 +130,7 @@ export class NodeList {
       return "foreign";
     this.add([name], now.nowMs);
     this.persist();
-    this.outbox.event("nodes.added", "info", { nodes: [name], by: "autojoin" });
+    this.outbox.event("nodes.added", { nodes: [name], by: "autojoin" });
     return "joined";
   }
 
@@ -168,11 +168,11 @@ export class NodeList {
     switch (request.kind) {
       case "add":
         this.add(request.nodes, now.nowMs);
-        this.outbox.event("nodes.added", "info", { nodes: request.nodes, by });
+        this.outbox.event("nodes.added", { nodes: request.nodes, by });
         break;
       case "delete":
         this.remove(request.nodes);
-        this.outbox.event("nodes.deleted", "info", { nodes: request.nodes, by });
+        this.outbox.event("nodes.deleted", { nodes: request.nodes, by });
         break;
       case "weight":
       case "site": {

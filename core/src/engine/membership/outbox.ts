@@ -1,4 +1,5 @@
 // All messages of this node are sent through `Outbox`, which numbers and completes them, and keeps them for retransmission.
+import { eventEffect, type Reporter } from "../../events/index.js";
 import {
   type Field,
   type MembershipInit,
@@ -46,7 +47,7 @@ export class Outbox {
     });
     if (this.init.fits?.(complete) === false) {
       if (sequenced) this.sequence -= 1;
-      return this.event("message.too-large", "error", { type, to, advice: "send less at once" });
+      return this.event("message.too-large", { type, to, advice: "send less at once" });
     }
     if (sequenced) this.history.add(this.sequence, complete, now.nowMs);
     // Numbered messages are sent to all nodes, because each of them checks for gaps in the numbers.
@@ -62,13 +63,7 @@ export class Outbox {
     this.outputs.push(output);
   }
 
-  event(
-    name: string,
-    level: "debug" | "info" | "warn" | "error",
-    fields: Readonly<Record<string, unknown>>,
-  ): void {
-    this.emit({ kind: "event", event: { name, level, fields } });
-  }
+  readonly event: Reporter = (...args) => this.emit(eventEffect(...args));
 
   drain(): readonly MembershipOutput[] {
     const { outputs } = this;

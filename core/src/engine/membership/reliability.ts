@@ -21,11 +21,11 @@ export class Reliability {
         return false;
       case "reset":
         node.requests.clear();
-        this.outbox.event("messages.lost", "warn", { node: node.name, lost: arrival.lost });
+        this.outbox.event("messages.lost", { node: node.name, lost: arrival.lost });
         break;
       case "gap":
         for (const missing of arrival.missing) node.requests.set(missing, now.nowMs + this.firstDelayMs());
-        this.outbox.event("messages.missing", "debug", { node: node.name, missing: arrival.missing.length });
+        this.outbox.event("messages.missing", { node: node.name, missing: arrival.missing.length });
         break;
       case "late":
         node.requests.delete(sequence);
@@ -85,7 +85,7 @@ export class Reliability {
     if (sequence === undefined) return;
     node.requests.delete(sequence);
     node.sequence.abandon(sequence);
-    this.outbox.event("message.irretrievable", "warn", { node: node.name, sequence });
+    this.outbox.event("message.irretrievable", { node: node.name, sequence });
   }
 
   private sendAgain(node: NodeRecord, sequence: number, now: Instant): void {

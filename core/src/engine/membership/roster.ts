@@ -95,7 +95,7 @@ export class Roster {
     const record = this.peers.find((node) => node.name === name)?.links.get(link);
     if (record === undefined || record.state === "dead") return false;
     record.state = "dead";
-    outbox.event("link.hinted", "info", { node: name, link });
+    outbox.event("link.hinted", { node: name, link });
     outbox.emit({ kind: "link.changed", node: name, link, to: "dead" });
     return true;
   }

@@ -63,6 +63,8 @@ export interface GroupReport {
   readonly reason?: string;
   /** Why the reporting node cannot serve the group. Absent: it can. */
   readonly obstacle?: string;
+  /** The reporting node serves the group although it is not `started` there. Only for people: no decision depends on it. */
+  readonly serves?: true;
 }
 
 export interface NodeReport {
@@ -116,7 +118,15 @@ const CAUSES: readonly GroupCause[] = [
 ];
 const LONGEST_REASON = 200;
 /** An obstacle sets `exhausted` too, so that nodes of version 1.0 agree on which node comes last. `obstacleOnly` takes that back. */
-const FLAGS = { failed: 1, exhausted: 2, down: 4, fence: 8, obstacle: 16, obstacleOnly: 32 } as const;
+const FLAGS = {
+  failed: 1,
+  exhausted: 2,
+  down: 4,
+  fence: 8,
+  obstacle: 16,
+  obstacleOnly: 32,
+  serves: 64,
+} as const;
 const UNTOLD_OBSTACLE = "`systole status` on that node shows why";
 
 /** The group runs on the reporting node, or is being started there. */
@@ -168,6 +178,7 @@ function sameGroup(one: GroupReport, other: GroupReport): boolean {
     one.why?.text === other.why?.text &&
     one.reason === other.reason &&
     one.obstacle === other.obstacle &&
+    one.serves === other.serves &&
     sameItems(one.failures, other.failures)
   );
 }
@@ -223,6 +234,7 @@ function flagsOf(group: GroupReport): number {
   const { failed, exhausted, down, fence, obstacle, obstacleOnly } = FLAGS;
   return (
     (group.obstacle === undefined ? 0 : obstacle | (group.exhausted ? 0 : exhausted | obstacleOnly)) |
+    (group.serves === true ? FLAGS.serves : 0) |
     (group.failed ? failed : 0) |
     (group.exhausted ? exhausted : 0) |
     (group.down ? down : 0) |
@@ -308,6 +320,7 @@ function decodeGroup(entry: unknown): readonly [string, GroupReport] | undefined
       fence: (flags & FLAGS.fence) !== 0,
       failures: Array.isArray(failures) ? failures.filter(isCount) : [],
       why: whyText === "" ? undefined : reasonIn(whyText, cause),
+      ...((flags & FLAGS.serves) !== 0 && { serves: true }),
       ...(reasonText !== "" && { reason: reasonText }),
       ...((flags & FLAGS.obstacle) !== 0 && {
         obstacle: isText(obstacle) ? withoutSecrets(obstacle) : UNTOLD_OBSTACLE,

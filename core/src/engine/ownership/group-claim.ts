@@ -1,6 +1,6 @@
 // One group as ownership sees it: the highest known claim, the state of the group on this node, and the reason for both.
+import { eventEffect } from "../../events/index.js";
 import type {
-  EngineEvent,
   GroupSpec,
   NodeView,
   OperationResult,
@@ -332,6 +332,7 @@ export class GroupClaim {
       why: this.why,
       ...(reason === undefined ? {} : { reason }),
       ...(this.obstacle !== undefined && { obstacle: this.obstacle.reason }),
+      ...(this.runner.servesUnstarted() && { serves: true }),
     };
   }
 
@@ -480,15 +481,11 @@ export class Elsewhere {
     const { held } = this;
     if (held !== this.answer?.held) {
       const { key } = this.init.group;
-      if (held === undefined) this.event("group.elsewhere-gone", "info", { group: key });
-      else this.event("group.elsewhere", "error", { group: key, why: held });
+      if (held === undefined) this.init.emit(eventEffect("group.elsewhere-gone", { group: key }));
+      else this.init.emit(eventEffect("group.elsewhere", { group: key, why: held }));
     }
     this.answer = { atMs: nowMs, held };
     return true;
-  }
-
-  private event(name: string, level: EngineEvent["level"], fields: EngineEvent["fields"]): void {
-    this.init.emit({ kind: "event", event: { name, level, fields } });
   }
 }
 

@@ -1,5 +1,6 @@
 // The groups of this node, each with its claim and its runner. After a change of the configuration a group keeps its claim and the state of the
 // resources that stay the same. A group that was removed is stopped and then forgotten.
+import { eventEffect } from "../../events/index.js";
 import type {
   GroupSpec,
   OperationResult,
@@ -73,7 +74,7 @@ export class Groups {
       const claim = origin === undefined ? undefined : before.get(origin);
       if (origin !== undefined) before.delete(origin);
       if (claim !== undefined) return this.changed(claim, spec, former, nowMs);
-      this.reportEvent("group.added", spec.key);
+      this.init.emit(eventEffect("group.added", { group: spec.key }));
       return this.claimOf(spec, 0);
     });
     const retired = [...before.values()].map((claim) => this.retired(claim));
@@ -119,7 +120,7 @@ export class Groups {
   ): GroupClaim {
     const isOther =
       !consistsOfTheSame(claim.spec, spec) || spec.resources.some(({ name }) => Object.hasOwn(former, name));
-    if (isOther) this.reportEvent("group.changed", spec.key);
+    if (isOther) this.init.emit(eventEffect("group.changed", { group: spec.key }));
     claim.runner.change(spec, former, nowMs);
     // The group was removed and is configured again: its old claim no longer counts.
     if (claim.isRetired) return new GroupClaim(spec, claim.runner, this.elsewhereOf(spec), claim.epoch());
@@ -132,7 +133,7 @@ export class Groups {
 
   private retired(claim: GroupClaim): GroupClaim {
     if (claim.isRetired) return claim;
-    this.reportEvent("group.removed", claim.spec.key);
+    this.init.emit(eventEffect("group.removed", { group: claim.spec.key }));
     const retired = claim.retire();
     // The answer to a pending request of an operator for this group.
     claim.accept(UNCLAIMED, retired.why);
@@ -149,10 +150,6 @@ export class Groups {
     const id = this.init.nextId();
     this.#askers.set(id, key);
     return id;
-  }
-
-  private reportEvent(name: string, group: string): void {
-    this.init.emit({ kind: "event", event: { name, level: "info", fields: { group } } });
   }
 }
 

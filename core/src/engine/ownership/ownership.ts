@@ -1,8 +1,8 @@
 // Prevents two nodes from running the same group. Nodes exchange claims, each of which names the owner of a group. A node runs a group only while the
 // highest claim that it knows names it, and starts the group only when every living node has confirmed the claim and has stopped the group. Which
 // node should own a group is decided by placement.
+import { eventEffect } from "../../events/index.js";
 import {
-  type EngineEvent,
   type NodeView,
   type PolicyInit,
   type PolicyInput,
@@ -260,7 +260,7 @@ export class Ownership {
     this.fenceWish.watch(group.runner);
     if (!group.noteOutcome(nowMs)) return;
     const fields = { group: group.spec.key, reason: group.failureReason };
-    this.init.emit({ kind: "event", event: { name: "group.start-failed", level: "error", fields } });
+    this.init.emit(eventEffect("group.start-failed", fields));
   }
 
   private leave(id: number): void {
@@ -373,7 +373,7 @@ class GroupDecisions {
   claimed({ claim, why, spec }: GroupClaim): void {
     const { cause, about, text } = why;
     const fields = { group: spec.key, owner: claim.owner, epoch: claim.epoch, why: text, cause, about };
-    this.event("group.claimed", "info", fields);
+    this.init.emit(eventEffect("group.claimed", fields));
   }
 
   /** Decides until the group's claim stays the same. Returns whether it changed. */
@@ -396,7 +396,7 @@ class GroupDecisions {
     this.#hasAsked ||= decision.asks === true;
     if (decision.yieldTo !== undefined) {
       const { owner, epoch } = decision.yieldTo;
-      this.event("group.yielded", "warn", { group: group.spec.key, to: owner, epoch });
+      this.init.emit(eventEffect("group.yielded", { group: group.spec.key, to: owner, epoch }));
       group.accept(
         decision.yieldTo,
         because(
@@ -418,7 +418,7 @@ class GroupDecisions {
       this.claimed(group);
       if (facts.reasonToMove !== undefined && owner !== world.self) {
         const fields = { group: group.spec.key, from: world.self, to: owner, why: why.text };
-        this.event("group.moved-after-failures", "warn", fields);
+        this.init.emit(eventEffect("group.moved-after-failures", fields));
       }
       if (owner === world.self && group.runningHere()) group.runner.announce();
       return true;
@@ -437,10 +437,6 @@ class GroupDecisions {
     if (["started", "stopping"].includes(owner?.report?.groups.get(group.spec.key)?.state ?? "")) return true;
     if (group.isContested() || (active && !standing.serves) || group.isUnreachable()) return true;
     return this.init.director.newOwnerWaits(group, self);
-  }
-
-  private event(name: string, level: EngineEvent["level"], fields: EngineEvent["fields"]): void {
-    this.init.emit({ kind: "event", event: { name, level, fields } });
   }
 }
 
@@ -462,11 +458,12 @@ class FenceRequests {
     if (!runner.wantsFence()) return void this.asked.delete(key);
     if (this.asked.has(key)) return;
     this.asked.add(key);
-    const name = this.configured ? "fence.asked" : "fence.not-configured";
     const why = runner.note() ?? "a resource is out of control";
-    this.emit({
-      kind: "event",
-      event: { name, level: "error", fields: { node: this.self, group: key, why } },
-    });
+    const fields = { node: this.self, group: key, why };
+    this.emit(
+      this.configured
+        ? eventEffect("fence.asked", fields)
+        : eventEffect("fence.not-configured", fields, "error"),
+    );
   }
 }

@@ -22,6 +22,7 @@
 // 5. A node that leaves prepares nothing, and gives up what it has prepared. An isolated node cuts.
 // 6. The old node releases nothing to a node on which a service has failed to start, unless no other node can take the group.
 // 7. Every wait for another node has a time limit, after which the group stops in the ordinary way.
+import { eventEffect, type FieldsOf } from "../../events/index.js";
 import type { GroupMember, PolicyOutput } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import { isAmong } from "../lookups.js";
@@ -191,16 +192,16 @@ export class PlannedChanges {
     return false;
   }
 
-  private reportStage({ spec, claim }: GroupClaim, stage: Stage): void {
+  private reportStage({ spec, claim }: GroupClaim, stage: FieldsOf<"group.handover">["stage"]): void {
     const fields = { group: spec.key, stage, to: claim.owner };
-    this.init.emit({ kind: "event", event: { name: "group.handover", level: "info", fields } });
+    this.init.emit(eventEffect("group.handover", fields));
   }
 
   /** Only groups with an address have connections to lose. */
   private reportCut({ spec }: GroupClaim, why: string): void {
     if (!spec.resources.some(({ isAddress }) => isAddress)) return;
     const fields = { group: spec.key, why };
-    this.init.emit({ kind: "event", event: { name: "group.not-handed-over", level: "warn", fields } });
+    this.init.emit(eventEffect("group.not-handed-over", fields));
   }
 }
 

@@ -132,14 +132,20 @@ function holder(group: GroupClaim, reports: Reports, world: World): string | und
 }
 
 function groupView(group: GroupClaim, reports: Reports, world: World): GroupView {
+  const { key } = group.spec;
   const owner = holder(group, reports, world);
   const state = owner === undefined ? "stopped" : stateOn(owner, group, reports, world);
   const failures = failuresOf(group, reports, world);
   const obstacles = obstaclesOf(group, reports, world);
   const failed = group.failedAtMs !== undefined || group.down !== undefined;
   const { text: why, cause, about } = whyOf(group, owner, reports, world);
+  const serves = (node: string): boolean =>
+    node === world.self
+      ? group.runner.servesUnstarted()
+      : reports.get(node)?.groups.get(key)?.serves === true;
+  const servedBy = state === "started" ? undefined : world.order.find(serves);
   return {
-    key: group.spec.key,
+    key,
     home: group.spec.home,
     owner,
     state: owner === undefined && failed ? "failed" : state,
@@ -150,6 +156,7 @@ function groupView(group: GroupClaim, reports: Reports, world: World): GroupView
     resources: resourcesOn(owner, group, reports, world),
     ...(failures.length === 0 ? {} : { failures }),
     ...(obstacles.length > 0 && { obstacles }),
+    ...(servedBy !== undefined && { servedBy }),
   };
 }
 

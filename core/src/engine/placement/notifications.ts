@@ -13,6 +13,7 @@
 //    `running`, so two nodes never wait for each other.
 // 2. Only a running copy is notified. One that is starting delays nobody: it gets the notifications after its start, all but `pre` `start`.
 // 3. Every wait has a time limit. An urgent stop, and a node that may not serve, wait for nothing, unless the copy has crashed.
+import { eventEffect } from "../../events/index.js";
 import {
   type AgentOrder,
   type GroupSpec,
@@ -365,7 +366,7 @@ export class Notifications {
     if (result.ok || notice === undefined) return;
     const notification = `${notice.when}-${notice.action}`;
     const fields = { group: local.copy, resource: local.name, notification, reason: result.reason };
-    this.init.emit({ kind: "event", event: { name: "resource.notify-failed", level: "warn", fields } });
+    this.init.emit(eventEffect("resource.notify-failed", fields));
   }
 
   private dismiss(local: Local, count: number): void {

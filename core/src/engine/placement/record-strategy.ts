@@ -1,5 +1,6 @@
 // What both placements share: the cluster record, of which every node has a copy, the requests that change it, the configuration in it, and
 // attributes. A placement adds where groups run under these settings.
+import { eventEffect } from "../../events/index.js";
 import {
   type ClusterRecord,
   type GroupSpec,
@@ -351,10 +352,7 @@ class AgreedConfiguration {
     if (!this.isBehind()) this.version = version;
     else if (this.asked !== configuration) {
       this.asked = configuration;
-      this.emit({
-        kind: "event",
-        event: { name: "configuration.agreed", level: "info", fields: { version } },
-      });
+      this.emit(eventEffect("configuration.agreed", { version }));
     }
     return this.version;
   }

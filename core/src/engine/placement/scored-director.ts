@@ -1,5 +1,6 @@
 // Decides where groups run by the rules of placement. One node, the coordinator, computes the placement and makes the claims for all nodes. Every
 // node enforces the order of starts and stops itself.
+import { eventEffect } from "../../events/index.js";
 import type {
   ClusterRecord,
   PlacementRules,
@@ -86,7 +87,7 @@ export class ScoredDirector implements Director {
     if (coordinator !== this.coordinator) {
       this.coordinator = coordinator;
       const fields = { coordinator };
-      this.init.emit({ kind: "event", event: { name: "coordinator.changed", level: "info", fields } });
+      this.init.emit(eventEffect("coordinator.changed", fields));
     }
     const mayDecide = world.standing.take !== "no" && !isBehind && !world.peers.some(isUnknown);
     this.lacksRecord = this.init.lacksRecord(world);

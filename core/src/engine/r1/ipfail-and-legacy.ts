@@ -1,16 +1,8 @@
 // Two parts of heartbeat's protocol. First `ipfail`: the groups move to the node that reaches more ping nodes, in coordination with the `ipfail`
 // program of a heartbeat peer (5.3).
+import { eventEffect } from "../../events/index.js";
 import type { GroupSet, NodeState } from "../../ports/index.js";
-import {
-  activePeer,
-  dropAcquisitions,
-  enqueue,
-  isLegacy,
-  isSettled,
-  type R1Context,
-  raise,
-  send,
-} from "./work.js";
+import { activePeer, dropAcquisitions, enqueue, isLegacy, isSettled, type R1Context, send } from "./work.js";
 import {
   abortGiveUpMessage,
   heldOf,
@@ -89,7 +81,7 @@ export function ipfailTimers(ctx: R1Context): void {
     : "groups are still moving in the cluster; try again in a moment";
   if (refusal === undefined) return beginStandby(ctx, set);
   ipfail.postponed = true;
-  raise(ctx, "warn", "r1.ipfail-postponed", { set, reason: refusal });
+  ctx.out.push(eventEffect("r1.ipfail-postponed", { set, reason: refusal }));
 }
 
 /** `auto_failback legacy`: every node requests its own groups with `ip-request`, and no node reports what it holds. */
@@ -122,7 +114,7 @@ export function peerRequestsGroup(ctx: R1Context, from: string, key: string): vo
 
 export function peerAnsweredRequest(ctx: R1Context, from: string, key: string, ok: boolean): void {
   if (!ctx.state.ipRequests.has(key)) return;
-  if (!ok) return raise(ctx, "warn", "r1.ip-request-refused", { peer: from, group: key });
+  if (!ok) return void ctx.out.push(eventEffect("r1.ip-request-refused", { peer: from, group: key }));
   ctx.state.ipRequests.delete(key);
   enqueue(ctx, "acquire", [key], { kind: "nothing" });
 }
@@ -149,7 +141,7 @@ export function legacyTimers(ctx: R1Context): void {
 
 /** The peer came back after a partition and does not restart itself: each node keeps the groups whose home it is. */
 function settleHeal(ctx: R1Context, foreign: readonly string[], local: readonly string[]): void {
-  raise(ctx, "warn", "r1.both-own-settled", { released: foreign });
+  ctx.out.push(eventEffect("r1.both-own-settled", { released: foreign }));
   enqueue(ctx, "release", foreign, { kind: "nothing" });
   for (const key of local) {
     ctx.state.ipRequests.set(key, ctx.nowMs + R1_TIMINGS.ipRequestAgainMs);

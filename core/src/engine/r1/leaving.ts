@@ -1,5 +1,6 @@
 // Handing over sets of groups (4.9 of the protocol), on both sides: `ask_resources` with `me`, `other`, `done`, `done`. The end of this file is the
 // stop of a node (4.8).
+import { eventEffect } from "../../events/index.js";
 import type { GroupSet } from "../../ports/index.js";
 import {
   activePeer,
@@ -11,7 +12,6 @@ import {
   isLegacy,
   isStopping,
   type R1Context,
-  raise,
   report,
   send,
   startAgain,
@@ -56,7 +56,7 @@ export function beginStandby(ctx: R1Context, set: GroupSet): void {
   const { state } = ctx;
   state.standby = { kind: "asked", set, untilMs: ctx.nowMs + R1_TIMINGS.standbyReplyMs };
   state.otherStable = false;
-  raise(ctx, "info", "r1.standby-asked", { set });
+  ctx.out.push(eventEffect("r1.standby-asked", { set }));
   send(ctx, askMessage(set, "me"));
 }
 
@@ -64,7 +64,7 @@ export function beginStandby(ctx: R1Context, set: GroupSet): void {
 export function peerWantsTakeover(ctx: R1Context, from: string, set: GroupSet): void {
   const refusal = standbyRefusal(ctx);
   if (refusal === undefined) return beginStandby(ctx, mirroredSet(set));
-  raise(ctx, "warn", "r1.takeover-ignored", { peer: from, set, reason: refusal });
+  ctx.out.push(eventEffect("r1.takeover-ignored", { peer: from, set, reason: refusal }));
 }
 
 /** An operator on this node requests a set of groups. */
@@ -82,7 +82,7 @@ export function peerAsked(ctx: R1Context, from: string, message: Ask): void {
   if (info === "other" && isLate(ctx)) return give(ctx, set);
   if (info === "done" && (standby.kind === "offered" || isMissed(ctx))) return take(ctx, set);
   if (info === "done" && standby.kind === "given") return handedOver(ctx, standby.set);
-  raise(ctx, "info", "r1.standby-message-ignored", { peer: from, set, info, standby: standby.kind });
+  ctx.out.push(eventEffect("r1.standby-message-ignored", { peer: from, set, info, standby: standby.kind }));
 }
 
 /** The peer agrees after this node has stopped waiting, and would itself wait for an hour. Its own offer no longer counts. */
@@ -100,13 +100,13 @@ function peerOffers(ctx: R1Context, from: string, set: GroupSet): void {
   const { state } = ctx;
   const refusal = offerRefusal(ctx);
   if (refusal !== undefined) {
-    return raise(ctx, "warn", "r1.standby-ignored", { peer: from, set, reason: refusal });
+    return void ctx.out.push(eventEffect("r1.standby-ignored", { peer: from, set, reason: refusal }));
   }
   state.standby = { kind: "offered", set, untilMs: ctx.nowMs + R1_TIMINGS.standbyReplyMs };
   state.missedOffer = false;
   state.otherStable = false;
   if (state.request?.kind === "takeover") state.request.untilMs = undefined;
-  raise(ctx, "info", "r1.standby-offered", { peer: from, set });
+  ctx.out.push(eventEffect("r1.standby-offered", { peer: from, set }));
   send(ctx, askMessage(set, "other"));
 }
 
@@ -163,7 +163,7 @@ export function taken(ctx: R1Context, set: GroupSet, serial: number): void {
   const failed = keysIn(init.groups, init.self, mirrored(heldOf(set))).filter(
     (key) => state.groups.get(key) !== "started",
   );
-  raise(ctx, "info", "r1.standby-taken", { set: mirroredSet(set), failed });
+  ctx.out.push(eventEffect("r1.standby-taken", { set: mirroredSet(set), failed }));
   const problem = `these groups could not be started: ${failed.join(", ")}`;
   answerRequest(ctx, failed.length === 0, failed.length === 0 ? "the groups run on this node" : problem);
 }
@@ -188,7 +188,7 @@ function handedOver(ctx: R1Context, set: GroupSet): void {
   // The peer's report may be lost. If the peer dies with these groups, it must be fenced.
   state.otherHolds = union(state.otherHolds, mirrored(heldOf(set)));
   if (set !== "local") state.needsFailback = false;
-  raise(ctx, "info", "r1.standby-given", { set });
+  ctx.out.push(eventEffect("r1.standby-given", { set }));
   announce(ctx);
   answerRequest(ctx, true, "the groups run on the other node");
 }
@@ -214,7 +214,7 @@ export function cancelStandby(ctx: R1Context, reason: string): void {
   state.standby = { kind: "none" };
   answerRequest(ctx, false, reason);
   if (standby.kind === "none") return;
-  raise(ctx, "warn", "r1.standby-cancelled", { set: standby.set, was: standby.kind, reason });
+  ctx.out.push(eventEffect("r1.standby-cancelled", { set: standby.set, was: standby.kind, reason }));
   if (standby.kind !== "giving") return;
   dropGiving(ctx);
   state.holds = standby.before;
@@ -249,7 +249,7 @@ export function offerFailedStarts(ctx: R1Context): void {
       beginStandby(ctx, set);
       continue;
     }
-    raise(ctx, "warn", "r1.failed-group-stays", { set, reason: refusal });
+    ctx.out.push(eventEffect("r1.failed-group-stays", { set, reason: refusal }));
     const { groups, self } = ctx.init;
     startAgain(
       ctx,

@@ -1,4 +1,5 @@
 // heartbeat 3.0.6's resource protocol between two nodes (haresources mode), as a state machine without I/O.
+import { eventEffect } from "../../events/index.js";
 import type { NodeView } from "../../ports/index.js";
 import {
   announce,
@@ -8,7 +9,6 @@ import {
   isLegacy,
   isSettled,
   type R1Context,
-  raise,
   runQueue,
   send,
 } from "./work.js";
@@ -201,7 +201,7 @@ function heard(ctx: R1Context, from: string, message: PeerMessage): void {
     case "ip-answer":
       return peerAnsweredRequest(ctx, from, message.key, message.ok);
     case "stonith":
-      raise(ctx, "info", "r1.peer-fenced", { peer: from, node: message.node, result: message.result });
+      ctx.out.push(eventEffect("r1.peer-fenced", { peer: from, node: message.node, result: message.result }));
       return message.node === ctx.init.self ? declaredDead(ctx, message.position) : undefined;
     case "ipfail-join":
       return sendPingCount(ctx);

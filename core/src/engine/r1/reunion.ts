@@ -11,6 +11,7 @@
 //
 // To learn what a returned peer claims, this node reports first that it is unstable and then that it is stable, which heartbeat answers with a
 // report.
+import { eventEffect } from "../../events/index.js";
 import {
   activePeer,
   announce,
@@ -21,7 +22,6 @@ import {
   isSettled,
   isStopping,
   type R1Context,
-  raise,
 } from "./work.js";
 import {
   type Held,
@@ -45,7 +45,7 @@ export function peerReturned(ctx: R1Context, node: string, reason: string, ready
   state.missedOffer = false;
   state.otherReleasing = false;
   state.peerLeft = false;
-  if (state.fence !== undefined) raise(ctx, "warn", "r1.fence-abandoned", { node });
+  if (state.fence !== undefined) ctx.out.push(eventEffect("r1.fence-abandoned", { node }));
   state.fence = undefined;
   if (isStarting(ctx)) restartStarting(ctx);
   if (state.phase !== "stable") return;
@@ -143,7 +143,7 @@ export function watchBothOwn(ctx: R1Context): void {
     state.bothOwn = undefined;
   } else if (state.bothOwn === undefined) {
     state.bothOwn = { held: both, atMs: ctx.nowMs + patienceMs(ctx), asked: false };
-    raise(ctx, "error", "r1.both-own", { set: heldText(both) });
+    ctx.out.push(eventEffect("r1.both-own", { set: heldText(both) }));
   } else if (state.bothOwn.atMs <= ctx.nowMs) {
     if (state.bothOwn.asked || !askForBoth(ctx, both)) yieldTo(ctx, both);
   }
@@ -154,7 +154,7 @@ function askForBoth(ctx: R1Context, both: Held): boolean {
   const set = heldText(both);
   if (isLegacy(ctx) || set === "none") return false;
   ctx.state.bothOwn = { held: both, atMs: ctx.nowMs + R1_TIMINGS.bothOwnAnswerMs, asked: true };
-  raise(ctx, "warn", "r1.both-own-asked", { set });
+  ctx.out.push(eventEffect("r1.both-own-asked", { set }));
   askForTakeover(ctx, set);
   return true;
 }
@@ -162,7 +162,7 @@ function askForBoth(ctx: R1Context, both: Held): boolean {
 function yieldTo(ctx: R1Context, both: Held): void {
   const { state, init } = ctx;
   state.bothOwn = undefined;
-  raise(ctx, "warn", "r1.both-own-settled", { released: heldText(both) });
+  ctx.out.push(eventEffect("r1.both-own-settled", { released: heldText(both) }));
   state.holds = without(state.holds, both);
   if (both.foreign) state.needsFailback = false;
   const keys = keysIn(init.groups, init.self, both);
@@ -201,7 +201,7 @@ export function watchUnclaimed(ctx: R1Context): void {
     state.unclaimedAtMs = ctx.nowMs + (isOwn ? 1 : 2) * R1_TIMINGS.unclaimedMs;
   } else if (state.unclaimedAtMs <= ctx.nowMs) {
     state.unclaimedAtMs = undefined;
-    raise(ctx, "warn", "r1.unclaimed-taken");
+    ctx.out.push(eventEffect("r1.unclaimed-taken", {}));
     if (isOwn) acquireOwn(ctx);
     else acquireForeign(ctx);
     announce(ctx);

@@ -1,4 +1,5 @@
 // How a node becomes stable after its start, and how it handles the reports of its peer (4.4, 4.5 and 4.6 of the protocol).
+import { eventEffect } from "../../events/index.js";
 import {
   activePeer,
   activePeerView,
@@ -9,7 +10,6 @@ import {
   isLegacy,
   isStale,
   type R1Context,
-  raise,
   report,
   send,
 } from "./work.js";
@@ -36,7 +36,7 @@ import { R1_TIMINGS, type R1State } from "./state.js";
 export function becomeActive(ctx: R1Context): void {
   const { state, init } = ctx;
   if (state.phase !== "init") return;
-  if (init.nodes.length > 2) raise(ctx, "warn", "r1.more-than-two-nodes", { nodes: init.nodes });
+  if (init.nodes.length > 2) ctx.out.push(eventEffect("r1.more-than-two-nodes", { nodes: init.nodes }));
   if (isLegacy(ctx)) {
     state.phase = "stable";
   } else {
@@ -71,7 +71,7 @@ export function peerReported(ctx: R1Context, from: string, report: ResourceRepor
   state.peerLeft = false;
   if (report.full && report.position !== undefined) state.lastReport = report.position;
   learn(ctx, report);
-  raise(ctx, "debug", "r1.reported", { peer: from, held: report.held, stable: report.stable });
+  ctx.out.push(eventEffect("r1.reported", { peer: from, held: report.held, stable: report.stable }));
   reportSeen(ctx);
   if (report.info === "standby") reportedGiving(ctx);
   if (report.stable === undefined) return;
@@ -134,7 +134,7 @@ export function acquireForeign(ctx: R1Context): void {
 /** Takes the groups whose home is this node, unless the peer holds them. */
 export function acquireOwn(ctx: R1Context): void {
   const { state, init } = ctx;
-  if (state.otherHolds.foreign) return raise(ctx, "info", "r1.own-groups-elsewhere");
+  if (state.otherHolds.foreign) return void ctx.out.push(eventEffect("r1.own-groups-elsewhere", {}));
   state.holds = { local: true, foreign: state.holds.foreign };
   const keys = keysIn(init.groups, init.self, { local: true, foreign: false });
   enqueue(ctx, "acquire", keys, { kind: "own-acquired" });
@@ -202,7 +202,7 @@ export function peerDied(ctx: R1Context, node: string): void {
     state.fence = { node };
     ctx.out.push({ kind: "fence.request", node });
   } else {
-    raise(ctx, "warn", "r1.fence-missing", { node });
+    ctx.out.push(eventEffect("r1.fence-missing", { node }));
     send(ctx, stonithMessage(node, "n_stnth"));
     takeOver(ctx, node);
   }
@@ -225,7 +225,7 @@ export function peerSaidGoodbye(ctx: R1Context, node: string, position: Position
   state.otherReleasing = false;
   state.fence = undefined;
   forgetExchanges(ctx, `${node} stopped.`);
-  raise(ctx, "info", "r1.peer-left", { node });
+  ctx.out.push(eventEffect("r1.peer-left", { node }));
   announceGroups(ctx);
   if (state.phase === "init" || state.phase === "shutdown") return;
   const missing = without(ALL, state.holds);
@@ -266,7 +266,7 @@ function takeOver(ctx: R1Context, node: string): void {
   state.otherStable = true;
   state.needsFailback = true;
   state.holds = ALL;
-  raise(ctx, "info", "r1.takeover", { node });
+  ctx.out.push(eventEffect("r1.takeover", { node }));
   const own = keysIn(init.groups, init.self, { local: true, foreign: false });
   const foreign = keysIn(init.groups, init.self, { local: false, foreign: true });
   enqueue(ctx, "acquire", own, { kind: "own-acquired" });
@@ -275,7 +275,7 @@ function takeOver(ctx: R1Context, node: string): void {
 
 /** The groups whose home is another node run here. */
 export function takenOver(ctx: R1Context): void {
-  raise(ctx, "info", "r1.takeover-done");
+  ctx.out.push(eventEffect("r1.takeover-done", {}));
   if (isLegacy(ctx) || ctx.state.phase === "shutdown") return;
   // After a goodbye heartbeat would also send the `done` of a standby. It is left out: no node waits for it, and a peer that comes back soon
   // complains about it.
@@ -284,7 +284,7 @@ export function takenOver(ctx: R1Context): void {
 
 export function fenceReported(ctx: R1Context, node: string, ok: boolean, reason: string): void {
   const { state } = ctx;
-  raise(ctx, ok ? "info" : "error", ok ? "r1.fenced" : "r1.fence-failed", { node, reason });
+  ctx.out.push(eventEffect(ok ? "r1.fenced" : "r1.fence-failed", { node, reason }));
   if (state.fence?.node !== node) return;
   send(ctx, stonithMessage(node, ok ? "OK" : "bad"));
   if (!ok) return;

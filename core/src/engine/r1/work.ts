@@ -1,5 +1,6 @@
 // Functions that all parts of the R1 protocol share, and the queue of groups to start and stop.
-import type { EngineEvent, GroupSpec, Message, NodeView } from "../../ports/index.js";
+import { eventEffect } from "../../events/index.js";
+import type { GroupSpec, Message, NodeView } from "../../ports/index.js";
 import { type After, type Job, R1_TIMINGS, type R1Init, type R1Output, type R1State } from "./state.js";
 import {
   type Held,
@@ -22,15 +23,6 @@ export interface R1Context {
 
 export function send(ctx: R1Context, message: Message, to?: string): void {
   ctx.out.push(to === undefined ? { kind: "message.send", message } : { kind: "message.send", message, to });
-}
-
-export function raise(
-  ctx: R1Context,
-  level: EngineEvent["level"],
-  name: string,
-  fields: EngineEvent["fields"] = {},
-): void {
-  ctx.out.push({ kind: "event", event: { name, level, fields } });
 }
 
 export function isLegacy(ctx: R1Context): boolean {
@@ -226,7 +218,7 @@ export function groupReported(
     job.undoing = false;
     // The group is shown as failed, because its set is still claimed and it does not run.
     state.groups.set(key, "failed");
-    if (reported !== "stopped") raise(ctx, "error", "r1.stop-failed", { group: key, reason });
+    if (reported !== "stopped") ctx.out.push(eventEffect("r1.stop-failed", { group: key, reason }));
   } else if (reported !== "started") {
     startFailed(ctx, job, key, reason);
   }
@@ -236,7 +228,7 @@ export function groupReported(
 export function groupFailing(ctx: R1Context, key: string, reason: string): void {
   const group = ctx.init.groups.find((candidate) => candidate.key === key);
   if (group === undefined || ctx.state.groups.get(key) !== "started") return;
-  raise(ctx, "warn", "r1.group-failing", { group: key, reason });
+  ctx.out.push(eventEffect("r1.group-failing", { group: key, reason }));
   ctx.state.failedStarts.set(isLocal(group, ctx.init.self) ? "local" : "foreign", ctx.nowMs);
 }
 
@@ -272,7 +264,7 @@ function releaseReported(
 ): void {
   if (reported === "stopped") return;
   // A group that may still run must not be handed over, so the job continues until the group has stopped.
-  raise(ctx, "error", "r1.stop-failed", { group: key, reason, retryMs: R1_TIMINGS.releaseRetryMs });
+  ctx.out.push(eventEffect("r1.stop-failed", { group: key, reason, retryMs: R1_TIMINGS.releaseRetryMs }));
   job.keys.unshift(key);
   job.retryAtMs = ctx.nowMs + R1_TIMINGS.releaseRetryMs;
 }
@@ -283,7 +275,7 @@ function startFailed(ctx: R1Context, job: Job, key: string, reason: string): voi
     const set = isLocal(group, ctx.init.self) ? "local" : "foreign";
     ctx.state.failedStarts.set(set, ctx.nowMs + R1_TIMINGS.failedStartStandbyMs);
   }
-  raise(ctx, "error", "r1.start-failed", { group: key, reason });
+  ctx.out.push(eventEffect("r1.start-failed", { group: key, reason }));
   job.undoing = true;
   ask(ctx, job, key, "group.stop");
 }

@@ -4,6 +4,7 @@
 // - A change is done when a majority of the voters has on disk that it is committed, and every peer that this node reaches knows so. A node that
 //   stays with the serving side therefore has every such change, and a failover waits for no disk.
 // - A node that was apart is not current until it has compared its record with such a majority, with all members, or with a current peer.
+import { eventEffect } from "../../events/index.js";
 import type { AgreementView, VotingRule } from "../../ports/index.js";
 import { Fetches } from "../consensus/fetches.js";
 import { Replica } from "../consensus/replica.js";
@@ -297,8 +298,7 @@ export class ByConsensus {
     if (kept !== copy.kept) copy.replace(kept, nowMs);
     if (stray !== undefined && !this.isInForce()) merging.take(stray, nowMs);
     this.leader.committed(committed);
-    if (!sameData(before, this.view()))
-      emit({ kind: "event", event: { name: "record.voters", level: "info", fields: { ...this.view() } } });
+    if (!sameData(before, this.view())) emit(eventEffect("record.voters", { ...this.view() }));
     const made = entryOf(kept.applied, around.self);
     for (const answer of [
       entryOf(answers, around.self),

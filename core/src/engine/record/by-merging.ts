@@ -2,6 +2,7 @@
 // not contain fetches and merges it. Releases without consensus exchange the same messages.
 //
 // Every write survives a merge, so a coordinator that is about to lose its quorum, or to be fenced, should make none. It calls the roll first.
+import { eventEffect } from "../../events/index.js";
 import type { PolicyOutput, RecordStamp } from "../../ports/index.js";
 import { Fetches } from "../consensus/fetches.js";
 import { RECORD_LIMITS } from "../limits.js";
@@ -182,7 +183,7 @@ export class ByMerging {
     if (sent.kind === "kept") return this.take(sent.kept, nowMs);
     if (before !== undefined && isSame(before, stamp)) return;
     const fields = { from, why: sent.kind === "later" ? WRITTEN_LATER : sent.why };
-    emit({ kind: "event", event: { name: "record.refused", level: "error", fields } });
+    emit(eventEffect("record.refused", fields));
   }
 
   private conclude(number: number, { changed, refused }: Decision): void {

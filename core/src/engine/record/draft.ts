@@ -1,4 +1,5 @@
 // The next version of the record, while its writer decides about the requested changes.
+import { newEvent } from "../../events/index.js";
 import type { ClusterRecord, EngineEvent, RecordChange } from "../../ports/index.js";
 import { attempt } from "../read-json.js";
 import { changedRecord, membersIn, obstacle, withMemberNames } from "./change-record.js";
@@ -84,10 +85,6 @@ export class Draft {
       Math.max(record.version, ...[...around.peers.values()].map(({ stamp }) => stamp.version)) + 1;
     const isAlone = around.lacking(around.members(record)).length > 0;
     this.kept = nextVersion(before, content, { version, by: around.self, life: around.life, isAlone }, asked);
-    this.events.push({
-      name: "record.changed",
-      level: "info",
-      fields: { version, what, asked: asked?.from },
-    });
+    this.events.push(newEvent("record.changed", { version, what, asked: asked?.from }));
   }
 }

@@ -4,6 +4,7 @@
 //   a quorum supports this node                                  changes; other voters, or none  a quorum
 //   there are no voters yet, or their majority has lost its disks  a new era                     all members and witnesses
 //   an operator deletes the majority by force                    a new era without those nodes   all other members
+import { newEvent } from "../../events/index.js";
 import type { EngineEvent, VotingRule } from "../../ports/index.js";
 import type { Replica } from "../consensus/replica.js";
 import {
@@ -125,11 +126,7 @@ export class Leader {
     const lost = Object.keys(accepted?.voters ?? {}).filter((id) => !reports.some((one) => one.id === id));
     const advice = "changes that only these voters had are lost; check the settings with `systole record`";
     if (hadVoters)
-      draft.events.push({
-        name: "record.recovered",
-        level: "error",
-        fields: { without: lost.map(nameOfVoter), advice },
-      });
+      draft.events.push(newEvent("record.recovered", { without: lost.map(nameOfVoter), advice }));
     const value = { ...last, kept: draft.kept, answers };
     this.publish(found(candidate, value, this.votersOf(value, {})), draft);
   }

@@ -1,5 +1,6 @@
 // The cluster record on one node: what the cluster must not forget. Read this file first. The nodes agree on it in one of two ways, and change between
 // them by themselves: by-consensus.ts where there is a majority, by-merging.ts elsewhere. docs/record.md states what each guarantees.
+import { eventEffect } from "../../events/index.js";
 import {
   type AgreementView,
   type ClusterRecord,
@@ -294,7 +295,7 @@ export class RecordKeeper {
     const why = known.kind === "broken" ? known.why : WRITTEN_LATER;
     const advice =
       "this node takes the record of its peers; if there is none, set standby and maintenance again";
-    init.emit({ kind: "event", event: { name: "record.unusable", level: "warn", fields: { why, advice } } });
+    init.emit(eventEffect("record.unusable", { why, advice }));
   }
 
   private nextStepAtMs(): number {
@@ -358,7 +359,7 @@ export class RecordKeeper {
     const { conflicts = {}, version } = this.copy.current;
     for (const [setting, { kept, other }] of Object.entries(conflicts)) {
       if (this.conflicts.includes(setting)) continue;
-      const [lost, instead] = [other, kept].map(({ by }) => [`${setting} as ${by} has set it`]);
+      const [lost = [], instead = []] = [other, kept].map(({ by }) => [`${setting} as ${by} has set it`]);
       const fields = {
         version,
         by: kept.by,
@@ -367,7 +368,7 @@ export class RecordKeeper {
         instead,
         advice: "`systole record` shows both, and how to choose",
       };
-      this.init.emit({ kind: "event", event: { name: "record.replaced", level: "warn", fields } });
+      this.init.emit(eventEffect("record.replaced", fields));
     }
     this.conflicts = Object.keys(conflicts);
   }

@@ -28,7 +28,7 @@ export class FailedStops {
     this.isCounted = true;
     this.attempts += 1;
     const retryInMs = this.attempts > LIMITS.stopRetries ? LIMITS.stuckStopRetryMs : LIMITS.stopRetryMs;
-    this.event("resource.stop-failed", "error", member, { reason, attempt: this.attempts, retryInMs });
+    this.event("resource.stop-failed", member, { reason, attempt: this.attempts, retryInMs });
     return retryInMs;
   }
 

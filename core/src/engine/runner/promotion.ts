@@ -1,6 +1,6 @@
 // Decides which resources of a group are promoted and demoted on this node. Resources are promoted in order after all of them have started, and
 // demoted in the reverse order before any of them stops.
-import { type EngineEvent, type GroupSpec, MUST_SCORE, type OperationResult } from "../../ports/index.js";
+import { type GroupSpec, MUST_SCORE, type OperationResult } from "../../ports/index.js";
 import type { Member } from "./member.js";
 import type { Operation } from "./operation.js";
 import type { MemberEvent, Recovery } from "./recovery.js";
@@ -221,25 +221,25 @@ export class Promotion {
     if (result.ok && result.role === "promoted") {
       this.standings.set(member.name, "promoted");
       this.held = undefined;
-      return this.event("resource.promoted", "info", member, {});
+      return this.init.event("resource.promoted", member, {});
     }
     // The promotion may have succeeded in part, so the resource is demoted next.
     if (cancelled) return;
     const reason = result.ok ? "its agent says that it is not promoted now" : result.reason;
     const failures = member.failures.note(nowMs);
     this.hold(member, `${member.name} cannot be promoted: ${reason}`, nowMs);
-    this.event("resource.promote-failed", "error", member, { reason, failures });
+    this.init.event("resource.promote-failed", member, { reason, failures });
   }
 
   private demoted(member: Member, result: OperationResult, nowMs: number): void {
     if (result.ok && result.state === "running" && result.role === undefined) {
       this.standings.set(member.name, "started");
-      return this.event("resource.demoted", "info", member, {});
+      return this.init.event("resource.demoted", member, {});
     }
     const wasPromoted = this.standings.get(member.name) === "promoted";
     this.standings.set(member.name, "stuck");
     const reason = result.ok ? `after that it is ${result.role ?? result.state}` : result.reason;
-    this.event("resource.demote-failed", "error", member, { reason });
+    this.init.event("resource.demote-failed", member, { reason });
     // A resource that has failed already, or is to stop, is stopped next.
     if (member.state !== "started") return;
     member.state = "failed";
@@ -261,7 +261,7 @@ export class Promotion {
     if (rules.onFail !== "restart") return { ok: true, state: "failed", reason };
     const count = failures.note(nowMs);
     if (found === "started") this.hold(member, `${name} is not promoted any more`, nowMs);
-    this.event("resource.role-changed", "error", member, { reason, failures: count });
+    this.init.event("resource.role-changed", member, { reason, failures: count });
     return result;
   }
 
@@ -269,15 +269,6 @@ export class Promotion {
     const holdDownMs = failures.holdDownMs();
     const next = holdDownMs === 0 ? "at once" : `after ${holdDownMs / 1000} s`;
     this.held = { text: `${trouble}; the next attempt comes ${next}`, untilMs: nowMs + holdDownMs };
-  }
-
-  private event(
-    name: string,
-    level: EngineEvent["level"],
-    member: Member,
-    fields: EngineEvent["fields"],
-  ): void {
-    this.init.event(name, level, member, fields);
   }
 }
 

@@ -1,6 +1,7 @@
 // Recovery from failures of a group on this node: which resources are stopped and started again, how long they are held down, and whether the group
 // should move to another node.
-import type { EngineEvent, OperationResult, RecoveryRules } from "../../ports/index.js";
+import { type EventName, type FieldsOf } from "../../events/index.js";
+import type { OperationResult, RecoveryRules } from "../../ports/index.js";
 import { diagnose } from "./diagnosis.js";
 import { type Member, UNMONITORED } from "./member.js";
 
@@ -15,11 +16,11 @@ interface Trouble {
   readonly away: boolean;
 }
 
-export type MemberEvent = (
-  name: string,
-  level: EngineEvent["level"],
+/** Reports an event, and adds the names of the group and the resource to its fields. */
+export type MemberEvent = <Name extends Extract<EventName, `resource.${string}`>>(
+  name: Name,
   member: Member,
-  fields: EngineEvent["fields"],
+  fields: Omit<FieldsOf<Name>, "group" | "resource">,
 ) => void;
 
 export class Recovery {
@@ -55,7 +56,7 @@ export class Recovery {
     if (diagnosis.kind !== "doubt" || member.ignored) return undefined;
     const { doubt, checkAtMs } = diagnosis;
     const name = doubt.kind === "paused" ? "resource.paused" : "resource.in-doubt";
-    if (doubt.kind !== member.doubt?.kind) this.event(name, "warn", member, { reason: doubt.reason });
+    if (doubt.kind !== member.doubt?.kind) this.event(name, member, { reason: doubt.reason });
     member.doubtUntil(doubt, checkAtMs);
     return checkAtMs;
   }
@@ -64,7 +65,7 @@ export class Recovery {
   monitored(member: Member, result: OperationResult, nowMs: number): void {
     member.scheduleMonitor(nowMs);
     if (!member.noteStatus(result)) return this.checked(member, result, nowMs);
-    if (member.reason === undefined) this.event("resource.not-watched", "warn", member, { why: UNMONITORED });
+    if (member.reason === undefined) this.event("resource.not-watched", member, { why: UNMONITORED });
     member.reason = UNMONITORED;
     member.doubt = undefined;
   }
@@ -82,8 +83,8 @@ export class Recovery {
       return this.monitorFailed(member, diagnosis.reason, nowMs, isStillPaused);
     }
     if (doubt !== undefined)
-      this.event("resource.confirmed", "info", member, { afterMs: Math.round(nowMs - doubt.sinceMs) });
-    if (member.ignored) this.event("resource.recovered", "info", member, {});
+      this.event("resource.confirmed", member, { afterMs: Math.round(nowMs - doubt.sinceMs) });
+    if (member.ignored) this.event("resource.recovered", member, {});
     member.ignored = false;
     member.reason = undefined;
   }
@@ -94,7 +95,7 @@ export class Recovery {
     const { onFail } = member.rules;
     const failures = member.failures.note(nowMs);
     member.reason = reason;
-    this.event("resource.failed", "error", member, { reason, failures, onFail });
+    this.event("resource.failed", member, { reason, failures, onFail });
     if (onFail === "ignore") {
       member.ignored = true;
       return;
@@ -107,8 +108,8 @@ export class Recovery {
   /** A resource that cannot apply its changed definition is restarted with it. */
   reloaded(member: Member, result: OperationResult, nowMs: number): void {
     member.scheduleMonitor(nowMs);
-    if (result.ok) return this.event("resource.reloaded", "info", member, {});
-    this.event("resource.reload-failed", "warn", member, { reason: result.reason });
+    if (result.ok) return this.event("resource.reloaded", member, {});
+    this.event("resource.reload-failed", member, { reason: result.reason });
     this.restart(member.name);
   }
 
@@ -151,7 +152,7 @@ export class Recovery {
     const { member, sinceMs } = this.trouble;
     this.trouble = undefined;
     if (this.members.some(({ name }) => name === member.name))
-      this.event("resource.recovered", "info", member, { afterMs: Math.round(nowMs - sinceMs) });
+      this.event("resource.recovered", member, { afterMs: Math.round(nowMs - sinceMs) });
   }
 
   /** A resource is paused, or is being started after that, and all others run. */
@@ -245,7 +246,7 @@ export class Recovery {
     this.trouble = { member, reason, sinceMs, restartAtMs, holdDownMs, away: leave || failures.exhausted() };
     if (holdDownMs > 0) {
       const fields = { failures: failures.count(), restartInMs: holdDownMs };
-      this.event("resource.held-down", "warn", member, fields);
+      this.event("resource.held-down", member, fields);
     }
   }
 }

@@ -1,4 +1,5 @@
 // Restarts on request of an operator: a resource is stopped and started on the node where it runs, with all resources after it.
+import { newEvent } from "../../events/index.js";
 import type { GroupSpec, PolicyOutput } from "../../ports/index.js";
 import { groupsText, namedGroups, PendingRequests, type Answer } from "../operator-requests.js";
 import type { Reason } from "../reason.js";
@@ -76,7 +77,7 @@ export class Restarts {
     const { key, resource, runner } = restart;
     restart.phase = "begun";
     this.updateFollowers();
-    const event = { name: "group.restarted", level: "info", fields: { group: key, resource } } as const;
+    const event = newEvent("group.restarted", { group: key, resource });
     this.init.emit({ kind: "event", event });
     runner.recovery.restart(resource);
     runner.tick(nowMs);

@@ -1,8 +1,8 @@
 // Runs one group of resources on this node: starts them in order and stops them in the reverse order, neighbouring addresses side by side, monitors
 // them, and restarts what fails. Ownership and placement decide whether the group should run here; the runner tells them when the group should move.
+import { eventEffect } from "../../events/index.js";
 import type {
   AgentAction,
-  EngineEvent,
   GroupSpec,
   OperationResult,
   RecoveryRules,
@@ -18,7 +18,7 @@ import { Maintenance, type Wish } from "./maintenance.js";
 import { type Failure, Member, type StartFailure } from "./member.js";
 import { CurrentOperations, groupState, type Operation, type OperationInit } from "./operation.js";
 import { Promotion, type Role } from "./promotion.js";
-import { Recovery } from "./recovery.js";
+import { type MemberEvent, Recovery } from "./recovery.js";
 import { Replacement } from "./replacement.js";
 import { Sequence } from "./sequence.js";
 import { Trials } from "./trials.js";
@@ -67,7 +67,7 @@ export class Runner {
     this.handover = new Handover(this.members, this.operation);
     this.maintenance = new Maintenance(this.members);
     this.adoption = new Adoption(this.members);
-    const event = this.event.bind(this);
+    const { event } = this;
     this.recovery = new Recovery(this.members, event, init.movesAfter, (one) => this.trials.isAdded(one));
     this.failedStops = new FailedStops(init.canFence === true, event);
     const { attribute = () => undefined } = init;
@@ -311,6 +311,12 @@ export class Runner {
     return handover.isWhole() && !this.recovery.underWay();
   }
 
+  /** Clients get answers although the group is not `started`. */
+  servesUnstarted(): boolean {
+    const isWaiting = this.handover.stage === "preparing" || this.recovery.isOnlyPaused();
+    return this.keepsServing() && !isWaiting && this.state() !== "started";
+  }
+
   /** Prepares a stopped group for a quick start. Called whenever this node is active and may run the group later. */
   warm(): void {
     if (this.isMaintained() || this.wish === "run") return;
@@ -429,7 +435,7 @@ export class Runner {
         if (result.ok || cancelled) return;
         if (step === "prepare" && this.handover.couldStart(member))
           return this.startFailed(member, result, nowMs);
-        return this.event("resource.warm-failed", "warn", member, { reason: result.reason });
+        return this.event("resource.warm-failed", member, { reason: result.reason });
       default:
         this.ended(operation, result, nowMs);
     }
@@ -468,7 +474,7 @@ export class Runner {
       return this.recovery.monitorFailed(member, `it does not start: ${reason}`, nowMs);
     const failures = member.failures.note(nowMs);
     this.startFailure = { resource: member.name, kind, reason };
-    this.event("resource.start-failed", "error", member, { kind, reason, failures });
+    this.event("resource.start-failed", member, { kind, reason, failures });
     if (this.recovery.underWay()) this.recovery.restartFailed(member, reason, nowMs);
     else this.wish = "stop";
     this.adoption.underWay = false;
@@ -479,16 +485,9 @@ export class Runner {
     if (nowMs < member.failures.expiresAtMs()) return;
     member.failures.clear();
     if (this.startFailure?.resource === member.name) this.startFailure = undefined;
-    this.event("resource.failures-forgotten", "info", member, {});
+    this.event("resource.failures-forgotten", member, {});
   }
 
-  private event(
-    name: string,
-    level: EngineEvent["level"],
-    member: Member,
-    fields: EngineEvent["fields"],
-  ): void {
-    const named = { group: this.key, resource: member.name, ...fields };
-    this.init.emit({ kind: "event", event: { name, level, fields: named } });
-  }
+  private readonly event: MemberEvent = (name, member, fields) =>
+    this.init.emit(eventEffect(name, { group: this.key, resource: member.name, ...fields } as never));
 }

@@ -11,6 +11,7 @@
 // - A peer that this node does not hear cannot request anything, but may hear this node. For it, each status carries short fields as they are, or is
 //   followed by the next piece of long ones.
 // - While an older node may be listening, status messages carry the fields as they are, and no message for it is replaced by an announcement.
+import { newEvent } from "../../events/index.js";
 import {
   type EngineEvent,
   type MembershipInput,
@@ -119,7 +120,7 @@ export class Transfers {
     if (text.length <= TRANSFER_LIMITS.characters)
       return this.pass(announcement(this.sources.message.add(text, now)), to, now);
     const fields = { type: textField(message, "t"), to, advice: "send less at once" };
-    this.init.event({ name: "message.too-large", level: "error", fields });
+    this.init.event(newEvent("message.too-large", fields));
   }
 
   /** This node has sent a status message. */
@@ -222,11 +223,7 @@ export class Transfers {
     const isOverdue = nowMs - sinceMs >= TRANSFER_LIMITS.incompleteMs;
     inbox.incomplete = { sinceMs, isReported: isOverdue };
     if (isOverdue && !isReported)
-      this.init.event({
-        name: "node.report-incomplete",
-        level: "warn",
-        fields: { node, advice: adviceFor(node) },
-      });
+      this.init.event(newEvent("node.report-incomplete", { node, advice: adviceFor(node) }));
   }
 
   private namesVersion({ fields, brief }: Publish): boolean {
@@ -320,7 +317,7 @@ export class Transfers {
   }
 
   private lost(node: string): void {
-    this.init.event({ name: "messages.lost", level: "warn", fields: { node, lost: 1 } });
+    this.init.event(newEvent("messages.lost", { node, lost: 1 }));
   }
 }
 

@@ -7,6 +7,7 @@
 //   still runs something after twice the timeout           has failed, or was paused with the machine: the node resets itself at once
 //
 // Twice the timeout, because Linux feeds the device once more when a daemon dies. The next daemon does not open it before it may feed it.
+import { eventEffect, newEvent } from "../../events/index.js";
 import type { PolicyOutput, WatchdogState } from "../../ports/index.js";
 
 export interface OwnWatchdogInit {
@@ -61,10 +62,7 @@ export class OwnWatchdog {
   reset(action: "off" | "reset", reason: string): void {
     if (this.isReset || this.timeoutMs === undefined) return;
     this.isReset = true;
-    this.init.emit({
-      kind: "event",
-      event: { name: "watchdog.reset", level: "error", fields: { action, reason } },
-    });
+    this.init.emit(eventEffect("watchdog.reset", { action, reason }));
     this.init.emit({ kind: "watchdog.reset", action });
   }
 
@@ -81,12 +79,8 @@ export class OwnWatchdog {
   private announce(reason: string | undefined, timeoutMs: number): void {
     const event =
       reason === undefined
-        ? ({ name: "watchdog.fed-again", level: "info", fields: {} } as const)
-        : ({
-            name: "watchdog.starved",
-            level: "error",
-            fields: { timeoutSeconds: timeoutMs / 1000, reason },
-          } as const);
+        ? newEvent("watchdog.fed-again", {})
+        : newEvent("watchdog.starved", { timeoutSeconds: timeoutMs / 1000, reason });
     this.init.emit({ kind: "event", event });
   }
 }

@@ -1,4 +1,5 @@
 // The saved history of fences: which node, when, by whom, how and why.
+import { typed } from "../../events/index.js";
 import { type EngineEvent, type FenceAction, isRecord } from "../../ports/index.js";
 import type { FenceStep } from "./fence-devices.js";
 import { FENCING_LIMITS } from "./fencing-config.js";
@@ -49,25 +50,17 @@ export class FenceHistory {
   }
 
   /** Records the engine's events about fences by others. Those by this node are recorded with their steps by `add`. */
-  hear({ name, fields }: EngineEvent, atWallMs: number): void {
-    const { node, by, how, why, tookMs } = fields;
-    if (typeof node !== "string") return;
-    const record = { atWallMs, node, why: sentence(why), tookMs: 0, steps: [] };
-    if (name === "fence.done" && typeof by === "string" && by !== this.self)
-      this.add({
-        ...record,
-        by,
-        ok: true,
-        how: sentence(how),
-        tookMs: typeof tookMs === "number" ? tookMs : 0,
-      });
-    if (name === "fence.lied")
-      this.add({ ...record, by: this.self, ok: false, how: `${node} is still running` });
+  hear(event: EngineEvent, atWallMs: number): void {
+    const { name, fields } = typed(event);
+    if (name === "fence.done") {
+      const { node = "", by = this.self, how = "", why = "", tookMs = 0 } = fields;
+      if (by !== this.self) this.add({ atWallMs, node, why, tookMs, steps: [], by, ok: true, how });
+    } else if (name === "fence.lied") {
+      const { node = "" } = fields;
+      const how = `${node} is still running`;
+      this.add({ atWallMs, node, why: "", tookMs: 0, steps: [], by: this.self, ok: false, how });
+    }
   }
-}
-
-function sentence(value: unknown): string {
-  return typeof value === "string" ? value : "";
 }
 
 function cut(text: string): string {

@@ -1,5 +1,6 @@
 // Fences a node when the engine requests it: runs the operator's programs before and after, tries the levels of fence devices in order, and always
 // reports a result. The engine decides which node is fenced, and when.
+import { newEvent, typed } from "../../events/index.js";
 import type { Clock, EngineEvent, FenceAction, FenceResult, Processes } from "../../ports/index.js";
 import { secretsIn, withoutSecrets } from "../../ports/masking.js";
 import { reasonOf } from "../plugin-call.js";
@@ -123,10 +124,9 @@ export class Fencing {
 
   private reportStep(node: string, { device, action, ok, verified, reason, tookMs }: FenceStep): void {
     const fields = { node, device, action, tookMs, ...(reason !== undefined && { reason }) };
-    if (!ok) this.init.event({ name: "fence.device-failed", level: "warn", fields });
-    else if (verified || action === "on")
-      this.init.event({ name: "fence.device-done", level: "info", fields });
-    else this.init.event({ name: "fence.not-verified", level: "warn", fields });
+    if (!ok) this.init.event(newEvent("fence.device-failed", fields));
+    else if (verified || action === "on") this.init.event(newEvent("fence.device-done", fields));
+    else this.init.event(newEvent("fence.not-verified", fields));
   }
 }
 
@@ -209,7 +209,7 @@ export class FenceHooks {
       const reason = await failureOf(hook, env, processes, signal);
       if (reason === undefined) continue;
       const { program, required } = hook;
-      event({ name: "fence.hook-failed", level: "warn", fields: { node, when, program, required, reason } });
+      event(newEvent("fence.hook-failed", { node, when, program, required, reason }));
       if (required) veto ??= reason;
     }
     return veto;
@@ -261,8 +261,9 @@ export class OwnEnd {
   }
 
   /** Handles the engine's event `fence.asked`, which is reported once for each loss of control. */
-  hear({ name, fields }: EngineEvent): void {
-    if (name !== "fence.asked" || fields["node"] !== this.init.self || this.underWay) return;
+  hear(event: EngineEvent): void {
+    const { name, fields } = typed(event);
+    if (name !== "fence.asked" || fields.node !== this.init.self || this.underWay) return;
     this.underWay = true;
     void this.end();
   }
@@ -277,11 +278,7 @@ export class OwnEnd {
     for (const { name, device } of devices.filter((one) => one.device.endsOwnNode === true)) {
       const result = await this.calls.execute(device, action, self);
       const reason = result.ok ? "it reported success, and this node is still running" : result.reason;
-      event({
-        name: "fence.device-failed",
-        level: "error",
-        fields: { node: self, device: name, action, reason },
-      });
+      event(newEvent("fence.device-failed", { node: self, device: name, action, reason }, "error"));
     }
     this.underWay = false;
   }

@@ -1,5 +1,6 @@
 // The environment in which Pacemaker runs its alert agents, made from an event of Systole, so that the same agents work here.
 import type { ClusterModel } from "@systole/core";
+import { isResourceFailure, typed } from "@systole/core/events";
 import { entrySentence } from "../../node/journal/entry-words.js";
 import { wallMsOf, type JournalEntry } from "../../node/journal/journal-entry.js";
 import { kindOf, TEST_EVENT } from "./alert-events.js";
@@ -67,9 +68,10 @@ function nodeVariables(node: string, isMember: boolean, { nodes }: AlertSurround
 }
 
 /** The operation of Pacemaker that an event of a resource stands for. */
-function operationOf({ name, fields }: JournalEntry, { groups }: AlertSurroundings): Variables {
+function operationOf(entry: JournalEntry, { groups }: AlertSurroundings): Variables {
+  const { name, fields } = entry;
   const { resource, tookMs, reason, kind } = fields;
-  const hasFailed = /failed|role-changed/.test(name);
+  const hasFailed = isResourceFailure(typed(entry));
   const task = /\.(start|stop|promote|demote)/.exec(name)?.[1] ?? "monitor";
   const members = groups.flatMap(({ resources }) => resources);
   const { rules } = members.find((member) => member.name === resource) ?? {};

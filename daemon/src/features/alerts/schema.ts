@@ -1,7 +1,7 @@
 // Schema of `alerts` in systole.yaml.
+import { PUBLIC_EVENTS } from "@systole/core/events";
 import type { z } from "zod";
 import type { SchemaParts } from "../../node/config/feature-settings.js";
-import { EVENT_NAMES } from "../../node/journal/event-names.js";
 import { ALERT_KINDS, WEBHOOK_FORMATS } from "./alert-events.js";
 import { webhookProblem } from "./webhook-url.js";
 
@@ -14,7 +14,7 @@ const URL_TEXT =
   "write a URL such as `https://example.com/hook`, or `{ file: /path }` if it contains a secret";
 const MAIL = "write one mail address, such as `ops@example.com`";
 const RECIPIENT = "write text without control characters, at most 1000 characters";
-const EVENTS = [...ALERT_KINDS, ...EVENT_NAMES];
+const EVENTS = [...ALERT_KINDS, ...PUBLIC_EVENTS];
 const HEADER = "write printable ASCII characters, or `{ file: /path }` for a secret";
 const VARIABLE = "write text, a number, true, false, or `{ file: /path }` for a secret";
 

@@ -164,7 +164,12 @@ describe("a program", () => {
 
 it("a mail is given to sendmail, with the event as a sentence", async () => {
   processes.install(SENDMAIL, () => ({}));
-  const entry = event("resource.failed", { resource: "nginx", reason: "it is\nköthe", failures: 1 });
+  const entry = event("resource.failed", {
+    group: "web",
+    resource: "nginx",
+    reason: "it is\nköthe",
+    failures: 1,
+  });
   expect(await send({ kind: "mail", address: "ops@example.com" }, entry)).toEqual({
     ok: true,
     answer: "exited with 0",

@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { loadConfig } from "../../node/config/load-config.js";
 import type { Machine } from "../../node/config/local-machine.js";
-import { EVENT_NAMES } from "../../node/journal/event-names.js";
 import {
   makeWholeDirectory,
   SEED_SYSTOLE_YAML,
@@ -117,13 +116,5 @@ describe("alerts in systole.yaml", () => {
       { severity: "warning", line: 3, message: expect.stringContaining("no program /nowhere/alert.sh") },
       { severity: "warning", line: 4, message: expect.stringContaining(`no ${SENDMAIL}`) },
     ]);
-  });
-
-  it("can name each event of docs/events.md", () => {
-    const rows = page("events").matchAll(/^\| (`[^|]+) \| (?:info|warning|critical)/gm);
-    const names = [...rows].flatMap(([, cell = ""]) =>
-      [...cell.matchAll(/`([^`]+)`/g)].map(([, name]) => name),
-    );
-    expect(EVENT_NAMES.toSorted()).toEqual(names.toSorted());
   });
 });

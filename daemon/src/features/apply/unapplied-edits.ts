@@ -7,16 +7,16 @@ import * as v from "valibot";
 import { orUndefined } from "../../kit/or-undefined.js";
 import { pause } from "../../kit/until-interrupted.js";
 import type { DaemonContext, DaemonTask, Service } from "../../node/peers/service.js";
+import { newAlert } from "../../node/problems/problems.js";
 import { ownFile } from "../../node/reconfigure/check-own-files.js";
 import { addressesIn, quorumIn } from "../../node/reconfigure/edit-systole-yaml.js";
 import { agreedPath } from "../../node/reconfigure/lineage.js";
-import { degraded } from "../../node/status/alerts.js";
 
 const ASK_EVERY_MS = 3000;
 const REFUSED_MS = 10_000;
 
 const ADVICE = {
-  shared: "`systole plan` on that node shows them, and `systole apply` applies them",
+  shared: undefined,
   quorum:
     "they change the quorum: undo them, or make them on every node and run `systole restart-daemon` on each",
 } as const;
@@ -59,14 +59,7 @@ export function watchEdits(context: DaemonContext): DaemonTask {
   handle.problemSources.add(() =>
     edits === undefined
       ? []
-      : [
-          degraded(
-            "configuration-not-applied",
-            [model().self],
-            `${path} has edits that were not applied`,
-            ADVICE[edits],
-          ),
-        ],
+      : [newAlert("configuration-not-applied", [model().self], { path, advice: ADVICE[edits] })],
   );
   // Each change of the shared configuration writes systole.yaml.agreed.
   const changed = (_kind: string, name: string | null): void => {

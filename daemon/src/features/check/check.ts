@@ -33,10 +33,10 @@ function resourceTable({ resources }: LoadedConfig, output: Output): string {
 
 function riskWarnings({ model, resourcePlaces, resourcesPath }: LoadedConfig): readonly Problem[] {
   const problems = new Problems(resourcesPath);
-  for (const { resource, name, text, matters, advice } of model === undefined ? [] : resourceRisks(model))
+  for (const { about, name, text, matters, advice } of model === undefined ? [] : resourceRisks(model))
     problems.warning(
-      resourcePlaces.get(resource) ?? WHOLE_FILE,
-      `resource.${name}`,
+      resourcePlaces.get(about[0] ?? "") ?? WHOLE_FILE,
+      name === "resource-unfenced" ? "resource.unfenced" : "resource.unguarded",
       `${text}: ${matters}; ${advice}`,
     );
   return problems.found;

@@ -2,6 +2,7 @@
 import type { Unanswered } from "../../node/control/call-answers.js";
 import { askNodes } from "../../node/peers/ask-nodes.js";
 import { CLOCKS_APART_MS } from "../../node/peers/cluster-journals.js";
+import { isProblem, newFinding } from "../../node/problems/problems.js";
 import { isOfOneNode } from "../../node/status/alerts.js";
 import type { Comparison } from "../sync/index.js";
 import type { Finding } from "./daemon-findings.js";
@@ -38,11 +39,11 @@ export function compareNodes(
 ): readonly Finding[] {
   const [first] = examinations;
   const silent = (first?.findings ?? [])
-    .filter(({ name }) => name === "node-silent")
+    .filter((one) => isProblem(one, "node-silent"))
     .flatMap(({ about }) => about);
   const isCommon = (finding: Finding): boolean =>
     !isOfOneNode(finding) ||
-    (finding.name === "node-silent" && finding.about.every((node) => silent.includes(node)));
+    (isProblem(finding, "node-silent") && finding.about.every((node) => silent.includes(node)));
   return [
     ...(first?.findings.filter(isCommon) ?? []),
     // A dead node has an alert already.
@@ -56,14 +57,7 @@ export function compareNodes(
 }
 
 function unexamined({ node, reason }: Unanswered): Finding {
-  return {
-    level: "degraded",
-    name: "node-unexamined",
-    about: [node],
-    text: `${node} was not examined: ${reason}`,
-    matters: "it is not known whether that node can take over",
-    advice: `remove the cause, or run \`systole check\` on ${node}`,
-  };
+  return newFinding("node-unexamined", [node], { node, reason });
 }
 
 function ofClocks(clocks: readonly ClockOffset[]): readonly Finding[] {
@@ -71,17 +65,9 @@ function ofClocks(clocks: readonly ClockOffset[]): readonly Finding[] {
   const [behind, ahead] = [sorted[0], sorted.at(-1)];
   if (behind === undefined || ahead === undefined || ahead.leastMs - behind.mostMs <= CLOCKS_APART_MS)
     return [];
-  return [
-    {
-      level: "degraded",
-      name: "clocks-differ",
-      about: [ahead.node, behind.node],
-      text: `the clock of ${ahead.node} is ${Math.round((ahead.leastMs - behind.leastMs) / 1000)} s ahead of that of ${behind.node}`,
-      matters:
-        "the time of a service jumps when it moves, and `systole explain` shows events in a wrong order",
-      advice: "let the same time servers set the clocks of all nodes",
-    },
-  ];
+  const seconds = Math.round((ahead.leastMs - behind.leastMs) / 1000);
+  const nodes = { ahead: ahead.node, behind: behind.node };
+  return [newFinding("clocks-differ", Object.values(nodes), { ...nodes, seconds })];
 }
 
 function ofVersions(examinations: readonly Examination[]): readonly Finding[] {
@@ -94,17 +80,7 @@ function ofVersions(examinations: readonly Examination[]): readonly Finding[] {
     }
     if (nodesOf.size < 2) return [];
     const list = [...nodesOf].map(([version, nodes]) => `${version} on ${nodes.join(", ")}`);
-    return [
-      {
-        level: "degraded",
-        name: "versions-differ",
-        about: [program],
-        text: `${program} has different versions: ${list.join("; ")}`,
-        matters:
-          "a failover is also a change of version, which may behave differently or refuse the configuration",
-        advice: "install the same version on all nodes",
-      },
-    ];
+    return [newFinding("versions-differ", [program], { program, versions: list.join("; ") })];
   });
 }
 
@@ -116,33 +92,18 @@ export function fileFindings(
   examined: readonly string[],
 ): readonly Finding[] {
   const files = group === undefined ? "the named files" : `the files of ${group}`;
-  const copy = isSynced ? `\`systole sync ${group}\` copies them` : "copy the right ones to the other nodes";
-  const common = {
-    level: "degraded" as const,
-    about: group === undefined ? [...new Set(differences.map(({ path }) => path))] : [group],
-    matters: "after a failover the service may run with another configuration, certificate or content",
-    advice: group === undefined ? copy : `\`systole diff ${group}\` shows the differences; ${copy}`,
-  };
+  const remedy = isSynced
+    ? `\`systole sync ${group}\` copies them`
+    : "copy the right ones to the other nodes";
+  const about = group === undefined ? [...new Set(differences.map(({ path }) => path))] : [group];
   const list = differences.slice(0, SHOWN_FILES).map(({ path, reason }) => `${path} (${reason})`);
   const more = differences.length > SHOWN_FILES ? ` and ${differences.length - SHOWN_FILES} more` : "";
+  const paths = `${list.join(", ")}${more}`;
   return [
-    ...(list.length === 0
-      ? []
-      : [
-          {
-            ...common,
-            name: "files-differ",
-            text: `${files} are not the same on all nodes: ${list.join(", ")}${more}`,
-          },
-        ]),
-    ...problems.map((text) => ({ ...common, name: "files-not-copied", text })),
+    ...(list.length === 0 ? [] : [newFinding("files-differ", about, { files, paths, group, remedy })]),
+    ...problems.map((text) => ({ ...newFinding("files-not-copied", about, { group, reason: text }), text })),
     ...unanswered
       .filter(({ node }) => examined.includes(node))
-      .map(({ node, reason }) => ({
-        ...common,
-        name: "files-not-compared",
-        text: `${files} on ${node} were not compared: ${reason}`,
-        advice: "remove the cause, and run this command again",
-      })),
+      .map(({ node, reason }) => newFinding("files-not-compared", about, { files, node, reason })),
   ];
 }

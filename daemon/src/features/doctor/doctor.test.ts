@@ -1,7 +1,6 @@
 // Tests `systole doctor`: each kind of finding, its texts, and the exit codes.
-import { chmodSync, readFileSync, renameSync, utimesSync, writeFileSync } from "node:fs";
+import { chmodSync, renameSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { currentBuild, daemonVersion, type Build, type RunningProgram } from "../../kit/version.js";
 import { readConfig } from "../../node/config/read-config.js";
@@ -10,7 +9,7 @@ import { FakeDaemon, sampleFencing, sampleStatus } from "../../testkit/fake-clus
 import { recordingTerminal } from "../../testkit/recording-terminal.js";
 import { makeHaDirectory, seedMachine, type HaDirectory } from "../../testkit/seed-files.js";
 import { compareNodes } from "./compare-nodes.js";
-import { findingOf, MEANINGS, type Finding } from "./daemon-findings.js";
+import { findingOf, type Finding } from "./daemon-findings.js";
 import { doctor } from "./doctor.js";
 import type { DoctorParts } from "./examine-node.js";
 import { isClockSynchronised, resourceFindings, spaceOf } from "./machine-findings.js";
@@ -248,20 +247,6 @@ describe("the configuration", () => {
       ]);
     },
   );
-});
-
-it("every alert in docs/troubleshooting.md has a meaning for a failover", () => {
-  const page = readFileSync(
-    fileURLToPath(new URL("../../../../docs/troubleshooting.md", import.meta.url)),
-    "utf8",
-  );
-  const [, table = ""] = page.split("| alert | what is wrong | what to do |");
-  const cells = [...(table.split("\n\n")[0] ?? "").matchAll(/^\| (`[^|]+) \|/gm)].map(
-    ([, cell = ""]) => cell,
-  );
-  const names = cells.flatMap((cell) => [...cell.matchAll(/`([^`]+)`/g)].map(([, name]) => name));
-  expect(names.length).toBeGreaterThan(20);
-  expect(Object.keys(MEANINGS).toSorted()).toEqual(names.toSorted());
 });
 
 it("this machine tells its free space, and whether its clock is synchronised", async () => {

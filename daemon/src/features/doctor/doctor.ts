@@ -22,6 +22,7 @@ import {
 import { ownStatus } from "../../node/control/control-client.js";
 import { askNodes, unlessDaemonIsDown } from "../../node/peers/ask-nodes.js";
 import { SUBPROCESS_TIMEOUT_MS, type NodeDirectories } from "../../node/peers/node-subprocess.js";
+import { newFinding } from "../../node/problems/problems.js";
 import { checkCode } from "../../node/status/alerts.js";
 import { loadComparison } from "../sync/index.js";
 import { clockOffsets, compareNodes, fileFindings } from "./compare-nodes.js";
@@ -29,7 +30,6 @@ import type { Finding } from "./daemon-findings.js";
 import { Examination, examineNode, PARTS, type DoctorParts } from "./examine-node.js";
 
 export { clockOffsets, compareNodes } from "./compare-nodes.js";
-export { isStatusAlert } from "./daemon-findings.js";
 export { Examination, examineNode, packageVersions } from "./examine-node.js";
 export { isClockSynchronised } from "./machine-findings.js";
 
@@ -114,12 +114,8 @@ export async function clusterFindings(
 }
 
 function runtimeWarnings({ node, runtime = "" }: Examination, nowMs: number): readonly Finding[] {
-  const text = endOfLifeWarning(runtime, nowMs);
-  if (text === undefined) return [];
-  const matters = "the daemon runs on it as root, and listens on the network";
-  const advice =
-    "install a package of Systole with a supported runtime, or for the npm package a supported Node.js; then run `systole restart-daemon`";
-  return [{ level: "degraded", name: "runtime-unsupported", about: [runtime], node, text, matters, advice }];
+  const reason = endOfLifeWarning(runtime, nowMs);
+  return reason === undefined ? [] : [{ ...newFinding("runtime-unsupported", [runtime], { reason }), node }];
 }
 
 /** Each finding once, with the list of the nodes that have it; an empty text if it is about the cluster. */

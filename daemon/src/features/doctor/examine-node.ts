@@ -11,6 +11,7 @@ import { features } from "../../node/feature.js";
 import { PeerAlert } from "../../node/peers/cluster-status.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
 import { checksOf } from "../../node/plugins/lone-providers.js";
+import { isProblem, newFinding } from "../../node/problems/problems.js";
 import { alertsIn } from "../../node/status/alerts.js";
 import { findingOf, type Finding } from "./daemon-findings.js";
 import {
@@ -81,7 +82,7 @@ export async function examineNode(
   const findings = [
     // The comparison of files finds that one, also on nodes of version 1.0.
     ...alertsIn(status)
-      .filter(({ name }) => name !== "files-not-copied")
+      .filter((one) => !isProblem(one, "files-not-copied"))
       .map(findingOf),
     ...(await Promise.all(checks.map(([name, check]) => findingsOf(name, check)))).flat(),
     // Agents of other users refuse what root may do.
@@ -109,29 +110,13 @@ async function findingsOf(name: string, check: Check): Promise<readonly Finding[
     if (answer === undefined) throw new Error("it did not answer in time");
     return v.parse(Examination.entries.findings, answer.found);
   } catch (error) {
-    const text = `the check ${name} has failed: ${errorText(error)}`;
-    const words = {
-      text,
-      matters: "what it looks for may be wrong",
-      advice: "remove the cause, and run this command again",
-    };
-    return [{ level: "degraded", name: "check-failed", about: [name], ...words }];
+    return [newFinding("check-failed", [name], { check: name, reason: errorText(error) })];
   }
 }
 
 function ofProgram(running: RunningProgram): readonly Finding[] {
-  const text = whyOutdated(running);
-  if (text === undefined) return [];
-  return [
-    {
-      level: "degraded",
-      name: "daemon-outdated",
-      about: [],
-      text,
-      matters: "a daemon that crashes is followed by another version in the middle of a failover",
-      advice: "`systole restart-daemon` replaces it, while its groups keep running",
-    },
-  ];
+  const reason = whyOutdated(running);
+  return reason === undefined ? [] : [newFinding("daemon-outdated", [], { reason })];
 }
 
 /** The packages of dpkg or rpm that own the programs, scripts and units of the resources. */

@@ -10,6 +10,7 @@ import { resourceRisks } from "../../node/config/resource-risks.js";
 import { journalDirectory } from "../../node/journal/read-journal.js";
 import { agentsOf } from "../../node/plugins/lone-providers.js";
 import { type AgentRefusal, agentRefusals, refusals } from "../../node/plugins/plugin-problems.js";
+import { newFinding } from "../../node/problems/problems.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import type { Finding } from "./daemon-findings.js";
 
@@ -23,30 +24,14 @@ export async function resourceFindings(
 ): Promise<readonly Finding[]> {
   const { model, problems } = loaded;
   if (model === undefined || hasErrors(problems) || hasErrors(await refusals(loaded, haDir)))
-    return [
-      {
-        level: "degraded",
-        name: "configuration-errors",
-        about: [],
-        text: "the configuration files of this node have errors, or a plugin cannot be loaded",
-        matters: "a daemon that is started again does not start, so this node takes over nothing",
-        advice: "`systole check` shows each error with its line",
-      },
-    ];
+    return [newFinding("configuration-errors", [], {})];
   const refused = await agentRefusals(model);
   const unfit: readonly Finding[] = [
     ...refused,
     ...(await failedTests(model, new Set(refused.map(({ resource }) => resource)))),
   ]
     .filter(({ resource }) => isReady(resource, model, status))
-    .map(({ resource, reason }) => ({
-      level: "degraded",
-      name: "resource-unfit",
-      about: [resource],
-      text: `${resource} cannot run on this node: ${reason}`,
-      matters: "its group fails here when this node has to take it over or start it again",
-      advice: "remove the cause on this node; `systole check` shows the line of the resource",
-    }));
+    .map(({ resource, reason }) => newFinding("resource-unfit", [resource], { resource, reason }));
   return [...unfit, ...(await outdatedServices(model, status))];
 }
 
@@ -62,16 +47,7 @@ async function outdatedServices(model: ClusterModel, status: StatusDocument): Pr
     const spec = specOf(model, name);
     if (spec === undefined || (await agents.get(agent)?.isOutdated?.(spec, timeLimit(ASK_MS))) !== true)
       return [];
-    return [
-      {
-        level: "degraded",
-        name: "files-not-loaded",
-        about: [name],
-        text: `${name} still runs with older files than those on disk`,
-        matters: "its next start, here or on another node, uses files that have never worked",
-        advice: `reload ${name}; if this finding stays, the reload has failed, and the log of ${name} says why`,
-      },
-    ];
+    return [newFinding("files-not-loaded", [name], { resource: name })];
   });
   return (await Promise.all(findings)).flat();
 }
@@ -95,12 +71,7 @@ async function failedTests(
 }
 
 export function riskFindings({ model }: LoadedConfig): readonly Finding[] {
-  return (model === undefined ? [] : resourceRisks(model)).map(({ resource, name, ...words }) => ({
-    level: "degraded",
-    name: `resource-${name}`,
-    about: [resource],
-    ...words,
-  }));
+  return model === undefined ? [] : resourceRisks(model);
 }
 
 /** False: what an agent misses may come from an earlier resource, such as a file system, that does not run here now. */
@@ -163,14 +134,10 @@ export async function spaceFindings(
   }
   const isShort = ({ freeBytes, totalBytes }: Space): boolean =>
     freeBytes > 0 && freeBytes < Math.min(ENOUGH.bytes, totalBytes * ENOUGH.share);
-  return [...disks.values()].filter(isShort).map(({ path, holds, freeBytes }) => ({
-    level: "degraded",
-    name: "disk-nearly-full",
-    about: [path],
-    text: `the disk for the ${[...holds].join(" and the ")} of this node has only ${Math.round(freeBytes / 1024 ** 2)} MiB left (${path})`,
-    matters: "a failover writes more than usual, and what a full disk does not take is lost",
-    advice: "make room, or move the files to a larger disk",
-  }));
+  return [...disks.values()].filter(isShort).map(({ path, holds, freeBytes }) => {
+    const mebibytes = Math.round(freeBytes / 1024 ** 2);
+    return newFinding("disk-nearly-full", [path], { path, holds: [...holds].join(" and the "), mebibytes });
+  });
 }
 
 const TIME_ERROR = 5;
@@ -191,16 +158,5 @@ export function isClockSynchronised(load = loadKoffi): boolean | undefined {
 }
 
 export function clockFindings(isSynchronised: boolean | undefined): readonly Finding[] {
-  if (isSynchronised !== false) return [];
-  return [
-    {
-      level: "degraded",
-      name: "clock-unsynchronised",
-      about: [],
-      text: "no time server sets the clock of this machine",
-      matters:
-        "the journals of the nodes do not fit together afterwards, and certificates may count as expired",
-      advice: "start a time service, such as chrony or systemd-timesyncd",
-    },
-  ];
+  return isSynchronised === false ? [newFinding("clock-unsynchronised", [], {})] : [];
 }

@@ -1,4 +1,5 @@
 // `systole explain`: shows from the journals why a group is where it is, or what happened to a node.
+import { typed } from "@systole/core/events";
 import { secondsText } from "@systole/core/words";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import {
@@ -224,10 +225,11 @@ interface TimedLines {
 
 function linesOf({ entry, cause }: Step, beganMs: number, width: number): readonly TimedLines[] {
   const ms = wallMsOf(entry);
-  const silentMs = entry.name === "node.changed" ? entry.fields["silentMs"] : undefined;
+  const { name, fields } = typed(entry);
+  const { node: lost = "", silentMs } = name === "node.changed" ? fields : {};
   const lastMs = typeof silentMs === "number" ? ms - silentMs : undefined;
   const isFirst = cause === undefined && lastMs === undefined;
-  const last = `${String(entry.fields["node"])} is heard for the last time`;
+  const last = `${lost} is heard for the last time`;
   return [
     ...(lastMs === undefined ? [] : [linesAt(lastMs, lastMs <= beganMs, last, width)]),
     linesAt(ms, isFirst, entrySentence(entry), width),

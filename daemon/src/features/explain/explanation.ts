@@ -1,11 +1,13 @@
 // Finds the state of a group or node and the events that led to it. Takes journals and returns data, without other input or output. Each journal is
 // read twice, and is never in memory as a whole.
+import { type FieldsOf, typed } from "@systole/core/events";
 import { withoutSecrets } from "@systole/core/ports";
 import { clockText, dayText } from "../../kit/terminal.js";
 import { entrySentence } from "../../node/journal/entry-words.js";
 import { GroupNames, namesOf, type JournalNames } from "../../node/journal/group-names.js";
 import { wallMsOf, type JournalEntry } from "../../node/journal/journal-entry.js";
 import { inTime } from "../../node/journal/read-journal.js";
+import { OlderEntries } from "./older-entries.js";
 import { Stories, type Story, type Subject } from "./stories.js";
 
 /** The entries of one node in their order. They can be read more than once. */
@@ -48,12 +50,13 @@ export function explain(journals: readonly ReadJournal[], question: Question): E
   const standing = new Standing(subject);
   const groups = new GroupNames();
   if (names.first !== undefined) groups.learn(names.first);
+  const older = new OlderEntries();
   const seenBy = new Set<string>();
   for (const entry of inTime(journals)) {
     seenBy.add(entry.node);
     if (!isAsked(entry)) continue;
     groups.learn(entry);
-    const named = groups.named(entry, names.copied);
+    const named = older.upgraded(groups.named(entry, names.copied));
     standing.add(named);
     stories.add(named);
   }
@@ -86,30 +89,28 @@ function subjectOf(name: string, { groups, copies, nodes }: JournalNames): Subje
   return key === undefined ? undefined : { kind: "group", key };
 }
 
-/** Entries in which a node reports the death of its own daemon. */
-const DEATHS: ReadonlySet<string> = new Set(["daemon.died", "daemon.crashed"]);
-
 /** The latest known state of a group or a node. */
 class Standing {
   private last: JournalEntry | undefined;
   /** The latest death of the node or its daemon. */
   private death: JournalEntry | undefined;
   /** By name of a copy. */
-  private readonly copies = new Map<string, JournalEntry["fields"]>();
+  private readonly copies = new Map<string, Partial<FieldsOf<"group.seen">>>();
 
   constructor(private readonly subject: Subject) {}
 
   add(entry: JournalEntry): void {
-    const { name, fields } = entry;
+    const { name, fields } = typed(entry);
     const { subject } = this;
     if (subject.kind === "node") {
-      if (entry.node === subject.name && DEATHS.has(name)) this.death = entry;
-      if (name !== "node.changed" || fields["node"] !== subject.name) return;
+      if (entry.node === subject.name && (name === "daemon.died" || name === "daemon.crashed"))
+        this.death = entry;
+      if (name !== "node.changed" || fields.node !== subject.name) return;
       this.last = entry;
-      if (fields["to"] === "dead") this.death = entry;
+      if (fields.to === "dead") this.death = entry;
     } else if (name === "group.seen") {
-      if (fields["group"] === subject.key) this.last = entry;
-      if (fields["copyOf"] === subject.key) this.copies.set(String(fields["group"]), fields);
+      if (fields.group === subject.key) this.last = entry;
+      if (fields.copyOf === subject.key) this.copies.set(fields.group ?? "", fields);
     }
   }
 
@@ -140,7 +141,7 @@ class Standing {
     const missing = without.map(([copy]) => copy.slice(key.length + 1)).toSorted();
     const disabled = without.find(([, { disabledBy }]) => disabledBy !== undefined);
     if (disabled !== undefined && places.length === 0)
-      return `${key} is on no node: ${String(disabled[1]["why"])}`;
+      return `${key} is on no node: ${String(disabled[1].why)}`;
     const banned = [...this.copies].flatMap(([copy, { promotionBanned }]) =>
       promotionBanned === true ? [copy.slice(key.length + 1)] : [],
     );

@@ -1,9 +1,10 @@
 // Groups the entries of a journal into stories: an event without a known cause, and all its consequences for a group or a node. Reads entry by
 // entry, and keeps only those that the answer needs.
+import { typed } from "@systole/core/events";
+import { type Change } from "@systole/core/spans";
 import { wallMsOf, type JournalEntry } from "../../node/journal/journal-entry.js";
-import { UnservedSpans, type Span } from "../../node/journal/unserved.js";
 import { CAUSES, REACH, RecentCauses, type Placed } from "./causes.js";
-import { hasCause } from "./entry-reason.js";
+import { ReplayedSpans, type Return } from "./replayed-spans.js";
 
 export type Subject =
   | { readonly kind: "group"; readonly key: string }
@@ -22,9 +23,9 @@ export interface Story {
   readonly leftOut: number;
   readonly beganMs: number;
   readonly endedMs: number;
-  /** How long each group was not served meanwhile, as one node saw it. */
+  /** How long each group was not served meanwhile. */
   readonly unserved: readonly { readonly group: string; readonly ms: number }[];
-  /** The node that measured `unserved`. */
+  /** The first node that saw the end of `unserved`. */
   readonly seenBy: string | undefined;
 }
 
@@ -56,10 +57,11 @@ function isPart(entry: JournalEntry, subject: Subject): boolean {
 
 /** Whether an entry is shown. `group.seen` mostly repeats the starts and stops of the same node, and is shown only where it adds something. */
 function isShown(entry: JournalEntry, cause: JournalEntry | undefined): boolean {
-  const { name, node, fields } = entry;
+  const { node } = entry;
+  const { name, fields } = typed(entry);
   if (name !== "group.seen" || cause === undefined) return true;
   const { owner, state } = fields;
-  if (owner === node && (hasCause(entry, "start-order") || cause.name === "node.changed")) return true;
+  if (owner === node && (fields.cause === "start-order" || cause.name === "node.changed")) return true;
   if (owner === node || owner === null) return state === "failed";
   return state === "started" || state === "failed";
 }
@@ -73,7 +75,7 @@ interface KeptStep extends Placed {
 class OpenStory {
   steps: KeptStep[] = [];
   leftOut = 0;
-  readonly spans: Span[] = [];
+  readonly returns: Return[] = [];
   /** `at` of the last entry that belongs to it, shown or not. */
   lastAt = 0;
   concerned = false;
@@ -110,12 +112,12 @@ class OpenStory {
     );
   }
 
-  finished(): Story {
-    // A node that saw a longer outage has seen more of it.
-    const seenBy = this.spans.toSorted((one, other) => other.ms - one.ms)[0]?.node;
+  finished(changeOf: (seen: Return) => Change | undefined): Story {
+    const gaps = [...new Set(this.returns.flatMap((one) => changeOf(one) ?? []))];
+    const unserved = gaps.flatMap(({ group, unservedMs: ms }) => (ms > 0 ? [{ group, ms }] : []));
+    const seenBy = unserved.length > 0 ? this.returns[0]?.node : undefined;
     const place = new Map(this.steps.map(({ at }, index) => [at, index]));
     const steps = this.steps.map(({ entry, causeAt }) => ({ entry, cause: place.get(causeAt ?? -1) }));
-    const unserved = this.spans.flatMap(({ node, group, ms }) => (node === seenBy ? [{ group, ms }] : []));
     const { leftOut, beganMs, endedMs } = this;
     return { steps, leftOut, beganMs, endedMs, unserved, seenBy };
   }
@@ -136,7 +138,7 @@ interface FoundStories {
 
 export class Stories {
   private readonly recent = new RecentCauses<Item>();
-  private readonly spans: UnservedSpans;
+  private readonly spans = new ReplayedSpans();
   private readonly open = new Set<OpenStory>();
   private ended: OpenStory[] = [];
   private leftOut = 0;
@@ -146,18 +148,20 @@ export class Stories {
   constructor(
     private readonly subject: Subject,
     private readonly sinceMs: number | undefined,
-  ) {
-    this.spans = new UnservedSpans(subject.kind === "group" ? subject.key : undefined);
-  }
+  ) {}
 
   /** Add the entries of several journals in the order of time. */
   add(entry: JournalEntry): void {
+    // The replay makes this entry anew, also from journals that lack it.
+    if (typed(entry).name === "group.served") return;
     const at = this.count;
     const wallMs = wallMsOf(entry);
     this.count += 1;
     if (at % REACH === 0) this.forget(at);
     const cause = this.recent.causeOf({ entry, at, wallMs });
-    const spans = this.spans.endedBy(entry);
+    const returns = this.spans
+      .add(entry)
+      .filter(({ group }) => this.subject.kind === "node" || group === this.subject.key);
     const concerned = concerns(entry, this.subject);
     const mayBeCause = CAUSES.has(entry.name);
     if (cause === undefined && !concerned && !mayBeCause) return;
@@ -166,7 +170,7 @@ export class Stories {
     story.concerned ||= concerned;
     let shownAt = cause?.shownAt;
     if (isPart(entry, this.subject)) {
-      if (story.spans.length < STORY_STEPS) story.spans.push(...spans);
+      if (story.returns.length < STORY_STEPS) story.returns.push(...returns);
       const isBystander =
         entry.name === "group.seen" &&
         cause !== undefined &&
@@ -186,7 +190,8 @@ export class Stories {
     for (const story of this.open) this.end(story);
     this.keepWanted();
     const stories = this.sinceMs === undefined ? lastOf(this.ended) : this.ended;
-    return { stories: stories.map((story) => story.finished()), leftOut: this.leftOut };
+    const changeOf = this.spans.finish();
+    return { stories: stories.map((story) => story.finished(changeOf)), leftOut: this.leftOut };
   }
 
   /** Ends stories whose last entry is too old to cause anything. */

@@ -1,4 +1,5 @@
 // The history of the cluster, from the records of all nodes: what `systole history --json` prints, and the page shows.
+import { changesIn, lengthOf, type Period, type Span, spansIn } from "@systole/core/spans";
 import {
   checked,
   unansweredAmong,
@@ -9,9 +10,8 @@ import { ownStatus } from "../../node/control/control-client.js";
 import { askNodes } from "../../node/peers/ask-nodes.js";
 import { nameOfCluster } from "../../node/status/status-document.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import { changesIn, jobMark, marksOf, type Mark } from "./marks.js";
+import { jobMark, marksOf, type Mark } from "./marks.js";
 import { NodeHistory, type Job } from "./node-history.js";
-import { lengthOf, spansOf, type Period, type Span } from "./spans.js";
 
 const ANSWER_MS = 5000;
 
@@ -47,28 +47,14 @@ export function historyDocument(
   answers: readonly NodeAnswer<NodeHistory>[],
   asked: Period,
 ): HistoryDocument {
-  const records = answers.map((answer) => {
-    const { watch = [], groups = [], jobs = [] } = answer.ok ? answer.value : {};
-    return {
-      node: answer.node,
-      watch,
-      jobs,
-      tracks: new Map(groups.map(({ name, track }) => [name, track])),
-    };
-  });
-  const firstMs = Math.min(asked.toMs, ...records.flatMap(({ watch }) => watch[0]?.atMs ?? []));
+  const records = new Map(answers.flatMap((one) => (one.ok ? [[one.node, one.value] as const] : [])));
+  const firstMs = Math.min(asked.toMs, ...[...records.values()].flatMap(({ watch }) => watch[0]?.atMs ?? []));
   const period = { fromMs: Math.min(asked.toMs, Math.max(asked.fromMs, firstMs)), toMs: asked.toMs };
   const copied = new Map(status.groups.map(({ key, copyOf }) => [copyOf ?? key, copyOf !== undefined]));
-  const groups = [...copied].map(([name, hasCopies]) => {
-    const accounts = records.map(({ node, watch, tracks }) => ({
-      node,
-      watch,
-      track: tracks.get(name) ?? [],
-    }));
-    return groupHistory(name, spansOf(accounts, period, hasCopies));
-  });
+  const spansOf = spansIn(records, period);
+  const groups = [...copied].map(([name, hasCopies]) => groupHistory(name, spansOf(name, hasCopies)));
   const changes = groups.flatMap(({ name, spans }) => changesIn(name, spans, copied.get(name) === true));
-  const jobs = jobsAmong(records.flatMap((record) => record.jobs));
+  const jobs = jobsAmong([...records.values()].flatMap((record) => record.jobs));
   const latest = ["update", "drill"].flatMap((kind) => jobs.findLast((job) => job.kind === kind) ?? []);
   return {
     schemaVersion: 1,

@@ -1,12 +1,14 @@
 // The recorders of a cluster are told what their nodes see, and the merged history must say what users saw.
 import type { GroupView } from "@systole/core/ports";
+import { HISTORY_LIMITS, SpanRecorder } from "@systole/core/spans";
 import fc from "fast-check";
+import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { failure } from "../../node/control/call-answers.js";
 import { historyDocument } from "./history-document.js";
 import { historyText } from "./history.js";
-import { NodeHistory } from "./node-history.js";
-import { HISTORY_LIMITS, Recorder } from "./recorder.js";
+import { noteJob } from "./job-notes.js";
+import { type Job, NodeHistory } from "./node-history.js";
 
 const NODES = ["alpha", "bravo", "charlie"];
 const START_MS = Date.parse("2026-03-02T22:00:00");
@@ -23,13 +25,15 @@ interface Sight {
 
 /** Times are seconds. `skewMs`: by node, how far its clock is ahead. */
 function cluster(skewMs: Record<string, number> = {}) {
-  const recorders = new Map(NODES.map((node) => [node, new Recorder()]));
+  const recorders = new Map(NODES.map((node) => [node, new SpanRecorder(node)]));
+  const jobs = new Map(NODES.map((node) => [node, [] as Job[]]));
+  const members = new Map<string, string[]>();
   const clock = (node: string, at: number) => START_MS + at * 1000 + (skewMs[node] ?? 0);
   const known = new Map<string, GroupView>();
   const see = (
     nodes: string[],
     at: number,
-    { groups, dead = [], isCutOff, reason, maintenance = [], configured = NODES }: Sight,
+    { groups, dead = [], isCutOff, reason = "started", maintenance = [], configured = NODES }: Sight,
   ) => {
     const views = Object.entries(groups).map(([key, seen]) => {
       const view = typeof seen === "object" ? seen : { owner: seen, state: seen ? "started" : "stopped" };
@@ -37,48 +41,58 @@ function cluster(skewMs: Record<string, number> = {}) {
     });
     for (const view of views) known.set(view.key, view);
     for (const self of nodes) {
-      const members = configured.map((name) => ({
-        name,
-        reason,
-        state: dead.includes(name) ? "dead" : "active",
-      }));
-      const policy = { groups: views, isolation: { serves: !isCutOff }, record: { maintenance, modes: {} } };
-      recorders.get(self)?.look({ self, nodes: members, policy } as never, clock(self, at));
+      members.set(self, configured);
+      hear([self], at, "isolation.judged", { serves: !isCutOff });
+      for (const node of configured)
+        if (!dead.includes(node)) hear([self], at, "node.changed", { node, to: "active", reason });
+      const now = { nowMs: at * 1000, wallMs: clock(self, at) };
+      recorders.get(self)?.look({ groups: views, record: { maintenance, modes: {} } } as never, now);
     }
   };
   const hear = (nodes: string[], at: number, name: string, fields: Record<string, unknown>) => {
     for (const node of nodes) {
-      const time = new Date(clock(node, at)).toISOString();
-      recorders.get(node)?.hear({ seq: 1, time, node, level: "error", name, fields });
+      const entry = {
+        seq: 1,
+        time: new Date(clock(node, at)).toISOString(),
+        node,
+        level: "error",
+        name,
+        fields,
+      } as const;
+      recorders.get(node)?.hear(entry, { nowMs: at * 1000, wallMs: clock(node, at) });
+      noteJob(jobs.get(node) ?? [], entry);
     }
+  };
+  const historyOf = (node: string) => {
+    const history = {
+      version: 1,
+      members: members.get(node) ?? [],
+      ...recorders.get(node)?.tracks,
+      jobs: jobs.get(node),
+    };
+    return v.parse(NodeHistory, JSON.parse(JSON.stringify(history)));
   };
   const lose = (nodes: string[], at: number, lost: string[]) => {
     for (const node of lost) hear(nodes, at, "node.changed", { node, to: "dead", silentMs: 5000 });
   };
   /** The next daemon of the node, after the last one was alive until then. */
   const restart = (node: string, aliveAt: number) => {
-    const history = NodeHistory["~standard"].validate(
-      JSON.parse(JSON.stringify(recorders.get(node)?.history)),
-    );
-    recorders.set(
-      node,
-      new Recorder({ history: Reflect.get(history, "value"), aliveAtMs: clock(node, aliveAt) }),
-    );
+    const [history, recorder] = [historyOf(node), new SpanRecorder(node)];
+    recorder.restore(history, clock(node, aliveAt), history.members);
+    recorders.set(node, recorder);
   };
   const read = (until: number, { from = 0, silent = [] as string[] } = {}) => {
-    const answers = [...recorders].map(([node, { history: value }]) =>
-      silent.includes(node) ? { node, ...failure("dead", "it is dead") } : { node, ok: true as const, value },
+    const answers = NODES.map((node) =>
+      silent.includes(node)
+        ? { node, ...failure("dead", "it is dead") }
+        : { node, ok: true as const, value: historyOf(node) },
     );
     const status = { cluster: "shop", nodes: [], groups: [...known.values()] as never };
     return historyDocument(status, answers, { fromMs: clock("", from), toMs: clock("", until) });
   };
   const told = (...period: Parameters<typeof read>) =>
     read(...period).marks.map(({ kind, text }) => `${kind}: ${text}`);
-  const tellPeers = () => {
-    for (const correction of recorders.get("alpha")?.corrections ?? [])
-      for (const peer of ["bravo", "charlie"]) recorders.get(peer)?.correct(correction, "alpha");
-  };
-  return { recorders, tellPeers, see, hear, lose, restart, read, told };
+  return { recorders, see, hear, lose, restart, read, told };
 }
 
 function failOver({ see, lose }: ReturnType<typeof cluster>, at: number): void {
@@ -159,14 +173,12 @@ describe("the history", () => {
   });
 
   it.each([0, 400, -400])("shows no gap in a handover with clocks that differ by %i ms", (bravo) => {
-    const { see, hear, told, tellPeers } = cluster({ bravo });
+    const { see, told } = cluster({ bravo });
     see(NODES, 0, { groups: { web: "alpha" } });
-    hear(["alpha"], 100, "group.handover", { group: "web", stage: "offered" });
-    see(NODES, 101, { groups: { web: undefined } });
+    see(NODES, 101, { groups: { web: { owner: "bravo", state: "starting", servedBy: "alpha" } } });
     see(["bravo"], 110, { groups: { web: "bravo" } });
     see(NODES, 110.01, { groups: { web: "bravo" } });
     expect(told(1000)).toEqual(["move: web moved to bravo; no gap"]);
-    tellPeers();
     expect(told(1000, { silent: ["alpha"] })).toEqual(["move: web moved to bravo; no gap"]);
   });
 
@@ -208,12 +220,14 @@ describe("the history", () => {
   });
 
   it("keeps the cause of a restart when its node no longer answers", () => {
-    const { see, hear, told, tellPeers } = cluster();
+    const { see, told } = cluster();
     see(NODES, 0, { groups: { db: "alpha" } });
-    hear(["alpha"], 100, "resource.failed", { group: "db", resource: "store" });
-    see(NODES, 100, { groups: { db: undefined } });
+    const why = "store failed on alpha";
+    see(NODES, 100, { groups: { db: { owner: "alpha", state: "stopping" } } });
+    see(NODES, 101, {
+      groups: { db: { owner: "alpha", state: "starting", cause: "failed", about: ["alpha"], why } },
+    });
     see(NODES, 102, { groups: { db: "alpha" } });
-    tellPeers();
     expect(told(1000, { silent: ["alpha"] })).toEqual([
       expect.stringMatching(/^outage: store failed on alpha/),
     ]);
@@ -239,6 +253,17 @@ describe("the history", () => {
     see(configured, 130, { groups: { web: "bravo" }, configured });
     see(NODES, 500, { groups: { web: "bravo" } });
     expect(told(1000)).toEqual(["outage: no daemon ran: web moved to bravo; not served for 30 s"]);
+  });
+
+  it("tells the status since when a group is not served: since the last message, or the daemon's start", () => {
+    const one = cluster();
+    const unserved = (at: number) =>
+      Object.fromEntries(one.recorders.get("bravo")?.unservedMs(at * 1000) ?? []);
+    one.see(NODES, 0, { groups: { web: "alpha", db: undefined, off: { disabledBy: "off" } } });
+    expect(unserved(10)).toEqual({ db: 10_000 });
+    one.see(NODES, 10, { groups: { web: "alpha" } });
+    one.lose(["bravo"], 105, ["alpha"]);
+    expect(unserved(106)).toEqual({ web: 6000 });
   });
 
   it("does not count the time before a first start, or of a disabled group", () => {
@@ -278,7 +303,7 @@ describe("the history", () => {
               copyOf: "db",
               owner,
               state: "started",
-              promotable: {},
+              promotable: true,
               role: owner === promoted ? "promoted" : undefined,
             },
           ],
@@ -328,7 +353,7 @@ a alpha, b bravo, ! not served
     see(["alpha"], 0, { groups: { web: "alpha", db: "bravo" } });
     for (let at = 1; at < 2 * HISTORY_LIMITS.ofOneGroup; at += 1)
       see(["alpha"], at, { groups: { web: at % 2 === 0 ? "alpha" : undefined, db: "alpha" } });
-    expect(recorders.get("alpha")?.history.groups.map(({ track }) => track.length)).toEqual([
+    expect(recorders.get("alpha")?.tracks.groups.map(({ track }) => track.length)).toEqual([
       HISTORY_LIMITS.ofOneGroup,
       2,
     ]);

@@ -1,5 +1,6 @@
 // `systole history`: a strip of characters for each group, and the list of what happened.
 import { durationText } from "@systole/core/ports";
+import { type Period, type Span } from "@systole/core/spans";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import {
   jsonText,
@@ -13,7 +14,6 @@ import {
 } from "../../kit/terminal.js";
 import { unansweredSentences } from "../../node/control/call-answers.js";
 import { clusterHistory, type HistoryDocument } from "./history-document.js";
-import type { Period, Span } from "./spans.js";
 
 const DAY_MS = 86_400_000;
 const STRIP_COLUMNS = 40;

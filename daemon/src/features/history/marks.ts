@@ -1,23 +1,11 @@
 // Finds what happened in a period: one mark for each update, each drill, and each failure or move, however many groups it has changed.
 import { firstOnes } from "@systole/core";
 import { durationText } from "@systole/core/ports";
+import { type Change, NO_DAEMON, type Period } from "@systole/core/spans";
 import type { Job } from "./node-history.js";
-import { lengthOf, NO_DAEMON, type Period, type Span } from "./spans.js";
 
 /** A change belongs to the mark before it if it begins at most `afterMs` after that has ended, and `withinMs` after it has begun. */
 const TOGETHER = { afterMs: 2000, withinMs: 120_000 } as const;
-
-/** From the last time when a group was served as it should be, to the next. */
-export interface Change extends Period {
-  readonly group: string;
-  readonly from: readonly string[];
-  /** Empty: no node has served it since. */
-  readonly to: readonly string[];
-  readonly unservedMs: number;
-  /** For how long several nodes served a group that must run once. */
-  readonly twiceMs: number;
-  readonly fault?: string;
-}
 
 export interface Mark extends Period {
   /** `outage`: a failure after which no group has moved. `move`: a planned move or restart. */
@@ -28,30 +16,6 @@ export interface Mark extends Period {
   /** The groups that it has changed, and that of a drill. */
   readonly groups: readonly string[];
   readonly changes: readonly Change[];
-}
-
-/** Copies that come and go are no change while one of them stays. */
-export function changesIn(group: string, spans: readonly Span[], hasCopies: boolean): readonly Change[] {
-  const changes: Change[] = [];
-  let before: Span | undefined;
-  let trouble: Span[] = [];
-  const end = (after: Span | undefined): void => {
-    const [from, to] = [before?.nodes ?? [], after?.nodes ?? []];
-    const isMove = from.length > 0 && to.length > 0 && !from.some((node) => to.includes(node));
-    const first = trouble[0] ?? (isMove ? after : undefined);
-    if (first !== undefined) {
-      const fault = [...trouble, after].find((span) => span?.fault !== undefined)?.fault;
-      const period = { fromMs: first.fromMs, toMs: trouble.at(-1)?.toMs ?? first.fromMs };
-      const times = { unservedMs: lengthOf(trouble, "unserved"), twiceMs: lengthOf(trouble, "served") };
-      changes.push({ group, ...period, from, to, ...times, ...(fault !== undefined && { fault }) });
-    }
-    [before, trouble] = [after, []];
-  };
-  for (const span of spans)
-    if (span.state === "unserved" || (span.nodes.length > 1 && !hasCopies)) trouble.push(span);
-    else end(span);
-  end(undefined);
-  return changes;
 }
 
 /** In the order of time. `jobs`: each once. */

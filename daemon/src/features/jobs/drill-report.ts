@@ -2,6 +2,7 @@
 import { mkdir, readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { errorText } from "@systole/core/errors";
+import { logEvent, newEvent } from "@systole/core/events";
 import { replaceFile } from "@systole/core/files";
 import * as v from "valibot";
 import { jsonText, momentText, wideTable, wrappedText, type Output } from "../../kit/terminal.js";
@@ -37,8 +38,10 @@ export function reportOf(job: Job, { fault, group, owner, observer }: DrillOrder
 /** Logs the result, writes the report, and removes the oldest. Never rejects. */
 export async function keepReport(report: DrillReport, { log, directories }: DaemonContext): Promise<void> {
   const { id: job, result, fault, group, problem, measured } = report;
-  if (result === "passed") log.info("drill.passed", { group, fault, gapMs: measured?.fault.gapMs, job });
-  else log.warn("drill.failed", { group, fault, result, reason: problem?.split("\n")[0], job });
+  if (result === "passed")
+    logEvent(log, newEvent("drill.passed", { group, fault, gapMs: measured?.fault.gapMs, job }));
+  else
+    logEvent(log, newEvent("drill.failed", { group, fault, result, reason: problem?.split("\n")[0], job }));
   const directory = join(directories.state, "drills");
   try {
     await mkdir(directory, { recursive: true });

@@ -1,10 +1,11 @@
 // Connects the keeper of jobs and the scheduler of drills to a running daemon. The call `update` carries both kinds of job.
 import { errorText } from "@systole/core/errors";
+import { logEvent, newEvent } from "@systole/core/events";
 import { FileStore, NodeClock } from "@systole/core/node";
 import * as v from "valibot";
 import type { DaemonContext, DaemonTask, Service } from "../../node/peers/service.js";
 import { distrustOfPeers } from "../../node/peers/weak-key.js";
-import { degraded } from "../../node/status/alerts.js";
+import { newAlert } from "../../node/problems/problems.js";
 import { keepReport, reportOf } from "./drill-report.js";
 import { DrillInput, DrillScheduler } from "./drill-scheduler.js";
 import { busyText, hasEnded, JobAnswer, JobRequest, refusal, type Job } from "./job.js";
@@ -44,10 +45,16 @@ async function startTask(context: DaemonContext): Promise<Task> {
   context.handle.problemSources.add(() => {
     const job = keeper.latest();
     if (job?.state === "running")
-      return [degraded("node-standby", [job.node], `${job.node} is in standby: ${busyText(job)}`)];
-    const advice =
-      "`systole update --continue` or `--abandon` ends that; until then no other update or drill can begin";
-    return job?.state !== "stopped" ? [] : [degraded("update-stopped", [job.node], busyText(job), advice)];
+      return [
+        newAlert("node-standby", [job.node], {
+          node: job.node,
+          why: busyText(job),
+          advice: "wait until that is over",
+        }),
+      ];
+    return job?.state === "stopped"
+      ? [newAlert("update-stopped", [job.node], { reason: busyText(job) })]
+      : [];
   });
   // A damaged plan must not keep a job from going on.
   await scheduler.start().catch(host.logError);
@@ -91,10 +98,15 @@ async function report(job: Job, context: DaemonContext): Promise<void> {
   const { log } = context;
   if (order.kind === "drill") {
     if (hasEnded(job)) await keepReport(reportOf(job, order), context);
-    else log.info("drill.started", { by, group: order.group, fault: order.fault, job: id });
+    else logEvent(log, newEvent("drill.started", { by, group: order.group, fault: order.fault, job: id }));
   } else if (state === "running")
-    log.info("update.started", { by, program: order.command[0], node, job: id });
-  else if (state === "done" || state === "abandoned") log.info("update.ended", { result: state, job: id });
+    logEvent(log, newEvent("update.started", { by, program: order.command[0], node, job: id }));
+  else if (state === "done" || state === "abandoned")
+    logEvent(log, newEvent("update.ended", { result: state, job: id }));
   // Further lines are the output of the command, which is only for root.
-  else log.warn("update.stopped", { node, reason: problem?.split("\n")[0], result: state, job: id });
+  else
+    logEvent(
+      log,
+      newEvent("update.stopped", { node, reason: problem?.split("\n")[0], result: state, job: id }),
+    );
 }

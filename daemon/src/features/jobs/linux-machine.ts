@@ -17,6 +17,7 @@ import { askDaemon } from "../../node/control/control-client.js";
 import { noteDrill } from "../../node/host/watchdog-drill.js";
 import type { ControlRequest } from "../../node/control/protocol.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
+import { declarationOf } from "../../node/problems/problems.js";
 import { startClient } from "./drill-client.js";
 import { refusal, type UpdateOrder } from "./job.js";
 import { askThrough } from "./job-client.js";
@@ -29,24 +30,6 @@ const KILL_GRACE_MS = 30_000;
 const SHOWN_OUTPUT = { bytes: 1500, lines: 10 } as const;
 /** Longer values are data of agents, which no rule compares. */
 const MAX_ATTRIBUTE_CHARACTERS = 255;
-
-/** Findings that keep no node from taking over, or that an update causes itself. */
-const TOLERATED: readonly string[] = [
-  "clock-unsynchronised",
-  "resource-unfenced",
-  "resource-unguarded",
-  "daemon-outdated",
-  "fence-device-untried",
-  "node-standby",
-  "clocks-differ",
-  "versions-differ",
-  "configuration-not-applied",
-  "files-differ",
-  "files-not-copied",
-  "alerts-not-delivered",
-  "certificate-expired",
-  "program-replaced",
-];
 
 const Finding = v.object({ name: v.string(), text: v.string(), node: v.optional(v.string()) });
 const Findings = v.object({ findings: v.array(Finding) });
@@ -121,7 +104,7 @@ async function mustRun(command: string, args: readonly string[], input?: string)
 async function doctor(place: Place, scope: "cluster" | "node"): Promise<readonly Obstacle[]> {
   const options = [...(scope === "node" ? ["--node", place.node] : []), ...directoryOptions(place)];
   const { document, stderr } = await runSystole(["doctor", "--json", ...options], LIMITS);
-  if (v.is(Findings, document)) return document.findings.filter(({ name }) => !TOLERATED.includes(name));
+  if (v.is(Findings, document)) return document.findings.filter((one) => !declarationOf(one).permitsUpdate);
   throw refusal(`\`systole doctor\` failed on ${place.node}: ${stderr.trim() || "it did not end in time"}`);
 }
 

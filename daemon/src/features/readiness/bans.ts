@@ -1,10 +1,9 @@
 // Finds groups that would run nowhere without their node, while operators have banned groups from nodes. A ban is easily forgotten.
 import type { DaemonContext } from "../../node/peers/service.js";
-import { degraded } from "../../node/status/alerts.js";
+import { newAlert } from "../../node/problems/problems.js";
 import type { Source } from "./source.js";
 
 const EVERY_MS = 2000;
-const ADVICE = "`systole status` lists the bans, and `systole clear` ends them";
 
 export function bans({ handle }: Pick<DaemonContext, "handle">): Source {
   /** Copies stay on their nodes, so of a clone only the promotion can be lost. */
@@ -26,8 +25,8 @@ export function bans({ handle }: Pick<DaemonContext, "handle">): Source {
       const clones = new Set(groups.map(({ copyOf }) => copyOf));
       const alerts = [...new Set(groups.flatMap(({ owner = [] }) => owner))].flatMap((node) => {
         const lost = lostWith(node, clones);
-        const text = `no node would serve ${lost.join(", ")} if ${node} failed`;
-        return lost.length === 0 ? [] : degraded("no-spare", lost, text, ADVICE);
+        const reason = `no node would serve ${lost.join(", ")} if ${node} failed`;
+        return lost.length === 0 ? [] : newAlert("no-spare", lost, { reason });
       });
       return { alerts };
     },

@@ -1,7 +1,7 @@
 // Finds directories to which services cannot write. A service that is stopped should not start there. One that runs may go on without its log, unless
 // the file system blocks every writer.
 import type { DaemonContext } from "../../node/peers/service.js";
-import { degraded } from "../../node/status/alerts.js";
+import { newAlert } from "../../node/problems/problems.js";
 import type { Alert } from "../../node/status/status-schema.js";
 import { FROZEN, writeFailures } from "../../node/status/write-probe.js";
 import { localResources, type Obstacle, pathsOf, type Source } from "./source.js";
@@ -25,7 +25,14 @@ export function directories(context: DaemonContext): Source {
           if (failure === undefined || ["ENOENT", "EACCES", "EPERM"].includes(failure.code)) continue;
           const isFrozen = failure === FROZEN;
           const reason = `${spec.name} cannot write to ${path}: ${failure.reason}`;
-          if (isActive && !isFrozen) alerts.push(degraded("disk-full", [path], reason, "remove the cause"));
+          if (isActive && !isFrozen)
+            alerts.push(
+              newAlert("disk-full", [path], {
+                writer: spec.name,
+                place: `to ${path}`,
+                reason: failure.reason,
+              }),
+            );
           else obstacles.push({ resource: member.name, reason, ofStart: !isFrozen });
           break;
         }

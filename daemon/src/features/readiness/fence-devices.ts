@@ -1,7 +1,7 @@
 // Tests the fence devices for each peer, as `systole fence test` does.
 import type { NodeTest } from "@systole/core";
 import type { DaemonContext } from "../../node/peers/service.js";
-import { degraded } from "../../node/status/alerts.js";
+import { newAlert } from "../../node/problems/problems.js";
 import type { Alert } from "../../node/status/status-schema.js";
 import type { Source } from "./source.js";
 
@@ -52,12 +52,7 @@ function alertsOf(self: string, { node, ok, devices }: NodeTest): readonly Alert
   const named = ok || failed.length > 0 ? failed : devices;
   if (named.length === 0) return [];
   const text = `${self} ${ok ? `can fence ${node}, but not with every device` : `cannot fence ${node}`}`;
-  return [
-    degraded(
-      "cannot-fence",
-      [node, ...new Set(failed.map(({ device }) => device))],
-      `${text}: ${named.map(({ device, problem }) => `${device}: ${problem}`).join("; ")}`,
-      `repair the device or its settings; \`systole fence test ${node}\` on ${self} shows the result at once, and this list within 20 s`,
-    ),
-  ];
+  const reason = `${text}: ${named.map(({ device, problem }) => `${device}: ${problem}`).join("; ")}`;
+  const about = [node, ...new Set(failed.map(({ device }) => device))];
+  return [newAlert("cannot-fence", about, { reason, node, tester: self })];
 }

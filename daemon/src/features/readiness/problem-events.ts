@@ -1,5 +1,7 @@
 // Writes an event when a problem appears in the status and when it has gone, so that receivers of alerts get the same list as `systole status`.
+import { logEvent, newEvent } from "@systole/core/events";
 import type { DaemonContext } from "../../node/peers/service.js";
+import { isProblem } from "../../node/problems/problems.js";
 import { isOfOneNode } from "../../node/status/alerts.js";
 import { statusDocument } from "../../node/status/status-document.js";
 import type { Alert, StatusDocument } from "../../node/status/status-schema.js";
@@ -26,8 +28,16 @@ export function problemEvents({
   const known = new Map<string, Known>();
   let round = 0;
   const report = ({ level, name, about, text, advice }: Alert, isThere: boolean): void => {
-    if (!isThere) log.info("problem.gone", { problem: name, about, text });
-    else log[level === "outage" ? "error" : "warn"]("problem.found", { problem: name, about, text, advice });
+    if (!isThere) logEvent(log, newEvent("problem.gone", { problem: name, about, text }));
+    else
+      logEvent(
+        log,
+        newEvent(
+          "problem.found",
+          { problem: name, about, text, advice },
+          level === "outage" ? "error" : "warn",
+        ),
+      );
   };
   return {
     everyMs: EVERY_MS,
@@ -63,8 +73,8 @@ function isFirstLiving({ node, nodes }: StatusDocument, order: readonly string[]
 }
 
 /** A move that takes too long becomes an outage. */
-function lasts({ name }: Alert): boolean {
-  return name !== "group-moving";
+function lasts(alert: Alert): boolean {
+  return !isProblem(alert, "group-moving");
 }
 
 /** The text may change while the problem lasts. */

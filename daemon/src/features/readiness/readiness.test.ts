@@ -6,7 +6,6 @@ import { EMPTY_RECORD, loggerOf, type ResourceAgent } from "@systole/core/ports"
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { RecentEntries } from "../../node/journal/journal.js";
 import type { DaemonContext } from "../../node/peers/service.js";
-import { degraded } from "../../node/status/alerts.js";
 import type { JournalEntry } from "../../node/journal/journal-entry.js";
 import { FakeCluster } from "../../testkit/fake-cluster.js";
 import { bans } from "./bans.js";
@@ -170,7 +169,10 @@ it("writes one event for a problem that lasts and one for its end, and none for 
   const source = problemEvents(context);
   const rounds = async (...texts: string[]) => {
     for (const text of texts) {
-      handle.current = { ...handle.current, alerts: text === "" ? [] : [degraded("odd", ["a"], text)] };
+      handle.current = {
+        ...handle.current,
+        alerts: text === "" ? [] : [{ level: "degraded", name: "odd", about: ["a"], text }],
+      };
       await source.examine(signal);
     }
   };

@@ -1,4 +1,5 @@
 // Runs the sources of problems, each in a loop of its own, and passes their findings to the status and to placement.
+import { typed } from "@systole/core/events";
 import { errorText, timeLimit, waitFor } from "@systole/core/ports";
 import * as v from "valibot";
 import { pause } from "../../kit/until-interrupted.js";
@@ -79,8 +80,9 @@ export class Readiness implements DaemonTask {
   constructor(private readonly context: Pick<DaemonContext, "handle" | "events" | "log">) {
     const { handle, events } = context;
     handle.problemSources.add(() => [...this.found.values()].flatMap(({ alerts = [] }) => alerts));
-    this.endListening = events.listen(({ name, fields }) => {
-      if (name === "resource.started") this.started(fields["resource"]);
+    this.endListening = events.listen((entry) => {
+      const { name, fields } = typed(entry);
+      if (name === "resource.started") this.started(fields.resource);
       if (name === "resource.start-failed") this.failedAtMs = performance.now();
     });
   }

@@ -1,14 +1,13 @@
 // Finds a machine that was deleted or replaced while it was away, and runs its daemon again. It is told so, but an earlier release ignores that.
 import type { DaemonContext } from "../../node/peers/service.js";
-import { degraded } from "../../node/status/alerts.js";
+import { newAlert } from "../../node/problems/problems.js";
 import type { Source } from "./source.js";
 
-const ALERT = degraded(
-  "node-problem",
-  [],
-  "a machine that was deleted or replaced still runs Systole, and may serve the groups too",
-  "run `systole stop` there, and disable its unit; `systole events` has its address (frame.refused, revoked-key)",
-);
+const ALERT = newAlert("node-problem", [], {
+  reason: "a machine that was deleted or replaced still runs Systole, and may serve the groups too",
+  advice:
+    "run `systole stop` there, and disable its unit; `systole events` has its address (frame.refused, revoked-key)",
+});
 
 export function revokedSenders({ handle, model }: DaemonContext): Source {
   let refused = 0;

@@ -1,6 +1,7 @@
 // Asks the agents whether the services that run elsewhere could start here.
 import { stat } from "node:fs/promises";
 import { startProblemOf } from "@systole/core";
+import { typed } from "@systole/core/events";
 import type { DaemonContext } from "../../node/peers/service.js";
 import { type LocalResource, localResources, type Obstacle, pathsOf, type Source } from "./source.js";
 
@@ -64,10 +65,15 @@ class Refusals {
   private readonly reasons = new Map<unknown, string | undefined>();
 
   constructor({ events }: Pick<DaemonContext, "events">) {
-    events.listen(({ name, fields: { resource, kind, reason } }) => {
-      if (name === "resource.started") this.reasons.delete(resource);
-      if (name === "resource.start-failed" && kind === "not-here" && !this.reasons.has(resource))
-        this.reasons.set(resource, String(reason));
+    events.listen((entry) => {
+      const { name, fields } = typed(entry);
+      if (name === "resource.started") this.reasons.delete(fields.resource);
+      if (
+        name === "resource.start-failed" &&
+        fields.kind === "not-here" &&
+        !this.reasons.has(fields.resource)
+      )
+        this.reasons.set(fields.resource, fields.reason ?? "");
     });
   }
 

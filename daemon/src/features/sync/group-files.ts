@@ -1,4 +1,5 @@
 // The files of one group on this node: makes a version of them, replaces them by a peer's version or a kept one, and undoes an interrupted change.
+import { logEvent, newEvent } from "@systole/core/events";
 import { type Logger, Mutex } from "@systole/core/ports";
 import { certificateProblem } from "./certificates.js";
 import {
@@ -108,7 +109,7 @@ export class GroupFiles {
         last === undefined ? "first version" : `changed here: ${changes}`,
       );
       await store.update({ version, placed: fingerprint, kept });
-      log.info("sync.version-made", { group: service.group, changes });
+      logEvent(log, newEvent("sync.version-made", { group: service.group, changes }));
     });
   }
 
@@ -143,9 +144,9 @@ export class GroupFiles {
       const changes = changedNames(before, after);
       const kept = store.keptWith(version.snapshot, after, `from ${from}${changes && `: ${changes}`}`);
       await store.update({ version, placed: fingerprintOf(after), undo: undefined, kept });
-      if (changes !== "") log.info("sync.received", { group, from, changes });
+      if (changes !== "") logEvent(log, newEvent("sync.received", { group, from, changes }));
       const advice = `change files on the serving node; \`systole sync ${group} --versions\` lists the replaced ones`;
-      if (losesEdits) log.warn("sync.edits-replaced", { group, edits, advice });
+      if (losesEdits) logEvent(log, newEvent("sync.edits-replaced", { group, edits, advice }));
       if (changes !== "" || this.needsReload) await this.reload(service);
       return changes;
     });
@@ -164,7 +165,7 @@ export class GroupFiles {
       const before = await this.scan(service);
       await this.replace(service, before, await this.filesOf(kept.snapshot, service, before));
       await store.update({ undo: undefined });
-      log.info("sync.restored", { group, version: number });
+      logEvent(log, newEvent("sync.restored", { group, version: number }));
       await this.reload(service);
     });
   }
@@ -203,7 +204,7 @@ export class GroupFiles {
     await store.update({ undo, kept: store.keptWith(undo, before, "found here before they were replaced") });
     await placeFiles(replacement);
     if (trial.kind === "impossible") {
-      log.warn("sync.tested-in-place", { group: service.group, why: trial.reason });
+      logEvent(log, newEvent("sync.tested-in-place", { group: service.group, why: trial.reason }));
       const failure = await programs.run("test", service);
       if (failure !== undefined) throw failed(failure);
     }
@@ -229,7 +230,7 @@ export class GroupFiles {
     const after = await this.filesOf(undo, service, before);
     await placeFiles({ scope: service, before, after, contents: store.contents });
     await store.update({ undo: undefined });
-    log.warn("sync.undone", { group: service.group, changes: changedNames(before, after) });
+    logEvent(log, newEvent("sync.undone", { group: service.group, changes: changedNames(before, after) }));
   }
 
   /** The files of a snapshot. If `sync` has changed since, the `present` files that the snapshot did not cover stay. */

@@ -1,6 +1,7 @@
 // Decides in which direction the files of one group are copied, and when. The serving node first fetches a newer version if a peer has one, then
 // makes a version of its own changes, and then asks each peer to fetch that.
 import { errorText } from "@systole/core/errors";
+import { logEvent, newEvent } from "@systole/core/events";
 import * as v from "valibot";
 import { checked, type NodeAnswer } from "../../node/control/call-answers.js";
 import type { DaemonContext } from "../../node/peers/service.js";
@@ -267,7 +268,7 @@ export class GroupSync {
     this.problem = problem;
     if (before === now || this.init.signal.aborted) return;
     const { group } = this.init.service();
-    if (problem === undefined) this.init.log.info("sync.recovered", { group });
-    else this.init.log.warn("sync.failed", { group, reason: problem });
+    if (problem === undefined) logEvent(this.init.log, newEvent("sync.recovered", { group }));
+    else logEvent(this.init.log, newEvent("sync.failed", { group, reason: problem }));
   }
 }

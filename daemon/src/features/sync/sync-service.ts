@@ -4,11 +4,12 @@ import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { mayRun } from "@systole/core";
 import { errorText } from "@systole/core/errors";
+import { logEvent, newEvent } from "@systole/core/events";
 import { NodeProcesses } from "@systole/core/node";
 import { posixSpawn } from "../../kit/posix-spawn.js";
 import type { DaemonContext, DaemonTask, Service as DaemonService } from "../../node/peers/service.js";
 import { distrustOfPeers } from "../../node/peers/weak-key.js";
-import { degraded } from "../../node/status/alerts.js";
+import { newAlert } from "../../node/problems/problems.js";
 import { ExpiredCertificates } from "../../node/status/expired-certificates.js";
 import type { Alert } from "../../node/status/status-schema.js";
 import { MAX_SHOWN_BYTES, PEM_NAME, shownOf } from "./certificates.js";
@@ -76,10 +77,8 @@ class SyncTask implements DaemonTask {
 
   private alerts(): readonly Alert[] {
     return (this.context.model().sync ?? []).flatMap(({ group }) => {
-      const problem = this.problems.get(group)?.();
-      const advice = `\`systole diff ${group}\` shows the differences; \`systole sync ${group}\` copies them`;
-      const text = `the files of ${group} are not copied: ${problem}`;
-      const failed = problem === undefined ? [] : [degraded("files-not-copied", [group], text, advice)];
+      const reason = this.problems.get(group)?.();
+      const failed = reason === undefined ? [] : [newAlert("files-not-copied", [group], { group, reason })];
       return [...failed, ...(this.expired.get(group) ?? [])];
     });
   }
@@ -127,7 +126,7 @@ class SyncTask implements DaemonTask {
     };
     const failed = (error: unknown): void => {
       this.problems.set(group, () => errorText(error));
-      this.context.log.warn("sync.failed", { group, reason: errorText(error) });
+      logEvent(this.context.log, newEvent("sync.failed", { group, reason: errorText(error) }));
       this.scheduleScan(group, RETRY_MS);
     };
     this.timers.set(group, setTimeout(() => void look().catch(failed), pauseMs).unref());

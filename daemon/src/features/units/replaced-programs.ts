@@ -4,6 +4,7 @@ import { readdir, readFile, readlink } from "node:fs/promises";
 import { NodeProcesses } from "@systole/core/node";
 import type { Finding } from "@systole/core/ports";
 import { hasSystemd, serviceOf, Systemctl } from "@systole/sdk/node";
+import { newFinding } from "../../node/problems/problems.js";
 
 /** The scope of a resource, or the daemon's service, in which release 1.0.0 has started them. */
 const OURS = /\/systole(-[^/]+\.scope|\.service)(\/|$)/m;
@@ -23,12 +24,5 @@ export async function replacedPrograms(signal: AbortSignal): Promise<readonly Fi
     const program = REPLACED.exec(await readlink(`/proc/${pid}/exe`).catch(() => ""))?.[1];
     if (program !== undefined && (await isOurs(pid))) programs.add(program);
   }
-  return [...programs].map((program) => ({
-    level: "degraded",
-    name: "program-replaced",
-    about: [program],
-    text: `${program} was replaced on disk, and a resource still runs the old one`,
-    matters: "the update, which may close a security hole, is not in effect",
-    advice: "run `systole node standby` and then `systole node online` on this node",
-  }));
+  return [...programs].map((program) => newFinding("program-replaced", [program], { program }));
 }

@@ -7,7 +7,7 @@ import { hasSystemd, serviceOf, SystemdUnits } from "@systole/sdk/node";
 import { posixSpawn } from "../../kit/posix-spawn.js";
 import { pause } from "../../kit/until-interrupted.js";
 import type { DaemonContext, DaemonTask } from "../../node/peers/service.js";
-import { degraded } from "../../node/status/alerts.js";
+import { newAlert } from "../../node/problems/problems.js";
 import type { Alert } from "../../node/status/status-schema.js";
 
 /** The pause between two looks: at least this long, and this many times as long as a look. */
@@ -89,10 +89,9 @@ export class UnitWatch implements DaemonTask {
     const { self } = this.context.model();
     const alerts: Alert[] = [];
     for (const { unit, group } of used) {
-      const advice = await this.units.bootAdvice(unit, signal);
-      const text = `systemd starts ${unit} when ${self} boots, also while another node runs it`;
-      if (advice !== undefined)
-        alerts.push(degraded("starts-at-boot", [group, unit], text, `on ${self}, ${advice}`));
+      const remedy = await this.units.bootAdvice(unit, signal);
+      if (remedy !== undefined)
+        alerts.push(newAlert("starts-at-boot", [group, unit], { unit, node: self, remedy }));
     }
     return alerts;
   }
@@ -103,9 +102,8 @@ export class UnitWatch implements DaemonTask {
     const alerts: Alert[] = [];
     for (const { unit, group } of expectedStopped(this.context, used)) {
       const running = await this.units.runningOf(unit, signal);
-      const text = `${running[0]} runs on ${self}, although its group ${group} does not`;
-      const advice = `on ${self}, run \`systemctl stop ${running.join(" ")}\``;
-      if (running.length > 0) alerts.push(degraded("runs-unmanaged", [group, unit], text, advice));
+      const fields = { unit: running[0], units: running.join(" "), node: self, group };
+      if (running.length > 0) alerts.push(newAlert("runs-unmanaged", [group, unit], fields));
     }
     const before = this.strays;
     this.strays = alerts.map(({ text }) => text);

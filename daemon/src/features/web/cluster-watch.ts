@@ -120,7 +120,6 @@ export class ClusterWatch {
   async follow(signal: AbortSignal, logError: (reason: string) => void): Promise<void> {
     let lastError = "";
     while (!signal.aborted) {
-      // Earlier entries are replayed too, because they show where the groups are.
       const afterSeq = this.lastSeq;
       try {
         await followEvents(this.runDirectory, {
@@ -139,7 +138,7 @@ export class ClusterWatch {
 
   #take(entry: JournalEntry): void {
     this.#recent = [...this.#recent.slice(1 - MAX_RECENT), entry];
-    this.counters.take(entry, wallMsOf(entry) >= this.#startedMs);
+    if (wallMsOf(entry) >= this.#startedMs) this.counters.take(entry);
     for (const listener of this.#listeners) listener(entry);
   }
 }

@@ -1,4 +1,5 @@
 // Answers load balancers and supervisors: 200 for yes, 503 for no, with a reason as JSON.
+import { isProblem } from "../../node/problems/problems.js";
 import type { Seen } from "./cluster-watch.js";
 import { groupNames, servesHere } from "./metrics.js";
 
@@ -39,9 +40,9 @@ export function readiness({ status }: Seen): Verdict {
 /** `/health`: every group is served, on this node or another, or is moving. Problems without an outage are listed, and do not change the answer. */
 export function condition({ status }: Seen): Verdict {
   const alerts = status.alerts.map(({ level, name, text }) => ({ level, name, text }));
-  const outage = alerts.find(({ level, name }) => level === "outage" || name === "group-left-alone");
+  const outage = alerts.find((one) => one.level === "outage" || isProblem(one, "group-left-alone"));
   if (outage !== undefined) return no(outage.text, { alerts });
-  const move = alerts.find(({ name }) => name === "group-moving");
+  const move = alerts.find((one) => isProblem(one, "group-moving"));
   if (move !== undefined) return yes(move.text, { alerts });
   return yes(
     alerts.length === 0 ? "every group is served" : "every group is served, but a problem needs an operator",

@@ -189,7 +189,7 @@ describe("the counters", () => {
     fault(journals);
     journals.cluster.run(3000);
     const counters = new MoveCounters();
-    for (const [index, entry] of [...journals.of(node)].entries()) counters.take(entry, index >= before);
+    for (const entry of journals.of(node).slice(before)) counters.take(entry);
     return exposition(counters.families(["web"])).split("\n");
   }
 

@@ -1,11 +1,10 @@
 // Counts what happens to groups, from the daemon's events: moves, outages, failures and fencing.
+import { FAULTS, isResourceFailure, typed } from "@systole/core/events";
 import type { JournalEntry } from "../../node/journal/journal-entry.js";
-import { isFault, UnservedSpans } from "../../node/journal/unserved.js";
 import type { Family, Sample } from "./exposition.js";
 
 /** In seconds. A planned move takes milliseconds, a failover about deadtime. */
 const BUCKETS = [0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300] as const;
-const FAILED = /^resource\.(?:failed|(?:start|stop|promote|demote)-failed)$/;
 /** Names come from the configuration, so there are few. This protects the process from a daemon that sends more. */
 const MAX_SERIES = 10_000;
 
@@ -18,44 +17,26 @@ interface Durations {
 }
 
 export class MoveCounters {
-  readonly #spans = new UnservedSpans(undefined);
-  /** By group: the node that served it last. */
-  readonly #servers = new Map<string, string>();
   readonly #series = new Map<string, { readonly family: string; readonly sample: Sample }>();
   readonly #durations: Readonly<Record<Kind, Durations>> = {
     planned: noDurations(),
     failover: noDurations(),
   };
 
-  /** `counts`: false for an entry from before this process started, which only updates where a group is. */
-  take(entry: JournalEntry, counts: boolean): void {
-    const { node, name, fields } = entry;
-    const outages = this.#spans.endedBy(entry);
-    const group = textIn(fields, "group");
-    const moved = name === "group.seen" && group !== undefined && this.#movesTo(group, entry);
-    if (!counts) return;
-    for (const outage of outages) this.#add("unserved", { group: outage.group }, outage.ms / 1000);
-    if (moved && textIn(fields, "owner") === node) {
-      const cause = textIn(fields, "cause") ?? "unknown";
+  take(entry: JournalEntry): void {
+    const event = typed(entry);
+    const { name, fields } = event;
+    if (name === "group.served") {
+      const { group, nodes = [], from = [], unservedMs = 0, cause = "unknown", fault } = fields;
+      this.#add("unserved", { group }, unservedMs / 1000);
+      if (!nodes.includes(entry.node) || from.includes(entry.node)) return;
       this.#add("moves", { group, reason: cause });
-      const unservedMs = outages.find((outage) => outage.group === group)?.ms ?? 0;
-      this.#time(isFault(cause) ? "failover" : "planned", unservedMs / 1000);
-    }
-    if (FAILED.test(name)) this.#add("failures", { group, resource: textIn(fields, "resource") });
-    if (name === "fence.done" || name === "fence.failed")
-      this.#add("fencings", {
-        node: textIn(fields, "node"),
-        result: name === "fence.done" ? "done" : "failed",
-      });
-  }
-
-  /** Returns whether another node serves the group than before. */
-  #movesTo(group: string, { fields }: JournalEntry): boolean {
-    const owner = textIn(fields, "owner");
-    if (fields["state"] !== "started" || owner === undefined || this.#servers.get(group) === owner)
-      return false;
-    this.#servers.set(group, owner);
-    return true;
+      const isFault = fault !== undefined || FAULTS.some((one) => one === cause);
+      this.#time(isFault ? "failover" : "planned", unservedMs / 1000);
+    } else if (name === "fence.done" || name === "fence.failed")
+      this.#add("fencings", { node: fields.node, result: name === "fence.done" ? "done" : "failed" });
+    else if (isResourceFailure(event))
+      this.#add("failures", { group: event.fields.group, resource: event.fields.resource });
   }
 
   #add(family: string, labels: Readonly<Record<string, string | undefined>>, by = 1): void {
@@ -77,7 +58,7 @@ export class MoveCounters {
     return [...this.#series.values()].flatMap((one) => (one.family === family ? [one.sample] : []));
   }
 
-  /** `groups`: those without copies. They have a value before their first outage too. */
+  /** These groups have a value before their first outage too. */
   families(groups: readonly string[]): readonly Family[] {
     const unserved = this.#samples("unserved");
     const served = groups.filter((group) => !unserved.some(({ labels }) => labels?.["group"] === group));
@@ -131,9 +112,4 @@ function histogram(kind: Kind, { counts, sum, total }: Durations): readonly Samp
     { suffix: "_sum", labels: { kind }, value: sum },
     { suffix: "_count", labels: { kind }, value: total },
   ];
-}
-
-function textIn(fields: JournalEntry["fields"], name: string): string | undefined {
-  const value = fields[name];
-  return typeof value === "string" ? value : undefined;
 }

@@ -3,6 +3,7 @@ import * as v from "valibot";
 import { runSystole } from "../../kit/run-systole.js";
 import { wallMsOf } from "../../node/journal/journal-entry.js";
 import { MAX_BODY_BYTES, type DaemonContext } from "../../node/peers/service.js";
+import { isStatusAlert } from "../../node/problems/problems.js";
 import type { DoctorDocument } from "../doctor/index.js";
 import { hasOpenJob } from "../jobs/index.js";
 import type { Upkeep } from "./page-questions.js";
@@ -43,7 +44,6 @@ async function examine({ directories: { ha, state, run } }: DaemonContext): Prom
   const limits = { node: ["nice", process.execPath], timeoutMs: DOCTOR_MS, maxOutputBytes: MAX_BODY_BYTES };
   const result = await runSystole(args, limits).catch(() => undefined);
   const document = result?.document as DoctorDocument | undefined;
-  const { isStatusAlert } = await (await import("../doctor/index.js")).loadDoctor();
   const findings = document?.findings.filter((one) => !isStatusAlert(one));
   const shown = findings?.map(({ text, advice, node }) => ({ text, advice, ...(node && { node }) }));
   return { atMs: Date.now(), ...(shown !== undefined && { findings: shown }) };

@@ -187,7 +187,6 @@ export class WebServer {
     const failing = seen.status.alerts.flatMap(({ name, node, about }) =>
       name === "cannot-fence" && node === undefined ? about.slice(1) : [],
     );
-    const copied = new Set(seen.status.groups.flatMap(({ copyOf }) => copyOf ?? []));
     return [
       up,
       ...nodeMetrics(seen, settings),
@@ -200,7 +199,7 @@ export class WebServer {
           value: flag(problem === undefined && !failing.includes(name)),
         })),
       },
-      ...watch.counters.families(groupNames(seen.status).filter((name) => !copied.has(name))),
+      ...watch.counters.families(groupNames(seen.status)),
       ...pacemakerMetrics(seen.status, devices === undefined ? undefined : devices.length > 0, settings),
     ];
   }

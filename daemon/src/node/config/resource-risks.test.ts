@@ -7,13 +7,13 @@ import { resourceRisks } from "./resource-risks.js";
 const clone = { copies: 2, perNode: 1, instance: 0 };
 
 it.each<[string, readonly string[], Partial<ResourceSpec>, readonly string[]]>([
-  ["ocf", ["heartbeat", "Filesystem"], {}, ["unfenced"]],
+  ["ocf", ["heartbeat", "Filesystem"], {}, ["resource-unfenced"]],
   ["ocf", ["heartbeat", "Filesystem"], { parameters: { fstype: "nfs" } }, []],
-  ["heartbeat", ["Filesystem", "/dev/sdb1", "/srv", "ext4"], {}, ["unfenced"]],
-  ["systemd", ["postgresql@15-main.service"], {}, ["unfenced"]],
-  ["ocf", ["heartbeat", "redis"], { clone, promotable: { copies: 2, promoted: 1 } }, ["unfenced"]],
+  ["heartbeat", ["Filesystem", "/dev/sdb1", "/srv", "ext4"], {}, ["resource-unfenced"]],
+  ["systemd", ["postgresql@15-main.service"], {}, ["resource-unfenced"]],
+  ["ocf", ["heartbeat", "redis"], { clone, promotable: { copies: 2, promoted: 1 } }, ["resource-unfenced"]],
   ["systemd", ["redis-server"], { clone }, []],
-  ["ocf", ["heartbeat", "IPaddr2"], {}, ["unguarded"]],
+  ["ocf", ["heartbeat", "IPaddr2"], {}, ["resource-unguarded"]],
   ["ipaddr", ["192.0.2.10/24"], {}, []],
   ["lsb", ["apache2"], {}, []],
 ])("%s %j with %j has the risks %j, and none with a fence device", (agent, args, more, expected) => {

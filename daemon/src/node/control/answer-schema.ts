@@ -103,6 +103,10 @@ const Step = z.object({
     .array(z.string())
     .optional()
     .describe("with `restart`: resources, in the order in which they start again"),
+  handover: z
+    .literal(true)
+    .optional()
+    .describe("with `stop` and `start`: both are one planned move, in which connections are kept"),
   why: z.string(),
 });
 

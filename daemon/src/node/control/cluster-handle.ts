@@ -11,6 +11,7 @@ import type {
   RequestPlan,
   ResourceAgent,
 } from "@systole/core/ports";
+import { type SpanRecorder } from "@systole/core/spans";
 import type { Alert } from "../status/status-schema.js";
 import type { ClusterStatus } from "../status/status-document.js";
 import type { StatusDocument } from "../status/status-schema.js";
@@ -32,6 +33,8 @@ export interface Answer {
 export interface ClusterHandle {
   /** Returns the present state without waiting. */
   status(): ClusterStatus;
+  /** Who has served each group when, as this node has seen it. */
+  readonly spans: SpanRecorder;
   /** Each of these adds to the alerts of the status, on every node. They are asked for each status, so they only read memory. */
   readonly problemSources: Set<() => readonly Alert[]>;
   /** While a node has an obstacle, a request that may move a group waits for each of these. They never reject. */

@@ -1,5 +1,6 @@
 // The server of the control socket: answers questions and performs operations. Sockets for groups of users accept fewer requests.
 import { createServer, type Server, type Socket } from "node:net";
+import { type FieldsOf, logEvent, newEvent } from "@systole/core/events";
 import { type KeyReport, type Logger, waitFor } from "@systole/core/ports";
 import { timeLimit } from "@systole/sdk";
 import type { RunningProgram } from "../../kit/version.js";
@@ -208,14 +209,14 @@ export class ControlServer {
     const timeoutMs = operation.timeoutMs ?? DEFAULT_TIMEOUT_MS;
     const timeout = timeLimit(timeoutMs);
     const signal = AbortSignal.any([timeout, this.closing.signal]);
-    log.info("operator.requested", fields);
+    logEvent(log, newEvent("operator.requested", fields));
     const answer = await waitFor(perform(attached, operation, signal), { signal });
     if (answer?.ok === true) {
-      log.info("operator.done", { ...fields, reason: answer.reason });
+      logEvent(log, newEvent("operator.done", { ...fields, reason: answer.reason }));
       return answer;
     }
     const refusal = { ok: false, ...this.refusal(answer, timeoutMs, attached.handle) } as const;
-    log.warn("operator.refused", { ...fields, code: refusal.code, reason: refusal.reason });
+    logEvent(log, newEvent("operator.refused", { ...fields, code: refusal.code, reason: refusal.reason }));
     return refusal;
   }
 
@@ -284,9 +285,10 @@ interface Attached {
 }
 
 /** The fields of an operation in the log. */
-function fieldsOf(operation: Operation): Record<string, unknown> {
+function fieldsOf(operation: Operation): FieldsOf<"operator.requested"> {
   const { command, timeoutMs: _timeoutMs, ...rest } = operation;
-  if ("systoleYaml" in rest) return { kind: command, file: rest.systoleYaml?.path };
+  if ("systoleYaml" in rest)
+    return { kind: command, ...(rest.systoleYaml && { file: rest.systoleYaml.path }) };
   return {
     kind: command,
     ...("edit" in rest ? { ...rest.edit, kind: `${command} ${rest.edit.kind}` } : rest),

@@ -1,4 +1,5 @@
 // The names of groups, resources and nodes in a journal. Daemons write them into it when they start and when their configuration changes.
+import { typed } from "@systole/core/events";
 import * as v from "valibot";
 import type { JournalEntry } from "./journal-entry.js";
 
@@ -16,7 +17,8 @@ export class GroupNames {
   private readonly byResource = new Map<string, string>();
 
   /** Takes the groups from an entry with a configuration. Returns false for other entries. */
-  learn({ name, fields }: JournalEntry): boolean {
+  learn(entry: JournalEntry): boolean {
+    const { name, fields } = typed(entry);
     if (name !== "daemon.configured" && name !== "daemon.groups") return false;
     const parsed = v.safeParse(Configured, fields);
     if (!parsed.success) return false;
@@ -113,16 +115,15 @@ export function namesOf(
   const runDirectories = new Map<string, string>();
   const groupNames = new Set<string>();
   for (const entry of entries) {
-    const { name, fields } = entry;
-    if (name === "node.changed" && typeof fields["node"] === "string") changedNodes.add(fields["node"]);
-    if (typeof fields["group"] === "string" && /[@!]/.test(fields["group"])) groupNames.add(fields["group"]);
+    const { name, fields } = typed(entry);
+    if (name === "node.changed" && fields.node !== undefined) changedNodes.add(fields.node);
+    if (typeof fields.group === "string" && /[@!]/.test(fields.group)) groupNames.add(fields.group);
     if (!name.startsWith("daemon.")) continue;
     // If the journal has no configuration of that time, the next one is used.
     if ((isAsked(entry) || first === undefined) && groups.learn(entry)) first ??= entry;
-    const { nodes, runDir } = fields;
-    if (typeof runDir === "string") runDirectories.set(entry.node, runDir);
-    if (name === "daemon.configured" && Array.isArray(nodes))
-      for (const one of nodes) configuredNodes.add(String(one));
+    if (name === "daemon.starting" && fields.runDir !== undefined)
+      runDirectories.set(entry.node, fields.runDir);
+    if (name === "daemon.configured") for (const one of fields.nodes ?? []) configuredNodes.add(one);
   }
   const copies = [...groupNames].filter((name) => groups.copiedGroup(name) !== undefined);
   return {

@@ -72,11 +72,6 @@ export function entryOf(line: string): JournalEntry | undefined {
   return { seq, time, node, level, name, fields };
 }
 
-/** The event of the engine that the entry was made from. */
-export function eventOf({ name, level, fields }: JournalEntry): EngineEvent {
-  return { name, level, fields };
-}
-
 export function wallMsOf({ time }: JournalEntry): number {
   return Date.parse(time);
 }

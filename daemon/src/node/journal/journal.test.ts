@@ -12,6 +12,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { newEvent } from "@systole/core/events";
 import { NodeClock } from "@systole/core/node";
 import type { EngineEvent } from "@systole/core/ports";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -167,7 +168,7 @@ describe("the end of the previous process", () => {
     const journal = opened();
     journal.record(event("group.claimed"));
     journal.record(event("group.seen"));
-    journal.writeFinalEntry("daemon.crashed", { reason: "x is not a function" });
+    journal.writeFinalEntry(newEvent("daemon.crashed", { reason: "x is not a function" }));
     expect(entries().at(-1)).toEqual({ name: "daemon.crashed", reason: "x is not a function" });
     await journal.close();
     expect(
@@ -183,7 +184,7 @@ describe("the end of the previous process", () => {
 it("writes nothing before the first entry, because the directory may belong to another daemon", async () => {
   const path = join(directory, "state");
   const journal = opened(path);
-  journal.writeFinalEntry("daemon.crashed", {});
+  journal.writeFinalEntry(newEvent("daemon.crashed", { reason: "" }));
   await journal.close();
   expect(existsSync(path)).toBe(false);
 });

@@ -6,6 +6,7 @@ import { uptime } from "node:os";
 import { dirname } from "node:path";
 import { EventLog } from "@systole/core";
 import { errnoOf } from "@systole/core/errors";
+import { logEvent, newEvent, typed } from "@systole/core/events";
 import {
   type Clock,
   type EngineEvent,
@@ -52,9 +53,10 @@ export class Journal {
     this.bounded = new EventLog(this.logger, init.clock, JOURNAL_LIMITS.perName);
   }
 
-  /** Returns at once, and never throws. Too many events of one name are dropped and counted. */
+  /** Returns at once, and never throws. Too many events of one name are dropped and counted, except for those from which outages are counted. */
   record(event: EngineEvent): void {
-    this.bounded.write(event);
+    if (typed(event).name === "group.served") logEvent(this.logger, event);
+    else this.bounded.write(event);
   }
 
   /**
@@ -67,8 +69,8 @@ export class Journal {
   }
 
   /** Writes a last entry synchronously, for a process that is about to exit. Never throws. */
-  writeFinalEntry(name: string, fields: LogFields, level: "info" | "error" = "error"): void {
-    if (this.isClosed || this.seq === undefined) return;
+  writeFinalEntry({ level, name, fields }: EngineEvent): void {
+    if (this.isClosed || this.seq === undefined || level === "debug") return;
     this.isClosed = true;
     const line = lineOf(this.next({ level, name, fields }), JOURNAL_LIMITS.entryBytes);
     const lines = [...this.waiting.splice(0), line];
@@ -132,7 +134,7 @@ export class Journal {
     const { dropped } = this;
     if (dropped === 0) return;
     this.dropped = 0;
-    this.add({ level: "warn", name: "journal.dropped", fields: { entries: dropped } });
+    this.add(newEvent("journal.dropped", { entries: dropped }));
   }
 
   private logFailure(error: unknown): void {

@@ -9,8 +9,8 @@ import {
   type QueuedEvent,
   type Recipient,
 } from "@systole/core";
+import { isOfPlugin, PUBLIC_EVENTS } from "@systole/core/events";
 import { type Clock, type Logger, type Store, loggerOf, Semaphore } from "@systole/core/ports";
-import { EVENT_NAMES } from "./event-names.js";
 import type { Journal } from "./journal.js";
 import { type JournalEntry, wallMsOf } from "./journal-entry.js";
 import { OwnAlerts, type KnownNodes } from "./own-alerts.js";
@@ -158,7 +158,7 @@ export class Outbox {
       kind: "notifier",
       name,
       settings: name,
-      wants: (entry) => EVENT_NAMES.includes(entry.name),
+      wants: (entry) => PUBLIC_EVENTS.includes(entry.name) || isOfPlugin(entry),
       send,
     };
   }

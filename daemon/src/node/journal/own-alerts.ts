@@ -1,5 +1,6 @@
 // Chooses the events for which this node sends alerts, so that the nodes of a cluster do not all report the same. Each node reports what happens on
 // it, and its own start. All nodes notice the loss of another one, and one of them reports it. Pure: the journal's entries in, those to report out.
+import { type FieldsOf, typed } from "@systole/core/events";
 import { wallMsOf, type JournalEntry } from "./journal-entry.js";
 
 /** A node that is lost this soon after another node may not have reported that node's loss. */
@@ -40,17 +41,18 @@ export class OwnAlerts {
 
   /** Call it with every entry of the journal, in order. Returns those to report now, which may be earlier ones. */
   next(entry: JournalEntry): readonly JournalEntry[] {
-    const { name, fields } = entry;
-    if (name === "node.changed") return this.nodeChanged(entry);
+    const { name, fields } = typed(entry);
+    if (name === "node.changed") return this.nodeChanged(entry, fields);
     // All nodes hear of a fence.
-    if (name === "fence.done")
-      return fields["by"] === this.self || fields["by"] === "operator" ? [entry] : [];
+    if (name === "fence.done") return fields.by === this.self || fields.by === "operator" ? [entry] : [];
     return [entry];
   }
 
-  private nodeChanged(entry: JournalEntry): readonly JournalEntry[] {
-    const { from, to, reason } = entry.fields;
-    const node = String(entry.fields["node"]);
+  private nodeChanged(
+    entry: JournalEntry,
+    change: Partial<FieldsOf<"node.changed">>,
+  ): readonly JournalEntry[] {
+    const { node = "", from, to, reason } = change;
     // Hosts that are only pinged are no nodes.
     if (!this.nodes.includes(node)) return [];
     if (to === "dead") return this.lost(entry, node);

@@ -1,6 +1,7 @@
 // Reads the journal, also while its daemon writes to it; a torn last line is left out. Only a small part of it is in memory at a time.
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { join } from "node:path";
+import { type EventName, newEvent } from "@systole/core/events";
 import { SystoleError, type EngineEvent, errnoOf } from "@systole/core/ports";
 import { entryOf, JOURNAL_LIMITS, wallMsOf, type JournalEntry } from "./journal-entry.js";
 
@@ -153,14 +154,14 @@ export function journalFiles(directory: string): readonly string[] {
 // Finds out how the previous daemon ended, because one that was killed could not record it.
 
 /** Entries with which a daemon ends. */
-const ENDS: ReadonlySet<string> = new Set([
+const ENDS: ReadonlySet<string> = new Set<EventName>([
   "daemon.stopped",
   "daemon.replaced",
   "daemon.failed",
   "daemon.crashed",
 ]);
 /** Entries that may follow the last one of a daemon, or be of a daemon that never ran. */
-const SAYS_NOTHING: ReadonlySet<string> = new Set([
+const SAYS_NOTHING: ReadonlySet<string> = new Set<EventName>([
   "daemon.configured",
   "daemon.died",
   "journal.dropped",
@@ -178,5 +179,5 @@ export function howItEnded(entries: readonly JournalEntry[], bootedAtMs: number)
   const last = lastSignOf(entries);
   if (last === undefined) return undefined;
   const cause = wallMsOf(last) < bootedAtMs ? "machine" : "process";
-  return { name: "daemon.died", level: "warn", fields: { cause, lastSignAt: last.time } };
+  return newEvent("daemon.died", { cause, lastSignAt: last.time });
 }

@@ -1,8 +1,10 @@
 // The service `status`, and the status of the whole cluster: that of this node, with the problems that only its peers can see.
 import { setTimeout as after } from "node:timers/promises";
+import { isResourceFailure, typed } from "@systole/core/events";
 import type { NodeView } from "@systole/core/ports";
 import * as v from "valibot";
 import { checked, failure, unansweredAmong, type NodeAnswer } from "../control/call-answers.js";
+import { declarationOf } from "../problems/problems.js";
 import { isOfOneNode } from "../status/alerts.js";
 import { statusDocument } from "../status/status-document.js";
 import type { Alert, StatusDocument } from "../status/status-schema.js";
@@ -14,9 +16,6 @@ const SILENT_PEER_MS = 15;
 /** After this time a peer answers with the previous results of its checks of disks and quorums. */
 const LOOK_MS = 30;
 const MAX_REASONS = 20;
-
-/** Of these alerts, one is enough if several nodes have it. */
-const SHARED = new Set(["node-silent", "quorum-silent", "ping-node-silent", "link-dead", "update-stopped"]);
 
 export const PeerAlert = v.object({
   level: v.picklist(["outage", "degraded"]),
@@ -58,19 +57,20 @@ export const statusService: Service<v.InferOutput<typeof Input>> = {
     const own = { alerts: [], failures: lastFailures(status, context), drains: drainsIn(status) };
     if (part === "document")
       return { ...status, groups: withDrains(status.groups, new Map([[status.node, own]])) };
-    return { ...own, alerts: status.alerts?.filter((one) => isOfOneNode(one) || SHARED.has(one.name)) ?? [] };
+    return {
+      ...own,
+      alerts: status.alerts?.filter((one) => isOfOneNode(one) || declarationOf(one).isShared) ?? [],
+    };
   },
 };
 
 function lastFailures({ node, groups }: StatusDocument, { events }: DaemonContext): Problems["failures"] {
-  const failed = events
-    .after(0)
-    .entries.filter(({ name }) => name.startsWith("resource.") && name.endsWith("failed"));
+  const failed = events.after(0).entries.map(typed).filter(isResourceFailure);
   const remembered = groups.filter(({ failures }) => failures?.some((one) => one.node === node));
   return remembered.slice(0, MAX_REASONS).flatMap(({ key, resources }) => {
-    const last = failed.findLast(({ fields }) => resources.some(({ name }) => name === fields["resource"]));
+    const last = failed.findLast(({ fields }) => resources.some(({ name }) => name === fields.resource));
     const { resource, reason } = last?.fields ?? {};
-    return typeof reason === "string" ? { group: key, reason: `${String(resource)}: ${reason}` } : [];
+    return reason === undefined ? [] : { group: key, reason: `${resource}: ${reason}` };
   });
 }
 
@@ -138,7 +138,7 @@ export class ClusterWideStatus {
 function merged(status: StatusDocument, answers: readonly NodeAnswer<Problems>[]): StatusDocument {
   const problems = new Map(answers.flatMap((one) => (one.ok ? [[one.node, one.value] as const] : [])));
   const identity = ({ name, about, text }: Alert): string =>
-    JSON.stringify([name, about, SHARED.has(name) || text]);
+    JSON.stringify([name, about, declarationOf({ name }).isShared ?? text]);
   const alerts = [...(status.alerts ?? [])];
   const shown = new Set(alerts.map(identity));
   for (const [node, found] of problems)

@@ -1,4 +1,5 @@
 // `restart` and `cleanup` for the whole cluster: finds the node that has to act, and the service `operate` by which it is asked.
+import { logEvent, newEvent } from "@systole/core/events";
 import * as v from "valibot";
 import { checked } from "../control/call-answers.js";
 import type { Answer } from "../control/cluster-handle.js";
@@ -19,10 +20,10 @@ export const operateService: Service<RoutedOperation> = {
   async answer(operation, { handle, log, from, signal }): Promise<Answer> {
     const { command: kind, name } = operation;
     const fields = { kind, ...(name !== undefined && { name }), from };
-    log.info("operator.requested", fields);
+    logEvent(log, newEvent("operator.requested", fields));
     const answer = await handle.request(localRequest(operation), signal);
-    if (answer.ok) log.info("operator.done", { ...fields, reason: answer.reason });
-    else log.warn("operator.refused", { ...fields, code: "refused", reason: answer.reason });
+    if (answer.ok) logEvent(log, newEvent("operator.done", { ...fields, reason: answer.reason }));
+    else logEvent(log, newEvent("operator.refused", { ...fields, code: "refused", reason: answer.reason }));
     return answer;
   },
 };

@@ -2,7 +2,7 @@
 import { EMPTY_RECORD, type GroupView } from "@systole/core/ports";
 import { describe, expect, it } from "vitest";
 import { placedStatus, sampleStatus } from "../../testkit/fake-cluster.js";
-import { alertsOf, degraded, MOVE_MS } from "./alerts.js";
+import { alertsOf, MOVE_MS } from "./alerts.js";
 import { type ClusterStatus, statusDocument } from "./status-document.js";
 
 const GROUP = "10.10.180.220/24/eth0:0";
@@ -230,7 +230,12 @@ describe("a group that no other node would take over", () => {
 });
 
 it("shows a feature's words for a standby that it has asked for, and only during that standby", () => {
-  const sample = { ...sampleStatus(), alerts: [degraded("node-standby", ["cluster1"], "for an update")] };
+  const sample = {
+    ...sampleStatus(),
+    alerts: [
+      { level: "degraded" as const, name: "node-standby", about: ["cluster1"], text: "for an update" },
+    ],
+  };
   const record = { ...EMPTY_RECORD, modes: { cluster1: "standby" as const } };
   expect(statusDocument(sample).alerts).toEqual([]);
   const policy = { ...sample.policy, coordinator: "master", record };

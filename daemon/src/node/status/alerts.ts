@@ -1,5 +1,6 @@
 // Alerts: problems that need an operator, the worst first, each with advice. `systole status` begins with them; `--check` derives its exit code from them.
 import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { declarationOf, isProblem, newAlert } from "../problems/problems.js";
 import type { Alert, StatusDocument } from "./status-schema.js";
 
 /** The alerts in a document of any version; the first daemons sent none. */
@@ -11,7 +12,7 @@ export function alertsIn(status: StatusDocument): Alert[] {
 export function alertsOf(status: Situation, reported: readonly Alert[] = []): Alert[] {
   const explained = (alert: Alert): Alert =>
     reported.find(({ name, about }) => name === alert.name && about[0] === alert.about[0]) ?? alert;
-  const others = reported.filter(({ name }) => name !== "node-standby");
+  const others = reported.filter((one) => !isProblem(one, "node-standby"));
   const all = [
     ...groupAlerts(status),
     ...obstacleAlerts(status),
@@ -30,34 +31,13 @@ export function alertsOf(status: Situation, reported: readonly Alert[] = []): Al
     // Two features may find the same.
     ...new Map(others.map((alert) => [alert.text, alert])).values(),
     ...operatorAlerts(status).map(explained),
-    ...(status.problems ?? []).map((problem) => degraded("node-problem", [], problem)),
+    ...(status.problems ?? []).map((problem) => newAlert("node-problem", [], { reason: problem })),
   ];
   return all.toSorted((one, other) => rank(one) - rank(other));
 }
 
-/** The alerts that all nodes have alike. Any other describes the node that has it. */
-const OF_CLUSTER = new Set([
-  "group-unserved",
-  "group-unpromoted",
-  "group-moving",
-  "group-left-alone",
-  "group-failed-elsewhere",
-  "cannot-serve",
-  "no-spare",
-  "resource-failed",
-  "copy-failed",
-  "node-stopped",
-  "fence-needed",
-  "no-coordinator",
-  "record-conflict",
-  "update-stopped",
-  "node-standby",
-  "node-maintenance",
-  "maintenance",
-]);
-
-export function isOfOneNode({ name }: Pick<Alert, "name">): boolean {
-  return !OF_CLUSTER.has(name);
+export function isOfOneNode(alert: Pick<Alert, "name">): boolean {
+  return declarationOf(alert).ofCluster !== true;
 }
 
 function rank({ level }: Alert): number {
@@ -70,39 +50,14 @@ function ownAlerts(status: Situation): readonly Alert[] {
   const lost = (health?.carriers ?? []).filter(({ state }) => state === "lost");
   const names = lost.map((carrier) => carrier.interface);
   const isCutOff = health?.cutOff === true;
-  const where = names.length === 0 ? "" : ` on ${names.join(", ")}`;
+  const fields = { node, interfaces: names.join(", ") };
   return [
-    ...(isCutOff
-      ? [
-          degraded(
-            "cut-off",
-            [node],
-            `${node} is cut off: there is no link${where}, so it cannot know what its peers serve`,
-            "check its cables, its switch and its interfaces",
-          ),
-        ]
-      : lost.length > 0
-        ? [degraded("carrier-lost", names, `${node} has no link${where}`, "check the cable and the switch")]
-        : []),
-    ...(isolation !== undefined && !isolation.serves && !isCutOff
-      ? [
-          degraded(
-            "may-not-serve",
-            [node],
-            `${node} must not serve: ${isolation.why}${holder === undefined ? "" : ` (${holder})`}`,
-          ),
-        ]
+    ...(isCutOff ? [newAlert("cut-off", [node], fields)] : []),
+    ...(!isCutOff && lost.length > 0 ? [newAlert("carrier-lost", names, fields)] : []),
+    ...(!isCutOff && isolation?.serves === false
+      ? [newAlert("may-not-serve", [node], { node, why: isolation.why, holder })]
       : []),
-    ...(addressGuard?.state === "down"
-      ? [
-          degraded(
-            "address-guard-down",
-            [node],
-            "the address guard does not run: if the daemon dies now, its addresses may stay on this node",
-            "see the daemon's log for the reason",
-          ),
-        ]
-      : []),
+    ...(addressGuard?.state === "down" ? [newAlert("address-guard-down", [node], {})] : []),
   ];
 }
 
@@ -110,25 +65,14 @@ function ownAlerts(status: Situation): readonly Alert[] {
 function diskAlerts({ node, disks = [] }: Situation): readonly Alert[] {
   return [...new Set(disks.map(({ reason }) => reason))].map((reason) => {
     const those = disks.filter((disk) => disk.reason === reason);
-    const kept = those.map(({ holds, path }) => `its ${holds} (${path})`).join(" and ");
-    return degraded(
-      "disk-full",
-      those.map(({ path }) => path),
-      `${node} cannot write ${kept}: ${reason}`,
-      "fix the cause; the daemon then continues to write by itself",
-    );
+    const place = those.map(({ holds, path }) => `its ${holds} (${path})`).join(" and ");
+    const paths = those.map(({ path }) => path);
+    return newAlert("disk-full", paths, { writer: node, place, reason });
   });
 }
 
 function fenceAlerts({ fencing = [] }: Situation): readonly Alert[] {
-  return fencing.map(({ node, why, waitsFor }) =>
-    degraded(
-      "fence-needed",
-      [node],
-      `${node} must be fenced: ${why}; ${waitsFor}`,
-      `if you are sure that its machine is off, run \`systole fence confirm ${node}\``,
-    ),
-  );
+  return fencing.map(({ node, why, waitsFor }) => newAlert("fence-needed", [node], { node, why, waitsFor }));
 }
 
 /** A watchdog that is not armed is an obstacle to the groups that need it. */
@@ -136,19 +80,11 @@ function watchdogAlerts({ node, nodes }: Situation): readonly Alert[] {
   return nodes.flatMap(({ name, state, watchdog }) => {
     if (watchdog?.state === "unused" && state === "active") {
       const advice = `give ${name} the same version and configuration, and run \`systole restart-daemon\` there`;
-      return degraded(
-        "cannot-fence",
-        [name],
-        `${name} does not fence by watchdog, so ${node} cannot count on that`,
-        advice,
-      );
+      const reason = `${name} does not fence by watchdog, so ${node} cannot count on that`;
+      return newAlert("cannot-fence", [name], { reason, node: name, tester: node, advice });
     }
     if (name !== node || watchdog?.state !== "armed" || watchdog.reason === undefined) return [];
-    return degraded(
-      "mailbox-unusable",
-      [node],
-      `${node} can serve only while all nodes hear it: ${watchdog.reason}`,
-    );
+    return newAlert("mailbox-unusable", [node], { node, reason: watchdog.reason });
   });
 }
 
@@ -159,24 +95,20 @@ function nodeAlerts(status: Situation): readonly Alert[] {
   const silent = silentNodes(status);
   const others = nodes.filter(({ name, kind }) => kind === "normal" && name !== node);
   const living = others.filter(({ state }) => state === "up" || state === "active");
-  const alone = living.length === 0 ? `; no node can take over if ${node} fails` : "";
+  const last = living.length === 0 ? node : undefined;
   return nodes.flatMap((one) => {
     const { name, kind, state, generation } = one;
     if (kind === "ping")
-      return state === "dead"
-        ? [degraded("ping-node-silent", [name], `the ping node ${name} does not answer ${node}`)]
-        : [];
+      return state === "dead" ? newAlert("ping-node-silent", [name], { host: name, node }) : [];
     if (silent.includes(one)) {
-      const since = generation === 0 ? "has not been heard since this daemon started" : "is not heard";
+      const silence = generation === 0 ? "has not been heard since this daemon started" : "is not heard";
       const advice =
         generation === 0 && "unknown-key" in counters.framesRefused
           ? `frames arrive with a key that ${node} does not have, so compare the keys of both nodes; those from a backup may be too old (docs/guides/backup.md#old-keys)`
-          : `check its machine, its daemon and the network between them; \`systole explain ${name}\` shows what happened`;
-      return [degraded("node-silent", [name], `${name} ${since}${alone}`, advice)];
+          : undefined;
+      return newAlert("node-silent", [name], { node: name, silence, last, advice });
     }
-    if (name === node || state !== "dead") return [];
-    const text = `the daemon of ${name} was stopped${alone}`;
-    return [degraded("node-stopped", [name], text, "start it again when the maintenance work is done")];
+    return name === node || state !== "dead" ? [] : newAlert("node-stopped", [name], { node: name, last });
   });
 }
 
@@ -186,20 +118,12 @@ function linkAlerts({ node, nodes }: Situation): readonly Alert[] {
     const dead = links.filter((link) => link.state === "dead").map((link) => link.name);
     if (name === node || kind === "ping" || state === "dead" || state === "init" || dead.length === 0)
       return [];
-    const text = `${name} is not heard over ${dead.join(", ")}`;
-    return [degraded("link-dead", dead, text, "repair that network before the remaining links fail too")];
+    return newAlert("link-dead", dead, { node: name, links: dead.join(", ") });
   });
 }
 
 function unheardAlerts({ node, unheardBy = [] }: Situation): readonly Alert[] {
-  return unheardBy.map((peer) =>
-    degraded(
-      "not-heard",
-      [node, peer],
-      `${node} hears ${peer}, but ${peer} does not hear ${node}`,
-      `check the firewall of ${peer}, its keys, and the network in that direction`,
-    ),
-  );
+  return unheardBy.map((peer) => newAlert("not-heard", [node, peer], { node, peer }));
 }
 
 /** Quorums that do not answer, by name, with the reason. The check at the time of the request overrides the last answer. */
@@ -214,31 +138,19 @@ function silentQuorums({ quorums = [], isolation }: Situation): ReadonlyMap<stri
 function serviceAlerts(status: Situation): readonly Alert[] {
   const { coordinator, record } = status;
   return [
-    ...[...silentQuorums(status)].map(([name, reason]) =>
-      degraded(
-        "quorum-silent",
-        [name],
-        `the quorum ${name} is not available: ${reason ?? "it does not answer"}`,
-        "check it and the network to it; without it, nodes that lose each other cannot decide which of them may serve",
-      ),
+    ...[...silentQuorums(status)].map(([quorum, reason = "it does not answer"]) =>
+      newAlert("quorum-silent", [quorum], { quorum, reason }),
     ),
-    ...(coordinator === null && record !== undefined
-      ? [degraded("no-coordinator", [], "no node can decide where groups run, so they stay where they are")]
-      : []),
+    ...(coordinator === null && record !== undefined ? [newAlert("no-coordinator", [], {})] : []),
   ];
 }
 
 function recordAlerts({ agreement, record }: Situation): readonly Alert[] {
   return [
-    ...(agreement?.problem === undefined ? [] : [degraded("record-problem", [], agreement.problem)]),
-    ...(record?.conflicts ?? []).map(({ setting, keptBy, otherBy }) =>
-      degraded(
-        "record-conflict",
-        [setting],
-        `${keptBy} and ${otherBy} have changed "${setting}" differently; the version of ${keptBy} is in force`,
-        `compare both with \`systole record\`, then run \`systole record choose "${setting}" NODE\``,
-      ),
-    ),
+    ...(agreement?.problem === undefined
+      ? []
+      : [newAlert("record-problem", [], { reason: agreement.problem })]),
+    ...(record?.conflicts ?? []).map((conflict) => newAlert("record-conflict", [conflict.setting], conflict)),
   ];
 }
 
@@ -248,25 +160,11 @@ function operatorAlerts({ record }: Situation): readonly Alert[] {
   const { modes, maintenance } = record;
   return [
     ...Object.entries(modes).map(([node, mode]) =>
-      degraded(`node-${mode}`, [node], `${node} is in ${mode}`, `\`systole node online ${node}\` ends that`),
+      newAlert(`node-${mode}`, [node], { node, why: undefined }),
     ),
     ...(maintenance === "cluster"
-      ? [
-          degraded(
-            "maintenance",
-            [],
-            "the whole cluster is in maintenance",
-            "`systole maintenance off` ends that",
-          ),
-        ]
-      : maintenance.map((group) =>
-          degraded(
-            "maintenance",
-            [group],
-            `${group} is in maintenance`,
-            `\`systole maintenance off ${group}\` ends that`,
-          ),
-        )),
+      ? [newAlert("maintenance", [], { what: "the whole cluster", group: undefined })]
+      : maintenance.map((group) => newAlert("maintenance", [group], { what: group, group }))),
   ];
 }
 
@@ -274,10 +172,6 @@ function operatorAlerts({ record }: Situation): readonly Alert[] {
 
 /** Alerts are computed from the status document, so that the command can compute them for a daemon of an earlier version. */
 export type Situation = Omit<StatusDocument, "alerts">;
-
-export function degraded(name: string, about: readonly string[], text: string, advice?: string): Alert {
-  return { level: "degraded", name, about: [...about], text, ...(advice !== undefined && { advice }) };
-}
 
 /** Nodes that are not heard and were not stopped. What they run is unknown. */
 function silentNodes({ node, nodes }: Situation): readonly StatusDocument["nodes"][number][] {
@@ -308,25 +202,31 @@ interface Outage {
   readonly why: string;
   /** An operator has to repair something first. */
   readonly failed: boolean;
+  /** It is handed over or changed without a gap. */
+  readonly isServed: boolean;
 }
 
 /** Why a group is not served; undefined: it is served, or disabled. One running copy is enough; a promotable group also needs a promoted copy. */
 function outageOf(key: string, copies: readonly Group[], status: Situation): Outage | undefined {
-  const isServed = copies.some(({ state }) => state === "started");
+  const runs = copies.some(({ state }) => state === "started");
   const isPromoted =
     copies.every(({ promotable }) => promotable === undefined) ||
     copies.some(({ role }) => role === "promoted");
-  if ((isServed && isPromoted) || copies.some(({ disabledBy }) => disabledBy !== undefined)) return undefined;
+  if ((runs && isPromoted) || copies.some(({ disabledBy }) => disabledBy !== undefined)) return undefined;
   const { record, stable } = status;
   const isLeftAlone = record?.maintenance === "cluster" || record?.maintenance.includes(key) === true;
   const failed = copies.some(
     ({ state, failures = [] }) => state === "failed" || failures.some(({ exhausted }) => exhausted),
   );
+  const isServed = isPromoted && copies.some(({ servedBy }) => servedBy !== undefined);
+  // Only a new resource has failed, and that has an alert of its own.
+  if (isServed && copies.some(({ resources }) => resources.some(({ state }) => state === "failed")))
+    return undefined;
   // A group that failed may try to start for ever, so it does not count as moving.
-  const isMoving = !stable && !failed && unservedMsOf(copies) < MOVE_MS;
-  const kind = isLeftAlone ? "left-alone" : isMoving ? "moving" : isServed ? "unpromoted" : "unserved";
+  const isMoving = isServed || (!stable && !failed && unservedMsOf(copies) < MOVE_MS);
+  const kind = isLeftAlone ? "left-alone" : isMoving ? "moving" : runs ? "unpromoted" : "unserved";
   const explained = copies.find(({ state }) => state === "failed") ?? copies[0];
-  return { kind, why: explained?.why ?? "", failed };
+  return { kind, why: explained?.why ?? "", failed, isServed };
 }
 
 function unservedMsOf(copies: readonly Group[]): number {
@@ -355,28 +255,16 @@ function groupAlerts(status: Situation): readonly Alert[] {
 }
 
 function groupAlert(
-  { kind, why, failed }: Outage,
+  { kind, why, failed, isServed }: Outage,
   keys: readonly string[],
   forMs: number,
   status: Situation,
 ): Alert {
-  const names = namesText(keys);
-  if (kind === "moving")
-    return { ...degraded("group-moving", keys, `moving, and not served yet: ${names}; ${why}`), forMs };
-  if (kind === "left-alone") {
-    const text = `in maintenance, and served by no node: ${names}; ${why}`;
-    return { ...degraded("group-left-alone", keys, text), forMs };
-  }
-  const nodes = silentNodes(status).length > 0 ? `no node that ${status.node} hears` : "no node";
-  const explain = `\`systole explain ${keys[0]}\` shows what happened`;
-  return {
-    level: "outage",
-    name: kind === "unserved" ? "group-unserved" : "group-unpromoted",
-    about: [...keys],
-    text: `${kind === "unserved" ? `${nodes} serves` : "no copy is promoted of"} ${names}: ${why}`,
-    forMs,
-    advice: failed ? `remove the cause, then run \`systole cleanup ${keys[0]}\`; ${explain}` : explain,
-  };
+  const [group] = keys;
+  const fields = { groups: namesText(keys), why, group, failed: failed ? group : undefined };
+  const observer = silentNodes(status).length > 0 ? status.node : undefined;
+  const service = isServed ? "served meanwhile" : "not served yet";
+  return { ...newAlert(`group-${kind}`, keys, { ...fields, observer, service }), forMs };
 }
 
 /** One for each node and reason. It is an outage for groups that run on that node all the same, because no other one can serve them. */
@@ -390,12 +278,12 @@ function obstacleAlerts({ groups }: Situation): readonly Alert[] {
       alike.set(same, together);
       together.names.add(copyOf ?? key);
     }
-  return [...alike.values()].map(({ node, reason, isStuck, names: [...about] }) => ({
-    level: isStuck ? "outage" : "degraded",
-    name: "cannot-serve",
-    about,
-    text: `${node} ${isStuck ? "runs, but " : ""}cannot serve ${namesText(about)}: ${reason}`,
-  }));
+  return [...alike.values()].map(({ node, reason, isStuck, names: [...about] }) => {
+    const [level, cannot] = isStuck
+      ? (["outage", "runs, but cannot"] as const)
+      : (["degraded", "cannot"] as const);
+    return newAlert("cannot-serve", about, { node, cannot, groups: namesText(about), reason, level });
+  });
 }
 
 /** Promoted groups whose other copies run, but may not be promoted. */
@@ -409,8 +297,8 @@ function spareAlerts({ groups }: Situation): readonly Alert[] {
     const isUnfit = (one: Group): boolean => one.unfitToPromote === true && one.obstacles === undefined;
     if (standbys.length === 0 || !standbys.every(isUnfit)) return [];
     const nodes = standbys.map(({ home }) => home).join(", ");
-    const text = `no other node would take over ${name}: its agent does not permit a promotion on ${nodes}`;
-    return degraded("no-spare", [name], text, "check that the copies there replicate");
+    const reason = `no other node would take over ${name}: its agent does not permit a promotion on ${nodes}`;
+    return newAlert("no-spare", [name], { reason, advice: "check that the copies there replicate" });
   });
 }
 
@@ -423,33 +311,28 @@ function namesText(names: readonly string[], most = 5): string {
 /** Groups that are served, but have a failed resource or have failed on other nodes. */
 function failureAlerts({ groups }: Situation): readonly Alert[] {
   const served = new Set(
-    groups.flatMap(({ key, copyOf = key, state }) => (state === "started" ? [copyOf] : [])),
+    groups.flatMap(({ key, copyOf = key, state, servedBy }) =>
+      state === "started" || servedBy !== undefined ? [copyOf] : [],
+    ),
   );
   // A disabled group has no alert of its own that would show a failed stop.
   const isServed = ({ key, copyOf = key, disabledBy }: Group): boolean =>
     served.has(copyOf) || disabledBy !== undefined;
   return groups.filter(isServed).flatMap((group) => {
     const { key, failures = [], owner, state, why, resources } = group;
-    const advice = `remove the cause, then run \`systole cleanup ${group.copyOf ?? key}\``;
+    const names = { copy: key, group: group.copyOf ?? key };
     // Other copies serve, or the group is disabled.
-    if (state === "failed") return [degraded("copy-failed", [key], `${key} has failed: ${why}`, advice)];
+    if (state === "failed" && group.servedBy === undefined)
+      return newAlert("copy-failed", [key], { ...names, why });
     const broken = resources.filter((resource) => resource.state === "failed");
-    const nodes = failures.filter(({ node, exhausted }) => exhausted && node !== owner);
-    const elsewhere = nodes.map(({ node }) => node).join(", ");
+    const nodes = failures
+      .flatMap(({ node, exhausted }) => (exhausted && node !== owner ? node : []))
+      .join(", ");
     return [
       ...broken.map(({ name, reason = "its agent reports a failure" }) =>
-        degraded("resource-failed", [name], `${name} of ${key} has failed: ${reason}`, advice),
+        newAlert("resource-failed", [name], { ...names, resource: name, reason }),
       ),
-      ...(nodes.length === 0
-        ? []
-        : [
-            degraded(
-              "group-failed-elsewhere",
-              [key],
-              `${key} has failed too often on ${elsewhere}; it runs there only if no other node can run it`,
-              advice,
-            ),
-          ]),
+      ...(nodes === "" ? [] : [newAlert("group-failed-elsewhere", [key], { ...names, nodes })]),
     ];
   });
 }
@@ -457,12 +340,7 @@ function failureAlerts({ groups }: Situation): readonly Alert[] {
 function doubtAlerts({ node, groups }: Situation): readonly Alert[] {
   const doubted = groups.flatMap(({ resources }) => resources.filter(({ inDoubt }) => inDoubt === true));
   return doubted.map(({ name, reason }) =>
-    degraded(
-      "resource-in-doubt",
-      [name],
-      `${node} cannot tell whether ${name} works, and leaves it as it is: ${reason}`,
-      "find out why its check does not succeed",
-    ),
+    newAlert("resource-in-doubt", [name], { node, resource: name, reason }),
   );
 }
 

@@ -1,7 +1,7 @@
 // Finds the certificates of services that have expired. A file is read again only after it has changed.
 import { X509Certificate } from "node:crypto";
 import { readFile, stat } from "node:fs/promises";
-import { degraded } from "./alerts.js";
+import { newAlert } from "../problems/problems.js";
 import type { Alert } from "./status-schema.js";
 
 const MAX_FILE_BYTES = 131_072;
@@ -39,12 +39,7 @@ export class ExpiredCertificates {
     return all
       .filter(({ names, untilMs }) => untilMs <= Date.now() && !(hasArchive && valid.has(names)))
       .map(({ path, untilMs }) =>
-        degraded(
-          "certificate-expired",
-          [path],
-          `the certificate in ${path} expired on ${new Date(untilMs).toISOString().slice(0, "YYYY-MM-DD".length)}`,
-          "renew it, or remove it if it is no longer used",
-        ),
+        newAlert("certificate-expired", [path], { path, day: new Date(untilMs).toISOString().slice(0, 10) }),
       );
   }
 }

@@ -80,6 +80,7 @@ function groupDocument(
     home,
     owner: owner ?? null,
     state,
+    ...(group.servedBy !== undefined && { servedBy: group.servedBy }),
     ...(role !== undefined && { role }),
     epoch,
     why,

@@ -54,6 +54,10 @@ const Group = z.object({
     .nullable()
     .describe("the node that has the group, as far as this node knows; null: no node"),
   state: RunState,
+  servedBy: z
+    .string()
+    .optional()
+    .describe("the node that serves it although it is not `started`, as during a planned move"),
   role: z.literal("promoted").optional().describe("absent: not promoted"),
   epoch: Count.describe("the number of the latest claim; the highest wins"),
   why: z.string().describe("why the group is where it is, as a sentence"),

@@ -9,6 +9,7 @@ import { agreementLife } from "../agreement/life.js";
 import type { ScriptCoverage } from "../coverage/recorder.js";
 import { allBranches, coverageTable } from "../coverage/report.js";
 import { AUTHENTICATOR } from "../simulated-cluster.js";
+import { withSpanCheck } from "../span-check.js";
 import type { Asked, LifeKind, LivedSeed } from "./lived-seed.js";
 import { compareLives, type LivedDecisions, recordLives } from "./recorded-lives.js";
 
@@ -122,7 +123,7 @@ function explain({ seed, complaints }: LivedSeed, kind: LifeKind | undefined): v
     `\nseed ${seed}: ${complaints.map(({ check, atMs, what }) => `${check} at ${atMs} ms: ${what}`).join("; ")}`,
   );
   if (kind === "agreement") return say(agreementLife(seed).story.join("\n"));
-  const { init, lives } = shrink(lifeOfSeed(seed, AUTHENTICATOR, kind));
+  const { init, lives } = shrink(withSpanCheck(lifeOfSeed(seed, AUTHENTICATOR, kind)));
   say(`as small as it gets (${lives} lives):\n`);
   say(transcriptOf(init.scene, init.schedule, init.seed, AUTHENTICATOR));
   for (const { check, atMs, what } of live(init).complaints) say(`!! ${check}, at ${atMs} ms: ${what}`);

@@ -2,6 +2,7 @@
 import { lifeOfSeed, live, type Complaint, type LifeKind as SceneKind } from "@systole/sim";
 import { agreementLife } from "../agreement/life.js";
 import { AUTHENTICATOR } from "../simulated-cluster.js";
+import { withSpanCheck } from "../span-check.js";
 
 export type LifeKind = SceneKind | "agreement";
 
@@ -28,7 +29,7 @@ export interface LivedSeed {
 export function lived({ seed, kind }: Asked): LivedSeed {
   if (kind === "agreement") return { ...agreementLife(seed), seed, fingerprint: "", decisions: "" };
   const init = lifeOfSeed(seed, AUTHENTICATOR, kind);
-  const life = live(init);
+  const life = live(withSpanCheck(init));
   const { nodes, heartbeats = [] } = init.scene;
   const around = heartbeats.length > 0 ? `${init.scene.around} and a heartbeat` : init.scene.around;
   return { ...life, seed, nodes: nodes.length, around, faults: [...life.faults] };

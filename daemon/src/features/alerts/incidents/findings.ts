@@ -1,8 +1,10 @@
 // What this node sees wrong: the problems of its status, and the events of failures that may be over before the status is read again.
+import { adviceOf, isResourceFailure, typed } from "@systole/core/events";
 import { withoutSecrets } from "@systole/core/ports";
 import { sanitize } from "../../../kit/terminal.js";
 import { entrySentence } from "../../../node/journal/entry-words.js";
 import { type JournalEntry, wallMsOf } from "../../../node/journal/journal-entry.js";
+import { declarationOf, isProblem } from "../../../node/problems/problems.js";
 import { isOfOneNode } from "../../../node/status/alerts.js";
 import type { Alert, StatusDocument } from "../../../node/status/status-schema.js";
 import { shortened } from "../message.js";
@@ -16,25 +18,6 @@ const REBOOT_MS = 15 * 60_000;
 const EVENT_MS = 120_000;
 const MAX_FINDINGS = 100;
 const MAX_TEXT_CHARACTERS = 400;
-
-/** An operator has asked for these, or they pass by themselves. */
-const PLANNED = new Set([
-  "group-moving",
-  "group-left-alone",
-  "node-standby",
-  "node-maintenance",
-  "maintenance",
-]);
-const ABOUT_A_NODE = new Set(["node-silent", "cut-off", "fence-needed"]);
-/** No news of their own while a node is silent. */
-const OF_A_LOSS = new Set(["may-not-serve", "no-coordinator"]);
-const ABOUT_A_GROUP = new Set([
-  "group-unserved",
-  "group-unpromoted",
-  "group-failed-elsewhere",
-  "copy-failed",
-]);
-export const RESOURCE_FAILURE = /^resource\.((start-|stop-|promote-|demote-)?failed|role-changed)$/;
 
 type Described = Omit<Finding, "state">;
 
@@ -50,7 +33,7 @@ export class Findings {
 
   /** Call it with every entry of the journal. */
   take(entry: JournalEntry): void {
-    const { name } = entry;
+    const { name } = typed(entry);
     if (/^(drill|update)\./.test(name)) this.hasDrillBegun = name === "drill.started";
     // The problems of a node that was apart need a moment to pass.
     if (name === "partition.healed") this.sinceMs.clear();
@@ -80,7 +63,7 @@ export class Findings {
     const isDrilling = this.isDrilling();
     this.sinceMs = new Map();
     for (const alert of (status.alerts ?? [])
-      .filter(({ name }) => !PLANNED.has(name))
+      .filter((one) => !declarationOf(one).isPlanned)
       .slice(0, MAX_FINDINGS)) {
       const finding = ofAlert(alert, status);
       const sinceMs = isDrilling ? nowMs : (before.get(finding.id) ?? nowMs);
@@ -116,12 +99,15 @@ function ofAlert(alert: Alert, status: StatusDocument): Described {
   const [first = text.replaceAll(/\d+/g, "")] = about;
   // Every node misses a silent one.
   const node = isOfOneNode(alert) && name !== "node-silent" ? status.node : undefined;
-  const group =
-    name === "resource-failed" ? groupWith(first, status) : ABOUT_A_GROUP.has(name) ? first : undefined;
-  const missed = OF_A_LOSS.has(name)
-    ? status.alerts?.find((one) => one.name === "node-silent")?.about[0]
-    : undefined;
-  const ofNode = ABOUT_A_NODE.has(name) ? first : missed;
+  const { subject } = declarationOf({ name });
+  const group = isProblem(alert, "resource-failed")
+    ? groupWith(first, status)
+    : subject === "group"
+      ? first
+      : undefined;
+  const missed =
+    subject === "loss" ? status.alerts?.find((one) => one.name === "node-silent")?.about[0] : undefined;
+  const ofNode = subject === "node" ? first : missed;
   const other = group === undefined ? `${name} ${first}` : `group ${group}`;
   return {
     // Only the text says which node cannot serve.
@@ -139,46 +125,42 @@ function groupWith(resource: string, { groups }: StatusDocument): string | undef
 }
 
 function ofEvent(entry: JournalEntry): Described | undefined {
-  const { name, node: self, fields } = entry;
-  const [node, group] = [String(fields["node"]), String(fields["group"])];
+  const self = entry.node;
+  const event = typed(entry);
+  const { name, fields } = event;
+  const { group = "" } = fields;
   const finding = (id: string, subject: string, rest: Partial<Described> = {}): Described => {
+    const advice = adviceOf(entry, self);
+    const text = safe(rest.text ?? entrySentence(entry));
     return {
       id,
       subject,
       isOutage: false,
-      text: safe(entrySentence(entry)),
       eventMs: wallMsOf(entry),
+      ...(advice && { advice }),
       ...rest,
+      text,
     };
   };
-  const explain = (what: string): string => `\`systole explain ${what}\` shows what happened`;
-  if (RESOURCE_FAILURE.test(name))
-    return finding(idOf(name, String(fields["resource"]), self), `group ${group}`, {
-      node: self,
-      advice: `look for the cause in the log of ${String(fields["resource"])} on ${self}; ${explain(group.replace(`@${self}`, ""))}`,
-    });
-  if (name === "node.changed" && fields["to"] === "dead" && node !== self) {
-    const { from, reason } = fields;
+  if (isResourceFailure(event))
+    return finding(idOf(name, event.fields.resource ?? "", self), `group ${group}`, { node: self });
+  if (name === "node.changed" && fields.to === "dead" && fields.node !== self) {
+    const { node = "", from, reason } = fields;
     if (from === "init" || from === "ping" || reason === "stopped") return undefined;
     const text = `${node} ${reason === "restarted" ? "has restarted without notice" : "was not heard"}`;
-    return finding(idOf("node-silent", node), subjectOfNode(node), { text, advice: explain(node) });
+    return finding(idOf("node-silent", node), subjectOfNode(node), { text });
   }
-  if (name === "daemon.died")
-    return finding(idOf(name, self, self), subjectOfNode(self), { node: self, advice: explain(self) });
+  if (name === "daemon.died") return finding(idOf(name, self, self), subjectOfNode(self), { node: self });
   // It is a part of the loss of this node, which the new owner has reported.
-  if (name === "group.yielded" && typeof fields["to"] === "string")
-    return finding(idOf(name, fields["to"], self), subjectOfNode(self), {
+  if (name === "group.yielded" && fields.to !== undefined)
+    return finding(idOf(name, fields.to, self), subjectOfNode(self), {
       node: self,
-      text: safe(
-        `${self} and ${fields["to"]} have both run groups, such as ${group}, while they did not hear each other`,
-      ),
-      advice: "a witness or a third node prevents that; `systole history` shows for how long it was",
+      text: `${self} and ${fields.to} have both run groups, such as ${group}, while they did not hear each other`,
     });
-  if (name === "fence.done") return finding(idOf(name, node), subjectOfNode(node));
-  if (name === "drill.failed" && fields["result"] === "failed")
+  if (name === "fence.done") return finding(idOf(name, fields.node ?? ""), subjectOfNode(fields.node ?? ""));
+  if (name === "drill.failed" && fields.result === "failed")
     return finding(idOf(name, group), "drill", {
-      text: safe(`the drill of ${group} has failed: ${String(fields["reason"])}`),
-      advice: "`systole drill --list` shows the reports",
+      text: `the drill of ${group} has failed: ${fields.reason}`,
     });
   return undefined;
 }

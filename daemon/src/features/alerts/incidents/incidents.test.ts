@@ -3,13 +3,19 @@ import { loggerOf } from "@systole/core/ports";
 import { beforeEach, describe, expect, it } from "vitest";
 import { failure } from "../../../node/control/call-answers.js";
 import type { JournalEntry } from "../../../node/journal/journal-entry.js";
-import { alertsOf, degraded } from "../../../node/status/alerts.js";
+import { alertsOf } from "../../../node/status/alerts.js";
 import type { Alert, StatusDocument } from "../../../node/status/status-schema.js";
 import { Incidents } from "./incidents.js";
 import { EMPTY_LEDGER, type Ledger } from "./ledger.js";
 
 const NODES = ["alpha", "bravo", "charlie"];
-const EXPIRED = degraded("certificate-expired", ["/etc/site.pem"], "/etc/site.pem has expired", "renew it");
+const EXPIRED = {
+  level: "degraded" as const,
+  name: "certificate-expired",
+  about: ["/etc/site.pem"],
+  text: "/etc/site.pem has expired",
+  advice: "renew it",
+};
 const MINUTE = 60;
 
 let nowMs: number;
@@ -358,7 +364,14 @@ describe("a lasting problem", () => {
   it("with the receivers of the reporter makes another node tell the incident", async () => {
     place("charlie", "off");
     await pass(10);
-    problems.set("alpha", [degraded("alerts-not-delivered", ["mail"], "mail does not accept alerts")]);
+    problems.set("alpha", [
+      {
+        level: "degraded",
+        name: "alerts-not-delivered",
+        about: ["mail"],
+        text: "mail does not accept alerts",
+      },
+    ]);
     await pass(30);
     expect(messages.at(-1)).toMatchObject({
       node: "bravo",

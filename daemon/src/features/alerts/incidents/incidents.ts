@@ -3,6 +3,7 @@
 // The reporter is the node that has written last, so a node that returns does not retell what it has missed. If that node is gone, or
 // its receivers refuse it, the first of the others in the configuration takes over.
 import type { ClusterModel } from "@systole/core";
+import { logEvent, newEvent, typed } from "@systole/core/events";
 import type { Clock, Logger } from "@systole/core/ports";
 import type { NodeAnswer } from "../../../node/control/call-answers.js";
 import type { JournalEntry } from "../../../node/journal/journal-entry.js";
@@ -55,15 +56,15 @@ export class Incidents {
       (node, note) => host.call(node, note),
       (note) => this.keep(mergeLedgers(this.ledger, note.ledger)),
     );
-    this.changes.use(host.status());
   }
 
   /** Call it with every entry of the journal. */
   take(entry: JournalEntry): void {
     this.findings.take(entry);
     this.changes.take(entry, this.host.clock.nowMs());
-    if (entry.name !== "node.changed") return;
-    this.peers.forget(String(entry.fields["node"]));
+    const { name, fields } = typed(entry);
+    if (name !== "node.changed") return;
+    this.peers.forget(fields.node ?? "");
     this.isReady = false;
   }
 
@@ -79,7 +80,6 @@ export class Incidents {
     const [status, nowMs] = [host.status(), host.clock.nowMs()];
     const others = status.nodes.filter(({ name, kind }) => kind === "normal" && name !== status.node);
     peers.use(others.filter(({ state }) => state === "up" || state === "active"));
-    this.changes.catchUp(status, nowMs, host.clock.wallMs());
     this.found = this.findings.read(status, nowMs);
     // The status does not know the link of every medium, such as a broker.
     const isUnplugged = others.length > 0 && peers.size === 0 && !host.hasNetwork();
@@ -175,9 +175,13 @@ export class Incidents {
     for (const [, message] of results) {
       if (message === undefined) continue;
       const { name, fields } = message;
-      log[name === "incident.closed" ? "info" : fields.severity === "critical" ? "error" : "warn"](
-        name,
-        fields,
+      logEvent(
+        log,
+        newEvent(
+          name,
+          fields,
+          name === "incident.closed" ? "info" : fields.severity === "critical" ? "error" : "warn",
+        ),
       );
     }
   }

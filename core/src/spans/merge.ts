@@ -2,10 +2,7 @@
 //
 // At each moment, only nodes whose daemons ran are asked, and nodes that were cut off only if there are no others. Each of them knows best whether it
 // served itself. Any other node served if one of them saw that.
-import { entryAt, type Serving, type Watch } from "./node-history.js";
-
-/** Nodes learn of a change at different times, and their clocks differ, by less than this. */
-const SEAM_MS = 2000;
+import { entryAt, type NodeTracks, SEAM_MS, type Serving, type Watch } from "./track.js";
 
 export const NO_DAEMON = "no daemon ran";
 
@@ -19,8 +16,8 @@ export interface Span {
   readonly fault?: string;
 }
 
-/** One node's record of the group. Both tracks are empty if the node does not answer. */
-export interface Account {
+/** One node's record of the group. */
+interface Account {
   readonly node: string;
   readonly watch: readonly Watch[];
   readonly track: readonly Serving[];
@@ -31,8 +28,37 @@ export interface Period {
   readonly toMs: number;
 }
 
-/** The spans cover the period without holes. */
-export function spansOf(accounts: readonly Account[], period: Period, hasCopies: boolean): readonly Span[] {
+/** From the last time when a group was served as it should be, to the next. */
+export interface Change extends Period {
+  readonly group: string;
+  readonly from: readonly string[];
+  /** Empty: no node has served it since. */
+  readonly to: readonly string[];
+  readonly unservedMs: number;
+  /** For how long several nodes served a group that must run once. */
+  readonly twiceMs: number;
+  readonly fault?: string;
+}
+
+/** Returns a function that gives the spans of a group, which cover the period without holes. `records`: by node. */
+export function spansIn(
+  records: ReadonlyMap<string, NodeTracks>,
+  period: Period,
+): (group: string, hasCopies: boolean) => readonly Span[] {
+  const nodes = [...records].map(([node, { watch, groups }]) => {
+    return { node, watch, tracks: new Map(groups.map(({ name, track }) => [name, track])) };
+  });
+  return (group, hasCopies) => {
+    const accounts = nodes.map(({ node, watch, tracks }) => ({
+      node,
+      watch,
+      track: tracks.get(group) ?? [],
+    }));
+    return spansOf(accounts, period, hasCopies);
+  };
+}
+
+function spansOf(accounts: readonly Account[], period: Period, hasCopies: boolean): readonly Span[] {
   const changes = accounts.flatMap(({ watch, track }) => [...watch, ...track].map(({ atMs }) => atMs));
   const inPeriod = changes.filter((atMs) => atMs > period.fromMs && atMs < period.toMs);
   const moments = [...new Set([period.fromMs, ...inPeriod])].toSorted((one, other) => one - other);
@@ -99,6 +125,30 @@ function joined(spans: readonly Span[]): readonly Span[] {
     result[result.length - 1] = { ...(isSameChange && span), ...last, toMs: span.toMs };
   }
   return result;
+}
+
+/** Copies that come and go are no change while one of them stays. */
+export function changesIn(group: string, spans: readonly Span[], hasCopies: boolean): readonly Change[] {
+  const changes: Change[] = [];
+  let before: Span | undefined;
+  let trouble: Span[] = [];
+  const end = (after: Span | undefined): void => {
+    const [from, to] = [before?.nodes ?? [], after?.nodes ?? []];
+    const isMove = from.length > 0 && to.length > 0 && !from.some((node) => to.includes(node));
+    const first = trouble[0] ?? (isMove ? after : undefined);
+    if (first !== undefined) {
+      const fault = [...trouble, after].find((span) => span?.fault !== undefined)?.fault;
+      const period = { fromMs: first.fromMs, toMs: trouble.at(-1)?.toMs ?? first.fromMs };
+      const times = { unservedMs: lengthOf(trouble, "unserved"), twiceMs: lengthOf(trouble, "served") };
+      changes.push({ group, ...period, from, to, ...times, ...(fault !== undefined && { fault }) });
+    }
+    [before, trouble] = [after, []];
+  };
+  for (const span of spans)
+    if (span.state === "unserved" || (span.nodes.length > 1 && !hasCopies)) trouble.push(span);
+    else end(span);
+  end(undefined);
+  return changes;
 }
 
 export function lengthOf(spans: readonly Span[], state: Span["state"]): number {

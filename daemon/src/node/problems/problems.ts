@@ -1,0 +1,54 @@
+// All problems of the status and of `systole doctor`, and the typed way to report one. docs/problems.md is made from these declarations.
+import { type Finding, type ProblemDeclaration, type ProblemFields, problemMaker } from "@systole/core/ports";
+import { DOCTOR_PROBLEMS } from "./of-doctor.js";
+import { STATUS_PROBLEMS } from "./of-status.js";
+
+export interface DeclaredProblem extends ProblemDeclaration {
+  /** For the reference: what the text does not say. */
+  readonly meaning?: string;
+  /** All nodes have it alike. Absent: it describes the node that has it. */
+  readonly ofCluster?: true;
+  /** If several nodes have it about the same thing, the status shows it once. */
+  readonly isShared?: true;
+  /** An operator has asked for it, or it passes by itself, so it opens no incident. */
+  readonly isPlanned?: true;
+  /** For incidents: what the first name in `about` is. `loss`: it is no news of its own while a node is silent. */
+  readonly subject?: "node" | "group" | "loss";
+  /** It keeps no node from taking over, or an update causes it, so it does not stop an update. */
+  readonly permitsUpdate?: true;
+}
+
+const PROBLEMS = { ...STATUS_PROBLEMS, ...DOCTOR_PROBLEMS } satisfies Record<string, DeclaredProblem>;
+
+type Name = keyof typeof PROBLEMS;
+type Maker<Names extends Name, Result> = <One extends Names>(
+  name: One,
+  about: readonly string[],
+  fields: ProblemFields<(typeof PROBLEMS)[One]>,
+) => Result;
+export type Found = Finding & { readonly about: string[] };
+
+export const newFinding: Maker<Name, Found> = (name, about, fields) => ({
+  ...problemMaker(PROBLEMS)(name, about, fields),
+  about: [...about],
+});
+
+/** The status does not say why a problem matters. */
+export const newAlert: Maker<keyof typeof STATUS_PROBLEMS, Omit<Found, "matters">> = (...args) => {
+  const { matters: _matters, ...alert } = newFinding(...args);
+  return alert;
+};
+
+/** Empty for the problem of a plugin, or of a later version. */
+export function declarationOf({ name }: { readonly name: string }): Partial<DeclaredProblem> {
+  return Object.hasOwn(PROBLEMS, name) ? PROBLEMS[name as Name] : {};
+}
+
+export function isProblem({ name }: { readonly name: string }, ...names: readonly Name[]): boolean {
+  return names.some((one) => one === name);
+}
+
+/** Whether `systole status` shows it. */
+export function isStatusAlert({ name }: { readonly name: string }): boolean {
+  return Object.hasOwn(STATUS_PROBLEMS, name);
+}
