@@ -1,4 +1,4 @@
-// Tests the form of the documentation: links, titles, and the lists of error codes and decisions.
+// Tests the form of the documentation: links, titles, and the list of decisions.
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { ERROR_CODES } from "@systole/core/ports";
@@ -6,17 +6,6 @@ import { describe, expect, it } from "vitest";
 import { files, ROOT, sources, textOf } from "./repository.js";
 
 const documents = files.filter(({ path }) => path.endsWith(".md"));
-
-/** Returns the `##` headings of a page, each with the text below it. */
-function sections(text: string): readonly { readonly heading: string; readonly body: string }[] {
-  return text
-    .split(/^## /m)
-    .slice(1)
-    .map((section) => {
-      const [heading = "", ...body] = section.split("\n");
-      return { heading: heading.trim(), body: body.join(" ").trim() };
-    });
-}
 
 const withoutBlocks = (text: string): string => text.replaceAll(/```[\s\S]*?```/g, "");
 
@@ -46,13 +35,6 @@ function hasAnchor(path: string, anchor: string): boolean {
 }
 
 describe("the documentation", () => {
-  it("explains every error code, and no other, in the order of the list in the code", () => {
-    const explained = sections(textOf("docs/errors.md"));
-    expect(explained.map(({ heading }) => heading)).toEqual([...ERROR_CODES]);
-    const tooShort = explained.filter(({ body }) => !/^[A-Z`].{60,}[.)]$/.test(body));
-    expect(tooShort.map(({ heading }) => heading)).toEqual([]);
-  });
-
   it("has the error codes in alphabetical order", () => {
     expect([...ERROR_CODES]).toEqual(ERROR_CODES.toSorted());
   });

@@ -124,6 +124,23 @@ describe("a resource that is added to a group", () => {
     expect(deeds()).toEqual(["alpha start new", "alpha stop new"]);
   });
 
+  it.each(["works", "fails"])("leaves the group served in the view of every node, if it %s", (outcome) => {
+    if (outcome === "works") cluster.failures.clear();
+    const servers = new Set<string | undefined>();
+    const states = new Set<string | undefined>();
+    cluster.observers.push({
+      stepped: ({ engine }) => {
+        const { state, owner, servedBy } = engine.view().groups.find(({ key }) => key === "web") ?? {};
+        states.add(state);
+        servers.add(state === "started" ? owner : servedBy);
+      },
+    });
+    reconfigure(cluster, groupsWith("web", "new"));
+    cluster.run(10_000);
+    expect(states).toContain("starting");
+    expect(servers).toEqual(new Set(["alpha"]));
+  });
+
   it("keeps every node from calling the cluster stable while its start waits for a slow check", () => {
     cluster.failures.set("alpha web status", { kind: "hangs" });
     cluster.run(1200);
