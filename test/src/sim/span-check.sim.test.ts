@@ -1,0 +1,17 @@
+// Most of the time of a random life is left out by the check `spans`. These lives have only faults of which the daemons can know.
+import { lifeOfSeed, live } from "@systole/sim";
+import { expect, it } from "vitest";
+import { AUTHENTICATOR } from "./simulated-cluster.js";
+import { withSpanCheck } from "./span-check.js";
+
+const KNOWABLE = new Set(["power-off", "start", "stop", "standby", "takeover", "move", "record", "crash", "cleanup"]);
+const SEEDS = Number(process.env["SYSTOLE_SIM_SEEDS"] ?? 3);
+
+it.each(Array.from({ length: SEEDS }, (_, index) => index + 1))(
+  "the history agrees with the simulator's measurement, seed %i",
+  (seed) => {
+    const life = lifeOfSeed(seed, AUTHENTICATOR, "init");
+    const schedule = life.schedule.filter(({ fault }) => KNOWABLE.has(fault.kind));
+    expect(live(withSpanCheck({ ...life, schedule })).complaints).toEqual([]);
+  },
+);
