@@ -14,6 +14,28 @@ const ROOMS = [
   "heartbeat",
   "host",
 ];
+/** The same for core/src/engine. */
+const ENGINE_ROOMS = [
+  "membership",
+  "transfer",
+  "consensus",
+  "record",
+  "runner",
+  "watchdog",
+  "fencing",
+  "isolation",
+  "ownership",
+  "r1",
+  "rules",
+  "order",
+  "settings",
+  "replicas",
+  "placement",
+  "home",
+  "scores",
+];
+/** The files beside those folders that all of them may import. The other files there join the folders. */
+const ENGINE_BASE = "limits|lookups|nodes|once-each|operator-requests|protocol|read-json|reason|whole-state";
 
 module.exports = {
   forbidden: [
@@ -79,6 +101,21 @@ module.exports = {
       severity: "error",
       from: { path: "^core/src/engine", pathNot: test },
       to: { pathNot: "^core/src/(ports|events|message|engine)" },
+    },
+    ...ENGINE_ROOMS.map((room, index) => ({
+      name: "the-folders-of-the-engine-import-downwards",
+      severity: "error",
+      from: { path: `^core/src/engine/${room}/`, pathNot: `${test}|/testkit/` },
+      to: {
+        path: "^core/src/engine/",
+        pathNot: `^core/src/engine/((${ENGINE_ROOMS.slice(0, index + 1).join("|")})/|(${ENGINE_BASE})\\.ts$)`,
+      },
+    })),
+    {
+      name: "the-base-of-the-engine-imports-only-itself",
+      severity: "error",
+      from: { path: `^core/src/engine/(${ENGINE_BASE})\\.ts$` },
+      to: { path: "^core/src/engine/", pathNot: `^core/src/engine/(${ENGINE_BASE})\\.ts$` },
     },
     {
       name: "events-and-spans-are-pure",

@@ -16,22 +16,12 @@ export { heartbeatMembership } from "./membership/heartbeat.js";
 export { SeededRandom } from "./membership/random.js";
 export { readSavedNodes, savedNodes, type SavedNode, type SavedNodes } from "./membership/saved-nodes.js";
 export { ROWS as ISOLATION_ROWS } from "./isolation/table.js";
-export { meets } from "./placement/rules/attributes.js";
+export { meets } from "./rules/attributes.js";
 export { StateMismatch } from "./whole-state.js";
-export {
-  contradictionsIn,
-  pathText,
-  type Contradiction,
-  type RulesPath,
-} from "./placement/rules/contradictions.js";
-export type {
-  PlacedInstance,
-  Placement,
-  PlacementAction,
-  PlacementActionKind,
-} from "./placement/rules/outcome.js";
-export { place } from "./placement/rules/place.js";
-export { groupNames } from "./placement/rules/situation.js";
+export { contradictionsIn, pathText, type Contradiction, type RulesPath } from "./rules/contradictions.js";
+export type { PlacedInstance, Placement, PlacementAction, PlacementActionKind } from "./rules/outcome.js";
+export { place } from "./rules/place.js";
+export { groupNames } from "./rules/situation.js";
 export type {
   FailureRecord,
   InstanceRole,
@@ -41,7 +31,7 @@ export type {
   PlacementState,
   PromotionScore,
   RunningInstance,
-} from "./placement/rules/situation.js";
+} from "./rules/situation.js";
 export { asciiJson } from "./read-json.js";
 export { everyNodeBut, firstOnes } from "./reason.js";
 export { tooLongFor } from "./record/record-size.js";

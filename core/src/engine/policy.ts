@@ -9,40 +9,40 @@ import type {
   Message,
   NodeView,
   ObstaclesChanged,
+  OperatorRequest,
   PlacementRules,
   PlannedAction,
-  OperatorRequest,
-  RequestPlan,
   PolicyInit,
   PolicyInput,
   PolicyMachine,
   PolicyOutput,
   PolicyView,
   Reconfigured,
+  RequestPlan,
   ResourcePolicy,
 } from "../ports/index.js";
 import { Announcements } from "./announcements.js";
-import { fenceMessage, readFenceMessage } from "./fencing/fence-message.js";
 import { BlindFences } from "./fencing/blind-fences.js";
+import { fenceMessage, readFenceMessage } from "./fencing/fence-message.js";
 import { FencingCases } from "./fencing/fencing.js";
 import { livingOf } from "./fencing/race.js";
+import { type LeftWatchdog, WatchdogFencing } from "./fencing/watchdog-fencing.js";
+import { HomeStrategy } from "./home/home-strategy.js";
 import { isolationOf, type IsolationWatch, UNWATCHED } from "./isolation/isolation.js";
+import { isLive } from "./nodes.js";
 import { cleanupMessage, groupsText, namedGroups, readCleanup } from "./operator-requests.js";
 import { encodeReport, REPORT_FIELD } from "./ownership/claim-report.js";
 import type { LeftGroup } from "./ownership/group-claim.js";
-import { Groups, type Configuration } from "./ownership/groups.js";
+import { type Configuration, Groups } from "./ownership/groups.js";
 import { Ownership } from "./ownership/ownership.js";
 import { restoredEpochs } from "./ownership/report-publisher.js";
 import { withPastReasons } from "./ownership/view.js";
-import { isLive } from "./ownership/world.js";
-import { HomeStrategy } from "./placement/home.js";
-import { ScoredStrategy } from "./placement/scored.js";
 import type { Owned, PlacementStrategy } from "./placement/strategy.js";
 import { R1Bridge } from "./r1/bridge.js";
 import { isQuestion, isRoutine, Rest } from "./rest.js";
 import { Restarts } from "./runner/restarts.js";
+import { ScoredStrategy } from "./scores/scored-strategy.js";
 import { watchdogObstacles } from "./watchdog/protection.js";
-import { type LeftWatchdog, WatchdogFencing } from "./watchdog/watchdog-fencing.js";
 import { readState, stateIn, writeState } from "./whole-state.js";
 
 /** Groups have a home node, as in heartbeat's file haresources. */

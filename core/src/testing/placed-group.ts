@@ -1,5 +1,5 @@
 // For tests: a group on one node without an engine. Its agents answer at once: with the state of the resource, or as a test specifies.
-import { movesAfter } from "../engine/placement/rules/node-scores.js";
+import { movesAfter } from "../engine/rules/node-scores.js";
 import { Runner, type RunnerInit } from "../engine/runner/runner.js";
 import type {
   GroupMember,

@@ -12,7 +12,7 @@
 // A majority, and an operator, are never restrained.
 import { isRecord, type NodeView, type PolicyInit } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
-import { answerOfOtherGroups, type GroupClaim } from "../ownership/group-claim.js";
+import { answerOfOtherGroups, Elsewhere } from "../runner/elsewhere.js";
 
 export interface Restraint {
   /** What the fence waits for, as a sentence. */
@@ -25,7 +25,7 @@ export interface Restraint {
 /** Both are shared with the policy, and always current. */
 interface BlindFencesInit {
   readonly policy: PolicyInit;
-  readonly groups: readonly GroupClaim[];
+  readonly groups: readonly { readonly elsewhere: Elsewhere }[];
 }
 
 /** Pause while the network is being asked. */

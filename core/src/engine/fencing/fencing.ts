@@ -1,15 +1,9 @@
 // Decides which nodes must be fenced before their groups may start elsewhere. A case stays open until a fence is confirmed by a device of this node,
 // by another node, by an operator or by the watchdog, or until the node is heard again. Without fence devices a dead node is assumed to be off, with a warning.
 import { eventEffect } from "../../events/index.js";
-import {
-  type FenceCaseView,
-  type FenceResult,
-  type FencingRules,
-  type NodeView,
-  type PolicyOutput,
-} from "../../ports/index.js";
+import type { FenceCaseView, FenceResult, FencingRules, NodeView, PolicyOutput } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
-import { hasLeft, isLive } from "../ownership/world.js";
+import { hasLeft, isLive } from "../nodes.js";
 import type { Verdicts } from "../watchdog/verdicts.js";
 import type { BlindFences } from "./blind-fences.js";
 import {

@@ -1,7 +1,7 @@
 // Decides which side of a divided cluster fences first when each considers the other one dead: the side that runs more groups. Both sides compute the
 // same order without communicating.
 import type { FencingRules, NodeView, PolicyInit } from "../../ports/index.js";
-import { isLive } from "../ownership/world.js";
+import { isLive } from "../nodes.js";
 
 export interface Race {
   /** The node that must be fenced. */

@@ -1,9 +1,8 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { RunState } from "../../ports/index.js";
-import { compareClaims, sameClaim, type Claim } from "./claim-report.js";
-import { EMPTY_RECORD } from "../../ports/index.js";
-import { HomeDirector } from "../placement/home-director.js";
+import { EMPTY_RECORD, type RunState } from "../../ports/index.js";
+import { HomeDirector } from "../home/home-director.js";
+import { type Claim, compareClaims, sameClaim } from "./claim-report.js";
 import { decideGroup as decide } from "./decide.js";
 import type { GroupFacts } from "./group-claim.js";
 import type { Peer, World } from "./world.js";

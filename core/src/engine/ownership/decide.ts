@@ -6,21 +6,13 @@
 // 5. If two nodes run a group, the one that its peer cannot hear stops it; if they hear each other, the one with the lower claim does.
 // 6. A node that was isolated, suspended or restarted renews its claim before it starts the group, so that older confirmations do not count.
 import { LIMITS } from "../limits.js";
+import { isLive } from "../nodes.js";
 import { because, joined, type Reason } from "../reason.js";
 import { unprotected } from "../watchdog/protection.js";
 import { runsThere, sameClaim } from "./claim-report.js";
-import type { Director } from "../placement/strategy.js";
+import type { Director } from "./director.js";
 import type { Decision, GroupFacts, NextClaim } from "./group-claim.js";
-import {
-  heardElsewhere,
-  isAlone,
-  isAloneForLong,
-  isLive,
-  isReady,
-  type Peer,
-  peerOf,
-  type World,
-} from "./world.js";
+import { heardElsewhere, isAlone, isAloneForLong, isReady, type Peer, peerOf, type World } from "./world.js";
 
 export function decideGroup(group: GroupFacts, world: World, director: Director): Decision {
   if (!world.active)

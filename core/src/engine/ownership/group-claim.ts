@@ -1,16 +1,12 @@
 // One group as ownership sees it: the highest known claim, the state of the group on this node, and the reason for both.
-import { eventEffect } from "../../events/index.js";
-import type {
-  GroupSpec,
-  NodeView,
-  OperationResult,
-  PolicyInit,
-  PolicyOutput,
-  RunState,
-} from "../../ports/index.js";
+import type { GroupSpec, NodeView, PolicyInit, RunState } from "../../ports/index.js";
+import { LIMITS } from "../limits.js";
+import { because, type Reason } from "../reason.js";
+import { Elsewhere, type ElsewhereAnswer } from "../runner/elsewhere.js";
 import type { LeftHandover } from "../runner/handover.js";
 import { UNMONITORED } from "../runner/member.js";
 import type { Runner } from "../runner/runner.js";
+import { needsFencing } from "../watchdog/protection.js";
 import {
   type Claim,
   compareClaims,
@@ -19,9 +15,6 @@ import {
   sameClaim,
   UNCLAIMED,
 } from "./claim-report.js";
-import { LIMITS } from "../limits.js";
-import { because, type Reason } from "../reason.js";
-import { needsFencing } from "../watchdog/protection.js";
 
 const GONE = because("configuration", [], "it was removed from the configuration");
 
@@ -122,11 +115,7 @@ export class GroupClaim {
       return;
     }
     this.secondHandAtMs = undefined;
-    this.own({ epoch: this.epoch() + 1, owner });
-    this.down = undefined;
-    this.why = why;
-    this.conflict = undefined;
-    this.failbackAtMs = undefined;
+    this.accept({ epoch: this.epoch() + 1, owner }, why);
   }
 
   /** Raises the epoch of the claim, so that the peers must confirm it again. Its owner and its reason stay. */
@@ -135,17 +124,13 @@ export class GroupClaim {
   }
 
   accept(claim: Claim, why: Reason): void {
-    this.own(claim);
+    this.claim = claim;
+    this.move = undefined;
+    if (claim.owner !== undefined) this.holders.add(claim.owner);
     this.down = undefined;
     this.why = why;
     this.conflict = undefined;
     this.failbackAtMs = undefined;
-  }
-
-  private own(claim: Claim): void {
-    this.claim = claim;
-    this.move = undefined;
-    if (claim.owner !== undefined) this.holders.add(claim.owner);
   }
 
   /** The group's home is another node than `name`, and that node is active. */
@@ -422,76 +407,3 @@ export type NextClaim =
   | NewClaim
   | { readonly waiting: Reason; readonly againAtMs?: number; readonly asks?: boolean }
   | undefined;
-
-/**
- * Asks the network whether another host already uses the addresses of a group. A node that has never heard a peer does so before it takes the group:
- * a cluster with two different keys, or behind a closed firewall, cannot be heard, but its addresses answer.
- */
-interface ElsewhereInit {
-  readonly group: GroupSpec;
-  readonly timeoutMs: number;
-  readonly nextId: () => number;
-  readonly emit: (output: PolicyOutput) => void;
-}
-
-export interface ElsewhereAnswer {
-  readonly atMs: number;
-  /** Which host uses which address, as a sentence. Undefined: no host answers. */
-  readonly held: string | undefined;
-}
-
-export class Elsewhere {
-  /** At least one resource of the group can be looked for on the network. */
-  readonly askable: boolean;
-  answer: ElsewhereAnswer | undefined;
-  /** Names of resources by the id of the pending question. */
-  private readonly open = new Map<number, string>();
-  private held: string | undefined;
-
-  constructor(private readonly init: ElsewhereInit) {
-    this.askable = init.group.resources.some(({ tellsElsewhere }) => tellsElsewhere === true);
-  }
-
-  /** Asks for all resources of the group, unless questions are pending or were answered recently. The last answer stays valid until the new one. */
-  ask(nowMs: number): void {
-    if (this.open.size > 0 || !this.askable) return;
-    if (this.answer !== undefined && nowMs < this.answer.atMs + LIMITS.elsewhereAgainMs) return;
-    this.held = undefined;
-    const { group, timeoutMs, nextId, emit } = this.init;
-    for (const { name, tellsElsewhere } of group.resources) {
-      if (tellsElsewhere !== true) continue;
-      const id = nextId();
-      this.open.set(id, name);
-      emit({ kind: "agent.run", id, resource: name, action: "elsewhere", timeoutMs });
-    }
-  }
-
-  isAsking(): boolean {
-    return this.open.size > 0;
-  }
-
-  /** Returns whether the question was one of this group. A question that fails does not prevent a start. */
-  report(id: number, result: OperationResult, nowMs: number): boolean {
-    const resource = this.open.get(id);
-    if (resource === undefined) return false;
-    this.open.delete(id);
-    if (result.ok && result.state === "running")
-      this.held ??= result.reason ?? `another host answers for ${resource}`;
-    if (this.open.size > 0) return true;
-    const { held } = this;
-    if (held !== this.answer?.held) {
-      const { key } = this.init.group;
-      if (held === undefined) this.init.emit(eventEffect("group.elsewhere-gone", { group: key }));
-      else this.init.emit(eventEffect("group.elsewhere", { group: key, why: held }));
-    }
-    this.answer = { atMs: nowMs, held };
-    return true;
-  }
-}
-
-/** For a group without addresses, the answer for the other groups counts: a host that runs those probably runs this one too. */
-export function answerOfOtherGroups(all: readonly Elsewhere[], nowMs: number): ElsewhereAnswer | undefined {
-  const answers = all.filter(({ askable }) => askable).map(({ answer }) => answer);
-  const held = answers.find((answer) => answer?.held !== undefined);
-  return held ?? (answers.includes(undefined) ? undefined : { atMs: nowMs, held: undefined });
-}

@@ -9,10 +9,11 @@ import type {
   Reconfigured,
 } from "../../ports/index.js";
 import { type Index, indexOf } from "../lookups.js";
+import { Elsewhere } from "../runner/elsewhere.js";
 import type { OperationInit } from "../runner/operation.js";
 import type { Runner } from "../runner/runner.js";
 import { UNCLAIMED } from "./claim-report.js";
-import { Elsewhere, GroupClaim } from "./group-claim.js";
+import { GroupClaim } from "./group-claim.js";
 
 /** The policy's settings. All parts of the policy share this object, so a changed configuration replaces its contents. */
 export type Configuration = Omit<PolicyInit, "groups" | "nodes" | "failback"> & {

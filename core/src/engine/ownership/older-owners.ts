@@ -1,9 +1,10 @@
 // Planned moves away from a node with Systole 1.0. Such a node stops a group as soon as its claim names another owner, and hands it over only if that
 // owner is prepared by then. So the node that makes the claim invites the new owner first, and makes the claim when that one is prepared.
 import { LIMITS } from "../limits.js";
+import { isLive } from "../nodes.js";
 import type { Decision, GroupClaim, PlannedMove } from "./group-claim.js";
 import { isEmergency, preparing } from "./planned-change.js";
-import { isLive, isReady, peerOf, type World } from "./world.js";
+import { isReady, peerOf, type World } from "./world.js";
 
 /** Returns the decision without its claim while that must wait, and keeps the claim in `group.move` meanwhile. */
 export function delayed(decision: Decision, group: GroupClaim, world: World): Decision {

@@ -10,23 +10,25 @@ import {
   type PolicyView,
   textMessage,
 } from "../../ports/index.js";
-import type { IsolationWatch, Standing } from "../isolation/isolation.js";
-import { SilentNodes, raceAgainst } from "./silent-nodes.js";
-import { GivingWay } from "./giving-way.js";
-import { answerOfOtherGroups, type ElsewhereAnswer, type GroupClaim } from "./group-claim.js";
-import { deadAmong, hasLeft, PeerReports, pingsOf, unheardAmong, type World, worldOf } from "./world.js";
-import { decodeUnheard, reportReader } from "./claim-report.js";
-import { ReportPublisher } from "./report-publisher.js";
-import { viewOf } from "./view.js";
 import type { FencingCases } from "../fencing/fencing.js";
-import type { Director } from "../placement/strategy.js";
+import type { Load, WatchdogFencing } from "../fencing/watchdog-fencing.js";
+import type { IsolationWatch, Standing } from "../isolation/isolation.js";
 import { LIMITS } from "../limits.js";
+import { hasLeft } from "../nodes.js";
 import { because, type Reason } from "../reason.js";
+import { answerOfOtherGroups, type ElsewhereAnswer } from "../runner/elsewhere.js";
+import type { Runner } from "../runner/runner.js";
+import { decodeUnheard, reportReader } from "./claim-report.js";
 import { decideGroup } from "./decide.js";
+import type { Director } from "./director.js";
+import { GivingWay } from "./giving-way.js";
+import type { GroupClaim } from "./group-claim.js";
 import { delayed, planMove } from "./older-owners.js";
 import { PlannedChanges } from "./planned-change.js";
-import type { Runner } from "../runner/runner.js";
-import type { Load, WatchdogFencing } from "../watchdog/watchdog-fencing.js";
+import { ReportPublisher } from "./report-publisher.js";
+import { raceAgainst, SilentNodes } from "./silent-nodes.js";
+import { viewOf } from "./view.js";
+import { deadAmong, PeerReports, pingsOf, unheardAmong, type World, worldOf } from "./world.js";
 
 export class Ownership {
   private readonly groups: readonly GroupClaim[];

@@ -26,11 +26,12 @@ import { eventEffect, type FieldsOf } from "../../events/index.js";
 import type { GroupMember, PolicyOutput } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import { isAmong } from "../lookups.js";
+import { isLive } from "../nodes.js";
 import { because, type Reason } from "../reason.js";
 import type { Stage } from "../runner/handover.js";
 import { sameClaim } from "./claim-report.js";
 import type { Decision, GroupClaim } from "./group-claim.js";
-import { isLive, isReached, isReady, peerOf, type World } from "./world.js";
+import { isReached, isReady, peerOf, type World } from "./world.js";
 
 /** What the constraints between groups demand of the sequence. */
 export interface HandoverTerms {

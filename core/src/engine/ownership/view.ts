@@ -8,12 +8,13 @@ import type {
   ResourceView,
   RunState,
 } from "../../ports/index.js";
-import { type NodeReport, sameClaim } from "./claim-report.js";
 import { isAmong } from "../lookups.js";
+import { isLive } from "../nodes.js";
 import { because, inRetrospect, joined, type Reason } from "../reason.js";
+import { type NodeReport, sameClaim } from "./claim-report.js";
 import type { GroupClaim } from "./group-claim.js";
 import { preparing } from "./planned-change.js";
-import { isAlone, isLive, type Peer, type World } from "./world.js";
+import { isAlone, type Peer, type World } from "./world.js";
 
 type Reports = ReadonlyMap<string, NodeReport>;
 

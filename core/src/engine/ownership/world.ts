@@ -1,10 +1,12 @@
 // What this node knows about its peers at one moment: the input of every decision about claims.
 import type { Failback, NodeView, PolicyInit } from "../../ports/index.js";
-import { LIMITS } from "../limits.js";
-import { because, type Reason } from "../reason.js";
 import { patienceOf, type Standing, TIME_TO_STOP_MS } from "../isolation/isolation.js";
+import { LIMITS } from "../limits.js";
+import { hasLeft, isLive, peersIn } from "../nodes.js";
+import { because, type Reason } from "../reason.js";
 import type { Protection } from "../watchdog/protection.js";
-import type { NodeReport } from "./claim-report.js";
+import type { GroupReport, NodeReport } from "./claim-report.js";
+import { GroupClaim } from "./group-claim.js";
 
 /** Another node, as this node sees it. */
 export interface Peer {
@@ -65,7 +67,7 @@ export function worldOf(
   nodes: readonly NodeView[],
   found: Observations,
 ): World {
-  const others = nodes.filter(({ kind, name }) => kind === "normal" && name !== self);
+  const others = peersIn(nodes);
   return {
     self,
     order,
@@ -89,15 +91,6 @@ export function worldOf(
 
 export function peerOf(world: World, name: string): Peer | undefined {
   return world.peers.find((peer) => peer.name === name);
-}
-
-export function isLive({ state }: Pick<NodeView, "state">): boolean {
-  return state === "up" || state === "active";
-}
-
-/** The node has left the cluster in order, so it runs nothing. */
-export function hasLeft({ state, reason }: Pick<NodeView, "state" | "reason">): boolean {
-  return state === "dead" && reason === "stopped";
 }
 
 /** The peer is active and can take groups. */
@@ -248,23 +241,21 @@ export class PeerReports {
   }
 
   peers(nodes: readonly NodeView[], nowMs: number): readonly Peer[] {
-    return nodes
-      .filter((node) => node.kind === "normal" && node.name !== this.init.self)
-      .map((node) => {
-        const { name, state } = node;
-        const aloneSinceMs = this.aloneSinceMs.get(name);
-        const deafFromMs = this.deafFromMs.get(name);
-        const missed = this.missedFromMs.get(name);
-        return {
-          name,
-          state,
-          stopped: hasLeft(node),
-          report: this.last.get(name),
-          ...(aloneSinceMs !== undefined && { aloneSinceMs }),
-          ...(deafFromMs !== undefined && { deafFromMs }),
-          ...(missed !== undefined && { misses: dueAt(missed, nowMs).names }),
-        };
-      });
+    return peersIn(nodes).map((node) => {
+      const { name, state } = node;
+      const aloneSinceMs = this.aloneSinceMs.get(name);
+      const deafFromMs = this.deafFromMs.get(name);
+      const missed = this.missedFromMs.get(name);
+      return {
+        name,
+        state,
+        stopped: hasLeft(node),
+        report: this.last.get(name),
+        ...(aloneSinceMs !== undefined && { aloneSinceMs }),
+        ...(deafFromMs !== undefined && { deafFromMs }),
+        ...(missed !== undefined && { misses: dueAt(missed, nowMs).names }),
+      };
+    });
   }
 
   /**
@@ -365,4 +356,26 @@ export class SecondHand {
 /** The peer and this node hear each other. */
 export function isReached(peer: Peer): boolean {
   return isLive(peer) && peer.deafFromMs === undefined && !isAlone(peer);
+}
+
+/** Whether the node can take groups now. */
+export function isReadyNode(name: string, world: World): boolean {
+  if (name === world.self) return world.active && !world.leaving && world.standing.serves;
+  const peer = peerOf(world, name);
+  return peer !== undefined && isReady(peer);
+}
+
+/** The peer has left, or this side of the cluster goes on without it: it is fenced, or counts as running nothing. */
+export function isGone(peer: Peer, world: World): boolean {
+  const { name, state, stopped = false } = peer;
+  if (state !== "dead" || stopped) return stopped;
+  const isUnclean = world.mustBeFenced.has(name) || world.rivals.has(name);
+  return world.standing.take !== "no" && !isUnclean && heardElsewhere(name, world) === undefined;
+}
+
+/** What the node reports about a group. Undefined: unknown. */
+export function reportOn(group: GroupClaim, node: string, world: World): GroupReport | undefined {
+  if (node === world.self) return group.report();
+  const peer = peerOf(world, node);
+  return peer !== undefined && isLive(peer) ? peer.report?.groups.get(group.spec.key) : undefined;
 }

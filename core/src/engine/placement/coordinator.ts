@@ -1,6 +1,7 @@
 // Selection of the coordinator. There is no election: every node computes it from what it hears, and all get the same result as soon as they have
 // heard the same. Until then claims resolve contradictory decisions of two coordinators.
-import { isLive, isReady, type World } from "../ownership/world.js";
+import { isLive } from "../nodes.js";
+import { isReady, type World } from "../ownership/world.js";
 
 /**
  * Of the nodes that can take groups, the one that hears and is heard by most living nodes; then the first in the order of the configuration.

@@ -20,12 +20,16 @@ import { changedRecord } from "../record/change-record.js";
 import { RecordKeeper } from "../record/record-keeper.js";
 import { isAboutRecord } from "../record/record-messages.js";
 import { overfull, tooLongForWitness } from "../record/record-size.js";
-import { isWrite } from "./confirmed-writes.js";
-import { Cooperation } from "./cooperation.js";
-import { withOperatorSettings } from "./operator-views.js";
-import { encodePlacementStatus, type PlacementStatus, readPlacementStatus } from "./placement-status.js";
-import { RecordApplier } from "./record-applier.js";
-import { judgeChange, RecordRequests } from "./recorded-wishes.js";
+import { isWrite } from "../replicas/confirmed-writes.js";
+import { Cooperation } from "../replicas/cooperation.js";
+import { withOperatorSettings } from "../settings/operator-views.js";
+import {
+  encodePlacementStatus,
+  type PlacementStatus,
+  readPlacementStatus,
+} from "../replicas/placement-status.js";
+import { RecordApplier } from "../settings/record-applier.js";
+import { judgeChange, RecordRequests } from "../settings/operator-settings.js";
 import type { Configured, Owned } from "./strategy.js";
 
 export interface RecordStrategyInit extends PolicyInit {

@@ -1,10 +1,10 @@
 // Parts of the plans for requests of operators that both placements share.
 import type { GroupView, PlannedAction, RequestPlan } from "../../ports/index.js";
 
-export type Step = Required<Pick<PlannedAction, "kind" | "group" | "node" | "why">>;
+export type RequestStep = Required<Pick<PlannedAction, "kind" | "group" | "node" | "why">>;
 
 /** A plan in which each step waits for the one before it. */
-export function inSequence(steps: readonly Step[]): RequestPlan {
+export function inSequence(steps: readonly RequestStep[]): RequestPlan {
   const ids = steps.map(({ kind, group, node }) => `${kind} ${group} on ${node}`);
   return {
     actions: steps.map((step, at) => ({
@@ -26,11 +26,14 @@ export function restartPlan(
   if (meant.state !== "started") return { refused: `${name} does not run, so it cannot be restarted` };
   const stops = [...followers, name].flatMap((group) => {
     const why = group === name ? "an operator restarts it" : `it starts after ${name}`;
-    return groups.flatMap(({ key, copyOf = key, owner: node, state }): Step[] =>
+    return groups.flatMap(({ key, copyOf = key, owner: node, state }): RequestStep[] =>
       copyOf === group && state === "started" && node !== undefined
         ? [{ kind: "stop", group, node, why }]
         : [],
     );
   });
-  return inSequence([...stops, ...stops.toReversed().map((step): Step => ({ ...step, kind: "start" }))]);
+  return inSequence([
+    ...stops,
+    ...stops.toReversed().map((step): RequestStep => ({ ...step, kind: "start" })),
+  ]);
 }

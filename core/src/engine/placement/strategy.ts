@@ -3,41 +3,22 @@
 import type {
   GroupSpec,
   NodeView,
+  OperatorRequest,
   PlacementRules,
   PlannedAction,
-  OperatorRequest,
-  RequestPlan,
   PolicyInit,
   PolicyInput,
   PolicyView,
+  RequestPlan,
 } from "../../ports/index.js";
 import type { RecordFacts } from "../isolation/isolation.js";
-import type { GroupClaim, GroupFacts, NextClaim } from "../ownership/group-claim.js";
-import type { HandoverTerms } from "../ownership/planned-change.js";
+import type { Director } from "../ownership/director.js";
+import type { GroupClaim } from "../ownership/group-claim.js";
 import type { World } from "../ownership/world.js";
-import type { OperationInit } from "../runner/operation.js";
-import type { Followers } from "../runner/restarts.js";
-import type { Runner } from "../runner/runner.js";
-import type { Reported } from "./notifications.js";
 import type { Reason } from "../reason.js";
-
-/** Answers ownership's questions about each group in every step. */
-export interface Director extends Followers {
-  /** Called before groups are decided. */
-  update(groups: readonly GroupClaim[], world: World): void;
-  /** The claim that this node must make for a group, or what must be waited for. Undefined: the group is where it should be. */
-  nextClaim(group: GroupFacts, world: World): NextClaim;
-  /** Why a group that this node owns must not run now, whether it runs already or not. Undefined: it may. */
-  runBlocker(group: GroupFacts, world: World): Reason | undefined;
-  /** Why a group that another node owns must keep running here for now. Undefined: it can stop. */
-  reasonToKeepRunning(key: string): Reason | undefined;
-  /** The group's new owner is another node, which waits for this one to stop it, although this node is in maintenance. */
-  newOwnerWaits(group: GroupClaim, self: string): boolean;
-  /** Nothing starts or stops the group on its owner. */
-  isMaintained(group: GroupClaim): boolean;
-  /** What the constraints between groups demand of a planned change. */
-  handoverTerms(): HandoverTerms;
-}
+import type { Reported } from "../replicas/notifications.js";
+import type { OperationInit } from "../runner/operation.js";
+import type { Runner } from "../runner/runner.js";
 
 /** The parts of the configuration that decide where groups run. */
 export type Configured = Pick<PolicyInit, "nodes" | "groups" | "failback"> & {

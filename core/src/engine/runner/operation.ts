@@ -14,7 +14,7 @@ import type { Member } from "./member.js";
  * `look` finds out what state a resource is in before the runner acts; `monitor` checks a resource that was started. For a planned move `prepare`
  * starts a resource without serving the group, `release` leaves a resource running without serving, and `quit` stops such a resource.
  */
-export type Step =
+export type ResourceStep =
   | "look"
   | "monitor"
   | "start"
@@ -28,9 +28,9 @@ export type Step =
   | "demote"
   | "reload";
 
-export type NextStep = readonly [readonly Member[], Step] | undefined;
+export type NextStep = readonly [readonly Member[], ResourceStep] | undefined;
 
-export function stepOf(members: readonly Member[], step: Step): NextStep {
+export function stepOf(members: readonly Member[], step: ResourceStep): NextStep {
   return members.length === 0 ? undefined : [members, step];
 }
 
@@ -56,7 +56,7 @@ export function isUnknown({ state }: Member): boolean {
 }
 
 /** The action of the agent in each step. */
-const ACTIONS: Readonly<Record<Step, AgentAction>> = {
+const ACTIONS: Readonly<Record<ResourceStep, AgentAction>> = {
   look: "status",
   monitor: "status",
   start: "start",
@@ -74,7 +74,7 @@ const ACTIONS: Readonly<Record<Step, AgentAction>> = {
 export interface Operation {
   readonly id: number;
   readonly member: Member;
-  readonly step: Step;
+  readonly step: ResourceStep;
   /** Its result must be ignored. */
   cancelled: boolean;
   /** Set when its agent has answered. */
@@ -100,7 +100,7 @@ export class CurrentOperations {
     return this.open.size > 0;
   }
 
-  step(): Step | undefined {
+  step(): ResourceStep | undefined {
     return this.open.values().next().value?.step;
   }
 
@@ -108,7 +108,11 @@ export class CurrentOperations {
     return this.open.get(id);
   }
 
-  begin(members: readonly Member[], step: Step, ofStops: Pick<AgentOrder, "urgent" | "restarts"> = {}): void {
+  begin(
+    members: readonly Member[],
+    step: ResourceStep,
+    ofStops: Pick<AgentOrder, "urgent" | "restarts"> = {},
+  ): void {
     const how = {
       ...((step === "stop" || step === "quit") && ofStops),
       ...((step === "prepare" || step === "release") && { handover: true }),
@@ -143,7 +147,7 @@ export class CurrentOperations {
   }
 
   /** Cancels the operations if their step is one of these; with `matches`, only some. Their agents still report an end. */
-  cancel(steps: readonly Step[], matches?: (member: Member) => boolean): void {
+  cancel(steps: readonly ResourceStep[], matches?: (member: Member) => boolean): void {
     for (const operation of this.open.values()) {
       if (!steps.includes(operation.step)) return;
       if (operation.cancelled || matches?.(operation.member) === false) continue;

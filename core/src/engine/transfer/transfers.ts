@@ -24,6 +24,7 @@ import {
 } from "../../ports/index.js";
 import { TRANSFER_LIMITS } from "../limits.js";
 import { hex, type Instant, isUnsequenced, numberField } from "../membership/outbox.js";
+import { peersIn } from "../nodes.js";
 import { Download } from "./download.js";
 import { OlderNodes } from "./older-nodes.js";
 import { Source } from "./source.js";
@@ -180,7 +181,7 @@ export class Transfers {
   adapt(now: Instant): void {
     const nodes = this.init.nodes();
     this.older.update(nodes);
-    const peers = nodes.slice(1).filter(({ kind }) => kind === "normal");
+    const peers = peersIn(nodes);
     this.missesPeer = peers.some(({ name, state }) => state === "dead" || !this.older.isKnown(name));
     for (const name of this.inboxes.keys())
       if (!peers.some((peer) => peer.name === name)) this.inboxes.delete(name);

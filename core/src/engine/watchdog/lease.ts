@@ -10,7 +10,7 @@
 // A disk may stall for a while, as when multipath changes the path. So a node whose lease has ended only for want of its mailbox keeps its groups until
 // the mailbox has been unread for the watchdog's timeout. It neither feeds nor starts anything meanwhile, so the invariant holds.
 import type { NodeView, WatchdogRules } from "../../ports/index.js";
-import { hasLeft } from "../ownership/world.js";
+import { hasLeft, peersIn } from "../nodes.js";
 import type { Receipts } from "./receipts.js";
 
 /** A grant of the quorum that is valid now. */
@@ -157,9 +157,4 @@ export class Lease {
     this.gapMs = undefined;
     return gapMs;
   }
-}
-
-/** `nodes` begins with this node. */
-export function peersIn(nodes: readonly NodeView[]): readonly NodeView[] {
-  return nodes.slice(1).filter(({ kind }) => kind === "normal");
 }

@@ -1,7 +1,7 @@
 // Decides when a silent peer runs nothing any more, because its lease has ended and its watchdog has had its time.
 import type { FenceCaseView, NodeView, WatchdogRules } from "../../ports/index.js";
-import { isLive } from "../ownership/world.js";
-import { type Lease, peersIn } from "./lease.js";
+import { isLive, peersIn } from "../nodes.js";
+import type { Lease } from "./lease.js";
 import type { Receipts } from "./receipts.js";
 
 export interface VerdictsInit {

@@ -237,7 +237,7 @@ async function failureOf(
   }
 }
 
-interface OwnEndInit {
+interface SelfFencingInit {
   readonly self: string;
   readonly clock: Clock;
   readonly devices: readonly NamedFenceDevice[];
@@ -251,12 +251,12 @@ interface OwnEndInit {
  * Lets this node fence itself, with a device that can do that, when it has lost control of a resource and asks its peers to fence it. They may not
  * hear it, or may have no devices.
  */
-export class OwnEnd {
+export class SelfFencing {
   private readonly ended = new AbortController();
   private readonly calls: DeviceCalls;
   private underWay = false;
 
-  constructor(private readonly init: OwnEndInit) {
+  constructor(private readonly init: SelfFencingInit) {
     this.calls = new DeviceCalls(init.clock, init.timeoutMs, this.ended.signal);
   }
 

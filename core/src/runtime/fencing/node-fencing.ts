@@ -12,7 +12,7 @@ import { StateWriter } from "../saved-state.js";
 import { DeviceCalls, type NamedFenceDevice, type PowerState } from "./fence-devices.js";
 import { FenceHistory, type FenceRecord } from "./fence-history.js";
 import { FENCING_LIMITS, levelsOf, type FencingConfig } from "./fencing-config.js";
-import { FenceHooks, Fencing, OwnEnd, type FenceTerms } from "./fencing.js";
+import { FenceHooks, Fencing, SelfFencing, type FenceTerms } from "./fencing.js";
 
 interface NodeFencingInit {
   readonly self: string;
@@ -38,7 +38,7 @@ export class NodeFencing {
   readonly desk: FenceDesk;
   private readonly fencing: Fencing;
   private readonly history: FenceHistory;
-  private readonly ownEnd: OwnEnd;
+  private readonly selfFencing: SelfFencing;
   private readonly writer: StateWriter;
 
   constructor(private readonly init: NodeFencingInit) {
@@ -51,7 +51,7 @@ export class NodeFencing {
     const attempted = (record: FenceRecord): void => history.add(record);
     this.fencing = new Fencing({ self, clock, config, devices, hooks, attempted, event, report });
     const { action, timeoutMs } = config;
-    this.ownEnd = new OwnEnd({ self, clock, devices, action, timeoutMs, event });
+    this.selfFencing = new SelfFencing({ self, clock, devices, action, timeoutMs, event });
     this.desk = fenceDesk({ clock, nodes, isHeard, config, devices, history, confirmations });
   }
 
@@ -61,14 +61,14 @@ export class NodeFencing {
 
   /** Passes the engine's events to the history, and to the part that fences this node itself. */
   hear(event: EngineEvent): void {
-    this.ownEnd.hear(event);
+    this.selfFencing.hear(event);
     this.history.hear(event, this.init.host.clock.wallMs());
   }
 
   /** Resolves when the history is saved. */
   async close(): Promise<void> {
     this.fencing.close();
-    this.ownEnd.close();
+    this.selfFencing.close();
     await this.writer.settled();
   }
 }

@@ -6,7 +6,7 @@ import { Operations, stopAllResources } from "../agent-operations.js";
 import type { ClusterModel } from "../cluster-model.js";
 import type { ComposedPlugins } from "../compose-plugins.js";
 import { EventLog } from "../event-log.js";
-import { Fencing, OwnEnd } from "../fencing/fencing.js";
+import { Fencing, SelfFencing } from "../fencing/fencing.js";
 import { fencingBy } from "../fencing/fencing-config.js";
 import { quorumsOf, resourcesOf } from "../node-parts.js";
 import type { ClusterHost } from "../node-services.js";
@@ -32,7 +32,7 @@ interface Begun {
 export class FunctionEffects {
   private readonly operations: Operations;
   private readonly fencing: Fencing;
-  private readonly ownEnd: OwnEnd;
+  private readonly selfFencing: SelfFencing;
   private readonly quorums: Quorums;
   private readonly notifications: QueueInMemory;
   private readonly events: EventLog;
@@ -67,7 +67,7 @@ export class FunctionEffects {
       this.report(begun, (id) => ({ kind: "fence.reported", id, result, how }));
     this.fencing = new Fencing({ self, clock, config, devices, event, report });
     const { action, timeoutMs } = config;
-    this.ownEnd = new OwnEnd({ self, clock, devices, action, timeoutMs, event });
+    this.selfFencing = new SelfFencing({ self, clock, devices, action, timeoutMs, event });
     this.notifications = new QueueInMemory(model.self, host.clock, host.logger);
     this.notifications.open(
       (model.providers.notifiers ?? []).map((name) =>
@@ -134,7 +134,7 @@ export class FunctionEffects {
   }
 
   emit(event: EngineEvent): void {
-    this.ownEnd.hear(event);
+    this.selfFencing.hear(event);
     this.events.write(event);
     this.notifications.add(event);
     if ((this.init.model.providers.notifiers ?? []).length > 0) this.work(this.notifications.emptied());

@@ -1,15 +1,14 @@
 // For tests: the R1 protocol of one node against a scripted heartbeat, whose messages are written as they were captured.
 import {
   type GroupSpec,
-  textField,
-  textMessage,
   type Message,
   type NodeState,
   type NodeView,
+  textField,
+  textMessage,
 } from "../../../ports/index.js";
 import { createR1 } from "../protocol.js";
-import type { R1Init, R1Input, R1Machine, R1Output } from "../state.js";
-import { R1_TIMINGS } from "../state.js";
+import { R1_TIMINGS, type R1Init, type R1Input, type R1Machine, type R1Output } from "../state.js";
 
 /** This node is bravo, the home of the group `db`. The peer is alpha, the home of `web`. */
 export class HeartbeatPeer {

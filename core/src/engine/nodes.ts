@@ -1,0 +1,16 @@
+// Questions about the nodes, as membership shows them.
+import type { NodeView } from "../ports/index.js";
+
+export function isLive({ state }: Pick<NodeView, "state">): boolean {
+  return state === "up" || state === "active";
+}
+
+/** The node has left the cluster in order, so it runs nothing. */
+export function hasLeft({ state, reason }: Pick<NodeView, "state" | "reason">): boolean {
+  return state === "dead" && reason === "stopped";
+}
+
+/** `nodes` begins with this node. */
+export function peersIn(nodes: readonly NodeView[]): readonly NodeView[] {
+  return nodes.slice(1).filter(({ kind }) => kind === "normal");
+}

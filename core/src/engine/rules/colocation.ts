@@ -1,0 +1,195 @@
+// Applies the constraints `together` and `apart` to scores. The group that is placed first takes the preferences of the groups that are bound to it
+// into account, as long as it can still run somewhere. The second group is then bound to the node of the first.
+import { MUST_SCORE, type PlacementConstraint } from "../../ports/index.js";
+import { because, joined } from "../reason.js";
+import { compareScores, type NodeScore, plus, type Scores } from "./node-scores.js";
+import { lackText } from "./dependencies.js";
+import type { Situation } from "./situation.js";
+import { leadsTo, withLink } from "./circles.js";
+
+/** The scores of the second group after the first one was placed on `places`, which may be empty. */
+export function boundTo(
+  scores: Scores,
+  one: Colocation,
+  places: readonly string[],
+  situation: Situation,
+): Scores {
+  const worth = worthOf(one);
+  const [first] = one.names;
+  const verb = one.forPromotion ? "is promoted" : "runs";
+  if (places.length === 0) {
+    if (worth < MUST_SCORE) return scores;
+    const reason = because("together", [first], `it ${verb} only with ${lackText(one)}`);
+    return mapScores(scores, (score) => plus(score, -MUST_SCORE, reason));
+  }
+  const by = one.by;
+  const values = new Set(places.map((node) => siteValue(node, by, situation)));
+  values.delete(undefined);
+  const where = `${first}, which is on ${places.join(", ")}`;
+  const apart = because(
+    "apart",
+    [first, ...places],
+    `it is never to ${one.forPromotion ? "be promoted" : "run"} with ${where}`,
+  );
+  const together = because("together", [first, ...places], `it ${verb} only with ${where}`);
+  const bound = mapScores(scores, (score, node) => {
+    const value = siteValue(node, by, situation);
+    if (value !== undefined && values.has(value)) return plus(score, worth, apart);
+    if (worth < MUST_SCORE) return score;
+    return plus(score, -MUST_SCORE, together);
+  });
+  // A constraint with a score is a preference, and must not prevent the group from running.
+  return Math.abs(worth) >= MUST_SCORE || isAnyUsable(bound, situation) ? bound : scores;
+}
+
+export interface Followers {
+  readonly situation: Situation;
+  /** Constraints in which the group is the first. */
+  readonly of: (group: string) => readonly Colocation[];
+  /** The scores of the second group, or of its promotion, without constraints. */
+  readonly ownScores: (colocation: Colocation) => Scores;
+  /** The group is placed already, or is not placed by scores. */
+  readonly isDecided: (group: string) => boolean;
+}
+
+/** Adds to the scores of the first group of these constraints the preferences of their second groups, and of all that are bound to those. */
+export function withFollowers(
+  scores: Scores,
+  colocations: readonly Colocation[],
+  followers: Followers,
+): Scores {
+  let sum = scores;
+  for (const one of colocations) {
+    if (followers.isDecided(one.names[1])) continue;
+    // Where a group wants an unpromoted instance, it does not want the promoted one.
+    const factor = (one.role === "unpromoted" ? -1 : 1) * (worthOf(one) / MUST_SCORE);
+    sum = withWishesOf(one, sum, factor, followers, new Set([one.names[0]]));
+  }
+  return sum;
+}
+
+function withWishesOf(
+  colocation: Colocation,
+  scores: Scores,
+  factor: number,
+  followers: Followers,
+  seen: Set<string>,
+): Scores {
+  const [, group] = colocation.names;
+  if (seen.has(group)) return scores;
+  seen.add(group);
+  let sum = withOwn(colocation, scores, factor, followers);
+  if (!isAnyUsable(sum, followers.situation)) return scores;
+  for (const one of followers.of(group)) {
+    if (followers.isDecided(one.names[1]) || one.role === "unpromoted") continue;
+    const further = factor * (worthOf(one) / MUST_SCORE);
+    sum = withWishesOf(one, sum, further, followers, seen);
+  }
+  return sum;
+}
+
+function withOwn(
+  colocation: Colocation,
+  scores: Scores,
+  factor: number,
+  { situation, ownScores }: Followers,
+): Scores {
+  const {
+    by,
+    names: [, group],
+  } = colocation;
+  const own = ownScores(colocation);
+  return mapScores(scores, (score, node) => {
+    const worth =
+      by === undefined ? own.get(node) : bestOf(own, siteValue(node, by, situation), by, situation);
+    // If a group that must be kept apart cannot run on this node anyway, that is no reason to prefer the node.
+    if (worth === undefined || (factor < 0 && worth.score < 0)) return score;
+    const sum = plus(score, worth, undefined, factor);
+    if (sum.score > -MUST_SCORE || sum.barred !== undefined) return sum;
+    const { barred } = worth;
+    const text = `${group} runs with it${barred === undefined ? "" : `, and ${barred.text}`}`;
+    return plus(score, worth, joined(text, because("together", [group], text), barred), factor);
+  });
+}
+
+function bestOf(
+  own: Scores,
+  value: string | undefined,
+  by: string,
+  situation: Situation,
+): NodeScore | undefined {
+  const same = [...own].filter(
+    ([node]) => value !== undefined && siteValue(node, by, situation) === value && isUsable(node, situation),
+  );
+  return same.map(([, score]) => score).toSorted(compareScores)[0];
+}
+
+export function isUsable(node: string, situation: Situation): boolean {
+  return situation.standingOf(node) === "online";
+}
+
+function isAnyUsable(scores: Scores, situation: Situation): boolean {
+  for (const [node, { score }] of scores) if (score >= 0 && isUsable(node, situation)) return true;
+  return false;
+}
+
+function mapScores(scores: Scores, change: (score: NodeScore, node: string) => NodeScore): Scores {
+  const changed = new Map<string, NodeScore>();
+  scores.forEach((score, node) => changed.set(node, change(score, node)));
+  return changed;
+}
+
+/**
+ * A constraint that places its second group depending on where the first one is. If it would close a circle with more important constraints it is
+ * reversed: `apart` means the same in both directions, and a preference for `together` almost the same.
+ */
+export type Colocation = Exclude<PlacementConstraint, { readonly kind: "start-after" }>;
+
+/** Negative for `apart`. */
+export function worthOf({ kind, score = MUST_SCORE }: Colocation): number {
+  return kind === "together" ? score : -score;
+}
+
+/** The groups themselves must never share a node or site, in whatever role. */
+export function isStrictlyApart(colocation: Colocation): boolean {
+  return (
+    worthOf(colocation) <= -MUST_SCORE && colocation.role === undefined && colocation.forPromotion !== true
+  );
+}
+
+/** Removes circles. Mandatory `together` constraints take precedence, then mandatory `apart` constraints. */
+export function colocationsIn(constraints: readonly PlacementConstraint[]): readonly Colocation[] {
+  const all = constraints.filter((one): one is Colocation => one.kind !== "start-after");
+  const next = new Map<string, readonly string[]>();
+  return all
+    .toSorted((a, b) => rankOf(a) - rankOf(b))
+    .map((one) => {
+      const [first, second] = one.names;
+      const colocation: Colocation = leadsTo(second, first, next) ? turned(one) : one;
+      withLink(next, colocation.names[0], colocation.names[1]);
+      return colocation;
+    });
+}
+
+function rankOf(colocation: Colocation): number {
+  if (colocation.score !== undefined) return 2;
+  return colocation.kind === "together" ? 0 : 1;
+}
+
+function turned({ names: [first, second], role, forPromotion, ...rest }: Colocation): Colocation {
+  // A preference for the promoted copy that closes a circle counts for any copy.
+  const keepsRole = role === "promoted" && (rest.kind === "apart" || forPromotion === true);
+  return {
+    ...rest,
+    names: [second, first],
+    ...(forPromotion && { role: "promoted" }),
+    ...(keepsRole && { forPromotion: true }),
+  };
+}
+
+// What a constraint compares between two nodes: their names, their sites, or another attribute.
+
+/** Undefined: the node does not have the attribute, and so matches no other node. */
+export function siteValue(node: string, by: string | undefined, situation: Situation): string | undefined {
+  return by === undefined ? node : situation.attributesOf(node).get(by);
+}

@@ -1,0 +1,197 @@
+// Converts what the coordinator knows about the cluster into the input of `place`: claims, reports of the nodes, and the cluster record.
+import type { AttributeValues, ClusterRecord, GroupSpec, PlacementRules } from "../../ports/index.js";
+import { isLive } from "../nodes.js";
+import { type GroupReport, sameClaim } from "../ownership/claim-report.js";
+import { promotedBy } from "../ownership/copy-claims.js";
+import { ownerGone, takeoverBlocker } from "../ownership/decide.js";
+import type { GroupClaim, GroupFacts, NextClaim } from "../ownership/group-claim.js";
+import {
+  heardElsewhere,
+  isJoining,
+  isReadyNode,
+  type Peer,
+  peerOf,
+  reportOn,
+  type World,
+} from "../ownership/world.js";
+import { because } from "../reason.js";
+import type { PromotionScores } from "../replicas/election.js";
+import { movesAfter, recoveryOf } from "../rules/node-scores.js";
+import type {
+  FailureRecord,
+  NodeInPlacement,
+  NodeStanding,
+  Obstacle,
+  PlacementState,
+  RunningInstance,
+} from "../rules/situation.js";
+
+export interface Known {
+  readonly rules: PlacementRules;
+  readonly groups: readonly GroupClaim[];
+  readonly world: World;
+  readonly record: ClusterRecord;
+  /** Since when each node has been able to run groups without interruption. */
+  readonly readySinceMs: ReadonlyMap<string, number>;
+  readonly scores: PromotionScores;
+  /** Attributes that last until a reboot, by node. */
+  readonly attributes: Readonly<Record<string, AttributeValues>>;
+}
+
+/** Only a coordinator calls this, and a coordinator has quorum. */
+export function stateOf(known: Known): PlacementState {
+  const { rules, groups, world, record, readySinceMs, scores } = known;
+  const promotions = groups.filter(({ spec }) => promotedBy(spec.key) !== undefined);
+  const running: RunningInstance[] = [];
+  const failures: FailureRecord[] = [];
+  const obstacles: Obstacle[] = [];
+  for (const group of groups) {
+    const { key, copyOf } = group.spec;
+    const runsOnce = copyOf === undefined && promotedBy(key) === undefined;
+    let stuckOn: string | undefined;
+    for (const node of world.order) {
+      const report = reportOn(group, node, world);
+      if (report?.state === "failed") stuckOn ??= node;
+      if (runsOnce && report?.obstacle !== undefined)
+        obstacles.push({ group: key, node, reason: report.obstacle });
+      if (report?.failures.some((count) => count > 0))
+        failures.push(...failuresOf(group, node, report, rules));
+    }
+    running.push(...runningOf(group, stuckOn, promotions, { world, record }));
+  }
+  return {
+    nowMs: world.nowMs,
+    quorum: true,
+    nodes: world.order.map((name): NodeInPlacement => {
+      const onlineSinceMs = readySinceMs.get(name);
+      const attributes = { ...record.attributes[name], ...known.attributes[name] };
+      const standing = standingOf(name, world, record);
+      return {
+        name,
+        standing,
+        isUnready: standing === "standby" && record.modes[name] !== "standby",
+        ...(onlineSinceMs !== undefined && { onlineSinceMs }),
+        attributes,
+      };
+    }),
+    running,
+    waiting: groups.filter((group) => isWaiting(group, world)).map(({ spec }) => spec.key),
+    failures,
+    ...(obstacles.length > 0 && { obstacles }),
+    wishes: record.wishes.map(({ kind, group, node, role }) => ({
+      kind,
+      group,
+      node,
+      ...(role && { role }),
+    })),
+    ...(record.disabled && { disabled: record.disabled }),
+    promotion: [...scores].flatMap(([node, said]) =>
+      Object.entries(said).map(([group, score]) => ({ group, node, score })),
+    ),
+    maintenance: record.maintenance,
+  };
+}
+
+/** Copies of a group are excluded, because the others can run while one cannot start. */
+function isWaiting(group: GroupClaim, world: World): boolean {
+  const { spec } = group;
+  if (spec.copyOf !== undefined) return false;
+  return assignmentBlocker(group.facts(world.nowMs), spec, world) !== undefined;
+}
+
+function standingOf(name: string, world: World, { modes }: ClusterRecord): NodeStanding {
+  const peer = peerOf(world, name);
+  // A node that does not hear this one cannot learn of new claims: it keeps its groups and gets no others.
+  const otherwise = peer?.deafFromMs === undefined ? "online" : "unreachable";
+  if (isReadyNode(name, world)) return modes[name] ?? otherwise;
+  // A node that is joining or leaving gets no groups and gives up those that it has.
+  if (peer === undefined || isLive(peer)) return "standby";
+  if (world.mustBeFenced.has(name)) return "unclean";
+  // The same holds for a node that only other nodes hear: it may be making decisions too, so its groups stay with it.
+  return heardElsewhere(name, world) === undefined ? "lost" : "unreachable";
+}
+
+/** Returns the node that has the group, or the one on which it cannot be stopped. */
+function runningOf(
+  group: GroupClaim,
+  stuckOn: string | undefined,
+  promotions: readonly GroupClaim[],
+  { world, record }: Pick<Known, "world" | "record">,
+): readonly RunningInstance[] {
+  const { spec, claim } = group;
+  if (promotedBy(spec.key) !== undefined) return [];
+  const name = spec.copyOf ?? spec.key;
+  const instance = spec.copyOf === undefined ? 0 : world.order.indexOf(spec.home);
+  const node = stuckOn ?? offeredBy(group, world) ?? heldOn(group, world, record) ?? claim.owner;
+  if (node === undefined || isDownInMaintenance(group, node, world, record)) return [];
+  const isPromoted = promotions.some((one) => promotedBy(one.spec.key) === name && one.claim.owner === node);
+  const condition = stuckOn === undefined ? {} : ({ condition: "stuck" } as const);
+  return [{ group: name, instance, node, role: isPromoted ? "promoted" : "started", ...condition }];
+}
+
+/** The node that still serves a group while its owner prepares it. The move is called off if its reason ends meanwhile. */
+function offeredBy(group: GroupClaim, { self, peers }: World): string | undefined {
+  if (group.runner.handover.isIn("offered")) return self;
+  const { key } = group.spec;
+  const offers = ({ report }: Peer): boolean =>
+    report?.moves?.has(key) === true && report.groups.get(key)?.state === "started";
+  return peers.find((peer) => isLive(peer) && offers(peer))?.name;
+}
+
+/** The node on which maintenance holds a group that was about to leave it. That move is called off. */
+export function heldOn(group: GroupClaim, world: World, { maintenance }: ClusterRecord): string | undefined {
+  const {
+    spec,
+    claim: { owner },
+  } = group;
+  if (maintenance !== "cluster" && !maintenance.includes(spec.copyOf ?? spec.key)) return undefined;
+  const stateOn = (node: string): string => reportOn(group, node, world)?.state ?? "";
+  if (promotedBy(spec.key) !== undefined || (owner !== undefined && stateOn(owner) !== "stopped"))
+    return undefined;
+  return world.order.find(
+    (node) => isReadyNode(node, world) && ["started", "stopping"].includes(stateOn(node)),
+  );
+}
+
+/** A node in maintenance starts nothing. A group that it owns and does not run, because its daemon has restarted, can run elsewhere. */
+function isDownInMaintenance(
+  group: GroupClaim,
+  node: string,
+  world: World,
+  { modes }: ClusterRecord,
+): boolean {
+  if (group.spec.copyOf !== undefined || modes[node] !== "maintenance") return false;
+  const report = reportOn(group, node, world);
+  return report?.state === "stopped" && sameClaim(report.claim, group.claim);
+}
+
+/** Nodes remove expired failures themselves, so all reported failures count. */
+function failuresOf(
+  group: GroupClaim,
+  node: string,
+  report: GroupReport,
+  rules: PlacementRules,
+): readonly FailureRecord[] {
+  const rule = rules.groups.find(({ name }) => name === (group.spec.copyOf ?? group.spec.key));
+  const counted = (rule?.resources ?? []).flatMap((resource, index): readonly FailureRecord[] => {
+    const count = report.failures[index] ?? 0;
+    // A node spares a resource that a change has just added. It would fail on the next node too, and take the group down there.
+    const isSpared = count >= movesAfter(recoveryOf(resource)) && !report.exhausted && !report.failed;
+    return count === 0 || isSpared
+      ? []
+      : [{ node, resource: resource.name, count, lastAtMs: Number.POSITIVE_INFINITY }];
+  });
+  const [first, ...others] = counted;
+  return report.failed && first !== undefined ? [{ ...first, start: true }, ...others] : counted;
+}
+
+/** What must be waited for before a group can be given to any node. Undefined: nothing. */
+export function assignmentBlocker(group: GroupFacts, { copyOf }: GroupSpec, world: World): NextClaim {
+  const { owner, epoch } = group.claim;
+  // When the cluster starts, some nodes are a moment late. Waiting for them avoids moving groups twice.
+  const late = epoch === 0 ? world.peers.find(isJoining) : undefined;
+  if (late !== undefined) return { waiting: because("node-joining", [late.name], `${late.name} is joining`) };
+  // A copy belongs to its own node, so there is no owner to take it from.
+  const gone = copyOf !== undefined || owner === world.self ? undefined : ownerGone(group, world);
+  return gone === undefined ? undefined : takeoverBlocker(group, gone, world);
+}

@@ -1,0 +1,96 @@
+// Applies the cluster record to the groups of this node: sets maintenance, and forgets deleted nodes. Placement by rules also keeps
+// its failure counts there.
+import type { ClusterRecord } from "../../ports/index.js";
+import { promotedBy } from "../ownership/copy-claims.js";
+import type { GroupClaim } from "../ownership/group-claim.js";
+import { because, type Reason } from "../reason.js";
+import { removalsOf } from "../record/change-record.js";
+import type { RecordKeeper } from "../record/record-keeper.js";
+
+export const LACKS_RECORD: Reason = because(
+  "configuration",
+  [],
+  "this node fetches the cluster record from a peer",
+);
+
+/** See `Director.newOwnerWaits`. */
+export function newOwnerWaits(
+  { claim, spec }: GroupClaim,
+  self: string,
+  { modes, maintenance }: ClusterRecord,
+): boolean {
+  if (modes[self] !== "maintenance" || maintenance === "cluster") return false;
+  return claim.owner !== undefined && claim.owner !== self && !maintenance.includes(spec.copyOf ?? spec.key);
+}
+
+type OwnRunners = readonly Pick<GroupClaim, "runner">[];
+
+export class RecordApplier {
+  /** This node has become active: from now on its own failure counts replace those in the record. */
+  private hasJoined = false;
+  private isLeaving = false;
+  private restored: ClusterRecord | undefined;
+  /** Identifies the last change of failure counts that this node requested. */
+  private ticket: number | undefined;
+  /** Nodes that have just left the configuration. */
+  private deleted: readonly string[] | undefined;
+
+  constructor(
+    private readonly self: string,
+    private readonly keeper: RecordKeeper,
+  ) {}
+
+  /** This node is leaving, so groups in maintenance must be stopped as well. */
+  leave(): void {
+    this.isLeaving = true;
+  }
+
+  /** Removes all about nodes that have left the configuration without a change of the members. */
+  forget(nodes: readonly string[]): void {
+    if (nodes.length > 0) this.deleted = nodes;
+  }
+
+  /** Called once in each step. */
+  step(record: ClusterRecord, groups: readonly GroupClaim[], nowMs: number): void {
+    const { maintenance, modes } = record;
+    for (const { spec, runner } of groups) {
+      const ofGroup = maintenance === "cluster" || maintenance.includes(spec.copyOf ?? spec.key);
+      const isOn = !this.isLeaving && (ofGroup || modes[this.self] === "maintenance");
+      runner.setMaintenance(isOn && promotedBy(spec.key) === undefined, nowMs, !ofGroup);
+    }
+    for (const node of this.deleted ?? [])
+      for (const change of removalsOf(node, record)) this.keeper.change(change, nowMs);
+    this.deleted = undefined;
+  }
+
+  /** Restores the counts from before a restart until this node is `active`, and writes its own from then on. */
+  keepFailures(own: OwnRunners, active: boolean, nowMs: number): void {
+    const record = this.keeper.record();
+    if (this.hasJoined) this.writeFailures(record, own, nowMs);
+    else if (record !== this.restored) {
+      this.restored = record;
+      const counts = record.failures[this.self] ?? {};
+      for (const { runner } of own) runner.recovery.restoreFailures(counts, nowMs);
+    }
+    this.hasJoined ||= active;
+  }
+
+  private writeFailures({ failures }: ClusterRecord, own: OwnRunners, nowMs: number): void {
+    if (this.ticket !== undefined && this.keeper.outcome(this.ticket) === undefined) return;
+    this.ticket = undefined;
+    const counts = this.failuresHere(own);
+    const known = failures[this.self] ?? {};
+    const names = new Set([...Object.keys(known), ...Object.keys(counts)]);
+    if ([...names].every((name) => known[name] === counts[name])) return;
+    this.ticket = this.keeper.change({ kind: "failures", node: this.self, counts }, nowMs);
+  }
+
+  private failuresHere(own: OwnRunners): Readonly<Record<string, number>> {
+    const counts = own.flatMap(({ runner }) =>
+      runner
+        .resources()
+        .flatMap(({ name, failures = 0 }) => (failures === 0 ? [] : [[name, failures] as const])),
+    );
+    return Object.fromEntries(counts);
+  }
+}
