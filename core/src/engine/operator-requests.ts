@@ -1,5 +1,5 @@
 // Requests of operators about groups. Each is answered once, with a sentence and within a bounded time.
-import { textField, textMessage, type GroupSpec, type Message, type PolicyOutput } from "../ports/index.js";
+import type { GroupSpec, PolicyOutput } from "../ports/index.js";
 import { LIMITS } from "./limits.js";
 import { firstOnes } from "./reason.js";
 
@@ -83,18 +83,4 @@ export function namedGroups(groups: readonly GroupSpec[], name: string | undefin
 /** For the answer to a request that names no existing group. */
 export function groupsText(groups: readonly GroupSpec[]): string {
   return `the groups are ${firstOnes(groups.map(({ key }) => key)).join(", ") || "none"}`;
-}
-
-const CLEANUP = "systole_cleanup";
-
-/** `systole cleanup` is sent to every node, because each keeps its own count of failures. */
-export function cleanupMessage(name: string | undefined): Message {
-  return textMessage({ t: CLEANUP, resource: name ?? "" });
-}
-
-/** Undefined when it is another kind of message. */
-export function readCleanup(message: Message): { readonly name: string | undefined } | undefined {
-  if (textField(message, "t") !== CLEANUP) return undefined;
-  const name = textField(message, "resource");
-  return { name: name === "" ? undefined : name };
 }

@@ -1,8 +1,8 @@
-// The resource policy of a node: which groups it runs. Read this file first; it only puts the parts together:
-//   ownership/  keeps two nodes from running one group          placement/  decides which node should run each group
-//   runner/     starts, monitors and stops the resources        isolation/  decides whether this node may serve while it does not hear the others
-//   fencing/    fences silent nodes before their groups are taken   r1/         speaks heartbeat 3.0.6's own protocol while a peer runs it
-//   watchdog/   fencing that ends in the node's own watchdog
+// The resource policy of a node: which groups it runs. Read this file first; it only puts the parts together. A full step (`decide`) asks in turn:
+//   placement   which node should run each group: by the home rule (home/), or by scores (scores/)
+//   protocol    whether this node may run it, so that no two do: by claims (ownership/), or by heartbeat 3.0.6's messages (r1/)
+//   fencing     which silent node must be ended before its groups are taken (fencing/, watchdog/), as far as isolation/ permits
+// The runners (runner/) start, monitor and stop the resources. While nothing changes, steps are cut short (rest.ts).
 import { eventEffect } from "../events/index.js";
 import type {
   FormerDaemon,
@@ -23,21 +23,21 @@ import type {
 } from "../ports/index.js";
 import { Announcements } from "./announcements.js";
 import { BlindFences } from "./fencing/blind-fences.js";
-import { fenceMessage, readFenceMessage } from "./fencing/fence-message.js";
 import { FencingCases } from "./fencing/fencing.js";
 import { livingOf } from "./fencing/race.js";
 import { type LeftWatchdog, WatchdogFencing } from "./fencing/watchdog-fencing.js";
 import { HomeStrategy } from "./home/home-strategy.js";
-import { isolationOf, type IsolationWatch, UNWATCHED } from "./isolation/isolation.js";
-import { isLive } from "./nodes.js";
-import { cleanupMessage, groupsText, namedGroups, readCleanup } from "./operator-requests.js";
+import { isolationOf, type IsolationWatch } from "./isolation/isolation.js";
+import { isLive, peersIn } from "./nodes.js";
 import { encodeReport, REPORT_FIELD } from "./ownership/claim-report.js";
+import { cleanUp } from "./ownership/cleanup.js";
 import type { LeftGroup } from "./ownership/group-claim.js";
 import { type Configuration, Groups } from "./ownership/groups.js";
 import { Ownership } from "./ownership/ownership.js";
 import { restoredEpochs } from "./ownership/report-publisher.js";
 import { withPastReasons } from "./ownership/view.js";
 import type { Owned, PlacementStrategy } from "./placement/strategy.js";
+import type { Protocol } from "./protocol.js";
 import { R1Bridge } from "./r1/bridge.js";
 import { isQuestion, isRoutine, Rest } from "./rest.js";
 import { Restarts } from "./runner/restarts.js";
@@ -68,7 +68,7 @@ class Policy implements PolicyMachine {
   private readonly restarts: Restarts;
   /** As the host has reported them last. */
   private obstacles: ObstaclesChanged["obstacles"] = [];
-  /** Set while a peer runs heartbeat 3.0.6, whose protocol is then used instead of claims. */
+  /** Set while a peer runs heartbeat 3.0.6. */
   private r1: R1Bridge | undefined;
   private readonly announcements = new Announcements();
   private readonly outputs: PolicyOutput[] = [];
@@ -121,6 +121,10 @@ class Policy implements PolicyMachine {
     });
   }
 
+  private get protocol(): Protocol {
+    return this.r1 ?? this.ownership;
+  }
+
   step(input: PolicyInput, nodes: readonly NodeView[], nowMs: number): readonly PolicyOutput[] {
     const { watchdog } = this;
     if (watchdog === undefined) return this.stepGroups(input, nodes, nowMs);
@@ -129,11 +133,7 @@ class Policy implements PolicyMachine {
     return [...first, ...outputs, ...watchdog.feed(nodes, this.r1 !== undefined, nowMs)];
   }
 
-  stamp(
-    status: Message,
-    nodes: readonly NodeView[],
-    nowMs: number,
-  ): Readonly<Record<string, string>> | undefined {
+  stamp(status: Message, nodes: readonly NodeView[], nowMs: number): Record<string, string> | undefined {
     return this.watchdog?.noteFor(status, nodes, nowMs);
   }
 
@@ -176,9 +176,9 @@ class Policy implements PolicyMachine {
     outputs: readonly PolicyOutput[],
   ): void {
     const [rest, { nowMs }] = [this.#rest, this];
-    const isBusy = this.r1 !== undefined || this.placement.isMoving() || this.fencing.rivals().size > 0;
+    const isBusy = this.placement.isMoving() || this.fencing.rivals().size > 0;
     if (isBusy || !this.isRoutine(input) || !outputs.every(isQuestion)) return rest.disturb();
-    if (!this.ownership.isCalm(nowMs)) return rest.disturb();
+    if (!this.protocol.isCalm(nowMs)) return rest.disturb();
     const basis = { nodes, standing: this.isolation.current(), untilMs: this.deadlineOfDecisions() };
     if (rest.settle(input, basis, nowMs)) rest.begin(this.groups.all.map(({ runner }) => runner));
   }
@@ -196,22 +196,10 @@ class Policy implements PolicyMachine {
       for (const { runner } of this.groups.all) runner.suspect(left.resource);
     for (const { id, result } of this.placement.heldResults()) this.groups.report(id, result, nowMs);
     for (const { runner } of this.groups.all) runner.tick(nowMs);
-    // Which node runs which group, by claims or by heartbeat's protocol.
+    // Which node runs which group.
     this.handle(left, nodes);
-    this.handleFencing(left, nodes);
-    if (this.r1 === undefined) {
-      this.ownership.step(left, nodes, nowMs);
-      this.sendFenceOutcomes();
-    } else {
-      // heartbeat's protocol works without isolation, but fencing by this node depends on it.
-      this.isolation.step(nodes, UNWATCHED, nowMs, true);
-      // It has no planned changes either.
-      for (const { runner } of this.groups.all) {
-        const stage = runner.handover.hasIdle() ? "cut" : "none";
-        if (stage !== runner.handover.stage) runner.enter(stage, undefined, Infinity, nowMs);
-      }
-      this.r1.step(left, nodes, nowMs);
-    }
+    this.fencing.handle(left, nodes, nowMs);
+    this.protocol.step(left, nodes, nowMs);
     this.fencing.watch(nodes, this.isolation.current().missing, nowMs);
     this.fencing.tick(livingOf(nodes, this.init.nodes, this.init.self), this.isolation.mayFence(), nowMs);
     this.restarts.advance(nowMs);
@@ -233,9 +221,13 @@ class Policy implements PolicyMachine {
   }
 
   private deadlineOfDecisions(): number {
-    const protocolMs = this.r1?.deadline() ?? this.ownership.deadline(this.nowMs);
-    const { fencing, placement, restarts } = this;
-    return Math.min(protocolMs, fencing.memoryDueMs(this.nowMs), placement.deadline(), restarts.deadline());
+    const { protocol, fencing, placement, restarts, nowMs } = this;
+    return Math.min(
+      protocol.deadline(nowMs),
+      fencing.memoryDueMs(nowMs),
+      placement.deadline(),
+      restarts.deadline(),
+    );
   }
 
   view(nodes: readonly NodeView[]): PolicyView {
@@ -257,11 +249,11 @@ class Policy implements PolicyMachine {
   }
 
   plan(request: OperatorRequest, nodes: readonly NodeView[]): RequestPlan | undefined {
-    return this.r1 === undefined ? this.placement.plan(request, this.owned(nodes)) : undefined;
+    return this.placement.plan(request, this.owned(nodes));
   }
 
   violations(): readonly string[] {
-    return this.r1 === undefined && !this.#rest.isResting() ? this.ownership.violations() : [];
+    return this.#rest.isResting() ? [] : this.protocol.violations();
   }
 
   snapshot(): unknown {
@@ -276,11 +268,7 @@ class Policy implements PolicyMachine {
   }
 
   continuation(nowMs: number): unknown {
-    const { serves, take } = this.isolation.current();
-    // A new daemon could not go on beside heartbeat, whose protocol has no claims, and would not know the silent nodes that wait to be fenced.
-    if (this.r1 !== undefined || this.leaving || this.fencing.rivals().size > 0) return undefined;
-    // Another node may be about to take over.
-    if (!serves || take !== "yes") return undefined;
+    if (this.leaving || !this.protocol.mayContinue()) return undefined;
     const left = (this.#cached.continuation ??= Object.fromEntries([
       ...this.groups.all.map((group) => [group.spec.key, group.left()]),
       [LEFT_BY_PLACEMENT, this.placement.left()],
@@ -300,9 +288,9 @@ class Policy implements PolicyMachine {
     }
   }
 
-  /** The groups as ownership, or heartbeat's protocol, sees them. */
+  /** The groups as the protocol sees them. */
   private groupsView(nodes: readonly NodeView[]): PolicyView {
-    const view = this.r1 === undefined ? this.ownership.view(nodes, this.nowMs) : this.r1.view();
+    const view = this.protocol.view(nodes, this.nowMs);
     const fencing = this.fencing.views(this.nowMs);
     return fencing.length === 0 ? view : { ...view, fencing };
   }
@@ -334,8 +322,7 @@ class Policy implements PolicyMachine {
    */
   private chooseProtocol(nodes: readonly NodeView[]): void {
     if (!this.placement.speaksR1) return;
-    const dialects = nodes
-      .filter(({ kind, name }) => kind === "normal" && name !== this.init.self)
+    const dialects = peersIn(nodes)
       .filter(isLive)
       .map(({ dialect }) => dialect);
     if (dialects.includes("heartbeat")) {
@@ -355,18 +342,15 @@ class Policy implements PolicyMachine {
   }
 
   private bridge(active: boolean): R1Bridge {
-    const { groups, fencing, nextId, emit } = this;
-    return new R1Bridge({ policy: this.init, groups, fencing, nextId, emit, active });
+    const { init: policy, groups, fencing, isolation, emit } = this;
+    return new R1Bridge({ policy, groups, fencing, isolation, emit, active });
   }
 
   /** Inputs that are handled alike in both protocols. */
   private handle(input: PolicyInput, nodes: readonly NodeView[]): void {
+    const { init: policy, groups, protocol, emit, nowMs } = this;
+    cleanUp(input, { policy, groups, protocol, emit }, nowMs);
     switch (input.kind) {
-      case "message.delivered": {
-        const asked = readCleanup(input.message);
-        if (asked !== undefined && input.from !== this.init.self) this.cleanUp(asked.name, false);
-        return;
-      }
       case "obstacles.changed":
         this.obstacles = input.obstacles;
         return this.noteObstacles(input.passed);
@@ -374,15 +358,12 @@ class Policy implements PolicyMachine {
       case "watchdog.reported":
         return this.watchdog && this.noteObstacles();
       case "self.judged":
-        this.ownership.reports.wasAway(input.self.awayMs, this.nowMs);
-        if (!this.isolation.judged(input.self, this.nowMs)) return;
+        this.ownership.reports.wasAway(input.self.awayMs, nowMs);
+        if (!this.isolation.judged(input.self, nowMs)) return;
         this.ownership.forgetReports(nodes);
         return this.r1?.wasSuspended();
       case "operator.requested":
-        if (input.request.kind === "cleanup")
-          return this.cleanUpAsked(input.id, input.request.name, input.request.onlyHere);
-        if (input.request.kind === "restart")
-          return this.restarts.ask(input.id, input.request.name, this.nowMs);
+        if (input.request.kind === "restart") this.restarts.ask(input.id, input.request.name, nowMs);
         if (input.request.kind === "stop") this.leave();
         return;
       default:
@@ -401,94 +382,6 @@ class Policy implements PolicyMachine {
     this.leaving = true;
     this.fencing.leave();
     for (const { runner } of this.groups.all) runner.stopWarmed(this.nowMs);
-  }
-
-  /** Fencing works alike in both protocols. */
-  private handleFencing(input: PolicyInput, nodes: readonly NodeView[]): void {
-    const { fencing, nowMs } = this;
-    switch (input.kind) {
-      case "fence.reported":
-        return fencing.reported(
-          input.id,
-          input.result,
-          input.how ?? "its fence device reports success",
-          nodes,
-          nowMs,
-        );
-      case "status.heard":
-        return fencing.heard(input.from, nodes, nowMs);
-      case "node.changed": {
-        const isHeard = input.to === "up" || input.to === "active";
-        if (isHeard && (input.from === "dead" || input.from === "active"))
-          fencing.returned(input.node, input.reason === "restarted");
-        // Sent when the peer appears and again when it is active, because a starting node can miss the first messages.
-        if (isHeard && this.r1 === undefined) fencing.inform(input.node, nodes);
-        return;
-      }
-      case "operator.requested":
-        if (input.request.kind === "fence" || input.request.kind === "fence-confirm")
-          this.fenceAsked(input.id, input.request, nodes);
-        return;
-      case "message.delivered": {
-        // With heartbeat's protocol, the peers' messages about fences have no effect.
-        const word = this.r1 === undefined ? readFenceMessage(input.message) : undefined;
-        if (word !== undefined) fencing.peerReported(input.from, word, nodes, nowMs);
-        return;
-      }
-      default:
-        return;
-    }
-  }
-
-  private fenceAsked(
-    id: number,
-    { kind, node }: { readonly kind: "fence" | "fence-confirm"; readonly node: string },
-    nodes: readonly NodeView[],
-  ): void {
-    const peers = nodes.filter((one) => one.kind === "normal" && one.name !== this.init.self);
-    if (!peers.some(({ name }) => name === node)) {
-      const known = peers.map(({ name }) => name).join(", ") || "none";
-      const reason = `${node} is not a peer of this node; its peers are: ${known}`;
-      return this.emit({ kind: "operator.answered", id, ok: false, reason });
-    }
-    if (kind === "fence") this.fencing.wanted(id, node, this.nowMs);
-    else this.fencing.confirmed(id, node, nodes, this.nowMs);
-  }
-
-  /**
-   * Tells the peers how each fence ended, so that none fences the same node again or keeps waiting for it. heartbeat's protocol has its own messages
-   * for this.
-   */
-  private sendFenceOutcomes(): void {
-    for (const outcome of this.fencing.takeOutcomes())
-      this.emit({ kind: "message.send", message: fenceMessage(outcome) });
-  }
-
-  private cleanUpAsked(id: number, name: string | undefined, onlyHere = false): void {
-    const keys = this.cleanUp(name, true);
-    if (keys.length === 0) {
-      const reason = `there is no group or resource ${name ?? ""}; ${groupsText(this.init.groups)}`;
-      return this.emit({ kind: "operator.answered", id, ok: false, reason });
-    }
-    if (!onlyHere) this.emit({ kind: "message.send", message: cleanupMessage(name) });
-    const others = onlyHere ? "" : " here; the other nodes were told to clear theirs";
-    const reason = `the failures of ${name ?? keys.join(", ")} are cleared${others}`;
-    this.emit({ kind: "operator.answered", id, ok: true, reason });
-  }
-
-  /**
-   * Returns the keys of the groups that `name` selects. Only the node that received the command (`asked`) makes new claims for groups that stay
-   * stopped.
-   */
-  private cleanUp(name: string | undefined, asked: boolean): readonly string[] {
-    const meant = namedGroups(this.init.groups, name);
-    for (const { key, resource } of meant) {
-      const had = this.groups.find(key)?.runner.cleanup(resource, this.nowMs) ?? false;
-      if (asked && this.r1 === undefined) this.ownership.cleaned(this.groups.find(key));
-      if (had) this.emit(eventEffect("group.cleaned-up", { group: key, resource }));
-      this.r1?.cleaned(key);
-    }
-    return meant.map(({ key }) => key);
   }
 
   private readonly emit = (output: PolicyOutput): void => void this.outputs.push(output);

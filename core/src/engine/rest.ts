@@ -15,7 +15,7 @@ import {
 } from "../ports/index.js";
 import { readFenceMessage } from "./fencing/fence-message.js";
 import type { Standing } from "./isolation/isolation.js";
-import { readCleanup } from "./operator-requests.js";
+import { readCleanup } from "./ownership/cleanup.js";
 import type { Runner } from "./runner/runner.js";
 
 /** What the last full step has based its decisions on. */

@@ -1,9 +1,16 @@
 // Decides which nodes must be fenced before their groups may start elsewhere. A case stays open until a fence is confirmed by a device of this node,
 // by another node, by an operator or by the watchdog, or until the node is heard again. Without fence devices a dead node is assumed to be off, with a warning.
 import { eventEffect } from "../../events/index.js";
-import type { FenceCaseView, FenceResult, FencingRules, NodeView, PolicyOutput } from "../../ports/index.js";
+import type {
+  FenceCaseView,
+  FenceResult,
+  FencingRules,
+  NodeView,
+  PolicyInput,
+  PolicyOutput,
+} from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
-import { hasLeft, isLive } from "../nodes.js";
+import { hasLeft, isLive, peersIn } from "../nodes.js";
 import type { Verdicts } from "../watchdog/verdicts.js";
 import type { BlindFences } from "./blind-fences.js";
 import {
@@ -20,7 +27,7 @@ import {
   pauseMs,
   turnsGone,
 } from "./fence-case.js";
-import { fenceMessage, type FenceReport } from "./fence-message.js";
+import { fenceMessage, type FenceReport, readFenceMessage } from "./fence-message.js";
 import { FencedNodes } from "./fenced-nodes.js";
 import { headStartMs, isTurnOf, type Race, whySilent } from "./race.js";
 
@@ -34,6 +41,33 @@ export class FencingCases {
 
   constructor(private readonly init: FencingInit) {
     this.rules = init.rules ?? DEFAULT_RULES;
+  }
+
+  /** Inputs that are handled alike in both protocols. */
+  handle(input: PolicyInput, nodes: readonly NodeView[], nowMs: number): void {
+    if (input.kind === "fence.reported")
+      this.reported(input.id, input.result, input.how ?? "its fence device reports success", nodes, nowMs);
+    if (input.kind === "status.heard") this.heard(input.from, nodes, nowMs);
+    if (isArrival(input) && (input.from === "dead" || input.from === "active"))
+      this.returned(input.node, input.reason === "restarted");
+    if (input.kind !== "operator.requested") return;
+    const { id, request } = input;
+    if (request.kind !== "fence" && request.kind !== "fence-confirm") return;
+    const peers = peersIn(nodes).map(({ name }) => name);
+    const known = `its peers are: ${peers.join(", ") || "none"}`;
+    if (!peers.includes(request.node))
+      this.answer(id, false, `${request.node} is not a peer of this node; ${known}`);
+    else if (request.kind === "fence") this.wanted(id, request.node, nowMs);
+    else this.confirmed(id, request.node, nodes, nowMs);
+  }
+
+  /** Exchanges with the peers which nodes are off. heartbeat's protocol has its own messages for this. */
+  exchange(input: PolicyInput, nodes: readonly NodeView[], nowMs: number): void {
+    // Sent when the peer appears and again when it is active, because a starting node can miss the first messages.
+    if (isArrival(input)) this.inform(input.node, nodes);
+    if (input.kind !== "message.delivered") return;
+    const report = readFenceMessage(input.message);
+    if (report !== undefined) this.peerReported(input.from, report, nodes, nowMs);
   }
 
   /** A node fell silent and may still run groups. */
@@ -205,9 +239,7 @@ export class FencingCases {
   /** This node is leaving and takes over no groups, so it does not have to fence. */
   leave(): void {
     this.leaving = true;
-    for (const open of this.cases.values()) {
-      this.refuseWaiting(open, LEAVING);
-    }
+    for (const open of this.cases.values()) this.refuseWaiting(open, LEAVING);
     this.cases.clear();
   }
 
@@ -400,6 +432,10 @@ export class FencingCases {
 }
 
 const LEAVING = "this node is leaving";
+
+function isArrival(input: PolicyInput): input is PolicyInput & { kind: "node.changed"; to: "up" | "active" } {
+  return input.kind === "node.changed" && isLive({ state: input.to });
+}
 
 function isHeard(name: string, nodes: readonly NodeView[]): boolean {
   return nodes.some((node) => node.name === name && isLive(node));

@@ -131,6 +131,7 @@ export class HomeStrategy extends RecordStrategy implements PlacementStrategy {
   }
 
   plan(request: OperatorRequest, owned: Owned): RequestPlan | undefined {
+    if (owned.heartbeat !== undefined) return undefined;
     if (request.kind === "restart") return restartPlan(request.name, owned.view().groups, []);
     const record = this.record();
     const { change, moves } = this.partsOf(request, owned);

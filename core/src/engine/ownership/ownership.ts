@@ -10,11 +10,13 @@ import {
   type PolicyView,
   textMessage,
 } from "../../ports/index.js";
+import { fenceMessage } from "../fencing/fence-message.js";
 import type { FencingCases } from "../fencing/fencing.js";
 import type { Load, WatchdogFencing } from "../fencing/watchdog-fencing.js";
 import type { IsolationWatch, Standing } from "../isolation/isolation.js";
 import { LIMITS } from "../limits.js";
 import { hasLeft } from "../nodes.js";
+import type { Protocol } from "../protocol.js";
 import { because, type Reason } from "../reason.js";
 import { answerOfOtherGroups, type ElsewhereAnswer } from "../runner/elsewhere.js";
 import type { Runner } from "../runner/runner.js";
@@ -30,7 +32,7 @@ import { raceAgainst, SilentNodes } from "./silent-nodes.js";
 import { viewOf } from "./view.js";
 import { deadAmong, PeerReports, pingsOf, unheardAmong, type World, worldOf } from "./world.js";
 
-export class Ownership {
+export class Ownership implements Protocol {
   private readonly groups: readonly GroupClaim[];
   readonly reports: PeerReports;
   private standing: Standing;
@@ -61,7 +63,10 @@ export class Ownership {
   }
 
   step(input: PolicyInput, nodes: readonly NodeView[], nowMs: number): void {
-    this.absorb(input, nodes, nowMs);
+    this.init.fencing.exchange(input, nodes, nowMs);
+    if (input.kind === "status.heard") this.hear(input, nodes, nowMs);
+    if (input.kind === "node.changed") this.nodeChanged(input, nodes, nowMs);
+    if (input.kind === "operator.requested" && input.request.kind === "stop") this.leave(input.id);
     const ours = this.groups.filter(({ claim }) => claim.owner === this.init.policy.self).length;
     this.isIdle = ours === 0 && !this.groups.some((group) => group.runningHere());
     // Peers may take the groups that this node has reported as stopped while it is isolated. This uses the standing of the previous step, so that it
@@ -88,6 +93,9 @@ export class Ownership {
     this.publish(nodes, nowMs);
     this.init.watchdog?.decided(this.load(), nodes, (node) => this.accusations.has(node));
     if (mayLeave) this.release();
+    // So that no peer fences the same node again, or keeps waiting for it.
+    for (const outcome of this.init.fencing.takeOutcomes())
+      this.init.emit({ kind: "message.send", message: fenceMessage(outcome) });
   }
 
   /** Even a node that has left in order may have served since, unless it has promised not to. */
@@ -100,7 +108,12 @@ export class Ownership {
     return this.groups.every(({ runner }) => runner.hasStoppedEverything()) ? "nothing" : "groups";
   }
 
-  /** No decision depends on the time, but for the deadline and for isolation. */
+  /** A new daemon would not know the silent nodes that wait to be fenced, or that another node may be about to take over. */
+  mayContinue(): boolean {
+    const { serves, take } = this.init.isolation.current();
+    return serves && take === "yes" && this.init.fencing.rivals().size === 0;
+  }
+
   isCalm(nowMs: number): boolean {
     const { leaving, standing, reports, groups } = this;
     if (leaving || reports.leaving.size > 0 || standing.take === "after a fence") return false;
@@ -154,8 +167,9 @@ export class Ownership {
     }
   }
 
-  /** An operator has repaired the group. If it stays stopped under its claim, a new claim ends that on every node. */
-  cleaned(group: GroupClaim | undefined): void {
+  /** If the group stays stopped under its claim, a new claim ends that on every node. */
+  cleaned(key: string, isAskedHere: boolean): void {
+    const group = isAskedHere ? this.groups.find(({ spec }) => spec.key === key) : undefined;
     group?.forgetFailure();
     if (group?.down === undefined) return;
     this.claim(group, group.claim.owner, because("cleanup", [], "an operator cleaned up its failures"));
@@ -178,30 +192,6 @@ export class Ownership {
     this.reports.forgetAll();
     for (const group of this.groups) group.distrustClaim();
     for (const node of this.init.fencing.forgetFenced()) this.accusations.died(node, nodes);
-  }
-
-  private absorb(input: PolicyInput, nodes: readonly NodeView[], nowMs: number): void {
-    switch (input.kind) {
-      case "status.heard":
-        return this.hear(input, nodes, nowMs);
-      case "node.changed":
-        return this.nodeChanged(input, nodes, nowMs);
-      case "operator.requested":
-        if (input.request.kind === "stop") this.leave(input.id);
-        return;
-      case "agent.reported":
-      case "fence.reported":
-      case "mailbox.read":
-      case "message.delivered":
-      case "obstacles.changed":
-      case "process.ended":
-      case "quorum.reported":
-      case "reconfigured":
-      case "self.judged":
-      case "tick":
-      case "watchdog.reported":
-        return;
-    }
   }
 
   private hear(

@@ -1,7 +1,5 @@
 // Connects heartbeat's R1 protocol with the runners of the groups. The protocol says which group to start or stop, one at a time, and is told the
 // result.
-import type { FencingCases } from "../fencing/fencing.js";
-import { doubtMs, livingOf, type Race } from "../fencing/race.js";
 import type {
   IsolationView,
   NodeView,
@@ -10,9 +8,14 @@ import type {
   PolicyOutput,
   PolicyView,
 } from "../../ports/index.js";
-import type { Runner } from "../runner/runner.js";
+import type { FencingCases } from "../fencing/fencing.js";
+import { doubtMs, livingOf, type Race } from "../fencing/race.js";
+import { IsolationWatch, UNWATCHED } from "../isolation/isolation.js";
+import { peersIn } from "../nodes.js";
 import type { Groups } from "../ownership/groups.js";
+import type { Protocol } from "../protocol.js";
 import type { StartFailure } from "../runner/member.js";
+import type { Runner } from "../runner/runner.js";
 import { createR1 } from "./protocol.js";
 import type { R1Input, R1Machine, R1Output } from "./state.js";
 
@@ -20,7 +23,7 @@ export interface BridgeInit {
   readonly policy: PolicyInit;
   readonly groups: Groups;
   readonly fencing: FencingCases;
-  readonly nextId: () => number;
+  readonly isolation: IsolationWatch;
   readonly emit: (output: PolicyOutput) => void;
   /** This node was active before, under another protocol. */
   readonly active: boolean;
@@ -35,7 +38,7 @@ const HELD: IsolationView = {
   quorum: [],
 };
 
-export class R1Bridge {
+export class R1Bridge implements Protocol {
   private readonly machine: R1Machine;
   /** `failure`: why the start failed. Kept here, because the runner may forget it while it stops the other resources. */
   private pending:
@@ -66,6 +69,13 @@ export class R1Bridge {
   }
 
   step(input: PolicyInput, nodes: readonly NodeView[], nowMs: number): void {
+    // heartbeat's protocol works without isolation, but fencing by this node depends on it.
+    this.init.isolation.step(nodes, UNWATCHED, nowMs, true);
+    // It has no planned changes either.
+    for (const { runner } of this.init.groups.all) {
+      const stage = runner.handover.hasIdle() ? "cut" : "none";
+      if (stage !== runner.handover.stage) runner.enter(stage, undefined, Infinity, nowMs);
+    }
     for (const input of this.news.splice(0)) this.feed(input, nodes, nowMs);
     const translated = this.translate(input);
     if (translated !== undefined) this.feed(translated, nodes, nowMs);
@@ -76,7 +86,6 @@ export class R1Bridge {
     for (const { runner } of this.init.groups.all) this.offer(runner, nodes, nowMs);
   }
 
-  /** An operator has cleaned up the failures of the group. */
   cleaned(key: string): void {
     this.offered.delete(key);
     this.news.push({ kind: "group.cleaned", key });
@@ -89,6 +98,19 @@ export class R1Bridge {
 
   deadline(): number {
     return this.machine.deadline();
+  }
+
+  isCalm(): boolean {
+    return false;
+  }
+
+  /** A new daemon adopts groups by their claims, and this protocol has none. */
+  mayContinue(): boolean {
+    return false;
+  }
+
+  violations(): readonly string[] {
+    return [];
   }
 
   view(): PolicyView {
@@ -136,14 +158,7 @@ export class R1Bridge {
       case "message.delivered":
       case "tick":
         return input;
-      case "agent.reported":
-      case "fence.reported":
-      case "status.heard":
-      case "quorum.reported":
-      case "reconfigured":
-      case "obstacles.changed":
-      case "process.ended":
-      case "self.judged":
+      default:
         return undefined;
     }
   }
@@ -180,8 +195,7 @@ export class R1Bridge {
   private offer(runner: Runner, nodes: readonly NodeView[], nowMs: number): void {
     const why = runner.recovery.reasonToMove();
     if (why === undefined || (this.offered.get(runner.key) ?? 0) > nowMs) return;
-    const others = nodes.filter(({ kind, name }) => kind === "normal" && name !== this.init.policy.self);
-    if (!others.some(({ state }) => state === "active") || !this.machine.view().stable) return;
+    if (!peersIn(nodes).some(({ state }) => state === "active") || !this.machine.view().stable) return;
     this.offered.set(runner.key, runner.recovery.failuresExpireAtMs());
     this.feed({ kind: "group.failing", key: runner.key, reason: why }, nodes, nowMs);
   }
