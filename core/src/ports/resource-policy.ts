@@ -426,6 +426,8 @@ export interface PlannedAction {
   readonly group?: string;
   /** Ids of the actions that must be completed before this one. */
   readonly after: readonly string[];
+  /** With `stop` and `start`: both are one planned move, in which connections are kept. */
+  readonly handover?: true;
   /** A sentence. */
   readonly why: string;
 }

@@ -152,8 +152,19 @@ function useAction(action: Action): ActionState & { readonly run: () => Promise<
   return { ...state, run };
 }
 
+/** The stop and the start of a handover share the line of the start. */
+function linesOf(steps: NonNullable<Preview["steps"]>): readonly { what: string; why: string }[] {
+  return steps.flatMap(({ kind, group, node, handover, why }) => {
+    if (handover === undefined)
+      return { what: group === undefined ? `${kind} ${node}` : `${kind} ${group} on ${node}`, why };
+    if (kind === "stop") return [];
+    const from = steps.find((other) => other.kind === "stop" && other.group === group)?.node;
+    return { what: `move ${group} from ${from} to ${node}`, why: `${why}; its connections are kept` };
+  });
+}
+
 function Plan({ steps, refused, unserved = [] }: Preview): VNode {
-  const [shown, more] = useFirst(steps ?? [], 12);
+  const [shown, more] = useFirst(linesOf(steps ?? []), 12);
   if (refused !== undefined)
     return (
       <p class="note bad">
@@ -167,11 +178,9 @@ function Plan({ steps, refused, unserved = [] }: Preview): VNode {
     <>
       {unserved.length > 0 && <p class="note bad">Afterwards no node serves {unserved.join(", ")}.</p>}
       <ol class="plan">
-        {shown.map(({ kind, group, node, why }, index) => (
+        {shown.map(({ what, why }, index) => (
           <li key={index}>
-            <strong>
-              {kind} {group === undefined ? node : `${group} on ${node}`}
-            </strong>
+            <strong>{what}</strong>
             <div class="quiet">
               <Words text={why} />
             </div>

@@ -62,7 +62,7 @@ describeInLab("npm run demo", () => {
       await page.getByRole("link", { name: "10.10.180.220/24/eth0:0", exact: true }).click();
       await page.getByText("served by master").waitFor();
       await page.getByText("Move here").click();
-      await page.getByText("start 10.10.180.220/24/eth0:0 on cluster1").waitFor();
+      await page.getByText("move 10.10.180.220/24/eth0:0 from master to cluster1").waitFor();
       await page.getByRole("button", { name: "to cluster1" }).click();
       await page.getByText("served by cluster1").waitFor();
     }).finally(close);

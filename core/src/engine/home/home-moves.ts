@@ -10,8 +10,12 @@ import type {
 import { type Answer, groupsText, namedGroups, PendingRequests } from "../operator-requests.js";
 import { mayRunUnheard, rivalFor } from "../ownership/decide.js";
 import type { GroupClaim, GroupFacts } from "../ownership/group-claim.js";
+import { isLossless, UNCONSTRAINED } from "../ownership/planned-change.js";
 import { isJoining, isReady, peerOf, type World } from "../ownership/world.js";
+import { inSequence, type RequestStep } from "../placement/request-plan.js";
+import type { Owned } from "../placement/strategy.js";
 import { because, cannotServe, firstOnes } from "../reason.js";
+import { maintenanceOf } from "../settings/operator-settings.js";
 import {
   barOn,
   disabled,
@@ -23,9 +27,6 @@ import {
   movedTo,
   obstacleOn,
 } from "./home-director.js";
-import { maintenanceOf } from "../settings/operator-settings.js";
-import { inSequence, type RequestStep } from "../placement/request-plan.js";
-import type { Owned } from "../placement/strategy.js";
 
 export type MoveRequest =
   | Extract<OperatorRequest, { kind: "standby" | "takeover" | "move" }>
@@ -108,13 +109,20 @@ export function planOfMoves(
 ): RequestPlan {
   const plan = planMoves(request, groups, world(), record);
   if (!("moves" in plan)) return plan.ok ? { actions: [] } : { refused: plan.reason };
-  return inSequence(plan.moves.flatMap(({ group, to }) => stepsOf(group.spec.key, group.claim.owner, to)));
+  return inSequence(plan.moves.flatMap(({ group, to }) => stepsOf(group, group.claim.owner, to, world())));
 }
 
-function stepsOf(group: string, from: string | undefined, to: string | undefined): readonly RequestStep[] {
+function stepsOf(
+  group: GroupClaim,
+  from: string | undefined,
+  to: string | undefined,
+  world: World,
+): readonly RequestStep[] {
   const why = `an operator ${to === undefined ? "stops" : from === undefined ? "starts" : "moves"} it`;
+  const handover =
+    from !== undefined && to !== undefined && isLossless(group, { from, to }, world, UNCONSTRAINED);
   const step = (kind: RequestStep["kind"], node: string | undefined): readonly RequestStep[] =>
-    node === undefined ? [] : [{ kind, group, node, why }];
+    node === undefined ? [] : [{ kind, group: group.spec.key, node, why, ...(handover && { handover }) }];
   return from === to ? [] : [...step("stop", from), ...step("start", to)];
 }
 
@@ -343,7 +351,7 @@ export function planOfChange(
       const stays =
         from !== undefined ? barOn(key, from, next) === undefined : eligible(facts, world, next, holder);
       const to = stays && (!isDrawn || first === undefined) ? holder : first;
-      return stepsOf(key, from, disabled(key, next) === undefined ? to : undefined);
+      return stepsOf(group, from, disabled(key, next) === undefined ? to : undefined, world);
     }),
   );
 }

@@ -18,10 +18,10 @@ export class Order {
   readonly promotionsOf: Index<GroupClaim>;
 
   constructor(
-    groups: readonly GroupClaim[],
-    private readonly world: World,
+    readonly groups: readonly GroupClaim[],
+    readonly world: World,
     /** The rules of placement; its state of running groups is not used. */
-    private readonly situation: Situation,
+    readonly situation: Situation,
     private readonly record: ClusterRecord,
   ) {
     this.claimsOf = indexOf(groups, (group) => [nameOf(group)]);

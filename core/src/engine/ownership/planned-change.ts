@@ -29,9 +29,9 @@ import { isAmong } from "../lookups.js";
 import { isLive } from "../nodes.js";
 import { because, type Reason } from "../reason.js";
 import type { Stage } from "../runner/handover.js";
-import { sameClaim } from "./claim-report.js";
+import { type GroupReport, sameClaim } from "./claim-report.js";
 import type { Decision, GroupClaim } from "./group-claim.js";
-import { isReached, isReady, peerOf, type World } from "./world.js";
+import { isReached, isReady, peerOf, reportOn, type World } from "./world.js";
 
 /** What the constraints between groups demand of the sequence. */
 export interface HandoverTerms {
@@ -136,15 +136,11 @@ export class PlannedChanges {
     const { handover } = group.runner;
     if (handover.isIn("stopping") || !isPlanned(group, world)) return "stopping";
     const terms = this.init.terms();
-    const demotion = terms.demotion(group);
-    if (demotion === "pending" && group.spec.resources[0]?.isAddress === true) return "demoting";
+    if (terms.demotion(group) === "pending" && group.spec.resources[0]?.isAddress === true) return "demoting";
     const { owner } = group.claim;
     if (owner === undefined || (world.leaving && !world.peers.some(isReady))) return "stopping";
     if (owner === world.self && !terms.claimsComeLater) return "stopping";
-    const obstacle =
-      demotion !== undefined && !handover.servesByItself()
-        ? "it follows a primary, which cannot run on two nodes"
-        : (ownObstacle(group, world) ?? terms.obstacle(group));
+    const obstacle = obstacleTo(group, owner, world, terms);
     if (obstacle !== undefined) {
       this.reportCut(group, obstacle);
       return "stopping";
@@ -269,13 +265,42 @@ export function preparing(node: string | undefined): Reason {
   return because("placement", [node], `${node} prepares to take it over`);
 }
 
+/** A move that a plan foresees. */
+export interface ForeseenMove {
+  readonly from: string;
+  readonly to: string;
+  /** The reason that its claim would have. Absent: an operator moves the group. */
+  readonly why?: Reason;
+}
+
+/** Whether the sequence would hand over all of the group. Any node can tell, from reports and from `terms` as they would be on the old node. */
+export function isLossless(
+  group: GroupClaim,
+  { from, to, why }: ForeseenMove,
+  world: World,
+  terms: HandoverTerms,
+): boolean {
+  const report = reportOn(group, from, world);
+  if (report === undefined || !isSound(group, report) || isTooOld(from, world)) return false;
+  if (why !== undefined && isEmergency(why, from)) return false;
+  return group.runner.handover.isWhole() && obstacleTo(group, to, world, terms) === undefined;
+}
+
 /** A group that has failed here, that users cannot reach, or that another node runs already, stops at once. */
 function isPlanned(group: GroupClaim, { self }: World): boolean {
-  const { runner, claim, why, spec } = group;
-  if (spec.copyOf !== undefined || spec.resources.length === 0 || group.isRetired) return false;
-  if (runner.state() !== "started" || runner.isMaintained()) return false;
-  if (group.isContested() || group.down !== undefined || group.obstacle !== undefined) return false;
+  const { runner, claim, why, down, obstacle } = group;
+  const here = { state: runner.state(), down: down !== undefined, obstacle };
+  if (!isSound(group, here) || runner.isMaintained() || group.isContested()) return false;
   return claim.owner === self || !isEmergency(why, self);
+}
+
+/** The group runs on one node, and works there. */
+function isSound(
+  { spec, isRetired }: GroupClaim,
+  { state, down, obstacle }: Pick<GroupReport, "state" | "down"> & { readonly obstacle?: unknown },
+): boolean {
+  if (spec.copyOf !== undefined || spec.resources.length === 0 || isRetired) return false;
+  return state === "started" && !down && obstacle === undefined;
 }
 
 /** Whether the reason of a claim says that the group does not work on `node`. */
@@ -284,19 +309,25 @@ export function isEmergency({ cause, about }: Reason, node: string): boolean {
   return ["pings", "unheard", "partition-healed", "isolation", "fencing"].includes(cause);
 }
 
-/** Why the group cannot be handed over, apart from constraints. */
-function ownObstacle({ spec, claim, runner: { handover } }: GroupClaim, world: World): string | undefined {
-  const [first] = spec.resources;
+/** Why nothing of a sound group can be handed over to that node. */
+function obstacleTo(group: GroupClaim, to: string, world: World, terms: HandoverTerms): string | undefined {
+  const { handover } = group.runner;
+  const [first] = group.spec.resources;
+  if (terms.demotion(group) !== undefined && !handover.servesByItself())
+    return "it follows a primary, which cannot run on two nodes";
   if (first !== undefined && first.canHandOver !== true) return unableText(first);
-  const { owner = "" } = claim;
-  const report = peerOf(world, owner)?.report;
-  if (report !== undefined && report.prepared === undefined)
-    return `the version of Systole on ${owner} cannot prepare it`;
-  if (world.nowMs < handover.untilMs) return undefined;
-  if (handover.isIn("offered")) return `${owner} has not prepared it in time`;
-  return handover.isIn("awaiting-claim") && owner === world.self
-    ? "no other node was given it in time"
-    : undefined;
+  if (isTooOld(to, world)) return `the version of Systole on ${to} cannot prepare it`;
+  const isLate = world.nowMs >= handover.untilMs;
+  if (isLate && handover.isIn("offered")) return `${to} has not prepared it in time`;
+  if (isLate && handover.isIn("awaiting-claim") && to === world.self)
+    return "no other node was given it in time";
+  return terms.obstacle(group);
+}
+
+/** The node has a version without planned changes. */
+function isTooOld(node: string, world: World): boolean {
+  const report = peerOf(world, node)?.report;
+  return report !== undefined && report.prepared === undefined;
 }
 
 function unableText({ name, isAddress }: Pick<GroupMember, "name" | "isAddress">): string {

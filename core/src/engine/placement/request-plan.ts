@@ -1,7 +1,7 @@
 // Parts of the plans for requests of operators that both placements share.
 import type { GroupView, PlannedAction, RequestPlan } from "../../ports/index.js";
 
-export type RequestStep = Required<Pick<PlannedAction, "kind" | "group" | "node" | "why">>;
+export type RequestStep = Omit<PlannedAction, "id" | "after">;
 
 /** A plan in which each step waits for the one before it. */
 export function inSequence(steps: readonly RequestStep[]): RequestPlan {

@@ -39,15 +39,10 @@ export class Elections {
   ) {}
 
   /** The scores by which the coordinator may promote now. */
-  admitted(
-    scores: PromotionScores,
-    groups: readonly GroupClaim[],
-    order: Order,
-    world: World,
-  ): PromotionScores {
+  admitted(scores: PromotionScores, order: Order): PromotionScores {
     const admitted = new Map(scores);
     this.waits.clear();
-    for (const group of new Set(groups.flatMap(({ spec }) => promotedBy(spec.key) ?? []))) {
+    for (const group of new Set(order.groups.flatMap(({ spec }) => promotedBy(spec.key) ?? []))) {
       const promotions = order.promotionsOf(group);
       const holders = promotions.flatMap(({ claim: { owner = "" } }) =>
         (scores.get(owner)?.[group] ?? -1) < 0 ? [] : [owner],
@@ -55,11 +50,11 @@ export class Elections {
       if (holders.length === promotions.length) {
         this.endSurvey(group);
         this.lastHolders.set(group, holders);
-        for (const node of holders.filter((one) => isOutdone(group, one, scores, order, world)))
+        for (const node of holders.filter((one) => isOutdone(group, one, scores, order)))
           admitted.set(node, { ...admitted.get(node), [group]: -1 });
         continue;
       }
-      const waits = this.obstacle(group, holders, order, world);
+      const waits = this.obstacle(group, holders, order);
       if (waits === undefined) continue;
       this.waits.set(group, waits);
       for (const [node, { [group]: _, ...others }] of admitted)
@@ -88,12 +83,8 @@ export class Elections {
     return Math.min(Infinity, ...open.map(({ untilMs }) => untilMs));
   }
 
-  private obstacle(
-    group: string,
-    holders: readonly string[],
-    order: Order,
-    world: World,
-  ): Reason | undefined {
+  private obstacle(group: string, holders: readonly string[], order: Order): Reason | undefined {
+    const { world } = order;
     const copies = order.claimsOf(group);
     const hasData = copies.some(({ spec }) => holdsData(spec));
     const former = formerHolder(order.promotionsOf(group), holders, world);
@@ -167,13 +158,8 @@ function formerHolder(
  * The promotion has failed on its holder, whose agent now rates another copy higher. The holder must give way, although the groups that follow the
  * promotion are claimed for it and would keep it there.
  */
-function isOutdone(
-  group: string,
-  node: string,
-  scores: PromotionScores,
-  order: Order,
-  world: World,
-): boolean {
+function isOutdone(group: string, node: string, scores: PromotionScores, order: Order): boolean {
+  const { world } = order;
   const stateOf = (one: GroupClaim): string | undefined => reportOn(one, node, world)?.state;
   if (order.promotionsOf(group).some((one) => stateOf(one) === "started")) return false;
   const hasFailed = (copy: GroupClaim): boolean =>

@@ -22,15 +22,23 @@ import { PLACEMENT_LIMITS } from "../limits.js";
 
 /** Expects rules without contradictions (`contradictionsIn`). With others it still returns a result in which no action waits for itself. */
 export function place(rules: PlacementRules, state: PlacementState): Placement {
-  const situation = situationOf(rules, state);
+  return placements(situationOf(rules, state))(new Set());
+}
+
+/** Decides once. The result lists the actions if the groups in `handedOver` move without interruption, so that no group restarts because of them. */
+export function placements(situation: Situation): (handedOver: ReadonlySet<string>) => Placement {
   const { all, blocked, againAtMs } = settledDecision(situation);
   const instances = all.flatMap((allotted) => instancesOf(allotted, blocked, situation));
-  const steps = stepsOf([...all, ...orphansIn(situation)], blocked, situation);
   const byGroup = indexOf(instances, ({ group }) => [group]);
-  return {
-    instances,
-    actions: actionsOf(steps, situation, (step) => whyStep(step, byGroup, situation)),
-    againAtMs: Math.min(situation.againAtMs, againAtMs),
+  const known = [...all, ...orphansIn(situation)];
+  return (handedOver) => {
+    const steps = known.flatMap((allotted) => stepsOfGroup(allotted, blocked, situation));
+    restartDependents(steps, known, handedOver, situation);
+    return {
+      instances,
+      actions: actionsOf(steps, situation, (step) => whyStep(step, byGroup, situation)),
+      againAtMs: Math.min(situation.againAtMs, againAtMs),
+    };
   };
 }
 
@@ -251,12 +259,6 @@ export interface InstanceStep {
   readonly slot: Slot | undefined;
 }
 
-function stepsOf(all: readonly Allotted[], blocked: Blocked, situation: Situation): readonly InstanceStep[] {
-  const steps = all.flatMap((allotted) => stepsOfGroup(allotted, blocked, situation));
-  restartDependents(steps, all, situation);
-  return steps;
-}
-
 function stepsOfGroup(allotted: Allotted, blocked: Blocked, situation: Situation): readonly InstanceStep[] {
   const { group, slots, promotion } = allotted;
   const running = situation.runningOf(group.name);
@@ -302,6 +304,7 @@ function failedText({ condition, node }: RunningInstance): string | undefined {
 function restartDependents(
   steps: readonly InstanceStep[],
   all: readonly Allotted[],
+  handedOver: ReadonlySet<string>,
   situation: Situation,
 ): void {
   const byName = new Map(all.map((one) => [one.group.name, one]));
@@ -316,7 +319,11 @@ function restartDependents(
       const { start, after, role } = one;
       for (const step of byGroup(start)) {
         if (!isRestartable(step)) continue;
-        if (hasNeeded(step.slot, one, byName, situation, (slot, needed) => goesOn(bySlot.get(slot), needed)))
+        if (
+          hasNeeded(step.slot, one, byName, situation, (slot, needed) =>
+            goesOn(bySlot.get(slot), needed, handedOver),
+          )
+        )
           continue;
         step.restart = `${after}, which it starts after, is ${role === "promoted" ? "promoted" : "started"} anew`;
         changed = true;
@@ -330,7 +337,12 @@ function isRestartable(step: InstanceStep): step is InstanceStep & { readonly sl
   return stays && !step.leftAlone && step.restart === undefined && step.slot !== undefined;
 }
 
-function goesOn(step: InstanceStep | undefined, role: PlacementConstraint["role"]): boolean {
+function goesOn(
+  step: InstanceStep | undefined,
+  role: PlacementConstraint["role"],
+  handedOver: ReadonlySet<string>,
+): boolean {
+  if (step !== undefined && handedOver.has(step.allotted.group.name)) return true;
   if (step === undefined || step.from === undefined || step.to === undefined) return false;
   if (step.restart !== undefined) return false;
   return role !== "promoted" || (step.from === "promoted" && step.to === "promoted");

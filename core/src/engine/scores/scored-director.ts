@@ -4,11 +4,13 @@ import { eventEffect } from "../../events/index.js";
 import type {
   ClusterRecord,
   PlacementRules,
+  PlannedAction,
   PolicyOutput,
   RecordChange,
   RequestPlan,
 } from "../../ports/index.js";
 import { isLive } from "../nodes.js";
+import { ForeseenHandovers } from "../order/foreseen-handovers.js";
 import { HandoverOrder } from "../order/handover-order.js";
 import { Order } from "../order/order.js";
 import type { Claim } from "../ownership/claim-report.js";
@@ -29,10 +31,10 @@ import { coordinatorOf, writerOf } from "../placement/coordinator.js";
 import { because, joined, type Reason } from "../reason.js";
 import type { Elections, PromotionScores } from "../replicas/election.js";
 import { isMust } from "../rules/dependencies.js";
-import type { PlacementAction } from "../rules/outcome.js";
-import { place } from "../rules/place.js";
+import { place, placements } from "../rules/place.js";
 import { type PlacementState, type Situation, situationOf } from "../rules/situation.js";
 import { obstacleTo } from "../settings/operator-settings.js";
+import { NOTHING } from "../settings/operator-views.js";
 import { LACKS_RECORD, newOwnerWaits } from "../settings/record-applier.js";
 import { type Assigned, assignmentOf } from "./assignment.js";
 import { assignmentBlocker, heldOn, type Known, stateOf } from "./cluster-facts.js";
@@ -83,14 +85,7 @@ export class ScoredDirector implements Director {
     const order = (this.#order = new Order(groups, world, this.situation(), this.init.record()));
     const coordinator = coordinatorOf(world);
     const [isBehind, isCoordinatorBehind] = [this.init.isBehind(), this.init.isPeerBehind(coordinator ?? "")];
-    this.#handoverOrder = new HandoverOrder(
-      order,
-      groups,
-      world,
-      this.situation(),
-      isBehind,
-      isCoordinatorBehind,
-    );
+    this.#handoverOrder = new HandoverOrder(order, isBehind, isCoordinatorBehind);
     this.noteReady(groups, world);
     if (coordinator !== this.coordinator) {
       this.coordinator = coordinator;
@@ -100,7 +95,7 @@ export class ScoredDirector implements Director {
     const mayDecide = world.standing.take !== "no" && !isBehind && !world.peers.some(isUnknown);
     this.lacksRecord = this.init.lacksRecord(world);
     const decides = coordinator === world.self && mayDecide && !this.lacksRecord;
-    this.decided = decides ? this.decide(groups, order, world) : undefined;
+    this.decided = decides ? this.decide(order) : undefined;
     if (!decides) this.init.elections.resign();
   }
 
@@ -258,10 +253,11 @@ export class ScoredDirector implements Director {
     return { waiting: joined(`${gone.text}; ${next}`, gone) };
   }
 
-  private decide(groups: readonly GroupClaim[], order: Order, world: World): Decided {
+  private decide(order: Order): Decided {
+    const { groups, world } = order;
     const rules = this.init.rules();
-    const scores = this.init.elections.admitted(this.init.scores(), groups, order, world);
-    const state = this.stateBy(rules, groups, world, undefined, scores);
+    const scores = this.init.elections.admitted(this.init.scores(), order);
+    const state = this.stateBy(rules, world, undefined, scores);
     const { version } = this.init.record();
     const claims = new Map(groups.map(({ spec, claim }) => [spec.key, claim]));
     const known = JSON.stringify({ ...state, nowMs: 0 });
@@ -280,9 +276,9 @@ export class ScoredDirector implements Director {
   }
 
   /** The actions to which other rules would lead now. */
-  preview(rules: PlacementRules): readonly PlacementAction[] {
+  preview(rules: PlacementRules): readonly PlannedAction[] {
     if (this.world === undefined) return [];
-    return place(rules, this.stateBy(rules, this.groups, this.world)).actions;
+    return this.actionsFor(rules, this.stateBy(rules, this.world), this.world);
   }
 
   /** The plan for the change that results in `record`. Any node can compute it. */
@@ -291,9 +287,9 @@ export class ScoredDirector implements Director {
     if (world === undefined || this.writer() === undefined)
       return { refused: "no node can decide where groups run at the moment" };
     const rules = this.init.rules();
-    const state = this.stateBy(rules, this.groups, world, record);
+    const state = this.stateBy(rules, world, record);
     const refused = obstacleTo(change, { rules, state, record });
-    return refused === undefined ? { actions: place(rules, state).actions } : { refused };
+    return refused === undefined ? { actions: this.actionsFor(rules, state, world, record) } : { refused };
   }
 
   /** The plan for forgetting the failures of a group. Undefined: no group would move, but the owner may still start one again. */
@@ -301,9 +297,9 @@ export class ScoredDirector implements Director {
     const rules = this.init.rules();
     const resources = rules.groups.find((group) => group.name === name)?.resources;
     if (this.world === undefined || this.writer() === undefined || resources === undefined) return undefined;
-    const state = this.stateBy(rules, this.groups, this.world);
+    const state = this.stateBy(rules, this.world);
     const failures = state.failures.filter(({ resource }) => !resources.some((one) => one.name === resource));
-    const { actions } = place(rules, { ...state, failures });
+    const actions = this.actionsFor(rules, { ...state, failures }, this.world);
     return actions.length === 0 ? undefined : { actions };
   }
 
@@ -326,19 +322,49 @@ export class ScoredDirector implements Director {
     // Whether the groups of a silent node can move is known only when it is dead, or heard again.
     if (world.peers.some((peer) => isFading(peer, world))) return undefined;
     const rules = this.init.rules();
-    const state = this.stateBy(rules, this.groups, world, record);
+    const state = this.stateBy(rules, world, record);
     return obstacleTo(change, { rules, state, record });
+  }
+
+  /** The actions of a plan, in which the stop and the start of a handover are marked. */
+  private actionsFor(
+    rules: PlacementRules,
+    state: PlacementState,
+    world: World,
+    record = this.init.record(),
+  ): readonly PlannedAction[] {
+    const situation = situationOf(rules, state);
+    const placementWith = placements(situation);
+    const placement = placementWith(new Set());
+    const stops = new Map(
+      placement.actions.flatMap(({ kind, group = "", node }) => (kind === "stop" ? [[group, node]] : [])),
+    );
+    const claims = assignmentOf(this.groups, placement);
+    const handedOver = new ForeseenHandovers(new Order(this.groups, world, situation, record), {
+      claims,
+      stops,
+    }).names();
+    return placementWith(handedOver).actions.map((action) =>
+      handedOver.has(action.group ?? "") ? { ...action, handover: true } : action,
+    );
   }
 
   private stateBy(
     rules: PlacementRules,
-    groups: readonly GroupClaim[],
     world: World,
     record = this.init.record(),
     scores = this.init.scores(),
   ): PlacementState {
-    const attributes = this.init.attributes();
-    return stateOf({ rules, groups, world, record, readySinceMs: this.readySinceMs, scores, attributes });
+    const { groups, readySinceMs } = this;
+    return stateOf({
+      rules,
+      groups,
+      world,
+      record,
+      readySinceMs,
+      scores,
+      attributes: this.init.attributes(),
+    });
   }
 
   private find(key: string): GroupClaim | undefined {
@@ -372,8 +398,7 @@ export class ScoredDirector implements Director {
     const nodes = Object.entries(record.attributes).map(([name, attributes]) => {
       return { name, standing: "online" as const, attributes };
     });
-    const nothing = { nowMs: 0, quorum: true, running: [], failures: [], wishes: [], promotion: [] };
-    const situation = situationOf(rules, { ...nothing, nodes, maintenance: [] });
+    const situation = situationOf(rules, { ...NOTHING, nodes });
     this.#situated = { rules, record, situation };
     return situation;
   }

@@ -84,6 +84,26 @@ describe("the plan for groups with placement rules", () => {
     ]);
     expect(text(plan)).toContain("`systole apply` applies this on every node.");
   });
+
+  it("shows a handover as one move, unless the change turns it off", async () => {
+    const move = { group: WEB, after: [], why: "it moves", handover: true } as const;
+    const actions = [
+      { ...move, id: "stop", kind: "stop", node: "master" },
+      { ...move, id: "start", kind: "start", node: "cluster1" },
+    ] as const;
+    cluster.plan = ({ groups }) => (JSON.stringify(groups).includes("cluster1") ? actions : []);
+    const moved = placed(FILE).replace("[master]", "[cluster1]");
+    const plan = await planned(placed(FILE), moved);
+    expect(plan.steps).toMatchObject([
+      { kind: "stop", handover: true },
+      { kind: "start", handover: true },
+    ]);
+    expect(text(plan).split("\n")[0]).toMatch(
+      /^ +move +\S+ +from master to cluster1 +it moves; its connections are kept$/,
+    );
+    const cut = await planned(placed(FILE), moved.replace("nginx: {", "nginx: { handover: false,"));
+    expect(cut.steps.map(({ handover }) => handover)).toEqual([undefined, undefined]);
+  });
 });
 
 describe("the plan for a configuration that cannot be applied", () => {

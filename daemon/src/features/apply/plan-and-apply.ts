@@ -94,6 +94,7 @@ function exitCodeOfPlan({ problems, needsRestart, steps, quiet }: PlanDocument):
 const COLOURS = {
   start: "green",
   promote: "green",
+  move: "green",
   restart: "yellow",
   demote: "yellow",
   stop: "red",
@@ -138,7 +139,7 @@ interface Row {
 
 function rowsText({ steps, quiet }: PlanDocument, output: Output): string {
   const rows: readonly Row[] = [
-    ...steps.map((step) => ({ ...step, kind: verbOf(step), what: whatOf(step), where: `on ${step.node}` })),
+    ...steps.flatMap((step) => rowOf(step, steps) ?? []),
     ...quiet.map(({ group = "rules", why }) => ({ kind: "change", what: group, where: "", why }) as const),
   ];
   const lines = rows.map(({ kind, what, where, why }) => ({
@@ -146,6 +147,16 @@ function rowsText({ steps, quiet }: PlanDocument, output: Output): string {
     style: { style: COLOURS[kind], cell: 1 },
   }));
   return wideTable([], lines, output);
+}
+
+/** The stop and the start of a handover share the row of the start. */
+function rowOf(step: PlanStep, steps: readonly PlanStep[]): Row | undefined {
+  const { kind, group, node, handover, why } = step;
+  const what = whatOf(step);
+  if (handover === undefined) return { kind: verbOf(step), what, where: `on ${node}`, why };
+  if (kind === "stop") return undefined;
+  const from = steps.find((other) => other.kind === "stop" && other.group === group)?.node;
+  return { kind: "move", what, where: `from ${from} to ${node}`, why: `${why}; its connections are kept` };
 }
 
 /** A changed group may only gain or lose resources. */

@@ -7,7 +7,7 @@ import { runSystole } from "../../kit/run-systole.js";
 import type { ClusterHandle } from "../../node/control/cluster-handle.js";
 import { policyRequest } from "../../node/control/policy-request.js";
 import { MAX_BODY_BYTES, type Service, type ServiceContext } from "../../node/peers/service.js";
-import { inOrder } from "../../node/reconfigure/plan-document.js";
+import { inOrder, stepOf } from "../../node/reconfigure/plan-document.js";
 import { nameOfCluster } from "../../node/status/status-document.js";
 import { pacemakerAgents } from "./pacemaker-metrics.js";
 import { PageQuestion, SIMULATION_MS, type Action, type Preview, type Settings } from "./page-questions.js";
@@ -104,7 +104,7 @@ function previewOf(action: Action, handle: ClusterHandle): Preview {
   const request = policyRequest(action, status);
   const plan = "refused" in request ? request : handle.planRequest(request);
   if (plan === undefined || "refused" in plan) return plan ?? {};
-  const steps = inOrder(plan.actions).map(({ kind, group, node, why }) => ({ kind, group, node, why }));
+  const steps = inOrder(plan.actions).map(stepOf);
   const stopped = new Set(steps.flatMap(({ kind, group }) => (kind === "stop" ? (group ?? []) : [])));
   const unserved = [...stopped].filter((name) => {
     const count = (kind: string): number =>

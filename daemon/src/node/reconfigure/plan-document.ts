@@ -54,9 +54,20 @@ function placedSteps(
   if (planned === undefined) return undefined;
   // Actions that are due anyway are not caused by the change.
   const anyway = new Set((running.placement && handle.preview(running.placement))?.map(({ id }) => id));
+  // The rules do not tell the engine that this change turns a handover off.
+  const isTurnedOff = (group: string | undefined): boolean =>
+    next.model.groups.some(
+      ({ key, resources }) => key === group && resources.some(({ canHandOver }) => canHandOver === false),
+    );
   return inOrder(planned)
     .filter(({ id }) => !anyway.has(id))
-    .map(({ kind, group, node, why }) => ({ kind, ...(group !== undefined && { group }), node, why }));
+    .map(({ handover, ...action }) =>
+      stepOf(handover && !isTurnedOff(action.group) ? { ...action, handover } : action),
+    );
+}
+
+export function stepOf({ kind, group, node, handover, why }: PlannedAction): PlanStep {
+  return { kind, ...(group !== undefined && { group }), node, ...(handover && { handover }), why };
 }
 
 /** Sorted so that each action comes after those it waits for. */
