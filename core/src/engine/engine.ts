@@ -218,19 +218,6 @@ class ComposedEngine implements Engine {
           this.nodesChanged = true;
         this.membership({ kind: "message.received", link: input.link, message: input.message }, now);
         break;
-      case "agent.reported":
-      case "fence.reported":
-      case "quorum.reported":
-      case "operator.requested":
-      case "obstacles.changed":
-      case "process.ended":
-      case "reconfigured":
-      case "watchdog.reported":
-      case "mailbox.read":
-      case "state.saved":
-      case "witness.answered":
-        this.policy(input, now);
-        break;
       case "self.observed": {
         const verdict = this.condition?.observe(input.observed, now.nowMs);
         for (const event of verdict?.events ?? []) this.effects.push({ kind: "event", event });
@@ -245,6 +232,8 @@ class ComposedEngine implements Engine {
       case "nodes.edit":
         this.membership(input, now);
         break;
+      default:
+        this.policy(input, now);
     }
   }
 

@@ -1,4 +1,5 @@
 // Indexes for questions that are asked once for each group, so that the time of a decision grows with the groups and not with their square.
+import { onceEach } from "./once-each.js";
 
 /** Returns the items that have a key, in their order. */
 export type Index<Item> = (key: string) => readonly Item[];
@@ -19,12 +20,9 @@ export function indexOf<Item>(
   };
 }
 
-const sets = new WeakMap<readonly string[], ReadonlySet<string>>();
+const setOf = onceEach((names: readonly string[]) => new Set(names));
 
 /** `names` must never be modified. */
 export function isAmong(name: string, names: readonly string[] | undefined): boolean {
-  if (names === undefined || names.length === 0) return false;
-  const set = sets.get(names) ?? new Set(names);
-  sets.set(names, set);
-  return set.has(name);
+  return names !== undefined && names.length > 0 && setOf(names).has(name);
 }

@@ -6,9 +6,9 @@ import { firstOnes } from "./reason.js";
 export interface Answer {
   readonly ok: boolean;
   readonly reason: string;
-  /** The request was not completed in time, but may still take effect. */
+  /** The request was not completed in time, but may still take effect. Absent: it has no effect unless it was completed. */
   readonly mayStillHappen?: boolean;
-  /** False: everything was as requested already. */
+  /** False: everything was as requested already. Absent: the policy does not tell. */
   readonly changed?: boolean;
 }
 

@@ -27,7 +27,7 @@ import { FencingCases } from "./fencing/fencing.js";
 import { livingOf } from "./fencing/race.js";
 import { type LeftWatchdog, WatchdogFencing } from "./fencing/watchdog-fencing.js";
 import { HomeStrategy } from "./home/home-strategy.js";
-import { isolationOf, type IsolationWatch } from "./isolation/isolation.js";
+import { IsolationWatch } from "./isolation/isolation.js";
 import { isLive, peersIn } from "./nodes.js";
 import { encodeReport, REPORT_FIELD } from "./ownership/claim-report.js";
 import { cleanUp } from "./ownership/cleanup.js";
@@ -99,7 +99,9 @@ class Policy implements PolicyMachine {
     const watchdog = this.watchdog && { verdicts: this.watchdog.verdicts, isOnlyWay: !given.fencing };
     const blind = given.fencing ? new BlindFences({ policy: this.init, groups: this.groups.all }) : undefined;
     this.fencing = new FencingCases({ self, configured, watchdog, rules, blind, nextId, emit });
-    this.isolation = isolationOf(configuration, this.placement, nextId, emit, this.watchdog?.lease);
+    const { isolation = "hold", quorum = false } = init;
+    const [record, lease] = [this.placement, this.watchdog?.lease];
+    this.isolation = new IsolationWatch({ ...configuration, isolation, quorum, record, lease, nextId, emit });
     const { director } = this.placement;
     this.restarts = new Restarts({
       groups: configuration.groups,
@@ -141,7 +143,7 @@ class Policy implements PolicyMachine {
     this.nowMs = nowMs;
     if (input.kind === "agent.reported") {
       this.#rest.expect(this.groups.askerOf(input.id)?.runner, input.id, input.result);
-      if (this.placement.passesOn(input)) this.groups.report(input.id, input.result, nowMs);
+      if (this.placement.passesOn?.(input) !== false) this.groups.report(input.id, input.result, nowMs);
       if (!this.#rest.isResting()) this.#cached = {};
       if (input.moreFollow === true) return [];
     }
@@ -190,11 +192,11 @@ class Policy implements PolicyMachine {
     const left = this.placement.handle(input, owned, nowMs);
     if (left.kind === "reconfigured") this.reconfigure(left);
     this.placement.prepare(owned, nodes, nowMs);
-    if (this.groups.forgetStopped(nowMs)) this.placement.follow(this.groups.all);
+    if (this.groups.forgetStopped(nowMs)) this.placement.follow?.(this.groups.all);
     // Operations that are due.
     if (left.kind === "process.ended")
       for (const { runner } of this.groups.all) runner.suspect(left.resource);
-    for (const { id, result } of this.placement.heldResults()) this.groups.report(id, result, nowMs);
+    for (const { id, result } of this.placement.heldResults?.() ?? []) this.groups.report(id, result, nowMs);
     for (const { runner } of this.groups.all) runner.tick(nowMs);
     // Which node runs which group.
     this.handle(left, nodes);
@@ -245,7 +247,7 @@ class Policy implements PolicyMachine {
   }
 
   preview(rules: PlacementRules): readonly PlannedAction[] | undefined {
-    return this.placement.preview(rules);
+    return this.placement.preview?.(rules);
   }
 
   plan(request: OperatorRequest, nodes: readonly NodeView[]): RequestPlan | undefined {
@@ -313,7 +315,7 @@ class Policy implements PolicyMachine {
     this.isolation.configured(nodes);
     init.nodes.splice(0, init.nodes.length, ...nodes);
     this.groups.change({ ...change, groups: configured.groups }, this.nowMs);
-    this.placement.follow(this.groups.all);
+    this.placement.follow?.(this.groups.all);
   }
 
   /**

@@ -22,6 +22,11 @@ export function isCount(value: unknown): value is number {
   return typeof value === "number" && Number.isSafeInteger(value) && value >= 0;
 }
 
+/** The texts in a list. Anything else is left out. */
+export function textsIn(value: unknown): readonly string[] {
+  return Array.isArray(value) ? value.filter((one) => typeof one === "string") : [];
+}
+
 /** A short text without control characters. */
 export const name: Read<string> = (value, place) =>
   typeof value === "string" && value.length <= LONGEST_NAME && /^\P{Cc}+$/u.test(value)
@@ -32,9 +37,7 @@ export const text: Read<string> = (value, place) =>
   typeof value === "string" ? value : refuse(place, "a text");
 
 export const count: Read<number> = (value, place) =>
-  typeof value === "number" && Number.isSafeInteger(value) && value >= 0
-    ? value
-    : refuse(place, "a whole number, 0 or more");
+  isCount(value) ? value : refuse(place, "a whole number, 0 or more");
 
 export function oneOf<Word extends string>(...words: readonly Word[]): Read<Word> {
   return (value, place) =>

@@ -36,10 +36,9 @@ export async function checkPlugins(composition: Composition): Promise<readonly P
 /** Checks in this order: names, runtimes and versions; configuration; registration; providers and their dependencies. */
 export async function inspectComposition(composition: Composition): Promise<Inspection> {
   const identified = identify(composition);
-  const configured = await configure(identified.accepted);
-  const registered = register(configured.accepted);
+  const registered = await register(identified.accepted);
   const host = hostNodes(composition.hostServices);
-  const found = [identified, configured, registered, host].flatMap((stage) => stage.problems);
+  const found = [identified, registered, host].flatMap((stage) => stage.problems);
   const wanting = providerProblems([...host.nodes, ...registered.declarations], composition);
   return {
     problems: [...found, ...wanting.map(suspecting(found.map((problem) => problem.plugin)))],
@@ -56,14 +55,12 @@ function suspecting(refused: readonly string[]): (problem: PluginProblem) => Plu
       : { ...problem, message: `${problem.message} It may come from ${names}, refused above.` };
 }
 
-interface Stage<Accepted> {
-  readonly accepted: readonly Accepted[];
-  readonly problems: readonly PluginProblem[];
-}
-
 type Given = Composition["plugins"][number];
 
-function identify(composition: Composition): Stage<Given> {
+function identify(composition: Composition): {
+  accepted: readonly Given[];
+  problems: readonly PluginProblem[];
+} {
   const host = { runtime: composition.runtime, sdk: composition.sdk ?? HOST_SDK_VERSION };
   const taken = new Set<string>();
   const accepted: Given[] = [];
@@ -76,27 +73,15 @@ function identify(composition: Composition): Stage<Given> {
   return { accepted, problems };
 }
 
-interface Configured {
-  readonly plugin: Plugin;
-  readonly config: unknown;
-}
-
-async function configure(entries: readonly Given[]): Promise<Stage<Configured>> {
-  const accepted: Configured[] = [];
-  const problems: PluginProblem[] = [];
-  for (const { plugin, with: given } of entries) {
-    const verdict = await validateConfig(plugin, given);
-    if (verdict.ok) accepted.push({ plugin, config: verdict.config });
-    else problems.push(...verdict.problems);
-  }
-  return { accepted, problems };
-}
-
-function register(plugins: readonly Configured[]): Inspection {
-  const all = plugins.map(({ plugin, config }) => declare(plugin, config));
+/** Validates the configuration of each plugin, and lets those register whose configuration is valid. */
+async function register(entries: readonly Given[]): Promise<Inspection> {
+  const verdicts = [];
+  for (const { plugin, with: given } of entries)
+    verdicts.push({ plugin, ...(await validateConfig(plugin, given)) });
+  const declared = verdicts.flatMap((one) => (one.ok ? declare(one.plugin, one.config) : []));
   return {
-    declarations: all.flatMap((declared) => declared.declarations),
-    problems: all.flatMap((declared) => declared.problems),
+    declarations: declared.flatMap(({ declarations }) => declarations),
+    problems: [...verdicts, ...declared].flatMap((one) => ("problems" in one ? one.problems : [])),
   };
 }
 
@@ -203,15 +188,11 @@ export function sdkFits(plugin: string, host: string): boolean {
   const offered = VERSION.exec(host);
   if (wanted === null || offered === null) return false;
   if (wanted[4] !== undefined || offered[4] !== undefined) return plugin === host;
-  const [major, minor, patch] = numbers(wanted);
-  const [hostMajor, hostMinor, hostPatch] = numbers(offered);
+  const [, major, minor = 0, patch = 0] = wanted.map(Number);
+  const [, hostMajor, hostMinor = 0, hostPatch = 0] = offered.map(Number);
   if (hostMajor === 1 && major === 0) return sdkFits(plugin, EARLIER_SDK_VERSION);
   if (major !== hostMajor) return false;
   return major === 0 ? minor === hostMinor && patch <= hostPatch : minor <= hostMinor;
-}
-
-function numbers(match: RegExpExecArray): readonly [number, number, number] {
-  return [Number(match[1]), Number(match[2]), Number(match[3])];
 }
 
 type ConfigVerdict =
@@ -259,13 +240,8 @@ export interface Declaration extends ProviderNode {
   readonly provider: AnyProvider;
 }
 
-interface Declared {
-  readonly declarations: readonly Declaration[];
-  readonly problems: readonly PluginProblem[];
-}
-
 /** Calls `register` and collects the declared providers. `register` must be synchronous, and must declare nothing after it has returned. */
-function declare(plugin: Plugin, config: unknown): Declared {
+function declare(plugin: Plugin, config: unknown): Inspection {
   const declarations: Declaration[] = [];
   const problems: PluginProblem[] = [];
   const failed = (message: string) =>
@@ -321,12 +297,9 @@ function isThenable(value: unknown): value is PromiseLike<unknown> {
   return typeof (value as { readonly then?: unknown } | null | undefined)?.then === "function";
 }
 
-/** The host always needs a clock, for deadlines. */
-const ALWAYS_REQUIRED: readonly RequiredPort[] = [{ port: Clock }];
-
-/** All ports that must be provided, the host's own first. */
-export function requiredPorts(composition: Composition): readonly RequiredPort[] {
-  return [...ALWAYS_REQUIRED, ...composition.required];
+/** All ports that must be provided. The host always needs a clock, for deadlines. */
+export function requiredPorts({ required }: Composition): readonly RequiredPort[] {
+  return [{ port: Clock }, ...required];
 }
 
 /** Problems among the declared providers: other contract versions, duplicate names, missing ports, and circular dependencies. */
@@ -387,17 +360,14 @@ function requiredProblems(
 }
 
 /** Configured providers that do not exist, unless an injection has reported that already. */
-function unusedChoices(
-  nodes: readonly ProviderNode[],
-  { services, required }: Composition,
-): readonly PluginProblem[] {
+function unusedChoices(nodes: readonly ProviderNode[], composition: Composition): readonly PluginProblem[] {
   const complained = new Set([
     ...nodes.flatMap((node) => node.inject.map((token) => token.port)),
-    ...[...ALWAYS_REQUIRED, ...required]
+    ...requiredPorts(composition)
       .filter(({ names }) => names === undefined)
       .map(({ port }) => port.port),
   ]);
-  return Object.entries(services).flatMap(([port, name]) => {
+  return Object.entries(composition.services).flatMap(([port, name]) => {
     const offers = nodes.filter((node) => node.token.port === port);
     if (complained.has(port) || offers.some((node) => node.name === name)) return [];
     const message = `The configuration chooses ${port} "${name}", which no plugin provides; ${choices(offers)}.`;

@@ -61,10 +61,7 @@ export async function checkCluster(
     SelfReset,
     Store,
     Processes,
-  ].map((token) => ({
-    token,
-    value: undefined,
-  }));
+  ].map((token) => ({ token, value: undefined }));
   const missing = missingPlugins(model, plugins);
   return [...missing, ...(await checkPlugins(composition(model, plugins, runtime, services)))];
 }

@@ -1,9 +1,9 @@
 // Creates the services of a composition, starts them after their dependencies, and stops them in the reverse order, each within a time limit.
-import { ServiceContainer, type MadeService, type ServiceTable } from "../di/container.js";
-import { Clock, ResourceAgent, SystoleError, type Startable, type Token } from "../ports/index.js";
-import { inspectComposition, requiredPorts, type Declaration } from "./check-plugins.js";
-import { HOST, hostServiceName, problemsError, type Composition } from "./composition.js";
-import { boundedCall, reasonOf, rememberPlugin, type CallOutcome, type Ending } from "./plugin-call.js";
+import { type MadeService, ServiceContainer, type ServiceTable } from "../di/container.js";
+import { Clock, ResourceAgent, type Startable, SystoleError, type Token } from "../ports/index.js";
+import { type Declaration, inspectComposition, requiredPorts } from "./check-plugins.js";
+import { type Composition, HOST, hostServiceName, throwProblems } from "./composition.js";
+import { boundedCall, type CallOutcome, type Ending, reasonOf, rememberPlugin } from "./plugin-call.js";
 
 /** The services of a node, created but not started. */
 export interface ComposedPlugins {
@@ -27,8 +27,7 @@ export async function composeInto(
   deadlines: LifecycleDeadlines = LIFECYCLE_DEADLINES,
 ): Promise<ComposedPlugins> {
   const { problems, declarations } = await inspectComposition(composition);
-  const [first, ...others] = problems;
-  if (first !== undefined) throw problemsError([first, ...others]);
+  throwProblems(problems);
   const container = registerAll(table, composition, declarations);
   for (const { port, names } of requiredPorts(composition))
     for (const name of names ?? [undefined]) container.resolve(port, name);

@@ -59,8 +59,8 @@ export interface PluginProblem {
   readonly wanted?: { readonly port: string; readonly name: string };
 }
 
-/** Combines all problems into one error with the code of the first one. `details.problems` has all of them. */
-export function problemsError(problems: readonly [PluginProblem, ...PluginProblem[]]): SystoleError {
+/** Throws all problems, if there are any, as one error with the code of the first one. `details.problems` has all of them. */
+export function throwProblems(problems: readonly PluginProblem[]): void {
   const message = problems.map((problem) => problem.message).join("\n");
-  return new SystoleError(problems[0].code, message, { details: { problems } });
+  if (problems[0] !== undefined) throw new SystoleError(problems[0].code, message, { details: { problems } });
 }

@@ -1,6 +1,7 @@
 // Drives the engine: passes inputs to it one at a time, hands its effects to the handlers, and wakes it when it has something to do. Makes no
 // decisions.
 import type { Engine, EngineEffect, EngineInput } from "../engine/index.js";
+import type { Answer } from "../engine/operator-requests.js";
 import type {
   AgentOrder,
   Clock,
@@ -11,6 +12,8 @@ import type {
   QuorumQuestion,
 } from "../ports/index.js";
 import type { FenceTerms } from "./fencing/fencing.js";
+
+export type { Answer };
 
 export type WatchdogEffect = Extract<EngineEffect, { readonly kind: `watchdog.${string}` | "mailbox.clear" }>;
 
@@ -31,15 +34,6 @@ export interface EffectHandlers {
   happened(happening: ClusterHappening): void;
   left(clean: boolean): void;
   halt(violations: readonly string[]): void;
-}
-
-export interface Answer {
-  readonly ok: boolean;
-  readonly reason: string;
-  /** The request was not completed in time, but may still take effect. Absent: it has no effect unless it was completed. */
-  readonly mayStillHappen?: boolean;
-  /** False: everything was as requested already. Absent: the policy does not tell. */
-  readonly changed?: boolean;
 }
 
 /** If a timer is later than this, the machine was busy, and messages that have arrived meanwhile are processed first. */

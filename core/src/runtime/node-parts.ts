@@ -1,47 +1,47 @@
 // Creates the parts of a node from its model: the composition of its plugins, its store, network, media and resources, and its engine.
 import {
   createEngine,
+  type Engine,
   haresourcesPolicy,
   heartbeatMembership,
   placementPolicy,
-  type Engine,
 } from "../engine/index.js";
 import { decodeMessage, encodeNetstring, encodeString, hasStringForm } from "../message/index.js";
 import {
   Authenticator,
   Companion,
   FenceDevice,
+  type GroupMember,
+  type GroupSpec,
   Membership,
+  type Message,
   MessageCodec,
   nameInInstance,
   Network,
   Notifier,
+  type Plugin,
+  type PolicyInit,
   Quorum,
   ResourceAgent,
   ResourcePolicy,
+  type ResourceSpec,
+  type RuntimeName,
   Sealer,
   Store,
   SystoleError,
   Transport,
   writtenName,
-  type GroupMember,
-  type GroupSpec,
-  type Message,
-  type Plugin,
-  type ResourceSpec,
-  type PolicyInit,
-  type RuntimeName,
 } from "../ports/index.js";
 import type { OperationsInit } from "./agent-operations.js";
 import type { ClusterModel } from "./cluster-model.js";
 import type { ComposedPlugins } from "./compose-plugins.js";
 import {
+  type Composition,
   HOST,
   hostService,
-  problemsError,
-  type Composition,
   type HostService,
   type PluginProblem,
+  throwProblems,
 } from "./composition.js";
 import type { NamedFenceDevice } from "./fencing/fence-devices.js";
 import { watchdogRulesOf } from "./fencing/watchdog-driver.js";
@@ -57,8 +57,7 @@ export function compositionOf(
   runtime: RuntimeName,
   services: readonly HostService[],
 ): Composition {
-  const [first, ...others] = missingPlugins(model, plugins);
-  if (first !== undefined) throw problemsError([first, ...others]);
+  throwProblems(missingPlugins(model, plugins));
   return composition(model, plugins, runtime, services);
 }
 
@@ -124,6 +123,12 @@ export function storeOf({ providers }: ClusterModel, composed: ComposedPlugins):
 /** The configured network. Undefined: the node does not observe its network interfaces. */
 export function networkOf({ providers }: ClusterModel, composed: ComposedPlugins): Network | undefined {
   return providers.services[Network.port] === undefined ? undefined : composed.get(Network);
+}
+
+/** The same as a service, for plugins that are composed while the node runs. */
+export function networkService(model: ClusterModel, composed: ComposedPlugins): readonly HostService[] {
+  const network = networkOf(model, composed);
+  return network === undefined ? [] : [hostService(Network, network)];
 }
 
 /** The message formats as a service, for plugins that exchange messages with other programs. */

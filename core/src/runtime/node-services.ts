@@ -133,26 +133,15 @@ export class CompanionAccess implements ClusterAccess {
     this.node = { engine, driver, cluster };
   }
 
-  /** An exception of a listener is logged and has no other effect. */
   publish(happening: ClusterHappening): void {
-    for (const listener of this.listeners) {
-      try {
-        listener(happening);
-      } catch (error) {
-        this.log.error("companion.failed", { happening: happening.kind, reason: String(error) });
-      }
-    }
+    for (const reason of tell(this.listeners, happening))
+      this.log.error("companion.failed", { happening: happening.kind, reason });
   }
 
   /** The engine has another version of the cluster record. */
   recordChanged(): void {
-    for (const listener of this.recordListeners) {
-      try {
-        listener();
-      } catch (error) {
-        this.log.error("companion.failed", { happening: "record.changed", reason: String(error) });
-      }
-    }
+    for (const reason of tell(this.recordListeners))
+      this.log.error("companion.failed", { happening: "record.changed", reason });
   }
 
   onRecord(listener: () => void): () => void {
@@ -190,20 +179,26 @@ export class EnginePulse implements Pulse {
 
   constructor(private readonly host: Pick<ClusterHost, "logger" | "observer">) {}
 
-  /** An exception of a listener is logged and has no other effect. */
   ring(): void {
     this.host.observer?.pulsed?.();
-    for (const listener of this.listeners) {
-      try {
-        listener();
-      } catch (error) {
-        this.host.logger.error("pulse.listener-failed", { reason: String(error) });
-      }
-    }
+    for (const reason of tell(this.listeners)) this.host.logger.error("pulse.listener-failed", { reason });
   }
 
   onPulse(listener: () => void): () => void {
     this.listeners.add(listener);
     return () => void this.listeners.delete(listener);
   }
+}
+
+/** Calls every listener. Returns their exceptions as text, which have no other effect. */
+function tell<News extends unknown[]>(listeners: Iterable<(...news: News) => void>, ...news: News): string[] {
+  const failures: string[] = [];
+  for (const listener of listeners) {
+    try {
+      listener(...news);
+    } catch (error) {
+      failures.push(String(error));
+    }
+  }
+  return failures;
 }

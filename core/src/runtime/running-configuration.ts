@@ -1,16 +1,15 @@
 // The configuration of a running node with its resources and agents, and the change to another one without a restart.
-import { strays, type ClusterView } from "../engine/index.js";
+import { type ClusterView, strays } from "../engine/index.js";
 import {
-  Network,
-  ResourceAgent,
-  SystoleError,
-  timeLimit,
   type NodeRequest,
   type OperatorRequest,
   type PlacementGroup,
   type Plugin,
   type Reconfigured,
+  ResourceAgent,
   type ResourceSpec,
+  SystoleError,
+  timeLimit,
   type Token,
 } from "../ports/index.js";
 import type { Target } from "./agent-operations.js";
@@ -18,10 +17,10 @@ import { inspectComposition } from "./check-plugins.js";
 import type { ClusterModel, PluginUse } from "./cluster-model.js";
 import { composePlugins, pluginsBehind } from "./compose-node.js";
 import type { ComposedPlugins } from "./compose-plugins.js";
-import { hostService, problemsError, type HostService } from "./composition.js";
+import { throwProblems } from "./composition.js";
 import type { Answer } from "./engine-driver.js";
-import { compositionOf, groupsOf, networkOf, resourcesOf } from "./node-parts.js";
-import { pluginServices, type ClusterHost, type NodeServices } from "./node-services.js";
+import { compositionOf, groupsOf, networkService, resourcesOf } from "./node-parts.js";
+import { type ClusterHost, type NodeServices, pluginServices } from "./node-services.js";
 import { RequestMonitors } from "./request-monitors.js";
 import { restartRefusal } from "./restart-refusal.js";
 
@@ -196,9 +195,11 @@ export class RunningAgents implements Pick<ComposedPlugins, "get"> {
     const { runtime } = this.host;
     const whole = compositionOf(model, plugins, runtime, pluginServices(this.host, this.services));
     const { declarations, problems } = await inspectComposition(whole);
-    const [first, ...others] = problems;
-    if (first !== undefined) throw problemsError([first, ...others]);
-    const hostServices = [...pluginServices(this.host, this.services), ...this.networkHere(model)];
+    throwProblems(problems);
+    const hostServices = [
+      ...pluginServices(this.host, this.services),
+      ...networkService(model, this.composed),
+    ];
     const owners = pluginsBehind(ResourceAgent, names, declarations, hostServices);
     const made = await composePlugins({
       runtime,
@@ -215,11 +216,6 @@ export class RunningAgents implements Pick<ComposedPlugins, "get"> {
   async stop(signal: AbortSignal): Promise<void> {
     const ends = await Promise.allSettled(this.further.toReversed().map((one) => one.stop(signal)));
     for (const end of ends) if (end.status === "rejected") throw end.reason;
-  }
-
-  private networkHere(model: ClusterModel): readonly HostService[] {
-    const network = networkOf(model, this.composed);
-    return network === undefined ? [] : [hostService(Network, network)];
   }
 }
 
@@ -293,9 +289,5 @@ function remade(before: ClusterModel, after: ClusterModel): readonly string[] {
 export function isSameData(one: unknown, other: unknown): boolean {
   if (Object.is(one, other)) return true;
   if (typeof one !== "object" || typeof other !== "object" || one === null || other === null) return false;
-  if (Array.isArray(one) !== Array.isArray(other)) return false;
-  const [left, right] = [new Map(Object.entries(one)), new Map(Object.entries(other))];
-  return [...new Set([...left.keys(), ...right.keys()])].every((name) =>
-    isSameData(left.get(name), right.get(name)),
-  );
+  return Array.isArray(one) === Array.isArray(other) && differing(one, other).length === 0;
 }

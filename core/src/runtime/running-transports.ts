@@ -1,11 +1,10 @@
 // The transports of a running node. Those of one plugin can be replaced, because their addresses follow the list of nodes.
-import { Network, type Plugin, SystoleError, Transport } from "../ports/index.js";
+import { type Plugin, SystoleError, Transport } from "../ports/index.js";
 import type { ClusterModel, PluginUse } from "./cluster-model.js";
 import { composePlugins } from "./compose-node.js";
 import type { ComposedPlugins } from "./compose-plugins.js";
-import { hostService } from "./composition.js";
 import type { Media } from "./media.js";
-import { networkOf } from "./node-parts.js";
+import { networkService } from "./node-parts.js";
 import { type ClusterHost, servicesOf } from "./node-services.js";
 
 interface RunningTransportsInit {
@@ -34,13 +33,12 @@ export class RunningTransports {
     const { model, plugins, host, composed, media } = this.init;
     const plugin = plugins.find(({ name }) => name === use.use);
     if (plugin === undefined) throw new SystoleError("PLUGIN_MISSING", `There is no plugin ${use.use}.`);
-    const network = networkOf(model, composed);
     const next = await composePlugins({
       runtime: host.runtime,
       plugins: [{ plugin, with: use.with }],
       required: [{ port: Transport, names: after }],
       services: {},
-      hostServices: [...servicesOf(host), ...(network === undefined ? [] : [hostService(Network, network)])],
+      hostServices: [...servicesOf(host), ...networkService(model, composed)],
     });
     const old = before.map((name) => (this.renewed ?? composed).get(Transport, name));
     const made = after.map((name) => next.get(Transport, name));

@@ -12,6 +12,7 @@
 // A majority, and an operator, are never restrained.
 import { isRecord, type NodeView, type PolicyInit } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
+import { textsIn } from "../read-json.js";
 import { answerOfOtherGroups, Elsewhere } from "../runner/elsewhere.js";
 
 export interface Restraint {
@@ -41,8 +42,7 @@ export class BlindFences {
 
   constructor(private readonly init: BlindFencesInit) {
     const { restored } = init.policy;
-    const names = isRecord(restored) ? restored["mayBeFencedBy"] : undefined;
-    this.mayBeFencedBy = Array.isArray(names) ? names.filter((name) => typeof name === "string") : [];
+    this.mayBeFencedBy = isRecord(restored) ? textsIn(restored["mayBeFencedBy"]) : [];
     this.suspected = new Set(this.mayBeFencedBy);
   }
 

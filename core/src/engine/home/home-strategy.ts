@@ -10,17 +10,20 @@ import {
   type PolicyInit,
   type PolicyInput,
   type PolicyOutput,
+  type PolicyView,
   type RecordChange,
   type RecoveryRules,
   type RequestPlan,
-  type PolicyView,
   textField,
 } from "../../ports/index.js";
 import { decodeReport } from "../ownership/claim-report.js";
 import { isReady, type World } from "../ownership/world.js";
+import { restartPlan } from "../placement/request-plan.js";
+import { type Configured, type Owned, PlacementStrategy } from "../placement/strategy.js";
 import { changedRecord } from "../record/change-record.js";
 import type { OperationInit } from "../runner/operation.js";
 import { Runner } from "../runner/runner.js";
+import { judgeChange, recordedBy } from "../settings/operator-settings.js";
 import { HomeDirector } from "./home-director.js";
 import {
   type AskedMove,
@@ -30,10 +33,6 @@ import {
   planOfChange,
   planOfMoves,
 } from "./home-moves.js";
-import { RecordStrategy } from "../placement/record-strategy.js";
-import { judgeChange, recordedBy } from "../settings/operator-settings.js";
-import { restartPlan } from "../placement/request-plan.js";
-import type { Configured, Owned, PlacementStrategy } from "../placement/strategy.js";
 
 const NAMES = { field: "systole-record", saved: "homeRecord" };
 
@@ -43,7 +42,7 @@ interface Parts {
   readonly moves?: MoveRequest;
 }
 
-export class HomeStrategy extends RecordStrategy implements PlacementStrategy {
+export class HomeStrategy extends PlacementStrategy {
   readonly speaksR1 = true;
   readonly director: HomeDirector;
   private readonly moves: OperatorMoves;
@@ -74,22 +73,6 @@ export class HomeStrategy extends RecordStrategy implements PlacementStrategy {
 
   runnerOf(init: OperationInit & { readonly group: GroupSpec }): Runner {
     return new Runner({ ...init, movesAfter });
-  }
-
-  follow(): void {
-    return;
-  }
-
-  passesOn(): boolean {
-    return true;
-  }
-
-  heldResults(): readonly [] {
-    return [];
-  }
-
-  preview(): undefined {
-    return undefined;
   }
 
   override handle(input: PolicyInput, owned: Owned, nowMs: number): PolicyInput {

@@ -6,7 +6,6 @@ import type {
   IsolationView,
   NamedQuorumAnswer,
   NodeView,
-  PolicyInit,
   PolicyOutput,
   SelfJudgement,
 } from "../../ports/index.js";
@@ -39,7 +38,7 @@ export interface IsolationInit {
   readonly isolation: IsolationPolicy;
   readonly keepaliveMs: number;
   /** Undefined: isolation is not judged, and nothing is restricted. */
-  readonly deadMs: number | undefined;
+  readonly deadMs?: number | undefined;
   readonly quorum: boolean;
   /** Absent: no fence ends in the watchdog. */
   readonly lease?: Lease | undefined;
@@ -244,29 +243,6 @@ export class IsolationWatch {
 /** How long a node that stopped its groups hears the network again before it may serve without its peers. */
 function returnAfterMs(keepaliveMs: number, deadMs: number): number {
   return Math.max(deadMs, LIMITS.neighbourMs + keepaliveMs) + keepaliveMs;
-}
-
-/** Creates the watch from the settings of the policy. */
-export function isolationOf(
-  policy: PolicyInit,
-  record: RecordFacts,
-  nextId: () => number,
-  emit: (output: PolicyOutput) => void,
-  lease?: Lease,
-): IsolationWatch {
-  const { self, nodes, keepaliveMs, deadMs, isolation = "hold", quorum = false } = policy;
-  return new IsolationWatch({
-    self,
-    nodes,
-    record,
-    isolation,
-    keepaliveMs,
-    deadMs,
-    quorum,
-    lease,
-    nextId,
-    emit,
-  });
 }
 
 // Determines which nodes this node hears. Strict: only recent messages count, only those received while this node's own network could be trusted, and

@@ -1,20 +1,22 @@
 // What a new daemon of this node needs to go on where the last one has ended. To the peers it is the same node, which was silent for a moment: it keeps
 // its generation, and goes on counting its messages.
-import type { FormerDaemon, NodeState, NodeView } from "../../ports/index.js";
+import type { FormerDaemon } from "../../ports/index.js";
 import type { NodeRecord, Roster } from "./roster.js";
 
 /** The reason why the node is active. */
 export const CONTINUED = "continued";
 
-interface LeftNode {
-  readonly name: string;
-  readonly state: NodeState;
-  readonly reason: string;
-  readonly released: boolean;
-  readonly generation: number;
-  readonly dialect: NodeView["dialect"];
-  readonly deadMs: number;
-  readonly lastStatusSequence: number;
+type Kept =
+  | "name"
+  | "state"
+  | "reason"
+  | "released"
+  | "generation"
+  | "dialect"
+  | "deadMs"
+  | "lastStatusSequence";
+
+interface LeftNode extends Pick<NodeRecord, Kept> {
   /** Messages up to this number have arrived. A repetition of them must not count as a sign of life. */
   readonly complete: number;
   /** How long it had been silent. Absent: it was never heard. */

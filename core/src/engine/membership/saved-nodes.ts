@@ -1,6 +1,7 @@
 // The saved list of nodes as JSON. It corresponds to heartbeat's files hostcache and delhostcache.
 import { isRecord } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
+import { isCount, textsIn } from "../read-json.js";
 import { DEFAULT_WEIGHT } from "./roster.js";
 
 export interface SavedNode {
@@ -46,8 +47,7 @@ export function readSavedNodes(value: unknown): SavedNodes {
 }
 
 function namesOf(value: unknown): readonly string[] {
-  const names = Array.isArray(value) ? value.filter((name) => typeof name === "string") : [];
-  return names.slice(0, LIMITS.deletedNodes);
+  return textsIn(value).slice(0, LIMITS.deletedNodes);
 }
 
 function readNode(value: unknown): readonly SavedNode[] {
@@ -58,16 +58,11 @@ function readNode(value: unknown): readonly SavedNode[] {
     {
       name,
       uuid: typeof uuid === "string" && UUID.test(uuid) ? bytes(uuid) : undefined,
-      weight: isWeight(weight) ? weight : DEFAULT_WEIGHT,
+      weight: isCount(weight) ? weight : DEFAULT_WEIGHT,
       site: typeof site === "string" ? site : undefined,
       ...(typeof configured === "boolean" && { configured }),
     },
   ];
-}
-
-/** The same bounds as for operators; JSON also permits larger numbers. */
-function isWeight(value: unknown): value is number {
-  return typeof value === "number" && Number.isSafeInteger(value) && value >= 0;
 }
 
 /** Bytes as hexadecimal text. */

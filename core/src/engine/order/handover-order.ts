@@ -1,9 +1,10 @@
 // What the constraints between groups demand of a planned change (ownership/planned-change.ts) on this node.
+import { onceEach } from "../once-each.js";
 import { holdsData, promotedBy } from "../ownership/copy-claims.js";
 import type { GroupClaim } from "../ownership/group-claim.js";
 import type { HandoverTerms } from "../ownership/planned-change.js";
 import { because, type Reason } from "../reason.js";
-import { type Colocation, siteValue } from "../rules/colocation.js";
+import { type ColocationRule, siteValue } from "../rules/colocation.js";
 import { isMet, isMust, namesIn, type StartAfter } from "../rules/dependencies.js";
 import type { Situation } from "../rules/situation.js";
 import { nameOf, type Order } from "./order.js";
@@ -124,7 +125,7 @@ export class HandoverOrder implements HandoverTerms {
   }
 
   /** The group follows a clone whose copy on that node has failed, so its connections are not worth keeping. */
-  private isBroken({ names: [first], role }: Colocation, node: string): boolean {
+  private isBroken({ names: [first], role }: ColocationRule, node: string): boolean {
     const copy = this.copyOn(first, node);
     if (copy === undefined) return false;
     return role === "promoted"
@@ -177,7 +178,7 @@ export class HandoverOrder implements HandoverTerms {
   }
 
   /** The constraints that place the group on the node of another one. */
-  private partnersOf(group: GroupClaim): readonly Colocation[] {
+  private partnersOf(group: GroupClaim): readonly ColocationRule[] {
     return this.order.situation
       .colocationsOf(nameOf(group))
       .filter(({ kind, forPromotion }) => kind === "together" && !forPromotion)
@@ -215,12 +216,8 @@ export class HandoverOrder implements HandoverTerms {
   }
 }
 
-const knownFamilies = new WeakMap<Situation, ReadonlyMap<string, ReadonlySet<string>>>();
-
 /** The connected components of the graph of `together` and `start after`, by the name of each group in them. */
-function familiesOf(situation: Situation): ReadonlyMap<string, ReadonlySet<string>> {
-  const known = knownFamilies.get(situation);
-  if (known !== undefined) return known;
+const familiesOf = onceEach((situation: Situation): ReadonlyMap<string, ReadonlySet<string>> => {
   const families = new Map<string, Set<string>>();
   for (const one of [
     ...situation.starts,
@@ -231,6 +228,5 @@ function familiesOf(situation: Situation): ReadonlyMap<string, ReadonlySet<strin
     families.set(first, family);
     for (const name of families.get(second) ?? [second]) families.set(name, family.add(name));
   }
-  knownFamilies.set(situation, families);
   return families;
-}
+});

@@ -7,7 +7,7 @@ import { promotedBy } from "../ownership/copy-claims.js";
 import type { GroupClaim } from "../ownership/group-claim.js";
 import { isReadyNode, peerOf, reportOn, type World } from "../ownership/world.js";
 import { because, type Reason } from "../reason.js";
-import { type Colocation, siteValue, worthOf } from "../rules/colocation.js";
+import { type ColocationRule, siteValue, worthOf } from "../rules/colocation.js";
 import { isMet, isMust, type StartAfter } from "../rules/dependencies.js";
 import { alternativesOf, isOnEachNode } from "../rules/needs.js";
 import type { Situation } from "../rules/situation.js";
@@ -168,7 +168,7 @@ export class Order {
   }
 
   /** The claims that must not be on one node or site with this one, according to the constraint. */
-  rivalsOf(group: GroupClaim, colocation: Colocation): readonly GroupClaim[] {
+  rivalsOf(group: GroupClaim, colocation: ColocationRule): readonly GroupClaim[] {
     if (worthOf(colocation) > -MUST_SCORE || colocation.role === "unpromoted") return [];
     const [first, second] = colocation.names;
     const firsts = colocation.role === "promoted" ? this.promotionsOf(first) : this.claimsOf(first);

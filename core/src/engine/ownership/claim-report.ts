@@ -1,17 +1,17 @@
 // Claims and the report that carries them. A claim says which node owns a group. Nodes merge claims by taking the highest one, so they agree in the
 // end even if messages are lost, repeated or reordered.
 import {
-  withoutSecrets,
-  type Message,
-  type RunState,
-  textField,
   type GroupCause,
   isRecord,
+  type Message,
   parsedJson,
+  type RunState,
+  textField,
+  withoutSecrets,
 } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
+import { isCount, textsIn } from "../read-json.js";
 import type { Reason } from "../reason.js";
-import { isCount } from "../read-json.js";
 
 /** `owner` is undefined for a group that was never claimed (epoch 0), and when a claim says that no node may run the group. */
 export interface Claim {
@@ -151,7 +151,7 @@ export function decodeUnheard(message: Message): readonly string[] | undefined {
   const text = textField(message, REPORT_FIELD) ?? "";
   const value = text.length > LIMITS.briefBytes ? undefined : parsedJson(text);
   const isBrief = isRecord(value) && value["v"] === BRIEF_VERSION && Array.isArray(value["unheard"]);
-  return isBrief ? namesIn(value["unheard"]) : undefined;
+  return isBrief ? textsIn(value["unheard"]) : undefined;
 }
 
 /** Compared in every step, so field by field instead of as text. */
@@ -256,7 +256,7 @@ export function decodeReport(message: Message): NodeReport | undefined {
   }
   const pings = value["pings"];
   const alone = value["alone"] === true ? { alone: true } : {};
-  const [unheard, givesWayTo] = [namesIn(value["unheard"]), namesIn(value["givesWayTo"])];
+  const [unheard, givesWayTo] = [textsIn(value["unheard"]), textsIn(value["givesWayTo"])];
   return {
     ready: value["ready"] === true,
     pings: isCount(pings) ? pings : 0,
@@ -265,9 +265,9 @@ export function decodeReport(message: Message): NodeReport | undefined {
     ...(value["quorum"] === "answers" && { quorum: "answers" as const }),
     ...(value["quorum"] === "silent" && { quorum: "silent" as const }),
     ...(givesWayTo.length > 0 && { givesWayTo }),
-    ...(Array.isArray(value["prepared"]) && { prepared: namesIn(value["prepared"]) }),
+    ...(Array.isArray(value["prepared"]) && { prepared: textsIn(value["prepared"]) }),
     ...(Array.isArray(value["moves"]) && { moves: movesIn(value["moves"]) }),
-    ...(Array.isArray(value["serves"]) && { serves: namesIn(value["serves"]) }),
+    ...(Array.isArray(value["serves"]) && { serves: textsIn(value["serves"]) }),
     groups,
   };
 }
@@ -288,14 +288,10 @@ export function reportReader(): (from: string, message: Message) => NodeReport |
   };
 }
 
-function namesIn(value: unknown): readonly string[] {
-  return Array.isArray(value) ? value.filter(isText) : [];
-}
-
 function movesIn(entries: readonly unknown[]): ReadonlyMap<string, string> {
   return new Map(
     entries.flatMap((entry) => {
-      const [group, to] = namesIn(entry);
+      const [group, to] = textsIn(entry);
       return group === undefined || to === undefined ? [] : [[group, to] as const];
     }),
   );
@@ -331,7 +327,7 @@ function decodeGroup(entry: unknown): readonly [string, GroupReport] | undefined
 
 /** Versions before 0.2 send only the sentence. */
 function reasonIn(text: string, sent: unknown): Reason {
-  const [code, ...about] = namesIn(sent);
+  const [code, ...about] = textsIn(sent);
   const cause = CAUSES.find((known) => known === code) ?? "placement";
   return { cause, about, text };
 }

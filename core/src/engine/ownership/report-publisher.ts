@@ -1,5 +1,6 @@
 // Publishes this node's report and saves its epochs, but only when they have changed.
-import type { PolicyOutput } from "../../ports/index.js";
+import { isRecord, type PolicyOutput } from "../../ports/index.js";
+import { isCount } from "../read-json.js";
 import { encodeBrief, encodeReport, type NodeReport, REPORT_FIELD, sameReport } from "./claim-report.js";
 import type { GroupClaim } from "./group-claim.js";
 
@@ -45,11 +46,6 @@ export class ReportPublisher {
 
 /** The epochs that this node saved before it restarted. Invalid entries are ignored. */
 export function restoredEpochs(restored: unknown): ReadonlyMap<string, number> {
-  const epochs = new Map<string, number>();
-  if (typeof restored !== "object" || restored === null || !("epochs" in restored)) return epochs;
-  if (typeof restored.epochs !== "object" || restored.epochs === null) return epochs;
-  for (const [key, epoch] of Object.entries(restored.epochs)) {
-    if (Number.isSafeInteger(epoch) && epoch >= 0) epochs.set(key, epoch);
-  }
-  return epochs;
+  const epochs = isRecord(restored) && isRecord(restored["epochs"]) ? Object.entries(restored["epochs"]) : [];
+  return new Map(epochs.filter((entry): entry is [string, number] => isCount(entry[1])));
 }

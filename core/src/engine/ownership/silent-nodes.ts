@@ -1,20 +1,12 @@
 // Collects nodes that fell silent until this node may fence them. A node that is isolated or has no quorum must not fence; once it may again, it
 // passes on the deaths of nodes that have not come back.
 import type { NodeView, PolicyInit } from "../../ports/index.js";
+import { FencingCases } from "../fencing/fencing.js";
 import { doubtMs, livingOf, type Race } from "../fencing/race.js";
 import type { Standing } from "../isolation/isolation.js";
 import type { NodeReport } from "./claim-report.js";
-import { SecondHand, type World } from "./world.js";
 import type { GroupClaim } from "./group-claim.js";
-
-/** Makes sure that a dead node is off before its groups are taken. */
-export interface Fences {
-  died(race: Race, nowMs: number): void;
-  /** This node hears the node again. */
-  returned(node: string): void;
-  /** Another node hears the node again, so an earlier fence of it no longer counts. */
-  returnedElsewhere(node: string): void;
-}
+import { SecondHand, type World } from "./world.js";
 
 export class SilentNodes {
   private readonly secondHand = new SecondHand();
@@ -24,7 +16,7 @@ export class SilentNodes {
   private readonly feared = new Set<string>();
 
   constructor(
-    private readonly fences: Fences,
+    private readonly fences: FencingCases,
     private readonly raceAgainst: (node: string, nodes: readonly NodeView[]) => Race | undefined,
   ) {}
 
@@ -106,13 +98,5 @@ export function raceAgainst(
   const wasHeard = heardAtMs !== undefined || owned.length > 0;
   const groupsThere = wasHeard ? owners.length - groupsHere : undefined;
   const idle = owned.length === 0 && isStopped;
-  return {
-    victim,
-    order,
-    living,
-    groupsHere,
-    groupsThere,
-    idle,
-    doubtMs: doubtMs(victim, nodes, init),
-  };
+  return { victim, order, living, groupsHere, groupsThere, idle, doubtMs: doubtMs(victim, nodes, init) };
 }

@@ -16,8 +16,8 @@ import type { Groups } from "../ownership/groups.js";
 import type { Protocol } from "../protocol.js";
 import type { StartFailure } from "../runner/member.js";
 import type { Runner } from "../runner/runner.js";
-import { createR1 } from "./protocol.js";
-import type { R1Input, R1Machine, R1Output } from "./state.js";
+import { R1Machine } from "./protocol.js";
+import type { R1Input, R1Output } from "./state.js";
 
 export interface BridgeInit {
   readonly policy: PolicyInit;
@@ -54,7 +54,7 @@ export class R1Bridge implements Protocol {
   constructor(private readonly init: BridgeInit) {
     const { self, nodes, groups, failback, keepaliveMs, ipfail, fencing } = init.policy;
     const held = init.groups.all.map(({ runner }) => runner).filter((runner) => runner.wanted() === "run");
-    this.machine = createR1({
+    this.machine = new R1Machine({
       self,
       nodes,
       groups,
@@ -278,20 +278,13 @@ export class R1Bridge implements Protocol {
   }
 
   private raceAgainst(victim: string, nodes: readonly NodeView[], idle: boolean): Race {
-    const { self, nodes: order } = this.init.policy;
+    const { policy } = this.init;
+    const { self, nodes: order } = policy;
     const owners = this.machine.view().groups.map(({ owner }) => owner);
     const groupsHere = owners.filter((owner) => owner === self).length;
     const wasHeard = nodes.some(({ name, generation }) => name === victim && generation > 0);
     const groupsThere = wasHeard ? owners.length - groupsHere : undefined;
     const living = livingOf(nodes, order, self);
-    return {
-      victim,
-      order,
-      living,
-      groupsHere,
-      groupsThere,
-      idle,
-      doubtMs: doubtMs(victim, nodes, this.init.policy),
-    };
+    return { victim, order, living, groupsHere, groupsThere, idle, doubtMs: doubtMs(victim, nodes, policy) };
   }
 }

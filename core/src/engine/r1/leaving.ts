@@ -3,20 +3,6 @@
 import { eventEffect } from "../../events/index.js";
 import type { GroupSet } from "../../ports/index.js";
 import {
-  activePeer,
-  announce,
-  answerRequest,
-  dropAcquisitions,
-  dropGiving,
-  enqueue,
-  isLegacy,
-  isStopping,
-  type R1Context,
-  report,
-  send,
-  startAgain,
-} from "./work.js";
-import {
   ALL,
   type Ask,
   askMessage,
@@ -35,6 +21,22 @@ import {
   without,
 } from "./messages.js";
 import { R1_TIMINGS } from "./state.js";
+import {
+  activePeer,
+  announce,
+  answer,
+  answerRequest,
+  dropAcquisitions,
+  dropGiving,
+  enqueue,
+  forgetPeerTimers,
+  isLegacy,
+  isStopping,
+  type R1Context,
+  report,
+  send,
+  startAgain,
+} from "./work.js";
 
 /** Why no standby can begin now, as a sentence. */
 export function standbyRefusal(ctx: R1Context): string | undefined {
@@ -264,19 +266,9 @@ export function offerFailedStarts(ctx: R1Context): void {
 export function requestStop(ctx: R1Context, id: number): void {
   const { state } = ctx;
   if (state.released) {
-    ctx.out.push({
-      kind: "operator.answered",
-      id,
-      ok: true,
-      reason: "this node has stopped or handed over all groups already",
-    });
+    answer(ctx, id, true, "this node has stopped or handed over all groups already");
   } else if (state.stops.length >= R1_TIMINGS.waitingStops) {
-    ctx.out.push({
-      kind: "operator.answered",
-      id,
-      ok: false,
-      reason: "too many requests to stop are waiting",
-    });
+    answer(ctx, id, false, "too many requests to stop are waiting");
   } else {
     state.stops.push(id);
     if (state.phase !== "shutdown") state.stopPatienceAtMs ??= ctx.nowMs + R1_TIMINGS.stopPatienceMs;
@@ -315,17 +307,9 @@ function forgetPlans(ctx: R1Context): void {
   state.needsFailback = false;
   state.fence = undefined;
   state.failedStarts.clear();
-  state.bothOwn = undefined;
-  state.unclaimedAtMs = undefined;
-  state.unknownAtMs = undefined;
-  state.probeAtMs = undefined;
   state.sayAgainAtMs = undefined;
-  state.legacyHealAtMs = undefined;
-  state.ipRequests.clear();
   state.stopPatienceAtMs = undefined;
-  state.ipfail.giveUp = undefined;
-  state.ipfail.postponed = false;
-  state.ipfail.countAgainAtMs = undefined;
+  forgetPeerTimers(ctx);
 }
 
 /** The last group has stopped. */
@@ -339,11 +323,6 @@ function releaseNode(ctx: R1Context): void {
   state.released = true;
   ctx.out.push({ kind: "released" });
   for (const id of state.stops.splice(0)) {
-    ctx.out.push({
-      kind: "operator.answered",
-      id,
-      ok: true,
-      reason: "this node has stopped or handed over all groups",
-    });
+    answer(ctx, id, true, "this node has stopped or handed over all groups");
   }
 }

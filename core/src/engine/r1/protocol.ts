@@ -2,31 +2,6 @@
 import { eventEffect } from "../../events/index.js";
 import type { NodeView } from "../../ports/index.js";
 import {
-  announce,
-  groupCleaned,
-  groupFailing,
-  groupReported,
-  isLegacy,
-  isSettled,
-  type R1Context,
-  runQueue,
-  send,
-} from "./work.js";
-import {
-  type After,
-  initialState,
-  nextTimer,
-  R1_TIMINGS,
-  type R1GroupView,
-  type R1Init,
-  type R1Input,
-  type R1Machine,
-  type R1Output,
-  type R1Request,
-  type R1State,
-  type R1View,
-} from "./state.js";
-import {
   abortGiveUp,
   ipfailTimers,
   legacyTimers,
@@ -38,25 +13,6 @@ import {
   planGiveUp,
   sendPingCount,
 } from "./ipfail-and-legacy.js";
-import {
-  type Held,
-  heldText,
-  ipAnswerMessage,
-  isLocal,
-  isNone,
-  type PeerMessage,
-  readPeerMessage,
-} from "./messages.js";
-import {
-  declaredDead,
-  resumedAfterSuspension,
-  isListening,
-  peerReturned,
-  reunionTimers,
-  watchBothOwn,
-  watchUnclaimed,
-  watchUnknown,
-} from "./reunion.js";
 import {
   allReleased,
   askForTakeover,
@@ -71,6 +27,17 @@ import {
   taken,
   watchStop,
 } from "./leaving.js";
+import { heldText, ipAnswerMessage, isNone, type PeerMessage, readPeerMessage } from "./messages.js";
+import {
+  declaredDead,
+  isListening,
+  peerReturned,
+  resumedAfterSuspension,
+  reunionTimers,
+  watchBothOwn,
+  watchUnclaimed,
+  watchUnknown,
+} from "./reunion.js";
 import {
   becomeActive,
   fenceReported,
@@ -81,13 +48,36 @@ import {
   startupTimers,
   takenOver,
 } from "./startup.js";
+import {
+  type After,
+  initialState,
+  nextTimer,
+  R1_TIMINGS,
+  type R1GroupView,
+  type R1Init,
+  type R1Input,
+  type R1Output,
+  type R1Request,
+  type R1State,
+  type R1View,
+} from "./state.js";
+import {
+  announce,
+  answer,
+  groupCleaned,
+  groupFailing,
+  groupReported,
+  isLegacy,
+  isSettled,
+  peers,
+  type R1Context,
+  runQueue,
+  send,
+  setsWith,
+} from "./work.js";
 
-/** Creates the state machine. It does nothing before its first step. */
-export function createR1(init: R1Init): R1Machine {
-  return new R1(init);
-}
-
-class R1 implements R1Machine {
+/** It does nothing before its first step, and never throws. All times are monotonic ms, passed by the caller. */
+export class R1Machine {
   private readonly state: R1State;
   private nodes: readonly NodeView[] = [];
   private nowMs = -Infinity;
@@ -96,6 +86,7 @@ class R1 implements R1Machine {
     this.state = initialState(init);
   }
 
+  /** `nodes` is the present view of membership. */
   step(input: R1Input, nodes: readonly NodeView[], nowMs: number): readonly R1Output[] {
     this.nodes = nodes;
     this.nowMs = nowMs;
@@ -105,6 +96,7 @@ class R1 implements R1Machine {
     return ctx.out;
   }
 
+  /** When the next `tick` is needed; Infinity when only another input can change something. */
   deadline(): number {
     return nextTimer(this.state, this.nowMs);
   }
@@ -219,7 +211,7 @@ function requested(ctx: R1Context, id: number, request: R1Request): void {
   const refusal = ctx.state.released ? "this node has stopped" : standbyRefusal(ctx);
   if (refusal !== undefined || ctx.state.request !== undefined) {
     const reason = refusal ?? "another request is running";
-    ctx.out.push({ kind: "operator.answered", id, ok: false, reason });
+    answer(ctx, id, false, reason);
   } else if (request.kind === "standby") {
     ctx.state.request = { id, kind: "standby", untilMs: undefined, again: undefined };
     beginStandby(ctx, request.set);
@@ -260,19 +252,10 @@ function viewOf(ctx: R1Context): R1View {
     phase: state.phase,
     stable: state.phase === "shutdown" ? state.released : isSettled(ctx) && state.stops.length === 0,
     why: whyOf(ctx),
-    holds: heldText(isLegacy(ctx) ? runningSets(ctx) : state.holds),
+    holds: heldText(isLegacy(ctx) ? setsWith(ctx, (one) => one === "started") : state.holds),
     otherHolds: heldText(state.otherHolds),
     otherStable: state.otherStable,
     groups: init.groups.map((group) => groupView(ctx, group.key, group.home)),
-  };
-}
-
-function runningSets(ctx: R1Context): Held {
-  const { groups, self } = { groups: ctx.init.groups, self: ctx.init.self };
-  const running = groups.filter((group) => ctx.state.groups.get(group.key) === "started");
-  return {
-    local: running.some((group) => isLocal(group, self)),
-    foreign: running.some((group) => !isLocal(group, self)),
   };
 }
 
@@ -287,8 +270,8 @@ function groupView(ctx: R1Context, key: string, home: string): R1GroupView {
 }
 
 function ownerElsewhere(ctx: R1Context, home: string): string | undefined {
-  const { state, init, nodes } = ctx;
-  const others = nodes.filter((node) => isOther(node, init.self) && node.state === "active");
+  const { state, init } = ctx;
+  const others = peers(ctx).filter((node) => node.state === "active");
   const peer = others.find((node) => node.name === home) ?? others[0];
   if (peer === undefined || state.peerLeft) return undefined;
   if (isLegacy(ctx)) return home === peer.name ? peer.name : undefined;
@@ -296,12 +279,8 @@ function ownerElsewhere(ctx: R1Context, home: string): string | undefined {
   return claimed ? peer.name : undefined;
 }
 
-function isOther(node: NodeView, self: string): boolean {
-  return node.kind === "normal" && node.name !== self;
-}
-
 function whyOf(ctx: R1Context): string {
-  const { state, init } = ctx;
+  const { state } = ctx;
   if (state.released) return "this node has stopped or handed over all groups";
   if (state.phase === "shutdown") return "this node stops or hands over its groups, and then leaves";
   if (state.stops.length > 0) return "this node stops as soon as no group is moving";
@@ -315,18 +294,19 @@ function whyOf(ctx: R1Context): string {
     case "reports-received":
       return "waits until the other node has settled, at most ten seconds";
     case "stable":
-      return whyStable(ctx, state.bothOwn !== undefined, init.failback);
+      return whyStable(ctx);
   }
 }
 
-function whyStable(ctx: R1Context, bothOwn: boolean, failback: string): string {
-  const { state } = ctx;
+function whyStable(ctx: R1Context): string {
+  const { state, init } = ctx;
   const busy = state.jobs[0]?.busy;
   if (busy !== undefined) return `waits until ${busy} has started or stopped`;
   if (state.standby.kind !== "none") return `A standby of the ${state.standby.set} groups is under way.`;
-  if (bothOwn) return "both nodes claim the same groups; waits for the other node to stop them";
+  if (state.bothOwn !== undefined)
+    return "both nodes claim the same groups; waits for the other node to stop them";
   if (!isSettled(ctx)) return "groups are still starting or stopping on the other node";
-  return `no group is moving; auto_failback is ${failback}`;
+  return `no group is moving; auto_failback is ${init.failback}`;
 }
 
 /** With auto_failback on, groups that were taken over return home as soon as the peer is stable and holds none. */

@@ -3,7 +3,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { textMessage, type NodeState, type NodeView } from "../../ports/index.js";
 import { writeState } from "../whole-state.js";
-import { createR1 } from "./protocol.js";
+import { R1Machine } from "./protocol.js";
 import type { R1Input } from "./state.js";
 import { group } from "./testkit/heartbeat-peer.js";
 
@@ -117,7 +117,7 @@ test("random inputs cause no exception and a bounded number of outputs", () => {
   });
   const property = fc.property(init, fc.array(step, { maxLength: 60 }), (chosen, steps) => {
     const nodes = ["alpha", "bravo"];
-    const machine = createR1({ self: "alpha", nodes, groups, keepaliveMs: 1000, ...chosen });
+    const machine = new R1Machine({ self: "alpha", nodes, groups, keepaliveMs: 1000, ...chosen });
     let nowMs = 0;
     let unanswered: string | undefined;
     for (const { input, afterMs, bravo } of steps) {

@@ -1,19 +1,7 @@
 // How a node becomes stable after its start, and how it handles the reports of its peer (4.4, 4.5 and 4.6 of the protocol).
 import { eventEffect } from "../../events/index.js";
-import {
-  activePeer,
-  activePeerView,
-  announce,
-  deadPeer,
-  dropAnswers,
-  enqueue,
-  isLegacy,
-  isStale,
-  type R1Context,
-  report,
-  send,
-} from "./work.js";
 import { requestOwn } from "./ipfail-and-legacy.js";
+import { cancelStandby, reportedAfterGiving, reportedGiving } from "./leaving.js";
 import {
   ALL,
   heldOf,
@@ -30,8 +18,21 @@ import {
   union,
   without,
 } from "./messages.js";
-import { cancelStandby, reportedAfterGiving, reportedGiving } from "./leaving.js";
 import { R1_TIMINGS, type R1State } from "./state.js";
+import {
+  activePeer,
+  activePeerView,
+  announce,
+  deadPeer,
+  dropAnswers,
+  enqueue,
+  forgetPeerTimers,
+  isLegacy,
+  isStale,
+  type R1Context,
+  report,
+  send,
+} from "./work.js";
 
 export function becomeActive(ctx: R1Context): void {
   const { state, init } = ctx;
@@ -241,18 +242,9 @@ function announceGroups(ctx: R1Context): void {
 }
 
 function forgetExchanges(ctx: R1Context, reason: string): void {
-  const { state } = ctx;
   cancelStandby(ctx, reason);
   dropAnswers(ctx);
-  state.bothOwn = undefined;
-  state.unclaimedAtMs = undefined;
-  state.unknownAtMs = undefined;
-  state.probeAtMs = undefined;
-  state.legacyHealAtMs = undefined;
-  state.ipRequests.clear();
-  state.ipfail.giveUp = undefined;
-  state.ipfail.countAgainAtMs = undefined;
-  state.ipfail.postponed = false;
+  forgetPeerTimers(ctx);
 }
 
 /** Starts all groups that do not run here. */

@@ -1,13 +1,12 @@
 // The state of the R1 protocol as plain data, and its inputs, outputs and time limits.
 import type {
-  EngineEvent,
   Failback,
   GroupSet,
   GroupSpec,
   Message,
-  NodeState,
-  NodeView,
   OperatorRequest,
+  PolicyInput,
+  PolicyOutput,
   RunState,
 } from "../../ports/index.js";
 import { type Held, type HeldText, isLocal, NONE, type Position } from "./messages.js";
@@ -228,13 +227,7 @@ export type R1Input =
   | { readonly kind: "tick" }
   /** This node became active. */
   | { readonly kind: "self.active" }
-  | {
-      readonly kind: "node.changed";
-      readonly node: string;
-      readonly from: NodeState;
-      readonly to: NodeState;
-      readonly reason: string;
-    }
+  | Extract<PolicyInput, { kind: "node.changed" }>
   /** A message of a peer, never of this node. */
   | { readonly kind: "message.delivered"; readonly from: string; readonly message: Message }
   /** The runner has finished a `group.start` or `group.stop`. */
@@ -263,15 +256,9 @@ export type R1Output =
   | { readonly kind: "group.announce"; readonly key: string }
   /** Answered by `fence.reported` for each attempt until one succeeds. */
   | { readonly kind: "fence.request"; readonly node: string }
-  | {
-      readonly kind: "operator.answered";
-      readonly id: number;
-      readonly ok: boolean;
-      readonly reason: string;
-    }
+  | Extract<PolicyOutput, { kind: "operator.answered" | "event" }>
   /** The stop is complete: all groups have stopped, and `shutdone` was sent. */
-  | { readonly kind: "released" }
-  | { readonly kind: "event"; readonly event: EngineEvent };
+  | { readonly kind: "released" };
 
 type R1Phase = "init" | "starting" | "both-starting" | "reports-received" | "stable" | "shutdown";
 
@@ -294,15 +281,6 @@ export interface R1View {
   readonly otherHolds: HeldText;
   readonly otherStable: boolean;
   readonly groups: readonly R1GroupView[];
-}
-
-/** One instance of the R1 protocol. All times are monotonic ms, passed by the caller. Never throws. */
-export interface R1Machine {
-  /** `nodes` is the present view of membership. */
-  step(input: R1Input, nodes: readonly NodeView[], nowMs: number): readonly R1Output[];
-  /** When the next `tick` is needed; Infinity when only another input can change something. */
-  deadline(): number;
-  view(): R1View;
 }
 
 /** Time limits and bounds of the R1 protocol. Those up to `healRestartMs` are heartbeat's own. */

@@ -1,7 +1,6 @@
 // Functions that all parts of the R1 protocol share, and the queue of groups to start and stop.
 import { eventEffect } from "../../events/index.js";
-import type { GroupSpec, Message, NodeView } from "../../ports/index.js";
-import { type After, type Job, R1_TIMINGS, type R1Init, type R1Output, type R1State } from "./state.js";
+import type { GroupSpec, Message, NodeView, RunState } from "../../ports/index.js";
 import {
   type Held,
   isLocal,
@@ -11,6 +10,7 @@ import {
   resourceMessage,
   union,
 } from "./messages.js";
+import { type After, type Job, R1_TIMINGS, type R1Init, type R1Output, type R1State } from "./state.js";
 
 export interface R1Context {
   readonly init: R1Init;
@@ -25,11 +25,15 @@ export function send(ctx: R1Context, message: Message, to?: string): void {
   ctx.out.push(to === undefined ? { kind: "message.send", message } : { kind: "message.send", message, to });
 }
 
+export function answer(ctx: R1Context, id: number, ok: boolean, reason: string): void {
+  ctx.out.push({ kind: "operator.answered", id, ok, reason });
+}
+
 export function isLegacy(ctx: R1Context): boolean {
   return ctx.init.failback === "legacy";
 }
 
-function peers(ctx: R1Context): readonly NodeView[] {
+export function peers(ctx: R1Context): readonly NodeView[] {
   return ctx.nodes.filter((node) => node.kind === "normal" && node.name !== ctx.init.self);
 }
 
@@ -79,7 +83,12 @@ export function announce(ctx: R1Context, info?: ReportInfo): void {
   const { state } = ctx;
   if (isLegacy(ctx) || state.phase === "init" || state.released) return;
   const releasing = state.jobs.some((job) => job.action === "release");
-  const held = releasing ? union(state.holds, setsStillRunning(ctx)) : state.holds;
+  const held = releasing
+    ? union(
+        state.holds,
+        setsWith(ctx, (one) => one !== "stopped"),
+      )
+    : state.holds;
   report(ctx, held, state.phase === "stable" && !releasing, info);
 }
 
@@ -96,11 +105,15 @@ export function report(ctx: R1Context, held: Held, stable: boolean, info?: Repor
   send(ctx, resourceMessage(held, stable, info));
 }
 
-function setsStillRunning(ctx: R1Context): Held {
-  const running = ctx.init.groups.filter((group) => ctx.state.groups.get(group.key) !== "stopped");
+/** The sets that have a group in such a state on this node. */
+export function setsWith(
+  { init, state }: R1Context,
+  matches: (state: RunState | undefined) => boolean,
+): Held {
+  const found = init.groups.filter(({ key }) => matches(state.groups.get(key)));
   return {
-    local: running.some((group) => isLocal(group, ctx.init.self)),
-    foreign: running.some((group) => !isLocal(group, ctx.init.self)),
+    local: found.some((group) => isLocal(group, init.self)),
+    foreign: found.some((group) => !isLocal(group, init.self)),
   };
 }
 
@@ -109,7 +122,18 @@ export function answerRequest(ctx: R1Context, ok: boolean, reason: string): void
   const { request } = ctx.state;
   if (request === undefined) return;
   ctx.state.request = undefined;
-  ctx.out.push({ kind: "operator.answered", id: request.id, ok, reason });
+  answer(ctx, request.id, ok, reason);
+}
+
+/** Ends all that waits for the peer. */
+export function forgetPeerTimers({ state }: R1Context): void {
+  state.bothOwn = undefined;
+  state.unclaimedAtMs = undefined;
+  state.unknownAtMs = undefined;
+  state.probeAtMs = undefined;
+  state.legacyHealAtMs = undefined;
+  state.ipRequests.clear();
+  Object.assign(state.ipfail, { giveUp: undefined, postponed: false, countAgainAtMs: undefined });
 }
 
 /** The message was sent before a newer report that has arrived already, so it is out of date. */

@@ -1,23 +1,23 @@
 // Messages about the cluster record.
 import {
   type Message,
+  parsedJson,
   type RecordChange,
   type RecordStamp,
   textField,
   textMessage,
-  parsedJson,
 } from "../../ports/index.js";
 import { CONSENSUS_MESSAGE } from "../consensus/replica.js";
 import { onceEach } from "../once-each.js";
+import { asciiJson, ifValid, object, type Read, text } from "../read-json.js";
 import {
   type ChangeId,
+  type DecodedRecord,
+  decodeRecord,
+  encodeRecord,
   type KeptRecord,
   readStamp,
-  decodeRecord,
-  type DecodedRecord,
-  encodeRecord,
 } from "./kept-record.js";
-import { asciiJson, attempt, object, text } from "../read-json.js";
 
 /** The answer to a requested change. A change that was made needs none, because the new version of the record contains it. */
 export type Verdict =
@@ -86,7 +86,7 @@ export function readRecordMessage(message: Message): RecordMessage | undefined {
   if (id === undefined) return undefined;
   if (kind === "change")
     return { kind, id, change: jsonIn(message, "change"), after: textField(message, "after") };
-  const verdict = kind === "verdict" ? readVerdict(jsonIn(message, "verdict")) : undefined;
+  const verdict = kind === "verdict" ? ifValid(readVerdict, jsonIn(message, "verdict")) : undefined;
   return verdict === undefined ? undefined : { kind: "verdict", id, verdict };
 }
 
@@ -109,12 +109,9 @@ function readId(message: Message): ChangeId | undefined {
   return life === undefined || !Number.isSafeInteger(number) ? undefined : { life, number };
 }
 
-function readVerdict(value: unknown): Verdict | undefined {
-  const read = attempt((): Verdict => {
-    const from = object(value, "the verdict");
-    return from["kind"] === "refused"
-      ? { kind: "refused", reason: text(from["reason"], "reason") }
-      : { kind: "so-already", stamp: readStamp(from["stamp"], "stamp") };
-  });
-  return "value" in read ? read.value : undefined;
-}
+const readVerdict: Read<Verdict> = (value, place) => {
+  const from = object(value, place);
+  return from["kind"] === "refused"
+    ? { kind: "refused", reason: text(from["reason"], "reason") }
+    : { kind: "so-already", stamp: readStamp(from["stamp"], "stamp") };
+};

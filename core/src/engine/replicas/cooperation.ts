@@ -9,12 +9,13 @@ import type {
 } from "../../ports/index.js";
 import type { GroupClaim } from "../ownership/group-claim.js";
 import type { World } from "../ownership/world.js";
+import { ifValid } from "../read-json.js";
 import { Calls } from "./calls.js";
 import { ConfirmedWrites, type ConfirmedWritesInit } from "./confirmed-writes.js";
 import { Elections } from "./election.js";
 import { NodeAttributes } from "./node-attributes.js";
 import { Notifications, type NotificationsInit } from "./notifications.js";
-import { agentsIn, type AgentsStatus } from "./placement-status.js";
+import { type AgentsStatus, readAgents } from "./placement-status.js";
 
 export interface CooperationInit
   extends Omit<NotificationsInit, "calls">, Omit<ConfirmedWritesInit, "attributes" | "calls"> {
@@ -89,7 +90,7 @@ export class Cooperation {
   }
 
   adopt(left: unknown): void {
-    const { attributes = {}, roles = [] } = agentsIn(left) ?? {};
+    const { attributes = {}, roles = [] } = ifValid(readAgents, left) ?? {};
     this.attributes.replace(this.init.self, attributes);
     this.notifications.adopt(roles);
   }

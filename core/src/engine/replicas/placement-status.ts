@@ -82,24 +82,20 @@ export function readPlacementStatus(message: Message, field: string): PlacementS
     settled,
     scores: wholeNumbers(scores),
     follows,
-    agents: agentsIn(agents),
+    agents: ifValid(readAgents, agents),
     status: ifValid(readRecordStatus, status),
   };
 }
 
-/** Undefined: the value is missing or invalid. */
-export function agentsIn(value: unknown): AgentsStatus | undefined {
-  const read = attempt((): AgentsStatus => {
-    const { attributes = {}, roles = [], calls = [], answers = [] } = object(value, "agents");
-    return {
-      attributes: mapOf(text)(attributes, "attributes"),
-      roles: listOf(copyRole)(roles, "roles"),
-      calls: listOf(openCalls)(calls, "calls").flat(),
-      answers: listOf(text)(answers, "answers"),
-    };
-  });
-  return "value" in read ? read.value : undefined;
-}
+export const readAgents: Read<AgentsStatus> = (value, place) => {
+  const { attributes = {}, roles = [], calls = [], answers = [] } = object(value, place);
+  return {
+    attributes: mapOf(text)(attributes, "attributes"),
+    roles: listOf(copyRole)(roles, "roles"),
+    calls: listOf(openCalls)(calls, "calls").flat(),
+    answers: listOf(text)(answers, "answers"),
+  };
+};
 
 const copyRole: Read<CopyRole> = (value, place) => {
   const { copy, resource, role } = object(value, place);

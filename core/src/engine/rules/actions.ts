@@ -1,10 +1,11 @@
 // Converts the steps of all instances into actions. Each action lists those that must be completed before it; the others may run at the same time.
-import type { PlacementAction, PlacementActionKind } from "./outcome.js";
-import { compareNames, isClone, mayFence, type Situation } from "./situation.js";
+import { type Index, indexOf } from "../lookups.js";
 import { isStrictlyApart, siteValue } from "./colocation.js";
 import type { StartAfter } from "./dependencies.js";
 import { isOnEachNode } from "./needs.js";
+import type { PlacementAction, PlacementActionKind } from "./outcome.js";
 import type { InstanceStep } from "./place.js";
+import { compareNames, isClone, mayFence, type Situation } from "./situation.js";
 
 interface Draft {
   readonly id: string;
@@ -35,28 +36,15 @@ export function actionsOf(
       })),
     ),
   ];
-  const byGroup = grouped(drafts);
-  for (const own of byGroup.values()) orderWithin(own);
+  const byGroup = indexOf(drafts, ({ step }) => (step === undefined ? [] : [step.allotted.group.name]));
+  for (const name of new Set(steps.map(({ allotted }) => allotted.group.name))) orderWithin(byGroup(name));
   orderAfterFences(byGroup, drafts, steps);
   for (const one of situation.starts) orderStarts(byGroup, one, isOnEachNode(one, situation));
   orderApart(byGroup, situation);
   return drafts.map(actionOf).toSorted((a, b) => compareNames(a.id, b.id));
 }
 
-type ByGroup = ReadonlyMap<string, readonly Draft[]>;
-
-/** Leaves out actions that belong to no group. */
-function grouped(drafts: readonly Draft[]): ByGroup {
-  const groups = new Map<string, Draft[]>();
-  for (const draft of drafts) {
-    if (draft.step === undefined) continue;
-    const { name } = draft.step.allotted.group;
-    const list = groups.get(name);
-    if (list === undefined) groups.set(name, [draft]);
-    else list.push(draft);
-  }
-  return groups;
-}
+type ByGroup = Index<Draft>;
 
 function nameOf({ allotted, instance }: InstanceStep): string {
   const { group } = allotted;
@@ -124,7 +112,7 @@ function orderAfterFences(byGroup: ByGroup, drafts: readonly Draft[], steps: rea
   for (const gone of steps) {
     const id = `fence ${gone.node}`;
     if (!gone.fenced || !ids.has(id)) continue;
-    for (const { kind, step, after } of byGroup.get(gone.allotted.group.name) ?? []) {
+    for (const { kind, step, after } of byGroup(gone.allotted.group.name)) {
       const taken = isSingle(step) || gone.instance === step?.instance;
       if (kind === "start" ? taken : kind === "promote" && gone.from === "promoted") after.add(id);
     }
@@ -138,8 +126,8 @@ function orderStarts(
 ): void {
   const up = role === "promoted" ? "promote" : "start";
   const down = role === "promoted" ? "demote" : "stop";
-  const later = byGroup.get(start) ?? [];
-  const earlier = byGroup.get(after) ?? [];
+  const later = byGroup(start);
+  const earlier = byGroup(after);
   for (const one of later) {
     if (one.kind === (forPromotion ? "promote" : "start"))
       addWhere(one, earlier, ({ kind, node }) => kind === up && (!here || node === one.node));
@@ -153,7 +141,7 @@ function orderStarts(
 function orderApart(byGroup: ByGroup, situation: Situation): void {
   for (const one of situation.colocations) {
     if (!isStrictlyApart(one)) continue;
-    const both = one.names.map((name) => byGroup.get(name) ?? []);
+    const both = one.names.map((name) => byGroup(name));
     for (const [comes, goes] of [both, both.toReversed()]) {
       for (const start of comes ?? []) {
         const value = siteValue(start.node, one.by, situation);

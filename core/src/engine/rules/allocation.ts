@@ -1,21 +1,24 @@
 // Assigns nodes to every group, one group after the other: first the groups that others are bound to, otherwise in the order of their names.
 import { MUST_SCORE, type PlacementGroup } from "../../ports/index.js";
+import { type Index, indexOf } from "../lookups.js";
 import { because, type Reason } from "../reason.js";
 import {
-  type Colocation,
   boundTo,
+  type ColocationRule,
   type Followers,
   isStrictlyApart,
   isUsable,
   withFollowers,
   worthOf,
 } from "./colocation.js";
+import { beneathRoles, isMust } from "./dependencies.js";
+import { slotsInRole } from "./needs.js";
 import {
   compareScores,
   exhaustedOn,
-  type LastResort,
   favouringMusts,
   keptDown,
+  type LastResort,
   type Location,
   locationOf,
   NO_SCORE,
@@ -23,10 +26,8 @@ import {
   promotionScoreOf,
   type Scores,
 } from "./node-scores.js";
-import { beneathRoles, isMust } from "./dependencies.js";
-import { slotsInRole } from "./needs.js";
 import { STANDINGS } from "./outcome.js";
-import { isClone, beyondReach, compareNames, type RunningInstance, type Situation } from "./situation.js";
+import { beyondReach, compareNames, isClone, type RunningInstance, type Situation } from "./situation.js";
 
 export interface Allotted {
   readonly group: PlacementGroup;
@@ -51,24 +52,23 @@ export class Allocation {
   private readonly locations = new Map<string, Location>();
   private readonly followers: Followers;
   /** Constraints by the name of their second group. */
-  private readonly colocationsTo: ReadonlyMap<string, readonly Colocation[]>;
+  private readonly colocationsTo: Index<ColocationRule>;
   private readonly groups: ReadonlyMap<string, PlacementGroup>;
   private readonly beneathRoles: ReadonlySet<string>;
 
   constructor(private readonly situation: Situation) {
-    const colocations = { first: colocationsBy(0, situation), second: colocationsBy(1, situation) };
-    this.colocationsTo = colocations.second;
+    this.colocationsTo = indexOf(situation.colocations, ({ names }) => [names[1]]);
     this.groups = new Map(situation.groups.map((group) => [group.name, group]));
     this.beneathRoles = beneathRoles([...situation.colocations, ...situation.starts]);
     this.followers = {
       situation,
-      of: (group) => colocations.first.get(group) ?? [],
+      of: indexOf(situation.colocations, ({ names }) => [names[0]]),
       ownScores: ({ names: [, name], forPromotion = false }) => {
         const group = this.groupNamed(name);
         const location = this.locationOf(group);
         const own = forPromotion ? promotionWishes(group, location, situation) : location.scores;
         // A group that must be with several others draws the later ones to those that are placed.
-        const musts = (this.colocationsTo.get(name) ?? []).filter(
+        const musts = this.colocationsTo(name).filter(
           (colocation) => colocation.kind === "together" && isMust(colocation),
         );
         return musts.length < 2 ? own : excluding(own, this.bound(own, musts, forPromotion));
@@ -86,14 +86,14 @@ export class Allocation {
   private allot(group: PlacementGroup): void {
     if (this.done.has(group.name) || this.underWay.has(group.name)) return;
     this.underWay.add(group.name);
-    const colocations = this.colocationsTo.get(group.name) ?? [];
+    const colocations = this.colocationsTo(group.name);
     for (const { names } of colocations) this.allot(this.groupNamed(names[0]));
     const allotted = this.place(group, colocations);
     this.done.set(group.name, allotted);
     for (const { node } of allotted.slots) this.addLoad(node, group.resources.length);
   }
 
-  private place(group: PlacementGroup, colocations: readonly Colocation[]): Allotted {
+  private place(group: PlacementGroup, colocations: readonly ColocationRule[]): Allotted {
     const { situation } = this;
     const running = situation.runningOf(group.name);
     const kept = running.filter((one) => isLeftAlone(one, situation));
@@ -142,7 +142,7 @@ export class Allocation {
   }
 
   /** Applies the constraints that place the group, or those that place its promotion. */
-  private bound(scores: Scores, colocations: readonly Colocation[], forPromotion: boolean): Scores {
+  private bound(scores: Scores, colocations: readonly ColocationRule[], forPromotion: boolean): Scores {
     let sum = scores;
     for (const colocation of colocations) {
       const first = this.done.get(colocation.names[0]);
@@ -157,7 +157,7 @@ export class Allocation {
   private scoresOf(
     group: PlacementGroup,
     { scores }: Location,
-    colocations: readonly Colocation[],
+    colocations: readonly ColocationRule[],
     hasChoice: boolean,
   ): Scores {
     let sum = this.bound(scores, colocations, false);
@@ -222,29 +222,14 @@ function isForced(scores: Scores, situation: Situation): boolean {
   return open.length === 1 && open.every(([node, { score }]) => score >= 0 && isUsable(node, situation));
 }
 
-function colocationsBy(
-  position: 0 | 1,
-  { colocations }: Situation,
-): ReadonlyMap<string, readonly Colocation[]> {
-  const found = new Map<string, Colocation[]>();
-  for (const colocation of colocations) {
-    const name = colocation.names[position];
-    const same = found.get(name);
-    if (same === undefined) found.set(name, [colocation]);
-    else same.push(colocation);
-  }
-  return found;
-}
-
 /** Why the group is not placed by scores: it is left alone, or must not run anywhere. */
 function heldBack(group: PlacementGroup, situation: Situation): Reason | undefined {
   const { name } = group;
   const { state, rules } = situation;
   if (situation.inMaintenance.has(name))
     return because("node-mode", [], "it is in maintenance: it is left as it is");
-  const single = group.clone === undefined && group.promotable === undefined;
   const left = situation.runningOf(name).find((one) => isLeftAlone(one, situation));
-  if (single && left !== undefined)
+  if (!isClone(group) && left !== undefined)
     return left.condition === "stuck"
       ? because("failed", [left.node], `it cannot be stopped on ${left.node}: no other node may start it`)
       : because(

@@ -2,15 +2,14 @@
 // into account, as long as it can still run somewhere. The second group is then bound to the node of the first.
 import { MUST_SCORE, type PlacementConstraint } from "../../ports/index.js";
 import { because, joined } from "../reason.js";
+import { lackText, leadsTo, withLink } from "./dependencies.js";
 import { compareScores, type NodeScore, plus, type Scores } from "./node-scores.js";
-import { lackText } from "./dependencies.js";
 import type { Situation } from "./situation.js";
-import { leadsTo, withLink } from "./circles.js";
 
 /** The scores of the second group after the first one was placed on `places`, which may be empty. */
 export function boundTo(
   scores: Scores,
-  one: Colocation,
+  one: ColocationRule,
   places: readonly string[],
   situation: Situation,
 ): Scores {
@@ -45,9 +44,9 @@ export function boundTo(
 export interface Followers {
   readonly situation: Situation;
   /** Constraints in which the group is the first. */
-  readonly of: (group: string) => readonly Colocation[];
+  readonly of: (group: string) => readonly ColocationRule[];
   /** The scores of the second group, or of its promotion, without constraints. */
-  readonly ownScores: (colocation: Colocation) => Scores;
+  readonly ownScores: (colocation: ColocationRule) => Scores;
   /** The group is placed already, or is not placed by scores. */
   readonly isDecided: (group: string) => boolean;
 }
@@ -55,7 +54,7 @@ export interface Followers {
 /** Adds to the scores of the first group of these constraints the preferences of their second groups, and of all that are bound to those. */
 export function withFollowers(
   scores: Scores,
-  colocations: readonly Colocation[],
+  colocations: readonly ColocationRule[],
   followers: Followers,
 ): Scores {
   let sum = scores;
@@ -69,7 +68,7 @@ export function withFollowers(
 }
 
 function withWishesOf(
-  colocation: Colocation,
+  colocation: ColocationRule,
   scores: Scores,
   factor: number,
   followers: Followers,
@@ -89,7 +88,7 @@ function withWishesOf(
 }
 
 function withOwn(
-  colocation: Colocation,
+  colocation: ColocationRule,
   scores: Scores,
   factor: number,
   { situation, ownScores }: Followers,
@@ -143,40 +142,40 @@ function mapScores(scores: Scores, change: (score: NodeScore, node: string) => N
  * A constraint that places its second group depending on where the first one is. If it would close a circle with more important constraints it is
  * reversed: `apart` means the same in both directions, and a preference for `together` almost the same.
  */
-export type Colocation = Exclude<PlacementConstraint, { readonly kind: "start-after" }>;
+export type ColocationRule = Exclude<PlacementConstraint, { readonly kind: "start-after" }>;
 
 /** Negative for `apart`. */
-export function worthOf({ kind, score = MUST_SCORE }: Colocation): number {
+export function worthOf({ kind, score = MUST_SCORE }: ColocationRule): number {
   return kind === "together" ? score : -score;
 }
 
 /** The groups themselves must never share a node or site, in whatever role. */
-export function isStrictlyApart(colocation: Colocation): boolean {
+export function isStrictlyApart(colocation: ColocationRule): boolean {
   return (
     worthOf(colocation) <= -MUST_SCORE && colocation.role === undefined && colocation.forPromotion !== true
   );
 }
 
 /** Removes circles. Mandatory `together` constraints take precedence, then mandatory `apart` constraints. */
-export function colocationsIn(constraints: readonly PlacementConstraint[]): readonly Colocation[] {
-  const all = constraints.filter((one): one is Colocation => one.kind !== "start-after");
+export function colocationsIn(constraints: readonly PlacementConstraint[]): readonly ColocationRule[] {
+  const all = constraints.filter((one): one is ColocationRule => one.kind !== "start-after");
   const next = new Map<string, readonly string[]>();
   return all
     .toSorted((a, b) => rankOf(a) - rankOf(b))
     .map((one) => {
       const [first, second] = one.names;
-      const colocation: Colocation = leadsTo(second, first, next) ? turned(one) : one;
+      const colocation: ColocationRule = leadsTo(second, first, next) ? turned(one) : one;
       withLink(next, colocation.names[0], colocation.names[1]);
       return colocation;
     });
 }
 
-function rankOf(colocation: Colocation): number {
+function rankOf(colocation: ColocationRule): number {
   if (colocation.score !== undefined) return 2;
   return colocation.kind === "together" ? 0 : 1;
 }
 
-function turned({ names: [first, second], role, forPromotion, ...rest }: Colocation): Colocation {
+function turned({ names: [first, second], role, forPromotion, ...rest }: ColocationRule): ColocationRule {
   // A preference for the promoted copy that closes a circle counts for any copy.
   const keepsRole = role === "promoted" && (rest.kind === "apart" || forPromotion === true);
   return {

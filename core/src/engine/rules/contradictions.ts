@@ -7,9 +7,10 @@ import {
   type PlacementRules,
 } from "../../ports/index.js";
 import { LIMITS, PLACEMENT_LIMITS } from "../limits.js";
-import { namesIn, startOrder } from "./dependencies.js";
-import { groupNames, isClone } from "./situation.js";
+import type { ColocationRule } from "./colocation.js";
+import { isMust, namesIn, startOrder } from "./dependencies.js";
 import { preferenceFor } from "./node-scores.js";
+import { groupNames, isClone } from "./situation.js";
 
 /** Empty when the rules can be fulfilled, as far as that is known without the state of the nodes. If a name is wrong, nothing else is checked. */
 export function contradictionsIn(rules: PlacementRules): readonly Contradiction[] {
@@ -83,7 +84,7 @@ function unknownNodes({ nodes, groups }: PlacementRules): readonly Contradiction
     const unknown = Object.entries({ prefer: preferred, never }).flatMap(([key, names]) =>
       names
         .filter((node) => !known.has(node))
-        .map((node): Contradiction => ({
+        .map((node) => ({
           message: `${name}: ${key} names ${node}, which is not among the nodes (${[...known].join(", ")})`,
           places: [[...path, key]],
         })),
@@ -91,7 +92,7 @@ function unknownNodes({ nodes, groups }: PlacementRules): readonly Contradiction
     const both = Array.isArray(prefer) ? preferred.filter((node) => never.includes(node)) : [];
     return [
       ...unknown,
-      ...both.map((node): Contradiction => ({
+      ...both.map((node) => ({
         message: `${name} prefers ${node} and is never to run there: leave it out of one of both`,
         places: [
           [...path, "prefer"],
@@ -184,70 +185,36 @@ function missingRoles({ groups, constraints }: PlacementRules): readonly Contrad
   });
 }
 
-/** A constraint that groups must be together or apart. Both may apply to the same groups, directly or through other groups. */
-interface Tie {
-  readonly index: number;
-  readonly names: readonly [string, string];
-  readonly by: string | undefined;
-}
-
-/** Mandatory constraints of one kind. */
-function tiesOf(
-  { groups, constraints }: PlacementRules,
-  kind: Exclude<PlacementConstraint["kind"], "start-after">,
-): readonly Tie[] {
-  const groupOf = groupNames(groups);
-  return constraints.flatMap((one, index) => {
-    if (one.kind === "start-after" || one.kind !== kind || one.score !== undefined) return [];
-    if (one.forPromotion === true || (kind === "apart" && one.role !== undefined)) return [];
-    const [first, second] = one.names.map((name) => groupOf.get(name) ?? name);
-    return first === undefined || second === undefined
-      ? []
-      : [{ index, names: [first, second] as const, by: one.by }];
-  });
+/** Mandatory constraints of one kind. Both kinds may apply to the same groups, directly or through other groups. */
+function tiesOf(rules: PlacementRules, kind: ColocationRule["kind"]): readonly Link[] {
+  return linksOf(
+    rules,
+    (one) =>
+      one.kind === kind &&
+      isMust(one) &&
+      one.forPromotion !== true &&
+      (kind === "together" || one.role === undefined),
+  );
 }
 
 function colocationContradictions(rules: PlacementRules): readonly Contradiction[] {
   const together = tiesOf(rules, "together");
-  return tiesOf(rules, "apart").flatMap((apart): readonly Contradiction[] => {
-    const usable = together.filter(({ by }) => by === undefined || by === apart.by);
-    const chain = chainBetween(apart.names[0], apart.names[1], usable, rules.groups);
+  const clones = new Set(rules.groups.filter(isClone).map(({ name }) => name));
+  return tiesOf(rules, "apart").flatMap((apart) => {
+    // Constraints join groups in both directions. A clone ends a chain: two groups that are bound to it may be with different instances.
+    const links = together
+      .filter(({ by }) => by === undefined || by === apart.by)
+      .flatMap((tie) => [
+        { ...tie, tie },
+        { ...tie, tie, from: tie.to, to: tie.from },
+      ])
+      .filter(({ from }) => from === apart.from || !clones.has(from));
+    const chain = shortestWay(apart.from, apart.to, links);
     if (chain === undefined) return [];
-    const words = chain.map(({ names }) => `${names[0]} with ${names[1]}`).join(", ");
-    return [
-      {
-        message: `${apart.names.join(" and ")} must be apart, and must be together (${words}): remove one of both, or give one a score`,
-        places: [...chain, apart].map(({ index }) => ["constraints", index]),
-      },
-    ];
+    const words = chain.map(({ tie }) => `${tie.from} with ${tie.to}`).join(", ");
+    const message = `${apart.from} and ${apart.to} must be apart, and must be together (${words}): remove one of both, or give one a score`;
+    return { message, places: [...chain, apart].map(placeOfLink) };
   });
-}
-
-/** The shortest chain of constraints between two groups. A clone ends a chain: two groups that are bound to it may be with different instances. */
-function chainBetween(
-  from: string,
-  to: string,
-  ties: readonly Tie[],
-  groups: readonly PlacementGroup[],
-): readonly Tie[] | undefined {
-  const clones = new Set(groups.filter(isClone).map(({ name }) => name));
-  const seen = new Set([from]);
-  let ends: { readonly at: string; readonly chain: readonly Tie[] }[] = [{ at: from, chain: [] }];
-  while (ends.length > 0) {
-    const further: typeof ends = [];
-    for (const { at, chain } of ends) {
-      for (const tie of ties) {
-        if (!tie.names.includes(at)) continue;
-        const next = tie.names[0] === at ? tie.names[1] : tie.names[0];
-        if (next === to) return [...chain, tie];
-        if (seen.has(next)) continue;
-        seen.add(next);
-        if (!clones.has(next)) further.push({ at: next, chain: [...chain, tie] });
-      }
-    }
-    ends = further;
-  }
-  return undefined;
 }
 
 /** One group that depends on another. In a circle of such links no group could start, or be placed, first. */
@@ -256,6 +223,12 @@ interface Link {
   readonly one: PlacementConstraint;
   readonly from: string;
   readonly to: string;
+  /** Of `together` and `apart`. */
+  readonly by: string | undefined;
+}
+
+function placeOfLink({ index }: Link): RulesPath {
+  return ["constraints", index];
 }
 
 /** One contradiction for each constraint that closes a circle with earlier ones: the shortest such circle. */
@@ -268,10 +241,10 @@ function circleContradictions(rules: PlacementRules): readonly Contradiction[] {
   );
   return [
     ...starts.map((circle) =>
-      contradiction(circle, "starts after", "none of them could start first; remove one of the constraints"),
+      circleOf(circle, "starts after", "none of them could start first; remove one of the constraints"),
     ),
     ...colocations.map((circle) =>
-      contradiction(
+      circleOf(
         circle,
         "is placed where it finds",
         "none of them could be placed first; remove one of the constraints",
@@ -310,7 +283,7 @@ function promotionCircles(rules: PlacementRules): readonly Contradiction[] {
     return [
       {
         message: `${circle.map(needText).join(", ")}: that is a circle, and ${end}`,
-        places: circle.map(({ index }) => ["constraints", index]),
+        places: circle.map(placeOfLink),
       },
     ];
   });
@@ -327,12 +300,9 @@ function needText(link: Link): string {
   return `${to} runs only where ${from} ${isPromoted(link) ? "is promoted" : "does"}`;
 }
 
-function contradiction(circle: readonly Link[], verb: string, end: string): Contradiction {
+function circleOf(circle: readonly Link[], verb: string, end: string): Contradiction {
   const chain = circle.map(({ from, to }) => `${to} ${verb} ${from}`);
-  return {
-    message: `${chain.join(", ")}: that is a circle, so ${end}`,
-    places: circle.map(({ index }) => ["constraints", index]),
-  };
+  return { message: `${chain.join(", ")}: that is a circle, so ${end}`, places: circle.map(placeOfLink) };
 }
 
 function linksOf(
@@ -343,7 +313,8 @@ function linksOf(
   return constraints.flatMap((one, index) => {
     if (!counts(one)) return [];
     const [first, second] = namesIn(one);
-    return [{ index, one, from: groupOf.get(first) ?? first, to: groupOf.get(second) ?? second }];
+    const by = one.kind === "start-after" ? undefined : one.by;
+    return [{ index, one, by, from: groupOf.get(first) ?? first, to: groupOf.get(second) ?? second }];
   });
 }
 
@@ -358,11 +329,15 @@ function circlesIn(links: readonly Link[]): readonly (readonly Link[])[] {
   return circles;
 }
 
-function shortestWay(from: string, to: string, links: readonly Link[]): readonly Link[] | undefined {
+function shortestWay<One extends Link>(
+  from: string,
+  to: string,
+  links: readonly One[],
+): readonly One[] | undefined {
   const seen = new Set([from]);
-  let ways: (readonly Link[])[] = [[]];
+  let ways: (readonly One[])[] = [[]];
   while (ways.length > 0) {
-    const longer: (readonly Link[])[] = [];
+    const longer: (readonly One[])[] = [];
     for (const way of ways) {
       for (const link of links) {
         if (link.from !== (way.at(-1)?.to ?? from) || (seen.has(link.to) && link.to !== to)) continue;
@@ -396,21 +371,21 @@ function nowhereAlone(group: PlacementGroup, rules: PlacementRules): readonly Co
 function nowhereTogether(rules: PlacementRules): readonly Contradiction[] {
   const byName = new Map(rules.groups.map((group) => [group.name, group]));
   const ties = tiesOf(rules, "together").filter(
-    ({ by, names }) => by === undefined && !isClone(byName.get(names[0])) && !isClone(byName.get(names[1])),
+    ({ by, from, to }) => by === undefined && !isClone(byName.get(from)) && !isClone(byName.get(to)),
   );
   const sets = new Map(
     rules.groups.map((group) => [group.name, { nodes: allowed(group, rules), members: [group] }]),
   );
   const found: Contradiction[] = [];
-  for (const { names, index } of ties) {
-    const one = sets.get(names[0]);
-    const other = sets.get(names[1]);
+  for (const { from, to, index } of ties) {
+    const one = sets.get(from);
+    const other = sets.get(to);
     if (one === undefined || other === undefined || one === other) continue;
     const nodes = one.nodes.filter((node) => other.nodes.includes(node));
     if (nodes.length === 0) {
       const [left, right] = [one, other].map(({ members }) => members.map(({ name }) => name).join(" with "));
       found.push({
-        message: `${names.join(" and ")} must be together, and no node may run both (${left}: ${one.nodes.join(", ")}; ${right}: ${other.nodes.join(", ")})`,
+        message: `${from} and ${to} must be together, and no node may run both (${left}: ${one.nodes.join(", ")}; ${right}: ${other.nodes.join(", ")})`,
         places: [["constraints", index], ...[...one.members, ...other.members].flatMap(exclusions)],
       });
       continue;

@@ -1,7 +1,6 @@
 // How groups and their promotions depend on each other, as far as the constraints alone tell.
 import type { PlacementConstraint } from "../../ports/index.js";
 import { indexOf } from "../lookups.js";
-import { leadsTo, withLink } from "./circles.js";
 
 /** The first name is the group that is started or placed first. */
 export function namesIn(one: PlacementConstraint): readonly [first: string, second: string] {
@@ -95,4 +94,21 @@ export function lackText(one: PlacementConstraint): string {
   if (one.kind === "start-after" && (one.copies ?? 1) > 1)
     return `${one.copies} copies of ${first}, and fewer run`;
   return `${first}, which ${one.role === undefined ? "does not run" : `is not ${one.role}`}`;
+}
+
+/** Finds a circle among constraints before the link is added that would close it. */
+export function leadsTo(from: string, to: string, links: ReadonlyMap<string, readonly string[]>): boolean {
+  const seen = new Set<string>();
+  const open = [from];
+  for (let name = open.pop(); name !== undefined; name = open.pop()) {
+    if (name === to) return true;
+    if (seen.has(name)) continue;
+    seen.add(name);
+    open.push(...(links.get(name) ?? []));
+  }
+  return false;
+}
+
+export function withLink(links: Map<string, readonly string[]>, from: string, to: string): void {
+  links.set(from, [...(links.get(from) ?? []), to]);
 }

@@ -1,10 +1,10 @@
 // The result of a placement: where each instance should run and why, and the actions that lead there.
-import { type InstanceRole, isClone, type NodeStanding, type Situation } from "./situation.js";
-import { MUST_SCORE, type GroupCause } from "../../ports/index.js";
+import { type GroupCause, MUST_SCORE, type PlannedAction } from "../../ports/index.js";
 import { because, joined, type Reason } from "../reason.js";
 import type { Allotted, Slot } from "./allocation.js";
 import { isUsable } from "./colocation.js";
 import { compareScores, NO_SCORE, type NodeScore } from "./node-scores.js";
+import { type InstanceRole, isClone, type NodeStanding, type Situation } from "./situation.js";
 
 export interface PlacedInstance {
   readonly group: string;
@@ -24,21 +24,12 @@ export interface PlacedInstance {
   readonly whyNotPromoted?: string;
 }
 
-export type PlacementActionKind = "fence" | "stop" | "start" | "promote" | "demote";
+export type PlacementActionKind = PlannedAction["kind"];
 
-export interface PlacementAction {
-  /** Unique within a placement, and readable: `start db:0 on alpha`, `fence bravo`. */
-  readonly id: string;
-  readonly kind: PlacementActionKind;
-  readonly node: string;
-  /** Absent for `fence`. */
-  readonly group?: string;
+/** The id of an action on a copy names its instance: `start db:0 on alpha`. */
+export interface PlacementAction extends Omit<PlannedAction, "handover"> {
   /** Absent for `fence`. */
   readonly instance?: number;
-  /** Ids of the actions that must have succeeded before. Other actions may run at the same time. */
-  readonly after: readonly string[];
-  /** A sentence for operators. */
-  readonly why: string;
 }
 
 export interface Placement {

@@ -7,7 +7,7 @@ import {
 } from "../../ports/index.js";
 import { type Index, indexOf } from "../lookups.js";
 import type { NodeAttributes } from "./attributes.js";
-import { type Colocation, colocationsIn } from "./colocation.js";
+import { type ColocationRule, colocationsIn } from "./colocation.js";
 import { freshFailures } from "./node-scores.js";
 import { disabledAmong, namesIn, type StartAfter, startOrder } from "./dependencies.js";
 
@@ -18,11 +18,11 @@ export interface Situation {
   readonly nodes: readonly PlacementNode[];
   readonly groups: readonly PlacementGroup[];
   /** Constraints between existing groups, with resources replaced by their groups. Neither `colocations` nor `starts` contain circles. */
-  readonly colocations: readonly Colocation[];
+  readonly colocations: readonly ColocationRule[];
   readonly starts: readonly StartAfter[];
   /** The same by the name of a group: its rule, its colocations, what it starts after, what it is promoted after, and what comes after it. */
   readonly rulesOf: Index<PlacementGroup>;
-  readonly colocationsOf: Index<Colocation>;
+  readonly colocationsOf: Index<ColocationRule>;
   readonly needsOf: Index<StartAfter>;
   readonly promotionNeedsOf: Index<StartAfter>;
   readonly dependentsOf: Index<StartAfter>;

@@ -14,9 +14,8 @@ import type {
   RequestPlan,
 } from "../../ports/index.js";
 import type { GroupClaim } from "../ownership/group-claim.js";
-import { RecordStrategy } from "../placement/record-strategy.js";
 import { restartPlan } from "../placement/request-plan.js";
-import type { Configured, Owned, PlacementStrategy } from "../placement/strategy.js";
+import { type Configured, type Owned, PlacementStrategy } from "../placement/strategy.js";
 import { changedRecord } from "../record/change-record.js";
 import { attributesForever } from "../replicas/cooperation.js";
 import { groupViews, OwnGroups, withCopies } from "../replicas/copies.js";
@@ -29,7 +28,7 @@ import { judgeChange, recordedBy } from "../settings/operator-settings.js";
 import { ScoredDirector } from "./scored-director.js";
 import { withoutNeedlessObstacles, withUnfitCopies } from "./spare-views.js";
 
-export class ScoredStrategy extends RecordStrategy implements PlacementStrategy {
+export class ScoredStrategy extends PlacementStrategy {
   readonly speaksR1 = false;
   readonly director: ScoredDirector;
   private readonly own: OwnGroups;
@@ -72,15 +71,15 @@ export class ScoredStrategy extends RecordStrategy implements PlacementStrategy 
     return this.own.runnerOf({ ...init, emit });
   }
 
-  follow(groups: readonly GroupClaim[]): void {
+  override follow(groups: readonly GroupClaim[]): void {
     this.own.follow(groups);
   }
 
-  passesOn(reported: Reported): boolean {
+  override passesOn(reported: Reported): boolean {
     return this.cooperation.notifications.fromAgent(reported);
   }
 
-  heldResults(): readonly Reported[] {
+  override heldResults(): readonly Reported[] {
     return this.cooperation.notifications.takeResults();
   }
 
@@ -115,7 +114,7 @@ export class ScoredStrategy extends RecordStrategy implements PlacementStrategy 
     return Math.min(super.deadline(), this.director.deadline());
   }
 
-  preview(rules: PlacementRules): readonly PlannedAction[] {
+  override preview(rules: PlacementRules): readonly PlannedAction[] {
     return this.director.preview(rules);
   }
 

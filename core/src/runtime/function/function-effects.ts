@@ -1,14 +1,14 @@
 // Carries out the engine's effects for a node in a function, after the turn that caused them is saved: agents, fence devices, quorums and notifiers,
 // as on a machine. Each result is reported together with the generation of the node that requested it.
 import { DEFAULT_FENCING_RULES, type EngineEffect, type EngineInput } from "../../engine/index.js";
-import { FenceDevice, Notifier, type EngineEvent, type FenceResult } from "../../ports/index.js";
+import { type EngineEvent, type FenceResult, Notifier } from "../../ports/index.js";
 import { Operations, stopAllResources } from "../agent-operations.js";
 import type { ClusterModel } from "../cluster-model.js";
 import type { ComposedPlugins } from "../compose-plugins.js";
 import { EventLog } from "../event-log.js";
-import { Fencing, SelfFencing } from "../fencing/fencing.js";
 import { fencingBy } from "../fencing/fencing-config.js";
-import { quorumsOf, resourcesOf } from "../node-parts.js";
+import { Fencing, SelfFencing } from "../fencing/fencing.js";
+import { fenceDevicesOf, quorumsOf, resourcesOf } from "../node-parts.js";
 import type { ClusterHost } from "../node-services.js";
 import { QueueInMemory, recipientOf } from "../notifications.js";
 import { Quorums } from "../quorums.js";
@@ -59,9 +59,8 @@ export class FunctionEffects {
     });
     // No hooks, because a function cannot run programs, and no history, because no command can ask for it.
     const { self } = model;
-    const fenceDevices = model.providers.fenceDevices ?? [];
-    const config = model.fencing ?? fencingBy(fenceDevices, DEFAULT_FENCING_RULES);
-    const devices = fenceDevices.map((name) => ({ name, device: composed.get(FenceDevice, name) }));
+    const config = model.fencing ?? fencingBy(model.providers.fenceDevices ?? [], DEFAULT_FENCING_RULES);
+    const devices = fenceDevicesOf(model, composed);
     const event = (told: EngineEvent): void => this.emit(told);
     const report = (begun: number, result: FenceResult, how: string): void =>
       this.report(begun, (id) => ({ kind: "fence.reported", id, result, how }));

@@ -7,8 +7,8 @@ import {
   textField,
   textMessage,
 } from "../../../ports/index.js";
-import { createR1 } from "../protocol.js";
-import { R1_TIMINGS, type R1Init, type R1Input, type R1Machine, type R1Output } from "../state.js";
+import { R1Machine } from "../protocol.js";
+import { R1_TIMINGS, type R1Init, type R1Input, type R1Output } from "../state.js";
 
 /** This node is bravo, the home of the group `db`. The peer is alpha, the home of `web`. */
 export class HeartbeatPeer {
@@ -27,7 +27,7 @@ export class HeartbeatPeer {
   private generation = 1;
 
   constructor(options: Partial<R1Init> = {}) {
-    this.machine = createR1({
+    this.machine = new R1Machine({
       self: "bravo",
       nodes: ["alpha", "bravo"],
       groups: [group("web", "alpha"), group("db", "bravo")],
