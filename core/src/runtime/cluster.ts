@@ -329,7 +329,7 @@ class RunningCluster implements Cluster {
       devices: fenceDevicesOf(model, composed),
       confirmations: services.confirmations,
       restored,
-      nodes: () => otherNodes(this.engine.view(), model.self),
+      nodes: () => [...namesOf(this.engine.view())].filter((name) => name !== model.self),
       isHeard: (node) =>
         this.engine.view().nodes.some(({ name, state }) => name === node && state === "active"),
       event: (event) => this.emit(event),
@@ -483,10 +483,6 @@ class RunningCluster implements Cluster {
 
 const CANNOT_DEPART =
   "another node could take over meanwhile, so the groups would have to stop: this node is not active, does not hear every living peer, waits for a fence, has a peer that runs heartbeat, or uses the membership swim; see `systole status`";
-
-function otherNodes(view: ClusterView, self: string): readonly string[] {
-  return [...namesOf(view)].filter((name) => name !== self);
-}
 
 function namesOf({ nodes }: ClusterView): ReadonlySet<string> {
   return new Set(nodes.filter(({ kind }) => kind === "normal").map(({ name }) => name));
