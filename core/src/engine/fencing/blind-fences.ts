@@ -12,7 +12,8 @@
 // A majority, and an operator, are never restrained.
 import { isRecord, type NodeView, type PolicyInit } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
-import { answerOfOtherGroups, type GroupClaim } from "../ownership/group-claim.js";
+import { textsIn } from "../read-json.js";
+import { answerOfOtherGroups, Elsewhere } from "../runner/elsewhere.js";
 
 export interface Restraint {
   /** What the fence waits for, as a sentence. */
@@ -25,7 +26,7 @@ export interface Restraint {
 /** Both are shared with the policy, and always current. */
 interface BlindFencesInit {
   readonly policy: PolicyInit;
-  readonly groups: readonly GroupClaim[];
+  readonly groups: readonly { readonly elsewhere: Elsewhere }[];
 }
 
 /** Pause while the network is being asked. */
@@ -41,8 +42,7 @@ export class BlindFences {
 
   constructor(private readonly init: BlindFencesInit) {
     const { restored } = init.policy;
-    const names = isRecord(restored) ? restored["mayBeFencedBy"] : undefined;
-    this.mayBeFencedBy = Array.isArray(names) ? names.filter((name) => typeof name === "string") : [];
+    this.mayBeFencedBy = isRecord(restored) ? textsIn(restored["mayBeFencedBy"]) : [];
     this.suspected = new Set(this.mayBeFencedBy);
   }
 

@@ -1,14 +1,14 @@
 // Carries out the engine's effects for a node in a function, after the turn that caused them is saved: agents, fence devices, quorums and notifiers,
 // as on a machine. Each result is reported together with the generation of the node that requested it.
 import { DEFAULT_FENCING_RULES, type EngineEffect, type EngineInput } from "../../engine/index.js";
-import { FenceDevice, Notifier, type EngineEvent, type FenceResult } from "../../ports/index.js";
+import { type EngineEvent, type FenceResult, Notifier } from "../../ports/index.js";
 import { Operations, stopAllResources } from "../agent-operations.js";
 import type { ClusterModel } from "../cluster-model.js";
 import type { ComposedPlugins } from "../compose-plugins.js";
 import { EventLog } from "../event-log.js";
-import { Fencing, OwnEnd } from "../fencing/fencing.js";
 import { fencingBy } from "../fencing/fencing-config.js";
-import { quorumsOf, resourcesOf } from "../node-parts.js";
+import { Fencing, SelfFencing } from "../fencing/fencing.js";
+import { fenceDevicesOf, quorumsOf, resourcesOf } from "../node-parts.js";
 import type { ClusterHost } from "../node-services.js";
 import { QueueInMemory, recipientOf } from "../notifications.js";
 import { Quorums } from "../quorums.js";
@@ -32,7 +32,7 @@ interface Begun {
 export class FunctionEffects {
   private readonly operations: Operations;
   private readonly fencing: Fencing;
-  private readonly ownEnd: OwnEnd;
+  private readonly selfFencing: SelfFencing;
   private readonly quorums: Quorums;
   private readonly notifications: QueueInMemory;
   private readonly events: EventLog;
@@ -59,15 +59,14 @@ export class FunctionEffects {
     });
     // No hooks, because a function cannot run programs, and no history, because no command can ask for it.
     const { self } = model;
-    const fenceDevices = model.providers.fenceDevices ?? [];
-    const config = model.fencing ?? fencingBy(fenceDevices, DEFAULT_FENCING_RULES);
-    const devices = fenceDevices.map((name) => ({ name, device: composed.get(FenceDevice, name) }));
+    const config = model.fencing ?? fencingBy(model.providers.fenceDevices ?? [], DEFAULT_FENCING_RULES);
+    const devices = fenceDevicesOf(model, composed);
     const event = (told: EngineEvent): void => this.emit(told);
     const report = (begun: number, result: FenceResult, how: string): void =>
       this.report(begun, (id) => ({ kind: "fence.reported", id, result, how }));
     this.fencing = new Fencing({ self, clock, config, devices, event, report });
     const { action, timeoutMs } = config;
-    this.ownEnd = new OwnEnd({ self, clock, devices, action, timeoutMs, event });
+    this.selfFencing = new SelfFencing({ self, clock, devices, action, timeoutMs, event });
     this.notifications = new QueueInMemory(model.self, host.clock, host.logger);
     this.notifications.open(
       (model.providers.notifiers ?? []).map((name) =>
@@ -134,7 +133,7 @@ export class FunctionEffects {
   }
 
   emit(event: EngineEvent): void {
-    this.ownEnd.hear(event);
+    this.selfFencing.hear(event);
     this.events.write(event);
     this.notifications.add(event);
     if ((this.init.model.providers.notifiers ?? []).length > 0) this.work(this.notifications.emptied());
