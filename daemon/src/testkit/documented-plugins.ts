@@ -2,6 +2,7 @@
 import "../features.js";
 import { inspectComposition, type RequiredPort } from "@systole/core";
 import { Clock, ClusterAccess, Logger, Quorum, Store, type Token } from "@systole/core/ports";
+import * as v from "valibot";
 import { parse } from "yaml";
 import { type SystoleYaml, systoleYamlSchema } from "../node/config/systole-yaml/schema.js";
 import { loadPlugin } from "../node/plugins/load-plugins.js";
@@ -29,7 +30,7 @@ export async function compositionProblems(
 export async function composedQuorums(
   text: string,
 ): Promise<{ readonly quorum: readonly string[]; readonly problems: readonly string[] }> {
-  const { plugins = [], quorum = [] } = systoleYamlSchema().parse(parse(text));
+  const { plugins = [], quorum = [] } = v.parse(systoleYamlSchema(), parse(text));
   const required = [{ port: Quorum, names: quorum }];
   const services = [Clock, ClusterAccess, Logger, Store];
   return { quorum, problems: await compositionProblems(plugins, required, services) };

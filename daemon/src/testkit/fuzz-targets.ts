@@ -1,4 +1,5 @@
 /** Fuzz targets of the daemon: configuration files, saved state, the control socket, and captured packets. @packageDocumentation */
+import * as v from "valibot";
 import "../features.js";
 import assert from "node:assert/strict";
 import { connect } from "node:net";
@@ -241,7 +242,7 @@ const controlTargets = [
       const lines = Buffer.from(bytes).toString("utf8").split("\n").length;
       assert.ok(answers.length <= lines + 1);
       const kinds = answers.map((line) => {
-        const answer = ControlResponse.parse(JSON.parse(line));
+        const answer = v.parse(ControlResponse, JSON.parse(line));
         return answer.ok ? "ok" : answer.code;
       });
       assert.ok(!kinds.includes("internal"), "the daemon failed to answer");
@@ -266,8 +267,8 @@ const controlTargets = [
       } catch {
         return "no JSON";
       }
-      const parsed = ControlResponse.safeParse(json);
-      return parsed.success ? `answer ${parsed.data.ok}` : "none";
+      const parsed = v.safeParse(ControlResponse, json);
+      return parsed.success ? `answer ${parsed.output.ok}` : "none";
     },
   },
 ];

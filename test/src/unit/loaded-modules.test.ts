@@ -14,8 +14,14 @@ const GUARD = join(ROOT, "plugins/net-linux/dist/guard/guard-program.js");
 const TIMEOUT_MS = 60_000;
 
 /** Needed only when a systole.yaml exists. */
-const SYSTOLE_YAML = ["node_modules/zod/", "node_modules/yaml/"];
-const OTHER_COMMANDS = ["node_modules/@clack/", "sim/dist/", "witness/dist/", "sdk/dist/testkit/"];
+const SYSTOLE_YAML = ["node_modules/yaml/"];
+const OTHER_COMMANDS = [
+  "node_modules/@clack/",
+  "node_modules/@valibot/",
+  "sim/dist/",
+  "witness/dist/",
+  "sdk/dist/testkit/",
+];
 const DAEMON = [
   "core/dist/engine/",
   "core/dist/runtime/",

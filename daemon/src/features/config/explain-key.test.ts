@@ -1,5 +1,6 @@
 // Tests `systole config explain`.
 import "../../features.js";
+import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { runCommandLine } from "../../cli.js";
@@ -26,7 +27,7 @@ describe("systole config explain", () => {
     const found = findKey(key);
     const example = found.ok ? found.key.example : undefined;
     const value: unknown = example === undefined ? {} : parse(example);
-    expect(systoleYamlSchema().safeParse(value).error?.issues).toBeUndefined();
+    expect(v.safeParse(systoleYamlSchema(), value).issues).toBeUndefined();
     expect(example !== undefined || (found.ok && found.key.below.length > 0)).toBe(true);
   });
 

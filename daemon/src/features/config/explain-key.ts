@@ -1,7 +1,8 @@
 // `systole config explain KEY`: shows what a key of systole.yaml means, from the schema that checks the file.
 import { nearestWord } from "@systole/sdk";
-import { z } from "zod";
+import * as v from "valibot";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
+import type { Schema } from "../../kit/schemas.js";
 import { paint, WIDTH, wrappedText, type Output, type Terminal, jsonText } from "../../kit/terminal.js";
 import { systoleYamlSchema } from "../../node/config/systole-yaml/schema.js";
 import { DEFAULT_PRESET, writtenDuration, PRESETS, timesInOrder } from "../../node/config/timings.js";
@@ -67,8 +68,6 @@ function presetTable(): string {
 
 // Reading the schema: the type of a key in words, its description, and the keys below it.
 
-type Schema = z.core.$ZodType;
-
 interface SchemaKey {
   /** Dotted, as `groups.NAME.prefer`; capitals stand for a name that the user chooses. */
   readonly path: string;
@@ -94,7 +93,7 @@ const OWN_NAMES: Readonly<Record<string, string>> = {
 };
 
 type FoundKey =
-  | { readonly ok: true; readonly key: SchemaKey }
+  | { readonly ok: true; readonly key: SchemaKey; readonly schema: Schema }
   | { readonly ok: false; readonly known: string; readonly nearest: string | undefined };
 
 /** `dotted` is the path of a key without list indexes: `media.unicast.port`, `nodes.alpha.address`. */
@@ -111,7 +110,7 @@ export function findKey(dotted: string): FoundKey {
     description = described(known) ?? description;
     at = known;
   }
-  return { ok: true, key: keyAt(path, at, description) };
+  return { ok: true, key: keyAt(path, at, description), schema: at };
 }
 
 /** Every key, in the order of the schema. */
@@ -160,8 +159,7 @@ function exampleIn(description: string, name: string): string | undefined {
 }
 
 function described(schema: Schema): string | undefined {
-  const own = z.globalRegistry.get(schema)?.description;
-  return own ?? (schema instanceof z.ZodOptional ? described(schema.unwrap()) : undefined);
+  return v.getDescription(schema) ?? (schema.wrapped && described(schema.wrapped));
 }
 
 function namesOf(children: ReadonlyMap<string, Schema>): readonly string[] {
@@ -170,46 +168,37 @@ function namesOf(children: ReadonlyMap<string, Schema>): readonly string[] {
 
 /** The keys below a schema. `*` stands for any name; entries of a list count as keys of the list. */
 function childrenOf(schema: Schema): ReadonlyMap<string, Schema> {
-  if (schema instanceof z.ZodOptional || schema instanceof z.ZodNullable) return childrenOf(schema.unwrap());
-  if (schema instanceof z.ZodPipe) return childrenOf(schema.in);
-  if (schema instanceof z.ZodArray) return childrenOf(schema.element);
-  if (schema instanceof z.ZodObject)
-    return new Map<string, Schema>(Object.entries(schema.shape as Readonly<Record<string, Schema>>));
-  if (schema instanceof z.ZodRecord)
-    return isPlain(schema.valueType) ? new Map() : new Map([["*", schema.valueType]]);
-  if (!(schema instanceof z.ZodUnion)) return new Map();
-  return new Map(schema.options.flatMap((option) => [...childrenOf(option)]));
+  const { wrapped, item, entries, value } = schema;
+  const inner = wrapped ?? item;
+  if (inner !== undefined) return childrenOf(inner);
+  if (entries !== undefined) return new Map(Object.entries(entries));
+  if (value !== undefined) return new Map(childrenOf(value).size === 0 ? [] : [["*", value]]);
+  return new Map(alternativesOf(schema).flatMap((option) => [...childrenOf(option)]));
 }
 
-/** Strings and numbers have no keys. */
-function isPlain(schema: Schema): boolean {
-  return childrenOf(schema).size === 0;
+function alternativesOf({ type, options }: Schema): readonly Schema[] {
+  return type === "union" ? (options as readonly Schema[]) : [];
 }
+
+const TYPES: Readonly<Record<string, string>> = {
+  strict_tuple: "list of two names",
+  strict_object: "keys",
+  record: "keys",
+  number: "whole number",
+  boolean: "true | false",
+  unknown: "anything",
+};
 
 function typeOf(schema: Schema): string {
-  if (schema instanceof z.ZodOptional || schema instanceof z.ZodNullable) return typeOf(schema.unwrap());
-  if (schema instanceof z.ZodPipe) return isDuration(schema) ? "time" : typeOf(schema.in);
-  if (schema instanceof z.ZodEnum) return Object.values(schema.enum).join(" | ");
-  if (schema instanceof z.ZodLiteral) return [...schema.values].join(" | ");
-  if (schema instanceof z.ZodArray) return listOf(typeOf(schema.element));
-  if (schema instanceof z.ZodTuple) return "list of two names";
-  if (schema instanceof z.ZodRecord || schema instanceof z.ZodObject) return "keys";
-  if (schema instanceof z.ZodNumber) return "whole number";
-  if (schema instanceof z.ZodBoolean) return "true | false";
-  if (schema instanceof z.ZodUnknown) return "anything";
-  if (schema instanceof z.ZodUnion)
-    return [...new Set(schema.options.map((option) => typeOf(option)))]
-      .filter((type) => type !== "nothing")
-      .join(" | ");
-  return schema instanceof z.ZodNull ? "nothing" : "text";
+  const { type, wrapped, item, options, literal } = schema;
+  if (wrapped !== undefined) return typeOf(wrapped);
+  if (item !== undefined) return listOf(typeOf(item));
+  if (type === "union") return [...new Set(alternativesOf(schema).map(typeOf))].join(" | ");
+  if (type === "picklist" || type === "literal") return (options ?? [literal]).join(" | ");
+  // Times are strings that the schema converts to milliseconds.
+  return TYPES[type] ?? (v.safeParse(schema, "10s").output === 10_000 ? "time" : "text");
 }
 
 function listOf(type: string): string {
   return type === "keys" ? "list, each with keys" : `list of ${type.includes(" | ") ? `(${type})` : type}`;
-}
-
-/** Times are strings that the schema converts to milliseconds. */
-function isDuration(schema: z.ZodPipe): boolean {
-  const parsed = z.safeParse(schema, "10s");
-  return parsed.success && parsed.data === 10_000;
 }

@@ -1,4 +1,5 @@
 // Tests `systole fence` and its subcommands: their output, exit codes, and requests to the daemon.
+import * as v from "valibot";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { runCommandLine } from "../../cli.js";
 import { FenceDocument } from "../../node/control/answer-schema.js";
@@ -150,7 +151,7 @@ describe("--json", () => {
     "prints the document of fence %s",
     async (...args) => {
       const { out } = await fence(...args, "--json");
-      expect(FenceDocument.safeParse(JSON.parse(out)).error).toBeUndefined();
+      expect(v.safeParse(FenceDocument, JSON.parse(out)).issues).toBeUndefined();
       expect(out).toContain('"schemaVersion": 1');
     },
   );

@@ -1,4 +1,5 @@
 // Tests what `systole keys seal` and `systole keys rotate` write into the files, and how a new key travels.
+import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { parseAuthKeys } from "../../node/config/signing-keys.js";
@@ -47,7 +48,7 @@ describe("a new shared key", () => {
   it("ends in the file of the old one, with systole.yaml as it was", () => {
     const texts = rotation(ORIGINAL, 2);
     const states = texts.map((text) => {
-      const { sign = "first" } = Authentication.parse(parse(text).authentication);
+      const { sign = "first" } = v.parse(Authentication, parse(text).authentication);
       return `${sign} of ${filesIn(text).join().replaceAll("cluster.", "")}`;
     });
     expect(states).toEqual([

@@ -1,17 +1,17 @@
 // The keys of systole.yaml that belong to features. Each has the same name in the model. All nodes agree on its value, which may change while they run.
 import type { ClusterModel } from "@systole/core";
-import type { z } from "zod";
+import type { SchemaOf } from "../../kit/schemas.js";
 import type { Machine } from "./local-machine.js";
 import type { Position, Problems } from "./problem.js";
 import type { SealingChoice } from "./security.js";
 import type * as parts from "./systole-yaml/schema-parts.js";
 
-/** Passed to a feature, because zod is loaded only if there is a systole.yaml. */
-export type SchemaParts = typeof parts & { readonly z: typeof z };
+/** Passed to a feature, because every command loads the features, and most need no schema. */
+export type SchemaParts = typeof parts;
 
 export interface Settings<Written = unknown> {
   readonly key: string;
-  schema(parts: SchemaParts): z.ZodType<Written>;
+  schema(parts: SchemaParts): SchemaOf<Written>;
   /** Whether the value at this path below the key may be a secret, which no message repeats. */
   isSecret?(path: readonly PropertyKey[]): boolean;
   /** Checks the value against the rest of the configuration, and against this machine. */

@@ -1,175 +1,174 @@
 // Schemas of the control socket's answers about keys, fencing and plans, which `--json` prints. The status has its own file, status-schema.ts.
-import { z } from "zod";
+import * as v from "valibot";
+import { byName, Count, described, optional } from "../../kit/schemas.js";
 import { FenceCase, StatusDocument } from "../status/status-schema.js";
 import { CALL_FAILURES } from "./call-answers.js";
 
-const Count = z.int().nonnegative();
-
-const FencingOfNode = z.object({
-  node: z.string(),
-  levels: z
-    .array(z.array(z.string()))
-    .describe("levels, tried in this order; all devices of a level must succeed"),
-  delayMs: Count.describe("how long its peers wait before they fence it"),
+const FencingOfNode = v.object({
+  node: v.string(),
+  levels: described(
+    v.array(v.array(v.string())),
+    "levels, tried in this order; all devices of a level must succeed",
+  ),
+  delayMs: described(Count, "how long its peers wait before they fence it"),
 });
 
-const FenceStep = z.object({
-  device: z.string(),
-  action: z.enum(["off", "on", "reset"]),
-  ok: z.boolean(),
-  verified: z.boolean().describe("true when the device's status confirmed it"),
-  reason: z.string().optional(),
+const FenceStep = v.object({
+  device: v.string(),
+  action: v.picklist(["off", "on", "reset"]),
+  ok: v.boolean(),
+  verified: described(v.boolean(), "true when the device's status confirmed it"),
+  reason: v.optional(v.string()),
   tookMs: Count,
 });
 
-const schemaVersion = z.literal(1);
+const schemaVersion = v.literal(1);
 
-/** `systole fence … --json` */
-export const FenceDocument = z.discriminatedUnion("kind", [
-  z.object({
-    kind: z.literal("list"),
+/** `systole fence … --json`, by subcommand. */
+export const FENCE_DOCUMENTS = {
+  list: v.object({
+    kind: v.literal("list"),
     schemaVersion,
-    action: z.enum(["off", "reset"]).describe("what fencing does to a node"),
-    devices: z.array(
-      z.object({
-        name: z.string(),
-        nodes: z.array(z.string()).describe("nodes that the device reports it can fence"),
-        problem: z.string().optional().describe("why the device could not list its nodes"),
+    action: described(v.picklist(["off", "reset"]), "what fencing does to a node"),
+    devices: v.array(
+      v.object({
+        name: v.string(),
+        nodes: described(v.array(v.string()), "nodes that the device reports it can fence"),
+        problem: optional(v.string(), "why the device could not list its nodes"),
       }),
     ),
-    nodes: z.array(FencingOfNode).describe("the peers of this node"),
+    nodes: described(v.array(FencingOfNode), "the peers of this node"),
   }),
-  z.object({
-    kind: z.literal("status"),
+  status: v.object({
+    kind: v.literal("status"),
     schemaVersion,
-    cases: z.array(FenceCase).describe("nodes that still have to be fenced"),
-    questions: z.array(z.string()).describe("nodes whose power-off an operator must confirm"),
-    nodes: z.array(FencingOfNode),
+    cases: described(v.array(FenceCase), "nodes that still have to be fenced"),
+    questions: described(v.array(v.string()), "nodes whose power-off an operator must confirm"),
+    nodes: v.array(FencingOfNode),
   }),
-  z.object({
-    kind: z.literal("test"),
+  test: v.object({
+    kind: v.literal("test"),
     schemaVersion,
-    node: z.string(),
-    ok: z.boolean().describe("true when all devices of at least one level know the node and answer"),
-    devices: z.array(
-      z.object({
-        device: z.string(),
+    node: v.string(),
+    ok: described(v.boolean(), "true when all devices of at least one level know the node and answer"),
+    devices: v.array(
+      v.object({
+        device: v.string(),
         level: Count,
-        lists: z.boolean(),
-        status: z.enum(["on", "off", "unknown"]),
-        problem: z.string().optional(),
+        lists: v.boolean(),
+        status: v.picklist(["on", "off", "unknown"]),
+        problem: v.optional(v.string()),
       }),
     ),
   }),
-  z.object({
-    kind: z.literal("history"),
+  history: v.object({
+    kind: v.literal("history"),
     schemaVersion,
-    records: z
-      .array(
-        z.object({
-          atWallMs: z.number().describe("milliseconds since 1970 UTC"),
-          node: z.string(),
-          by: z.string().describe("the node that fenced it, or `operator`"),
-          ok: z.boolean(),
-          how: z.string().describe("how it was fenced, or why that failed"),
-          why: z.string().describe("the reason for fencing it"),
-          tookMs: z.number(),
-          steps: z.array(FenceStep).describe("the requests to each device"),
+    records: described(
+      v.array(
+        v.object({
+          atWallMs: described(v.number(), "milliseconds since 1970 UTC"),
+          node: v.string(),
+          by: described(v.string(), "the node that fenced it, or `operator`"),
+          ok: v.boolean(),
+          how: described(v.string(), "how it was fenced, or why that failed"),
+          why: described(v.string(), "the reason for fencing it"),
+          tookMs: v.number(),
+          steps: described(v.array(FenceStep), "the requests to each device"),
         }),
-      )
-      .describe("the latest last"),
+      ),
+      "the latest last",
+    ),
   }),
-]);
-export type FenceDocument = z.infer<typeof FenceDocument>;
+};
+export const FenceDocument = v.variant("kind", Object.values(FENCE_DOCUMENTS));
+export type FenceDocument = v.InferOutput<typeof FenceDocument>;
 
-const Problem = z.object({
-  severity: z.enum(["error", "warning"]),
-  code: z.string(),
-  file: z.string(),
-  line: z.int().nonnegative().describe("from 1; 0 for the whole file"),
-  column: z.int().nonnegative(),
-  message: z.string(),
+const Problem = v.object({
+  severity: v.picklist(["error", "warning"]),
+  code: v.string(),
+  file: v.string(),
+  line: described(Count, "from 1; 0 for the whole file"),
+  column: Count,
+  message: v.string(),
 });
 
-const Step = z.object({
-  kind: z.enum(["start", "stop", "restart", "promote", "demote", "fence"]),
-  group: z.string().optional().describe("absent with `fence`"),
-  node: z.string(),
-  stops: z
-    .array(z.string())
-    .optional()
-    .describe("with `restart`: resources, in the order in which they stop"),
-  starts: z
-    .array(z.string())
-    .optional()
-    .describe("with `restart`: resources, in the order in which they start again"),
-  handover: z
-    .literal(true)
-    .optional()
-    .describe("with `stop` and `start`: both are one planned move, in which connections are kept"),
-  why: z.string(),
+const Step = v.object({
+  kind: v.picklist(["start", "stop", "restart", "promote", "demote", "fence"]),
+  group: optional(v.string(), "absent with `fence`"),
+  node: v.string(),
+  stops: optional(v.array(v.string()), "with `restart`: resources, in the order in which they stop"),
+  starts: optional(v.array(v.string()), "with `restart`: resources, in the order in which they start again"),
+  handover: optional(
+    v.literal(true),
+    "with `stop` and `start`: both are one planned move, in which connections are kept",
+  ),
+  why: v.string(),
 });
 
 /** `systole plan --json` */
-export const PlanDocument = z.object({
-  schemaVersion: z.literal(1).describe("raised when a field changes its meaning or is removed"),
-  file: z.string().describe("the file that was read"),
-  policy: z.string().optional().describe("the policy that places the groups; absent when there are errors"),
-  problems: z.array(Problem).describe("when one is an error, the other fields are empty"),
-  needsRestart: z
-    .array(Problem)
-    .describe("changes that need a restart of the daemons; while there are any, the file cannot be applied"),
-  steps: z.array(Step).describe("actions on running groups, each after those that it waits for"),
-  quiet: z
-    .array(
-      z.object({
-        group: z.string().optional().describe("absent when it concerns all groups"),
-        why: z.string(),
+export const PlanDocument = v.object({
+  schemaVersion: described(v.literal(1), "raised when a field changes its meaning or is removed"),
+  file: described(v.string(), "the file that was read"),
+  policy: optional(v.string(), "the policy that places the groups; absent when there are errors"),
+  problems: described(v.array(Problem), "when one is an error, the other fields are empty"),
+  needsRestart: described(
+    v.array(Problem),
+    "changes that need a restart of the daemons; while there are any, the file cannot be applied",
+  ),
+  steps: described(v.array(Step), "actions on running groups, each after those that it waits for"),
+  quiet: described(
+    v.array(
+      v.object({
+        group: optional(v.string(), "absent when it concerns all groups"),
+        why: v.string(),
       }),
-    )
-    .describe("changes that by themselves start and stop nothing"),
+    ),
+    "changes that by themselves start and stop nothing",
+  ),
 });
-export type PlanDocument = z.infer<typeof PlanDocument>;
-export type PlanStep = z.infer<typeof Step>;
+export type PlanDocument = v.InferOutput<typeof PlanDocument>;
+export type PlanStep = v.InferOutput<typeof Step>;
 
-const Mode = z.enum(["off", "receive-only", "permissive", "enforce"]);
+const Mode = v.picklist(["off", "receive-only", "permissive", "enforce"]);
 
-const Peer = z.object({
-  node: z.string(),
-  keys: z.array(z.string()).describe("short names of the keys, the newest last"),
-  sends: z
-    .enum(["sealed", "signed", "nothing"])
-    .describe("how its latest messages, of the last seconds, were protected"),
-  mode: Mode.optional().describe("the mode that the node reports"),
-  trusts: z.array(z.string()).describe("nodes whose keys this node has revoked and the peer still trusts"),
+const Peer = v.object({
+  node: v.string(),
+  keys: described(v.array(v.string()), "short names of the keys, the newest last"),
+  sends: described(
+    v.picklist(["sealed", "signed", "nothing"]),
+    "how its latest messages, of the last seconds, were protected",
+  ),
+  mode: optional(Mode, "the mode that the node reports"),
+  trusts: described(v.array(v.string()), "nodes whose keys this node has revoked and the peer still trusts"),
 });
 
-const AttributeValues = z.record(z.string(), z.string());
+const AttributeValues = byName(v.string());
 
 /** `systole attributes --json` */
-const AttributesDocument = z.object({
+const AttributesDocument = v.object({
   cluster: AttributeValues,
-  forever: z.record(z.string(), AttributeValues).describe("by node; includes those of the configuration"),
-  reboot: z.record(z.string(), AttributeValues).describe("by node; they take precedence"),
+  forever: described(byName(AttributeValues), "by node; includes those of the configuration"),
+  reboot: described(byName(AttributeValues), "by node; they take precedence"),
 });
 
 /** `systole keys status --json` */
-export const KeyDocument = z.object({
-  schemaVersion: z.literal(1),
+export const KeyDocument = v.object({
+  schemaVersion: v.literal(1),
   mode: Mode,
-  own: z.object({
-    node: z.string(),
-    keys: z.array(z.string()).describe("the sealing key first"),
-    step: z.enum(["steady", "add", "activate"]),
-    waitsFor: z.array(z.string()).describe("nodes that do not have the new key yet"),
+  own: v.object({
+    node: v.string(),
+    keys: described(v.array(v.string()), "the sealing key first"),
+    step: v.picklist(["steady", "add", "activate"]),
+    waitsFor: described(v.array(v.string()), "nodes that do not have the new key yet"),
   }),
-  peers: z.array(Peer),
-  revoked: z.array(z.object({ node: z.string(), key: z.string() })),
+  peers: v.array(Peer),
+  revoked: v.array(v.object({ node: v.string(), key: v.string() })),
 });
-export type KeyDocument = z.infer<typeof KeyDocument>;
+export type KeyDocument = v.InferOutput<typeof KeyDocument>;
 
 /** The reason for a refusal. */
-const FailureCode = z.enum([
+const FailureCode = v.picklist([
   "bad-request",
   "busy",
   "internal",
@@ -181,35 +180,40 @@ const FailureCode = z.enum([
   "too-long",
   "unknown-command",
 ]);
-export type FailureCode = z.infer<typeof FailureCode>;
+export type FailureCode = v.InferOutput<typeof FailureCode>;
 
-const NodeAnswer = z.union([
-  z.object({ node: z.string(), ok: z.literal(true), value: z.unknown() }),
-  z.object({
-    node: z.string(),
-    ok: z.literal(false),
-    code: z.enum(CALL_FAILURES).catch("failed"),
-    reason: z.string(),
+const NodeAnswer = v.union([
+  v.object({ node: v.string(), ok: v.literal(true), value: v.unknown() }),
+  v.object({
+    node: v.string(),
+    ok: v.literal(false),
+    code: v.fallback(v.picklist(CALL_FAILURES), "failed"),
+    reason: v.string(),
   }),
 ]);
 
 /** Answers are checked against this schema only when the daemon and the command have different versions. */
-export const ControlResponse = z.union([
-  z.object({
-    ok: z.literal(true),
-    pid: z.int(),
-    version: z.string(),
-    build: z.object({ runtime: z.string(), files: z.record(z.string(), z.string()) }).optional(),
-    reason: z.string().optional(),
-    changed: z.boolean().optional().describe("false: everything was as requested already"),
-    resultFollows: z.literal(true).optional().describe("the result is sent when the daemon has stopped"),
-    status: StatusDocument.optional(),
-    fence: FenceDocument.optional(),
-    keys: KeyDocument.optional(),
-    attributes: AttributesDocument.optional(),
-    plan: PlanDocument.optional(),
-    answers: z.array(NodeAnswer).readonly().optional(),
+export const ControlResponse = v.union([
+  v.object({
+    ok: v.literal(true),
+    pid: v.pipe(v.number(), v.safeInteger()),
+    version: v.string(),
+    build: v.optional(v.object({ runtime: v.string(), files: byName(v.string()) })),
+    reason: v.optional(v.string()),
+    changed: optional(v.boolean(), "false: everything was as requested already"),
+    resultFollows: optional(v.literal(true), "the result is sent when the daemon has stopped"),
+    status: v.optional(StatusDocument),
+    fence: v.optional(FenceDocument),
+    keys: v.optional(KeyDocument),
+    attributes: v.optional(AttributesDocument),
+    plan: v.optional(PlanDocument),
+    answers: v.optional(v.pipe(v.array(NodeAnswer), v.readonly())),
   }),
-  z.object({ ok: z.literal(false), code: FailureCode, reason: z.string() }),
+  v.object({ ok: v.literal(false), code: FailureCode, reason: v.string() }),
 ]);
-export type ControlResponse = z.infer<typeof ControlResponse>;
+export type ControlResponse = v.InferOutput<typeof ControlResponse>;
+
+/** Throws if the answer does not fit. */
+export function checkedResponse(answer: unknown): ControlResponse {
+  return v.parse(ControlResponse, answer);
+}

@@ -1,5 +1,6 @@
 // The result of a call to the daemon of a node.
 import * as v from "valibot";
+import type { StatusDocument } from "../status/status-schema.js";
 
 /** Why a call has no answer. After `lost` and `timeout` the service may have run; it never runs twice for one call. */
 export const CALL_FAILURES = [
@@ -39,12 +40,7 @@ export function failure(code: CallFailure["code"], reason: string): CallFailure 
 }
 
 /** A node that is missing from an answer for the whole cluster. */
-export interface Unanswered {
-  readonly node: string;
-  /** One of `CALL_FAILURES`. */
-  readonly code: string;
-  readonly reason: string;
-}
+export type Unanswered = NonNullable<StatusDocument["unanswered"]>[number];
 
 export function unansweredAmong(answers: readonly NodeAnswer[]): Unanswered[] {
   return answers.flatMap((one) => (one.ok ? [] : { node: one.node, code: one.code, reason: one.reason }));

@@ -12,9 +12,8 @@ import type {
   ResourceAgent,
 } from "@systole/core/ports";
 import { type SpanRecorder } from "@systole/core/spans";
-import type { Alert } from "../status/status-schema.js";
 import type { ClusterStatus } from "../status/status-document.js";
-import type { StatusDocument } from "../status/status-schema.js";
+import type { Alert, StatusDocument } from "../status/status-schema.js";
 import type { PlanDocument } from "./answer-schema.js";
 import type { NodeAnswer } from "./call-answers.js";
 import type { PlanQuestion, CallQuestion, RoutedOperation } from "./protocol.js";

@@ -1,13 +1,14 @@
 // The server of the control socket: answers questions and performs operations. Sockets for groups of users accept fewer requests.
 import { createServer, type Server, type Socket } from "node:net";
 import { type FieldsOf, logEvent, newEvent } from "@systole/core/events";
-import { type KeyReport, type Logger, waitFor } from "@systole/core/ports";
+import { type Logger, waitFor } from "@systole/core/ports";
 import { timeLimit } from "@systole/sdk";
+import { declared } from "../../kit/schemas.js";
 import type { RunningProgram } from "../../kit/version.js";
 import type { RecentEntries } from "../journal/journal.js";
 import { statusDocument } from "../status/status-document.js";
 import type { StatusDocument } from "../status/status-schema.js";
-import type { ControlResponse, FailureCode, KeyDocument } from "./answer-schema.js";
+import { type ControlResponse, type FailureCode, KeyDocument } from "./answer-schema.js";
 import type { Answer, ClusterHandle, DaemonRequests, PeerAccess } from "./cluster-handle.js";
 import { Connection, followEvents } from "./connection.js";
 import { fenceDocument } from "./fence-document.js";
@@ -167,7 +168,8 @@ export class ControlServer {
       if (request.command === "status") return { ...good, build, status: await statusFor(request, attached) };
       if (request.command === "keys") {
         const { keys } = handle.status();
-        return keys === undefined ? failure("refused", NOT_SEALED) : { ...good, keys: keyDocument(keys) };
+        if (keys === undefined) return failure("refused", NOT_SEALED);
+        return { ...good, keys: declared(KeyDocument, { schemaVersion: 1, ...keys }) };
       }
       if (request.command === "attributes") {
         const { attributes } = handle.status().policy;
@@ -256,23 +258,6 @@ async function statusFor(
     return statusDocument(handle.status());
   };
   return peers === true && services !== undefined ? services.withPeers(own) : own();
-}
-
-/** The document that `systole keys status --json` prints. */
-function keyDocument({ mode, own, peers, revoked }: KeyReport): KeyDocument {
-  return {
-    schemaVersion: 1,
-    mode,
-    own: { node: own.node, keys: [...own.keys], step: own.step, waitsFor: [...own.waitsFor] },
-    peers: peers.map((peer) => ({
-      node: peer.node,
-      keys: [...peer.keys],
-      sends: peer.sends,
-      ...(peer.mode !== undefined && { mode: peer.mode }),
-      trusts: [...peer.trusts],
-    })),
-    revoked: revoked.map((one) => ({ ...one })),
-  };
 }
 
 // Operations.

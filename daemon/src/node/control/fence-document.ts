@@ -1,6 +1,7 @@
 // Answers the questions of `systole fence list`, `status`, `test` and `history`.
 import type { NodeTest } from "@systole/core";
-import type { FenceDocument } from "./answer-schema.js";
+import { declared } from "../../kit/schemas.js";
+import { FENCE_DOCUMENTS, type FenceDocument } from "./answer-schema.js";
 import type { ClusterHandle } from "./cluster-handle.js";
 import type { FenceQuestion } from "./protocol.js";
 
@@ -15,41 +16,27 @@ export async function fenceDocument(
   question: FenceQuestion,
 ): Promise<FenceDocument | undefined> {
   const { fencing } = handle;
-  const nodes = fencing.nodes().map(({ node, levels, delayMs }) => {
-    return {
-      node,
-      levels: [...levels.map((level) => [...level]), ...(fencing.byWatchdog ? [[WATCHDOG]] : [])],
-      delayMs,
-    };
-  });
+  const { list, status, test, history } = FENCE_DOCUMENTS;
+  const lastLevel = fencing.byWatchdog ? [[WATCHDOG]] : [];
+  const nodes = fencing.nodes().map((one) => ({ ...one, levels: [...one.levels, ...lastLevel] }));
   switch (question.command) {
     case "fence-list": {
-      const devices = await fencing.devices();
-      const listed = devices.map((device) => ({ ...device, nodes: [...device.nodes] }));
       const own = fencing.byWatchdog ? [{ name: WATCHDOG, nodes: nodes.map(({ node }) => node) }] : [];
-      return { kind: "list", schemaVersion: 1, action: fencing.action, devices: [...listed, ...own], nodes };
+      const devices = [...(await fencing.devices()), ...own];
+      return declared(list, { kind: "list", schemaVersion: 1, action: fencing.action, devices, nodes });
     }
     case "fence-status": {
-      const cases = (handle.status().policy.fencing ?? []).map((one) => ({ ...one }));
-      return { kind: "status", schemaVersion: 1, cases, questions: [...fencing.questions()], nodes };
+      const [cases, questions] = [handle.status().policy.fencing ?? [], fencing.questions()];
+      return declared(status, { kind: "status", schemaVersion: 1, cases, questions, nodes });
     }
     case "fence-test": {
       if (!nodes.some(({ node }) => node === question.node)) return undefined;
-      const { node, ok, devices } = withWatchdog(await fencing.test(question.node), handle);
-      return {
-        kind: "test",
-        schemaVersion: 1,
-        node,
-        ok,
-        devices: devices.map(({ isForOthers: _isForOthers, ...device }) => device),
-      };
+      const result = withWatchdog(await fencing.test(question.node), handle);
+      const devices: readonly Omit<NodeTest["devices"][number], "isForOthers">[] = result.devices;
+      return declared(test, { kind: "test", schemaVersion: 1, ...result, devices });
     }
-    case "fence-history": {
-      const records = fencing
-        .history()
-        .map((record) => ({ ...record, steps: record.steps.map((step) => ({ ...step })) }));
-      return { kind: "history", schemaVersion: 1, records };
-    }
+    case "fence-history":
+      return declared(history, { kind: "history", schemaVersion: 1, records: fencing.history() });
   }
 }
 

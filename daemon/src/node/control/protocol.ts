@@ -175,68 +175,22 @@ export const ControlRequest = v.variant("command", [
   ...RECORD_OPERATIONS,
 ]);
 export type ControlRequest = v.InferOutput<typeof ControlRequest>;
+
+const QUESTIONS = ["ping", "status", "keys", "attributes", "events", "call"] as const;
+const READING = [...QUESTIONS, "fence-list", "fence-status", "fence-history"] as const;
+
 /** Requests that change something; all others are questions. */
 export type Operation = Exclude<
   ControlRequest,
-  {
-    command:
-      | "ping"
-      | "status"
-      | "keys"
-      | "attributes"
-      | "events"
-      | "plan"
-      | "call"
-      | FenceQuestion["command"];
-  }
+  { command: (typeof READING)[number] | "plan" | "fence-test" }
 >;
 
 /**
  * Whether a request changes nothing, so that the readers' socket may answer it. A fence test does not count, because it operates devices, nor a
  * plan, because it loads the plugins that the file names. For a call, its service decides.
  */
-export function onlyReads(request: ControlRequest): boolean {
-  switch (request.command) {
-    case "ping":
-    case "status":
-    case "keys":
-    case "attributes":
-    case "events":
-    case "call":
-    case "fence-list":
-    case "fence-status":
-    case "fence-history":
-      return true;
-    case "fence":
-    case "fence-confirm":
-    case "fence-test":
-    case "keys-rotate":
-    case "keys-reload":
-    case "plan":
-    case "apply":
-    case "reload":
-    case "standby":
-    case "takeover":
-    case "move":
-    case "restart":
-    case "node":
-    case "cleanup":
-    case "stop":
-    case "restart-daemon":
-    case "ban":
-    case "ban-promotion":
-    case "unban":
-    case "unban-promotion":
-    case "disable":
-    case "enable":
-    case "clear":
-    case "maintenance":
-    case "node-mode":
-    case "node-attribute":
-    case "node-attribute-until-reboot":
-    case "cluster-attribute":
-      return false;
-  }
+export function onlyReads({ command }: ControlRequest): boolean {
+  return READING.some((one) => one === command);
 }
 
 const ROUTINE = [

@@ -2,6 +2,7 @@
 // files for deployment fit the code.
 import { readFileSync } from "node:fs";
 import { Clock, FenceDevice, Logger, Notifier, ResourceAgent } from "@systole/core/ports";
+import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { compositionProblems } from "../../testkit/documented-plugins.js";
@@ -34,7 +35,7 @@ describe("the documentation of functions", () => {
       fence = [],
       notifiers = [],
       resources = {},
-    } = systoleYamlSchema().parse(parse(text));
+    } = v.parse(systoleYamlSchema(), parse(text));
     const agents = Object.values(resources).flatMap(({ agent }) => agent ?? []);
     const required = [
       { port: FenceDevice, names: fence },

@@ -1,9 +1,10 @@
 // Tests the JSON document of `systole status --json` and its published schema.
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
+import { statusJsonSchema } from "../../json-schemas.js";
 import { placedStatus, sampleStatus } from "../../testkit/fake-cluster.js";
 import { statusDocument } from "./status-document.js";
-import { StatusDocument, statusJsonSchema } from "./status-schema.js";
+import { StatusDocument } from "./status-schema.js";
 
 describe("the status document", () => {
   it("matches its schema, also after it was written and read as JSON", () => {

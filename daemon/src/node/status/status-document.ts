@@ -1,4 +1,4 @@
-// Builds the document that `systole status --json` prints.
+// Builds the document that `systole status --json` prints. A field of a view gets there when status-schema.ts declares it.
 import type { OperationView } from "@systole/core";
 import type {
   ClusterRecord,
@@ -10,102 +10,86 @@ import type {
   AddressGuardView,
   KeyReport,
   QuorumCheck,
+  WatchdogView,
 } from "@systole/core/ports";
+import { declared } from "../../kit/schemas.js";
 import type { LateBeats } from "../journal/journal-watcher.js";
-import { alertsOf, type Situation } from "./alerts.js";
+import { alertsOf } from "./alerts.js";
 import type { FullDisk } from "./asked-checks.js";
-import type { Alert, StatusDocument } from "./status-schema.js";
+import { type Alert, StatusDocument } from "./status-schema.js";
 
-function nodeDocument(
-  node: NodeView,
-  { keys, lateBeats, silences, policy }: ClusterStatus,
-): StatusDocument["nodes"][number] {
-  const frames = keys?.peers.find((peer) => peer.node === node.name)?.sends;
-  const [late, silentMs] = [lateBeats?.get(node.name), silences?.get(node.name)];
-  const [watchdog] = (policy.watchdogs ?? []).flatMap(({ node: name, ...one }) =>
-    name === node.name ? one : [],
-  );
-  const { name, kind, state, reason, dialect, generation, weight, site, links } = node;
-  return {
-    name,
-    kind,
-    state,
-    reason,
-    dialect,
-    generation,
-    ...(weight !== undefined && { weight }),
-    ...(frames !== undefined && { frames }),
-    ...(site !== undefined && { site }),
-    links: links.map((link) => ({ name: link.name, state: link.state })),
-    ...(watchdog !== undefined && { watchdog }),
-    ...(late !== undefined && { late: { ...late } }),
-    ...(silentMs !== undefined && { silentMs }),
-  };
-}
-
-function isolationDocument({
-  policy,
-  rule,
-  serves,
-  why,
-  quorum,
-}: IsolationView): NonNullable<StatusDocument["isolation"]> {
-  const answers = quorum.map(({ name, answer }) => {
-    const reason =
-      answer.kind === "unreachable"
-        ? answer.reason
-        : answer.kind === "denied" && answer.holder !== undefined
-          ? `${answer.holder} holds it`
-          : undefined;
-    return { name, answer: answer.kind, ...(reason !== undefined && { reason }) };
+/** Returns the document for the present state. */
+export function statusDocument(status: ClusterStatus): StatusDocument {
+  const { policy, keys, operations } = status;
+  const situation = declared(StatusDocument, {
+    schemaVersion: 1,
+    node: status.self,
+    cluster: status.cluster,
+    stable: policy.stable,
+    why: policy.why,
+    nodes: status.nodes.map((node) => nodeFields(node, status)),
+    groups: policy.groups.map((group) => groupFields(group, status)),
+    unheardBy: policy.unheardBy,
+    coordinator: coordinatorOf(policy),
+    operations: operations?.length === 0 ? undefined : operations,
+    fencing: policy.fencing,
+    sealing: keys?.mode === "off" ? undefined : keys?.mode,
+    record: policy.record && recordFields(policy.record),
+    agreement: policy.agreement,
+    isolation: policy.isolation && isolationFields(policy.isolation),
+    quorums: status.quorums,
+    disks: status.disks,
+    health: status.health,
+    addressGuard: status.addressGuard,
+    problems: [...(status.problems ?? []), ...suspendedRequests(policy)],
+    counters: status.counters,
   });
-  return { policy, rule, serves, why, quorum: answers };
+  const { schemaVersion, node, stable, why, ...rest } = situation;
+  return { schemaVersion, node, stable, why, alerts: alertsOf(situation, status.alerts), ...rest };
 }
 
-function healthDocument({ carriers, ...health }: SelfView): NonNullable<StatusDocument["health"]> {
-  return { ...health, carriers: carriers.map((carrier) => ({ ...carrier })) };
+// `Omit` names the fields of a view that the document leaves out.
+
+function nodeFields(
+  node: Omit<NodeView, "heardAtMs" | "uuid" | "older">,
+  { keys, lateBeats, silences, policy }: ClusterStatus,
+) {
+  const watchdog: Omit<WatchdogView, "node"> | undefined = policy.watchdogs?.find(
+    (one) => one.node === node.name,
+  );
+  const frames = keys?.peers.find((peer) => peer.node === node.name)?.sends;
+  return { ...node, frames, watchdog, late: lateBeats?.get(node.name), silentMs: silences?.get(node.name) };
 }
 
-type GroupDocument = StatusDocument["groups"][number];
+function groupFields(group: Omit<GroupView, "promotionBanned" | "runsAs">, { unserved }: ClusterStatus) {
+  return { ...group, owner: group.owner ?? null, unservedMs: unserved?.get(group.copyOf ?? group.key) };
+}
 
-function groupDocument(
-  { owner, copyOf, role, promotable, failures, obstacles, resources, ...group }: GroupView,
-  unserved: ClusterStatus["unserved"],
-): GroupDocument {
-  const { key, home, state, epoch, why, cause, about, disabledBy, unfitToPromote } = group;
-  const unservedMs = unserved?.get(copyOf ?? key);
-  return {
-    key,
-    ...(copyOf !== undefined && { copyOf }),
-    home,
-    owner: owner ?? null,
-    state,
-    ...(group.servedBy !== undefined && { servedBy: group.servedBy }),
-    ...(role !== undefined && { role }),
-    epoch,
-    why,
-    ...(cause !== undefined && { cause }),
-    ...(about !== undefined && { about: [...about] }),
-    ...(failures !== undefined && { failures: failures.map((one) => ({ ...one })) }),
-    ...(obstacles !== undefined && { obstacles: obstacles.map((one) => ({ ...one })) }),
-    ...(unservedMs !== undefined && { unservedMs }),
-    ...(promotable !== undefined && { promotable }),
-    ...(unfitToPromote !== undefined && { unfitToPromote }),
-    ...(disabledBy !== undefined && { disabledBy }),
-    resources: resources.map((resource) => ({
-      name: resource.name,
-      agent: resource.agent,
-      state: resource.state,
-      ...(resource.reason !== undefined && { reason: resource.reason }),
-      ...(resource.inDoubt === true && { inDoubt: true }),
-      ...(resource.failures !== undefined && { failures: resource.failures }),
-    })),
-  };
+function isolationFields(isolation: IsolationView) {
+  const quorum = isolation.quorum.map(({ name, answer }) => {
+    const holder = answer.kind === "denied" ? answer.holder : undefined;
+    const held = holder === undefined ? undefined : `${holder} holds it`;
+    return { name, answer: answer.kind, reason: answer.kind === "unreachable" ? answer.reason : held };
+  });
+  return { ...isolation, quorum };
+}
+
+/** Readers, the page and reports get this, so it omits what may hold secrets: the configuration, `values`, and the versions in conflicts. */
+function recordFields(record: ClusterRecord) {
+  const { version, by, modes, maintenance, wishes, disabled, attributes, failures } = record;
+  const conflicts = Object.entries(record.conflicts ?? {}).map(([setting, { kept, other }]) => ({
+    setting,
+    keptBy: kept.by,
+    otherBy: other.by,
+  }));
+  const shown = { version, by, modes, maintenance, wishes, disabled, attributes, failures };
+  const agreedConfiguration = record.configuration !== undefined;
+  return { ...shown, agreedConfiguration, conflicts: conflicts.length > 0 ? conflicts : undefined };
 }
 
 /** Absent if no single node decides where groups run; null while none can. */
-function coordinatorOf({ coordinator, record, byHome }: PolicyView): Pick<StatusDocument, "coordinator"> {
-  return byHome || (coordinator ?? record) === undefined ? {} : { coordinator: coordinator ?? null };
+function coordinatorOf({ coordinator, record, byHome }: PolicyView): StatusDocument["coordinator"] {
+  return byHome || (coordinator ?? record) === undefined ? undefined : (coordinator ?? null);
 }
 
 /** Requests that will count again without anybody repeating them. */
@@ -121,13 +105,6 @@ function suspendedRequests({ suspended }: PolicyView): readonly string[] {
   return said.length === 0 ? [] : [`${suspended.why}; suspended while that node lives: ${said.join(", ")}`];
 }
 
-/** Returns the document for the present state. */
-export function statusDocument(status: ClusterStatus): StatusDocument {
-  const { schemaVersion, node, stable, why, ...rest } = situationOf(status);
-  const alerts = alertsOf({ schemaVersion, node, stable, why, ...rest }, status.alerts);
-  return { schemaVersion, node, stable, why, alerts, ...rest };
-}
-
 /** A cluster without a name is called by its nodes, in the same way on each of them. */
 export function nameOfCluster({
   cluster,
@@ -140,64 +117,7 @@ export function nameOfCluster({
   return cluster ?? names.slice(0, 3).join("+");
 }
 
-function situationOf(status: ClusterStatus): Situation {
-  const { framesRefused, framesSent, framesReceived } = status.counters;
-  const { fencing, unheardBy, agreement } = status.policy;
-  const { operations = [] } = status;
-  return {
-    schemaVersion: 1,
-    node: status.self,
-    ...(status.cluster !== undefined && { cluster: status.cluster }),
-    stable: status.policy.stable,
-    why: status.policy.why,
-    nodes: status.nodes.map((node) => nodeDocument(node, status)),
-    ...(status.keys !== undefined && status.keys.mode !== "off" && { sealing: status.keys.mode }),
-    groups: status.policy.groups.map((group) => groupDocument(group, status.unserved)),
-    ...(unheardBy !== undefined && { unheardBy: [...unheardBy] }),
-    ...coordinatorOf(status.policy),
-    ...(operations.length > 0 && { operations: operations.map((one) => ({ ...one })) }),
-    ...(fencing !== undefined && { fencing: fencing.map((one) => ({ ...one })) }),
-    ...(status.policy.record !== undefined && { record: recordDocument(status.policy.record) }),
-    ...(agreement !== undefined && { agreement: { ...agreement, voters: [...agreement.voters] } }),
-    ...(status.policy.isolation !== undefined && { isolation: isolationDocument(status.policy.isolation) }),
-    ...(status.quorums !== undefined && { quorums: status.quorums.map((one) => ({ ...one })) }),
-    ...(status.disks !== undefined && { disks: status.disks.map((one) => ({ ...one })) }),
-    ...(status.health !== undefined && { health: healthDocument(status.health) }),
-    ...(status.addressGuard !== undefined && { addressGuard: { ...status.addressGuard } }),
-    problems: [...(status.problems ?? []), ...suspendedRequests(status.policy)],
-    counters: { framesRefused: { ...framesRefused }, framesSent, framesReceived },
-  };
-}
-
-/** Readers, the page and reports get this, so it omits what may hold secrets: the configuration, `values`, and the versions in conflicts. */
-function recordDocument({ configuration, ...record }: ClusterRecord): NonNullable<StatusDocument["record"]> {
-  const { version, by, modes, maintenance, wishes, attributes, failures } = record;
-  const conflicts = Object.entries(record.conflicts ?? {}).map(([setting, { kept, other }]) => ({
-    setting,
-    keptBy: kept.by,
-    otherBy: other.by,
-  }));
-  return {
-    version,
-    by,
-    modes,
-    maintenance: maintenance === "cluster" ? maintenance : [...maintenance],
-    wishes: wishes.map((wish) => ({ ...wish })),
-    ...(record.disabled !== undefined && { disabled: [...record.disabled] }),
-    attributes,
-    failures,
-    agreedConfiguration: configuration !== undefined,
-    ...(conflicts.length > 0 && { conflicts }),
-  };
-}
-
-export interface FrameCounters {
-  readonly framesSent: number;
-  /** Accepted and refused frames together. */
-  readonly framesReceived: number;
-  /** By reason, e.g. `mismatch`. */
-  readonly framesRefused: Readonly<Record<string, number>>;
-}
+export type FrameCounters = Readonly<StatusDocument["counters"]>;
 
 /** The data from which the status document is made. */
 export interface ClusterStatus {

@@ -1,9 +1,24 @@
 // Schema of the groups in systole.yaml: `groups`, and `constraints` between them.
 import { MUST_SCORE } from "@systole/core/ports";
-import { z } from "zod";
+import * as v from "valibot";
+import { chosen } from "../../../kit/schemas.js";
 import { MAX_GROUPS, MAX_NODES, MAX_RESOURCES_OF_GROUP } from "../cluster-settings.js";
 import { MAX_CONDITION_CHARACTERS, parseCondition } from "./node-condition.js";
-import { duration, LIST, mapping, MAPPING, NAME } from "./schema-parts.js";
+import {
+  atMost,
+  between,
+  described,
+  duration,
+  Flag,
+  list,
+  mapping,
+  NAME,
+  names,
+  oneOf,
+  optional,
+  table,
+  text,
+} from "./schema-parts.js";
 
 const MAX_SCORE = MUST_SCORE;
 const MAX_CONSTRAINTS = 2000;
@@ -12,17 +27,13 @@ const MAX_RULES = 100;
 const MAX_COPIES = 100;
 
 const NODE = "write the name of a node from `nodes`";
-const Names = z
-  .array(z.string(NODE).min(1, NODE), LIST)
-  .max(MAX_NODES, `at most ${MAX_NODES} nodes`)
-  .refine((list) => new Set(list).size === list.length, "a name is listed twice; remove one of the two");
+const Names = names(MAX_NODES, "nodes", NODE);
 
 const SCORE = `write a whole number from -${MAX_SCORE} to ${MAX_SCORE}`;
-const Score = z.int(SCORE).min(-MAX_SCORE, SCORE).max(MAX_SCORE, SCORE);
+const Score = between(-MAX_SCORE, MAX_SCORE, SCORE);
 const WORTH = `write a whole number from 1 to ${MAX_SCORE}, or remove the key if the constraint must hold`;
-const STICKINESS = `write a whole number from 0 to ${MAX_SCORE}`;
-const COUNT = `write a whole number from 1 to ${MAX_COPIES}`;
-const Count = z.int(COUNT).min(1, COUNT).max(MAX_COPIES, COUNT);
+
+const Count = between(1, MAX_COPIES);
 
 const AFTER = /^after\s+(\S+)$/;
 const FAILBACK = "write `auto`, `manual`, or `after` and a time, such as `after 5m`";
@@ -30,203 +41,189 @@ const delay = duration({ leastMs: 1000 });
 
 export type FailbackYaml = "auto" | "manual" | "legacy" | { readonly afterMs: number };
 
-export const Failback = z
-  .string(FAILBACK)
-  .refine((text) => {
-    const after = AFTER.exec(text)?.[1];
-    return (
-      ["auto", "manual", "legacy"].includes(text) || (after !== undefined && delay.safeParse(after).success)
-    );
-  }, FAILBACK)
-  .transform((text): FailbackYaml => {
-    const after = AFTER.exec(text)?.[1];
-    if (after !== undefined) return { afterMs: delay.parse(after) };
-    return text === "auto" || text === "legacy" ? text : "manual";
-  });
+/** Undefined: the text is none of the forms. */
+function failbackOf(written: string): FailbackYaml | undefined {
+  if (written === "auto" || written === "manual" || written === "legacy") return written;
+  const after = v.safeParse(delay, AFTER.exec(written)?.[1]);
+  return after.success ? { afterMs: after.output } : undefined;
+}
+
+export const Failback = v.pipe(
+  text(FAILBACK, (written) => failbackOf(written) !== undefined),
+  v.transform((written) => failbackOf(written) ?? "manual"),
+);
 
 const Clone = mapping({
-  max: Count.optional().describe("Largest number of nodes that run it, e.g. `3`. Without it, all nodes."),
-  "per-node": Count.optional().describe("Copies on each node, e.g. `1`, which is the default."),
+  max: optional(Count, "Largest number of nodes that run it, e.g. `3`. Without it, all nodes."),
+  "per-node": optional(Count, "Copies on each node, e.g. `1`, which is the default."),
 });
 
 const CONDITION = "write a condition, such as `not defined pingd or pingd < 1`";
-const Condition = z
-  .string(CONDITION)
-  .max(MAX_CONDITION_CHARACTERS, `at most ${MAX_CONDITION_CHARACTERS} characters; split the rule`)
-  .transform((text, context) => {
-    const condition = parseCondition(text);
-    if (typeof condition !== "string") return { condition, text };
-    context.issues.push({ code: "custom", input: text, message: `${condition}; ${CONDITION}` });
-    return z.NEVER;
-  });
+const Condition = v.pipe(
+  v.string(CONDITION),
+  v.maxCodePoints(MAX_CONDITION_CHARACTERS, `at most ${MAX_CONDITION_CHARACTERS} characters; split the rule`),
+  v.rawTransform(({ dataset: { value }, addIssue, NEVER }) => {
+    const condition = parseCondition(value);
+    if (typeof condition !== "string") return { condition, text: value };
+    addIssue({ message: `${condition}; ${CONDITION}` });
+    return NEVER;
+  }),
+);
 const RULE_SCORE = `${SCORE}, or the name of an attribute`;
 
-const Rule = mapping({
-  never: Condition.optional().describe(
-    "Excludes the nodes that meet this condition, e.g. `not defined pingd or pingd < 1`.",
+const Rule = v.pipe(
+  mapping({
+    never: optional(
+      Condition,
+      "Excludes the nodes that meet this condition, e.g. `not defined pingd or pingd < 1`.",
+    ),
+    score: optional(
+      v.union([Score, text(RULE_SCORE, /^[^\d+-]/)], RULE_SCORE),
+      "Score that is added to a node, e.g. `100`, or the name of the attribute that holds it.",
+    ),
+    if: optional(Condition, "Condition that a node must meet to get `score`, e.g. `disk = ssd`."),
+  }),
+  v.check(
+    (rule) => (rule.never === undefined ? rule.score !== undefined : (rule.score ?? rule.if) === undefined),
+    "write either `never: CONDITION`, or `score` with an optional `if: CONDITION`",
   ),
-  score: z
-    .union([Score, z.string(RULE_SCORE).regex(/^[^\d+-]/, RULE_SCORE)], RULE_SCORE)
-    .optional()
-    .describe("Score that is added to a node, e.g. `100`, or the name of the attribute that holds it."),
-  if: Condition.optional().describe("Condition that a node must meet to get `score`, e.g. `disk = ssd`."),
-}).refine(
-  (rule) => (rule.never === undefined ? rule.score !== undefined : (rule.score ?? rule.if) === undefined),
-  "write either `never: CONDITION`, or `score` with an optional `if: CONDITION`",
 );
-const Rules = z.array(Rule, LIST).max(MAX_RULES, `at most ${MAX_RULES} rules`).optional();
+const Rules = list(Rule, MAX_RULES, "rules");
 
-const Prefer = z
-  .union(
-    [Names.min(1, NODE), z.record(z.string(), Score, MAPPING)],
-    "write nodes in their order, such as `[alpha, bravo]`, or with scores, such as `{ alpha: 100 }`",
-  )
-  .optional();
+const Prefer = v.union(
+  [v.pipe(Names, v.minLength(1, NODE)), table(Score)],
+  "write nodes in their order, such as `[alpha, bravo]`, or with scores, such as `{ alpha: 100 }`",
+);
 
-const PROMOTED = `write a whole number from 0 to ${MAX_COPIES}`;
 const Promotable = mapping({
-  promoted: z
-    .int(PROMOTED)
-    .min(0, PROMOTED)
-    .max(MAX_COPIES, PROMOTED)
-    .optional()
-    .describe("Number of copies that are promoted, e.g. `1`, which is the default."),
-  "per-node": Count.optional().describe("Promoted copies on one node, e.g. `1`, which is the default."),
-  prefer: Prefer.describe(
+  promoted: optional(
+    between(0, MAX_COPIES),
+    "Number of copies that are promoted, e.g. `1`, which is the default.",
+  ),
+  "per-node": optional(Count, "Promoted copies on one node, e.g. `1`, which is the default."),
+  prefer: optional(
+    Prefer,
     "Nodes that should have a promoted copy, e.g. `{ alpha: 100 }`. It does not change where copies run.",
   ),
-  never: Names.optional().describe("Nodes whose copies run, but must not be promoted, e.g. `[charlie]`."),
-  rules: Rules.describe(
+  never: optional(Names, "Nodes whose copies run, but must not be promoted, e.g. `[charlie]`."),
+  rules: optional(
+    Rules,
     "Rules about attributes that count only for the promotion, e.g. `[{ never: pingd < 1 }]`.",
   ),
 });
 
 const HEALTH = `${SCORE}, or \`never\``;
-const HealthScore = z.union([Score, z.literal("never").transform(() => -MAX_SCORE)], HEALTH).optional();
+const HealthScore = v.union(
+  [
+    Score,
+    v.pipe(
+      v.literal("never"),
+      v.transform(() => -MAX_SCORE),
+    ),
+  ],
+  HEALTH,
+);
 
 export const Health = mapping({
-  red: HealthScore.describe("Score of an attribute that is `red`. Default `never`."),
-  yellow: HealthScore.describe("Score of an attribute that is `yellow`, e.g. `-100`. Default 0."),
-  green: HealthScore.describe("Score of an attribute that is `green`, e.g. `10`. Default 0."),
-  base: Score.optional().describe("Score that every node begins with, e.g. `100`. Default 0."),
+  red: optional(HealthScore, "Score of an attribute that is `red`. Default `never`."),
+  yellow: optional(HealthScore, "Score of an attribute that is `yellow`, e.g. `-100`. Default 0."),
+  green: optional(HealthScore, "Score of an attribute that is `green`, e.g. `10`. Default 0."),
+  base: optional(Score, "Score that every node begins with, e.g. `100`. Default 0."),
 });
 
 const Group = mapping({
-  resources: z
-    .array(z.string(NAME).min(1, NAME), LIST)
-    .min(1, "name at least one resource")
-    .max(MAX_RESOURCES_OF_GROUP, `at most ${MAX_RESOURCES_OF_GROUP} resources in a group; split it`)
-    .describe(
-      "Resources of the group, in the order in which they start, e.g. `[192.0.2.10/24/eth0, nginx]`. Each is a name from `resources`, or a resource as written in haresources.",
-    ),
-  prefer: Prefer.describe(
+  resources: described(
+    list(text(NAME), MAX_RESOURCES_OF_GROUP, "resources in a group; split it", "name at least one resource"),
+    "Resources of the group, in the order in which they start, e.g. `[192.0.2.10/24/eth0, nginx]`. Each is a name from `resources`, or a resource as written in haresources.",
+  ),
+  prefer: optional(
+    Prefer,
     "Nodes that should run the group: in their order, `[alpha, bravo]`, or with scores, `{ alpha: 100, bravo: 50 }`. Without it, the first node of `nodes`.",
   ),
-  never: Names.optional().describe("Nodes that must not run the group, e.g. `[charlie]`."),
-  rules: Rules.describe(
+  never: optional(Names, "Nodes that must not run the group, e.g. `[charlie]`."),
+  rules: optional(
+    Rules,
     "Scores and exclusions by the attributes of nodes, e.g. `[{ never: not defined pingd or pingd < 1 }]`.",
   ),
-  "ignore-health": z
-    .boolean("write true or false")
-    .optional()
-    .describe(
-      "`true`: `defaults.health` does not count for this group, as for the one that measures the health.",
-    ),
-  stickiness: z
-    .int(STICKINESS)
-    .min(0, STICKINESS)
-    .max(MAX_SCORE, STICKINESS)
-    .optional()
-    .describe(
-      "Score for staying on the present node, for each resource of the group, e.g. `100`. Default `1`.",
-    ),
-  failback: Failback.optional().describe(
+  "ignore-health": optional(
+    Flag,
+    "`true`: `defaults.health` does not count for this group, as for the one that measures the health.",
+  ),
+  stickiness: optional(
+    between(0, MAX_SCORE),
+    "Score for staying on the present node, for each resource of the group, e.g. `100`. Default `1`.",
+  ),
+  failback: optional(
+    Failback,
     "What the group does when its preferred node is back. `auto`: it returns. `manual`: it stays until an operator moves it. `after 5m`: it returns after that time.",
   ),
-  clone: Clone.optional().describe("Runs a copy of the group on each of several nodes: `{ max: 3 }`."),
-  promotable: Promotable.optional().describe(
+  clone: optional(Clone, "Runs a copy of the group on each of several nodes: `{ max: 3 }`."),
+  promotable: optional(
+    Promotable,
     "Runs copies of the group on several nodes, and promotes some of them: `{ promoted: 1 }`.",
   ),
 });
 
 const WHAT = "write the name of a group, or of a resource that is in no group";
-const Pair = z.tuple(
-  [z.string(WHAT).min(1, WHAT), z.string(WHAT).min(1, WHAT)],
-  "write two names, such as `[web, data]`",
-);
-const score = z
-  .int(WORTH)
-  .min(1, WORTH)
-  .max(MAX_SCORE, WORTH)
-  .optional()
-  .describe(
-    "Weight of the constraint against other scores, e.g. `100`. Without it, the constraint must hold.",
-  );
-const by = z
-  .string("write `site`, or the name of an attribute")
-  .min(1, "write `site`, or the name of an attribute")
-  .optional()
-  .describe("Compares the `site` or an attribute of the nodes instead of the nodes themselves.");
-const role = z
-  .enum(["promoted", "unpromoted"], "write promoted, unpromoted, or nothing")
-  .optional()
-  .describe(
-    "Counts only the nodes on which the first group, or the one of `after`, is `promoted`, or `unpromoted`.",
-  );
+const TWO = "write two names, such as `[web, data]`";
+const Tuple = v.strictTuple([text(WHAT), text(WHAT)], TWO);
+/** A wrong length is a mistake of the list, not of an entry. */
+const Pair = chosen(Tuple, (value) => (Array.isArray(value) && value.length === 2 ? Tuple : v.never(TWO)));
 
-const Constraint = mapping({
-  together: Pair.optional().describe("Places the second group on the node of the first: `[data, web]`."),
-  apart: Pair.optional().describe("Places two groups on different nodes: `[web, batch]`."),
-  start: z
-    .string(WHAT)
-    .min(1, WHAT)
-    .optional()
-    .describe("Group that starts when the one of `after` runs: `web`."),
-  after: z.string(WHAT).min(1, WHAT).optional().describe("Group that must run first: `data`."),
-  score,
-  by,
-  role,
-  for: z
-    .enum(["promotion"], "write promotion, or nothing")
-    .optional()
-    .describe("`promotion`: restricts only the promotion of the second group, or of the one of `start`."),
-  copies: Count.optional().describe(
-    "Copies of `after` that must run, on any nodes, e.g. `2`. Without it, each copy of a clone needs the copy on its own node.",
-  ),
-  "one-of": z
-    .string("write a word")
-    .min(1, "write a word")
-    .optional()
-    .describe(
+const Constraint = v.pipe(
+  mapping({
+    together: optional(Pair, "Places the second group on the node of the first: `[data, web]`."),
+    apart: optional(Pair, "Places two groups on different nodes: `[web, batch]`."),
+    start: optional(text(WHAT), "Group that starts when the one of `after` runs: `web`."),
+    after: optional(text(WHAT), "Group that must run first: `data`."),
+    score: optional(
+      between(1, MAX_SCORE, WORTH),
+      "Weight of the constraint against other scores, e.g. `100`. Without it, the constraint must hold.",
+    ),
+    by: optional(
+      text("write `site`, or the name of an attribute"),
+      "Compares the `site` or an attribute of the nodes instead of the nodes themselves.",
+    ),
+    role: optional(
+      oneOf(["promoted", "unpromoted"], "write promoted, unpromoted, or nothing"),
+      "Counts only the nodes on which the first group, or the one of `after`, is `promoted`, or `unpromoted`.",
+    ),
+    for: optional(
+      oneOf(["promotion"], "write promotion, or nothing"),
+      "`promotion`: restricts only the promotion of the second group, or of the one of `start`.",
+    ),
+    copies: optional(
+      Count,
+      "Copies of `after` that must run, on any nodes, e.g. `2`. Without it, each copy of a clone needs the copy on its own node.",
+    ),
+    "one-of": optional(
+      text("write a word"),
       "A label, e.g. `uplinks`. Of the constraints with the same `start` and label, one must be met.",
     ),
-})
-  .refine(
+  }),
+  v.check(
     (one) =>
       one.start === undefined ? (one.copies ?? one["one-of"]) === undefined : one.role !== "unpromoted",
     "`copies` and `one-of` go with `start`, and `role: unpromoted` with `together` or `apart`; delete the key",
-  )
-  .refine(
+  ),
+  v.check(
     ({ together, apart, start, after }) =>
       [together, apart, start].filter((one) => one !== undefined).length === 1 &&
       (start === undefined) === (after === undefined),
     "write one of `together: [a, b]`, `apart: [a, b]`, or `start: b` with `after: a`",
-  );
+  ),
+);
 
 export const placementKeys = {
-  groups: z
-    .record(z.string().min(1), Group, MAPPING)
-    .refine((all) => Object.keys(all).length <= MAX_GROUPS, `at most ${MAX_GROUPS} groups`)
-    .optional()
-    .describe(
-      "Groups of resources that run together on one node: `web: { resources: [192.0.2.10/24/eth0, nginx], prefer: [alpha] }`. A resource in no group is a group of its own.",
-    ),
-  constraints: z
-    .array(Constraint, LIST)
-    .max(MAX_CONSTRAINTS, `at most ${MAX_CONSTRAINTS} constraints`)
-    .optional()
-    .describe("Rules between groups: `[{ apart: [web, batch] }]`."),
+  groups: optional(
+    v.pipe(table(Group, text()), atMost(MAX_GROUPS, "groups")),
+    "Groups of resources that run together on one node: `web: { resources: [192.0.2.10/24/eth0, nginx], prefer: [alpha] }`. A resource in no group is a group of its own.",
+  ),
+  constraints: optional(
+    list(Constraint, MAX_CONSTRAINTS, "constraints"),
+    "Rules between groups: `[{ apart: [web, batch] }]`.",
+  ),
 };
 
-export type GroupYaml = z.infer<typeof Group>;
-export type ConstraintYaml = z.infer<typeof Constraint>;
+export type GroupYaml = v.InferOutput<typeof Group>;
+export type ConstraintYaml = v.InferOutput<typeof Constraint>;

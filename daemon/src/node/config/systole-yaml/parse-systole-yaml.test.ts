@@ -3,8 +3,9 @@ import "../../../features.js";
 import { readFileSync } from "node:fs";
 import transportHttp from "@systole/transport-http";
 import { describe, expect, it } from "vitest";
+import { systoleYamlJsonSchema } from "../../../json-schemas.js";
 import { parseSystoleYaml } from "./parse-systole-yaml.js";
-import { SYSTOLE_YAML_LIMITS, systoleYamlJsonSchema } from "./schema.js";
+import { SYSTOLE_YAML_LIMITS } from "./schema.js";
 
 /** The example in docs/systole-yaml.md of a file beside ha.cf. */
 const WHOLE = /<!-- beside -->\n```yaml\n([^`]*)```/.exec(

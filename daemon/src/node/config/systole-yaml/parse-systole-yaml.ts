@@ -1,6 +1,7 @@
 // Parses systole.yaml: text in, checked settings and every problem with its place out. Pure, never throws.
 import { errorText } from "@systole/core/errors";
 import { didYouMean } from "@systole/sdk";
+import * as v from "valibot";
 import {
   isMap,
   isNode,
@@ -13,9 +14,9 @@ import {
   type Pair,
   type YAMLMap,
 } from "yaml";
-import { z } from "zod";
 import { featureSettings } from "../feature-settings.js";
 import { Problems, type Problem, WHOLE_FILE, type Parsed, type Position } from "../problem.js";
+import { keysInstead } from "./schema-parts.js";
 import { type SystoleYaml, systoleYamlSchema } from "./schema.js";
 
 type Path = readonly PropertyKey[];
@@ -100,7 +101,7 @@ export interface SystoleSettings {
   /** Empty when the file has errors. */
   readonly settings: SystoleYaml;
   /** Returns the position of a key, for checks that need more than this file. */
-  readonly place: (...path: readonly PropertyKey[]) => Position;
+  readonly place: (...path: Path) => Position;
 }
 
 /** The settings of a file that may be the whole configuration. */
@@ -142,9 +143,9 @@ function parseText(text: string, file: string): Parsed<SystoleFile> {
     return { value: { settings: {}, namesNodes, place }, problems: problems.found };
   }
   const { value, places } = read;
-  const checked = systoleYamlSchema().safeParse(value ?? {});
-  if (!checked.success) reportIssues(checked.error.issues, value, places, problems);
-  const settings = checked.success ? withParametersAsWritten(checked.data, places) : {};
+  const checked = v.safeParse(systoleYamlSchema(), value ?? {});
+  if (!checked.success) reportIssues(checked.issues, value, places, problems);
+  const settings = checked.success ? withParametersAsWritten(checked.output, places) : {};
   const namesNodes = typeof value === "object" && value !== null && Object.hasOwn(value, "nodes");
   const place: SystoleSettings["place"] = (...path) => places.ofKey(path);
   return { value: { settings, namesNodes, place }, problems: problems.found };
@@ -223,7 +224,11 @@ function withParametersAsWritten(settings: SystoleYaml, places: YamlPlaces): Sys
   return { ...settings, resources: Object.fromEntries(resources) as NonNullable<SystoleYaml["resources"]> };
 }
 
-type Issue = z.core.$ZodIssue;
+type Issue = v.GenericIssue;
+
+function pathOf({ path }: Issue): Path {
+  return path?.map(({ key }) => key as PropertyKey) ?? [];
+}
 
 /** Converts errors of the schema to problems with a position, which name the key, its value, and what to write instead. */
 function reportIssues(
@@ -232,71 +237,53 @@ function reportIssues(
   places: YamlPlaces,
   problems: Problems,
 ): void {
-  const misspelt = issues.flatMap((issue) => (issue.code === "unrecognized_keys" ? misspeltKeys(issue) : []));
+  const misspelt = new Set(issues.flatMap(misspeltPaths).map(named));
   for (const issue of issues) {
-    if (issue.code === "unrecognized_keys") reportUnknownKeys(issue, places, problems);
-    else if (misspelt.some((path) => isSamePath(path, issue.path))) continue;
-    else if (valueAt(value, issue.path) === undefined)
+    const [path, known] = [pathOf(issue), keysInstead(issue)];
+    const [parent, key] = [named(path.slice(0, -1)), String(path.at(-1))];
+    if (known !== undefined) {
+      const advice = didYouMean(key, known) || `; the keys of ${parent} are: ${known.join(", ")}`;
       problems.error(
-        places.ofValue(issue.path),
+        places.ofKey(path),
+        "yaml.unknown-key",
+        `there is no key "${key}" in ${parent}${advice}`,
+      );
+    } else if (misspelt.has(named(path))) continue;
+    else if (valueAt(value, path) === undefined)
+      problems.error(
+        places.ofValue(path),
         "yaml.missing-key",
-        `${named(issue.path.slice(0, -1))} has no \`${String(issue.path.at(-1))}\`; ${issue.message}`,
+        `${parent} has no \`${key}\`; ${issue.message}`,
       );
     else {
-      const quoted = quotedNumberIn(issue, value);
-      const path = quoted ?? issue.path;
+      const quoted = quotedNumberIn(issue);
+      const at = quoted ?? path;
       const advice =
         quoted === undefined ? issue.message : "the quotes make it a text; write the number without them";
-      const message = `${named(path)} is ${isSecret(path) ? "not valid" : shown(valueAt(value, path))}; ${advice}`;
-      problems.error(places.ofValue(path), "yaml.invalid-value", message);
+      const message = `${named(at)} is ${isSecret(at) ? "not valid" : shown(valueAt(value, at))}; ${advice}`;
+      problems.error(places.ofValue(at), "yaml.invalid-value", message);
     }
   }
 }
 
 /** The path of a number in quotes where the schema expects a number, as templates write it. */
-function quotedNumberIn(issue: Issue, value: unknown, base: Path = []): Path | undefined {
-  const path = [...base, ...issue.path];
-  if (issue.code === "invalid_union")
-    return issue.errors
-      .flat()
-      .map((one) => quotedNumberIn(one, value, path))
-      .find(Boolean);
-  const found = valueAt(value, path);
-  const wantsNumber = issue.code === "invalid_type" && issue.expected === "number";
-  return wantsNumber && typeof found === "string" && /^-?\d+$/.test(found) ? path : undefined;
+function quotedNumberIn(issue: Issue, base: Path = []): Path | undefined {
+  const path = [...base, ...pathOf(issue)];
+  const { type, input, issues: ofUnion = [] } = issue;
+  if (type === "number" && typeof input === "string" && /^-?\d+$/.test(input)) return path;
+  return ofUnion.map((one) => quotedNumberIn(one, path)).find(Boolean);
 }
 
 /** Paths that are wrong only because a key is misspelt: that is reported once, at the key. */
-function misspeltKeys({
-  keys,
-  path,
-}: Extract<Issue, { code: "unrecognized_keys" }>): readonly (readonly PropertyKey[])[] {
-  const meant = knownKeys(path).filter((known) => keys.some((key) => didYouMean(key, [known]) !== ""));
-  return meant.length === 0 ? [] : [path, ...meant.map((key) => [...path, key])];
-}
-
-function isSamePath(one: readonly PropertyKey[], other: readonly PropertyKey[]): boolean {
-  return one.length === other.length && one.every((step, index) => step === other[index]);
-}
-
-function reportUnknownKeys(
-  { keys, path }: Extract<Issue, { code: "unrecognized_keys" }>,
-  places: YamlPlaces,
-  problems: Problems,
-): void {
-  const known = knownKeys(path);
-  for (const key of keys) {
-    const advice = didYouMean(key, known) || `; the keys of ${named(path)} are: ${known.join(", ")}`;
-    problems.error(
-      places.ofKey([...path, key]),
-      "yaml.unknown-key",
-      `there is no key "${key}" in ${named(path)}${advice}`,
-    );
-  }
+function misspeltPaths(issue: Issue): readonly Path[] {
+  const path = pathOf(issue);
+  const parent = path.slice(0, -1);
+  const meant = (keysInstead(issue) ?? []).filter((known) => didYouMean(String(path.at(-1)), [known]) !== "");
+  return meant.length === 0 ? [] : [parent, ...meant.map((key) => [...parent, key])];
 }
 
 /** `plugins[0].use`; the file itself when the path is empty. */
-function named(path: readonly PropertyKey[]): string {
+function named(path: Path): string {
   const text = path
     .map((step) => (typeof step === "number" ? `[${step}]` : `.${String(step)}`))
     .join("")
@@ -305,12 +292,12 @@ function named(path: readonly PropertyKey[]): string {
 }
 
 /** A secret that stands in the file by mistake is not repeated in the problem. */
-function isSecret([first, ...path]: readonly PropertyKey[]): boolean {
+function isSecret([first, ...path]: Path): boolean {
   if (first === "authentication") return path.includes("key");
   return featureSettings().some((one) => one.key === first && one.isSecret?.(path) === true);
 }
 
-function valueAt(value: unknown, path: readonly PropertyKey[]): unknown {
+function valueAt(value: unknown, path: Path): unknown {
   return path.reduce<unknown>(
     (inner, step) =>
       typeof inner === "object" && inner !== null
@@ -328,26 +315,4 @@ function shown(value: unknown): string {
   if (typeof value === "object") return "a mapping";
   const text = JSON.stringify(value);
   return text.length > MAX_SHOWN_CHARACTERS ? `${text.slice(0, MAX_SHOWN_CHARACTERS)}…` : text;
-}
-
-/** Keys that the schema knows in the mapping at `path`; none where any key may stand. */
-function knownKeys(path: readonly PropertyKey[]): readonly string[] {
-  let at: z.core.$ZodType = systoleYamlSchema();
-  for (const step of path) at = below(unwrapped(at), step);
-  const here = unwrapped(at);
-  return here instanceof z.ZodObject ? Object.keys(here.shape) : [];
-}
-
-function unwrapped(schema: z.core.$ZodType): z.core.$ZodType {
-  if (schema instanceof z.ZodOptional || schema instanceof z.ZodNullable) return unwrapped(schema.unwrap());
-  return schema instanceof z.ZodPipe ? unwrapped(schema.in) : schema;
-}
-
-function below(schema: z.core.$ZodType, step: PropertyKey): z.core.$ZodType {
-  if (schema instanceof z.ZodObject) {
-    const shape: Readonly<Record<PropertyKey, z.core.$ZodType | undefined>> = schema.shape;
-    return shape[step] ?? z.unknown();
-  }
-  if (schema instanceof z.ZodRecord) return schema.valueType;
-  return schema instanceof z.ZodArray ? schema.element : z.unknown();
 }

@@ -1,0 +1,33 @@
+// The sources of daemon/systole.schema.json and daemon/status.schema.json. No command loads this file.
+import { toJsonSchema } from "@valibot/to-json-schema";
+import type { Schema } from "./kit/schemas.js";
+import { systoleYamlSchema } from "./node/config/systole-yaml/schema.js";
+import { StatusDocument } from "./node/status/status-schema.js";
+
+function jsonSchema($id: string, title: string, schema: Schema): Record<string, unknown> {
+  const converted = toJsonSchema(schema, {
+    target: "draft-2020-12",
+    typeMode: "input",
+    ignoreActions: ["check", "max_entries"],
+    overrideAction({ valibotAction: action, jsonSchema: json }) {
+      if (action.type === "max_code_points")
+        return { ...json, maxLength: Reflect.get(action, "requirement") as number };
+      // The converter refuses the flag `u`, which the patterns of JSON Schema always have.
+      return action.type === "regex" ? json : undefined;
+    },
+    // Generators of types need the type of a constant.
+    overrideSchema: ({ jsonSchema: json }) =>
+      json.const === undefined ? undefined : { type: typeof json.const as "string", ...json },
+  });
+  return { $id, title, $schema: converted.$schema, ...converted };
+}
+
+/** The JSON Schema with which editors complete and check systole.yaml. */
+export function systoleYamlJsonSchema(): Record<string, unknown> {
+  return jsonSchema("urn:systole:schema:systole-yaml:1", "systole.yaml", systoleYamlSchema());
+}
+
+/** The JSON Schema of the status. Readers must ignore fields that they do not know. */
+export function statusJsonSchema(): Record<string, unknown> {
+  return jsonSchema("urn:systole:schema:status:1", "Status of a Systole node", StatusDocument);
+}
