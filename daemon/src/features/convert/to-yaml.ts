@@ -67,11 +67,10 @@ export function toYaml(files: ThreeFiles): Converted {
 /** Variables of scripts that do not follow from the new keys as they were written in ha.cf. */
 function missingWords({ environment }: ClusterSettings, yaml: string): Readonly<Record<string, string>> {
   const { settings } = parseSystoleYaml(yaml, "systole.yaml").value;
-  const failback = { on: "on", off: "off", legacy: "legacy" } as const;
   const written = Object.values(settings.groups ?? {})[0]?.failback ?? settings.defaults?.failback;
   const recorded = heartbeatWords(
     settings,
-    written === "auto" ? failback.on : written === "legacy" ? failback.legacy : failback.off,
+    written === "auto" ? "on" : written === "legacy" ? written : "off",
   );
   return Object.fromEntries(Object.entries(environment).filter(([name, text]) => recorded[name] !== text));
 }
@@ -220,18 +219,15 @@ function conversionNotes({ haCf, self }: ThreeFiles): readonly string[] {
 
 // `logging` and `heartbeat`.
 
-interface Entry {
-  readonly key: string;
-  readonly value: unknown;
-  readonly directive: string;
-}
+/** A key, the directive that it comes from, and its value. */
+type Entry = readonly [key: string, directive: string, value: unknown];
 
 function loggingLines(haCf: ClusterSettings, origins: Origins): readonly string[] {
   const entries: readonly Entry[] = [
-    { key: "file", value: haCf.logFile, directive: "logfile" },
-    { key: "debug-file", value: haCf.debugFile, directive: "debugfile" },
-    { key: "facility", value: haCf.logFacility, directive: "logfacility" },
-    { key: "level", value: ifWritten(haCf, "debug", haCf.debugLevel), directive: "debug" },
+    ["file", "logfile", haCf.logFile],
+    ["debug-file", "debugfile", haCf.debugFile],
+    ["facility", "logfacility", haCf.logFacility],
+    ["level", "debug", isWritten(haCf, "debug") ? haCf.debugLevel : undefined],
   ];
   return yamlBlock("logging:", entryLines(entries, origins));
 }
@@ -242,32 +238,17 @@ function heartbeatLines(
   environment: Readonly<Record<string, string>>,
 ): readonly string[] {
   const entries: readonly Entry[] = [
-    {
-      key: "message-format",
-      value: ifWritten(haCf, "msgfmt", haCf.innerSignature ? "classic" : "netstring"),
-      directive: "msgfmt",
-    },
-    { key: "hop-fudge", value: ifWritten(haCf, "hopfudge", haCf.hopFudge), directive: "hopfudge" },
-    { key: "uuid-from", value: ifWritten(haCf, "uuidfrom", haCf.uuidFrom), directive: "uuidfrom" },
-    { key: "autojoin", value: haCf.autoJoin?.value, directive: "autojoin" },
-    {
-      key: "traditional-compression",
-      value: ifWritten(haCf, "traditional_compression", haCf.traditionalCompression),
-      directive: "traditional_compression",
-    },
-    {
-      key: "compression-threshold",
-      value: ifWritten(haCf, "compression_threshold", haCf.compressionThresholdKib),
-      directive: "compression_threshold",
-    },
-    {
-      key: "log-bad-packets",
-      value: ifWritten(haCf, "log_badpack", haCf.logsRefusedFrames),
-      directive: "log_badpack",
-    },
+    ["message-format", "msgfmt", haCf.innerSignature ? "classic" : "netstring"],
+    ["hop-fudge", "hopfudge", haCf.hopFudge],
+    ["uuid-from", "uuidfrom", haCf.uuidFrom],
+    ["autojoin", "autojoin", haCf.autoJoin?.value],
+    ["traditional-compression", "traditional_compression", haCf.traditionalCompression],
+    ["compression-threshold", "compression_threshold", haCf.compressionThresholdKib],
+    ["log-bad-packets", "log_badpack", haCf.logsRefusedFrames],
   ];
+  const written = entries.filter(([, directive]) => isWritten(haCf, directive));
   const lines = [
-    ...entryLines(entries, origins),
+    ...entryLines(written, origins),
     ...(haCf.ipfail === undefined ? [] : [withOrigin("ipfail: true", origins.of(haCf.ipfail.line))]),
     ...programLines(haCf, origins),
     ...yamlBlock(
@@ -302,12 +283,8 @@ function programLines(
   ];
 }
 
-function ifWritten<Value>(haCf: ClusterSettings, directive: string, value: Value): Value | undefined {
-  return isWritten(haCf, directive) ? value : undefined;
-}
-
 function entryLines(entries: readonly Entry[], origins: Origins): readonly string[] {
-  return entries.flatMap(({ key, value, directive }) =>
+  return entries.flatMap(([key, directive, value]) =>
     value === undefined ? [] : [withOrigin(`${key}: ${inline(value)}`, origins.ofDirective(directive))],
   );
 }

@@ -302,39 +302,32 @@ export function heartbeatWords(settings: SystoleYaml, failback: Failback): Reado
   const { timings = {}, heartbeat = {}, logging = {} } = settings;
   const { retransmit, ...times } = timings;
   const baud = (settings.media ?? []).find(({ serial }) => serial?.baud !== undefined)?.serial?.baud;
-  const threshold = heartbeat["compression-threshold"];
   // With `use_logd`, the facility is that of the logging daemon, and ha.cf does not set it.
   const facility = heartbeat.environment?.["use_logd"] === undefined ? logging.facility : undefined;
-  const words: Readonly<Record<string, string | undefined>> = {
+  const words: Readonly<Record<string, string | number | boolean | undefined>> = {
     ...Object.fromEntries(
       Object.entries(times).map(([name, ms]) => [name, ms === undefined ? undefined : timeText(ms)]),
     ),
-    max_rexmit_delay: numberText(retransmit),
+    max_rexmit_delay: retransmit,
     auto_failback: failback === "legacy" ? undefined : failback,
     autojoin: heartbeat.autojoin,
-    baud: numberText(baud),
+    baud,
     cluster: settings.cluster,
-    compression_threshold: numberText(threshold),
-    debug: numberText(logging.level),
+    compression_threshold: heartbeat["compression-threshold"],
+    debug: logging.level,
     debugfile: logging["debug-file"],
-    hopfudge: numberText(heartbeat["hop-fudge"]),
-    log_badpack: booleanText(heartbeat["log-bad-packets"]),
+    hopfudge: heartbeat["hop-fudge"],
+    log_badpack: heartbeat["log-bad-packets"],
     logfacility: facility,
     logfile: logging.file,
     msgfmt: heartbeat["message-format"],
-    traditional_compression: booleanText(heartbeat["traditional-compression"]),
+    traditional_compression: heartbeat["traditional-compression"],
     uuidfrom: heartbeat["uuid-from"],
     watchdog: settings.watchdog,
   };
+  const textOf = (value: string | number | boolean): string =>
+    typeof value === "boolean" ? (value ? "on" : "off") : String(value);
   return Object.fromEntries(
-    Object.entries(words).flatMap(([name, text]) => (text === undefined ? [] : [[name, text]])),
+    Object.entries(words).flatMap(([name, value]) => (value === undefined ? [] : [[name, textOf(value)]])),
   );
-}
-
-function numberText(value: number | undefined): string | undefined {
-  return value === undefined ? undefined : String(value);
-}
-
-function booleanText(value: boolean | undefined): string | undefined {
-  return value === undefined ? undefined : value ? "on" : "off";
 }
