@@ -15,9 +15,12 @@ function jsonSchema($id: string, title: string, schema: Schema): Record<string, 
       // The converter refuses the flag `u`, which the patterns of JSON Schema always have.
       return action.type === "regex" ? json : undefined;
     },
-    // Generators of types need the type of a constant.
-    overrideSchema: ({ jsonSchema: json }) =>
-      json.const === undefined ? undefined : { type: typeof json.const as "string", ...json },
+    // Types as they have been published: that of a constant, and `["string", "null"]`.
+    overrideSchema({ valibotSchema: { type }, jsonSchema: json }) {
+      if (type === "literal") return { type: typeof json.const as "string", ...json };
+      const isTextOrNull = JSON.stringify(json.anyOf) === '[{"type":"string"},{"type":"null"}]';
+      return isTextOrNull ? { type: ["string", "null"] } : undefined;
+    },
   });
   return { $id, title, $schema: converted.$schema, ...converted };
 }

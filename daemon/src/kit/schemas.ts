@@ -74,13 +74,20 @@ export function declared<Document, const View extends DeepReadonly<Document>>(
   return copy(schema, view) as Document;
 }
 
-function copy({ wrapped, entries, item, value: ofName }: Schema, view: unknown): unknown {
+/** Declares no fields. */
+const ANYTHING = v.unknown();
+
+function copy(schema: Schema, view: unknown): unknown {
   if (typeof view !== "object" || view === null) return view;
+  const { wrapped, entries, item = ANYTHING, value: ofName } = schema;
   if (wrapped !== undefined) return copy(wrapped, view);
-  if (Array.isArray(view)) return view.map((one: unknown) => copy(item ?? v.unknown(), one));
-  const fields = Object.keys(entries ?? view).flatMap((key) => {
-    const [schema, value] = [entries?.[key] ?? ofName, Reflect.get(view, key) as unknown];
-    return schema === undefined || value === undefined ? [] : [[key, copy(schema, value)]];
-  });
-  return Object.fromEntries(fields);
+  if (Array.isArray(view)) return view.map((one: unknown) => copy(item, one));
+  if (ofName !== undefined)
+    return Object.fromEntries(Object.entries(view).map(([name, one]) => [name, copy(ofName, one)]));
+  const fields: Record<string, unknown> = {};
+  for (const key in entries) {
+    const value = (view as typeof fields)[key];
+    if (value !== undefined) fields[key] = copy(entries[key] ?? ANYTHING, value);
+  }
+  return fields;
 }

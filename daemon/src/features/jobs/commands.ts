@@ -40,7 +40,7 @@ export const commands: Commands = (program, terminal) => {
     .addOption(runDir())
     .action(async (place: Place) => {
       // Loaded now, because the operator's command may replace the files of this program before a daemon of another version answers.
-      await import("../../node/control/answer-schema.js");
+      await import("../../node/control/checked-response.js");
       const { linuxMachine } = await import("./linux-machine.js");
       await (await import("./worker.js")).performJob(linuxMachine(place));
       return EXIT_CODES.ok;

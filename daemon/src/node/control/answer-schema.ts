@@ -212,8 +212,3 @@ export const ControlResponse = v.union([
   v.object({ ok: v.literal(false), code: FailureCode, reason: v.string() }),
 ]);
 export type ControlResponse = v.InferOutput<typeof ControlResponse>;
-
-/** Throws if the answer does not fit. */
-export function checkedResponse(answer: unknown): ControlResponse {
-  return v.parse(ControlResponse, answer);
-}

@@ -58,8 +58,7 @@ async function readAnswer(line: string, path: string): Promise<ControlResponse> 
   try {
     const answer = JSON.parse(line) as ControlResponse;
     if (isRefusal(answer) || (answer.ok && answer.version === daemonVersion())) return answer;
-    const schema = await import("./answer-schema.js");
-    return schema.checkedResponse(answer);
+    return (await import("./checked-response.js")).checkedResponse(answer);
   } catch (error) {
     const message = `the program that answers at ${path} is not a systole daemon of this version`;
     throw new SystoleError("CONTROL_REFUSED", message, { cause: error });

@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { statusJsonSchema } from "../../json-schemas.js";
+import type { declared } from "../../kit/schemas.js";
 import { placedStatus, sampleStatus } from "../../testkit/fake-cluster.js";
 import { statusDocument } from "./status-document.js";
 import { StatusDocument } from "./status-schema.js";
@@ -26,6 +27,33 @@ describe("the status document", () => {
       agent: "ipaddr",
       state: "started",
     });
+  });
+
+  it("has no field that the schema does not declare", () => {
+    const status = sampleStatus();
+    const groups = status.policy.groups.map((group) => ({ ...group, password: "secret" }));
+    const nodes = status.nodes.map((node) => ({
+      ...node,
+      links: node.links.map((one) => ({ ...one, key: "secret" })),
+    }));
+    expect(statusDocument({ ...status, nodes, policy: { ...status.policy, groups } })).toEqual(
+      statusDocument(status),
+    );
+  });
+
+  it("is made only from views that the compiler finds in agreement with the schema", () => {
+    type Document = { links?: { state: string }[] | undefined };
+    type Accepted = Parameters<typeof declared<Document, { links: { state: "up"; key: number }[] }>>[1];
+    const undeclared: Accepted["undeclared"] = "key";
+    expect(undeclared).toBe("key");
+  });
+
+  it("tells programs whether a value is a status", () => {
+    const data = statusDocument(sampleStatus());
+    expect(StatusDocument.safeParse({ ...data, newer: 1 })).toEqual({ success: true, data });
+    const { success, error } = StatusDocument.safeParse({ ...data, groups: [7] });
+    expect([success, error?.issues[0]?.path]).toEqual([false, ["groups", 0]]);
+    expect(() => StatusDocument.parse({})).toThrow(/schemaVersion/);
   });
 
   it("matches the published JSON Schema, daemon/status.schema.json", () => {
