@@ -131,7 +131,7 @@ export function alertsSchema(parts: SchemaParts) {
 
   return described(
     list(Alert, ALERTS_YAML_LIMITS.alerts, "entries"),
-    "Programs, webhooks and mail addresses that are told of events, e.g. `[{ mail: ops@example.com }]`. Alert agents of Pacemaker work unchanged.",
+    "Programs, webhooks and mail addresses that are told of events, e.g. `[{ mail: ops@example.com }]`. Alert agents of Pacemaker work unchanged. See docs/alerts.md.",
   );
 }
 

@@ -91,7 +91,7 @@ export const Authentication = v.pipe(
     key: keyPlace,
     keys: optional(
       list(SigningKey, MAX_ID + 1, "keys", "write at least one key"),
-      "Several keys, instead of `method` and `key`, while the key is being changed. Each has an `id`. Messages with any of them are accepted; `sign` selects the one that signs.",
+      "Several keys, instead of `method` and `key`, while the key is being changed. Each has an `id`. Messages with any of them are accepted; `sign` selects the one that signs. SIGHUP reads them again.",
     ),
     sign: optional(integer(), "`id` of the key that signs, e.g. `2`. Without it, the first key."),
   }),
@@ -295,7 +295,10 @@ const Time = duration({ leastMs: 1 });
 
 const Timings = mapping({
   keepalive: optional(Time, "Interval of the status messages, e.g. `500ms`."),
-  warntime: optional(Time, "Silence after which the log reports a node as late, e.g. `2s`."),
+  warntime: optional(
+    Time,
+    "Silence after which the log reports a node as late, e.g. `2s`. If only deadtime is set, half of that.",
+  ),
   deadtime: optional(
     Time,
     "Silence after which a node counts as dead and other nodes take over its groups, e.g. `5s`. More than twice keepalive.",
@@ -304,7 +307,10 @@ const Timings = mapping({
     Time,
     "Time for which a starting node waits for its peers, e.g. `30s`. At least deadtime; longer if the network needs time after a boot.",
   ),
-  deadping: optional(Time, "Silence after which a ping node counts as unreachable, e.g. `5s`."),
+  deadping: optional(
+    Time,
+    "Silence after which a ping node counts as unreachable, e.g. `5s`. Without it, deadtime, but at least 500 ms and four keepalives.",
+  ),
   retransmit: optional(
     duration({ leastMs: 1, most: "60s" }),
     "Longest pause before a lost message is requested again, e.g. `250ms`.",
@@ -344,7 +350,7 @@ export const clusterKeys = {
   timings: optional(Timings, "Single times that differ from those of the preset."),
   watchdog: optional(
     FullPath,
-    "Watchdog device, which resets the machine when the daemon hangs, e.g. `/dev/watchdog`.",
+    "Watchdog device, which resets the machine when the daemon hangs, e.g. `/dev/watchdog`. It can also fence: see docs/watchdog.md.",
   ),
   logging: optional(Logging, "Where the log is written besides stderr."),
 };
@@ -408,47 +414,50 @@ const Stonith = mapping({
 export const Heartbeat = mapping({
   "message-format": optional(
     oneOf(["classic", "netstring"], "write classic or netstring"),
-    "Format of the messages: `classic` (default), with a second signature inside, or `netstring`.",
+    "Format of the messages: `classic` (default), with a second signature inside, or `netstring`. In ha.cf: msgfmt.",
   ),
   "hop-fudge": optional(
     count(0, 255),
-    "Hops in a serial ring that a message may make beyond the number of nodes. Default `1`.",
+    "Hops in a serial ring that a message may make beyond the number of nodes. Default `1`. In ha.cf: hopfudge.",
   ),
   "uuid-from": optional(
     oneOf(["file", "nodename"], "write file or nodename"),
-    "Source of the uuid of a node: `file` (default), or `nodename`, which derives it from the name.",
+    "Source of the uuid of a node: `file` (default), or `nodename`, which derives it from the name. In ha.cf: uuidfrom.",
   ),
   autojoin: optional(
     oneOf(["none", "other", "any"], "write none, other or any"),
-    "Nodes that may join without being named in `nodes`: `none` (default), `other` or `any`.",
+    "Nodes that may join without being named in `nodes`: `none` (default), `other` or `any`. In ha.cf: autojoin.",
   ),
   "traditional-compression": optional(
     Flag,
-    "Whether whole messages are compressed (`true`), or only single fields. Default `false`.",
+    "Whether whole messages are compressed (`true`), or only single fields. Default `false`. In ha.cf: traditional_compression.",
   ),
   "compression-threshold": optional(
     count(1, MAX_THRESHOLD_KIB),
-    "Size in KiB from which a message is compressed. Default `2`.",
+    "Size in KiB from which a message is compressed. Default `2`. In ha.cf: compression_threshold.",
   ),
   "log-bad-packets": optional(
     Flag,
-    "Whether refused frames are logged; they are always counted. Default `true`.",
+    "Whether refused frames are logged; they are always counted. Default `true`. In ha.cf: log_badpack.",
   ),
-  ipfail: optional(Flag, "Whether groups move to the node that reaches more ping nodes. Default `false`."),
+  ipfail: optional(
+    Flag,
+    "Whether groups move to the node that reaches more ping nodes. Default `false`. In ha.cf: respawn with the program ipfail.",
+  ),
   environment: optional(
     v.pipe(
       table(v.string("write text, in quotes if it is a number"), VariableName),
       atMost(MAX_VARIABLES, "variables"),
     ),
-    "Environment variables for scripts. Each name is prefixed with `HA_`.",
+    "Environment variables for scripts. Each name is prefixed with `HA_`. In ha.cf: env.",
   ),
   respawn: optional(
     list(Client, MAX_PROGRAMS, "programs"),
-    "Programs that the daemon starts, and restarts when they end: `[{ user: hacluster, command: /usr/local/sbin/watch }]`.",
+    "Programs that the daemon starts, and restarts when they end: `[{ user: hacluster, command: /usr/local/sbin/watch }]`. In ha.cf: respawn and failfast.",
   ),
   apiauth: optional(
     v.pipe(table(Access), atMost(MAX_ACCESS_RULES, "clients")),
-    "Users and groups that may use the client API, by client name: `{ ping: { groups: [haclient] } }`.",
+    "Users and groups that may use the client API, by client name: `{ ping: { groups: [haclient] } }`. In ha.cf: apiauth.",
   ),
   stonith: optional(
     list(
@@ -462,7 +471,7 @@ export const Heartbeat = mapping({
       MAX_STONITH_LINES,
       "devices",
     ),
-    "Fence devices of ha.cf. A node uses the last one that applies to it. docs/fencing.md describes other devices.",
+    "Fence devices of ha.cf. A node uses the last one that applies to it. docs/fencing.md describes other devices. In ha.cf: stonith and stonith_host.",
   ),
 });
 

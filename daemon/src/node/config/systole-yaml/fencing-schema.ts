@@ -28,7 +28,10 @@ const Hook = mapping({
     list(v.string("write text"), MAX_ARGUMENTS, "arguments"),
     "Arguments of the program. Variables such as SYSTOLE_FENCE_NODE tell it which node is fenced, and why.",
   ),
-  timeout: optional(duration({ leastMs: 100, most: "10m" }), "Time limit of the program, e.g. `10s`."),
+  timeout: optional(
+    duration({ leastMs: 100, most: "10m" }),
+    "Time limit of the program, e.g. `10s`. Default `10s`.",
+  ),
 });
 
 const BeforeHook = mapping({
@@ -56,12 +59,15 @@ const Node = mapping({
 const Retry = mapping({
   first: optional(
     duration({ leastMs: 100 }),
-    "Pause after the first failed attempt, e.g. `5s`. It doubles with each further failure.",
+    "Pause after the first failed attempt, e.g. `5s`. It doubles with each further failure. Default `5s`.",
   ),
-  longest: optional(duration({ leastMs: 1000 }), "Longest pause between two attempts, e.g. `1m`."),
+  longest: optional(
+    duration({ leastMs: 1000 }),
+    "Longest pause between two attempts, e.g. `1m`. Default `1m`.",
+  ),
   attempts: optional(
     count(0, 1000, "write 1 or more, or 0 for no limit"),
-    "Number of failed attempts after which an operator must act, e.g. `10`. 0: no limit.",
+    "Number of failed attempts after which an operator must act, e.g. `10`. 0: no limit. Default `0`.",
   ),
 });
 
@@ -72,11 +78,11 @@ export const Fencing = mapping({
   ),
   timeout: optional(
     duration({ leastMs: 100, most: "1h" }),
-    "Time limit of one action of a device, e.g. `60s`. Choose a longer one if a person confirms the fence.",
+    "Time limit of one action of a device, e.g. `60s`. Choose a longer one if a person confirms the fence. Default `60s`.",
   ),
   "priority-delay": optional(
     duration({ leastMs: 100, zero: "no delay" }),
-    "Time that the part of a divided cluster with fewer groups waits before it fences, e.g. `5s`, so that the part with more groups survives.",
+    "Time that the part of a divided cluster with fewer groups waits before it fences, e.g. `5s`, so that the part with more groups survives. Default `5s`.",
   ),
   watchdog: optional(
     Flag,
@@ -84,7 +90,7 @@ export const Fencing = mapping({
   ),
   "watchdog-timeout": optional(
     duration({ leastMs: 3000, most: "10m", inWholeSeconds: true }),
-    "Timeout of the watchdog, for `watchdog` and for a shared disk, e.g. `10s`. A node that has lost the quorum is reset if it needs much longer to stop its groups.",
+    "Timeout of the watchdog, for `watchdog` and for a shared disk, e.g. `10s`. A node that has lost the quorum is reset if it needs much longer to stop its groups. Without it, 5 s, or deadtime if that is longer.",
   ),
   retry: optional(Retry, "When a failed fence is tried again."),
   nodes: optional(table(Node), "Settings for single nodes, by their names."),

@@ -42,20 +42,23 @@ const delay = duration({ leastMs: 1000 });
 export type FailbackYaml = "auto" | "manual" | "legacy" | { readonly afterMs: number };
 
 /** Undefined: the text is none of the forms. */
-function failbackOf(written: string): FailbackYaml | undefined {
+function parseFailback(written: string): FailbackYaml | undefined {
   if (written === "auto" || written === "manual" || written === "legacy") return written;
   const after = v.safeParse(delay, AFTER.exec(written)?.[1]);
   return after.success ? { afterMs: after.output } : undefined;
 }
 
 export const Failback = v.pipe(
-  text(FAILBACK, (written) => failbackOf(written) !== undefined),
-  v.transform((written) => failbackOf(written) ?? "manual"),
+  text(FAILBACK, (written) => parseFailback(written) !== undefined),
+  v.transform((written) => parseFailback(written) ?? "manual"),
 );
 
 const Clone = mapping({
   max: optional(Count, "Largest number of nodes that run it, e.g. `3`. Without it, all nodes."),
-  "per-node": optional(Count, "Copies on each node, e.g. `1`, which is the default."),
+  "per-node": optional(
+    Count,
+    "Copies on each node, e.g. `1`, which is the default. The second copy of a resource is called NAME.2, and its agent must distinguish the copies by name, as OCF agents and those of plugins can.",
+  ),
 });
 
 const CONDITION = "write a condition, such as `not defined pingd or pingd < 1`";
@@ -138,7 +141,7 @@ const Group = mapping({
   ),
   prefer: optional(
     Prefer,
-    "Nodes that should run the group: in their order, `[alpha, bravo]`, or with scores, `{ alpha: 100, bravo: 50 }`. Without it, the first node of `nodes`.",
+    "Nodes that should run the group: in their order, `[alpha, bravo]`, or with scores, `{ alpha: 100, bravo: 50 }`. Without it, the first node of `nodes`. The first is the home node of the group.",
   ),
   never: optional(Names, "Nodes that must not run the group, e.g. `[charlie]`."),
   rules: optional(
@@ -155,9 +158,12 @@ const Group = mapping({
   ),
   failback: optional(
     Failback,
-    "What the group does when its preferred node is back. `auto`: it returns. `manual`: it stays until an operator moves it. `after 5m`: it returns after that time.",
+    "What the group does when its preferred node is back. `auto`: it returns. `manual`: it stays until an operator moves it. `after 5m`: it returns after that time. Without it, that of `defaults`.",
   ),
-  clone: optional(Clone, "Runs a copy of the group on each of several nodes: `{ max: 3 }`."),
+  clone: optional(
+    Clone,
+    "Runs a copy of the group on each of several nodes: `{ max: 3 }`. An address can be cloned only on the interface lo.",
+  ),
   promotable: optional(
     Promotable,
     "Runs copies of the group on several nodes, and promotes some of them: `{ promoted: 1 }`.",
@@ -217,11 +223,11 @@ const Constraint = v.pipe(
 export const placementKeys = {
   groups: optional(
     v.pipe(table(Group, text()), atMost(MAX_GROUPS, "groups")),
-    "Groups of resources that run together on one node: `web: { resources: [192.0.2.10/24/eth0, nginx], prefer: [alpha] }`. A resource in no group is a group of its own.",
+    "Groups of resources that run together on one node: `web: { resources: [192.0.2.10/24/eth0, nginx], prefer: [alpha] }`. A resource in no group is a group of its own. Beside nodes that run heartbeat, a group must have the name of its first resource.",
   ),
   constraints: optional(
     list(Constraint, MAX_CONSTRAINTS, "constraints"),
-    "Rules between groups: `[{ apart: [web, batch] }]`.",
+    "Rules between groups: `[{ apart: [web, batch] }]`. See docs/many-nodes.md#rules.",
   ),
 };
 

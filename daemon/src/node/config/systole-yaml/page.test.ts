@@ -1,4 +1,4 @@
-// Tests the examples, commands and tables in docs/systole-yaml.md.
+// Tests the example and the commands in docs/systole-yaml.md.
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -7,8 +7,6 @@ import { runCommandLine } from "../../../cli.js";
 import { recordingTerminal } from "../../../testkit/recording-terminal.js";
 import { makeWholeDirectory, seedMachine } from "../../../testkit/seed-files.js";
 import { loadConfig } from "../load-config.js";
-import { writtenDuration, PRESETS, timesInOrder } from "../timings.js";
-import { parseSystoleYaml } from "./parse-systole-yaml.js";
 
 const PAGE = readFileSync(new URL("../../../../../docs/systole-yaml.md", import.meta.url), "utf8");
 
@@ -31,19 +29,6 @@ it("shows a complete configuration that has no problems", () => {
   expect(model?.groups.map(({ key, home }) => `${key} ${home}`)).toEqual(["web alpha", "reports bravo"]);
   expect(model?.groups[0]?.resources.map(({ agent }) => agent)).toEqual(["ipaddr", "ocf", "nginx"]);
   expect(model?.timings).toMatchObject({ keepaliveMs: 500, deadMs: 6000, warnMs: 3000 });
-});
-
-it("shows valid constraints", () => {
-  const { value, problems } = parseSystoleYaml(block("placement"), "systole.yaml");
-  expect(problems).toEqual([]);
-  expect(value.settings.constraints).toHaveLength(3);
-});
-
-it("has the right times and reasons in its table of presets", () => {
-  for (const [name, preset] of Object.entries(PRESETS)) {
-    const times = timesInOrder(preset).map(writtenDuration);
-    expect(PAGE).toContain(`| \`${name}\` | ${times.join(" | ")} | ${preset.reason} |\n`);
-  }
 });
 
 it("shows commands that work", async () => {

@@ -7,10 +7,47 @@ import { systoleYamlJsonSchema } from "../../../json-schemas.js";
 import { parseSystoleYaml } from "./parse-systole-yaml.js";
 import { SYSTOLE_YAML_LIMITS } from "./schema.js";
 
-/** The example in docs/systole-yaml.md of a file beside ha.cf. */
-const WHOLE = /<!-- beside -->\n```yaml\n([^`]*)```/.exec(
-  readFileSync(new URL("../../../../../docs/systole-yaml.md", import.meta.url), "utf8"),
-)?.[1];
+/** Most keys that a file beside ha.cf can have. */
+const WHOLE = `plugins:
+  - use: "@acme/systole-transport-carrier"
+    with: { port: 6940 }
+  - use: ./queue
+transports: [carrier:lab]
+authenticator: hmac
+notifiers: [pager]
+fence: [rack]
+fencing:
+  action: off
+  priority-delay: 5s
+  retry: { first: 5s, longest: 60s, attempts: 0 }
+  nodes:
+    master: { levels: [ipmi, [left, right]], delay: 3s }
+  after: [{ program: /usr/local/sbin/page }]
+addresses:
+  guard: auto
+  lease: auto
+  probe: on
+  drain: 30s
+quorum: [ping]
+isolation: release
+security:
+  mode: enforce
+  readers: systole-readers
+defaults:
+  monitor: { every: 10s }
+  timeouts: { start: 60s, stop: 1.5m, monitor: 20s }
+  on-fail: restart
+  migration-threshold: 3
+  failure-timeout: 10m
+resources:
+  10.10.180.220/24/eth0:0:
+    monitor: { every: 500ms }
+  nginx:
+    parameters: { warm: true, drain: 5s }
+    migration-threshold: 1
+  queue:
+    agent: queue
+`;
 
 /** Each problem as `line:column code message`. */
 function problemsOf(text: string): readonly string[] {
@@ -21,7 +58,7 @@ function problemsOf(text: string): readonly string[] {
 
 describe("systole.yaml", () => {
   it("gives times in milliseconds, and parameters as written", () => {
-    const { value, problems } = parseSystoleYaml(WHOLE ?? "", "systole.yaml");
+    const { value, problems } = parseSystoleYaml(WHOLE, "systole.yaml");
     expect(problems).toEqual([]);
     expect(value.settings).toMatchObject({
       plugins: [{ use: "@acme/systole-transport-carrier", with: { port: 6940 } }, { use: "./queue" }],
@@ -36,7 +73,7 @@ describe("systole.yaml", () => {
         nginx: { parameters: { warm: "true", drain: "5s" } },
       },
     });
-    const line = 1 + (WHOLE ?? "").split("\n").indexOf("  nginx:");
+    const line = 1 + WHOLE.split("\n").indexOf("  nginx:");
     expect(value.place("resources", "nginx")).toEqual({ line, column: 3 });
   });
 
@@ -143,6 +180,19 @@ describe("systole.yaml", () => {
       `notifiers: [${Array.from({ length: count }, (_, n) => `n${n}`).join(", ")}]`;
     expect(problemsOf(list(notifiers))).toEqual([]);
     expect(problemsOf(list(notifiers + 1))).toHaveLength(1);
+  });
+
+  it.each(["constructor", "prototype"])("keeps a group that is called %s", (name) => {
+    const { settings } = parseSystoleYaml(`groups: { ${name}: { resources: [a] } }`, "systole.yaml").value;
+    expect(Object.keys(settings.groups ?? {})).toEqual([name]);
+  });
+
+  it.each(["defaults: []", "groups: []", "resources: { a: { arguments: [.inf] } }"])("refuses %s", (text) => {
+    expect(problemsOf(text)).toEqual([expect.stringContaining("yaml.invalid-value")]);
+  });
+
+  it("reports every unknown key of a mapping", () => {
+    expect(placesOf("one: 1\nconstructor: 2\n")).toEqual(["1:1", "2:1"]);
   });
 
   it("cannot change the prototype of objects", () => {

@@ -23,7 +23,7 @@ import {
 const Monitor = mapping({
   every: optional(
     duration({ leastMs: 100, zero: "never" }),
-    "Pause between two checks of a running resource, e.g. `10s`. `0s`: the resource is not monitored.",
+    "Pause between two checks of a running resource, e.g. `10s`. `0s`: the resource is not monitored. Default `10s`.",
   ),
   promoted: optional(
     duration({ leastMs: 100, zero: "never" }),
@@ -31,7 +31,7 @@ const Monitor = mapping({
   ),
   grace: optional(
     duration({ leastMs: 100, zero: "none" }),
-    "How long checks may go on timing out before the resource has failed, e.g. `30s`. `0s`: the first check that does not succeed decides.",
+    "How long checks may go on timing out before the resource has failed, e.g. `30s`. `0s`: the first check that does not succeed decides. Default `30s`.",
   ),
 });
 
@@ -73,28 +73,34 @@ const ResourceMonitor = v.pipe(
 );
 
 const Timeouts = mapping({
-  start: optional(duration({ leastMs: 1 }), "Time limit of a start, e.g. `60s`."),
-  stop: optional(duration({ leastMs: 1 }), "Time limit of a stop, e.g. `60s`."),
-  promote: optional(duration({ leastMs: 1 }), "Time limit of a promotion, e.g. `60s`."),
-  demote: optional(duration({ leastMs: 1 }), "Time limit of a demotion, e.g. `60s`."),
-  monitor: optional(duration({ leastMs: 1 }), "Time limit of a check of the running resource, e.g. `20s`."),
+  start: optional(duration({ leastMs: 1 }), "Time limit of a start, e.g. `60s`. Default `60s`."),
+  stop: optional(duration({ leastMs: 1 }), "Time limit of a stop, e.g. `60s`. Default `60s`."),
+  promote: optional(duration({ leastMs: 1 }), "Time limit of a promotion, e.g. `60s`. Default `60s`."),
+  demote: optional(duration({ leastMs: 1 }), "Time limit of a demotion, e.g. `60s`. Default `60s`."),
+  monitor: optional(
+    duration({ leastMs: 1 }),
+    "Time limit of a check of the running resource, e.g. `20s`. Default `20s`.",
+  ),
 });
 
 /** The rules of one resource; below `defaults`, those of all resources. */
 export const rules = {
   monitor: optional(Monitor, "How a running resource is monitored, e.g. `{ every: 10s }`."),
-  timeouts: optional(Timeouts, "Time limits of the agent's operations, e.g. `{ start: 60s }`."),
+  timeouts: optional(
+    Timeouts,
+    "Time limits of the agent's operations, e.g. `{ start: 60s }`. A limit that is not set is longer than its default if the service asks for that.",
+  ),
   "on-fail": optional(
     oneOf(["restart", "move", "stop", "ignore", "fence"]),
-    "Reaction to the failure of a running resource: `restart` it in place, `move` the group to another node, `stop` the group, `ignore` the failure, or `fence` this node.",
+    "Reaction to the failure of a running resource: `restart` it in place, `move` the group to another node, `stop` the group, `ignore` the failure, or `fence` this node. Default `restart`.",
   ),
   "migration-threshold": optional(
     count(0, 1000, "write 1 or more, or 0 for never"),
-    "Number of failures on a node after which the group moves to another node, e.g. `3`. 0: it never moves because of failures.",
+    "Number of failures on a node after which the group moves to another node, e.g. `3`. 0: it never moves because of failures. Default `3`.",
   ),
   "failure-timeout": optional(
     duration({ leastMs: 1000, zero: "never" }),
-    "Time after the last failure on a node when its failures no longer count, e.g. `10m`. `0s`: they count until an operator runs `systole cleanup`.",
+    "Time after the last failure on a node when its failures no longer count, e.g. `10m`. `0s`: they count until an operator runs `systole cleanup`. Default `10m`.",
   ),
 };
 
@@ -117,16 +123,16 @@ export const Resource = mapping({
   ),
   parameters: optional(
     table(ParameterOrFile),
-    "Named parameters for the agent, e.g. `{ drain: 5s }`. The agent receives each value as it is written here. For an OCF agent, `{ file: db.password }` keeps a secret value out of this file.",
+    "Named parameters for the agent, e.g. `{ drain: 5s }`. The agent receives each value as it is written here. For an OCF agent, `{ file: db.password }` keeps a secret value out of this file. See docs/ocf-agents.md#parameters-from-files.",
   ),
   handover: optional(
     Flag,
-    "`true`: the resource may run on two nodes for a moment, so that a planned move cuts no connection. Never set it for a disk or a database. Default: `true` for addresses and for the agents `nginx` and `haproxy`.",
+    "`true`: the resource may run on two nodes for a moment, so that a planned move cuts no connection. Never set it for a disk or a database. Default: `true` for addresses and for the agents `nginx` and `haproxy`. See docs/planned-changes.md.",
   ),
   ...rules,
   monitor: optional(
     ResourceMonitor,
-    "How the running resource is monitored, e.g. `{ every: 10s, http: http://127.0.0.1/health }`.",
+    "How the running resource is monitored, e.g. `{ every: 10s, http: http://127.0.0.1/health }`. See docs/resources.md#monitoring-and-recovery.",
   ),
 });
 

@@ -90,7 +90,7 @@ const PluginEntry = mapping({
       ),
       v.minLength(1, "write the name of a package, or a path"),
     ),
-    "Name of the plugin's package, e.g. `quorum-majority`, or path of its directory, which begins with `./`, `../` or `/`. Relative paths start at this file.",
+    "Name of the plugin's package, e.g. `quorum-majority`, or path of its directory, which begins with `./`, `../` or `/`. Relative paths start at this file. Plugins that come with Systole have short names, and take precedence. Other packages are searched for in node_modules of the configuration's directory and those above it, then of $SYSTOLE_PLUGINS (or /usr/lib/systole/plugins), then of the daemon. `systole plugin list` shows what was found, and where.",
   ),
   with: optional(v.unknown(), "Configuration of the plugin, which checks it with its own schema."),
 });
@@ -103,15 +103,15 @@ const OwnKeys = mapping({
   ),
   authentication: optional(
     Authentication,
-    "Key with which all nodes sign their messages: `{ method: sha1, key: { file: cluster.key } }`. Sealed frames protect better, see `security`.",
+    "Key with which all nodes sign their messages: `{ method: sha1, key: { file: cluster.key } }`. Sealed frames protect better, see `security`. With sealing in mode enforce, this key is not needed.",
   ),
   plugins: optional(
     list(PluginEntry, SYSTOLE_YAML_LIMITS.plugins, "plugins can be named"),
-    "Plugins to load besides those that the configuration needs anyway, e.g. `[{ use: quorum-majority }]`. They register in this order.",
+    "Plugins to load besides those that the configuration needs anyway, e.g. `[{ use: quorum-majority }]`. They register in this order. A plugin of your own is loaded only if it is named here. See docs/write-a-plugin.md.",
   ),
   transports: optional(
     names(SYSTOLE_YAML_LIMITS.transports),
-    "Transports of plugins, used in addition to `media`, e.g. `[carrier:lab]`.",
+    "Transports of plugins, used in addition to `media`, e.g. `[carrier:lab]`. With one, no medium is needed. The plugin transport-mqtt provides `mqtt:NAME`.",
   ),
   authenticator: optional(
     text(NAME),
@@ -123,7 +123,7 @@ const OwnKeys = mapping({
   ),
   policy: optional(
     text(NAME),
-    "Policy that decides on which node each group runs: `haresources`, with one home node for each group; `placement`, with rules for any number of nodes; or the policy of a plugin. Without it, `placement` if this file uses such rules, otherwise `haresources`. The same on all nodes.",
+    "Policy that decides on which node each group runs: `haresources`, with one home node for each group; `placement`, with rules for any number of nodes; or the policy of a plugin. Without it, `placement` if this file uses such rules, otherwise `haresources`. The same on all nodes. Such rules are `constraints`, `never`, `rules`, `health`, `stickiness`, `clone`, `promotable`, `no-quorum`, scores, several nodes under `prefer` in a cluster of more than two, different or delayed `failback`, and `site` or `attributes` of nodes. With `haresources` they are errors. Nodes that run heartbeat understand only `haresources`.",
   ),
   notifiers: optional(
     names(SYSTOLE_YAML_LIMITS.notifiers),
@@ -133,12 +133,12 @@ const OwnKeys = mapping({
     names(SYSTOLE_YAML_LIMITS.fenceDevices),
     "Fence devices, e.g. `[ipmi, rack]`. To fence a node, the devices that know it are tried in this order until one succeeds.",
   ),
-  fencing: optional(Fencing, "When and how nodes are fenced."),
-  addresses: optional(Addresses, "How addresses are kept from being on two nodes."),
-  security: optional(Security, "Sealed frames, and the permission to read the status."),
+  fencing: optional(Fencing, "When and how nodes are fenced. See docs/fencing.md."),
+  addresses: optional(Addresses, "How addresses are kept from being on two nodes. See docs/addresses.md."),
+  security: optional(Security, "Sealed frames, and the permission to read the status. See docs/security.md."),
   quorum: optional(
     names(SYSTOLE_YAML_LIMITS.quorums),
-    "Quorums that decide which part of a divided cluster may serve, e.g. `[majority]`. All of them must agree. Without any, the ping nodes decide.",
+    "Quorums that decide which part of a divided cluster may serve, e.g. `[majority]`. All of them must agree. Without any, the ping nodes decide. See docs/partitions.md.",
   ),
   isolation: optional(
     oneOf(["hold", "release", "fence", "freeze"]),
@@ -146,7 +146,7 @@ const OwnKeys = mapping({
   ),
   store: optional(
     text(NAME),
-    "Store of a plugin that keeps this node's state, used instead of files in the state directory, e.g. `etcd`.",
+    "Store of a plugin that keeps this node's state, used instead of files in the state directory, e.g. `etcd`. It is read before anything else starts, so it must work at once.",
   ),
   defaults: optional(
     mapping({
@@ -161,7 +161,7 @@ const OwnKeys = mapping({
       ),
       health: optional(
         Health,
-        "Lets the attributes whose names begin with `#health` count for every group. With `{}`, groups leave a node on which one is `red`.",
+        "Lets the attributes whose names begin with `#health` count for every group. With `{}`, groups leave a node on which one is `red`. See docs/many-nodes.md#health-of-nodes.",
       ),
     }),
     "Rules of all groups and resources that do not set their own.",
@@ -169,9 +169,12 @@ const OwnKeys = mapping({
   ...placementKeys,
   resources: optional(
     table(Resource),
-    "Agent, parameters and rules of single resources, by their names in `groups` or haresources, e.g. `nginx: { monitor: { every: 5s } }`.",
+    "Agent, parameters and rules of single resources, by their names in `groups` or haresources, e.g. `nginx: { monitor: { every: 5s } }`. See docs/resources.md.",
   ),
-  heartbeat: optional(Heartbeat, "Settings that only matter beside nodes and programs of heartbeat."),
+  heartbeat: optional(
+    Heartbeat,
+    "Settings that only matter beside nodes and programs of heartbeat. See docs/ha-cf.md.",
+  ),
 });
 
 /** The values of the file. Times are in milliseconds. */
