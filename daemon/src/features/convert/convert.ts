@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { closeSync, existsSync, fchmodSync, mkdirSync, openSync, statSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { errnoOf } from "@systole/core/errors";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { orUndefined } from "../../kit/or-undefined.js";
 import { sanitize, paint, type Terminal } from "../../kit/terminal.js";
@@ -15,17 +16,12 @@ import { selfName } from "../../node/config/read-config.js";
 import { parseAuthKeys } from "../../node/config/signing-keys.js";
 import { parseSystoleYaml } from "../../node/config/systole-yaml/parse-systole-yaml.js";
 import { KEY_FILE } from "./draft.js";
+import type { SourceOptions } from "./sources.js";
 import { Unreadable } from "./statement.js";
 import { toHeartbeat } from "./to-heartbeat.js";
 import { toYaml, type Converted, type WrittenFile } from "./to-yaml.js";
 
-export interface ConvertOptions {
-  readonly haDir: string;
-  readonly node?: string;
-  /** `NAME` or `NAME=ADDRESS`, with commas. */
-  readonly nodes?: string;
-  /** Names with commas. */
-  readonly interface?: string;
+export interface ConvertOptions extends SourceOptions {
   readonly toHeartbeat?: boolean;
   /** A directory for the files; without it the main one goes to stdout. */
   readonly out?: string;
@@ -176,10 +172,7 @@ function write(
       writeFileSync(descriptor, file.text);
       closeSync(descriptor);
     } catch (error) {
-      const reason =
-        error instanceof Error && "code" in error && error.code === "EEXIST"
-          ? "the file exists; replace it with --force"
-          : String(error);
+      const reason = errnoOf(error) === "EEXIST" ? "the file exists; replace it with --force" : String(error);
       err.write(`systole: ${path} was not written: ${reason}\n`);
       return EXIT_CODES.error;
     }

@@ -83,10 +83,12 @@ export function readSource(path: string): Source {
   return { path, text };
 }
 
-interface SourceOptions {
+export interface SourceOptions {
   readonly haDir: string;
   readonly node?: string;
+  /** `NAME` or `NAME=ADDRESS`, with commas. */
   readonly nodes?: string;
+  /** Names with commas. */
   readonly interface?: string;
 }
 

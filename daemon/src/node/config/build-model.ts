@@ -10,6 +10,7 @@ import {
   type PlacementRules,
   type ResourceSpec,
 } from "@systole/core/ports";
+import { definedFields } from "../../kit/defined-fields.js";
 import type { AddressSafety } from "./address-safety.js";
 import type { ResourceMeaning } from "./check-cluster.js";
 import { memberNames, type ClusterSettings, type WrittenGroup } from "./cluster-settings.js";
@@ -179,9 +180,7 @@ function withCopies(
   return {
     ...resource,
     clone: { copies, perNode, instance },
-    ...(promoted !== undefined && {
-      promotable: { copies, promoted, ...(most !== undefined && { perNode: most }) },
-    }),
+    ...(promoted !== undefined && { promotable: definedFields({ copies, promoted, perNode: most }) }),
   };
 }
 

@@ -143,6 +143,7 @@ export const MAX_MEDIA = 64;
 /** As many as the plugin transport-mqtt takes. */
 export const MAX_BROKERS = 16;
 export const MAX_PING_HOSTS = 64;
+export const MAX_STONITH_LINES = 64;
 export const MAX_GROUPS = 1000;
 export const MAX_RESOURCES_OF_GROUP = 1024;
 export const SYSLOG_FACILITIES =
@@ -151,6 +152,7 @@ export const SYSLOG_FACILITIES =
   );
 
 export const NODE_NAME = /^[a-z0-9_](?:[a-z0-9._-]{0,98}[a-z0-9_])?$/i;
+export const STONITH_TYPE = /^(?:external\/)?[A-Za-z0-9_][A-Za-z0-9_.-]*$/;
 const HOST_NAME = /^[a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?$/i;
 /** IFNAMSIZ without its terminator, and the characters that the kernel refuses. */
 export const INTERFACE_NAME = /^[^\s/:]{1,15}$/;

@@ -9,7 +9,12 @@ import {
   type PluginUse,
 } from "@systole/core";
 import { didYouMean } from "@systole/sdk";
-import type { ClusterSettings, StonithLine } from "./cluster-settings.js";
+import {
+  MAX_STONITH_LINES,
+  STONITH_TYPE,
+  type ClusterSettings,
+  type StonithLine,
+} from "./cluster-settings.js";
 import type { DirectiveReader } from "./heartbeat-files/parse-ha-cf.js";
 import type { Position, Problems } from "./problem.js";
 import type { FencingYaml } from "./systole-yaml/fencing-schema.js";
@@ -88,20 +93,13 @@ function levelOf(level: string | readonly string[]): FenceLevel {
   return typeof level === "string" ? [level] : level;
 }
 
-interface WrittenHook {
-  readonly program: string;
-  readonly args?: readonly string[] | undefined;
-  readonly timeout?: number | undefined;
-}
+type WrittenHook = NonNullable<FencingYaml["after"]>[number];
 
 function hookOf({ program, args = [], timeout }: WrittenHook, required: boolean): FenceHook {
   return { program, args, timeoutMs: timeout ?? FENCING_LIMITS.hookMs, required };
 }
 
 // Devices that ha.cf names.
-
-const MAX_STONITH_LINES = 64;
-const STONITH_TYPE = /^(?:external\/)?[A-Za-z0-9_][A-Za-z0-9_.-]*$/;
 
 /** `stonith TYPE FILE`: the file holds the parameters on one line. */
 export const readStonith: DirectiveReader = ({ directive, parameters }, draft, problems) => {

@@ -1,6 +1,7 @@
 // Lists the plugins of the model with their configurations: those that the cluster's settings need, and those under `plugins` in systole.yaml.
 import { OPERATION_TIMEOUT_MS, type PluginUse } from "@systole/core";
 import { type MembershipTimings, isRecord } from "@systole/core/ports";
+import { definedFields } from "../../kit/defined-fields.js";
 import type { ModelParts } from "./build-model.js";
 import { DEFAULT_UDP_PORT, mediumTarget, type ClusterSettings, type Medium } from "./cluster-settings.js";
 import { hasFencing, ownFenceDevices, stonithPlugin } from "./fencing-config.js";
@@ -129,9 +130,7 @@ export function scriptEnvironment({ self, cluster }: ModelParts): Record<string,
     HA_CURHOST: self,
     HA_DATEFMT: "%Y/%m/%d_%T",
     ...(failback?.value === "on" || failback?.value === "off" ? { HA_NICEFAILBACK: "yes" } : {}),
-    ...(logFile !== undefined && { HA_LOGFILE: logFile }),
-    ...(debugFile !== undefined && { HA_DEBUGLOG: debugFile }),
-    ...(logFacility !== undefined && { HA_LOGFACILITY: logFacility }),
+    ...definedFields({ HA_LOGFILE: logFile, HA_DEBUGLOG: debugFile, HA_LOGFACILITY: logFacility }),
   };
 }
 

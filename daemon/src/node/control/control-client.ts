@@ -37,7 +37,7 @@ function interrupted(path: string, cause: Error): SystoleError {
 }
 
 function unreachable(path: string, error: Error): SystoleError {
-  const code = "code" in error ? String(error.code) : "";
+  const code = errnoOf(error);
   if (code === "EACCES" || code === "EPERM") {
     const message = `permission denied for the control socket ${path}; run the command as the daemon's user, usually root. Other users, and \`systole web\`, may read the state if \`security.readers\` in systole.yaml names their group`;
     const details = { exitCode: EXIT_CODES.insufficientPrivileges };

@@ -1,5 +1,6 @@
 // Converts operations of the control socket into requests to the policy.
 import type { GroupView, OperatorRequest, RecordChange } from "@systole/core/ports";
+import { definedFields } from "../../kit/defined-fields.js";
 import type { ClusterStatus } from "../status/status-document.js";
 import { type RecordOperation, type RoutineOperation, RoutedOperation } from "./protocol.js";
 
@@ -15,7 +16,7 @@ export function policyRequest(
   switch (operation.command) {
     case "move": {
       const { group, to, forMs } = operation;
-      return { kind: "move", group, ...(to !== undefined && { to }), ...(forMs !== undefined && { forMs }) };
+      return definedFields({ kind: "move", group, to, forMs });
     }
     case "restart":
     case "cleanup":
@@ -49,10 +50,7 @@ function recordChange(
       const meant = role ? groups.filter((group) => group.role === "promoted") : groups;
       const { group, node = ownerOf(group, meant, role ? "is promoted" : "runs"), forMs } = operation;
       if (typeof node !== "string") return node;
-      return {
-        kind: "wish",
-        wish: { kind: "ban", group, node, ...role, ...(forMs !== undefined && { forMs }) },
-      };
+      return { kind: "wish", wish: definedFields({ kind: "ban", group, node, ...role, forMs }) };
     }
     case "unban":
     case "unban-promotion":
@@ -61,27 +59,18 @@ function recordChange(
     case "enable":
       return { kind: "disable", group: operation.group, on: operation.command === "disable" };
     case "clear":
-      return { kind: "clear", ...groupIn(operation) };
+      return definedFields({ kind: "clear", group: operation.group });
     case "maintenance":
-      return { kind: "maintenance", on: operation.on, ...groupIn(operation) };
+      return definedFields({ kind: "maintenance", on: operation.on, group: operation.group });
     case "node-attribute":
-      return { kind: "attribute", node: operation.node, ...attributeIn(operation) };
-    case "node-attribute-until-reboot":
-      return { kind: "attribute", node: operation.node, ...attributeIn(operation), untilReboot: true };
+    case "node-attribute-until-reboot": {
+      const { command, node, name, value } = operation;
+      const untilReboot = command === "node-attribute" ? undefined : true;
+      return definedFields({ kind: "attribute", node, name, value, untilReboot });
+    }
     case "cluster-attribute":
-      return { kind: "cluster-attribute", ...attributeIn(operation) };
+      return definedFields({ kind: "cluster-attribute", name: operation.name, value: operation.value });
   }
-}
-
-function attributeIn({ name, value }: { readonly name: string; readonly value?: string | undefined }): {
-  readonly name: string;
-  readonly value?: string;
-} {
-  return value === undefined ? { name } : { name, value };
-}
-
-function groupIn({ group }: { readonly group?: string | undefined }): { readonly group?: string } {
-  return group === undefined ? {} : { group };
 }
 
 /** The node for a ban that names none: the one that runs the group, or the group of that resource. */
@@ -107,9 +96,5 @@ export function ownersOf(name: string, groups: readonly GroupView[]): readonly s
 /** The request to the engine of the node that acts. */
 export function localRequest({ command, name, node }: RoutedOperation): OperatorRequest {
   if (command === "restart") return { kind: command, name };
-  return {
-    kind: command,
-    ...(name !== undefined && { name }),
-    ...(node !== undefined && { onlyHere: true }),
-  };
+  return definedFields({ kind: command, name, onlyHere: node === undefined ? undefined : true });
 }

@@ -1,6 +1,7 @@
 // Checks whose results are reused for a while: whether the daemon can write its files, and whether each quorum answers.
 import { dirname } from "node:path";
 import type { Clock, QuorumCheck } from "@systole/core/ports";
+import type { StatusDocument } from "./status-schema.js";
 import { writeFailures } from "./write-probe.js";
 
 /** How long a result is reused. */
@@ -39,16 +40,9 @@ export class AskedChecks {
   }
 }
 
-export interface KeptPlace {
-  readonly holds: "state" | "journal" | "log" | "runtime files";
-  /** The file for `log`, else the directory. */
-  readonly path: string;
-}
-
-export interface FullDisk extends KeptPlace {
-  /** Why the daemon cannot write there. */
-  readonly reason: string;
-}
+export type FullDisk = NonNullable<StatusDocument["disks"]>[number];
+/** `path`: the file for `log`, else the directory. */
+export type KeptPlace = Omit<FullDisk, "reason">;
 
 export async function fullDisks(places: readonly KeptPlace[]): Promise<readonly FullDisk[]> {
   const directoryOf = ({ holds, path }: KeptPlace): string => (holds === "log" ? dirname(path) : path);

@@ -2,6 +2,7 @@
 import { isIPv4, isIPv6 } from "node:net";
 import { posix } from "node:path";
 import { prefixProblem, readBrokerUrl, shortName } from "@systole/transport-mqtt/names";
+import { definedFields } from "../../../kit/defined-fields.js";
 import {
   DEFAULT_UDP_PORT,
   fitsInterface,
@@ -55,16 +56,15 @@ const readBroadcast: DirectiveReader = ({ directive, values }, draft, problems) 
 /** The parameters; undefined when there are too few or too many, which is reported. */
 function exactly(count: number, line: DirectiveLine, form: string, problems: Problems): Word[] | undefined {
   const { parameters, directive } = line;
+  if (parameters.length === count) return [...parameters];
   const surplus = parameters[count];
-  if (parameters.length < count) {
-    problems.error(directive, "medium.incomplete", `a value is missing; write \`${form}\``);
-    return undefined;
-  }
-  if (surplus !== undefined) {
-    problems.error(surplus, "medium.surplus", `"${surplus.text}" is one value too many; write \`${form}\``);
-    return undefined;
-  }
-  return [...parameters];
+  if (surplus !== undefined) reportSurplus(surplus, form, problems);
+  else problems.error(directive, "medium.incomplete", `a value is missing; write \`${form}\``);
+  return undefined;
+}
+
+function reportSurplus(word: Word, form: string, problems: Problems): void {
+  problems.error(word, "medium.surplus", `"${word.text}" is one value too many; write \`${form}\``);
 }
 
 function unicast(form: string, family: 4 | 6): DirectiveReader {
@@ -133,32 +133,14 @@ const BROKER_FORM = "mqtt URL [TOPIC-PREFIX]";
 /** Systole's own directive `mqtt`. Further settings of a broker are in systole.yaml. */
 const readBroker: DirectiveReader = ({ directive, parameters }, draft, problems) => {
   const [url, prefix, surplus] = parameters;
-  if (url === undefined) {
-    problems.error(directive, "medium.incomplete", `the broker is missing; write \`${BROKER_FORM}\``);
-    return;
-  }
-  if (surplus !== undefined) {
-    problems.error(
-      surplus,
-      "medium.surplus",
-      `"${surplus.text}" is one value too many; write \`${BROKER_FORM}\``,
-    );
-    return;
-  }
+  if (url === undefined)
+    return problems.error(directive, "medium.incomplete", `the broker is missing; write \`${BROKER_FORM}\``);
+  if (surplus !== undefined) return reportSurplus(surplus, BROKER_FORM, problems);
   const read = readBrokerUrl(url.text);
-  if (!read.ok) {
-    problems.error(url, "broker.invalid-url", read.hint);
-    return;
-  }
+  if (!read.ok) return problems.error(url, "broker.invalid-url", read.hint);
   if (!isPrefix(prefix, problems)) return;
-  const short = shortName(read.address);
-  const broker = {
-    name: uniqueBrokerName(short, draft.brokers),
-    url: url.text,
-    ...(prefix !== undefined && { prefix: prefix.text }),
-    at: url,
-  };
-  addBroker(draft, broker, problems);
+  const name = uniqueBrokerName(shortName(read.address), draft.brokers);
+  addBroker(draft, definedFields({ name, url: url.text, prefix: prefix?.text, at: url }), problems);
 };
 
 function isPrefix(word: Word | undefined, problems: Problems): boolean {

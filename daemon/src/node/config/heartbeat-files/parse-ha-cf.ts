@@ -220,12 +220,9 @@ const logFacility: ValueReader = (word, draft, problems) => {
 };
 
 /** The log goes where heartbeat's logging daemon sends it by default; a facility in ha.cf stays. */
-const useLogd: ValueReader = (word, draft, problems) => {
-  const value = parseBoolean(word.text);
-  if (value === true) draft.logFacility ??= "daemon";
-  else if (value === undefined)
-    problems.error(word, "boolean.invalid", `"${word.text}" is not possible; write on or off`);
-};
+const useLogd = boolean((draft, value) => {
+  if (value) draft.logFacility ??= "daemon";
+});
 
 const messageFormat: ValueReader = (word, draft, problems) => {
   if (word.text === "classic" || word.text === "netstring") draft.innerSignature = word.text === "classic";

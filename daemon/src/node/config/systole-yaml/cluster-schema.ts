@@ -13,8 +13,10 @@ import {
   MAX_MEDIA,
   MAX_NODES,
   MAX_PING_HOSTS,
+  MAX_STONITH_LINES,
   MAX_THRESHOLD_KIB,
   NODE_NAME,
+  STONITH_TYPE,
   SYSLOG_FACILITIES,
 } from "../cluster-settings.js";
 import { PRESET_NAMES } from "../timings.js";
@@ -361,7 +363,6 @@ export type NodesYaml = v.InferOutput<typeof Nodes>;
 
 const MAX_PROGRAMS = 64;
 const MAX_ACCESS_RULES = 256;
-const MAX_STONITH_LINES = 64;
 const MAX_VARIABLES = 256;
 
 const PROGRAM = "write the full path of the program with its arguments, such as `/usr/local/sbin/watch -v`";
@@ -395,10 +396,7 @@ const Access = v.pipe(
 const Stonith = mapping({
   from: optional(text(ACCOUNT), "Node that may use the device. Default `*`: all nodes."),
   type: described(
-    text(
-      "write a type from the list that `stonith -L` prints",
-      /^(?:external\/)?[A-Za-z0-9_][A-Za-z0-9_.-]*$/,
-    ),
+    text("write a type from the list that `stonith -L` prints", STONITH_TYPE),
     "Type of the device, e.g. `external/ipmi`.",
   ),
   parameters: optional(

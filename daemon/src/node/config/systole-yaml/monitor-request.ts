@@ -1,5 +1,6 @@
 // The request by which a resource is monitored. It is separate from the schema, which is loaded only if there is a systole.yaml.
 import type { ServiceRequest } from "@systole/core/ports";
+import { definedFields } from "../../../kit/defined-fields.js";
 
 type Codes = string | number | readonly (string | number)[];
 
@@ -17,9 +18,9 @@ export function codesText(codes: Codes): string {
 export function requestOf(monitor: MonitorYaml = {}): ServiceRequest | undefined {
   const { http, tcp, "expect-status": codes, "expect-body": expectBody } = monitor;
   if (http === undefined) return tcp === undefined ? undefined : { tcp };
-  return {
+  return definedFields({
     http,
-    ...(codes !== undefined && { expectStatus: codesText(codes) }),
-    ...(expectBody !== undefined && { expectBody }),
-  };
+    expectStatus: codes === undefined ? undefined : codesText(codes),
+    expectBody,
+  });
 }

@@ -12,6 +12,7 @@ import type {
   PlacementRules,
   RecoveryRules,
 } from "@systole/core/ports";
+import { definedFields } from "../../../kit/defined-fields.js";
 import { memberNames, type WrittenGroup } from "../cluster-settings.js";
 import type { Position, Problems } from "../problem.js";
 import type { ConstraintYaml, FailbackYaml, GroupYaml } from "./group-schema.js";
@@ -127,7 +128,7 @@ function nodeOf(
   name: string,
   { weight = 1, site, attributes = {} }: NonNullable<SystoleYaml["nodes"]>[string],
 ): PlacementNode {
-  return { name: name.toLowerCase(), weight, ...(site !== undefined && { site }), attributes };
+  return definedFields({ name: name.toLowerCase(), weight, site, attributes });
 }
 
 function groupOf(
@@ -137,28 +138,19 @@ function groupOf(
 ): PlacementGroup {
   const group = settings.groups?.[key];
   const { stickiness, clone, promotable } = group ?? {};
-  const failback = failbackOf(group?.failback ?? settings.defaults?.failback);
-  return {
+  return definedFields({
     name: key,
     resources: resources.map((word) => resourceOf(names.get(word) ?? word.text, word.text, settings)),
     ...preferencesOf(group ?? {}),
     ...(group?.["ignore-health"] === true && { ignoresHealth: true }),
-    ...(stickiness !== undefined && { stickiness }),
-    failback,
-    ...(clone !== undefined && {
-      clone: {
-        ...(clone.max !== undefined && { max: clone.max }),
-        ...(clone["per-node"] !== undefined && { perNode: clone["per-node"] }),
-      },
-    }),
-    ...(promotable !== undefined && {
-      promotable: {
-        promoted: promotable.promoted ?? 1,
-        ...(promotable["per-node"] !== undefined && { perNode: promotable["per-node"] }),
-        ...preferencesOf(promotable),
-      },
-    }),
-  };
+    stickiness,
+    failback: failbackOf(group?.failback ?? settings.defaults?.failback),
+    clone: clone && definedFields({ max: clone.max, perNode: clone["per-node"] }),
+    promotable: promotable && {
+      ...definedFields({ promoted: promotable.promoted ?? 1, perNode: promotable["per-node"] }),
+      ...preferencesOf(promotable),
+    },
+  });
 }
 
 function preferencesOf({
@@ -166,29 +158,21 @@ function preferencesOf({
   never,
   rules,
 }: Pick<GroupYaml, "prefer" | "never" | "rules">): NodePreferences {
-  const lower = (names: readonly string[]): readonly string[] => names.map((name) => name.toLowerCase());
-  return {
-    ...(prefer !== undefined && {
-      prefer: Array.isArray(prefer)
-        ? lower(prefer)
-        : Object.fromEntries(Object.entries(prefer).map(([name, score]) => [name.toLowerCase(), score])),
-    }),
-    ...(never !== undefined && { never: lower(never) }),
-    ...(rules !== undefined && {
-      rules: rules.map((rule) => ({ score: rule.score ?? -MUST_SCORE, ...(rule.never ?? rule.if) })),
-    }),
-  };
+  const lower = (name: string): string => name.toLowerCase();
+  return definedFields({
+    prefer: Array.isArray(prefer)
+      ? prefer.map(lower)
+      : prefer && Object.fromEntries(Object.entries(prefer).map(([name, score]) => [lower(name), score])),
+    never: never?.map(lower),
+    rules: rules?.map((rule) => ({ score: rule.score ?? -MUST_SCORE, ...(rule.never ?? rule.if) })),
+  });
 }
 
 /** The failure rules that decide where a resource may run. */
 function resourceOf(name: string, written: string, { defaults, resources }: SystoleYaml): PlacementResource {
   const all = { ...recoveryRules(defaults), ...recoveryRules(resources?.[written]) };
   const { onFail, migrationThreshold, failureTimeoutMs } = all;
-  const rules = {
-    ...(onFail !== undefined && { onFail }),
-    ...(migrationThreshold !== undefined && { migrationThreshold }),
-    ...(failureTimeoutMs !== undefined && { failureTimeoutMs }),
-  };
+  const rules = definedFields({ onFail, migrationThreshold, failureTimeoutMs });
   return { name, ...(Object.keys(rules).length > 0 && { rules }) };
 }
 
@@ -199,24 +183,12 @@ function failbackOf(failback: FailbackYaml = "manual"): NonNullable<PlacementGro
 
 function constraintOf(written: ConstraintYaml): PlacementConstraint {
   const { together, apart, start = "", after = "", score, by, role, copies, "one-of": oneOf } = written;
-  const common = {
-    ...(score !== undefined && { score }),
-    ...(written.for !== undefined && { forPromotion: true }),
-  };
+  const common = { score, ...(written.for !== undefined && ({ forPromotion: true } as const)) };
   const names = together ?? apart;
-  if (names !== undefined) {
-    const kind = together === undefined ? "apart" : "together";
-    return { kind, names, ...common, ...(by !== undefined && { by }), ...(role !== undefined && { role }) };
-  }
-  return {
-    kind: "start-after",
-    start,
-    after,
-    ...common,
-    ...(role === "promoted" && { role }),
-    ...(copies !== undefined && { copies }),
-    ...(oneOf !== undefined && { oneOf }),
-  };
+  if (names !== undefined)
+    return definedFields({ kind: together === undefined ? "apart" : "together", names, ...common, by, role });
+  const promoted = role === "promoted" ? role : undefined;
+  return definedFields({ kind: "start-after", start, after, ...common, role: promoted, copies, oneOf });
 }
 
 /** Refuses rules that contradict each other, with the lines of all of them. Unknown names are reported elsewhere. */
@@ -241,21 +213,14 @@ export function checkContradictions(
 /** What systole.yaml says about failures and times of resources, as the engine has it; only what is written. */
 export function recoveryRules(rules: ResourceRules = {}): Partial<RecoveryRules> {
   const { monitor, timeouts } = rules;
-  const operationTimeoutMs = {
-    ...(timeouts?.start !== undefined && { start: timeouts.start }),
-    ...(timeouts?.stop !== undefined && { stop: timeouts.stop }),
-    ...(timeouts?.promote !== undefined && { promote: timeouts.promote }),
-    ...(timeouts?.demote !== undefined && { demote: timeouts.demote }),
-    ...(timeouts?.monitor !== undefined && { status: timeouts.monitor }),
-  };
-  const { "on-fail": onFail, "migration-threshold": threshold, "failure-timeout": failureTimeoutMs } = rules;
-  return {
-    ...(monitor?.every !== undefined && { monitorEveryMs: monitor.every }),
-    ...(monitor?.promoted !== undefined && { promotedMonitorEveryMs: monitor.promoted }),
-    ...(monitor?.grace !== undefined && { graceMs: monitor.grace }),
-    ...(onFail !== undefined && { onFail }),
-    ...(threshold !== undefined && { migrationThreshold: threshold }),
-    ...(failureTimeoutMs !== undefined && { failureTimeoutMs }),
-    ...(timeouts !== undefined && { operationTimeoutMs }),
-  };
+  const { start, stop, promote, demote, monitor: status } = timeouts ?? {};
+  return definedFields({
+    monitorEveryMs: monitor?.every,
+    promotedMonitorEveryMs: monitor?.promoted,
+    graceMs: monitor?.grace,
+    onFail: rules["on-fail"],
+    migrationThreshold: rules["migration-threshold"],
+    failureTimeoutMs: rules["failure-timeout"],
+    operationTimeoutMs: timeouts && definedFields({ start, stop, promote, demote, status }),
+  });
 }
