@@ -37,7 +37,7 @@ function interrupted(path: string, cause: Error): SystoleError {
 }
 
 function unreachable(path: string, error: Error): SystoleError {
-  const code = "code" in error ? String(error.code) : "";
+  const code = errnoOf(error);
   if (code === "EACCES" || code === "EPERM") {
     const message = `permission denied for the control socket ${path}; run the command as the daemon's user, usually root. Other users, and \`systole web\`, may read the state if \`security.readers\` in systole.yaml names their group`;
     const details = { exitCode: EXIT_CODES.insufficientPrivileges };
@@ -58,8 +58,7 @@ async function readAnswer(line: string, path: string): Promise<ControlResponse> 
   try {
     const answer = JSON.parse(line) as ControlResponse;
     if (isRefusal(answer) || (answer.ok && answer.version === daemonVersion())) return answer;
-    const schema = await import("./answer-schema.js");
-    return schema.ControlResponse.parse(answer);
+    return (await import("./checked-response.js")).checkedResponse(answer);
   } catch (error) {
     const message = `the program that answers at ${path} is not a systole daemon of this version`;
     throw new SystoleError("CONTROL_REFUSED", message, { cause: error });
