@@ -1,4 +1,5 @@
-// Defines the four kinds of test: unit, simulated, lab and machine. scripts/tests/parts.mjs divides their files into parts.
+// Defines the four kinds of test: unit, simulated, lab and machine. scripts/tests/parts.mjs divides their files into parts. Tests import the source, so that
+// they never run against an old build. Labs run `dist`, as users do.
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 import { LongestFirst } from "./test/src/longest-first.js";
 

@@ -6,7 +6,8 @@ import { isRecord, parsedJson } from "@systole/sdk";
 const MAX_QUESTION_CHARACTERS = 1024;
 /** Default for the longest lease that a witness grants. */
 export const LONGEST_TTL_MS = 60_000;
-/** Upper limit for the longest lease. It is low because a cluster waits for the longest lease after the witness has lost its data. */
+// It is low because a cluster waits for the longest lease after the witness has lost its data.
+/** @limit Fencing and quorum: Longest lease that a witness can be configured to grant. */
 export const MAX_TTL_MS = 600_000;
 const MIN_TTL_MS = 100;
 /** Maximum difference between the date of a question and the witness's clock. */

@@ -1,4 +1,4 @@
-// All bounds of the engine. docs/limits.md repeats those that an operator can meet.
+// All bounds of the engine. docs/limits.md is made from those that are marked.
 
 export const LIMITS = {
   /** Sent messages that are kept for retransmission, as many as in heartbeat 3.0.6. A peer that asks for an older one is told that it is gone. */
@@ -95,7 +95,7 @@ export const LIMITS = {
   briefBytes: 300,
   /** Rounds of decisions for one input. Needing more means that two rules contradict each other: the last result holds until the next input. */
   decisionRounds: 8,
-  /** Requests of operators that may be waiting at once. */
+  /** @limit Cluster record: Requests of operators that are under way. */
   pendingRequests: 16,
 } as const;
 
@@ -129,13 +129,16 @@ export const PLACEMENT_LIMITS = {
   placementGroups: 1000,
   placementConstraints: 2000,
   instancesPerNode: 100,
-  /** Bytes of each part of the cluster record but the configuration. */
+  /** @limit Cluster record: Size of each kind of setting, such as bans or attributes. The change is refused, and the answer says what to end. */
   recordPartBytes: 1_000_000,
-  /** The same, and bytes of the configuration, while a node runs Systole 1.0 or earlier: it needs the whole record in one datagram. */
+  // Systole 1.0 needs the whole record in one datagram.
+  /** @limit Cluster record: The same while a node runs an earlier release. Upgrade that node first. */
   olderRecordPartBytes: 4000,
+  /** @limit Cluster record: Size of the configuration while a node runs an earlier release. Upgrade that node first. */
   olderConfigurationBytes: 36_000,
-  /** Length of the value of an attribute, and bytes of all attributes that one node keeps until its reboot. */
+  /** @limit Cluster record: Characters of an attribute's value. */
   attributeCharacters: 4096,
+  /** @limit Cluster record: Size of a node's attributes that last until a reboot. */
   nodeAttributeBytes: 256_000,
   /** Changes of the cluster record that one node has requested and that are not answered yet. */
   recordChanges: 64,

@@ -7,9 +7,9 @@ import {
   type EventFunction,
   eventMaker,
   type FieldTypes,
-  type Logger,
-  MEMBERSHIP_EVENTS,
-} from "../ports/index.js";
+} from "../ports/events.js";
+import type { Logger } from "../ports/index.js";
+import { MEMBERSHIP_EVENTS } from "../ports/membership-events.js";
 import { filledIn } from "../ports/templates.js";
 import { JOB_EVENTS, JOURNAL_EVENTS, PROBLEM_EVENTS } from "./of-daemon.js";
 import { FENCE_EVENTS } from "./fencing.js";

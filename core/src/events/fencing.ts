@@ -1,5 +1,5 @@
 // Events about fencing and the watchdog.
-import { defineEvent as event } from "../ports/index.js";
+import { defineEvent as event } from "../ports/events.js";
 import { GROUP, NODE, REASON, requested, SAME_GROUP, SAME_NODE, WHY } from "./parts.js";
 
 const ANSWER = { ...NODE, device: "text", action: "text", "tookMs?": "number", "reason?": "text" } as const;

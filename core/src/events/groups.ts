@@ -1,5 +1,6 @@
 // Events about groups.
-import { defineEvent as event, type EventFields, type GroupCause } from "../ports/index.js";
+import { defineEvent as event, type EventFields } from "../ports/events.js";
+import type { GroupCause } from "../ports/index.js";
 import { ASKS_TO_STOP, AT_START, GROUP, MAY_SERVE, requested, SAME_GROUP, SOON, WHY } from "./parts.js";
 
 /** The causes with which a group moves although nobody has planned it. */

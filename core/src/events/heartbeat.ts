@@ -1,5 +1,5 @@
 // Events of heartbeat's own protocol, which Systole speaks while a heartbeat 3.0.6 is among the nodes.
-import { defineEvent as event } from "../ports/index.js";
+import { defineEvent as event } from "../ports/events.js";
 import { GROUP, NODE, REASON } from "./parts.js";
 import { setText } from "./words.js";
 

@@ -1,5 +1,5 @@
 // Events about the nodes of the cluster, and about the machine that reports.
-import { defineEvent as event, type EventFields } from "../ports/index.js";
+import { defineEvent as event, type EventFields } from "../ports/events.js";
 import { AT_START, NODE, REASON, SAME_NODE, SOON, WHY } from "./parts.js";
 import { secondsText } from "./words.js";
 

@@ -1,5 +1,5 @@
 // Events that only a daemon reports: those of its features, and its own life.
-import { defineEvent as event } from "../ports/index.js";
+import { defineEvent as event } from "../ports/events.js";
 import { GROUP_SEEN } from "./groups.js";
 import { ASKS_TO_STOP, GROUP, REASON, requested } from "./parts.js";
 

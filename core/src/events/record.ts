@@ -1,5 +1,5 @@
 // Events about the cluster record, and about the files that the nodes keep the same.
-import { defineEvent as event } from "../ports/index.js";
+import { defineEvent as event } from "../ports/events.js";
 import { GROUP, REASON, SOON, WHY } from "./parts.js";
 
 export const RECORD_EVENTS = {

@@ -1,5 +1,5 @@
 // Events about the resources of a group. The node that runs the resource reports them.
-import { defineEvent as event } from "../ports/index.js";
+import { defineEvent as event } from "../ports/events.js";
 import {
   ASKS_TO_STOP,
   AT_START,

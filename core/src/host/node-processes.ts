@@ -18,6 +18,7 @@ import { runInScope, serviceOf } from "./systemd.js";
 
 const SEARCH_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 const DEFAULT_KILL_GRACE_MS = 1000;
+/** @limit Resources: Output that is kept of a program. The middle is dropped. */
 const DEFAULT_MAX_OUTPUT_BYTES = 65_536;
 /** How long output that was written before the exit may take to arrive. */
 const DRAIN_MS = 200;

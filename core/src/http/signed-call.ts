@@ -1,4 +1,5 @@
-// Makes a signed call to a function. Repeats it with the same id until it is answered or the caller gives up; the function carries it out once.
+// Makes a signed call to a function. Repeats it with the same id until it is answered or the caller gives up; the function carries it out once. Only an
+// answer that is signed for this id counts, so that a captive portal or a replay cannot confirm a fence.
 import { timeLimit, type Clock, pause } from "../ports/index.js";
 import {
   DATE_HEADER,

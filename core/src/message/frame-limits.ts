@@ -4,7 +4,7 @@
 /** Largest frame including its signature, as in heartbeat. */
 export const MAX_FRAME_BYTES = 256 * 1024;
 
-/** Largest message before compression, as in heartbeat. */
+/** @limit Messages: Size of a message before compression, as in heartbeat. */
 export const MAX_UNCOMPRESSED_BYTES = 2 * 1024 * 1024;
 
 /** Number of digits of the longest possible length prefix. */

@@ -19,6 +19,7 @@ export * from "./message.js";
 export * from "./network.js";
 export * from "./placement-rules.js";
 export * from "./plugin.js";
+export * from "./problems.js";
 export * from "./quorum.js";
 export * from "./resource-agent.js";
 export * from "./resource-policy.js";

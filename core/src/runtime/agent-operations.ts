@@ -65,6 +65,7 @@ interface UnderWay {
 /** Operations of one pace tend to end together: those of addresses within milliseconds, of services when programs end, and those that wait for the network. */
 type Pace = "address" | "service" | "waits";
 
+/** @limit Resources: Time limit that a unit or an agent's metadata can ask for. This limit applies. */
 const LONGEST_AGENT_LIMIT_MS = 3_600_000;
 const IDLE: OperationResult = { ok: true, state: "stopped", idle: true };
 

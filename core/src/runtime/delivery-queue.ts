@@ -2,14 +2,14 @@
 // Delivery is at least once. The queue never delays the cluster, and is bounded.
 import { type Clock, type LogFields, type Logger, durationText } from "../ports/index.js";
 
-/** docs/limits.md says what happens when one is reached. */
 export const DELIVERY_LIMITS = {
-  /** Events that wait for one receiver. */
+  /** @limit Alerts: Events that wait for one receiver. The oldest with the most frequent name is dropped. */
   waiting: 256,
-  /** An older event is no longer sent. */
+  /** @limit Alerts: Age of an event that waits. It is dropped. */
   ageMs: 24 * 3_600_000,
   /** Pause after the first failed attempt, which doubles each time, and the longest one. */
   firstPauseMs: 1000,
+  /** @limit Alerts: Pause before the next attempt. It grows no further. */
   longestPauseMs: 3_600_000,
   /** A notifier's later events wait for this many attempts of one. It is dropped once the next one is accepted instead. */
   attemptsInOrder: 8,

@@ -12,7 +12,7 @@ import { aborted, boundedCall, isQuorumAnswer, noAnswer, reasonOf } from "./plug
 import { WitnessVoters } from "./witness-voters.js";
 
 const QUORUM_LIMITS = {
-  /** Time limit for an answer. A shorter deadtime applies instead. */
+  /** @limit Fencing and quorum: Time for the answer of a quorum, if `deadtime` is not shorter. It counts as not reached. */
   askMs: 10_000,
   /** Time limit for a command that shows the state of the quorums. */
   checkMs: 2000,

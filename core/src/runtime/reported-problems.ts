@@ -2,7 +2,7 @@
 import { type Clock, type NodeProblems, withoutSecrets } from "../ports/index.js";
 
 const SHOWN_FOR_MS = 3_600_000;
-/** With more, the oldest one is forgotten. */
+/** @limit Resources: Problems that plugins report to the status. The oldest is dropped. */
 const MAX_PROBLEMS = 16;
 
 export class ReportedProblems implements NodeProblems {

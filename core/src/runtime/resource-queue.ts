@@ -17,7 +17,7 @@ interface Turn {
 
 /** How long an agent may take to end after the time limit, before the operation is reported as hanging. */
 const GRACE_MS = 5000;
-/** Operations that may wait for one resource. The engine requests one at a time, and announcements may be added. */
+/** @limit Resources: Operations that wait for one resource. Further ones fail. */
 const MAX_WAITING = 16;
 /** The order in which waiting operations begin, the most important first. */
 const RANKS: readonly AgentAction[] = [

@@ -1,4 +1,5 @@
-// The configuration of a running node with its resources and agents, and the change to another one without a restart.
+// The configuration of a running node with its resources and agents, and the change to another one without a restart. A resource is stopped with the
+// description that it was started with.
 import { type ClusterView, strays } from "../engine/index.js";
 import {
   type NodeRequest,

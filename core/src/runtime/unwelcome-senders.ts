@@ -5,7 +5,7 @@ import type { EngineEvent } from "../ports/index.js";
 const REPEAT_MS = 3_600_000;
 /** A sender that was silent for this long is reported again at once. */
 const SILENCE_MS = 120_000;
-/** Further senders count as one, because their addresses may be forged. */
+/** @limit Messages: Senders of refused frames that the log tells apart. Further ones count as one, because their addresses may be forged. */
 const MAX_SENDERS = 200;
 
 const OTHER_PORT = "if it belongs to another cluster, give that cluster another port";

@@ -13,8 +13,14 @@ import type { EngineEvent, PolicyView } from "../ports/index.js";
 import { GroupWatch } from "./group-watch.js";
 import { entryAt, insert, type NodeTracks, SEAM_MS, type Serving, since, type Watch } from "./track.js";
 
-/** Each group has an equal share of `servings`, so that one that flaps does not push out the others. */
-export const HISTORY_LIMITS = { servings: 20_000, ofOneGroup: 2000, watch: 1000, jobs: 200 } as const;
+export const HISTORY_LIMITS = {
+  /** @limit Journal and history: Changes in the history, in equal shares for the groups. The oldest are forgotten. */
+  servings: 20_000,
+  /** @limit Journal and history: Changes of one group in the history. The oldest are forgotten. */
+  ofOneGroup: 2000,
+  watch: 1000,
+  jobs: 200,
+} as const;
 const MAX_FAULT_LENGTH = 100;
 
 /** Durations are measured with the monotonic clock, and tracks are kept in wall time. */

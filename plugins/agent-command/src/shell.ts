@@ -14,6 +14,7 @@ import {
 
 export type Failure = Extract<OperationResult, { ok: false }>;
 
+/** @limit Resources: Time of a command of `agent-command`. The command is ended. */
 const LONGEST_MS = 600_000;
 /** A slower notification continues in the background, so that it cannot hold up a failover. */
 const NOTIFY_WAIT_MS = 2000;

@@ -14,6 +14,7 @@ import { hostAndPort, httpUrl, requestProblem, statusPattern } from "@systole/sd
 import * as v from "valibot";
 import { ABORTED, type Shell, type StateFiles } from "./shell.js";
 
+/** @limit Resources: Checks of one resource of `agent-command`. */
 const MAX_CHECKS = 64;
 const MAX_WEIGHT = 254;
 /** Keeps the score above zero with any weights, because a negative score forbids the node. */

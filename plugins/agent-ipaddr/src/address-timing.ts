@@ -21,7 +21,8 @@ export interface AddressConfig {
 const DEFAULT_DEAD_MS = 30_000;
 const SECOND_MS = 1000;
 
-/** The daemon ends a drain after 60 s, so this is the longest time that leaves it some seconds. */
+// The daemon ends a drain after 60 s.
+/** @limit Addresses: Longest `drain` of a planned move. */
 const MAX_DRAIN_MS = 50_000;
 
 /** Accepts `undefined` and `{ leaseMs?, exactLease?, guardMs?, deadMs?, probe?, drainMs? }`. */
@@ -72,7 +73,7 @@ function isPositive(value: unknown): value is number {
   return typeof value === "number" && Number.isFinite(value) && value > 0;
 }
 
-/** Fixed limits. docs/limits.md says what happens when one is reached. */
+/** Fixed limits. */
 export const ADDRESS_LIMITS = {
   /** How often, at most, a lease is renewed during its lifetime. */
   renewalsPerLease: 10,
@@ -83,7 +84,7 @@ export const ADDRESS_LIMITS = {
   largestShare: 0.2,
   /** For how many addresses the watch for claims begins between two signs of life. */
   watchesPerPulse: 128,
-  /** How often within `putBackWindowMs` an address is restored after another program has removed it. After that it is given up. */
+  /** @limit Addresses: Times in a minute that a removed address is restored. The resource fails. */
   putBacks: 5,
   putBackWindowMs: 60_000,
   /** The least time between two restorations. `ip address flush` repeats its removals until it finds none to do. */

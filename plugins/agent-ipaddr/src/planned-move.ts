@@ -1,5 +1,6 @@
 // An address in a planned move. For a while two nodes have it: the next owner before it answers for the address, and the former owner until its open
-// connections have ended. A node that has the address and does not answer for it (ARP, neighbour discovery) is silent.
+// connections have ended. A node that has the address and does not answer for it (ARP, neighbour discovery) is silent. Rules of nftables silence it, because
+// `arp_ignore` applies to a whole interface, and a killed daemon would leave it changed.
 //
 // | state    | the node                                        | left by                | for      |
 // |----------|-------------------------------------------------|------------------------|----------|

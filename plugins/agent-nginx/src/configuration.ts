@@ -25,7 +25,7 @@ export interface NginxConfiguration {
   readonly directories: readonly string[];
 }
 
-/** Largest number of included files. A file counts each time it is included, although it is read only once. */
+/** @limit Resources: Files that nginx's configuration includes. The rest is not read. */
 const MAX_FILES = 10_000;
 /** A larger file is treated as empty. */
 const MAX_FILE_BYTES = 16_777_216;

@@ -1,4 +1,5 @@
-// The resource agent for nginx: the steps that `ProxyAgent` asks for, its checks by HTTP, and the drains of a stop and of a planned move.
+// The resource agent for nginx: the steps that `ProxyAgent` asks for, its checks by HTTP, and the drains of a stop and of a planned move. It drains by
+// renewing the workers, because nginx's own graceful end closes its sockets first, and would refuse users meanwhile.
 import {
   type Clock,
   type FailedOperation,

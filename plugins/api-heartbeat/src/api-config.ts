@@ -34,11 +34,12 @@ export const ApiConfig = v.strictObject({
 export type ApiConfig = v.InferOutput<typeof ApiConfig>;
 
 export const LIMITS = {
-  /** Connections at the same time. */
+  /** @limit Messages: Clients of heartbeat's API. The connection is closed. */
   clients: 32,
   /** Length of one frame from a client, as in heartbeat. */
   frameBytes: 256 * 1024,
-  /** Length of a client's message to the cluster, which must fit into a datagram. */
+  // It must fit into a datagram.
+  /** @limit Messages: Size of their messages to the cluster. The message is not sent, and the log says so. */
   clusterMessageBytes: 48 * 1024,
   /** Bytes that may wait for a client that does not read. With more it is disconnected. */
   queueBytes: 1024 * 1024,

@@ -1,4 +1,5 @@
-// The list of programs, and where they are offered: in the configured directory while the plugin is started, else in a temporary one for each use.
+// The list of programs, and where they are offered: in the configured directory while the plugin is started, else in a temporary one for each use. Each is a
+// link to one Perl script, because monitors call them often, Node.js starts slowly, and a shell cannot use a socket.
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,5 +1,6 @@
-// Signs and verifies frames as heartbeat does. The index in a signature selects an entry of authkeys, and that entry alone determines the method and
-// the length of the digest.
+// Signs and verifies frames as heartbeat does. The index in a signature selects an entry of authkeys, and that entry alone determines the method and the
+// length of the digest. heartbeat 3.0.6 verifies a netstring frame with its own signing key instead of the one that the frame names, so frames are strings
+// while several keys are listed.
 import { type Authenticator, type RefusalReason, SystoleError, type Verdict } from "@systole/sdk";
 import type { ClassicConfig, ClassicKey } from "./classic-config.js";
 

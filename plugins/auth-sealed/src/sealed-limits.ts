@@ -1,4 +1,4 @@
-// The limits of sealed frames. docs/limits.md says what happens when one is reached.
+// The limits of sealed frames.
 
 /** The most receivers of a frame. Equal to the largest number of nodes in a cluster. */
 export const MAX_PEERS = 100;

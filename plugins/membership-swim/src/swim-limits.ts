@@ -1,4 +1,4 @@
-// The limits of the protocol. docs/limits.md describes what happens at each limit.
+// The limits of the protocol.
 
 export const LIMITS = {
   /** Nodes of one cluster, without ping nodes. */

@@ -1,4 +1,5 @@
-// The membership protocol SWIM as a state machine without I/O. This file creates the parts of the protocol and passes each input to them.
+// The membership protocol SWIM as a state machine without I/O. This file creates the parts of the protocol and passes each input to them. It is for large
+// clusters: with heartbeat's membership each node receives a frame from every peer in every `keepalive`.
 import {
   type Membership,
   type MembershipInit,

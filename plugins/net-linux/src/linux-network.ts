@@ -1,4 +1,5 @@
-// The Network port on Linux. Opens the configured back end at its first use: system calls through koffi, or programs such as `ip`.
+// The Network port on Linux. Opens the configured back end at its first use: system calls through koffi, or programs such as `ip`. The first is much faster;
+// the second works where koffi does not load.
 import {
   type AddressGuard,
   type EchoSocket,

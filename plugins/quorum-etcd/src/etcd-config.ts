@@ -1,6 +1,7 @@
 // The schema of the plugin's configuration, its defaults and its limits.
 import * as v from "valibot";
 
+/** @limit Fencing and quorum: Endpoints of etcd. */
 const MAX_ENDPOINTS = 16;
 /** Default length of the lease. etcd counts in seconds, and its shortest lease is longer than an election of its members. */
 const TTL_SECONDS = 10;

@@ -1,7 +1,7 @@
 // The schema of the plugin's configuration, its defaults and its limits.
 import * as v from "valibot";
 
-/** Greatest number of witnesses. */
+/** @limit Fencing and quorum: Witnesses. */
 const MAX_WITNESSES = 7;
 /** Default length of a lease. */
 const TTL_MS = 10_000;

@@ -1,5 +1,5 @@
-// A quorum of witnesses. It asks all of them at the same time, and needs leases from a majority. Fewer leases are returned, so that another node can
-// get them.
+// A quorum of witnesses. It asks all of them at the same time, and needs leases from a majority. Fewer leases are returned, so that another node can get
+// them. While all nodes hear each other none holds the lease, so a failover does not wait for its end.
 import {
   type Clock,
   type Logger,

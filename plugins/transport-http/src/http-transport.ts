@@ -208,7 +208,6 @@ function sendFailed(medium: string, reason: string): SystoleError {
   return new SystoleError("TRANSPORT_SEND_FAILED", message, { retryable: true, details: { medium } });
 }
 
-/** docs/limits.md describes what happens at each limit. */
 const HTTP_LIMITS = {
   /** Frames that wait for a call. With more, the oldest is dropped. */
   waiting: 64,

@@ -1,4 +1,4 @@
-// The limits of this plugin. docs/limits.md describes what happens at each limit.
+// The limits of this plugin.
 
 /** Greatest size of a frame. It is the same as for UDP, so that a frame fits both media. Cloud brokers accept twice as much. */
 export const MAX_FRAME_BYTES = 65_507;

@@ -14,7 +14,8 @@ import type { Medium } from "./media-config.js";
 import { type Binding, familyOf, type InterfaceFacts, whyUnusable } from "./socket-plans.js";
 import { type Listener, type Outcome, Reader, Writer } from "./udp-sockets.js";
 
-/** The largest payload of a UDP datagram over IPv4: 65535 bytes less 28 bytes of headers. */
+// 65535 bytes less 28 bytes of headers.
+/** @limit Messages: Size of a frame over UDP. The message is compressed, or not sent. */
 export const MAX_FRAME_BYTES = 65507;
 /** Fits into the 1280 bytes that every path of IPv6, and nearly every tunnel, carries. QUIC assumes the same. */
 const PACKET_BYTES = 1200;

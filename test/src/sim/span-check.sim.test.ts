@@ -4,7 +4,17 @@ import { expect, it } from "vitest";
 import { AUTHENTICATOR } from "./simulated-cluster.js";
 import { withSpanCheck } from "./span-check.js";
 
-const KNOWABLE = new Set(["power-off", "start", "stop", "standby", "takeover", "move", "record", "crash", "cleanup"]);
+const KNOWABLE = new Set([
+  "power-off",
+  "start",
+  "stop",
+  "standby",
+  "takeover",
+  "move",
+  "record",
+  "crash",
+  "cleanup",
+]);
 const SEEDS = Number(process.env["SYSTOLE_SIM_SEEDS"] ?? 3);
 
 it.each(Array.from({ length: SEEDS }, (_, index) => index + 1))(

@@ -53,6 +53,8 @@ interface Measured {
   readonly unserved: Periods;
   /** A resource is starting or stopping, or has ended and its monitor has not run yet. */
   readonly unsure: Periods;
+  /** The nodes that have served it last. */
+  last: readonly string[];
 }
 
 class SpanCheck implements Observer {
@@ -76,7 +78,7 @@ class SpanCheck implements Observer {
       .filter(({ key }) => !promotable.some(({ name }) => name === key))
       .map(({ key, resources }) => {
         const names = resources.map(({ name }) => name);
-        return { key, resources: names, unserved: new Periods(), unsure: new Periods() };
+        return { key, resources: names, unserved: new Periods(), unsure: new Periods(), last: [] };
       });
   }
 
@@ -117,9 +119,17 @@ class SpanCheck implements Observer {
           (node.frozen || node.paused || node.isSlow || (!node.alive && node.running.size > 0)),
       );
     this.blind.note(isBlind, nowMs);
-    for (const { key, resources, unserved, unsure } of isBlind ? [] : this.groups) {
+    for (const group of isBlind ? [] : this.groups) {
+      const { key, resources, unserved, unsure } = group;
       const servers = this.outages.servers(key);
-      unserved.note(servers.length === 0, nowMs);
+      if (servers.length > 0) group.last = servers;
+      // A node that has released the group answers until the next one does.
+      const isHandedOver = group.last.some((name) => {
+        const { isAwake, running, idle } = this.cluster.node(name);
+        return isAwake && resources.every((one) => running.has(one) || idle.has(one));
+      });
+      if (!isHandedOver) group.last = servers;
+      unserved.note(servers.length === 0 && !isHandedOver, nowMs);
       const isUnsure = ({ name, operations }: SimNode): boolean =>
         (this.started.get(name)?.has(key) === true && !servers.includes(name)) ||
         [...operations.values()].some(

@@ -1,5 +1,6 @@
 // Remembers which nodes are off, because they were fenced or because a peer reports that they have left. If a fenced node keeps sending without having
-// restarted, the fence device reported success although it had failed.
+// restarted, the fence device reported success although it had failed. A fence no longer counts when any node has heard its target again, which may have
+// taken groups meanwhile.
 import type { NodeView } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 

@@ -1,5 +1,6 @@
-// Decides at every moment whether this node may run groups although it does not hear all peers. The rules are in table.ts; this file provides their
-// input, and delays decisions when a node has just woken up or a network has just healed.
+// Decides at every moment whether this node may run groups although it does not hear all peers. The rules are in table.ts; this file provides their input,
+// and delays decisions when a node has just woken up or a network has just healed. Hearing is mutual: otherwise two nodes that have lost each other could
+// both count the vote of a third one.
 import { eventEffect } from "../../events/index.js";
 import type {
   IsolationPolicy,

@@ -1,4 +1,5 @@
-// The known nodes and their states. Each change of a state is reported once.
+// The known nodes and their states. Each change of a state is reported once. A medium's hint never shortens deadtime: anyone who may write to a broker can
+// send one, and a broker may repeat an old one.
 import type {
   LinkState,
   MembershipInit,

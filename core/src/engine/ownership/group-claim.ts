@@ -1,4 +1,6 @@
-// One group as ownership sees it: the highest known claim, the state of the group on this node, and the reason for both.
+// One group as ownership sees it: the highest known claim, the state of the group on this node, and the reason for both. A node that has heard no peer asks
+// the network before its first start, because a wrong key looks like being alone. At a takeover that would prove nothing: a machine whose disk hangs still
+// answers ARP.
 import type { GroupSpec, NodeView, PolicyInit, RunState } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import { because, type Reason } from "../reason.js";

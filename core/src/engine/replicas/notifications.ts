@@ -1,5 +1,6 @@
-// Notifies all copies of a resource before and after one of them starts, stops, is promoted or demoted. It stands between the runners and the agents:
-// to a runner, an operation with its notifications is one operation that takes longer.
+// Notifies all copies of a resource before and after one of them starts, stops, is promoted or demoted. It stands between the runners and the agents: to a
+// runner, an operation with its notifications is one operation that takes longer. Each copy announces its own operations, because a node restarts a failed
+// copy, and stops an isolated one, without a coordinator.
 //
 //   phase     what holds                                      it ends when
 //   asked     the runner has ordered the operation            the transition is known

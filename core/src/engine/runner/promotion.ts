@@ -1,5 +1,5 @@
-// Decides which resources of a group are promoted and demoted on this node. Resources are promoted in order after all of them have started, and
-// demoted in the reverse order before any of them stops.
+// Decides which resources of a group are promoted and demoted on this node. Resources are promoted in order after all of them have started, and demoted in
+// the reverse order before any of them stops. A promotion that fails is undone and repeated without a restart, because the resource still works.
 import { type GroupSpec, MUST_SCORE, type OperationResult } from "../../ports/index.js";
 import type { Member } from "./member.js";
 import type { Operation } from "./operation.js";

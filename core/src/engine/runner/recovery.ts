@@ -1,5 +1,5 @@
-// Recovery from failures of a group on this node: which resources are stopped and started again, how long they are held down, and whether the group
-// should move to another node.
+// Recovery from failures of a group on this node: which resources are stopped and started again, how long they are held down, and whether the group should
+// move to another node. It knows nothing of other nodes, so it works alike with claims and beside heartbeat.
 import { type EventName, type FieldsOf } from "../../events/index.js";
 import type { OperationResult, RecoveryRules } from "../../ports/index.js";
 import { diagnose } from "./diagnosis.js";

@@ -1,5 +1,6 @@
-// Fences a node with the devices of one level. All of them must succeed: a node with two power supplies is off only when both are. Each call has a
-// time limit, and a device that can report the state of the node is asked whether it really is off.
+// Fences a node with the devices of one level. All of them must succeed: a node with two power supplies is off only when both are. Each call has a time
+// limit, and a device that can report the state of the node is asked whether it really is off. Its list of nodes is read before each action, because a stale
+// one fences the wrong machine.
 import {
   type Clock,
   type FenceAction,

@@ -39,7 +39,7 @@ export const FENCING_LIMITS = {
   statusMs: 10_000,
   /** A device is asked for its list at most once in this time. Other requests get the same answer. */
   listSharedMs: 5000,
-  /** How long after a device has reported success its status may still say that the node is on, and how often it is asked. */
+  /** @limit Fencing and quorum: Time for which a device may still report `on` after its success. The attempt has failed. */
   verifyMs: 20_000,
   verifyEveryMs: 500,
   /** How long a call may take to end after it was aborted. */
@@ -48,8 +48,9 @@ export const FENCING_LIMITS = {
   hookMs: 10_000,
   /** A node reads its mailbox within this time, so it is silent for the whole wait that follows. */
   pickUpMs: 2500,
-  /** Number of fences in the history, of steps in each, and of characters in each sentence. */
+  /** @limit Fencing and quorum: Entries in the history of fencing. The oldest is deleted. */
   history: 200,
+  /** Steps of each entry, and characters of each sentence. */
   steps: 32,
   sentence: 500,
 } as const;

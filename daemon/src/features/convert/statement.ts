@@ -17,6 +17,7 @@ export interface Line extends Place {
 }
 
 export const MAX_DEPTH = 32;
+/** @limit Configuration: Lines that `convert` reads. */
 export const MAX_LINES = 50_000;
 export const MAX_LINE_CHARACTERS = 65_536;
 

@@ -9,6 +9,7 @@ import { jsonText, momentText, wideTable, wrappedText, type Output } from "../..
 import type { DaemonContext } from "../../node/peers/service.js";
 import { Fault, Measured, type DrillOrder, type Gap, type Job, type Reset } from "./job.js";
 
+/** @limit Commands: Reports of drills. The oldest is deleted. */
 const MAX_REPORTS = 50;
 
 const DrillReport = v.object({

@@ -1,4 +1,5 @@
-// A job is an update or a drill. Every node keeps a copy of the latest one, and a job that has not ended is the lock of the cluster.
+// A job is an update or a drill. Every node keeps a copy of the latest one, and a job that has not ended is the lock of the cluster. Each node does its own
+// turn in a worker process, so no coordinator can be rebooted away, and the worker outlives a daemon that it replaces.
 //
 //   state      lock  meaning                           next
 //   running    held  one node performs one step        any other

@@ -7,7 +7,7 @@ import { replaceFile } from "@systole/core/files";
 import { PROGRAM } from "../../kit/version.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
 
-/** A longer log is emptied when the next worker starts. */
+/** @limit Commands: Size of `update.log`. It is emptied before the next step. */
 const MAX_LOG_BYTES = 8 * 1024 * 1024;
 const COMMAND = "job-worker";
 

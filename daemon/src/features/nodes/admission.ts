@@ -1,5 +1,6 @@
-// The inviting node's side of a join. The cluster changes only after the machine has checked its configuration, and no group goes to the new node
-// before the end. Whatever fails in between is withdrawn, if need be by the next daemon of this node.
+// The inviting node's side of a join. The cluster changes only after the machine has checked its configuration, and no group goes to the new node before the
+// end. Whatever fails in between is withdrawn, if need be by the next daemon of this node. The new daemon takes no peer for dead before it has heard all,
+// because behind a firewall it would serve after `initdead`.
 import { existsSync } from "node:fs";
 import { readFile, rm } from "node:fs/promises";
 import { join } from "node:path";

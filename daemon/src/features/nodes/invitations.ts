@@ -11,6 +11,7 @@ import type { FromNode } from "./join-messages.js";
 
 /** A connection that has not proven a token holds one of few places, for at least `refusalMs`. That bounds the rate of guesses. */
 export const JOIN_LIMITS = {
+  /** @limit Commands: Open invitations of a node. */
   tokens: 100,
   strangers: 16,
   strangersOfOneAddress: 2,

@@ -11,6 +11,7 @@ import type { Hello, Offer, OwnAddress } from "./join-messages.js";
 /** As they are written in a systole.yaml without errors. */
 type Written = Pick<SystoleYaml, "media">;
 
+/** @limit Commands: Size of a secret file that `join` passes on. The new machine must have the file. */
 const MAX_FILE_BYTES = 256 * 1024;
 /** The keys whose values can be the paths of secrets and certificates. */
 const PATH_KEYS: ReadonlySet<string> = new Set(["file", "ca", "cert", "key"]);

@@ -9,9 +9,12 @@ import * as v from "valibot";
 import { type SyncRule, DATABASE_ADVICE, isWithin } from "./settings.js";
 
 const MIB = 1_048_576;
+/** @limit Files: Files and directories of a group. Nothing is copied. */
 export const MAX_ENTRIES = 5000;
-export const MAX_FILE_BYTES = 16 * MIB;
-const MAX_TOTAL_BYTES = 64 * MIB;
+/** @limit Files: Size of one file. Nothing is copied. */
+export const MAX_FILE_BYTES = 16 * 1024 * 1024;
+/** @limit Files: Size of all files of a group. Nothing is copied. */
+const MAX_TOTAL_BYTES = 64 * 1024 * 1024;
 /** A file that changed this recently may change again without getting another time stamp, so its digest is not remembered. */
 const STAMP_PRECISION_MS = 2000;
 const SMALLER = "name fewer files, or add large ones to `exclude` and copy them with rsync";

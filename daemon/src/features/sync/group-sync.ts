@@ -1,5 +1,6 @@
-// Decides in which direction the files of one group are copied, and when. The serving node first fetches a newer version if a peer has one, then
-// makes a version of its own changes, and then asks each peer to fetch that.
+// Decides in which direction the files of one group are copied, and when. The serving node first fetches a newer version if a peer has one, then makes a
+// version of its own changes, and then asks each peer to fetch that. All files are one version, because a configuration and its certificates only work
+// together. Version vectors tell which is newer; clocks cannot.
 import { errorText } from "@systole/core/errors";
 import { logEvent, newEvent } from "@systole/core/events";
 import * as v from "valibot";

@@ -7,7 +7,7 @@ import { Kept, Version } from "./version-store.js";
 /** How long a node waits for a peer to fetch and test a version. The peer goes on afterwards. */
 export const COPY_MS = 600_000;
 
-/** Files of one node whose contents `systole diff` shows. */
+/** @limit Files: Files of a node whose lines `diff` shows. The others are only named. */
 export const MAX_SHOWN_FILES = 20;
 
 const group = v.string();

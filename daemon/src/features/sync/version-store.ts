@@ -17,6 +17,7 @@ import {
   type Scope,
 } from "./file-list.js";
 
+/** @limit Files: Versions that are kept. The oldest is deleted. */
 export const MAX_KEPT = 10;
 const RECORD = "versions";
 

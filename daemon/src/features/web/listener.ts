@@ -16,6 +16,7 @@ const LIMITS = {
   // Some health checks send none.
   requireHostHeader: false,
 };
+/** @limit Web server: Connections to each port. Further ones are closed. */
 const MAX_CONNECTIONS = 512;
 
 export interface Place {

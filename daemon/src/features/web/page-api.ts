@@ -12,7 +12,8 @@ import { Action, Faults, SIMULATION_MS } from "./page-questions.js";
 import { Journals, Period, StoryQuestion } from "./page-stories.js";
 
 const MAX_BODY_BYTES = 16_384;
-/** The daemon has few connections, and health checks need some of them. */
+// The daemon has few connections, and health checks need some of them.
+/** @limit Web server: Requests of the page that are under way. */
 const MAX_UNDER_WAY = 8;
 const ACTION_MS = 150_000;
 const ANSWER_MS = 5000;

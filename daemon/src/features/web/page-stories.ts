@@ -14,6 +14,7 @@ import type { ExplainDocument } from "../explain/index.js";
 
 const EXPLAIN_MS = 60_000;
 const MAX_EXPLANATION_BYTES = 64 * 1024 * 1024;
+/** @limit Web server: Events that the page shows. It names the command that shows more. */
 const MAX_EVENTS = 500;
 const MAX_STORIES = 50;
 /** A step that is this much older than a mark belongs to an earlier one. */

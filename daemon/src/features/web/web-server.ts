@@ -16,7 +16,7 @@ import { shownEventOf } from "./page-stories.js";
 import { Passwords } from "./passwords.js";
 import type { WebConfig, WebConfigFile } from "./web-config.js";
 
-/** Clients that may follow the events at the same time. */
+/** @limit Web server: Browsers and programs that follow the events. */
 const MAX_STREAMS = 64;
 /** The interval of keep-alives, because proxies close a connection that is idle for about a minute. */
 const SIGN_OF_LIFE_MS = 15_000;

@@ -138,13 +138,19 @@ export const DEFAULT_COMPRESSION_THRESHOLD_KIB = 2;
 export const MAX_THRESHOLD_KIB = 2048;
 export const DEFAULT_BAUD = 19_200;
 export const BAUD_RATES: readonly number[] = [9600, 19_200, 38_400, 57_600, 115_200, 230_400, 460_800];
+/** @limit Configuration: Nodes. */
 export const MAX_NODES = 100;
+/** @limit Configuration: Media. */
 export const MAX_MEDIA = 64;
-/** As many as the plugin transport-mqtt takes. */
+// As many as the plugin transport-mqtt takes.
+/** @limit Configuration: MQTT brokers. */
 export const MAX_BROKERS = 16;
+/** @limit Configuration: Hosts to ping. */
 export const MAX_PING_HOSTS = 64;
 export const MAX_STONITH_LINES = 64;
+/** @limit Configuration: Groups. */
 export const MAX_GROUPS = 1000;
+/** @limit Configuration: Resources of a group. */
 export const MAX_RESOURCES_OF_GROUP = 1024;
 export const SYSLOG_FACILITIES =
   "auth authpriv cron daemon ftp kern lpr mail news syslog user uucp local0 local1 local2 local3 local4 local5 local6 local7".split(

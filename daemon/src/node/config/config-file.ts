@@ -10,6 +10,7 @@ type FileText =
   | { readonly ok: true; readonly text: string; readonly utf8: boolean; readonly mode: number }
   | { readonly ok: false; readonly missing: boolean; readonly reason: string };
 
+/** @limit Configuration: Size of a configuration file. */
 const MAX_FILE_BYTES = 10 * 1024 * 1024;
 
 function failure(reason: string, missing = false): FileText {
@@ -120,7 +121,7 @@ export interface Word extends Position {
   readonly text: string;
 }
 
-/** Longest line that is read, as in heartbeat. */
+/** @limit Configuration: Characters in a line of heartbeat's files. */
 export const MAX_LINE_CHARACTERS = 5120;
 
 // eslint-disable-next-line no-control-regex -- control characters are what it looks for

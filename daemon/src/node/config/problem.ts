@@ -28,7 +28,7 @@ export interface Located<Value> {
 
 export const WHOLE_FILE: Position = { line: 0, column: 0 };
 
-/** Problems that are kept of one file: a binary file would have thousands. */
+/** @limit Configuration: Problems that `check` shows of one file. The others are not shown. */
 const MAX_PROBLEMS = 200;
 
 export class Problems {

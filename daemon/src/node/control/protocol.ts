@@ -7,10 +7,12 @@ import type { FailureCode } from "./answer-schema.js";
 /** Longest line of a request; and of one from the daemon's user, which may hold a configuration file. */
 export const MAX_REQUEST_BYTES = 64 * 1024;
 export const MAX_OWNER_REQUEST_BYTES = 32 * 1024 * 1024;
+/** @limit Commands: Connections to the control socket. */
 export const MAX_CONNECTIONS = 16;
-/** Connections that may follow events; the rest stay free for requests. */
+// The other connections stay free for requests.
+/** @limit Commands: Commands that follow the events. */
 export const MAX_FOLLOWERS = 8;
-/** Events that are buffered for a slow follower; further ones are left out and counted. */
+/** @limit Commands: Events that wait for one of them. It is told how many it has missed. */
 export const MAX_EVENTS_WAITING = 500;
 /** How long a connection may stay without a complete request. */
 export const IDLE_MS = 10_000;

@@ -11,7 +11,6 @@ import type { JournalEntry } from "../journal/journal-entry.js";
 import { openDatagramSocket, type DatagramSocket } from "./datagram-socket.js";
 import { formatLogRecord, SEVERITY, type LogRecord } from "./log-line.js";
 
-/** docs/limits.md says what happens when one is reached. */
 export const JOURNALD_LIMITS = {
   /** A longer value is cut. */
   valueCharacters: 8000,

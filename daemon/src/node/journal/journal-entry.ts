@@ -2,17 +2,16 @@
 import type { EngineEvent } from "@systole/core/ports";
 import { orUndefined } from "../../kit/or-undefined.js";
 
-/** docs/limits.md says what happens when one is reached. */
 export const JOURNAL_LIMITS = {
-  /** A file is rotated at this size. */
+  /** @limit Journal and history: Size of a file of the journal. The next file is begun. */
   fileBytes: 2 * 1024 * 1024,
-  /** Files, the current one included. */
+  /** @limit Journal and history: Files of the journal. The oldest is deleted. */
   files: 5,
-  /** A longer entry is written without its fields. The limit is high because one entry lists all groups and their resources. */
+  /** @limit Journal and history: Size of an entry, which may list all groups and their resources. It is written without its fields. */
   entryBytes: 256 * 1024,
-  /** Bytes that may be buffered for a slow disk; further entries are dropped and counted. */
+  /** @limit Journal and history: Entries that wait for a slow disk. Further ones are dropped, and counted in `journal.dropped`. */
   waitingBytes: 1024 * 1024,
-  /** Entries of one name in ten seconds. */
+  /** @limit Journal and history: Entries of one name in ten seconds. Further ones are counted in `log.suppressed`. */
   perName: 100,
   /** Entries in memory for clients that follow events. */
   recent: 1000,

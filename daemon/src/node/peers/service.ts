@@ -6,7 +6,7 @@ import { type NodeAnswer, failure } from "../control/call-answers.js";
 import type { ClusterHandle, DaemonRequests } from "../control/cluster-handle.js";
 import type { RecentEntries } from "../journal/journal.js";
 
-/** Longest input or answer of a service, as JSON. The input of a command must also fit into a request of the control socket. */
+/** @limit Commands: Size of a call between daemons, and of its answer. */
 export const MAX_BODY_BYTES = 4 * 1024 * 1024;
 export const DEFAULT_CALL_MS = 10_000;
 

@@ -1,4 +1,5 @@
-// Gives plugins the SDK of this program: authors as a link in their package, for the compiler; plugins on a node when they are imported.
+// Gives plugins the SDK of this program: authors as a link in their package, for the compiler; plugins on a node when they are imported. So plugins build
+// without a registry that has our packages, and always against the Systole that runs them.
 import { existsSync, lstatSync, mkdirSync, readlinkSync, symlinkSync, unlinkSync } from "node:fs";
 import module from "node:module";
 import { dirname, join, resolve } from "node:path";

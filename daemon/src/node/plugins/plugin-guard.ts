@@ -8,7 +8,7 @@ import type { LoadedPlugin } from "./load-plugins.js";
 import { locatePlugin, programDirectory } from "./locate-plugin.js";
 
 export const GUARD_LIMITS = {
-  /** Failures of all plugins together that are survived within the window. */
+  /** @limit Resources: Exceptions that plugins do not catch, in a minute. The daemon ends, and a peer takes over. */
   failures: 10,
   windowMs: 60_000,
 } as const;

@@ -1,5 +1,10 @@
 // All problems of the status and of `systole doctor`, and the typed way to report one. docs/problems.md is made from these declarations.
-import { type Finding, type ProblemDeclaration, type ProblemFields, problemMaker } from "@systole/core/ports";
+import {
+  type Finding,
+  type ProblemDeclaration,
+  type ProblemFields,
+  problemMaker,
+} from "@systole/core/problems";
 import { DOCTOR_PROBLEMS } from "./of-doctor.js";
 import { STATUS_PROBLEMS } from "./of-status.js";
 

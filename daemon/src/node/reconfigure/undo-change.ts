@@ -5,7 +5,7 @@ import type { GroupView } from "@systole/core/ports";
 import type { Answer } from "../control/cluster-handle.js";
 
 const LOOK_EVERY_MS = 100;
-/** How long a change is watched whose starts neither succeed nor fail. */
+/** @limit Resources: Time for which a failure undoes an `apply`. The change stays in force. */
 const LONGEST_WATCH_MS = 900_000;
 
 export interface ChangeOnTrial {

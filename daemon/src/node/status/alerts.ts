@@ -193,7 +193,7 @@ function holderOf({ isolation }: Situation): string | undefined {
 
 type Group = Situation["groups"][number];
 
-/** A group that is moving counts as degraded for this time, and then as unserved. */
+/** @limit Resources: Time for which a group counts as moving. `systole status` reports an outage. */
 export const MOVE_MS = 60_000;
 
 /** The reason why a group is not served. Groups with the same one share an alert. */

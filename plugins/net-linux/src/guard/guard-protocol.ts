@@ -3,7 +3,7 @@
 import type { GuardedAddress } from "@systole/sdk";
 import { placeKey } from "../ip-address.js";
 
-/** Limits of the guard, and of the daemon as its parent process. docs/limits.md says what happens when one is reached. */
+/** Limits of the guard, and of the daemon as its parent process. */
 export const GUARD_LIMITS = {
   /**
    * A guard that ends unexpectedly is restarted after `restartMs`. After `restarts` restarts within `restartWindowMs`, it is restarted only every

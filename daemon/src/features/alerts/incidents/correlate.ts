@@ -2,7 +2,6 @@
 import type { GroupChange } from "./group-changes.js";
 import { type Effect, type Fault, type Finding, type Incident, isOpen, isPresent } from "./ledger.js";
 
-/** docs/limits.md says what happens when one is reached. */
 const INCIDENT_LIMITS = {
   /** A fault joins an incident that got one within this time. */
   joinMs: 120_000,
@@ -12,8 +11,9 @@ const INCIDENT_LIMITS = {
   /** Closed incidents are remembered for this long, and this many. */
   rememberMs: 6 * 3_600_000,
   closed: 20,
-  /** Beyond this number, new faults join the latest open incident. */
+  /** @limit Alerts: Open incidents. New faults join the latest one. */
   open: 20,
+  /** @limit Alerts: Faults of one incident. Further ones are left out. */
   faults: 200,
   /** Nodes in the path of a group. */
   path: 4,

@@ -1,5 +1,6 @@
-// The ledger: the open and recent incidents of a cluster. One node writes it, and all keep a copy, so that any of them can continue.
-// Nodes that do not hear each other write it at the same time. A version vector detects that, and one of the two ledgers prevails.
+// The ledger: the open and recent incidents of a cluster. One node writes it, and all keep a copy, so that any of them can continue. Nodes that do not hear
+// each other write it at the same time. A version vector detects that, and one of the two ledgers prevails. It is not in the cluster record, because a side
+// without a quorum must report too.
 import * as v from "valibot";
 
 const Severity = v.picklist(["warning", "critical"]);

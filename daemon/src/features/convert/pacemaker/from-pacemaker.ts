@@ -138,6 +138,7 @@ const AS_IN_SYSTOLE: ReadonlyMap<string, string | boolean> = new Map(Object.entr
   "maintenance-mode": false, "start-failure-is-fatal": true, "startup-fencing": true, "placement-strategy": "default", "is-managed": true,
   "start-delay": "0", depth: "0", "on-fail": "restart", pcmk_host_check: "static-list", crypto_cipher: "none", secauth: false,
 })); // prettier-ignore
+/** @limit Configuration: Resources and constraints that `convert` reads. */
 const MAX_ELEMENTS = 10_000;
 
 export function fromPacemaker(

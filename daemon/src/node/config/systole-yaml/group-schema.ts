@@ -21,6 +21,7 @@ import {
 } from "./schema-parts.js";
 
 const MAX_SCORE = MUST_SCORE;
+/** @limit Configuration: Constraints. */
 const MAX_CONSTRAINTS = 2000;
 const MAX_RULES = 100;
 /** Limit of the nodes on which a group runs, and of its copies on each node. */

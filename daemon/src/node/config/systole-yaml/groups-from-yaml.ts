@@ -140,7 +140,8 @@ export function failbackOf({ defaults = {}, groups = {} }: SystoleYaml): Failbac
   return first === "legacy" ? "legacy" : "off";
 }
 
-/** Copies of all groups on all nodes: each node reports its own in one frame. */
+// Each node reports its own in one frame.
+/** @limit Configuration: Instances of all groups on all nodes. */
 const MAX_INSTANCES = 1000;
 /** Agents whose programs, units or addresses exist only once on a node. */
 const ONCE_ON_A_NODE: ReadonlySet<string> = new Set([

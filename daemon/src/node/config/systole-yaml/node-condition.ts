@@ -1,6 +1,7 @@
 // Parses and prints the conditions of placement rules, such as `not defined pingd or pingd < 1`. `not` binds more tightly than `and`, and `and` than `or`.
 import type { NodeCondition } from "@systole/core/ports";
 
+/** @limit Configuration: Characters of a condition. */
 export const MAX_CONDITION_CHARACTERS = 4096;
 const MAX_DEPTH = 32;
 const COMPARISONS = ["=", "!=", "<", "<=", ">", ">="] as const;
