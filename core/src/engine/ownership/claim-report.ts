@@ -63,8 +63,8 @@ export interface GroupReport {
   readonly reason?: string;
   /** Why the reporting node cannot serve the group. Absent: it can. */
   readonly obstacle?: string;
-  /** The reporting node serves the group although it is not `started` there. Only for people: no decision depends on it. */
-  readonly serves?: true;
+  /** Clients get answers from the reporting node although the group is not `started` there. Unlike `NodeReport.serves`, no decision depends on it. */
+  readonly answers?: true;
 }
 
 export interface NodeReport {
@@ -125,7 +125,7 @@ const FLAGS = {
   fence: 8,
   obstacle: 16,
   obstacleOnly: 32,
-  serves: 64,
+  answers: 64,
 } as const;
 const UNTOLD_OBSTACLE = "`systole status` on that node shows why";
 
@@ -178,7 +178,7 @@ function sameGroup(one: GroupReport, other: GroupReport): boolean {
     one.why?.text === other.why?.text &&
     one.reason === other.reason &&
     one.obstacle === other.obstacle &&
-    one.serves === other.serves &&
+    one.answers === other.answers &&
     sameItems(one.failures, other.failures)
   );
 }
@@ -234,7 +234,7 @@ function flagsOf(group: GroupReport): number {
   const { failed, exhausted, down, fence, obstacle, obstacleOnly } = FLAGS;
   return (
     (group.obstacle === undefined ? 0 : obstacle | (group.exhausted ? 0 : exhausted | obstacleOnly)) |
-    (group.serves === true ? FLAGS.serves : 0) |
+    (group.answers === true ? FLAGS.answers : 0) |
     (group.failed ? failed : 0) |
     (group.exhausted ? exhausted : 0) |
     (group.down ? down : 0) |
@@ -316,7 +316,7 @@ function decodeGroup(entry: unknown): readonly [string, GroupReport] | undefined
       fence: (flags & FLAGS.fence) !== 0,
       failures: Array.isArray(failures) ? failures.filter(isCount) : [],
       why: whyText === "" ? undefined : reasonIn(whyText, cause),
-      ...((flags & FLAGS.serves) !== 0 && { serves: true }),
+      ...((flags & FLAGS.answers) !== 0 && { answers: true }),
       ...(reasonText !== "" && { reason: reasonText }),
       ...((flags & FLAGS.obstacle) !== 0 && {
         obstacle: isText(obstacle) ? withoutSecrets(obstacle) : UNTOLD_OBSTACLE,

@@ -319,7 +319,7 @@ export class GroupClaim {
       why: this.why,
       ...(reason === undefined ? {} : { reason }),
       ...(this.obstacle !== undefined && { obstacle: this.obstacle.reason }),
-      ...(this.runner.servesUnstarted() && { serves: true }),
+      ...(this.runner.servesUnstarted() && { answers: true }),
     };
   }
 

@@ -143,7 +143,7 @@ function groupView(group: GroupClaim, reports: Reports, world: World): GroupView
   const serves = (node: string): boolean =>
     node === world.self
       ? group.runner.servesUnstarted()
-      : reports.get(node)?.groups.get(key)?.serves === true;
+      : reports.get(node)?.groups.get(key)?.answers === true;
   const servedBy = state === "started" ? undefined : world.order.find(serves);
   return {
     key,
