@@ -1,8 +1,9 @@
 /** Fuzz targets of the daemon: configuration files, saved state, the control socket, and captured packets. @packageDocumentation */
-import * as v from "valibot";
 import "../features.js";
 import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
 import { connect } from "node:net";
+import * as v from "valibot";
 import { sealFrame } from "@systole/core/message";
 import { textMessage } from "@systole/core/ports";
 import { Datagrams, PcapStream } from "../features/wire/captured-packets.js";
@@ -163,15 +164,13 @@ const REQUESTS = [
   '{"command":"cleanup","name":"nginx"}',
 ];
 
-let daemon: Promise<FakeDaemon> | undefined;
+let daemon: FakeDaemon | undefined;
 
-/** The first input starts the fake daemon, and it ends with the process. The fuzzer removes its directory. */
-function openDaemon(): Promise<FakeDaemon> {
-  daemon ??= (async () => {
-    const opened = new FakeDaemon();
-    await opened.open();
-    return opened;
-  })();
+/** The first input starts the fake daemon, and it ends with the process. The fuzzer removes its directory after each run, so the next run needs another. */
+async function openDaemon(): Promise<FakeDaemon> {
+  if (daemon !== undefined && existsSync(daemon.path)) return daemon;
+  daemon = new FakeDaemon();
+  await daemon.open();
   return daemon;
 }
 

@@ -1,5 +1,6 @@
 /** Fuzz targets: what clients send to heartbeat's client API, and /etc/passwd. @packageDocumentation */
 import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
 import { connect } from "node:net";
 import { textMessage } from "@systole/sdk";
 import { idTable } from "../sign-on.js";
@@ -13,10 +14,12 @@ const SIGN_ON = framed({ t: "hbapi-req", reqtype: "signon", pid: "4711", from_id
 const STATUS = framed({ t: "hbapi-req", reqtype: "nodestatus", node: "bravo" });
 const WORDS = [">>>\n", "<<<\n", "t=hbapi-req\n", "reqtype=signoff\n", "reqtype=setfilter\n", "fmask=ffffffff\n", "reqtype=getparm\npname=__proto__\n", "t=status\n", "t=ask_resources\ninfo=me\n", "dest=bravo\n", "from_id=\n", "\0", "\xcd\xab\0\0"]; // prettier-ignore
 
-let fixture: Promise<ApiFixture> | undefined;
+let fixture: ApiFixture | undefined;
 
-function openFixture(): Promise<ApiFixture> {
-  fixture ??= openApi({ access: [{ name: "tester", users: ["root"], groups: [] }] });
+/** The fuzzer removes the socket after each run, so the next run needs another. */
+async function openFixture(): Promise<ApiFixture> {
+  if (fixture === undefined || !existsSync(fixture.path))
+    fixture = await openApi({ access: [{ name: "tester", users: ["root"], groups: [] }] });
   return fixture;
 }
 
