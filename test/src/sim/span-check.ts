@@ -51,7 +51,7 @@ interface Measured {
   readonly key: string;
   readonly resources: readonly string[];
   readonly unserved: Periods;
-  /** A resource is starting or stopping, or has ended and its monitor has not run yet. */
+  /** A resource is starting or stopping, has failed to stop, or has ended and its monitor has not run yet. */
   readonly unsure: Periods;
   /** The nodes that have served it last. */
   last: readonly string[];
@@ -62,6 +62,8 @@ class SpanCheck implements Observer {
   private readonly recorders = new Map<string, SpanRecorder>();
   /** By node: the groups that it has last seen started on itself. */
   private readonly started = new Map<string, ReadonlySet<string>>();
+  /** `NODE RESOURCE` for each stop that has failed, until the resource has started or stopped. */
+  private readonly unstopped = new Set<string>();
   private readonly views = new Map<string, unknown>();
   private readonly blind = new Periods();
   private readonly groups: readonly Measured[];
@@ -98,7 +100,13 @@ class SpanCheck implements Observer {
     const recorder = this.recorders.get(node.name);
     if (recorder === undefined || effects.length === 0) return;
     const now = { nowMs: this.cluster.nowMs, wallMs: this.cluster.nowMs };
-    for (const effect of effects) if (effect.kind === "event") recorder.hear(effect.event, now);
+    for (const { event } of effects.filter((effect) => effect.kind === "event")) {
+      recorder.hear(event, now);
+      const where = `${node.name} ${String(event.fields["resource"])}`;
+      if (event.name === "resource.stop-failed") this.unstopped.add(where);
+      else if (event.name === "resource.started" || event.name === "resource.stopped")
+        this.unstopped.delete(where);
+    }
     const view = node.engine.view();
     if (!node.alive || view === this.views.get(node.name)) return;
     this.views.set(node.name, view);
@@ -132,6 +140,7 @@ class SpanCheck implements Observer {
       unserved.note(servers.length === 0 && !isHandedOver, nowMs);
       const isUnsure = ({ name, operations }: SimNode): boolean =>
         (this.started.get(name)?.has(key) === true && !servers.includes(name)) ||
+        resources.some((resource) => this.unstopped.has(`${name} ${resource}`)) ||
         [...operations.values()].some(
           ({ action, resource }) => action !== "status" && resources.includes(resource),
         );
