@@ -44,10 +44,11 @@ describe("source files", () => {
     expect(matches(tests, skipped)).toEqual([]);
   });
 
-  it("never disable the compiler, and the linter only for one line and with a reason", () => {
+  it("disable the compiler only to test that it refuses a line, and the linter only for one line and with a reason", () => {
     const others = code.filter(({ path }) => !path.startsWith("test/src/tidy/"));
     const reasoned = /lint-disable-next-line [\w/-]+ -- \w/;
     const disabled = matches(others, /@ts-(ignore|nocheck|expect-error)|(oxlint|eslint)-disable/);
-    expect(disabled.filter((line) => !reasoned.test(line))).toEqual([]);
+    const provesTypeError = /\.test\.ts:\d+: \/\/ @ts-expect-error -- \w/;
+    expect(disabled.filter((line) => !reasoned.test(line) && !provesTypeError.test(line))).toEqual([]);
   });
 });
