@@ -58,10 +58,6 @@ export class PeerSession {
     return start !== undefined && !start.window.admits(counter);
   }
 
-  isAlive(epoch: Uint8Array): boolean {
-    return this.#alive !== undefined && sameBytes(this.#alive.epoch, epoch);
-  }
-
   judge(frame: HeardFrame): Judgement {
     if (this.isKnown(frame.epoch, frame.counter)) return { kind: "refused", reason: "replayed" };
     if (this.#alive !== undefined && sameBytes(this.#alive.epoch, frame.epoch))

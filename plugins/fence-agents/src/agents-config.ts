@@ -71,9 +71,6 @@ export const AgentsConfig = v.pipeAsync(
   }),
 );
 
-/** The configuration, and `descriptions` by the agent's name. */
-export type CheckedConfig = v.InferOutput<typeof AgentsConfig>;
-
 function problemsOf({ agent, parameters: given, hosts }: DeviceConfig, lookup: Described | undefined) {
   const unusable = QUIRKS[agent]?.unusable;
   if (unusable !== undefined) return [`${agent} cannot be used: ${unusable}`];

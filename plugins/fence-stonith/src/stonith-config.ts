@@ -85,9 +85,6 @@ export const StonithConfig = v.pipeAsync(
   }),
 );
 
-/** The configuration, and `types` by the device's name. */
-export type CheckedConfig = v.InferOutput<typeof StonithConfig>;
-
 /** Whether `node` may use the device. */
 export function mayUse({ from }: Pick<DeviceConfig, "from">, node: string): boolean {
   const nodes = typeof from === "string" ? [from] : from;
