@@ -190,11 +190,7 @@ function isTrue(text: string | null): boolean {
 
 /** Returns only direct children, because parameters have descriptions too. */
 function elements(parent: Element, name: string): Element[] {
-  const found: Element[] = [];
-  for (let node = parent.firstChild; node !== null; node = node.nextSibling) {
-    if (node.nodeType === node.ELEMENT_NODE && node.nodeName === name) found.push(node as Element);
-  }
-  return found;
+  return [...parent.children].filter(({ tagName }) => tagName === name);
 }
 
 /** Returns the English text, or the first one if none is English. */

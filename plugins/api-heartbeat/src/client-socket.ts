@@ -1,5 +1,6 @@
 // The API's unix socket and the connection of one client to it. Clients are not trusted, so the size, number and rate of their messages are limited.
 import { randomBytes } from "node:crypto";
+import { once } from "node:events";
 import { chmodSync, mkdirSync, renameSync, statSync, unlinkSync } from "node:fs";
 import { connect, type Server, type Socket } from "node:net";
 import { dirname } from "node:path";
@@ -138,13 +139,7 @@ const SETTLE_MS = 200;
 export async function listenAt(server: Server, path: string): Promise<() => void> {
   mkdirSync(dirname(path), { recursive: true, mode: 0o755 });
   const temporaryPath = `${path}.${randomBytes(3).toString("hex")}`;
-  await new Promise<void>((resolve, reject) => {
-    server.once("error", reject);
-    server.listen({ path: temporaryPath, backlog: 16 }, () => {
-      server.off("error", reject);
-      resolve();
-    });
-  });
+  await once(server.listen({ path: temporaryPath, backlog: 16 }), "listening");
   try {
     chmodSync(temporaryPath, SOCKET_MODE);
     const { ino } = statSync(temporaryPath);

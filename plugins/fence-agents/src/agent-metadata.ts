@@ -86,10 +86,7 @@ function entriesOf(root: Element, list: string, entry: string): Element[] {
 }
 
 function children(parent: Element, name: string): Element[] {
-  const found: Element[] = [];
-  for (let node = parent.firstChild; node !== null; node = node.nextSibling)
-    if (node.nodeType === node.ELEMENT_NODE && node.nodeName === name) found.push(node as Element);
-  return found;
+  return [...parent.children].filter(({ tagName }) => tagName === name);
 }
 
 /** Names of the parameter for the plug: the current one, then the older one. */

@@ -57,11 +57,7 @@ export function isEncrypted({ protocol }: BrokerAddress): boolean {
 function parsed(text: string): URL | undefined {
   // Checked first, because the URL parser accepts any text without slashes as a path.
   if (!/^[a-z]+:\/\/[^/]/i.test(text) || text.length > 2048) return undefined;
-  try {
-    return new URL(text);
-  } catch {
-    return undefined;
-  }
+  return URL.canParse(text) ? new URL(text) : undefined;
 }
 
 function isProtocol(text: string | undefined): text is BrokerProtocol {

@@ -1,5 +1,6 @@
 // Opens a serial port in raw mode and for exclusive use, with the package serialport.
 import { stat } from "node:fs/promises";
+import { promisify } from "node:util";
 import { SerialPort } from "serialport";
 import { SystoleError } from "@systole/sdk";
 import type { SerialPortConfig } from "./serial-config.js";
@@ -25,7 +26,7 @@ export const openSerialDevice: OpenDevice = async ({ device, baud }, events) => 
   // The same settings as heartbeat's, including flow control by RTS and CTS. Closing the port does not change the modem lines.
   const line = { dataBits: 8, parity: "none", stopBits: 1, rtscts: true, hupcl: false } as const;
   const port = new SerialPort({ path: device, baudRate: baud, ...line, autoOpen: false });
-  await promiseOf((callback) => port.open(callback));
+  await promisify(port.open.bind(port))();
   // Discards bytes that arrived before.
   await ignoreFailure((callback) => port.flush(callback));
   return new OpenedDevice(port, events);
@@ -99,11 +100,5 @@ type CallWithCallback = (callback: (error: Error | null) => void) => void;
 
 /** For calls that may fail without consequence. */
 async function ignoreFailure(call: CallWithCallback): Promise<void> {
-  await Promise.allSettled([promiseOf(call)]);
-}
-
-function promiseOf(call: CallWithCallback): Promise<void> {
-  return new Promise((resolve, reject) => {
-    call((error) => (error === null || error === undefined ? resolve() : reject(error)));
-  });
+  await Promise.allSettled([promisify(call)()]);
 }

@@ -1,5 +1,6 @@
 // Creates the control socket: replaces one that a dead daemon left behind, and refuses while another daemon listens.
 import { randomBytes } from "node:crypto";
+import { once } from "node:events";
 import { chmodSync, chownSync, linkSync, lstatSync, renameSync, unlinkSync } from "node:fs";
 import type { Server } from "node:net";
 import { dirname, join } from "node:path";
@@ -75,16 +76,6 @@ async function refuseWhenTaken(path: string): Promise<void> {
   await removeDead(path, join(dirname(path), `.old-${randomName()}`));
 }
 
-function listenAt(server: Server, path: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once("error", reject);
-    server.listen(path, () => {
-      server.off("error", reject);
-      resolve();
-    });
-  });
-}
-
 /**
  * Makes `server` listen at `path`, with mode 0600, or 0660 for the group `readers`. The socket is created under a temporary name and then linked to
  * `path`, so that of two daemons that start at once only one succeeds. Throws `CONTROL_REFUSED` when a daemon already listens there.
@@ -95,7 +86,7 @@ export async function claimSocket(server: Server, path: string, readers?: number
   }
   await refuseWhenTaken(path);
   const temporary = join(dirname(path), `.new-${randomName()}`);
-  await listenAt(server, temporary);
+  await once(server.listen(temporary), "listening");
   try {
     if (readers !== undefined) chownSync(temporary, process.geteuid?.() ?? 0, readers);
     chmodSync(temporary, readers === undefined ? OWNER_ONLY : OWNER_AND_GROUP);
