@@ -22,6 +22,16 @@ import {
   startProgram,
 } from "./ip-command.js";
 
+/** `decided`: the route that the kernel chooses for the address. `matched`: the entry of its table. */
+function routeOf(name: string, decided: DecodedRoute, matched: DecodedRoute | undefined): Route {
+  const onLink = !decided.indirect && matched !== undefined && !matched.indirect && matched.prefixLength > 0;
+  return {
+    interface: name,
+    ...(decided.source !== undefined && { source: decided.source }),
+    ...(onLink && { onLinkPrefixLength: matched.prefixLength }),
+  };
+}
+
 /** Interfaces and routes through rtnetlink. */
 export class NativeLinks implements NetworkLinks {
   readonly #rtnetlink: Rtnetlink;
@@ -48,13 +58,7 @@ export class NativeLinks implements NetworkLinks {
     const matched = ask("matched");
     const link = (await this.list()).find((one) => one.index === decided?.interfaceIndex);
     if (decided === undefined || link === undefined) return undefined;
-    const onLink =
-      !decided.indirect && matched !== undefined && !matched.indirect && matched.prefixLength > 0;
-    return {
-      interface: link.name,
-      ...(decided.source !== undefined && { source: decided.source }),
-      ...(onLink && { onLinkPrefixLength: matched.prefixLength }),
-    };
+    return routeOf(link.name, decided, matched);
   }
 
   isIpv6Disabled(name: string): boolean {
@@ -87,14 +91,7 @@ export class ProgramLinks implements NetworkLinks {
     };
     // Only the matching table entry has the prefix length, and only the decided route has the source address.
     const [decided, matched] = await Promise.all([ask(), ask("fibmatch")]);
-    if (decided === undefined) return undefined;
-    const onLink =
-      !decided.indirect && matched !== undefined && !matched.indirect && matched.prefixLength > 0;
-    return {
-      interface: decided.interface,
-      ...(decided.source !== undefined && { source: decided.source }),
-      ...(onLink && { onLinkPrefixLength: matched.prefixLength }),
-    };
+    return decided && routeOf(decided.interface, decided, matched);
   }
 
   isIpv6Disabled(name: string): boolean {

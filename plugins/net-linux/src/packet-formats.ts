@@ -5,6 +5,8 @@ import type { IpAddress } from "./ip-address.js";
 import { smallBuffer } from "./netlink-messages.js";
 
 export const ETHERTYPE_ARP = 0x0806;
+const ARP_REQUEST = 1;
+const ARP_REPLY = 2;
 const BROADCAST_MAC = Buffer.alloc(6, 0xff);
 
 /**
@@ -13,20 +15,11 @@ const BROADCAST_MAC = Buffer.alloc(6, 0xff);
  * @param mac six bytes @param address four bytes
  */
 export function gratuitousArp(form: "request" | "reply", mac: Uint8Array, address: Uint8Array): Buffer {
-  const frame = smallBuffer(42);
-  frame.set(BROADCAST_MAC, 0);
-  frame.set(mac, 6);
-  frame.writeUInt16BE(ETHERTYPE_ARP, 12);
-  frame.writeUInt16BE(1, 14); // hardware: Ethernet
-  frame.writeUInt16BE(0x0800, 16); // protocol: IPv4
-  frame[18] = 6;
-  frame[19] = 4;
-  frame.writeUInt16BE(form === "request" ? 1 : 2, 20);
-  frame.set(mac, 22);
-  frame.set(address, 28);
+  const frame = arpRequest(mac, address, address);
+  if (form === "request") return frame;
+  frame.writeUInt16BE(ARP_REPLY, 20);
   // A request leaves the target's hardware address empty. A reply contains the sender's.
-  if (form === "reply") frame.set(mac, 32);
-  frame.set(address, 38);
+  frame.set(mac, 32);
   return frame;
 }
 
@@ -76,8 +69,6 @@ function pseudoHeader(frame: Buffer): Buffer {
   header[39] = ICMPV6;
   return header;
 }
-
-const ARP_REQUEST = 1;
 
 /**
  * Asks the hosts of a segment for an address without claiming it: an ARP probe (RFC 5227), or the solicitation of duplicate address detection (RFC
