@@ -1,9 +1,10 @@
 // Recognises files of keepalived, Pacemaker, Corosync and SBD by their content, and hands them to their conversion.
-import { BlockList, isIP, isIPv6 } from "node:net";
+import { isIP } from "node:net";
 import { networkInterfaces } from "node:os";
 import { resolve } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { globSync } from "tinyglobby";
+import { isInNetworkOf } from "../../kit/subnets.js";
 import { INTERFACE_NAME, NODE_NAME } from "../../node/config/cluster-settings.js";
 import { readConfigFile, splitLines } from "../../node/config/config-file.js";
 import type { Machine } from "../../node/config/local-machine.js";
@@ -122,12 +123,6 @@ export function surroundingsOf(options: SourceOptions, machine: Machine): Surrou
 }
 
 function interfaceFor(address: string): string | undefined {
-  const familyOf = (one: string): "ipv4" | "ipv6" => (isIPv6(one) ? "ipv6" : "ipv4");
-  const found = Object.entries(networkInterfaces()).find(([, held = []]) => {
-    const networks = new BlockList();
-    for (const { address: own, cidr } of held)
-      if (cidr !== null) networks.addSubnet(own, Number(splitAt(cidr, "/")[1]), familyOf(own));
-    return networks.check(address, familyOf(address));
-  });
+  const found = Object.entries(networkInterfaces()).find(([, held = []]) => isInNetworkOf(held, address));
   return found?.[0].split(":")[0];
 }

@@ -1,10 +1,10 @@
 // `systole init`: collects the answers, and asks only for what it cannot find out. It then makes this machine a cluster, or writes files for the nodes
 // that are named.
 import { existsSync, readFileSync } from "node:fs";
-import { BlockList, isIP } from "node:net";
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { type Ask, askText, hasTerminal } from "../../kit/questions.js";
+import { holds } from "../../kit/subnets.js";
 import type { Terminal } from "../../kit/terminal.js";
 import { NODE_NAME } from "../../node/config/cluster-settings.js";
 import { isGuest, thisMachine, type Machine } from "../../node/config/local-machine.js";
@@ -81,14 +81,6 @@ function ownNetworks(): readonly OwnNetwork[] {
       .filter(({ family, internal }) => family === "IPv4" && !internal)
       .map(({ address, cidr }) => ({ interface: name, address, prefix: Number(cidr?.split("/")[1] ?? 32) })),
   );
-}
-
-/** Whether the address is in the network. */
-function holds({ address: own, prefix }: OwnNetwork, address: string | undefined): boolean {
-  if (address === undefined || isIP(address) !== 4) return false;
-  const network = new BlockList();
-  network.addSubnet(own, prefix);
-  return network.check(address);
 }
 
 export async function init(

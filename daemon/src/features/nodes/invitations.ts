@@ -1,11 +1,12 @@
 // The tokens with which machines may join, and the TCP port on which they do. The port is open only while there is a token. Tokens are kept in memory.
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { BlockList, createServer, isIPv6, type Server, type Socket } from "node:net";
+import { BlockList, createServer, type Server, type Socket } from "node:net";
 import { networkInterfaces } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorText, type Logger, Mutex } from "@systole/core/ports";
 import { errnoOf } from "@systole/core/errors";
+import { familyOf } from "../../kit/subnets.js";
 import { acceptChannel, type JoinChannel, REFUSAL } from "./join-channel.js";
 import type { FromNode } from "./join-messages.js";
 
@@ -178,7 +179,6 @@ export class Invitations {
 }
 
 function ownAddresses(served: readonly string[]): readonly string[] {
-  const familyOf = (address: string): "ipv4" | "ipv6" => (isIPv6(address) ? "ipv6" : "ipv4");
   const omitted = new BlockList();
   for (const address of served) omitted.addAddress(address, familyOf(address));
   const own = Object.entries(networkInterfaces()).flatMap(([name, addresses = []]) =>

@@ -1,8 +1,8 @@
 // Makes the configuration of a joining machine from that of this node: with its name, and with its own addresses and interfaces.
 import { readFile, stat } from "node:fs/promises";
-import { BlockList, isIPv6 } from "node:net";
 import { relative, resolve } from "node:path";
 import { type Document, parseDocument } from "yaml";
+import { holds } from "../../kit/subnets.js";
 import { DEFAULT_UDP_PORT } from "../../node/config/cluster-settings.js";
 import type { SystoleYaml } from "../../node/config/systole-yaml/schema.js";
 import { addressesIn, withListedNodes } from "../../node/reconfigure/edit-systole-yaml.js";
@@ -15,13 +15,6 @@ type Written = Pick<SystoleYaml, "media">;
 const MAX_FILE_BYTES = 256 * 1024;
 /** The keys whose values can be the paths of secrets and certificates. */
 const PATH_KEYS: ReadonlySet<string> = new Set(["file", "ca", "cert", "key"]);
-
-function holds({ address: own, prefix }: OwnAddress, address: string | undefined): boolean {
-  const family = isIPv6(own) ? "ipv6" : "ipv4";
-  const network = new BlockList();
-  network.addSubnet(own, prefix, family);
-  return address !== undefined && network.check(address, family);
-}
 
 /** The first UDP medium. Machines join on the TCP port of the same number. */
 export function firstMedium(systoleYaml: string): { readonly interface?: string; readonly port: number } {

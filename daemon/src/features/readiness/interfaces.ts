@@ -1,8 +1,8 @@
 // Finds a network interface that has a link and carries nothing, or carries frames in one direction only. That can be known if the nodes also talk over
 // another network, and it takes a third party to tell whose fault it is: two peers that hear each other there, or a ping node.
-import { BlockList, isIPv6 } from "node:net";
 import { networkInterfaces } from "node:os";
 import { specOf } from "@systole/core";
+import { isInNetworkOf } from "../../kit/subnets.js";
 import { parseAddressResource } from "../../node/config/resolve-resource.js";
 import { checked } from "../../node/control/call-answers.js";
 import { Hearing, hearingOf } from "../../node/peers/cluster-status.js";
@@ -85,8 +85,5 @@ export function isBroken(
 
 /** The address is in a network of the interface. */
 function isOn(name: string, address: string): boolean {
-  const networks = new BlockList();
-  for (const { address: own, cidr } of networkInterfaces()[name] ?? [])
-    if (cidr !== null) networks.addSubnet(own, Number(cidr.split("/")[1]), isIPv6(own) ? "ipv6" : "ipv4");
-  return networks.check(address, isIPv6(address) ? "ipv6" : "ipv4");
+  return isInNetworkOf(networkInterfaces()[name] ?? [], address);
 }

@@ -2,9 +2,10 @@
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
-import { BlockList, isIP, isIPv6 } from "node:net";
+import { isIP } from "node:net";
 import { availableParallelism, hostname, networkInterfaces } from "node:os";
 import { orUndefined } from "../../kit/or-undefined.js";
+import { isInNetworkOf } from "../../kit/subnets.js";
 import type { ClusterSettings, Medium } from "./cluster-settings.js";
 import type { Problems } from "./problem.js";
 
@@ -159,14 +160,9 @@ function isOwnAddress(address: string, wantedOn = "lo"): boolean {
     ([name, held]) => (name !== "lo" || wantedOn === "lo") && held?.some((one) => one.address === address),
   );
   const [name = "", held = []] = own ?? [];
-  const cidr = held.find((one) => one.address === address)?.cidr;
-  if (typeof cidr !== "string" || name.includes(":") || existsSync(CONTROL_SOCKET)) return false;
-  const subnet = new BlockList();
-  const [network = "", bits = ""] = cidr.split("/");
-  subnet.addSubnet(network, Number(bits), isIPv6(network) ? "ipv6" : "ipv4");
-  return !held.some(
-    (one) => one.address !== address && subnet.check(one.address, isIPv6(one.address) ? "ipv6" : "ipv4"),
-  );
+  const found = held.find((one) => one.address === address);
+  if (typeof found?.cidr !== "string" || name.includes(":") || existsSync(CONTROL_SOCKET)) return false;
+  return !held.some((one) => one.address !== address && isInNetworkOf([found], one.address));
 }
 
 const CONTROL_SOCKET = "/run/systole/control.sock";
