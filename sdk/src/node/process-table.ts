@@ -127,26 +127,15 @@ export function samePath(one: string, other: string): boolean {
   return one === other || real(one) === real(other);
 }
 
-function real(path: string): string {
-  try {
-    return realpathSync(path);
-  } catch {
-    return path;
-  }
-}
+const real = (path: string): string => orElse(() => realpathSync(path), path);
+const textOf = (path: string): string => orElse(() => readFileSync(path, "utf8"), "");
+const linkOf = (path: string): string => orElse(() => readlinkSync(path), "");
 
-function textOf(path: string): string {
+/** A process may end, or a file be deleted, at any moment. */
+function orElse(read: () => string, otherwise: string): string {
   try {
-    return readFileSync(path, "utf8");
+    return read();
   } catch {
-    return "";
-  }
-}
-
-function linkOf(path: string): string {
-  try {
-    return readlinkSync(path);
-  } catch {
-    return "";
+    return otherwise;
   }
 }

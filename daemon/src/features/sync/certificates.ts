@@ -3,6 +3,7 @@ import { isUtf8 } from "node:buffer";
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { realpath, stat } from "node:fs/promises";
 import { buffer } from "node:stream/consumers";
+import { orUndefined } from "../../kit/or-undefined.js";
 import { byPath, ifMissing, piecesOf, type Entry, type FileList } from "./file-list.js";
 
 export const MAX_SHOWN_BYTES = 131_072;
@@ -51,14 +52,8 @@ function isPair(certificate: string, key: string): boolean {
 }
 
 function certificatesIn(text: string): readonly X509Certificate[] {
-  try {
-    return text
-      .split(BEGIN, MAX_CHAIN + 1)
-      .slice(1)
-      .map((rest) => new X509Certificate(BEGIN + rest));
-  } catch {
-    return [];
-  }
+  const parts = text.split(BEGIN, MAX_CHAIN + 1).slice(1);
+  return orUndefined(() => parts.map((rest) => new X509Certificate(BEGIN + rest))) ?? [];
 }
 
 /** The text to compare, or why the content must not leave its node. Certificates are described instead. */

@@ -8,7 +8,7 @@ import { orUndefined } from "../../kit/or-undefined.js";
 import { sanitize } from "../../kit/terminal.js";
 import { entryWords } from "../journal/entry-words.js";
 import type { JournalEntry } from "../journal/journal-entry.js";
-import { openDatagramSocket, type DatagramSocket } from "./datagram-socket.js";
+import { openDatagramSocket } from "./datagram-socket.js";
 import { formatLogRecord, SEVERITY, type LogRecord } from "./log-line.js";
 
 export const JOURNALD_LIMITS = {
@@ -48,12 +48,8 @@ export function openJournald(
 ): Journald | undefined {
   const { stream, socket: path = "/run/systemd/journal/socket", load = loadKoffi } = options;
   if (stream === undefined || stream !== identityOf(descriptor)) return undefined;
-  let socket: DatagramSocket;
-  try {
-    socket = openDatagramSocket(path, load());
-  } catch {
-    return undefined;
-  }
+  const socket = orUndefined(() => openDatagramSocket(path, load()));
+  if (socket === undefined) return undefined;
   const servesSyslog = facility !== undefined && isBeside(options.syslogSocket ?? "/dev/log", path);
   const facilityField = servesSyslog ? { SYSLOG_FACILITY: String(facilityNumber(facility) / 8) } : {};
   return {

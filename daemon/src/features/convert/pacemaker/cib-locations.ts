@@ -1,5 +1,6 @@
 // Converts Pacemaker's location constraints into `prefer`, `never` and `rules`. Rules about nothing but the names of nodes are evaluated here, once.
 import { MUST_SCORE } from "@systole/core/ports";
+import { orUndefined } from "../../../kit/or-undefined.js";
 import { conditionText } from "../../../node/config/systole-yaml/node-condition.js";
 import { unlessEmpty, type Mapping } from "../draft.js";
 import type { Statement } from "../statement.js";
@@ -262,9 +263,6 @@ const MAX_REPETITIONS = 4;
 /** Undefined also for a pattern that could take long: one that repeats a group, or has many repetitions. */
 function parsePattern(text: string): RegExp | undefined {
   if (/\)[*+{]/.test(text) || text.split(/[*+?{]/).length > MAX_REPETITIONS + 1) return undefined;
-  try {
-    return new RegExp(text.replaceAll(/\[:(\w+):\]/g, (all, name: string) => POSIX_CLASSES[name] ?? all));
-  } catch {
-    return undefined;
-  }
+  const source = text.replaceAll(/\[:(\w+):\]/g, (all, name: string) => POSIX_CLASSES[name] ?? all);
+  return orUndefined(() => new RegExp(source));
 }
