@@ -1,6 +1,7 @@
 // The environment in which Pacemaker runs its alert agents, made from an event of Systole, so that the same agents work here.
 import type { ClusterModel } from "@systole/core";
 import { isResourceFailure, typed } from "@systole/core/events";
+import { clockText } from "../../kit/terminal.js";
 import { entrySentence } from "../../node/journal/entry-words.js";
 import { wallMsOf, type JournalEntry } from "../../node/journal/journal-entry.js";
 import { kindOf, TEST_EVENT } from "./alert-events.js";
@@ -31,7 +32,7 @@ export function pacemakerVariables(
     node: entry.node,
     node_sequence: entry.seq,
     recipient: recipient ?? "",
-    timestamp: `${timeOfDay(atMs)}.${microseconds}`,
+    timestamp: `${clockText(atMs).slice(0, 8)}.${microseconds}`,
     timestamp_epoch: Math.floor(atMs / 1000),
     timestamp_usec: microseconds,
     version: PACEMAKER_VERSION,
@@ -87,12 +88,4 @@ function operationOf(entry: JournalEntry, { groups }: AlertSurroundings): Variab
     desc: hasFailed ? words : "ok",
     exec_time: typeof tookMs === "number" ? tookMs : 0,
   };
-}
-
-/** Local time, as `date +%H:%M:%S` prints it. */
-function timeOfDay(atMs: number): string {
-  const at = new Date(atMs);
-  return [at.getHours(), at.getMinutes(), at.getSeconds()]
-    .map((part) => String(part).padStart(2, "0"))
-    .join(":");
 }

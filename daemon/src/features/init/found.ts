@@ -11,13 +11,14 @@ import { thisMachine } from "../../node/config/local-machine.js";
 import { isGood, readConfig } from "../../node/config/read-config.js";
 import { SERVICE_AGENTS } from "../../node/config/resolve-resource.js";
 import { NewcomerFile } from "../../node/host/newcomer-file.js";
+import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
 import { agentsOf, quorumProblem } from "../../node/plugins/lone-providers.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import { loadFounding, type NodePlaces, type Outcome } from "../nodes/index.js";
+import { loadFounding, type Outcome } from "../nodes/index.js";
 import type { Answers } from "./answers.js";
 import { firstNodeFile } from "./written-files.js";
 
-export interface FoundOptions extends NodePlaces {
+export interface FoundOptions extends NodeDirectories {
   readonly ping?: string;
   readonly tokenFile?: string;
   /** False: only the files are written. */

@@ -18,7 +18,6 @@ export const nodes: Feature = {
       : undefined,
 };
 
-export type { NodePlaces } from "./new-node.js";
 export type { Outcome } from "./outcome.js";
 
 /** What `init` needs to make a running cluster. */

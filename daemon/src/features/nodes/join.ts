@@ -21,18 +21,19 @@ import { selfName } from "../../node/config/read-config.js";
 import { keyDirectory } from "../../node/config/security.js";
 import { NewcomerFile } from "../../node/host/newcomer-file.js";
 import { askNodes } from "../../node/peers/ask-nodes.js";
+import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
 import { keyIn, keyText } from "../../node/reconfigure/member-keys.js";
 import { type JoinChannel, openChannel } from "./join-channel.js";
 import { type Admitted, expected, type FromMachine, FromNode, type OwnAddress } from "./join-messages.js";
-import { NewNode, type NodePlaces } from "./new-node.js";
+import { NewNode } from "./new-node.js";
 import { firstMedium } from "./offer.js";
 import { type Outcome, report } from "./outcome.js";
 import { quorumSentence } from "./quorum-sentence.js";
 import { checkedToken, tokensIn } from "./tokens.js";
 
-export interface JoinOptions extends NodePlaces {
+export interface JoinOptions extends NodeDirectories {
   readonly node?: string;
   readonly address?: readonly string[];
   readonly tokenFile?: string;

@@ -19,17 +19,12 @@ import { errorsAmong, type Problem } from "../../node/config/problem.js";
 import { isGood, type LoadedConfig, readConfig } from "../../node/config/read-config.js";
 import { askDaemon } from "../../node/control/control-client.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
+import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
 import { agentsOf } from "../../node/plugins/lone-providers.js";
 import { missingSecrets, refusals, unfitResources } from "../../node/plugins/plugin-problems.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { keyDirectoryOf } from "../../node/reconfigure/member-keys.js";
 import { statusOf } from "./edit-members.js";
-
-export interface NodePlaces {
-  readonly haDir: string;
-  readonly stateDir: string;
-  readonly runDir: string;
-}
 
 /** Undefined: the operator has cancelled. */
 export type Confirm = (question: string) => Promise<boolean | undefined>;
@@ -48,7 +43,7 @@ export class NewNode {
   private readonly logPath: string;
 
   constructor(
-    private readonly places: NodePlaces,
+    private readonly places: NodeDirectories,
     private readonly terminal: Terminal,
     private readonly signal: AbortSignal,
   ) {

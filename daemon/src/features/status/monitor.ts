@@ -16,7 +16,7 @@ import {
 import { pause } from "../../kit/until-interrupted.js";
 import { askReading } from "../../node/control/control-client.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import { alertLines, headlineLines, withCopiesTogether, type CopiedGroup } from "./status.js";
+import { alertLines, headlineLines, times, withCopiesTogether, type CopiedGroup } from "./status.js";
 
 export interface MonitorOptions {
   readonly runDir: string;
@@ -144,8 +144,7 @@ function nodeLines({ name, state, links, late }: Node, self: string, view: Monit
   const states = links.map((link) => `${link.name} ${link.state}`).join(", ");
   const line = row([`${name === self ? "*" : " "} ${name}`, state, states || "-"], width, output);
   if (late === undefined) return [line];
-  const times = late.times === 1 ? "once" : `${late.times} times`;
-  const text = `heard late ${times}, by up to ${compact(late.longestMs)}`;
+  const text = `heard late ${times(late.times)}, by up to ${compact(late.longestMs)}`;
   return [line, paint(output, "yellow", fitted(`    ${text}`, width).trimEnd())];
 }
 

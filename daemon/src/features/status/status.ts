@@ -226,7 +226,7 @@ function rememberedRows({ failures = [], owner }: Group): readonly Sentence[] {
   }));
 }
 
-function times(count: number): string {
+export function times(count: number): string {
   return count === 1 ? "once" : `${count} times`;
 }
 
@@ -376,13 +376,11 @@ function ended(what: string, command: string): string {
 
 // Copies of one group, shown as one row.
 
-type GroupOfStatus = StatusDocument["groups"][number];
-
 export interface CopiedGroup {
   readonly key: string;
   /** The worst state of any copy, in the order of `WORST_FIRST`. */
-  readonly state: GroupOfStatus["state"];
-  readonly copies: readonly GroupOfStatus[];
+  readonly state: Group["state"];
+  readonly copies: readonly Group[];
   /** `on 4 of 5 nodes`. */
   readonly where: string;
   /** `promoted on alpha`; undefined: no copy is promoted. */
@@ -394,11 +392,9 @@ export interface CopiedGroup {
 const WORST_FIRST = ["failed", "unknown", "stopping", "starting", "started"] as const;
 
 /** Replaces the copies of a group by one entry, at the place of the first copy. */
-export function withCopiesTogether(
-  groups: readonly GroupOfStatus[],
-): readonly (GroupOfStatus | CopiedGroup)[] {
+export function withCopiesTogether(groups: readonly Group[]): readonly (Group | CopiedGroup)[] {
   const merged = new Set<string>();
-  return groups.flatMap((group): readonly (GroupOfStatus | CopiedGroup)[] => {
+  return groups.flatMap((group): readonly (Group | CopiedGroup)[] => {
     const key = group.copyOf;
     if (key === undefined) return [group];
     if (merged.has(key)) return [];
@@ -412,7 +408,7 @@ export function withCopiesTogether(
   });
 }
 
-function together(key: string, copies: readonly GroupOfStatus[]): CopiedGroup {
+function together(key: string, copies: readonly Group[]): CopiedGroup {
   const state = WORST_FIRST.find((one) => copies.some((copy) => copy.state === one)) ?? "stopped";
   const running = nodesOf(copies.filter(({ owner }) => owner !== null));
   const promoted = nodesOf(copies.filter(({ role }) => role === "promoted"));
@@ -427,12 +423,12 @@ function together(key: string, copies: readonly GroupOfStatus[]): CopiedGroup {
 }
 
 /** The nodes of the copies. The home of a copy is the only node where it can run. */
-function nodesOf(copies: readonly GroupOfStatus[]): readonly string[] {
+function nodesOf(copies: readonly Group[]): readonly string[] {
   return [...new Set(copies.map(({ home }) => home))];
 }
 
-function whysOf(copies: readonly GroupOfStatus[]): readonly string[] {
-  const byWhy = new Map<string, GroupOfStatus[]>();
+function whysOf(copies: readonly Group[]): readonly string[] {
+  const byWhy = new Map<string, Group[]>();
   for (const copy of copies) {
     const said = `${copy.owner === null ? "not on " : ""}\n${copy.why}`;
     byWhy.set(said, [...(byWhy.get(said) ?? []), copy]);
