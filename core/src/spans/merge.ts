@@ -1,7 +1,8 @@
 // Merges what the nodes have seen of one group into one sequence of spans.
 //
 // At each moment, only nodes whose daemons ran are asked, and nodes that were cut off only if there are no others. Each of them knows best whether it
-// served itself. Any other node served if one of them saw that.
+// served itself. Any other node served if one of them saw that. If its daemon did not run, all must have seen it, because one may have been lost
+// before it could notice.
 import { entryAt, type NodeTracks, SEAM_MS, type Serving, type Watch } from "./track.js";
 
 export const NO_DAEMON = "no daemon ran";
@@ -97,10 +98,12 @@ function standingAt(accounts: readonly Account[], atMs: number): Omit<Span, keyo
     const isKnown = views.length > 0 && members.every((name) => views.some(({ node }) => node === name));
     return isKnown ? { state: "unserved", nodes: [], fault: NO_DAEMON } : { state: "unknown", nodes: [] };
   }
+  const isVouchedFor = (one: string): boolean =>
+    views.some(({ node, view }) => node === one && view === "none")
+      ? asked.every(({ serving }) => serversIn(serving).includes(one))
+      : !asked.some(({ node }) => node === one);
   const served = asked.flatMap(({ node, serving }) =>
-    [...serving.nodes, ...(serving.bridgedBy === undefined ? [] : [serving.bridgedBy])].filter(
-      (one) => one === node || !asked.some((other) => other.node === one),
-    ),
+    serversIn(serving).filter((one) => one === node || isVouchedFor(one)),
   );
   const nodes = [...new Set(served)].toSorted();
   const idle = asked.filter(({ serving }) => serving.nodes.length === 0);
@@ -109,6 +112,10 @@ function standingAt(accounts: readonly Account[], atMs: number): Omit<Span, keyo
   const causes = state === "unserved" ? idle : asked.filter(({ serving }) => serving.atMs === atMs);
   const fault = causes.find(({ serving }) => serving.fault !== undefined)?.serving.fault;
   return { state, nodes, ...(fault !== undefined && { fault }) };
+}
+
+function serversIn({ nodes, bridgedBy }: Serving): readonly string[] {
+  return bridgedBy === undefined ? nodes : [...nodes, bridgedBy];
 }
 
 /** Makes one of neighbours with the same state and nodes. */
