@@ -25,9 +25,9 @@ export function groupsOf({ groups }: StatusDocument): readonly Group[] {
     byName.set(name, [...(byName.get(name) ?? []), copy]);
   }
   return [...byName].map(([name, copies]) => {
-    const started = copies.filter(({ state }) => state === "started");
+    const started = copies.filter(({ state, servedBy }) => state === "started" || servedBy !== undefined);
     const serving = started.find(({ promotable, role }) => promotable === undefined || role === "promoted");
-    const servers = [...new Set(started.flatMap(({ owner }) => owner ?? []))];
+    const servers = [...new Set(started.flatMap(({ owner, servedBy }) => servedBy ?? owner ?? []))];
     const isDisabled = copies.some(({ disabledBy }) => disabledBy !== undefined);
     return {
       name,

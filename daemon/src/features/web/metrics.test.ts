@@ -60,6 +60,18 @@ it("a group with copies is one group, and its promoted copy counts", () => {
   expect(lines).toContain('systole_group_serving{group="web"} 0');
 });
 
+it("a group counts as served on the node that answers while it is changed or handed over", () => {
+  const status = sampleStatus({ owner: "cluster1" });
+  const groups = status.policy.groups.map((group) => ({
+    ...group,
+    state: "starting" as const,
+    servedBy: status.self,
+  }));
+  const lines = linesOf({ ...status, policy: { ...status.policy, groups } });
+  expect(lines).toContain('systole_group_served{group="10.10.180.220/24/eth0:0"} 1');
+  expect(lines).toContain('systole_group_serving{group="10.10.180.220/24/eth0:0"} 1');
+});
+
 it("a group that a peer has started is served, until that peer is dead", () => {
   const status = sampleStatus({ owner: "cluster1" });
   const served = 'systole_group_served{group="10.10.180.220/24/eth0:0"}';

@@ -8,9 +8,10 @@ import type { Settings } from "./page-questions.js";
 type Node = StatusDocument["nodes"][number];
 type Group = StatusDocument["groups"][number];
 
-/** Whether a node runs this group, or this copy, for users. */
-export function isServed({ state, promotable, role }: Group): boolean {
-  return state === "started" && (promotable === undefined || role === "promoted");
+/** The node on which this group, or this copy, answers its users. */
+function serverOf({ state, owner, servedBy, promotable, role }: Group): string | undefined {
+  if (promotable !== undefined && role !== "promoted") return undefined;
+  return state === "started" ? (owner ?? undefined) : servedBy;
 }
 
 /** Names of groups, each once: copies have the name of their group. */
@@ -22,7 +23,7 @@ export function groupNames({ groups }: StatusDocument): readonly string[] {
 export function servesHere({ node, groups }: StatusDocument, name: string): boolean | undefined {
   const meant = groups.filter(({ key, copyOf }) => key === name || copyOf === name);
   if (meant.length === 0) return undefined;
-  return meant.some((group) => group.owner === node && isServed(group));
+  return meant.some((group) => serverOf(group) === node);
 }
 
 /** The states of a node as labels: what its peers see, and what an operator has asked of it. */
@@ -73,11 +74,9 @@ function groupMetrics(status: StatusDocument): readonly Family[] {
     status.groups.flatMap(({ key, copyOf = key, disabledBy }) => (disabledBy === undefined ? [] : [copyOf])),
   );
   const enabled = groupNames(status).filter((group) => !disabled.has(group));
-  const dead = new Set(status.nodes.flatMap(({ name, state }) => (state === "dead" ? name : [])));
+  const living = new Set<unknown>(status.nodes.flatMap(({ name, state }) => (state === "dead" ? [] : name)));
   const served = new Set(
-    status.groups
-      .filter((group) => isServed(group) && group.owner !== null && !dead.has(group.owner))
-      .map(({ key, copyOf = key }) => copyOf),
+    status.groups.filter((group) => living.has(serverOf(group))).map(({ key, copyOf = key }) => copyOf),
   );
   return [
     gauge(
