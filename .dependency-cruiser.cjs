@@ -165,7 +165,7 @@ module.exports = {
       severity: "error",
       from: {
         path: "^sdk/src",
-        pathNot: `^sdk/src/(functions/(node|settings)|node/.+|testing/fuzz-targets)\\.ts$|${test}`,
+        pathNot: `^sdk/src/(functions/(node|settings|function-protocol)|node/.+|testing/fuzz-targets)\\.ts$|${test}`,
       },
       to: { pathNot: "^(sdk/src|core/(src|dist)/(ports|http))" },
     },
@@ -204,7 +204,7 @@ module.exports = {
     {
       name: "the-simulator-sees-the-core-and-the-witness-only",
       severity: "error",
-      from: { path: "^sim/src", pathNot: `^sim/src/heartbeat-node/test-bench\\.ts$|${test}` },
+      from: { path: "^sim/src", pathNot: `^sim/src/testing/|${test}` },
       to: {
         pathNot:
           "^(sim/src|core/(src|dist)/(index|ports/index|engine/index|event-words)|witness/(src|dist)/index)",

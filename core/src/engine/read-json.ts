@@ -39,7 +39,10 @@ export const text: Read<string> = (value, place) =>
 export const count: Read<number> = (value, place) =>
   isCount(value) ? value : refuse(place, "a whole number, 0 or more");
 
-export function oneOf<Word extends string>(...words: readonly Word[]): Read<Word> {
+export const time: Read<number> = (value, place) =>
+  typeof value === "number" && Number.isFinite(value) && value >= 0 ? value : refuse(place, "a time");
+
+export function oneOf<Word extends string | number | boolean>(...words: readonly Word[]): Read<Word> {
   return (value, place) =>
     words.find((word) => word === value) ?? refuse(place, `one of ${words.join(", ")}`);
 }
@@ -49,6 +52,12 @@ export function listOf<Item>(item: Read<Item>): Read<readonly Item[]> {
     Array.isArray(value)
       ? value.map((one, index) => item(one, `${place}[${index}]`))
       : refuse(place, "a list");
+}
+
+/** A list without its invalid items. */
+export function validOnes<Item>(item: Read<Item>): Read<readonly Item[]> {
+  return (value, place) =>
+    listOf((one) => ifValid(item, one))(value, place).filter((one) => one !== undefined);
 }
 
 export function mapOf<Item>(item: Read<Item>, readKey = name): Read<Readonly<Record<string, Item>>> {
@@ -70,15 +79,31 @@ export function maybe<Value>(read: Read<Value>): Read<Value | undefined> {
   return (value, place) => (value === undefined ? undefined : read(value, place));
 }
 
+/** The place of the whole value may be empty. */
+const within = (place: string, key: string): string => (place === "" ? key : `${place}.${key}`);
+
+type Parts<Shape> = { readonly [Key in keyof Shape]: Read<Shape[Key]> };
+
 /** An object with these fields. Others are dropped, and so are those that are undefined. */
-export function fields<Shape>(parts: { readonly [Key in keyof Shape]: Read<Shape[Key]> }): Read<Shape> {
+export function fields<Shape>(parts: Parts<Shape>): Read<Shape> {
   return (value, place) => {
     const from = object(value, place);
     const read = Object.entries<Read<unknown>>(parts).map(([key, part]) => [
       key,
-      part(from[key], `${place}.${key}`),
+      part(from[key], within(place, key)),
     ]);
     return Object.fromEntries(read.filter(([, one]) => one !== undefined)) as Shape;
+  };
+}
+
+/** An object whose field `kind` says which other fields it has. */
+export function variant<Union extends { readonly kind: string }>(kinds: {
+  readonly [One in Union as One["kind"]]: Parts<Omit<One, "kind">>;
+}): Read<Union> {
+  const readKind = oneOf(...Object.keys(kinds));
+  return (value, place) => {
+    const kind = readKind(object(value, place)["kind"], within(place, "kind"));
+    return { kind, ...fields<object>(kinds[kind as never])(value, place) } as Union;
   };
 }
 
@@ -86,17 +111,6 @@ export function fields<Shape>(parts: { readonly [Key in keyof Shape]: Read<Shape
 export function ifValid<Value>(read: Read<Value>, value: unknown): Value | undefined {
   const result = value === undefined ? { value } : attempt(() => read(value, "it"));
   return "value" in result ? result.value : undefined;
-}
-
-/** As properties to spread: none when the value is absent. */
-export function optional<Key extends string, Value>(
-  key: Key,
-  read: Read<Value>,
-  from: Readonly<Record<string, unknown>>,
-): { readonly [name in Key]?: Value } {
-  return from[key] === undefined
-    ? {}
-    : ({ [key]: read(from[key], key) } as { readonly [name in Key]: Value });
 }
 
 /** The parsed value, or why it is invalid. */

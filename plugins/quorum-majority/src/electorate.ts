@@ -27,7 +27,7 @@ export interface Attempt {
   readonly electorate: Electorate;
   readonly over: Ballot;
   /** The `life` of each node whose ballot is in `over`. Absent: a node of version 1.0 makes the attempt. */
-  readonly lives?: readonly string[];
+  readonly lives?: readonly string[] | undefined;
 }
 
 /** The ballot of a new node, or of a node that has lost its data. Such a node has no vote until it has accepted an electorate. */

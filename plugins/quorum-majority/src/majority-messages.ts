@@ -1,36 +1,43 @@
 // The messages between the majorities of different nodes: their format, and questions to several nodes. Invalid messages are ignored.
-import { type Clock, type ClusterAccess, textField, textMessage, isRecord, parsedJson } from "@systole/sdk";
-import type { Attempt, Ballot, Electorate } from "./electorate.js";
+import { type Clock, type ClusterAccess, textField, textMessage, parsedJson } from "@systole/sdk";
+import * as v from "valibot";
+import type { Ballot } from "./electorate.js";
 import { MAX_NAMES, MAX_OPEN, MAX_WEIGHT, MAX_MESSAGE_CHARACTERS } from "./majority-config.js";
 
-export type MajorityMessage =
-  /**
-   * A question to the nodes in `side`. `believedForMs`: how long the sender may use a grant that follows from the answers, counted from the question.
-   * 0: the answers are not used for a grant.
-   */
-  | {
-      readonly op: "ask";
-      readonly id: string;
-      readonly side: readonly string[];
-      readonly believedForMs: number;
-    }
-  /** `seenAll`: all nodes have been present at the same time since the cluster's start, as this node has seen or heard from another node. */
-  | {
-      readonly op: "answer";
-      readonly id: string;
-      readonly ballot: Ballot;
-      readonly seenAll: boolean;
-      readonly life?: string;
-    }
-  | { readonly op: "try"; readonly id: string; readonly believedForMs: number; readonly attempt: Attempt }
-  | { readonly op: "accepted"; readonly id: string }
-  /** All members have accepted the electorate. */
-  | { readonly op: "settled"; readonly electorate: Electorate };
-
-type Fields = Readonly<Record<string, unknown>>;
-const MAX_ID_CHARACTERS = 100;
-const MAX_NAME_CHARACTERS = 255;
 const MAX_BELIEVED_MS = 86_400_000;
+
+const id = v.pipe(v.string(), v.minLength(1), v.maxLength(100));
+const name = v.pipe(v.string(), v.minLength(1), v.maxLength(255));
+const side = v.pipe(v.array(name), v.maxLength(MAX_NAMES), v.readonly());
+const weight = v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(MAX_WEIGHT));
+/** How long the sender may use a grant that follows from the answers, counted from the question. 0: the answers are not used for a grant. */
+const believedForMs = v.pipe(v.number(), v.minValue(0), v.maxValue(MAX_BELIEVED_MS));
+
+const electorate = v.object({
+  number: v.pipe(v.number(), v.safeInteger(), v.minValue(1)),
+  votes: v.pipe(
+    v.array(v.strictTuple([name, weight])),
+    v.check((pairs) => pairs.length > 0 && pairs.length <= MAX_NAMES && new Map(pairs).size === pairs.length),
+    v.transform((pairs): ReadonlyMap<string, number> => new Map(pairs)),
+  ),
+});
+const ballot = v.pipe(
+  v.object({ settled: v.optional(electorate), open: v.pipe(v.array(electorate), v.maxLength(MAX_OPEN + 1)) }),
+  v.transform(({ settled, open }): Ballot => ({ settled, open })),
+);
+const attempt = v.object({ electorate, over: ballot, lives: v.optional(side) });
+
+const MajorityMessage = v.variant("op", [
+  /** A question to the nodes in `side`. */
+  v.object({ op: v.literal("ask"), id, side, believedForMs }),
+  /** `seenAll`: all nodes have been present at the same time since the cluster's start, as this node has seen or heard from another node. */
+  v.object({ op: v.literal("answer"), id, ballot, seenAll: v.boolean(), life: v.optional(name) }),
+  v.object({ op: v.literal("try"), id, believedForMs, attempt }),
+  v.object({ op: v.literal("accepted"), id }),
+  /** All members have accepted the electorate. */
+  v.object({ op: v.literal("settled"), electorate }),
+]);
+export type MajorityMessage = v.InferOutput<typeof MajorityMessage>;
 
 /** Returns JSON in ASCII, because the fields of a cluster message contain bytes. */
 export function textOf(value: MajorityMessage | Ballot): string {
@@ -42,79 +49,17 @@ export function textOf(value: MajorityMessage | Ballot): string {
 }
 
 export function parseMessage(text: string): MajorityMessage | undefined {
-  const fields = fieldsOf(text);
-  if (fields === undefined) return undefined;
-  const { op, id, side, believedForMs, ballot, seenAll, life, attempt, electorate } = fields;
-  if (op === "settled") {
-    const settled = electorateOf(electorate);
-    return settled && { op, electorate: settled };
-  }
-  if (typeof id !== "string" || id.length === 0 || id.length > MAX_ID_CHARACTERS) return undefined;
-  if (op === "accepted") return { op, id };
-  if (op === "ask")
-    return isSide(side) && isDuration(believedForMs) ? { op, id, side, believedForMs } : undefined;
-  if (op === "answer") {
-    const known = ballotOf(ballot);
-    if (known === undefined || typeof seenAll !== "boolean") return undefined;
-    return { op, id, ballot: known, seenAll, ...(isName(life) && { life }) };
-  }
-  if (op !== "try" || !isDuration(believedForMs) || !isRecord(attempt)) return undefined;
-  const tried = electorateOf(attempt["electorate"]);
-  const over = ballotOf(attempt["over"]);
-  const lives = isSide(attempt["lives"]) && { lives: attempt["lives"] };
-  return tried && over && { op, id, believedForMs, attempt: { electorate: tried, over, ...lives } };
+  return parsed(MajorityMessage, text);
 }
 
 /** Returns undefined for incomplete data, or data of another version. */
 export function parseBallot(text: string): Ballot | undefined {
-  return ballotOf(fieldsOf(text));
+  return parsed(ballot, text);
 }
 
-function fieldsOf(text: string): Fields | undefined {
-  if (text.length > MAX_MESSAGE_CHARACTERS) return undefined;
-  const value = parsedJson(text);
-  return isRecord(value) ? value : undefined;
-}
-
-function ballotOf(value: unknown): Ballot | undefined {
-  if (!isRecord(value)) return undefined;
-  const { settled, open } = value;
-  if (!Array.isArray(open) || open.length > MAX_OPEN + 1) return undefined;
-  const tried = open.map(electorateOf);
-  const known = tried.filter((one) => one !== undefined);
-  const base = settled === undefined ? undefined : electorateOf(settled);
-  const isComplete = known.length === tried.length && (settled === undefined || base !== undefined);
-  return isComplete ? { settled: base, open: known } : undefined;
-}
-
-function electorateOf(value: unknown): Electorate | undefined {
-  if (!isRecord(value)) return undefined;
-  const { number, votes } = value;
-  if (!Number.isSafeInteger(number) || (number as number) < 1) return undefined;
-  if (!Array.isArray(votes) || votes.length === 0 || votes.length > MAX_NAMES) return undefined;
-  const pairs = votes.filter(isVote);
-  const counted = new Map(pairs);
-  return counted.size === votes.length ? { number: number as number, votes: counted } : undefined;
-}
-
-function isVote(value: unknown): value is readonly [string, number] {
-  if (!Array.isArray(value) || value.length !== 2) return false;
-  const [name, weight] = value as unknown[];
-  return (
-    isName(name) && Number.isInteger(weight) && (weight as number) >= 0 && (weight as number) <= MAX_WEIGHT
-  );
-}
-
-function isSide(value: unknown): value is readonly string[] {
-  return Array.isArray(value) && value.length <= MAX_NAMES && value.every(isName);
-}
-
-function isName(value: unknown): value is string {
-  return typeof value === "string" && value.length > 0 && value.length <= MAX_NAME_CHARACTERS;
-}
-
-function isDuration(value: unknown): value is number {
-  return typeof value === "number" && value >= 0 && value <= MAX_BELIEVED_MS;
+function parsed<Value>(schema: v.GenericSchema<unknown, Value>, text: string): Value | undefined {
+  const result = v.safeParse(schema, text.length > MAX_MESSAGE_CHARACTERS ? undefined : parsedJson(text));
+  return result.success ? result.output : undefined;
 }
 
 const TYPE = "quorum-majority";

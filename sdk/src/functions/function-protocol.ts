@@ -10,6 +10,7 @@ import {
   isRecord,
   parsedJson,
 } from "@systole/core/ports";
+import * as v from "valibot";
 
 /** Default time limit for one attempt of a call. */
 export const ATTEMPT_TIMEOUT_MS = 30_000;
@@ -25,50 +26,6 @@ const MAX_ENTRIES = 1000;
 export const MAX_SENTENCE_CHARACTERS = 500;
 /** Number of clusters for which one instance of a function keeps services. A further cluster replaces the oldest. */
 export const MAX_CLUSTERS = 1000;
-
-type Check = (value: unknown) => boolean;
-
-const isBoolean: Check = (value) => typeof value === "boolean";
-const isNumber: Check = (value) => typeof value === "number" && Number.isFinite(value);
-const isAnything: Check = () => true;
-
-function isText(maxCharacters: number): Check {
-  return (value) => typeof value === "string" && value.length <= maxCharacters;
-}
-
-function isOneOf(...words: readonly string[]): Check {
-  return (value) => words.some((word) => word === value);
-}
-
-function isListOf(check: Check): Check {
-  return (value) => Array.isArray(value) && value.length <= MAX_ENTRIES && value.every((one) => check(one));
-}
-
-function isRecordOf(check: Check): Check {
-  return (value) => {
-    if (!isRecord(value)) return false;
-    const values = Object.values(value);
-    return values.length <= MAX_ENTRIES && values.every((one) => check(one));
-  };
-}
-
-/** Accepts objects with all fields of `required`, any of `optional`, and no others. */
-function isObjectOf(
-  required: Readonly<Record<string, Check>>,
-  optional: Readonly<Record<string, Check>> = {},
-): Check {
-  return (value) =>
-    isRecord(value) &&
-    Object.keys(required).every((key) => Object.hasOwn(value, key)) &&
-    Object.entries(value).every(([key, one]) => {
-      const check = Object.hasOwn(required, key)
-        ? required[key]
-        : Object.hasOwn(optional, key)
-          ? optional[key]
-          : undefined;
-      return check?.(one) === true;
-    });
-}
 
 /** The purpose in the signature of these calls, so that a call is valid for nothing else. */
 export const FUNCTION_PURPOSE = "function";
@@ -106,53 +63,53 @@ export interface NotifyCall extends Addressed {
 
 export type FunctionCall = FenceCall | AgentCall | NotifyCall;
 
-const name = isText(MAX_NAME_CHARACTERS);
-const text = isText(Number.MAX_SAFE_INTEGER);
-const addressed = { untilMs: isNumber };
-const optionalName = { name };
+const text = v.string();
+const name = v.pipe(text, v.maxLength(MAX_NAME_CHARACTERS));
+const sentence = v.pipe(text, v.maxLength(MAX_SENTENCE_CHARACTERS));
+const finite = v.pipe(v.number(), v.finite());
+const listOf = (item: v.GenericSchema): v.GenericSchema => v.pipe(v.array(item), v.maxLength(MAX_ENTRIES));
+/** Unlike `v.record`, it also checks the value of a name such as `__proto__`. */
+const recordOf = (item: v.GenericSchema): v.GenericSchema =>
+  v.custom((value) => isRecord(value) && v.is(listOf(item), Object.values(value)));
 
-const resource = isObjectOf({
-  name: isText(MAX_SENTENCE_CHARACTERS),
-  args: isListOf(text),
-  parameters: isRecordOf(text),
-});
-const event = isObjectOf({
-  name,
-  severity: isOneOf("info", "warning", "critical"),
-  atWallMs: isNumber,
-  node: name,
-  fields: isRecordOf(isAnything),
-});
-
-const isFenceCall = isObjectOf(
-  {
+const addressed = { untilMs: finite, name: v.optional(name) };
+const Call = v.variant("port", [
+  v.strictObject({
     ...addressed,
-    port: isOneOf("fence-device"),
-    operation: isOneOf("off", "on", "reset", "status", "list"),
+    port: v.literal("fence-device"),
+    operation: v.picklist(["off", "on", "reset", "status", "list"]),
     node: name,
-  },
-  optionalName,
-);
-const isAgentCall = isObjectOf(
-  {
+  }),
+  v.strictObject({
     ...addressed,
-    port: isOneOf("resource-agent"),
-    operation: isOneOf("start", "stop", "status", "announce", "warm", "validate", "describe"),
-    resource,
-  },
-  { ...optionalName, node: name, urgent: isBoolean },
-);
-const isNotifyCall = isObjectOf(
-  { ...addressed, port: isOneOf("notifier"), operation: isOneOf("notify"), event },
-  optionalName,
-);
+    port: v.literal("resource-agent"),
+    operation: v.picklist(["start", "stop", "status", "announce", "warm", "validate", "describe"]),
+    resource: v.strictObject({ name: sentence, args: listOf(text), parameters: recordOf(text) }),
+    node: v.optional(name),
+    urgent: v.optional(v.boolean()),
+  }),
+  v.strictObject({
+    ...addressed,
+    port: v.literal("notifier"),
+    operation: v.literal("notify"),
+    event: v.strictObject({
+      name,
+      severity: v.picklist(["info", "warning", "critical"]),
+      atWallMs: finite,
+      node: name,
+      fields: recordOf(v.unknown()),
+    }),
+  }),
+]);
+
+/** The value itself, if it fits one of the schemas. */
+function fitting<Value>(value: unknown, ...schemas: readonly v.GenericSchema[]): Value | undefined {
+  return schemas.some((schema) => v.is(schema, value)) ? (value as Value) : undefined;
+}
 
 /** Undefined when the call is invalid. Its sender is authentic, but may have another version. */
 export function parseFunctionCall(body: string): FunctionCall | undefined {
-  const value = parsedJson(body);
-  return [isFenceCall, isAgentCall, isNotifyCall].some((check) => check(value))
-    ? (value as FunctionCall)
-    : undefined;
+  return fitting(parsedJson(body), Call);
 }
 
 const READ_ONLY: ReadonlySet<string> = new Set(["status", "list", "validate", "describe"]);
@@ -162,62 +119,52 @@ export function isReadOnly({ operation }: FunctionCall): boolean {
   return READ_ONLY.has(operation);
 }
 
-const sentence = isText(MAX_SENTENCE_CHARACTERS);
-const isTrue: Check = (value) => value === true;
-const isFalse: Check = (value) => value === false;
+const success = (more: v.ObjectEntries = {}): v.GenericSchema =>
+  v.strictObject({ ok: v.literal(true), ...more });
+const failure = (more: v.ObjectEntries = {}): v.GenericSchema =>
+  v.strictObject({ ok: v.literal(false), reason: sentence, ...more });
 
-function failure(...kinds: readonly string[]): Check {
-  return isObjectOf({ ok: isFalse, kind: isOneOf(...kinds), reason: sentence });
-}
-
-const isFenceFailure = failure("timeout", "unknown-node", "error");
-const isFenceSuccess = isObjectOf({ ok: isTrue });
-const isPower = isObjectOf({ state: isOneOf("on", "off", "unknown") });
-const isNodeList = isObjectOf({ nodes: isListOf(name) });
-const isOperationFailure = failure("timeout", "not-here", "error", "unknown");
-const isOperationSuccess = isObjectOf(
-  { ok: isTrue, state: isOneOf("running", "stopped", "failed") },
-  { reason: sentence },
-);
-const isProblemList = isObjectOf({ problems: isListOf(sentence) });
-const isFailureWithReason = isObjectOf({ ok: isFalse, reason: sentence });
-
-const parameter = isObjectOf({ name, required: isBoolean, type: name, title: text, text }, { default: text });
-const action = isObjectOf({ name }, { timeoutMs: isNumber });
-const description = isObjectOf(
-  { title: text, text, parameters: isListOf(parameter), actions: isListOf(action) },
-  { version: name, refusal: text },
-);
-const isDescribed = isObjectOf({ ok: isTrue, description });
+const Description = v.strictObject({
+  title: text,
+  text,
+  parameters: listOf(
+    v.strictObject({ name, required: v.boolean(), type: name, title: text, text, default: v.optional(text) }),
+  ),
+  actions: listOf(v.strictObject({ name, timeoutMs: v.optional(finite) })),
+  version: v.optional(name),
+  refusal: v.optional(text),
+});
 
 /** Checks the answer to `off`, `on` and `reset`. This function and those below return undefined for an invalid answer. */
 export function asFenceResult(value: unknown): FenceResult | undefined {
-  return isFenceSuccess(value) || isFenceFailure(value) ? (value as FenceResult) : undefined;
+  return fitting(value, success(), failure({ kind: v.picklist(["timeout", "unknown-node", "error"]) }));
 }
 
 /** Checks the answer to `status` of a fence device. */
 export function asPower(value: unknown): { readonly state: "on" | "off" | "unknown" } | undefined {
-  return isPower(value) ? (value as { state: "on" | "off" | "unknown" }) : undefined;
+  return fitting(value, v.strictObject({ state: v.picklist(["on", "off", "unknown"]) }));
 }
 
 /** Checks the answer to `list` of a fence device. */
 export function asNodes(value: unknown): { readonly nodes: readonly string[] } | undefined {
-  return isNodeList(value) ? (value as { nodes: readonly string[] }) : undefined;
+  return fitting(value, v.strictObject({ nodes: listOf(name) }));
 }
 
 /** Checks the answer to all operations of a resource agent except `validate` and `describe`. */
 export function asOperationResult(value: unknown): OperationResult | undefined {
-  return isOperationSuccess(value) || isOperationFailure(value) ? (value as OperationResult) : undefined;
+  const state = v.picklist(["running", "stopped", "failed"]);
+  const kind = v.picklist(["timeout", "not-here", "error", "unknown"]);
+  return fitting(value, success({ state, reason: v.optional(sentence) }), failure({ kind }));
 }
 
 /** Checks the answer to `validate`. */
 export function asProblems(value: unknown): { readonly problems: readonly string[] } | undefined {
-  return isProblemList(value) ? (value as { problems: readonly string[] }) : undefined;
+  return fitting(value, v.strictObject({ problems: listOf(sentence) }));
 }
 
 /** Checks the answer to `describe`. */
 export function asLookup(value: unknown): AgentLookup | undefined {
-  return isDescribed(value) || isFailureWithReason(value) ? (value as AgentLookup) : undefined;
+  return fitting(value, success({ description: Description }), failure());
 }
 
 /** Whether a notifier has delivered an event. */
@@ -225,5 +172,5 @@ export type Told = { readonly ok: true } | { readonly ok: false; readonly reason
 
 /** Checks the answer to `notify`. */
 export function asTold(value: unknown): Told | undefined {
-  return isFenceSuccess(value) || isFailureWithReason(value) ? (value as Told) : undefined;
+  return fitting(value, success(), failure());
 }

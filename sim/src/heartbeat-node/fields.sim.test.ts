@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { decodeFrame, sealFrame } from "@systole/core/message";
 import { textField, type Authenticator, type Message } from "@systole/core/ports";
-import { HeartbeatCluster, capturedMessages, GROUPS, NODES, TIMINGS } from "./test-bench.js";
+import { HeartbeatCluster, capturedMessages, GROUPS, NODES, TIMINGS } from "../testing/heartbeat-cluster.js";
 import { createHeartbeat } from "./heartbeat-node.js";
 
 /** All types of messages that heartbeat sends without API clients and ping nodes. */

@@ -1,6 +1,6 @@
 // Tests mixed clusters of a modelled heartbeat and a Systole node, in the situations that their operators meet.
 import { describe, expect, it } from "vitest";
-import { HeartbeatCluster, GROUPS, NODES } from "./test-bench.js";
+import { HeartbeatCluster, GROUPS, NODES } from "../testing/heartbeat-cluster.js";
 
 const PAIRS = (["on", "off", "legacy"] as const).flatMap((failback) =>
   NODES.map((systole) => ({ systole, failback })),

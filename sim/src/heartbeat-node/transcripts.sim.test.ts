@@ -1,7 +1,7 @@
 // Compares the order of the heartbeat model's messages with captured packets, when a node starts, stops, dies, freezes and hands over its groups.
 import { describe, expect, it } from "vitest";
 import { textField, type Failback, type Message } from "@systole/core/ports";
-import { HeartbeatCluster, capturedMessages, messageText } from "./test-bench.js";
+import { HeartbeatCluster, capturedMessages, messageText } from "../testing/heartbeat-cluster.js";
 
 const MACH_DOWN = "resource rsc_hold=foreign info=mach_down";
 

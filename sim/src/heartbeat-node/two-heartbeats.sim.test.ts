@@ -1,7 +1,7 @@
 // Tests a cluster of two modelled heartbeats: starts, stops, deaths, partitions, requests of operators and failures.
 import { describe, expect, it } from "vitest";
 import type { Failback } from "@systole/core/ports";
-import { HeartbeatCluster, GROUPS, causeRandomFault, NODES } from "./test-bench.js";
+import { HeartbeatCluster, GROUPS, causeRandomFault, NODES } from "../testing/heartbeat-cluster.js";
 import { History } from "./message-numbers.js";
 
 function startedCluster(seed: number, failback: Failback = "on", fencing = false): HeartbeatCluster {

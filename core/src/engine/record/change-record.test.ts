@@ -104,7 +104,7 @@ describe("a change of the cluster record", () => {
   });
 
   it.each([
-    [{ kind: "explode" }, "the kind of change is not one of"],
+    [{ kind: "explode" }, "kind is not one of"],
     [{ kind: "mode", node: "alpha", mode: "off" }, "mode is not one of online"],
     [{ kind: "mode", node: "", mode: "online" }, "node is not a text"],
     [{ kind: "wish", wish: { kind: "move", group: "web", node: "a\nb" } }, "wish.node is not a text"],

@@ -7,15 +7,11 @@
 import type { RecordChange, RecordStamp } from "../../ports/index.js";
 import type { Position } from "../consensus/rules.js";
 import { PLACEMENT_LIMITS, RECORD_LIMITS } from "../limits.js";
+import type { Answer } from "../operator-requests.js";
 
-export interface Outcome {
-  readonly ok: boolean;
-  readonly reason: string;
-  readonly mayStillHappen?: boolean;
+export interface Outcome extends Answer {
   /** A version of the record that contains the change. */
   readonly stamp?: RecordStamp;
-  /** False: the record was as requested already. */
-  readonly changed?: boolean;
 }
 
 export interface Recorded {

@@ -9,7 +9,7 @@ import {
 } from "../../ports/index.js";
 import { CONSENSUS_MESSAGE } from "../consensus/replica.js";
 import { onceEach } from "../once-each.js";
-import { asciiJson, ifValid, object, type Read, text } from "../read-json.js";
+import { asciiJson, ifValid, text, variant } from "../read-json.js";
 import {
   type ChangeId,
   type DecodedRecord,
@@ -109,9 +109,4 @@ function readId(message: Message): ChangeId | undefined {
   return life === undefined || !Number.isSafeInteger(number) ? undefined : { life, number };
 }
 
-const readVerdict: Read<Verdict> = (value, place) => {
-  const from = object(value, place);
-  return from["kind"] === "refused"
-    ? { kind: "refused", reason: text(from["reason"], "reason") }
-    : { kind: "so-already", stamp: readStamp(from["stamp"], "stamp") };
-};
+const readVerdict = variant<Verdict>({ refused: { reason: text }, "so-already": { stamp: readStamp } });

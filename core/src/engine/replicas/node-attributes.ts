@@ -5,9 +5,9 @@ import { PLACEMENT_LIMITS } from "../limits.js";
 import { isLive } from "../nodes.js";
 import type { Answer } from "../operator-requests.js";
 import { isGone, peerOf, type World } from "../ownership/world.js";
-import { asciiJson, attempt } from "../read-json.js";
+import { asciiJson, attempt, fields } from "../read-json.js";
 import { withEntry } from "../record/change-record.js";
-import { readAttribute } from "../record/read-record.js";
+import { ATTRIBUTE } from "../record/read-record.js";
 import type { Calls } from "./calls.js";
 
 export type NodeAttributeChange = Extract<RecordChange, { readonly kind: "attribute" }>;
@@ -41,7 +41,7 @@ export class NodeAttributes {
 
   /** Begins a write. Returns its answer, or the id of the call for `outcome`. */
   write({ node, name, value }: NodeAttributeChange, nowMs: number): Answer | string {
-    const read = attempt(() => readAttribute({ name, value }));
+    const read = attempt(() => fields(ATTRIBUTE)({ name, value }, ""));
     if ("why" in read) return { ok: false, reason: `the attribute's ${read.why}` };
     const { nodeAttributeBytes: most } = PLACEMENT_LIMITS;
     if (value !== undefined && asciiJson(withEntry(this.of(node), name, value)).length > most)

@@ -11,6 +11,8 @@ import { LIMITS } from "../limits.js";
 import {
   asciiJson,
   attempt,
+  fields,
+  flag,
   ifValid,
   isCount,
   listOf,
@@ -20,8 +22,9 @@ import {
   oneOf,
   type Read,
   text,
+  variant,
 } from "../read-json.js";
-import { readAttribute } from "../record/read-record.js";
+import { ATTRIBUTE } from "../record/read-record.js";
 import { encodeRecordStatus, type PeerRecord, readRecordStatus } from "../record/record-status.js";
 import type { Call, CallsStatus, OpenCall } from "./calls.js";
 import type { CopyRole } from "./transitions.js";
@@ -97,14 +100,7 @@ export const readAgents: Read<AgentsStatus> = (value, place) => {
   };
 };
 
-const copyRole: Read<CopyRole> = (value, place) => {
-  const { copy, resource, role } = object(value, place);
-  return {
-    copy: text(copy, place),
-    resource: text(resource, place),
-    role: oneOf("started", "promoted")(role, place),
-  };
-};
+const copyRole = fields<CopyRole>({ copy: text, resource: text, role: oneOf("started", "promoted") });
 
 /** Empty for a call that only a later version knows. */
 const openCalls: Read<readonly OpenCall[]> = (value, place) => {
@@ -114,29 +110,25 @@ const openCalls: Read<readonly OpenCall[]> = (value, place) => {
   return [{ id: text(id, place), call: read.value, ...(to !== undefined && { to: name(to, place) }) }];
 };
 
-const call: Read<Call> = (value, place) => {
-  const from = object(value, place);
-  const kind = oneOf("write", "rate", "notify")(from["kind"], place);
-  if (kind === "write") return { kind, ...readAttribute(from) };
-  if (kind === "rate") return { kind, group: text(from["group"], place) };
-  const nodes = (list: string): readonly string[] =>
-    listOf(name)(object(from["transition"], place)[list], place);
-  return {
-    kind,
-    resource: text(from["resource"], place),
-    when: oneOf("pre", "post")(from["when"], place),
-    action: oneOf(...NOTIFIED_ACTIONS)(from["action"], place),
-    wasPromoted: from["wasPromoted"] === true,
-    transition: {
-      promoted: nodes("promoted"),
-      unpromoted: nodes("unpromoted"),
-      demote: nodes("demote"),
-      stop: nodes("stop"),
-      start: nodes("start"),
-      promote: nodes("promote"),
-    },
-  };
-};
+const nodes = listOf(name);
+const call = variant<Call>({
+  write: ATTRIBUTE,
+  rate: { group: text },
+  notify: {
+    resource: text,
+    when: oneOf("pre", "post"),
+    action: oneOf(...NOTIFIED_ACTIONS),
+    wasPromoted: flag,
+    transition: fields({
+      promoted: nodes,
+      unpromoted: nodes,
+      demote: nodes,
+      stop: nodes,
+      start: nodes,
+      promote: nodes,
+    }),
+  },
+});
 
 function wholeNumbers(value: unknown): Readonly<Record<string, number>> {
   const entries = isRecord(value) ? Object.entries(value) : [];

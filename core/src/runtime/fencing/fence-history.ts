@@ -1,6 +1,7 @@
 // The saved history of fences: which node, when, by whom, how and why.
+import { fields, flag, ifValid, maybe, oneOf, text, time, validOnes } from "../../engine/read-json.js";
 import { typed } from "../../events/index.js";
-import { type EngineEvent, type FenceAction, isRecord } from "../../ports/index.js";
+import type { EngineEvent } from "../../ports/index.js";
 import type { FenceStep } from "./fence-devices.js";
 import { FENCING_LIMITS } from "./fencing-config.js";
 
@@ -29,7 +30,7 @@ export class FenceHistory {
     private readonly self: string,
     private readonly save: (state: unknown) => void,
   ) {
-    this.records = readRecords(restored).slice(-FENCING_LIMITS.history);
+    this.records = ifValid(readHistory, restored)?.records.slice(-FENCING_LIMITS.history) ?? [];
   }
 
   /** The latest record last. */
@@ -51,65 +52,43 @@ export class FenceHistory {
 
   /** Records the engine's events about fences by others. Those by this node are recorded with their steps by `add`. */
   hear(event: EngineEvent, atWallMs: number): void {
-    const { name, fields } = typed(event);
+    const { name, fields: said } = typed(event);
     if (name === "fence.done") {
-      const { node = "", by = this.self, how = "", why = "", tookMs = 0 } = fields;
+      const { node = "", by = this.self, how = "", why = "", tookMs = 0 } = said;
       if (by !== this.self) this.add({ atWallMs, node, why, tookMs, steps: [], by, ok: true, how });
     } else if (name === "fence.lied") {
-      const { node = "" } = fields;
+      const { node = "" } = said;
       const how = `${node} is still running`;
       this.add({ atWallMs, node, why: "", tookMs: 0, steps: [], by: this.self, ok: false, how });
     }
   }
 }
 
-function cut(text: string): string {
+function cut(sentence: string): string {
   const most = FENCING_LIMITS.sentence;
-  return text.length > most ? `${text.slice(0, most - 1)}…` : text;
+  return sentence.length > most ? `${sentence.slice(0, most - 1)}…` : sentence;
 }
 
 function cutStep(step: FenceStep): FenceStep {
   return step.reason === undefined ? step : { ...step, reason: cut(step.reason) };
 }
 
-function readRecords(restored: unknown): readonly FenceRecord[] {
-  if (!isRecord(restored) || restored["version"] !== 1 || !Array.isArray(restored["records"])) return [];
-  return restored["records"].flatMap((value: unknown) => readRecord(value) ?? []);
-}
-
-function readRecord(value: unknown): FenceRecord | undefined {
-  if (!isRecord(value) || !Array.isArray(value["steps"])) return undefined;
-  const { atWallMs, node, by, ok, how, why, tookMs } = value;
-  const isWhole =
-    isTime(atWallMs) && isTime(tookMs) && typeof ok === "boolean" && [node, by, how, why].every(isText);
-  if (!isWhole) return undefined;
-  const steps = value["steps"].flatMap((step: unknown) => readStep(step) ?? []);
-  return {
-    atWallMs,
-    node: String(node),
-    by: String(by),
-    ok,
-    how: String(how),
-    why: String(why),
-    tookMs,
-    steps,
-  };
-}
-
-const ACTIONS: readonly FenceAction[] = ["off", "on", "reset"];
-
-function readStep(value: unknown): FenceStep | undefined {
-  if (!isRecord(value)) return undefined;
-  const { device, ok, verified, reason, tookMs } = value;
-  const action = ACTIONS.find((candidate) => candidate === value["action"]);
-  if (!isText(device) || action === undefined || typeof ok !== "boolean" || !isTime(tookMs)) return undefined;
-  return { device, action, ok, verified: verified === true, ...(isText(reason) && { reason }), tookMs };
-}
-
-function isText(value: unknown): value is string {
-  return typeof value === "string";
-}
-
-function isTime(value: unknown): value is number {
-  return typeof value === "number" && Number.isFinite(value) && value >= 0;
-}
+const readStep = fields<FenceStep>({
+  device: text,
+  action: oneOf("off", "on", "reset"),
+  ok: oneOf(true, false),
+  verified: flag,
+  reason: maybe(text),
+  tookMs: time,
+});
+const readRecord = fields<FenceRecord>({
+  atWallMs: time,
+  node: text,
+  by: text,
+  ok: oneOf(true, false),
+  how: text,
+  why: text,
+  tookMs: time,
+  steps: validOnes(readStep),
+});
+const readHistory = fields({ version: oneOf(1), records: validOnes(readRecord) });
