@@ -19,6 +19,13 @@ export function parseSeconds(text: string, most: number): number {
   throw new InvalidArgumentError(`Write seconds, more than 0 and at most ${most}.`);
 }
 
+export function wholeNumber(least: number, most: number): (text: string) => number {
+  return (text) => {
+    if (/^\d+$/.test(text) && Number(text) >= least && Number(text) <= most) return Number(text);
+    throw new InvalidArgumentError(`Write a whole number from ${least} to ${most}.`);
+  };
+}
+
 export const DEFAULT_HA_DIRECTORY = "/etc/ha.d";
 
 /** Declares commands below `program`. Their actions resolve to the exit code. */

@@ -25,7 +25,6 @@ export function gratuitousArp(form: "request" | "reply", mac: Uint8Array, addres
 
 export const ETHERTYPE_IPV6 = 0x86dd;
 const ALL_NODES = Buffer.from("ff020000000000000000000000000001", "hex");
-const ALL_NODES_MAC = Buffer.from("333300000001", "hex");
 const ICMPV6 = 58;
 const NEIGHBOUR_SOLICITATION = 135;
 const NEIGHBOUR_ADVERTISEMENT = 136;
@@ -41,22 +40,22 @@ const TARGET_LINK_LAYER_ADDRESS = 2;
  * @param router whether this host forwards packets: otherwise hosts would no longer use it as a router
  */
 export function unsolicitedAdvertisement(mac: Uint8Array, address: Uint8Array, router = false): Buffer {
-  const frame = smallBuffer(86);
-  frame.set(ALL_NODES_MAC, 0);
-  frame.set(mac, 6);
+  const head = [NEIGHBOUR_ADVERTISEMENT, 0, 0, 0, OVERRIDE | (router ? ROUTER : 0), 0, 0, 0];
+  return icmpFrame(mac, ALL_NODES, [...head, ...address, TARGET_LINK_LAYER_ADDRESS, 1, ...mac], address);
+}
+
+/** An ICMPv6 message to a multicast group, with its checksum. Without `sender` it comes from the unspecified address. */
+function icmpFrame(mac: Uint8Array, group: Uint8Array, message: number[], sender?: Uint8Array): Buffer {
+  const frame = smallBuffer(54 + message.length);
+  frame.set([0x33, 0x33, ...group.subarray(12), ...mac], 0);
   frame.writeUInt16BE(ETHERTYPE_IPV6, 12);
   frame[14] = 0x60; // version 6
-  frame.writeUInt16BE(32, 18); // payload bytes
+  frame.writeUInt16BE(message.length, 18);
   frame[20] = ICMPV6;
   frame[21] = 255; // hop limit: receivers refuse anything that was forwarded
-  frame.set(address, 22);
-  frame.set(ALL_NODES, 38);
-  frame[54] = NEIGHBOUR_ADVERTISEMENT;
-  frame[58] = OVERRIDE | (router ? ROUTER : 0);
-  frame.set(address, 62);
-  frame[78] = TARGET_LINK_LAYER_ADDRESS;
-  frame[79] = 1; // in units of eight bytes
-  frame.set(mac, 80);
+  frame.set(sender ?? [], 22);
+  frame.set(group, 38);
+  frame.set(message, 54);
   frame.writeUInt16BE(internetChecksum([pseudoHeader(frame), frame.subarray(54)]), 56);
   return frame;
 }
@@ -104,25 +103,9 @@ function arpRequest(mac: Uint8Array, address: Uint8Array, sender?: Uint8Array): 
 
 /** Sent to the solicited-node multicast group of the address. Without `sender` it comes from the unspecified address, and names no hardware address. */
 function solicitation(mac: Uint8Array, address: Uint8Array, sender?: Uint8Array): Buffer {
-  const lastThree = address.subarray(13);
-  const group = Buffer.concat([Buffer.from("ff0200000000000000000001ff", "hex"), lastThree]);
-  const frame = smallBuffer(sender === undefined ? 78 : 86);
-  frame.set([0x33, 0x33, 0xff, ...lastThree], 0);
-  frame.set(mac, 6);
-  frame.writeUInt16BE(ETHERTYPE_IPV6, 12);
-  frame[14] = 0x60; // version 6
-  frame.writeUInt16BE(frame.length - 54, 18); // payload bytes
-  frame[20] = ICMPV6;
-  frame[21] = 255; // hop limit: receivers refuse anything that was forwarded
-  frame.set(group, 38);
-  frame[54] = NEIGHBOUR_SOLICITATION;
-  frame.set(address, 62);
-  if (sender !== undefined) {
-    frame.set(sender, 22);
-    frame.set([SOURCE_LINK_LAYER_ADDRESS, 1, ...mac], 78);
-  }
-  frame.writeUInt16BE(internetChecksum([pseudoHeader(frame), frame.subarray(54)]), 56);
-  return frame;
+  const group = Buffer.concat([Buffer.from("ff0200000000000000000001ff", "hex"), address.subarray(13)]);
+  const option = sender === undefined ? [] : [SOURCE_LINK_LAYER_ADDRESS, 1, ...mac];
+  return icmpFrame(mac, group, [NEIGHBOUR_SOLICITATION, 0, 0, 0, 0, 0, 0, 0, ...address, ...option], sender);
 }
 
 /** Compares the one or four bytes at `offset`, or their bits in `mask`, with `value`. */

@@ -41,7 +41,7 @@ export class NodeAttributes {
 
   /** Begins a write. Returns its answer, or the id of the call for `outcome`. */
   write({ node, name, value }: NodeAttributeChange, nowMs: number): Answer | string {
-    const read = attempt(() => fields(ATTRIBUTE)({ name, value }, ""));
+    const read = attempt(() => fields<{ name: string; value?: string }>(ATTRIBUTE)({ name, value }, ""));
     if ("why" in read) return { ok: false, reason: `the attribute's ${read.why}` };
     const { nodeAttributeBytes: most } = PLACEMENT_LIMITS;
     if (value !== undefined && asciiJson(withEntry(this.of(node), name, value)).length > most)

@@ -1,4 +1,5 @@
 // Finds risks for the next failover by comparing the nodes: clocks, versions, files, and nodes that could not be examined.
+import { groupBy } from "../../kit/group-by.js";
 import type { Unanswered } from "../../node/control/call-answers.js";
 import { askNodes } from "../../node/peers/ask-nodes.js";
 import { CLOCKS_APART_MS } from "../../node/peers/cluster-journals.js";
@@ -73,13 +74,12 @@ function ofClocks(clocks: readonly ClockOffset[]): readonly Finding[] {
 function ofVersions(examinations: readonly Examination[]): readonly Finding[] {
   const programs = new Set(examinations.flatMap(({ versions }) => Object.keys(versions)));
   return [...programs].flatMap((program): readonly Finding[] => {
-    const nodesOf = new Map<string, readonly string[]>();
-    for (const { node, versions } of examinations) {
-      const version = versions[program];
-      if (version !== undefined) nodesOf.set(version, [...(nodesOf.get(version) ?? []), node]);
-    }
-    if (nodesOf.size < 2) return [];
-    const list = [...nodesOf].map(([version, nodes]) => `${version} on ${nodes.join(", ")}`);
+    const having = examinations.filter(({ versions }) => versions[program] !== undefined);
+    const alike = groupBy(having, ({ versions }) => versions[program]);
+    if (alike.size < 2) return [];
+    const list = [...alike].map(
+      ([version, those]) => `${version} on ${those.map(({ node }) => node).join(", ")}`,
+    );
     return [newFinding("versions-differ", [program], { program, versions: list.join("; ") })];
   });
 }

@@ -2,6 +2,7 @@
 import { firstOnes } from "@systole/core";
 import { durationText } from "@systole/core/ports";
 import { type Change, NO_DAEMON, type Period } from "@systole/core/spans";
+import { groupBy } from "../../kit/group-by.js";
 import type { Job } from "./node-history.js";
 
 /** A change belongs to the mark before it if it begins at most `afterMs` after that has ended, and `withinMs` after it has begun. */
@@ -126,12 +127,9 @@ function outcomesOf(changes: readonly Change[]): string {
     const { from, twiceMs } = byGroup.get(change.group) ?? change;
     byGroup.set(change.group, { ...change, from, twiceMs: Math.max(twiceMs, change.twiceMs) });
   }
-  const byOutcome = new Map<string, string[]>();
-  for (const [group, change] of byGroup)
-    byOutcome.set(outcomeOf(change), [...(byOutcome.get(outcomeOf(change)) ?? []), group]);
-  const said = [...byOutcome].map(
-    ([outcome, groups]) =>
-      `${groups.length > 2 ? `${groups.length} groups` : groups.join(" and ")} ${outcome}`,
+  const said = [...groupBy(byGroup.values(), outcomeOf)].map(
+    ([outcome, those]) =>
+      `${those.length > 2 ? `${those.length} groups` : groupsIn(those).join(" and ")} ${outcome}`,
   );
   return firstOnes(said).join(", ");
 }

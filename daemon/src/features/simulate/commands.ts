@@ -1,6 +1,6 @@
 // Declares `systole simulate`.
 import { InvalidArgumentError, Option } from "commander";
-import { type Commands, haDir, ownName, insecure } from "../../kit/options.js";
+import { type Commands, haDir, ownName, insecure, wholeNumber } from "../../kit/options.js";
 import { untilInterrupted } from "../../kit/until-interrupted.js";
 import type { SimulateOptions } from "./simulate.js";
 import { SIMULATE_DEFAULTS, type Deed, type Step, SIMULATE_LIMITS } from "./steps.js";
@@ -16,14 +16,6 @@ Examples:
 A fault happens when the cluster is stable, or "@SECONDS" later. If none is given, the faults are random.
 The simulation only reads the configuration, and changes nothing. docs/simulate.md is the guide.
 `;
-
-function whole(least: number, most: number): (text: string) => number {
-  return (text) => {
-    const value = Number(text);
-    if (/^\d+$/.test(text) && value >= least && value <= most) return value;
-    throw new InvalidArgumentError(`Write a whole number, ${least} to ${most}.`);
-  };
-}
 
 function number(what: string, most: number): (text: string) => number {
   return (text) => {
@@ -92,7 +84,7 @@ export const commands: Commands = (program, terminal) => {
       new Option(
         "--lives <count>",
         `number of random lives; ${SIMULATE_DEFAULTS.lives} unless given`,
-      ).argParser(whole(1, SIMULATE_LIMITS.lives)),
+      ).argParser(wholeNumber(1, SIMULATE_LIMITS.lives)),
     )
     .addOption(
       new Option("--hours <hours>", "instead of --lives: simulate this many hours of cluster time")
@@ -101,7 +93,7 @@ export const commands: Commands = (program, terminal) => {
     )
     .addOption(
       new Option("--seed <number>", "seed of the first life; random unless given").argParser(
-        whole(0, SIMULATE_LIMITS.seed),
+        wholeNumber(0, SIMULATE_LIMITS.seed),
       ),
     )
     .addOption(

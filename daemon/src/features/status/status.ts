@@ -1,5 +1,6 @@
 // `systole status`: requests the status from the daemon and prints it.
 import { durationText } from "@systole/core/durations";
+import { groupBy } from "../../kit/group-by.js";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { OneNode } from "../../kit/options.js";
 import {
@@ -393,18 +394,11 @@ const WORST_FIRST = ["failed", "unknown", "stopping", "starting", "started"] as 
 
 /** Replaces the copies of a group by one entry, at the place of the first copy. */
 export function withCopiesTogether(groups: readonly Group[]): readonly (Group | CopiedGroup)[] {
-  const merged = new Set<string>();
-  return groups.flatMap((group): readonly (Group | CopiedGroup)[] => {
-    const key = group.copyOf;
-    if (key === undefined) return [group];
-    if (merged.has(key)) return [];
-    merged.add(key);
-    return [
-      together(
-        key,
-        groups.filter(({ copyOf }) => copyOf === key),
-      ),
-    ];
+  const copies = groupBy(groups, ({ copyOf }) => copyOf);
+  return groups.flatMap((group): Group | CopiedGroup | [] => {
+    if (group.copyOf === undefined) return group;
+    const those = copies.get(group.copyOf) ?? [];
+    return those[0] === group ? together(group.copyOf, those) : [];
   });
 }
 
@@ -428,11 +422,7 @@ function nodesOf(copies: readonly Group[]): readonly string[] {
 }
 
 function whysOf(copies: readonly Group[]): readonly string[] {
-  const byWhy = new Map<string, Group[]>();
-  for (const copy of copies) {
-    const said = `${copy.owner === null ? "not on " : ""}\n${copy.why}`;
-    byWhy.set(said, [...(byWhy.get(said) ?? []), copy]);
-  }
+  const byWhy = groupBy(copies, ({ owner, why }) => `${owner === null ? "not on " : ""}\n${why}`);
   return [...byWhy].map(([said, those]) => {
     const [not = "", why = ""] = said.split("\n");
     return `${not}${nodesOf(those).join(", ")}: ${why}`;

@@ -1,17 +1,11 @@
 // Declares `systole wire decode` and `systole wire sniff`.
-import { InvalidArgumentError, Option } from "commander";
-import type { Commands } from "../../kit/options.js";
+import { Option } from "commander";
+import { type Commands, wholeNumber } from "../../kit/options.js";
 import type { DecodeOptions } from "./decode.js";
 import type { SniffOptions } from "./sniff.js";
 
 const MAX_PORT = 65_535;
 const DEFAULT_PORT = 694;
-
-function wholeNumber(text: string, most: number): number {
-  const value = Number(text);
-  if (/^\d{1,9}$/.test(text) && value >= 1 && value <= most) return value;
-  throw new InvalidArgumentError(`Write a whole number from 1 to ${most}.`);
-}
 
 const authkeys = () =>
   new Option("--authkeys <file>", "file with the keys that verify signatures; without it, none is verified");
@@ -35,11 +29,11 @@ export const commands: Commands = (program, terminal) => {
     .addOption(
       new Option("--port <port>", "UDP port of the cluster")
         .default(DEFAULT_PORT)
-        .argParser((text) => wholeNumber(text, MAX_PORT)),
+        .argParser(wholeNumber(1, MAX_PORT)),
     )
     .addOption(
-      new Option("--count <count>", "end after this number of messages").argParser((text) =>
-        wholeNumber(text, 999_999_999),
+      new Option("--count <count>", "end after this number of messages").argParser(
+        wholeNumber(1, 999_999_999),
       ),
     )
     .option("--json", "print lines of JSON, as `decode` does")

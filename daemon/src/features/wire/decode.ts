@@ -20,6 +20,7 @@ import {
   type Verdict,
   errorText,
 } from "@systole/core/ports";
+import { asciiJson } from "@systole/core/engine";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { sanitize, type Terminal } from "../../kit/terminal.js";
 import { readAuthKeys, type UsableKeys } from "../../node/config/signing-keys.js";
@@ -212,11 +213,7 @@ function hex(bytes: Uint8Array): string {
 
 /** One line of JSON in ASCII, with its newline. */
 export function jsonLine(value: unknown): string {
-  const ascii = JSON.stringify(value).replaceAll(
-    /[^ -~]/g,
-    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
-  );
-  return `${ascii}\n`;
+  return `${asciiJson(value)}\n`;
 }
 
 /** Verifies and signs frames with the keys of an authkeys file. */

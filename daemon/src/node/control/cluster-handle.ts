@@ -1,5 +1,5 @@
 // The interface between the running cluster and the rest of the daemon: status, operators' requests, reconfiguration, stop.
-import type { ClusterModel, FenceDesk, PluginUse, TransportRenewal } from "@systole/core";
+import type { Answer, ClusterModel, FenceDesk, PluginUse, TransportRenewal } from "@systole/core";
 import type {
   ClusterAccess,
   KeyRequest,
@@ -18,15 +18,7 @@ import type { PlanDocument } from "./answer-schema.js";
 import type { NodeAnswer } from "./call-answers.js";
 import type { PlanQuestion, CallQuestion, RoutedOperation } from "./protocol.js";
 
-export interface Answer {
-  readonly ok: boolean;
-  /** A sentence for people. */
-  readonly reason: string;
-  /** The request may have taken effect, in whole or in part, or may do so later. Absent: it never does. */
-  readonly mayStillHappen?: boolean;
-  /** False: everything was as requested already. Absent: the request does not tell. */
-  readonly changed?: boolean;
-}
+export type { Answer };
 
 /** A cluster that runs in this process. */
 export interface ClusterHandle {

@@ -36,63 +36,53 @@ const Count = v.pipe(v.number(), v.integer(), v.minValue(0));
 /** A name or value whose length is bounded here; the cluster checks the rest. */
 const Name = text(255);
 const ResourceName = text(MAX_RESOURCE_NAME);
-/** How long the answer may take. */
 const timeoutMs = v.optional(v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(MAX_TIMEOUT_MS)));
 /** How long a move or ban lasts. Absent: until it is cleared. */
 const forMs = v.optional(v.pipe(v.number(), v.integer(), v.minValue(1)));
+
+/** A request that may say how long its answer may take. */
+function timed<const Command extends string, const Entries extends v.ObjectEntries>(
+  command: Command,
+  entries: Entries,
+) {
+  return v.object({ command: v.literal(command), ...entries, timeoutMs });
+}
 
 /** `fence-test` operates the fence devices, so only root may request it. */
 const FENCE_QUESTIONS = [
   v.object({ command: v.literal("fence-list") }),
   v.object({ command: v.literal("fence-status") }),
   v.object({ command: v.literal("fence-history") }),
-  v.object({ command: v.literal("fence-test"), node: Name, timeoutMs }),
+  timed("fence-test", { node: Name }),
 ] as const;
 const FenceQuestion = v.variant("command", FENCE_QUESTIONS);
 export type FenceQuestion = v.InferOutput<typeof FenceQuestion>;
 
-const FENCE_OPERATIONS = [
-  v.object({ command: v.literal("fence"), node: Name, timeoutMs }),
-  v.object({ command: v.literal("fence-confirm"), node: Name, timeoutMs }),
-] as const;
+const FENCE_OPERATIONS = [timed("fence", { node: Name }), timed("fence-confirm", { node: Name })] as const;
 
 /** Longest value of an attribute. */
 const attributeValue = v.optional(text(4096));
 
 /** Operations on the cluster record, which all nodes keep. Variants are commands of their own, because an older daemon would ignore a new field. */
 const RECORD_OPERATIONS = [
-  v.object({ command: v.literal("ban"), group: Name, node: v.optional(Name), forMs, timeoutMs }),
-  v.object({ command: v.literal("ban-promotion"), group: Name, node: v.optional(Name), forMs, timeoutMs }),
-  v.object({ command: v.literal("unban"), group: Name, node: Name, timeoutMs }),
-  v.object({ command: v.literal("unban-promotion"), group: Name, node: Name, timeoutMs }),
-  v.object({ command: v.literal("disable"), group: Name, timeoutMs }),
-  v.object({ command: v.literal("enable"), group: Name, timeoutMs }),
-  v.object({ command: v.literal("clear"), group: v.optional(Name), timeoutMs }),
-  v.object({ command: v.literal("maintenance"), on: v.boolean(), group: v.optional(Name), timeoutMs }),
+  timed("ban", { group: Name, node: v.optional(Name), forMs }),
+  timed("ban-promotion", { group: Name, node: v.optional(Name), forMs }),
+  timed("unban", { group: Name, node: Name }),
+  timed("unban-promotion", { group: Name, node: Name }),
+  timed("disable", { group: Name }),
+  timed("enable", { group: Name }),
+  timed("clear", { group: v.optional(Name) }),
+  timed("maintenance", { on: v.boolean(), group: v.optional(Name) }),
   /** Absent `node`: the node that receives the request. */
-  v.object({
-    command: v.literal("node-mode"),
+  timed("node-mode", {
     mode: v.picklist(["online", "standby", "maintenance"]),
     node: v.optional(Name),
     /** Done when every node has the mode; a node that comes online asks for no groups. */
     recordOnly: v.optional(v.boolean()),
-    timeoutMs,
   }),
-  v.object({
-    command: v.literal("node-attribute"),
-    node: Name,
-    name: Name,
-    value: attributeValue,
-    timeoutMs,
-  }),
-  v.object({
-    command: v.literal("node-attribute-until-reboot"),
-    node: Name,
-    name: Name,
-    value: attributeValue,
-    timeoutMs,
-  }),
-  v.object({ command: v.literal("cluster-attribute"), name: Name, value: attributeValue, timeoutMs }),
+  timed("node-attribute", { node: Name, name: Name, value: attributeValue }),
+  timed("node-attribute-until-reboot", { node: Name, name: Name, value: attributeValue }),
+  timed("cluster-attribute", { name: Name, value: attributeValue }),
 ] as const;
 export const RECORD_COMMANDS: readonly string[] = RECORD_OPERATIONS.map((one) => one.entries.command.literal);
 const RecordOperation = v.variant("command", RECORD_OPERATIONS);
@@ -105,8 +95,8 @@ const PlanQuestion = v.object({ command: v.literal("plan"), systoleYaml, overwri
 export type PlanQuestion = v.InferOutput<typeof PlanQuestion>;
 
 const CHANGE_OPERATIONS = [
-  v.object({ command: v.literal("apply"), systoleYaml, overwrite, undo: v.optional(v.boolean()), timeoutMs }),
-  v.object({ command: v.literal("reload"), timeoutMs }),
+  timed("apply", { systoleYaml, overwrite, undo: v.optional(v.boolean()) }),
+  timed("reload", {}),
 ] as const;
 
 const GroupSet = v.picklist(["all", "local", "foreign"]);
@@ -120,23 +110,16 @@ const NodeEdit = v.variant("kind", [
 
 /** Operations that another node may have to perform. Absent `node`: a restart where the group runs, a cleanup on all nodes. */
 export const RoutedOperation = v.variant("command", [
-  v.object({ command: v.literal("restart"), name: ResourceName, node: v.optional(Name), timeoutMs }),
-  v.object({
-    command: v.literal("cleanup"),
-    name: v.optional(ResourceName),
-    node: v.optional(Name),
-    timeoutMs,
-  }),
+  timed("restart", { name: ResourceName, node: v.optional(Name) }),
+  timed("cleanup", { name: v.optional(ResourceName), node: v.optional(Name) }),
 ]);
 export type RoutedOperation = v.InferOutput<typeof RoutedOperation>;
 
 /** Calls a service of the daemons. Absent `nodes`: on all nodes. */
-const CallQuestion = v.object({
-  command: v.literal("call"),
+const CallQuestion = timed("call", {
   service: text(100),
   input: v.optional(v.unknown()),
   nodes: v.optional(Names),
-  timeoutMs,
 });
 export type CallQuestion = v.InferOutput<typeof CallQuestion>;
 
@@ -147,28 +130,20 @@ export const ControlRequest = v.variant("command", [
   v.object({ command: v.literal("keys") }),
   v.object({ command: v.literal("attributes") }),
   v.object({ command: v.literal("events"), afterSeq: v.optional(Count) }),
-  v.object({ command: v.literal("keys-rotate"), timeoutMs }),
-  v.object({ command: v.literal("keys-reload"), timeoutMs }),
-  v.object({ command: v.literal("standby"), set: GroupSet, timeoutMs }),
-  v.object({ command: v.literal("takeover"), set: GroupSet, timeoutMs }),
-  v.object({
-    command: v.literal("move"),
-    group: ResourceName,
-    to: v.optional(Name),
-    forMs,
-    timeoutMs,
-  }),
+  timed("keys-rotate", {}),
+  timed("keys-reload", {}),
+  timed("standby", { set: GroupSet }),
+  timed("takeover", { set: GroupSet }),
+  timed("move", { group: ResourceName, to: v.optional(Name), forMs }),
   ...RoutedOperation.options,
-  v.object({
-    command: v.literal("node"),
+  timed("node", {
     edit: NodeEdit,
     addresses: v.optional(v.record(Name, v.pipe(v.array(ResourceName), v.maxLength(MAX_ADDRESSES)))),
     stop: v.optional(v.boolean()),
     force: v.optional(v.boolean()),
-    timeoutMs,
   }),
-  v.object({ command: v.literal("stop"), timeoutMs }),
-  v.object({ command: v.literal("restart-daemon"), timeoutMs }),
+  timed("stop", {}),
+  timed("restart-daemon", {}),
   PlanQuestion,
   CallQuestion,
   ...CHANGE_OPERATIONS,

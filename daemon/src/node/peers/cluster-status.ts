@@ -7,7 +7,7 @@ import { checked, failure, unansweredAmong, type NodeAnswer } from "../control/c
 import { declarationOf } from "../problems/problems.js";
 import { isOfOneNode } from "../status/alerts.js";
 import { statusDocument } from "../status/status-document.js";
-import type { Alert, StatusDocument } from "../status/status-schema.js";
+import { Alert, type StatusDocument } from "../status/status-schema.js";
 import type { DaemonContext, Service } from "./service.js";
 
 /** How long the status waits for a peer, and for one that left the last question unanswered. */
@@ -17,13 +17,7 @@ const SILENT_PEER_MS = 15;
 const LOOK_MS = 30;
 const MAX_REASONS = 20;
 
-export const PeerAlert = v.object({
-  level: v.picklist(["outage", "degraded"]),
-  name: v.string(),
-  about: v.array(v.string()),
-  text: v.string(),
-  advice: v.optional(v.string()),
-});
+export const PeerAlert = v.omit(Alert, ["node", "forMs"]);
 
 const Problems = v.object({
   alerts: v.array(PeerAlert),

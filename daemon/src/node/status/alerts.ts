@@ -1,4 +1,5 @@
 // Alerts: problems that need an operator, the worst first, each with advice. `systole status` begins with them; `--check` derives its exit code from them.
+import { groupBy } from "../../kit/group-by.js";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { declarationOf, isProblem, newAlert } from "../problems/problems.js";
 import type { Alert, StatusDocument } from "./status-schema.js";
@@ -236,22 +237,14 @@ function unservedMsOf(copies: readonly Group[]): number {
 /** Groups with the same reason share one alert, so that an outage of hundreds of groups takes one line. */
 function groupAlerts(status: Situation): readonly Alert[] {
   if (holderOf(status) !== undefined) return [];
-  const copies = new Map<string, Group[]>();
-  for (const group of status.groups) {
-    const key = group.copyOf ?? group.key;
-    copies.set(key, [...(copies.get(key) ?? []), group]);
-  }
-  const outages = new Map<string, { readonly outage: Outage; readonly keys: string[]; forMs: number }>();
-  for (const [key, those] of copies) {
-    const outage = outageOf(key, those, status);
-    if (outage === undefined) continue;
-    const same = JSON.stringify(outage);
-    const together = outages.get(same) ?? { outage, keys: [], forMs: 0 };
-    together.keys.push(key);
-    together.forMs = Math.max(together.forMs, unservedMsOf(those));
-    outages.set(same, together);
-  }
-  return [...outages.values()].map(({ outage, keys, forMs }) => groupAlert(outage, keys, forMs, status));
+  const outages = [...groupBy(status.groups, ({ key, copyOf = key }) => copyOf)].flatMap(([key, copies]) => {
+    const outage = outageOf(key, copies, status);
+    return outage === undefined ? [] : { key, outage, forMs: unservedMsOf(copies) };
+  });
+  return [...groupBy(outages, ({ outage }) => JSON.stringify(outage)).values()].map((alike) => {
+    const keys = alike.map(({ key }) => key);
+    return groupAlert(alike[0].outage, keys, Math.max(...alike.map(({ forMs }) => forMs)), status);
+  });
 }
 
 function groupAlert(
@@ -269,16 +262,15 @@ function groupAlert(
 
 /** One for each node and reason. It is an outage for groups that run on that node all the same, because no other one can serve them. */
 function obstacleAlerts({ groups }: Situation): readonly Alert[] {
-  const alike = new Map<string, { node: string; reason: string; isStuck: boolean; names: Set<string> }>();
-  for (const { key, copyOf, owner, state, obstacles = [] } of groups)
-    for (const { node, reason } of obstacles) {
+  const all = groups.flatMap(({ key, copyOf, owner, state, obstacles = [] }) =>
+    obstacles.map(({ node, reason }) => {
       const isStuck = copyOf === undefined && owner === node && state === "started";
-      const same = JSON.stringify([node, reason, isStuck]);
-      const together = alike.get(same) ?? { node, reason, isStuck, names: new Set() };
-      alike.set(same, together);
-      together.names.add(copyOf ?? key);
-    }
-  return [...alike.values()].map(({ node, reason, isStuck, names: [...about] }) => {
+      return { name: copyOf ?? key, node, reason, isStuck };
+    }),
+  );
+  return [...groupBy(all, ({ name: _, ...rest }) => JSON.stringify(rest)).values()].map((alike) => {
+    const [{ node, reason, isStuck }] = alike;
+    const about = [...new Set(alike.map(({ name }) => name))];
     const [level, cannot] = isStuck
       ? (["outage", "runs, but cannot"] as const)
       : (["degraded", "cannot"] as const);

@@ -1,6 +1,7 @@
 // Tells an incident: what has failed, what moved where, how long users waited, and what to do. The length is bounded, whatever has happened.
 import type { ClusterModel } from "@systole/core";
 import { durationText } from "@systole/core/ports";
+import { groupBy } from "../../../kit/group-by.js";
 import { clockText, dayText } from "../../../kit/terminal.js";
 import { shortened } from "../message.js";
 import { isUnserved } from "./correlate.js";
@@ -135,11 +136,10 @@ function faultText({ text, times, endedMs, id, eventMs }: Fault): string {
 /** Groups with the same fate share a line. Those that are not served come first. */
 function effectLines({ effects, faults }: Incident, nowMs: number): readonly string[] {
   const isRepeated = faults.some(({ times }) => times > 1);
-  const byFate = new Map<string, Effect[]>();
-  for (const effect of [...effects.filter(isUnserved), ...effects.filter((one) => !isUnserved(one))]) {
-    const fate = fateOf(effect);
-    byFate.set(fate, [...(byFate.get(fate) ?? []), effect]);
-  }
+  const byFate = groupBy(
+    [...effects.filter(isUnserved), ...effects.filter((one) => !isUnserved(one))],
+    fateOf,
+  );
   return [...byFate].map(([fate, those]) => {
     const waits = those.map(({ waitedMs, unservedSinceMs }) =>
       unservedSinceMs === undefined ? waitedMs : nowMs - unservedSinceMs,
