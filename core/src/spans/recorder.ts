@@ -7,7 +7,8 @@
 //             of them is enough, and of a promotable group a promoted one
 //   unserved  no node serves it. Maintenance does not end this state           a node serves it, or it is disabled
 //
-// A node that is lost has served only until it was heard last, so a loss moves the beginning of `unserved` back.
+// A node that is lost has served only until it was heard last, so a loss moves the beginning of `unserved` back. A daemon that was new, cut off or
+// paused knows of a gap only if it then sees the group start.
 import { FAULTS, type FieldsOf, isResourceFailure, newEvent, typed } from "../events/index.js";
 import type { EngineEvent, PolicyView } from "../ports/index.js";
 import { GroupWatch } from "./group-watch.js";
@@ -45,6 +46,8 @@ class Group {
   isPromotable = false;
   /** A node serves it although it is not started there. */
   isBridged = false;
+  /** This daemon has missed a part of the present gap, so the group may have been served all the time. */
+  isUnwatched = true;
   /** The last failure on this node. */
   failure: { readonly text: string; readonly atMs: number } | undefined;
 
@@ -68,6 +71,8 @@ export class SpanRecorder {
   private activeSince: string | undefined;
   private mayServe = true;
   private hasLink = true;
+  /** When the last delay of this daemon began. */
+  private lateSinceMs = Infinity;
   /** The end of the last daemon's watch, until this daemon is active. */
   private pause: Watch | undefined;
 
@@ -120,8 +125,12 @@ export class SpanRecorder {
     else if (event.name === "maintenance.seen") {
       this.maintained = event.fields.groups ?? [];
       return this.updateAll(now);
-    } else if (event.name === "isolation.judged") this.mayServe = event.fields.serves !== false;
-    else if (event.name === "self.cut-off" || event.name === "self.reconnected")
+    } else if (event.name === "self.late") this.lateSinceMs = now.wallMs - (event.fields.lateMs ?? 0);
+    else if (event.name === "isolation.judged") {
+      this.mayServe = event.fields.serves !== false;
+      if (event.fields.rule === "returned" && entryAt(this.watch, this.lateSinceMs)?.view === "whole")
+        this.write(this.watch, { atMs: this.lateSinceMs, view: "cut-off" });
+    } else if (event.name === "self.cut-off" || event.name === "self.reconnected")
       this.hasLink = event.name === "self.reconnected";
     this.noteView(now.wallMs);
     return [];
@@ -199,8 +208,12 @@ export class SpanRecorder {
     this.revision += 1;
   }
 
+  private isWatching(): boolean {
+    return this.mayServe && this.hasLink;
+  }
+
   private noteView(wallMs: number): void {
-    const view = this.mayServe && this.hasLink ? "whole" : "cut-off";
+    const view = this.isWatching() ? "whole" : "cut-off";
     const before = entryAt(this.watch, wallMs);
     if (this.activeSince === undefined || before?.view === view) return;
     // A node that finds itself alone has been so since it heard the last one.
@@ -232,11 +245,16 @@ export class SpanRecorder {
     this.enter(group, { atMs: now.wallMs, ...(isOff ? { nodes: [], isOff } : { nodes, ...details }) });
     group.isBridged = copies.some(({ servedBy }) => servedBy !== undefined);
     if (before === undefined && awaitsStart && !isDisabled && !isLeftAlone) group.firstWait = group.present;
+    if (!this.isWatching()) group.isUnwatched = true;
+    else if (copies.some(({ state }) => state === "starting" || state === "failed"))
+      group.isUnwatched = false;
     if (nodes.length === 0) return [];
+    const isKnownGap = wasInGap && !group.isUnwatched;
+    group.isUnwatched = false;
     group.servers = nodes;
     if (!wasInGap && nodes.some((node) => from.includes(node))) return [];
     const { cause } = copies.find((copy) => this.serverOf(copy, group) !== undefined) ?? {};
-    const unservedMs = wasInGap ? Math.round(now.nowMs - idleSinceMs) : 0;
+    const unservedMs = isKnownGap ? Math.round(now.nowMs - idleSinceMs) : 0;
     const why = { cause, fault: (wasInGap ? before?.fault : undefined) ?? fault };
     return [newEvent("group.served", { group: group.name, nodes, from, unservedMs, ...why })];
   }
@@ -265,9 +283,9 @@ export class SpanRecorder {
   private faultOf(group: Group, nodes: readonly string[], { nowMs }: Now): string | undefined {
     const { failure, present } = group;
     const before = present?.nodes ?? [];
-    if (!(this.mayServe && this.hasLink) && before.includes(this.self)) return `${this.self} was cut off`;
+    if (!this.isWatching() && before.includes(this.self)) return `${this.self} was cut off`;
     if (failure !== undefined && nowMs - failure.atMs < SEAM_MS && !nodes.includes(this.self))
-      return failure.text.slice(0, MAX_FAULT_LENGTH);
+      return shortened(failure.text);
     const isLeft = before.length > 0 && !nodes.some((node) => before.includes(node));
     const failed = [...group.copies.values()].find(({ owner, state, cause, about = [] }) => {
       if (state === "failed") return true;
@@ -276,7 +294,7 @@ export class SpanRecorder {
       const isFault = FAULTS.some((one) => one === cause) && (cause !== "unheard" || state === "started");
       return isLeft && isFault && !before.includes(owner ?? "");
     });
-    return failed?.why?.slice(0, MAX_FAULT_LENGTH);
+    return failed?.why && shortened(failed.why);
   }
 
   private write<Entry extends Serving | Watch>(track: Entry[], entry: Entry): void {
@@ -288,6 +306,10 @@ export class SpanRecorder {
     );
     this.revision += 1;
   }
+}
+
+function shortened(text: string): string {
+  return text.length > MAX_FAULT_LENGTH ? text.slice(0, MAX_FAULT_LENGTH).replace(/ \S*$|.$/, "…") : text;
 }
 
 function inOrder<Entry extends Serving | Watch>(

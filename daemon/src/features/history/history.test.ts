@@ -219,6 +219,16 @@ describe("the history", () => {
     expect(told(1000)).toEqual(["outage: store failed on alpha: db restarted on alpha; not served for 30 s"]);
   });
 
+  it("believes the node that has noticed a loss, not one that was lost before it could", () => {
+    const { see, lose, restart, read } = cluster();
+    see(NODES, 0, { groups: { web: "alpha" } });
+    restart("alpha", 100);
+    restart("charlie", 103);
+    lose(["bravo"], 105, ["alpha"]);
+    see(["bravo"], 106, { groups: { web: "bravo" }, dead: ["alpha"] });
+    expect(read(200).groups[0]?.unservedMs).toBe(6000);
+  });
+
   it("keeps the cause of a restart when its node no longer answers", () => {
     const { see, told } = cluster();
     see(NODES, 0, { groups: { db: "alpha" } });

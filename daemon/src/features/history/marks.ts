@@ -69,7 +69,7 @@ function isDuring({ fromMs }: Mark, job: Job, period: Period): boolean {
 function markOf(changes: readonly Change[]): Mark {
   const fault = changes.some(({ twiceMs }) => twiceMs > 0)
     ? "the nodes did not hear each other"
-    : changes.find((change) => change.fault !== undefined)?.fault;
+    : faultsIn(changes);
   const isFailure =
     fault !== undefined || changes.some(({ from, to }) => from.length === 0 || to.length === 0);
   const outcomes = outcomesOf(changes);
@@ -107,6 +107,12 @@ export function jobMark(job: Job, changes: readonly Change[], period: Period): M
     groups: [...new Set([...groupsIn(changes), ...(group === undefined ? [] : [group])])],
     changes,
   };
+}
+
+/** The first fault, and the loss of a node that has followed it. */
+function faultsIn(changes: readonly Change[]): string | undefined {
+  const [first, ...later] = new Set(changes.flatMap(({ fault }) => fault ?? []));
+  return first && [first, ...later.filter((fault) => fault.endsWith(" was lost"))].join("; then ");
 }
 
 function groupsIn(changes: readonly Change[]): readonly string[] {

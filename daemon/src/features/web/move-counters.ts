@@ -29,7 +29,8 @@ export class MoveCounters {
     if (name === "group.served") {
       const { group, nodes = [], from = [], unservedMs = 0, cause = "unknown", fault } = fields;
       this.#add("unserved", { group }, unservedMs / 1000);
-      if (!nodes.includes(entry.node) || from.includes(entry.node)) return;
+      const isAdopted = from.length === 0 && unservedMs === 0;
+      if (isAdopted || !nodes.includes(entry.node) || from.includes(entry.node)) return;
       this.#add("moves", { group, reason: cause });
       const isFault = fault !== undefined || FAULTS.some((one) => one === cause);
       this.#time(isFault ? "failover" : "planned", unservedMs / 1000);
