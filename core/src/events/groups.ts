@@ -145,7 +145,7 @@ export const GROUP_SEEN = event("info", SIGHTING, groupSeen, {
     "resource.stopped": SAME_GROUP,
     "obstacle.found": { ...SOON, when: { cause: "failed", state: "stopping" } },
     "node.changed": [
-      { ...SOON, having: { to: "dead" }, names: "node" },
+      { ...SOON, when: { cause: FAULTS }, having: { to: "dead" }, names: "node" },
       { ...SOON, lacking: { to: "dead" }, same: { owner: "node" } },
     ],
   },

@@ -94,6 +94,8 @@ class Standing {
   private last: JournalEntry | undefined;
   /** The latest death of the node or its daemon. */
   private death: JournalEntry | undefined;
+  /** By node: what it said last while it had the group. The owner knows best why. */
+  private readonly ofOwners = new Map<unknown, Partial<FieldsOf<"group.seen">>>();
   /** By name of a copy. */
   private readonly copies = new Map<string, Partial<FieldsOf<"group.seen">>>();
 
@@ -110,6 +112,7 @@ class Standing {
       if (fields.to === "dead") this.death = entry;
     } else if (name === "group.seen") {
       if (fields.group === subject.key) this.last = entry;
+      if (this.last === entry && fields.owner === entry.node) this.ofOwners.set(entry.node, fields);
       if (fields.copyOf === subject.key) this.copies.set(fields.group ?? "", fields);
     }
   }
@@ -123,7 +126,9 @@ class Standing {
       return `${entrySentence(last)}; before that, ${dayText(diedMs)} ${clockText(diedMs)}: ${entrySentence(death)}`;
     }
     if (last === undefined) return this.sentenceOfCopies(subject.key);
-    const { owner, state, why } = last.fields;
+    const { owner, state } = last.fields;
+    const own = this.ofOwners.get(owner);
+    const why = own?.state === state ? own?.why : last.fields["why"];
     const place = typeof owner === "string" ? `${String(state)} on ${owner}` : "on no node";
     return `${subject.key} is ${place}: ${withoutSecrets(String(why))}`;
   }

@@ -81,14 +81,14 @@ class OpenStory {
   concerned = false;
   /** It contains a start or stop of a resource. */
   acts = false;
-  /** It contains a move of a group, and not only changes of nodes. */
+  /** It contains a move of a group or the loss of a node. */
   moves = false;
   beganMs = Number.POSITIVE_INFINITY;
   endedMs = Number.NEGATIVE_INFINITY;
 
   add(step: KeptStep): void {
-    const { name } = step.entry;
-    this.moves ||= MOVES.test(name);
+    const { name, fields } = step.entry;
+    this.moves ||= MOVES.test(name) || (name === "node.changed" && fields["reason"] === "silent");
     this.acts ||= name.startsWith("resource.");
     this.beganMs = Math.min(this.beganMs, step.wallMs);
     this.endedMs = Math.max(this.endedMs, step.wallMs);
@@ -159,6 +159,7 @@ export class Stories {
     this.count += 1;
     if (at % REACH === 0) this.forget(at);
     const cause = this.recent.causeOf({ entry, at, wallMs });
+    if (this.spans.isCatchingUp(entry)) return void this.spans.add(entry);
     const returns = this.spans
       .add(entry)
       .filter(({ group }) => this.subject.kind === "node" || group === this.subject.key);
