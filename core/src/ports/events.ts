@@ -126,6 +126,7 @@ export function eventReporter<Catalogue extends EventCatalogue>(
   log: Logger,
 ): EventFunction<Catalogue, void> {
   return (name, fields, level) => {
+    if (!Object.hasOwn(catalogue, name)) throw new TypeError(`the event ${name} is not declared`);
     const { levels, sentence, advice } = catalogue[name] as EventDeclaration;
     log[level ?? levels[0]](name, {
       ...fields,

@@ -11,8 +11,10 @@ import {
   type ClusterObserver,
   type NotifierQueue,
 } from "@systole/core";
+import { isOfPlugin } from "@systole/core/events";
 import { FileStore, NodeClock, NodeProcesses, NodeSelf } from "@systole/core/node";
 import {
+  loggerOf,
   SystoleError,
   type Clock,
   type Logger,
@@ -158,7 +160,10 @@ async function startCluster(
   const cluster = await createCluster(withoutSettings(model), plugins, {
     runtime: "node",
     clock,
-    logger: options.log,
+    logger: loggerOf((level, name, fields) => {
+      options.log[level](name, fields);
+      if (isOfPlugin({ name, fields })) options.journal?.record({ level, name, fields });
+    }),
     store: new HeartbeatState(
       new FileStore(options.stateDirectory, (path) => {
         const advice = `the value before it is used; check the disk. The damaged file is kept as ${path}.damaged`;

@@ -55,7 +55,7 @@ const TSCONFIG = "daemon/templates/package/tsconfig.template.json";
 const FOR_AUTHORS = ["typescript", "@types/node", "valibot"];
 const SETUP_MS = 300_000;
 
-/** A faulty plugin: throws in a timer, and never clears an interval. */
+/** A faulty plugin: reports an event, throws in a timer, and never clears an interval. */
 const FAULTY = {
   "unruly/package.json": JSON.stringify({
     name: "unruly",
@@ -64,14 +64,16 @@ const FAULTY = {
     exports: "./index.js",
     peerDependencies: { "@systole/sdk": "^1.0.0" },
   }),
-  "unruly/index.js": `import { definePlugin, Notifier } from "@systole/sdk";
+  "unruly/index.js": `import { defineEvent, definePlugin, eventReporter, Logger, Notifier } from "@systole/sdk";
+const EVENTS = { "unruly.woke": defineEvent("warn", { who: "text" }, "wakes {who}") };
 export default definePlugin({
   name: "unruly",
   runtimes: ["node"],
   register(host) {
     host.provide(Notifier, "unruly", {
-      inject: [],
-      create() {
+      inject: [Logger],
+      create(log) {
+        eventReporter(EVENTS, log)("unruly.woke", { who: "everybody" });
         setInterval(() => undefined, 1000);
         setTimeout(() => { throw new Error("bug"); }, 300);
         return { notify: async () => undefined };
@@ -210,6 +212,11 @@ describeInLab("a plugin outside the checkout", () => {
     });
     const names = eventNames();
     expect(names.indexOf("fence.done")).toBeGreaterThan(names.indexOf("node.changed"));
+  });
+
+  it("systole events shows the event of a plugin as its sentence", async () => {
+    const said = await lab?.node("cluster1").host.must([process.execPath, site.systole, "events"]);
+    expect(said).toContain("cluster1 wakes everybody");
   });
 
   it("a plugin that throws in a timer and leaves another one open is named in the log, and the daemon stops in order", async () => {
