@@ -141,6 +141,18 @@ interface AddressUse {
   readonly zone: string | undefined;
 }
 
+function checkNotOfPeer(
+  word: Word,
+  { address }: ResourceMeaning,
+  { media }: ClusterSettings,
+  problems: Problems,
+): void {
+  const medium = media.find((one) => one.kind === "ucast" && one.address === address);
+  if (medium === undefined) return;
+  const message = `${address} is the address of a node in line ${medium.at.line}; use an address that only the cluster has`;
+  problems.warning(word, "address.own", message);
+}
+
 function checkResolved(
   word: Word,
   resolution: ResourceMeaning,
@@ -233,6 +245,7 @@ export function checkResources(
       if (resolution.ok) {
         resolutions.set(word.text, resolution);
         checkResolved(word, resolution, addresses, isRepeated(word, group), machine, problems);
+        checkNotOfPeer(word, resolution, cluster, problems);
       } else {
         problems.error(word, resolution.code, resolution.message);
       }

@@ -217,6 +217,15 @@ describe("problems of several files", () => {
       ["1 warning address.own"],
     ],
     [
+      "the address of a peer",
+      {
+        "ha.cf": "node master cluster1\nauto_failback on\nucast eth0 10.0.0.2\n",
+        haresources: "master 10.0.0.2\n",
+      },
+      {},
+      ["1 warning address.own"],
+    ],
+    [
       "an address that is there twice, written differently",
       { haresources: "master 10.0.0.1\ncluster1 IPaddr::10.0.0.1/24\n" },
       {},
