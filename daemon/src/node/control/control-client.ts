@@ -95,10 +95,9 @@ export async function askReading(
   try {
     return await askDaemon(controlSocketPath(runDirectory), request, options);
   } catch (error) {
-    if (!isDenied(error)) throw error;
-    return await askDaemon(readerSocketPath(runDirectory), request, options).catch(() =>
-      Promise.reject(error),
-    );
+    const path = readerSocketPath(runDirectory);
+    if (!isDenied(error) || !existsSync(path)) throw error;
+    return await askDaemon(path, request, options);
   }
 }
 
