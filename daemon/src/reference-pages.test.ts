@@ -63,6 +63,7 @@ An event has a name, a severity, the node that reports it, a time, and fields. P
 - A field with \`?\` may be absent. A field that ends with \`Ms\` is in milliseconds.
 - \`why\` and \`reason\` are sentences; \`cause\` is [a fixed word](troubleshooting.md#why-did-it-happen).
 - \`debug\` events are only in the log.
+- The journal also has lines of the daemon's log, such as \`daemon.reconfigured\`. They are shown with their fields, and may change in any version.
 
 ${sections.map(({ title, events }) => `## ${title}\n\n${eventTable(events)}`).join("\n")}
 ## Only in the journal

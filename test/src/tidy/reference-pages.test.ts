@@ -9,7 +9,8 @@ it("docs/errors.md has every error code", async () => {
   const sections = found.map(([, comment = "", code]) => `## ${code}\n\n${comment.replaceAll("  // ", "")}`);
   await expect(`# Error codes
 
-This page is made from the program. Look up the code of a failure to see its cause and what to do.
+This page is made from the program. Look up the code of a failure in the log or in a plugin to see its cause and what to do. The codes that
+\`systole check\` prints are not listed, because each of its messages says what to do.
 
 A \`SystoleError\` has a \`code\`, a \`message\` for people, and for programs \`details\` and \`retryable\`. A retryable call may succeed later without a
 change. Messages may change between versions; codes do not.

@@ -106,7 +106,7 @@ export function alertsSchema(parts: SchemaParts) {
           "events",
           "name at least one event, or delete the key",
         ),
-        "What to report: `incident`, `node`, `fencing`, `resource`, `problem`, `attribute`, or names of events, e.g. `[node, group.claimed]`. Default: `incident` for mail and for a webhook with `format`; `node`, `fencing` and `resource` for a program; all four for another webhook.",
+        "What to report: `incident`, `node`, `fencing`, `resource`, `problem`, `attribute`, `plugin`, or names of events, e.g. `[node, group.claimed]`. Default: `incident` for mail and for a webhook with `format`; `node`, `fencing` and `resource` for a program; those three and `incident` for another webhook.",
       ),
       timeout: optional(
         duration({ leastMs: 1000, most: "10m" }),

@@ -51,8 +51,9 @@ function titleOf(incident: Incident, teller: Teller): string {
   const { faults, effects, told, closedMs } = incident;
   // An update leads with what the reader does not know yet, and leaves out what is over.
   const isUpdate = told !== undefined && closedMs === undefined;
+  const isCritical = severityOf(incident) === "critical";
   const news = faults.filter(
-    ({ subject, isOutage }) => !isOutage && told?.marks.includes(`0 ${subject}`) === false,
+    ({ subject, isOutage }) => !isOutage && !isCritical && told?.marks.includes(`0 ${subject}`) === false,
   );
   const current = [
     ...news.filter(({ endedMs = Number.POSITIVE_INFINITY }) => endedMs > (told?.atMs ?? 0)),
@@ -66,7 +67,7 @@ function titleOf(incident: Incident, teller: Teller): string {
       ? "all nodes were down"
       : `${shortened(cause, MAX_CLAUSE_CHARACTERS)}${more > 0 ? ` (and ${more} more)` : ""}`;
   if (closedMs !== undefined) return `Resolved: ${what}`;
-  const prefix = severityOf(incident) === "critical" ? "Outage: " : told === undefined ? "" : "Update: ";
+  const prefix = isCritical ? "Outage: " : told === undefined ? "" : "Update: ";
   const outcome =
     causes.length === 0 ? undefined : outcomeOf(effects.filter(({ held }) => held !== "disabled"));
   return `${prefix}${what}${outcome === undefined ? "" : `; ${outcome}`}`;
@@ -106,7 +107,7 @@ function textOf(incident: Incident, teller: Teller): string {
       : "",
     merged.length > 0 ? "This replaces what the other side of the partition has reported." : "",
     section("What failed", [...present, ...faults].map(faultText)),
-    section("Groups", effectLines(incident, nowMs)),
+    section("Groups", effectLines(incident, teller)),
     section(
       "What to do",
       closedMs === undefined ? [...advice, "`systole status` shows the present state"] : [],
@@ -134,7 +135,8 @@ function faultText({ text, times, endedMs, id, eventMs }: Fault): string {
 }
 
 /** Groups with the same fate share a line. Those that are not served come first. */
-function effectLines({ effects, faults }: Incident, nowMs: number): readonly string[] {
+function effectLines(incident: Incident, teller: Teller): readonly string[] {
+  const [{ effects, faults }, { nowMs }] = [incident, teller];
   const isRepeated = faults.some(({ times }) => times > 1);
   const byFate = groupBy(
     [...effects.filter(isUnserved), ...effects.filter((one) => !isUnserved(one))],
@@ -146,7 +148,12 @@ function effectLines({ effects, faults }: Incident, nowMs: number): readonly str
     );
     const longestMs = Math.max(...waits);
     // A daemon that has not seen a group served does not know since when it was not.
-    const bound = those[0]?.path.length === 0 ? "at least " : those.length > 1 ? "up to " : "";
+    const bound =
+      those[0]?.path.length === 0 || wereAllDown(incident, teller)
+        ? "at least "
+        : those.length > 1
+          ? "up to "
+          : "";
     const wait = `${bound}${durationText(longestMs)}`;
     const users = those.some(isUnserved)
       ? `; users have waited ${wait} so far`
