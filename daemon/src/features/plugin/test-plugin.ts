@@ -1,20 +1,6 @@
 // `systole plugin test`: runs the contract tests on every provider of a built package.
 import { inspectComposition } from "@systole/core";
-import {
-  Attributes,
-  Clock,
-  ClusterAccess,
-  ClusterValues,
-  Confirmations,
-  Logger,
-  MessageCodec,
-  Network,
-  NodeProblems,
-  Processes,
-  Pulse,
-  SelfReset,
-  Store,
-} from "@systole/core/ports";
+import * as ports from "@systole/core/ports";
 import { SystoleError, type Plugin } from "@systole/sdk";
 import { hasContract, runSubjects, type PluginSubjects, type SubjectReport } from "@systole/sdk/testkit";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
@@ -106,19 +92,19 @@ export async function subjectsOf(directory: string): Promise<PluginSubjects> {
 
 /** What every plugin can inject on a node. */
 export const HOST_SERVICES = [
-  Attributes,
-  Clock,
-  ClusterAccess,
-  ClusterValues,
-  Confirmations,
-  Logger,
-  MessageCodec,
-  Network,
-  NodeProblems,
-  Processes,
-  Pulse,
-  SelfReset,
-  Store,
+  ports.Attributes,
+  ports.Clock,
+  ports.ClusterAccess,
+  ports.ClusterValues,
+  ports.Confirmations,
+  ports.Logger,
+  ports.MessageCodec,
+  ports.Network,
+  ports.NodeProblems,
+  ports.Processes,
+  ports.Pulse,
+  ports.SelfReset,
+  ports.Store,
 ];
 
 export interface Provided {

@@ -2,9 +2,9 @@
 import { resolve } from "node:path";
 import { didYouMean } from "@systole/sdk";
 import type { GenericSchema } from "valibot";
-import { checked, failure, type NodeAnswer } from "../../node/control/call-answers.js";
+import { checked, type NodeAnswer } from "../../node/control/call-answers.js";
 import { askReading } from "../../node/control/control-client.js";
-import { askNodes } from "../../node/peers/ask-nodes.js";
+import { askNode } from "../../node/peers/ask-nodes.js";
 import { byPath, changesBetween, fingerprintOf, refusal, type Entry, type FileList } from "./file-list.js";
 import { Groups, Listing, valueOf, type Question } from "./sync-calls.js";
 
@@ -100,8 +100,7 @@ export class SyncClient {
     schema: GenericSchema<unknown, Value>,
     timeoutMs = ASK_MS,
   ): Promise<NodeAnswer<Value>> {
-    const [answer] = await askNodes(this.runDirectory, "sync", question, { nodes: [node], timeoutMs });
-    return checked(answer ?? { node, ...failure("lost", "it gave no answer") }, schema);
+    return checked(await askNode(this.runDirectory, node, "sync", question, timeoutMs), schema);
   }
 
   /** Asks one node after the other, because all lists together may be too long for one answer. */

@@ -83,38 +83,20 @@ export async function askDaemon(
   }
 }
 
-/**
- * Sends a request that changes nothing: over root's socket, or, where this user lacks the permission, over the readers' socket. Throws as
- * `askDaemon` does.
- */
-export async function askReading(
-  runDirectory: string,
-  request: ControlRequest,
-  options: AskOptions,
-): Promise<ControlResponse> {
-  try {
-    return await askDaemon(controlSocketPath(runDirectory), request, options);
-  } catch (error) {
-    const path = readerSocketPath(runDirectory);
-    if (!isDenied(error) || !existsSync(path)) throw error;
-    return await askDaemon(path, request, options);
-  }
+type Ask = (runDirectory: string, request: ControlRequest, options: AskOptions) => Promise<ControlResponse>;
+
+/** Asks over root's socket, or over another one where this user lacks the permission. Throws as `askDaemon` does. */
+function askingAlso(otherPath: (runDirectory: string) => string): Ask {
+  return (runDirectory, request, options) =>
+    askDaemon(controlSocketPath(runDirectory), request, options).catch((error: unknown) => {
+      if (!isDenied(error) || !existsSync(otherPath(runDirectory))) throw error;
+      return askDaemon(otherPath(runDirectory), request, options);
+    });
 }
 
-/** Requests an operation over root's socket, or, where this user lacks the permission, over the operators' socket. Throws as `askDaemon` does. */
-export async function askOperating(
-  runDirectory: string,
-  request: ControlRequest,
-  options: AskOptions,
-): Promise<ControlResponse> {
-  try {
-    return await askDaemon(controlSocketPath(runDirectory), request, options);
-  } catch (error) {
-    const path = operatorSocketPath(runDirectory);
-    if (!isDenied(error) || !existsSync(path)) throw error;
-    return await askDaemon(path, request, options);
-  }
-}
+/** For a request that changes nothing. */
+export const askReading: Ask = askingAlso(readerSocketPath);
+export const askOperating: Ask = askingAlso(operatorSocketPath);
 
 function isDenied(error: unknown): boolean {
   return error instanceof SystoleError && error.details["exitCode"] === EXIT_CODES.insufficientPrivileges;

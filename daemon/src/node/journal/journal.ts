@@ -7,14 +7,7 @@ import { dirname } from "node:path";
 import { EventLog } from "@systole/core";
 import { errnoOf } from "@systole/core/errors";
 import { logEvent, newEvent, typed } from "@systole/core/events";
-import {
-  type Clock,
-  type EngineEvent,
-  type LogFields,
-  type Logger,
-  waitFor,
-  loggerOf,
-} from "@systole/core/ports";
+import { type Clock, type EngineEvent, type Logger, waitFor, loggerOf } from "@systole/core/ports";
 import { JOURNAL_LIMITS, lineOf, type JournalEntry } from "./journal-entry.js";
 import { howItEnded, journalFiles, lastEntries } from "./read-journal.js";
 
@@ -166,17 +159,10 @@ function lastSeq({ directory, log }: JournalInit): number {
 
 /** Returns a logger that writes to both the log and the journal. */
 export function teeToJournal(journal: Journal, log: Logger): Logger {
-  const at = (level: EngineEvent["level"]) => (name: string, fields?: LogFields) => {
+  return loggerOf((level, name, fields) => {
     log[level](name, fields);
     journal.logger[level](name, fields);
-  };
-  return {
-    debug: at("debug"),
-    info: at("info"),
-    warn: at("warn"),
-    error: at("error"),
-    child: (fields) => teeToJournal(journal, log.child(fields)),
-  };
+  });
 }
 
 /** An append-only file that is rotated at a maximum size. The caller must await each write before the next. */
