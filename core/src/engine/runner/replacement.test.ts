@@ -98,9 +98,11 @@ it("after any changes the services have started in their order, and no database 
       };
       for (const { edit, fails, forMs } of steps) {
         const [at, name] = edit;
+        // A service that the group has had before gets no trial: if its start fails, the group leaves the node.
+        const isNew = !list.includes(name ?? "");
         list = typeof at === "number" ? [...new Set(list.toSpliced(at, 0, name))] : (edit as string[]);
         group.troubles.clear();
-        if (fails && typeof at === "number") group.troubles.set(`start ${name}`, BROKEN);
+        if (fails && isNew && typeof at === "number") group.troubles.set(`start ${name}`, BROKEN);
         change(group, list, forMs);
       }
       group.troubles.clear();

@@ -111,7 +111,8 @@ export class Trials {
     trial.isAdded = false;
     if (member.isAddress) return;
     const later = this.members.slice(this.members.indexOf(member) + 1);
-    this.follower ??= later.find((one) => one.isStarted() && one !== except && this.isFormerService(one));
+    const first = later.find((one) => one.isStarted() && one !== except && this.isFormerService(one));
+    this.follower = this.members.find((one) => one === first || one === this.follower);
   }
 
   private isFormerService(member: Member): boolean {
