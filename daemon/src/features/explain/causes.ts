@@ -42,15 +42,15 @@ export class RecentCauses<Item extends Placed> {
   causeOf(effect: Placed): Item | undefined {
     let nearest: Item | undefined;
     for (const { cause, rule } of TABLE.get(effect.entry.name) ?? []) {
+      const { when = {}, unless, withinMs = WITHIN_MS } = rule;
+      if (!has(effect.entry, when) || (unless !== undefined && has(effect.entry, unless))) continue;
       const first = Math.max(effect.at - REACH, nearest?.at ?? 0);
+      const isTooOld = ({ at, wallMs }: Item): boolean => at < first || effect.wallMs - wallMs > withinMs;
+      const isOver = (item: Item): boolean => effect.wallMs > (this.endsMs.get(item) ?? Infinity);
       const found = this.byName
         .get(cause)
-        ?.findLast(
-          (item) =>
-            item.at < first ||
-            (effect.wallMs <= (this.endsMs.get(item) ?? Infinity) && fits(rule, effect, item)),
-        );
-      if (found !== undefined && found.at >= first) nearest = found;
+        ?.findLast((item) => isTooOld(item) || (fits(rule, effect, item) && !isOver(item)));
+      if (found !== undefined && !isTooOld(found)) nearest = found;
     }
     const { name } = typed(effect.entry);
     if (nearest !== undefined && (name === "operator.done" || name === "operator.refused"))
@@ -91,25 +91,25 @@ export class RecentCauses<Item extends Placed> {
   }
 }
 
-function fits(rule: EventCause, effect: Placed, cause: Placed): boolean {
-  const { same = {}, names, when, unless, having, lacking, withinMs = WITHIN_MS } = rule;
+function has({ node, fields }: JournalEntry, pattern: object, self = node): boolean {
+  return Object.entries(pattern).every(([key, values]) =>
+    [values].flat().some((value) => fields[key] === (value === "{self}" ? self : value)),
+  );
+}
+
+function fits(
+  { same = {}, names, having = {}, lacking }: EventCause,
+  effect: Placed,
+  cause: Placed,
+): boolean {
   const [own, earlier] = [effect.entry.fields, cause.entry.fields];
-  const has = (fields: JournalEntry["fields"], pattern: object): boolean =>
-    Object.entries(pattern).every(([key, values]) =>
-      [values].flat().some((value) => fields[key] === (value === "{self}" ? effect.entry.node : value)),
-    );
+  for (const key in same) if (own[key] === undefined || own[key] !== earlier[same[key] ?? key]) return false;
   return (
-    effect.wallMs - cause.wallMs <= withinMs &&
     isInReach(effect, cause) &&
-    Object.entries(same).every(
-      ([key, other = key]) => own[key] !== undefined && own[key] === earlier[other],
-    ) &&
     (names === undefined ||
       (own[names] !== earlier[names] && [own["about"]].flat().includes(earlier[names]))) &&
-    has(own, when ?? {}) &&
-    has(earlier, having ?? {}) &&
-    !(unless !== undefined && has(own, unless)) &&
-    !(lacking !== undefined && has(earlier, lacking))
+    has(cause.entry, having, effect.entry.node) &&
+    !(lacking !== undefined && has(cause.entry, lacking, effect.entry.node))
   );
 }
 

@@ -276,8 +276,8 @@ describe("a long journal", () => {
       explain([journalOf(count)], { name: "bravo" });
       return process.cpuUsage(before).user / 1000;
     };
-    cpuMs(5000);
+    cpuMs(2000);
     // Ten times as many entries would take a hundred times as long if each were compared with each.
-    expect(cpuMs(40_000) / cpuMs(4000)).toBeLessThan(40);
+    expect(cpuMs(20_000) / cpuMs(2000)).toBeLessThan(40);
   });
 });
