@@ -65,6 +65,9 @@ class SpanCheck implements Observer {
   /** `NODE RESOURCE` for each stop that has failed, until the resource has started or stopped. */
   private readonly unstopped = new Set<string>();
   private readonly views = new Map<string, unknown>();
+  private readonly aliveSinceMs = new Map<string, number>();
+  /** The moments at which the last daemon has ended that could have noticed an earlier loss. */
+  private readonly unwitnessed: Period[] = [];
   private readonly blind = new Periods();
   private readonly groups: readonly Measured[];
 
@@ -92,7 +95,13 @@ class SpanCheck implements Observer {
       const recorder = new SpanRecorder(name);
       if (former !== undefined) recorder.restore(former.tracks, nowMs, names);
       this.recorders.set(name, recorder);
-    } else former?.end(nowMs, names);
+      this.aliveSinceMs.set(name, nowMs);
+    } else {
+      former?.end(nowMs, names);
+      this.aliveSinceMs.delete(name);
+      const isWitnessed = Math.min(...this.aliveSinceMs.values()) <= nowMs - 2 * this.cluster.plan.deadMs;
+      if (!isWitnessed) this.unwitnessed.push({ fromMs: nowMs, toMs: nowMs });
+    }
     this.moment(nowMs);
   }
 
@@ -161,7 +170,7 @@ class SpanCheck implements Observer {
         plan.placement?.groups.some(({ name, clone }) => name === key && clone) === true,
       );
       const known = (periods: readonly Period[]): readonly Period[] =>
-        without(periods, this.blind.all, settleMs);
+        without(periods, [...this.blind.all, ...this.unwitnessed], settleMs);
       const gaps = spans.filter(({ state }) => state === "unserved");
       const served = spans.filter(({ state }) => state === "served");
       const isLong = ({ fromMs, toMs }: Period): boolean => toMs - fromMs > slackMs;
