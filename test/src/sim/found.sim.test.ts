@@ -11,7 +11,7 @@ type Found = Pick<LifeInit, "scene" | "schedule" | "seed"> & { readonly what: st
 const wholePeace = true;
 const DIRECTORY = fileURLToPath(new URL("found/", import.meta.url));
 
-it.each(readdirSync(DIRECTORY))("%s", (file) => {
+it.each(readdirSync(DIRECTORY).filter((file) => file.endsWith(".json")))("%s", (file) => {
   const { scene, schedule, seed, what } = JSON.parse(readFileSync(`${DIRECTORY}${file}`, "utf8")) as Found;
   expect(what.length).toBeGreaterThan(20);
   expect(live({ scene, schedule, seed, authenticator: AUTHENTICATOR, wholePeace }).complaints).toEqual([]);

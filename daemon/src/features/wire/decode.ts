@@ -20,7 +20,7 @@ import {
   type Verdict,
   errorText,
 } from "@systole/core/ports";
-import { asciiJson } from "@systole/core/engine";
+import { asciiJson } from "@systole/core";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { sanitize, type Terminal } from "../../kit/terminal.js";
 import { readAuthKeys, type UsableKeys } from "../../node/config/signing-keys.js";

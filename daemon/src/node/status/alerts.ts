@@ -268,14 +268,16 @@ function obstacleAlerts({ groups }: Situation): readonly Alert[] {
       return { name: copyOf ?? key, node, reason, isStuck };
     }),
   );
-  return [...groupBy(all, ({ name: _, ...rest }) => JSON.stringify(rest)).values()].map((alike) => {
-    const [{ node, reason, isStuck }] = alike;
-    const about = [...new Set(alike.map(({ name }) => name))];
-    const [level, cannot] = isStuck
-      ? (["outage", "runs, but cannot"] as const)
-      : (["degraded", "cannot"] as const);
-    return newAlert("cannot-serve", about, { node, cannot, groups: namesText(about), reason, level });
-  });
+  return [...groupBy(all, (one) => JSON.stringify([one.node, one.reason, one.isStuck])).values()].map(
+    (alike) => {
+      const [{ node, reason, isStuck }] = alike;
+      const about = [...new Set(alike.map(({ name }) => name))];
+      const [level, cannot] = isStuck
+        ? (["outage", "runs, but cannot"] as const)
+        : (["degraded", "cannot"] as const);
+      return newAlert("cannot-serve", about, { node, cannot, groups: namesText(about), reason, level });
+    },
+  );
 }
 
 /** Promoted groups whose other copies run, but may not be promoted. */
