@@ -85,4 +85,13 @@ describe.each([
     );
     expect(visit.lost, `the nodes say: ${logs.map(({ stdout }) => stdout).join("")}`).toEqual([]);
   });
+
+  it("gives a machine that leaves its unit back", async () => {
+    await bravo.must("systole move web bravo && systole leave");
+    const units = "systole systole-web nginx";
+    expect((await bravo.run(`systemctl is-enabled ${units}; systemctl is-active ${units}`)).stdout).toBe(
+      "disabled\ndisabled\nenabled\ninactive\ninactive\nactive\n",
+    );
+    await healthy(alpha);
+  });
 });

@@ -1,4 +1,4 @@
-// Declares `systole join` and `invite`, and `systole node replace`, `delete` and `add`.
+// Declares `systole join`, `invite` and `leave`, and `systole node replace`, `delete` and `add`.
 import { type Command, Option } from "commander";
 import {
   addOperation,
@@ -13,6 +13,7 @@ import {
 import { operate, type OperateOptions } from "../../node/control/operate.js";
 import type { DeleteOptions, InviteOptions } from "./edit-members.js";
 import type { JoinOptions } from "./join.js";
+import type { LeaveOptions } from "./leave.js";
 
 const JOIN_HELP = `
 \`systole init\` and \`systole invite\` print the whole line. The nodes need UDP port 694, and the inviting one also TCP port 694.
@@ -21,6 +22,12 @@ A join that fails leaves the cluster and this machine as they were, and its toke
 Examples:
   systole join 192.0.2.11 TOKEN
   systole join 192.0.2.11 --token-file /run/token --wait 10m --json     for Ansible and cloud-init
+`;
+
+const LEAVE_HELP = `
+The groups go to other nodes, and one of those deletes this node. Then the units that Systole has disabled are enabled and started, the files
+that it has replaced come back, and the cluster's configuration, keys and state are deleted here.
+Run it again after an interruption, and on a machine that \`systole node delete\` has removed.
 `;
 
 const members = () => import("./edit-members.js");
@@ -77,6 +84,14 @@ export const commands: Commands = (program, terminal) => {
     .option("--unless-joined <node>", "make none if the cluster has the key of this node already")
     .option("--revoke", "end all tokens of this node instead")
     .action(async (options: InviteOptions) => (await members()).invite(options, terminal));
+  addOperation(program, "leave", "hand over, leave the cluster, and give this machine back as it was found")
+    .option("--keep-files", "keep the cluster's version of the files that `sync` names")
+    .option("--force", "leave even if groups stop, the cluster cannot be told, or this is its last node")
+    .option("--yes", "ask no questions")
+    .addOption(haDir())
+    .addOption(stateDir())
+    .addHelpText("after", LEAVE_HELP)
+    .action(async (options: LeaveOptions) => (await import("./leave.js")).leave(options, terminal));
   nodeCommands(
     program.commands.find((command) => command.name() === "node") ?? program.command("node"),
     terminal,

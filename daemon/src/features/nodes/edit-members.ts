@@ -190,7 +190,7 @@ export function deleteNodes(
         ? revoked
         : keys.ok &&
           changed &&
-          `the key of ${names.join(" and of ")} is revoked; run \`systemctl disable systole\` there`,
+          `the key of ${names.join(" and of ")} is revoked; run \`systole leave\` there`,
       keys.ok &&
         changed &&
         unaware.length > 0 &&

@@ -19,6 +19,7 @@ import { errorsAmong, type Problem } from "../../node/config/problem.js";
 import { isGood, type LoadedConfig, readConfig } from "../../node/config/read-config.js";
 import { askDaemon } from "../../node/control/control-client.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
+import { noteTakenUnits, replaceTakenUnits, takenUnits } from "../../node/host/taken-units.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
 import { agentsOf } from "../../node/plugins/lone-providers.js";
 import { missingSecrets, refusals, unfitResources } from "../../node/plugins/plugin-problems.js";
@@ -30,10 +31,11 @@ import { statusOf } from "./edit-members.js";
 export type Confirm = (question: string) => Promise<boolean | undefined>;
 
 const UNIT = "systole.service";
+const PAGE_UNIT = "systole-web.service";
 const STEP_MS = 180_000;
 const LOOK_EVERY_MS = 100;
 /** What a machine keeps when it joins another cluster. */
-const KEPT_STATE = /^(journal|generation|former-|systole\.log)/;
+const KEPT_STATE = /^(journal|generation|former-|systole\.log|taken-units)/;
 const AGREED_FILES = ["systole.yaml.agreed", "quorum.agreed"];
 
 export class NewNode {
@@ -119,6 +121,9 @@ export class NewNode {
     if (agrees === undefined) throw new Error("cancelled");
     if (!agrees)
       return this.say(`left ${list} as it is; disable it before the next boot, or it runs on two nodes`);
+    const noted = await takenUnits(this.places.stateDir);
+    this.undoing.push(() => replaceTakenUnits(this.places.stateDir, noted));
+    await noteTakenUnits(this.places.stateDir, enabled);
     await this.systemctl("disable", enabled, "enable");
     if (stops) await this.systemctl("stop", running);
     this.say(`took ${list} out of systemd's boot`);
@@ -135,6 +140,16 @@ export class NewNode {
       this.say(`started ${UNIT}, which also starts at boot`);
     }
     return true;
+  }
+
+  /** Stops the daemon's unit and those that exist for it, and takes them out of the boot. */
+  async disableOwnUnits(): Promise<void> {
+    if ((await this.ownUnit()) === undefined) return;
+    const hasPage = (await this.units.commandOf(PAGE_UNIT, timeLimit(STEP_MS))).length > 0;
+    const names = hasPage ? [UNIT, PAGE_UNIT] : [UNIT];
+    await this.systemctl("disable", names);
+    await this.systemctl("stop", [...names, "systole-order-*.service"]);
+    this.say(`stopped and disabled ${UNIT}`);
   }
 
   /** Resolves to the status that `isReached` accepts, or to the last one after `withinMs`. Throws if no daemon has answered. */
@@ -244,7 +259,7 @@ export class NewNode {
   }
 
   /** `opposite`: the verb that undoes it. */
-  private async systemctl(verb: string, names: readonly string[], opposite?: string): Promise<void> {
+  async systemctl(verb: string, names: readonly string[], opposite?: string): Promise<void> {
     if (names.length === 0) return;
     if (opposite !== undefined) this.undoing.push(() => this.systemctl(opposite, names));
     const done = await this.units.systemctl.ask([verb, "--", ...names], timeLimit(STEP_MS));
@@ -262,7 +277,7 @@ export class NewNode {
     });
   }
 
-  private async clearState(): Promise<void> {
+  async clearState(): Promise<void> {
     const { haDir, stateDir } = this.places;
     for (const name of AGREED_FILES) await rm(join(haDir, name), { force: true });
     for (const name of await readdir(stateDir).catch(() => []))

@@ -4,9 +4,11 @@ import { isIP, isIPv6 } from "node:net";
 import type { ClusterModel } from "@systole/core";
 import { errorText } from "@systole/core/ports";
 import * as v from "valibot";
+import { runSystole } from "../../kit/run-systole.js";
 import { pause } from "../../kit/until-interrupted.js";
 import { DEFAULT_UDP_PORT } from "../../node/config/cluster-settings.js";
-import type { DaemonContext, Service } from "../../node/peers/service.js";
+import { SUBPROCESS_TIMEOUT_MS } from "../../node/peers/node-subprocess.js";
+import type { DaemonContext, Service, ServiceContext } from "../../node/peers/service.js";
 import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
 import { Admission, type Members } from "./admission.js";
 import { type Guest, Invitations, newToken } from "./invitations.js";
@@ -30,6 +32,8 @@ const Question = v.variant("ask", [
   v.object({ ask: v.literal("members") }),
   /** Revokes the keys of a member in the cluster record. Answered with an `Answer`. */
   v.object({ ask: v.literal("vacate"), node: v.string() }),
+  /** Deletes the calling node, within `timeout` seconds. Answered with an `Answer`. */
+  v.object({ ask: v.literal("leave"), timeout: v.number() }),
   /** Answered with a sentence. */
   v.object({ ask: v.literal("quorum") }),
 ]);
@@ -48,6 +52,7 @@ export const nodesService: Service<NodesQuestion> = {
     if (question.ask === "has-joined") return receptionOf(context).admission.hasJoined(question.node);
     if (question.ask === "revoke") return receptionOf(context).invitations.revoke();
     if (question.ask === "quorum") return quorumSentence(context.model());
+    if (question.ask === "leave") return deleteCaller(question.timeout, context);
     if (question.ask === "vacate") {
       const change = { kind: "members", members: { keys: { [question.node]: [] } } } as const;
       return context.handle.request({ kind: "record", change, recordOnly: true }, context.signal);
@@ -59,6 +64,15 @@ export const nodesService: Service<NodesQuestion> = {
     return { configured: [...context.model().nodes], active, followsRecord: true } satisfies Members;
   },
 };
+
+/** It ignores the signal of the call, because the caller's daemon ends halfway. */
+async function deleteCaller(timeout: number, { from, directories }: ServiceContext): Promise<unknown> {
+  const options = ["--json", "--timeout", String(timeout), "--run-dir", directories.run];
+  const { document, stderr } = await runSystole(["node", "delete", ...options, "--", from], {
+    timeoutMs: timeout * 1000 + SUBPROCESS_TIMEOUT_MS,
+  });
+  return document ?? { ok: false, reason: stderr.trim() };
+}
 
 const receptions = new WeakMap<object, Reception>();
 

@@ -81,7 +81,7 @@ function addressOn(network: number, { systoleYaml, hello, source }: OfferInit): 
 }
 
 /** The files in the directory of the configuration that it names. The machine must have all others itself. */
-async function filesOf(document: Document, haDirectory: string): Promise<Offer["files"]> {
+export async function filesOf(document: Document, haDirectory: string): Promise<Offer["files"]> {
   const files: [string, string][] = [];
   for (const written of pathsIn({ ...document.toJS(), logging: undefined })) {
     const path = resolve(haDirectory, written);

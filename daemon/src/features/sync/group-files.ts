@@ -16,7 +16,7 @@ import {
 import { placeFiles, removeTemporaries } from "./place-files.js";
 import type { Service, ServicePrograms } from "./service-test.js";
 import { MAX_PIECES, PIECE_BYTES, type Piece } from "./sync-calls.js";
-import { includes, scopeDigest, type Version, type VersionStore } from "./version-store.js";
+import { FOUND_HERE, includes, scopeDigest, type Version, type VersionStore } from "./version-store.js";
 
 interface GroupFilesInit {
   readonly self: string;
@@ -201,7 +201,7 @@ export class GroupFiles {
     if (trial.kind === "failed") throw failed(trial.reason);
     const undo = await store.save(service, before);
     await this.expectUnchanged(service, before);
-    await store.update({ undo, kept: store.keptWith(undo, before, "found here before they were replaced") });
+    await store.update({ undo, kept: store.keptWith(undo, before, FOUND_HERE) });
     await placeFiles(replacement);
     if (trial.kind === "impossible") {
       logEvent(log, newEvent("sync.tested-in-place", { group: service.group, why: trial.reason }));

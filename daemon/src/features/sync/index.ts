@@ -20,4 +20,5 @@ export const sync: Feature = {
 
 export type { Comparison } from "./differing-files.js";
 export const loadFirstCopy = () => import("./first-copy.js");
+export const loadFoundFiles = () => import("./found-files.js");
 export const loadComparison = () => import("./differing-files.js");

@@ -20,6 +20,8 @@ import {
 /** @limit Files: Versions that are kept. The oldest is deleted. */
 export const MAX_KEPT = 10;
 const RECORD = "versions";
+/** The `origin` of files that a copy has replaced. */
+export const FOUND_HERE = "found here before they were replaced";
 
 /** The files of a node at one time. */
 const Snapshot = v.object({

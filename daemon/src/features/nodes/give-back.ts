@@ -1,0 +1,100 @@
+// Undoes `init` and `join` on a machine whose daemon has stopped for good: the counterpart of new-node.ts. Each step can be repeated.
+import { lstatSync } from "node:fs";
+import { readdir, readFile, rename, rm, rmdir } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import type { ClusterModel } from "@systole/core";
+import { errorText, writtenName } from "@systole/core/ports";
+import { parseDocument } from "yaml";
+import { readConfig } from "../../node/config/read-config.js";
+import { DISK, isShared, typeOf } from "../../node/config/resource-risks.js";
+import { NewcomerFile } from "../../node/host/newcomer-file.js";
+import { replaceTakenUnits, takenUnits } from "../../node/host/taken-units.js";
+import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
+import { loadFoundFiles } from "../sync/index.js";
+import type { NewNode } from "./new-node.js";
+import { filesOf } from "./offer.js";
+
+export interface GiveBackOptions extends NodeDirectories {
+  /** The files that `sync` has replaced stay as they are. */
+  readonly keepFiles?: boolean;
+}
+
+export async function giveBack(node: NewNode, options: GiveBackOptions): Promise<void> {
+  const { haDir, stateDir, keepFiles = false } = options;
+  const { model } = await readConfig({ haDirectory: haDir });
+  const isLast = model?.nodes.length === 1;
+  await node.disableOwnUnits();
+  const units = await enableUnits(node, stateDir, isLast || (model !== undefined && !hasDisk(model)));
+  // What comes back may be from a cluster that had deleted this machine before it joined again.
+  do {
+    // The last node has the only copy of the service's files.
+    if (!keepFiles && !isLast)
+      for (const line of await (await loadFoundFiles()).restoreFoundFiles(stateDir)) node.say(line);
+    await deleteConfiguration(resolve(haDir));
+    await node.clearState();
+    await restoreFormer(node, [stateDir, haDir]);
+  } while (new NewcomerFile(stateDir).exists());
+  node.say("deleted the configuration, keys and state of the cluster; its journal and logs stay");
+  for (const unit of units)
+    node.say(
+      await node.systemctl("start", [unit]).then(
+        () => `enabled and started ${unit}`,
+        (error: unknown) => `enabled ${unit}, which does not start: ${errorText(error)}`,
+      ),
+    );
+}
+
+function hasDisk({ groups, resources }: ClusterModel): boolean {
+  const agents = new Map(
+    groups.flatMap((one) => one.resources.map(({ name, agent }) => [writtenName(name), agent])),
+  );
+  return resources.some(
+    (spec) => DISK.test(typeOf(agents.get(spec.name) ?? "", spec.args)) && !isShared(spec),
+  );
+}
+
+/** Returns the units that are enabled again. `isSafe`: none of them can use a disk that the cluster still uses. */
+async function enableUnits(node: NewNode, stateDir: string, isSafe: boolean): Promise<readonly string[]> {
+  const enabled: string[] = [];
+  for (const unit of await takenUnits(stateDir)) {
+    const problem = isSafe
+      ? await node.systemctl("enable", [unit]).then(() => undefined, errorText)
+      : "it may use a disk of the cluster; if it does not, run `systemctl enable --now` for it";
+    if (problem === undefined) enabled.push(unit);
+    else node.say(`${unit} stays disabled: ${problem}`);
+  }
+  await replaceTakenUnits(stateDir, []);
+  return enabled;
+}
+
+/** With the secret files that it names in its own directory. */
+async function deleteConfiguration(haDir: string): Promise<void> {
+  const document = parseDocument(await readFile(join(haDir, "systole.yaml"), "utf8").catch(() => ""));
+  const secrets = document.errors.length > 0 ? [] : Object.keys(await filesOf(document, haDir));
+  for (const name of [...secrets, "keys", "systole.yaml.former", "systole.yaml"])
+    await rm(join(haDir, name), { recursive: true, force: true });
+}
+
+/** Brings back what the latest `init` or `join` has set aside. The names of these folders end in the time. */
+async function restoreFormer(node: NewNode, directories: readonly string[]): Promise<void> {
+  const names = await Promise.all(directories.map((directory) => readdir(directory).catch(() => [])));
+  const formers = names.flat().filter((name) => /^former-\d{8}T\d{6}$/.test(name));
+  const latest = formers.toSorted().at(-1);
+  if (latest === undefined) return;
+  for (const directory of directories.filter((one) => isDirectory(join(one, latest)))) {
+    await moveContents(join(directory, latest), directory);
+    node.say(`moved the files of ${join(directory, latest)} back`);
+  }
+}
+
+async function moveContents(from: string, to: string): Promise<void> {
+  for (const name of await readdir(from)) {
+    const [source, target] = [join(from, name), join(to, name)];
+    await (isDirectory(source) && isDirectory(target) ? moveContents : rename)(source, target);
+  }
+  await rmdir(from);
+}
+
+function isDirectory(path: string): boolean {
+  return lstatSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+}

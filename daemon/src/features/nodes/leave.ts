@@ -1,0 +1,137 @@
+// `systole leave`: takes this machine out of its cluster. A peer deletes it, which stops its daemon; then the machine is given back. From the stop
+// on, the newcomer file marks it as one that has left, so that a second run continues an interrupted one.
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { errorText, timeLimit } from "@systole/core/ports";
+import { unknownOutcome } from "../../kit/exit-codes.js";
+import { confirmation } from "../../kit/questions.js";
+import type { Terminal } from "../../kit/terminal.js";
+import { pause, STOP_OR_HANGUP, untilInterrupted } from "../../kit/until-interrupted.js";
+import type { Answer } from "../../node/control/cluster-handle.js";
+import { type OperateOptions, requestOperation } from "../../node/control/operate.js";
+import { NewcomerFile } from "../../node/host/newcomer-file.js";
+import { takenUnits } from "../../node/host/taken-units.js";
+import { askNode } from "../../node/peers/ask-nodes.js";
+import type { StatusDocument } from "../../node/status/status-schema.js";
+import { statusOf } from "./edit-members.js";
+import { giveBack, type GiveBackOptions } from "./give-back.js";
+import { NewNode } from "./new-node.js";
+import type { NodesQuestion } from "./nodes-service.js";
+import { type Outcome, report } from "./outcome.js";
+
+export interface LeaveOptions extends OperateOptions, GiveBackOptions {
+  readonly force?: boolean;
+  readonly yes?: boolean;
+}
+
+const LOOK_EVERY_MS = 20;
+const STILL_LISTED =
+  "If `systole status` on another node still lists this machine, run `systole node delete` there.";
+
+export function leave(options: LeaveOptions, shown: Terminal): Promise<number> {
+  return report("leave", options, shown, async (terminal): Promise<Outcome> => {
+    const { haDir, stateDir, runDir, force = false } = options;
+    const node = new NewNode(options, terminal, new AbortController().signal);
+    const [hasDaemon, hasLeft] = [await node.hasDaemon(), new NewcomerFile(stateDir).exists()];
+    if (existsSync(join(haDir, "ha.cf")))
+      throw new Error(
+        "this node has heartbeat's files, which Systole does not remove; run `systole node delete` on another node, and `systemctl disable systole` here",
+      );
+    if (!hasDaemon && !hasLeft && !existsSync(join(haDir, "systole.yaml")))
+      return { changed: false, sentences: ["This machine is not a node of a cluster."] };
+    const status = hasDaemon && !hasLeft ? await statusOf(runDir) : undefined;
+    const obstacle = hasLeft ? undefined : whyToStay(status);
+    if (obstacle !== undefined && !force) throw new Error(`nothing was changed: ${obstacle}`);
+    const question = questionFor(status, await takenUnits(stateDir));
+    if ((await confirmation(options, false)(question)) !== true)
+      throw new Error("cancelled; nothing was changed");
+    const told = status === undefined ? STILL_LISTED : await resign(status, options, terminal);
+    try {
+      await stopForGood(node, options, terminal);
+      await untilInterrupted(() => giveBack(node, options), STOP_OR_HANGUP);
+    } catch (error) {
+      throw unknownOutcome(`${errorText(error)}; correct that, and run \`systole leave\` again`);
+    }
+    return { changed: true, sentences: [`${status?.node ?? "This machine"} has left. ${told}`] };
+  });
+}
+
+/** What `--force` overrides. Without a status no daemon runs. The peer that deletes this node checks the quorum. */
+function whyToStay(status: StatusDocument | undefined): string | undefined {
+  if (status === undefined)
+    return "no daemon runs here, so the cluster cannot be told; run `systemctl start systole`, or leave with --force";
+  const { node: self, groups, record } = status;
+  if (isLast(status))
+    return `${self} is the last node, so its groups would stop and their configuration be deleted; --force ends the cluster`;
+  const peers = heardPeers(status);
+  if (peers.length === 0)
+    return `${self} hears no other node, so the cluster cannot be told; restore the connection, or leave with --force`;
+  for (const { key, copyOf = key, obstacles = [] } of groups.filter(({ owner }) => owner === self)) {
+    const { modes = {}, maintenance = [], wishes = [] } = record ?? {};
+    if (modes[self] === "maintenance" || maintenance === "cluster" || maintenance.includes(copyOf))
+      return `${copyOf} is in maintenance on ${self}, so it would not be handed over; end the maintenance first`;
+    const bans = wishes.filter(({ kind, group, role }) => kind === "ban" && group === key && !role);
+    const unable = new Set([...Object.keys(modes), ...[...bans, ...obstacles].map(({ node }) => node)]);
+    if (peers.every((peer) => unable.has(peer)))
+      return `no other node can take ${copyOf} over; \`systole status\` shows why. With --force it stops`;
+  }
+  return undefined;
+}
+
+function isLast({ nodes }: StatusDocument): boolean {
+  return nodes.filter(({ kind }) => kind === "normal").length === 1;
+}
+
+function heardPeers({ node: self, nodes }: StatusDocument): readonly string[] {
+  return nodes.flatMap(({ name, state }) => (state === "active" && name !== self ? name : []));
+}
+
+function questionFor(status: StatusDocument | undefined, units: readonly string[]): string {
+  const what = status !== undefined && isLast(status) ? "End the cluster" : "Leave the cluster";
+  const back = units.length === 0 ? "" : `, and give ${units.join(", ")} back to systemd`;
+  return `${what}, delete its configuration and keys on this machine${back}?`;
+}
+
+/** Has a peer delete this node. Resolves to a sentence about the cluster when the daemon has begun to stop, or if `--force` overrides a refusal. */
+async function resign(status: StatusDocument, options: LeaveOptions, { err }: Terminal): Promise<string> {
+  const { runDir, stateDir, timeout, force = false } = options;
+  if (isLast(status)) return "It was the last node, so the cluster has ended.";
+  const untold = `The cluster was not told; run \`systole node delete ${status.node}\` on another node.`;
+  const [peer] = heardPeers(status);
+  if (peer === undefined) return untold;
+  const question: NodesQuestion = { ask: "leave", timeout };
+  const answered = new AbortController();
+  // Only a refusal arrives, because the peer deletes this node after its daemon has ended.
+  const refusal = askNode(runDir, peer, "nodes", question, Math.round(timeout * 1000))
+    .then((answer): Answer => {
+      if (answer.ok) return answer.value as Answer;
+      const mayStillHappen = answer.code === "lost" || answer.code === "timeout";
+      return { ok: false, reason: answer.reason, mayStillHappen };
+    })
+    .catch((error: unknown): Answer => ({ ok: false, reason: errorText(error), mayStillHappen: true }))
+    .finally(() => answered.abort());
+  const newcomer = new NewcomerFile(stateDir);
+  while (!newcomer.exists() && !answered.signal.aborted) await pause(LOOK_EVERY_MS, answered.signal);
+  if (newcomer.exists())
+    return `${peer} deletes it from the cluster and revokes its key; \`systole status\` there shows the result.`;
+  const { reason, mayStillHappen } = await refusal;
+  const said = `${peer} has not deleted ${status.node}: ${reason}`;
+  if (!force)
+    throw mayStillHappen === true ? unknownOutcome(`${said}; run \`systole leave\` again`) : new Error(said);
+  err.write(`warning: ${said}\n`);
+  return untold;
+}
+
+/** Throws if a resource may still run. */
+async function stopForGood(node: NewNode, options: LeaveOptions, terminal: Terminal): Promise<void> {
+  await new NewcomerFile(options.stateDir).write();
+  // A daemon that a peer has stopped may end at any moment.
+  const answer = await requestOperation({ command: "stop" }, options, terminal).catch(() => undefined);
+  if (answer?.ok === true) node.say(answer.reason);
+  else if (answer !== undefined && answer.mayStillHappen !== true) throw new Error(answer.reason);
+  const limit = timeLimit(options.timeout * 1000);
+  while (await node.hasDaemon().catch(() => true)) {
+    if (limit.aborted) throw new Error("the daemon has not stopped in time; `systole status` shows why");
+    await pause(LOOK_EVERY_MS, limit);
+  }
+}
