@@ -58,7 +58,15 @@ before_removal() {
 	systemctl --quiet is-active systole.service || systemctl stop 'systole-order-*.service' || true
 }
 
+# They are not enabled here: the machine may still be a node, and run them beside the others after its next boot.
+name_taken_units() {
+	[ -s /var/lib/systole/taken-units ] || return 0
+	units=$(tr '\n' ' ' </var/lib/systole/taken-units)
+	echo "systole: these units were disabled for the cluster, and stay so. To run them without it: systemctl enable --now ${units% }"
+}
+
 after_removal() {
+	name_taken_units
 	remove_former_files
 	rm -rf "$program/.former"
 	rmdir "$program" 2>/dev/null || true

@@ -44,8 +44,11 @@ describe("the Debian package", () => {
     await serve();
     const note = "systemctl is-active systole > /root/daemon-then";
     await machine.must(`systemd-run --unit systole-order-x -p 'ExecStop=-/bin/sh -c "${note}"' sleep 600`);
-    await machine.must("touch /etc/ha.d/allow-updates");
-    expect(await purgeAnswering("yes")).toContain("Delete the cluster's configuration");
+    await machine.must("touch /etc/ha.d/allow-updates && mkdir -p /etc/ha.d/former-20260101T000000/keys");
+    await machine.must("echo nginx.service > /var/lib/systole/taken-units");
+    const said = await purgeAnswering("yes");
+    expect(said).toContain("systemctl enable --now nginx.service");
+    expect(said).toContain("Delete the cluster's configuration");
     expect(await machine.must("cat daemon-then")).toBe("inactive");
     expect(await addresses()).not.toContain(ADDRESS);
     expect(await traces()).toBe("");
@@ -61,7 +64,7 @@ describe("the Debian package", () => {
     for (const purge of purges) {
       await machine.install(deb);
       await machine.must(`${INIT} --force`);
-      expect(await purge()).toContain(`were kept. To delete them: rm -r ${KEYS}`);
+      expect(await purge()).toMatch(new RegExp(`were kept. To delete them: rm -r .*${KEYS}`));
       await machine.must(`find ${KEYS} -type f -size +0 | grep .`);
     }
   });
