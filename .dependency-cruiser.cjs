@@ -69,7 +69,7 @@ module.exports = {
     {
       name: "the-list-sees-features-by-their-index",
       severity: "error",
-      from: { path: "^daemon/src/(cli|daemon|features|main)\\.ts$" },
+      from: { path: "^daemon/src/(cli|daemon|features|help|main)\\.ts$" },
       to: { path: "^daemon/src/features/", pathNot: "/index\\.ts$" },
     },
     {

@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi, onTestFinished } from "vitest";
 import { runCommandLine } from "./cli.js";
+import { FOREIGN_WORDS } from "./help.js";
 import { daemonVersion } from "./kit/version.js";
 import { recordingTerminal } from "./testkit/recording-terminal.js";
 
@@ -58,8 +59,28 @@ describe("the command line", () => {
     expect((await ended).exitCode).toBe(9);
   });
 
-  it("shows its help, and that of a command", async () => {
+  it("shows the everyday commands on one screen, with room for the prompt", async () => {
     const { exitCode, out } = await line("--help");
+    const lines = out.split("\n");
+    expect(exitCode).toBe(0);
+    expect(lines.length).toBeLessThanOrEqual(24);
+    expect(lines.filter(({ length }) => length >= 80)).toEqual([]);
+    expect(out).toMatch(/init.*join.*leave.*status.*apply.*help --all/s);
+    for (const word of ["help", "-h"]) expect((await line(word)).out).toBe(out);
+  });
+
+  it("answers the words of other cluster managers with commands that exist", async () => {
+    for (const [words, advice] of Object.entries(FOREIGN_WORDS)) {
+      for (const word of words.split(" "))
+        expect(await line(word, "web")).toMatchObject({ exitCode: 64, err: expect.stringContaining(advice) });
+      for (const [, command = ""] of advice.matchAll(/`systole ([a-z ]+)/g))
+        expect((await line("help", ...command.trim().split(" "))).exitCode).toBe(0);
+    }
+    expect((await line("help", "failover")).err).toContain("systole move");
+  });
+
+  it("shows all its commands, and the help of one", async () => {
+    const { exitCode, out } = await line("help", "--all");
     expect(exitCode).toBe(0);
     for (const word of [
       "run",

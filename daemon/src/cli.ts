@@ -1,6 +1,7 @@
 // The command line of `systole`: the commands of the node itself, those of the features, and programs named `systole-COMMAND`.
 import { Command, CommanderError } from "commander";
 import "./features.js";
+import { adviceFor, shortHelp } from "./help.js";
 import { EXIT_CODES, exitCodeOf } from "./kit/exit-codes.js";
 import { type Commands, haDir, insecure, ownName, runDir, stateDir } from "./kit/options.js";
 import type { Terminal } from "./kit/terminal.js";
@@ -94,16 +95,20 @@ function untilUnknownCommand(command: Command, [word, ...rest]: readonly string[
 export async function runCommandLine(args: readonly string[], terminal: Terminal): Promise<number> {
   let exitCode: number = EXIT_CODES.ok;
   const program = makeProgram(terminal, (code) => (exitCode = code), args[0]);
-  if (args.length === 0) {
-    terminal.err.write(program.helpInformation() + afterHelp());
-    return EXIT_CODES.usage;
+  const names = program.commands.map((command) => command.name());
+  if (["", "help", "--help", "-h"].includes(args.join(" "))) {
+    terminal[args.length === 0 ? "err" : "out"].write(shortHelp(program.description(), names));
+    return args.length === 0 ? EXIT_CODES.usage : EXIT_CODES.ok;
   }
   try {
+    // `help --all` becomes commander's own help, which ignores other options.
     const words = args[0] === "help" ? [...args.slice(1), "--help"] : args;
     const [name = "", ...rest] = words;
-    if (!name.startsWith("-") && !program.commands.some((command) => command.name() === name)) {
+    if (!name.startsWith("-") && !names.includes(name)) {
       const external = await (await import("./kit/external-command.js")).runExternalCommand(name, rest);
       if (external !== undefined) return external;
+      const advice = adviceFor(name);
+      if (advice !== undefined) program.error(`error: unknown command '${name}'; ${advice}`);
     }
     await program.parseAsync(untilUnknownCommand(program, words), { from: "user" });
     return exitCode;

@@ -1,4 +1,4 @@
-// The features of this program, in the order of `systole --help`. Every entry point imports this file first.
+// The features of this program, in the order of `systole help --all`. Every entry point imports this file first.
 import { agents } from "./features/agents/index.js";
 import { alerts } from "./features/alerts/index.js";
 import { apply } from "./features/apply/index.js";

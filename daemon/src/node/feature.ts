@@ -14,7 +14,7 @@ export interface Feature {
   readonly name: string;
   /** Must come from commands.ts in the feature's folder, which the bundle of the daemon leaves out. */
   readonly commands?: Commands;
-  /** For `systole --help`: what a command line does, by that line. */
+  /** For `systole help --all`: what a command line does, by that line. */
   readonly examples?: Readonly<Record<string, string>>;
   readonly settings?: Settings;
   /** What commands and the daemons of other nodes can call on this node. */

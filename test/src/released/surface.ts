@@ -25,7 +25,10 @@ export async function surface(): Promise<ReadonlySet<string>> {
 async function helpOf(path: readonly string[]): Promise<string> {
   let text = "";
   const output = { write: (part: string) => void (text += part), hasColours: false };
-  await runCommandLine([...path, "--help"], { out: output, err: output });
+  await runCommandLine(path.length === 0 ? ["help", "--all"] : [...path, "--help"], {
+    out: output,
+    err: output,
+  });
   return text;
 }
 

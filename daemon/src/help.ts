@@ -1,0 +1,70 @@
+// The help for a newcomer: the everyday commands on one screen of 80 by 24, and ours for the words of other cluster managers.
+
+/** By heading: a command line, and what it does. */
+const EVERYDAY: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  "Set up": {
+    init: "make this machine the first node of a cluster",
+    "join ADDRESS TOKEN": "add this machine; `systole invite` prints the line",
+    add: "add an address or a service to the cluster",
+    leave: "take this machine out of the cluster",
+  },
+  Look: {
+    status: "show problems, nodes, and where each group runs",
+    doctor: "show what will go wrong at the next failover",
+    "explain GROUP": "show why a group is where it is",
+    history: "show which node served when",
+  },
+  Change: {
+    apply: "apply the edited systole.yaml on every node",
+    "move GROUP [NODE]": "move a group to another node",
+    "maintenance on|off": "make the cluster start and stop nothing, or end that",
+    "update -- COMMAND": "run a command on one node after the other",
+  },
+};
+const LINE_COLUMNS = 20;
+
+/** `names`: the commands that this program has. */
+export function shortHelp(description: string, names: readonly string[]): string {
+  const parts = Object.entries(EVERYDAY).map(([heading, commands]) => {
+    const known = Object.entries(commands).filter(([line]) => names.includes(line.replace(/ .*/, "")));
+    return `${heading}:\n${known.map(([line, what]) => `  ${line.padEnd(LINE_COLUMNS)} ${what}\n`).join("")}`;
+  });
+  return `Usage: systole COMMAND [options]
+${description}
+
+${parts.join("\n")}
+"systole help COMMAND" describes a command.
+"systole help --all" lists all commands, with examples and exit codes.
+`;
+}
+
+/** Commands of pcs, crm, patronictl and their relatives, and what to run instead. */
+export const FOREIGN_WORDS: Readonly<Record<string, string>> = {
+  "failover switchover migrate relocate promote":
+    "`systole move GROUP [NODE]` moves a group, and `systole drill` tries a failover",
+  "unmigrate unmove": "`systole clear GROUP` ends a move or ban",
+  "list topology show info members crm_mon":
+    "`systole status` shows the cluster, and `systole monitor` follows it",
+  "pause unmanage freeze": "`systole maintenance on [GROUP]` makes the cluster start and stop nothing",
+  "resume manage unfreeze": "`systole maintenance off [GROUP]` ends a maintenance",
+  "online unstandby": "`systole node online [NODE]` ends a node's standby",
+  "reinit reinitialize":
+    "copy the data with the database's own tools (docs/databases.md), then run `systole cleanup GROUP`",
+  "refresh reprobe failcount": "`systole cleanup [GROUP]` forgets failures",
+  start: "`systemctl start systole` starts the daemon, and `systole enable GROUP` a disabled group",
+  "edit-config configure constraint property cibadmin":
+    "edit /etc/ha.d/systole.yaml, and run `systole apply`",
+  "show-config cib": "`systole config show` shows the values in effect",
+  "resource crm_resource":
+    "`systole move`, `systole restart`, `systole disable` and `systole cleanup` act on groups and resources",
+  "stonith stonith_admin": "`systole fence list` shows the devices, and `systole fence NODE` fences a node",
+  "verify crm_verify": "`systole check` checks the configuration",
+  crm_simulate: "`systole simulate` shows what a fault would do, and `systole plan` what an edit would do",
+  crm_report: "`systole report` writes an archive for support",
+  setup: "`systole init` makes a cluster",
+  destroy: "`systole leave` takes this machine out of its cluster",
+};
+
+export function adviceFor(word: string): string | undefined {
+  return Object.entries(FOREIGN_WORDS).find(([words]) => words.split(" ").includes(word))?.[1];
+}
