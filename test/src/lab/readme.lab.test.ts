@@ -1,26 +1,27 @@
-// Runs the README's configuration and its plugin on three nodes. test/src/systemd/readme.machine.test.ts types its commands.
-// The nodes get the file that the README shows, because that file is what is tested.
+// Runs the README's cluster and its plugin on three nodes. test/src/systemd/readme.machine.test.ts types its commands.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { haproxyFile } from "../lab-kit/haproxy.js";
+import { parse } from "yaml";
 import { describeInLab } from "../lab-kit/in-lab.js";
+import { editConfiguration } from "../lab-kit/init-and-join.js";
 import { Lab } from "../lab-kit/lab.js";
-import { yamlFiles, THREE, YAML_FILE } from "../lab-kit/machine-files.js";
+import { YAML_FILE } from "../lab-kit/machine-files.js";
 import { readmeBlock } from "../lab-kit/page-steps.js";
 
 describeInLab("the README", () => {
   let lab: Lab;
 
   beforeAll(async () => {
-    const files = [
-      ...yamlFiles(readmeBlock("file")),
-
-      haproxyFile("any"),
-    ];
-    lab = await Lab.withFiles({ files });
-    await lab.start();
-    await lab.settled("web alpha, api bravo", THREE);
-  }, 120_000);
+    lab = await Lab.open({ init: ["--address", "10.10.180.110", "--service", "nginx"], hasGateway: false });
+  }, 180_000);
   afterAll(() => lab.close());
+
+  it("shows the file that init and join write", () => {
+    // Only a machine with the package has the group of readers.
+    const [written, shown] = [lab.node("alpha").read(YAML_FILE), readmeBlock("file")].map((text): unknown =>
+      parse(text.replace(", readers: systole-readers", "")),
+    );
+    expect(written).toEqual(shown);
+  });
 
   it("shows the status of its configuration", async () => {
     const lines = (text: string) => text.split("\n").map((line) => line.replaceAll(/ +/g, " "));
@@ -33,7 +34,7 @@ describeInLab("the README", () => {
 
   it("has a plugin that works", { timeout: 120_000 }, async () => {
     const node = lab.node("charlie");
-    const text = readmeBlock("file").replace("majority }]", "majority }, { use: ./wall }]");
+    editConfiguration(node, "{ plugins: [{ use: ./wall }], notifiers: [wall] }");
     node.write([
       {
         path: "/etc/ha.d/wall/index.js",
@@ -44,7 +45,6 @@ describeInLab("the README", () => {
         path: "/etc/ha.d/wall/package.json",
         text: '{ "type": "module", "peerDependencies": { "@systole/sdk": "^1.0.0" } }',
       },
-      { path: YAML_FILE, text: `${text}notifiers: [wall]\n` },
     ]);
     expect(await lab.run("charlie", "restart-daemon")).toMatchObject({ code: 0, stderr: "" });
     await lab.run("charlie", "move", "web", "charlie");
