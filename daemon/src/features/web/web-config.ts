@@ -6,7 +6,7 @@ import type { SecureContextOptions } from "node:tls";
 import { isDeepStrictEqual } from "node:util";
 import { SystoleError, errorText } from "@systole/core/errors";
 import * as v from "valibot";
-import { parse } from "yaml";
+import { parseDocument } from "yaml";
 import { pause } from "../../kit/until-interrupted.js";
 
 const Text = v.pipe(v.string(), v.minLength(1));
@@ -21,6 +21,8 @@ const CLIENT_AUTH = [
 const VERSIONS = { TLS10: "TLSv1", TLS11: "TLSv1.1", TLS12: "TLSv1.2", TLS13: "TLSv1.3" } as const;
 const Version = v.optional(v.picklist(["TLS10", "TLS11", "TLS12", "TLS13"]));
 const HASH = /^\$2[abxy]\$\d\d\$[./A-Za-z0-9]{53}$/;
+const USER_LINE =
+  "write `NAME: HASH` for each user, with a space after the colon, which htpasswd does not print";
 
 const Format = v.strictObject({
   tls_server_config: v.optional(
@@ -42,8 +44,9 @@ const Format = v.strictObject({
   basic_auth_users: v.optional(
     v.nullable(
       v.record(
-        Text,
+        v.pipe(Text, v.excludes(":", USER_LINE)),
         v.pipe(v.string(), v.regex(HASH, "must be a bcrypt hash, as `htpasswd -nBC 10 NAME` prints it")),
+        USER_LINE,
       ),
     ),
   ),
@@ -68,7 +71,9 @@ const NO_CONFIG: WebConfig = { verifiesClients: false, users: undefined, headers
 /** Throws `CONFIG_INVALID` with the name of the file. */
 function readWebConfig(file: string): WebConfig {
   try {
-    const parsed = v.safeParse(Format, parse(readFileSync(file, "utf8")) ?? {});
+    const parsed = v.safeParse(Format, yamlIn(file) ?? {}, {
+      message: ({ expected }) => `expected ${expected ?? "a value"}`,
+    });
     if (!parsed.success) throw new Error(problemOf(parsed.issues[0]));
     const { tls_server_config: tls, basic_auth_users: users, http_server_config: http } = parsed.output;
     const hashes = new Map(Object.entries(users ?? {}));
@@ -86,8 +91,19 @@ function readWebConfig(file: string): WebConfig {
   }
 }
 
+/** The parser's own message would quote the line. No message may, because the file has keys and hashes. */
+function yamlIn(file: string): unknown {
+  const document = parseDocument(readFileSync(file, "utf8"));
+  const [error] = document.errors;
+  if (error === undefined) return document.toJS();
+  throw new Error(
+    `line ${error.linePos?.[0].line} is not valid YAML; check its indentation, and that a space follows each colon`,
+  );
+}
+
+/** A key with a colon is a whole line of htpasswd. */
 function problemOf(issue: v.BaseIssue<unknown>): string {
-  const place = v.getDotPath(issue) ?? "the file";
+  const place = v.getDotPath(issue)?.replace(/:.*/s, "") ?? "the file";
   return issue.expected === "never" ? `${place} is not supported; remove it` : `${place}: ${issue.message}`;
 }
 

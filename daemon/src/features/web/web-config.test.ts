@@ -1,0 +1,22 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { WebConfigFile } from "./web-config.js";
+
+const HASH = "$2y$10$X0h1gDsPszWURQaxFh.zoubFi6DXncSjhoQNJgRrnGs7EsimhC7zG";
+
+it.each([
+  [`basic_auth_users:\n  anna:${HASH}\n`, "a space after the colon"],
+  [`basic_auth_users:\n  anna: ${HASH}\n  bert:${HASH}\n`, "line 3 is not valid YAML"],
+  [`basic_auth_users: { anna:${HASH} }\n`, "a space after the colon"],
+  [`basic_auth_users:\nanna:${HASH}\n`, "line 2 is not valid YAML"],
+  [`anna:${HASH}\n`, "expected Object"],
+])("says what is wrong with htpasswd's line in %j, without the hash", (text, words) => {
+  const directory = mkdtempSync(join(tmpdir(), "systole-web-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  writeFileSync(join(directory, "web.yml"), text);
+  const read = (): WebConfigFile => new WebConfigFile(join(directory, "web.yml"));
+  expect(read).toThrow(words);
+  expect(read).not.toThrow(HASH.slice(7, 20));
+});
