@@ -33,6 +33,15 @@ export function hasMajority(nodes: readonly NodeAnswer[]): boolean {
   return nodes.length > 2;
 }
 
+const WEB_SERVER = /^(?:nginx|haproxy|apache2?|httpd|caddy|lighttpd)$/;
+
+/** For a cluster and its group: `web` with a web server or without a service, else the last service, as `redis` for `systemd:redis-server`. */
+export function clusterNameFor(services: readonly string[]): string {
+  const names = services.map((text) => text.replaceAll(/::.*|@.*|\.service$/g, "").replace(/.*:/, ""));
+  const name = names.at(-1)?.replace(/-server$/, "") ?? "";
+  return names.some((one) => WEB_SERVER.test(one)) || judgeCluster(name) !== undefined ? "web" : name;
+}
+
 /** Returns a message that says what to write instead, or undefined for a valid answer. */
 export type Judge = (text: string) => string | undefined;
 

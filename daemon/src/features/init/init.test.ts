@@ -6,6 +6,7 @@ import { loadConfig } from "../../node/config/load-config.js";
 import { recordingTerminal } from "../../testkit/recording-terminal.js";
 import { seedMachine } from "../../testkit/seed-files.js";
 import type { Ask } from "../../kit/questions.js";
+import { clusterNameFor } from "./answers.js";
 import { init, type InitOptions } from "./init.js";
 
 let haDir = "";
@@ -58,6 +59,16 @@ async function run(
 }
 
 describe("systole init", () => {
+  it.each([
+    ["web", []],
+    ["web", ["nginx", "systemd:php8.2-fpm"]],
+    ["redis", ["systemd:redis-server.service"]],
+    ["postgresql", ["systemd:srv.mount", "systemd:postgresql@15-main"]],
+    ["pgsql", ["ocf:heartbeat:pgsql::pgdata=/srv"]],
+  ])("names the cluster %s for the services %j", (name, services) => {
+    expect(clusterNameFor(services)).toBe(name);
+  });
+
   it("writes a configuration without errors and warnings, and a key that only its owner can read", async () => {
     const { code, out, err } = await run(FLAGS);
     expect(err).toBe("");

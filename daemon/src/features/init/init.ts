@@ -14,6 +14,7 @@ import type { PresetName } from "../../node/config/timings.js";
 import { DEFAULT_WATCHDOG } from "../../node/config/watchdog-config.js";
 import { loadFounding, type Outcome } from "../nodes/index.js";
 import {
+  clusterNameFor,
   hasMajority,
   judgeAddress,
   judgeCluster,
@@ -107,7 +108,7 @@ export async function init(
 }
 
 async function answersOf(options: InitOptions, isFirst: boolean, parts: InitParts): Promise<Answers> {
-  const asked = await askFor(options, parts);
+  const asked = await askFor(options, isFirst, parts);
   const watchdog = options.watchdog ?? (await offerWatchdog(asked, options, parts));
   const usual = isFirst && isGuest() ? "vm" : undefined;
   const answers: Answers = {
@@ -209,7 +210,7 @@ function expectNoFile({ haDir, force }: InitOptions): void {
 type Asked = Pick<Answers, "cluster" | "nodes" | "interface" | "addresses" | "services">;
 
 /** Asks for what neither the options nor this machine answer. */
-async function askFor(options: InitOptions, parts: InitParts): Promise<Asked> {
+async function askFor(options: InitOptions, isFirst: boolean, parts: InitParts): Promise<Asked> {
   const isAsking = mayAsk(options, parts);
   const addresses = options.address ?? (isAsking ? await askAddresses(parts) : undefined);
   const onInterface = parts.networks
@@ -234,7 +235,9 @@ async function askFor(options: InitOptions, parts: InitParts): Promise<Asked> {
   if (device === undefined || addresses === undefined || missing.length > 0)
     throw new Error(`missing options: ${missing.join(", ")}; \`systole init --help\` has an example`);
   const services = options.service ?? (isAsking ? await askServices(parts.ask) : []);
-  return { cluster: options.cluster ?? "web", nodes, interface: device, addresses, services };
+  // Files for copying have always named their group web, and scripts rely on it.
+  const cluster = options.cluster ?? clusterNameFor(isFirst ? services : []);
+  return { cluster, nodes, interface: device, addresses, services };
 }
 
 /** Only looks at the device: to open it would arm it. */
