@@ -60,7 +60,8 @@ function missingInterface(name: string): string {
 
 /** Checks that compare settings with each other or with this machine. */
 export function checkSettings(cluster: ClusterSettings, machine: Machine, problems: Problems): void {
-  for (const medium of cluster.media) {
+  // One unicast of systole.yaml makes a medium for each peer.
+  for (const medium of new Map(cluster.media.map((one) => [one.at, one])).values()) {
     if (machine.interfaceExists(medium.interface)) continue;
     problems.warning(medium.at, "interface.missing", missingInterface(medium.interface));
   }

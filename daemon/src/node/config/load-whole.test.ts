@@ -177,6 +177,18 @@ describe("problems of a systole.yaml without ha.cf", () => {
       ["7:5 interface.missing"],
     ],
     [
+      "a missing interface, once for two peers",
+      "media:\n  - unicast: { interface: eth0 }",
+      "  third: { address: 10.10.180.223 }\nmedia:\n  - unicast: { interface: eth7 }",
+      ["8:5 interface.missing"],
+    ],
+    [
+      "two nodes with one address",
+      "media:",
+      "  third: { address: 10.10.180.222 }\nmedia:",
+      ["6:3 node.address-repeated"],
+    ],
+    [
       "two media in one entry",
       "  - ping: 10.10.180.1",
       "  - { ping: 10.10.180.1, broadcast: { interface: eth0 } }",

@@ -151,6 +151,7 @@ export const PROBLEM_CODES = [
   "medium.surplus",
   "medium.too-many",
   "msgfmt.invalid",
+  "node.address-repeated",
   "node.alone",
   "node.duplicate",
   "node.invalid-name",

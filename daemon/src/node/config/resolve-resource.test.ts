@@ -112,6 +112,7 @@ describe("resolveResource", () => {
     ["ocf:heartbeat:IPadr2", "resource.not-found", 'did you mean "ocf:heartbeat:IPaddr2"?'],
     ["ocf:heartbeat:Zzzzzz", "resource.not-found", "install its package"],
     ["systemd:ngnix", "resource.not-found", 'did you mean "nginx.service"?'],
+    ["openvpn@office", "resource.not-found", 'did you mean "systemd:openvpn@office"?'],
     ["systemd:zzzzzz", "resource.not-found", "no zzzzzz.service in /etc/units, /lib/units"],
     ["systemd:nginx::/etc/n.conf", "resource.name-invalid", "which a unit of systemd cannot have"],
     ["systemd:openvpn@", "resource.name-invalid", "NAME@INSTANCE"],

@@ -159,7 +159,8 @@ function notFound(
     heartbeat: lookup.resourceDirectory,
     lsb: lookup.initDirectory,
   };
-  const nearest = tried.includes("native") ? nearestWord(name, NATIVE_AGENTS.keys()) : undefined;
+  const native = tried.includes("native") ? nearestWord(name, NATIVE_AGENTS.keys()) : undefined;
+  const nearest = resolveUnit(`systemd:${name}`, lookup).ok ? `systemd:${name}` : native;
   const advice =
     nearest === undefined
       ? "install its package, or put an executable script there"

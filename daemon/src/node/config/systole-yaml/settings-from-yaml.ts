@@ -211,12 +211,28 @@ function addUnicast(
   // A single node has no peer address. It broadcasts, so that nodes that join later hear it.
   if (Object.keys(around.nodes).every((name) => name.toLowerCase() === around.self))
     return addMedium({ kind: "bcast", interface: device, port, at }, draft, around);
+  reportRepeatedAddresses(network, around);
+  const targets = new Set<string>();
   for (const [name, node] of Object.entries(around.nodes)) {
     if (name.toLowerCase() === around.self) continue;
     const target = addressesOf(node)[network];
-    if (target !== undefined)
+    if (target === undefined) reportNoAddress(name, network, at, around);
+    else if (!targets.has(target)) {
+      targets.add(target);
       addMedium({ ...common, address: target, node: name.toLowerCase() }, draft, around);
-    else reportNoAddress(name, network, at, around);
+    }
+  }
+}
+
+function reportRepeatedAddresses(network: number, { nodes, place, problems }: MediaSurroundings): void {
+  const names = Object.keys(nodes);
+  const addresses = Object.values(nodes).map((node) => addressesOf(node)[network]);
+  for (const [position, name] of names.entries()) {
+    const address = addresses[position];
+    const first = addresses.indexOf(address);
+    if (address === undefined || first === position) continue;
+    const message = `${name} has the same address as ${names[first]}, ${address}, so one of them gets no messages; write the address of each machine`;
+    problems.warning(place("nodes", name), "node.address-repeated", message);
   }
 }
 
