@@ -58,6 +58,8 @@ export interface Transport extends Startable {
    * addresses can then answer nodes whose address they did not know.
    */
   heardFrom?(node: string, from: string): void;
+  /** The address from which `node` was last heard, if the medium is configured with another one for it. */
+  otherAddressOf?(node: string): string | undefined;
   /** As `send`, to the machine that a frame came `from`, which need not be a node. Absent: `send` is used. */
   reply?(frame: Uint8Array, from: string): Promise<void>;
 }

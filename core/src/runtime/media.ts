@@ -31,6 +31,12 @@ export interface Counters {
   readonly sendFailures: Readonly<Record<string, number>>;
 }
 
+export interface MediaView {
+  readonly counters: Counters;
+  /** By peer that does not hear this node: the address from which it sends, if frames for it go to another one. */
+  readonly sendsFrom: ReadonlyMap<string, string>;
+}
+
 export interface MediaInit extends FramingInit {
   readonly transports: readonly Transport[];
   readonly received: (link: string, message: Message) => void;
@@ -117,6 +123,17 @@ export class Media {
   /** Counts an authenticated frame that had no effect, because it was replayed, foreign or incomplete. */
   countRefused(reason: string): void {
     this.refused.set(reason, (this.refused.get(reason) ?? 0) + 1);
+  }
+
+  /** By node: the address from which it sends, where a medium sends to another one. */
+  otherAddresses(nodes: readonly string[]): ReadonlyMap<string, string> {
+    const found = new Map<string, string>();
+    for (const node of nodes)
+      for (const transport of this.transports) {
+        const address = transport.otherAddressOf?.(node);
+        if (address !== undefined) found.set(node, address);
+      }
+    return found;
   }
 
   counters(): Counters {

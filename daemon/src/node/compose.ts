@@ -261,7 +261,7 @@ function handleOf(
 }
 
 function statusOf(cluster: Cluster, watcher: JournalWatcher, { disks, quorums }: AskedChecks): ClusterStatus {
-  const { node, nodes, problems, counters, operations, self: health, ...policy } = cluster.view();
+  const { node, nodes, problems, counters, sendsFrom, operations, self: health, ...policy } = cluster.view();
   const [keys, addressGuard] = [cluster.keys(), cluster.addressGuard()];
   const observed = { lateBeats: watcher.lateBeats, unserved: watcher.unserved(), disks, quorums };
   const optional = {
@@ -269,7 +269,7 @@ function statusOf(cluster: Cluster, watcher: JournalWatcher, { disks, quorums }:
     ...(keys && { keys }),
     ...(addressGuard && { addressGuard }),
   };
-  return { self: node, nodes, policy, problems, counters, operations, ...observed, ...optional };
+  return { self: node, nodes, policy, problems, counters, sendsFrom, operations, ...observed, ...optional };
 }
 
 /** Only with heartbeat's membership is every node heard all the time. */

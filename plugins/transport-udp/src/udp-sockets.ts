@@ -67,6 +67,10 @@ export class Reader {
     this.#unlisted.heard(node, from, performance.now());
   }
 
+  otherAddressOf(node: string): string | undefined {
+    return this.#unlisted.otherAddressOf(node);
+  }
+
   /** Addresses, besides its own, to which a listener sends its frames. Empty for all but the first listener, so that each frame is sent once. */
   unlistedAddresses(listener: Listener): readonly string[] {
     const [first] = this.#listeners;
@@ -178,6 +182,8 @@ export class UnlistedNodes {
   readonly #origins = new Map<string, Origin>();
   /** Names and addresses of the nodes that have an address in the configuration. */
   #listed: ReadonlySet<string> = new Set();
+  /** By listed node: where its last frame came from. Nothing is sent there. */
+  readonly #lastFrom = new Map<string, string>();
   /** A broadcast or multicast medium reaches every node anyway. */
   #reachesAll = false;
 
@@ -190,8 +196,9 @@ export class UnlistedNodes {
 
   /** `from`: `192.0.2.4:40123` or `[fd00::4]:40123`. */
   heard(node: string, from: string, nowMs: number): void {
-    if (this.#reachesAll || this.#listed.has(node)) return;
-    const address = from.replace(/:\d+$/, "").replace(/^\[|\]$/g, "");
+    if (this.#reachesAll) return;
+    if (this.#listed.has(node)) return void this.#lastFrom.set(node, from);
+    const address = addressIn(from);
     if (this.#listed.has(plain(address))) return;
     const known = this.#origins.get(node);
     // A captured frame that is replayed from another address must not redirect the frames for this node.
@@ -201,11 +208,22 @@ export class UnlistedNodes {
     this.#origins.set(node, { address, heardAtMs: nowMs });
   }
 
+  /** The address from which a listed node was last heard, if the configuration does not have it. */
+  otherAddressOf(node: string): string | undefined {
+    const from = this.#lastFrom.get(node);
+    const address = from && plain(addressIn(from));
+    return address === undefined || this.#listed.has(address) ? undefined : address;
+  }
+
   addresses(nowMs: number): readonly string[] {
     for (const [node, { heardAtMs }] of this.#origins)
       if (nowMs - heardAtMs >= FORGOTTEN_AFTER_MS) this.#origins.delete(node);
     return [...this.#origins.values()].map(({ address }) => address);
   }
+}
+
+function addressIn(from: string): string {
+  return from.replace(/:\d+$/, "").replace(/^\[|\]$/g, "");
 }
 
 /** One spelling for each address, so that addresses can be compared as text. */

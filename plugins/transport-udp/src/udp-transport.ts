@@ -145,6 +145,10 @@ export class UdpTransport implements Transport {
     this.#running?.reader.heardFrom(node, from);
   }
 
+  otherAddressOf(node: string): string | undefined {
+    return this.#running?.reader.otherAddressOf(node);
+  }
+
   #unlisted(): readonly string[] {
     return this.#running?.reader.unlistedAddresses(this.#listener) ?? [];
   }

@@ -33,6 +33,14 @@ it("a node with a configured address gets no second one, even if it sends from e
   expect(nodes.addresses(1)).toEqual([]);
 });
 
+it("tells from which other address a listed node sends, until it sends from its own again", () => {
+  const nodes = nodesFor(MEDIA);
+  nodes.heard("bravo", "192.0.2.99:1", 0);
+  expect(nodes.otherAddressOf("bravo")).toBe("192.0.2.99");
+  nodes.heard("bravo", "192.0.2.2:1", 1);
+  expect(nodes.otherAddressOf("bravo")).toBeUndefined();
+});
+
 it("no extra addresses are used on an interface with a broadcast medium", () => {
   const nodes = nodesFor([...MEDIA, { name: "b", kind: "bcast", interface: "eth0", port: 694 }]);
   nodes.heard("delta", "192.0.2.4:1", 0);

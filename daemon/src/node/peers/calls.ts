@@ -120,6 +120,8 @@ export class Calls {
       return failure("dead", node.reason === "stopped" ? "its daemon is stopped" : "the node is dead");
     if (node.heardAtMs === undefined) return failure("dead", "the node has not been heard yet");
     if (node.dialect === "heartbeat") return failure("unsupported", "the node runs heartbeat");
+    if (this.context.handle.status().policy.unheardBy?.includes(name) === true)
+      return failure("silent", "it does not hear this node");
     const links = node.links.filter(({ state }) => state === "up");
     // A serial line is named by the path of its device.
     if (links.length > 0 && links.every((link) => link.name.startsWith("/")))

@@ -130,6 +130,14 @@ export const STATUS_PROBLEMS = {
     matters: "a node that is not heard is taken for dead, and gets no group",
     advice: "check the firewall of {peer}, its keys, and the network in that direction",
   },
+  "address-differs": {
+    text: "{peer} sends from {address}, and does not hear {node}, which has another address for it",
+    matters: FEWER_NODES,
+    advice:
+      "if {peer} is to have {address}, write that under `nodes` on {node}, and run `systole apply` there; otherwise give it the address that `nodes` has",
+    subject: "node",
+    isShared: true,
+  },
   "cut-off": {
     text: "{node} is cut off: there is no link[ on {interfaces}], so it cannot know what its peers serve",
     matters: "this node cannot take over anything from nodes that it does not hear",

@@ -117,12 +117,10 @@ export class JointCheck {
     then: (remarks: readonly string[]) => Promise<Value>,
     { join, force, delete: gone = [] }: MemberChange = {},
   ): Promise<Value | readonly string[]> {
-    const { self, policy, nodes } = this.init.handle.status();
+    const { self, policy, nodes, sendsFrom } = this.init.handle.status();
+    const unasked = [join?.node, ...gone, ...(await readdressed(text, sendsFrom))];
     const living = nodes
-      .filter(
-        ({ kind, state, name }) =>
-          kind === "normal" && state !== "dead" && ![join?.node, ...gone].includes(name),
-      )
+      .filter(({ kind, state, name }) => kind === "normal" && state !== "dead" && !unasked.includes(name))
       .map(({ name }) => name);
     const first = policy.coordinator ?? (force === true ? self : undefined);
     if (first === undefined)
@@ -212,6 +210,19 @@ export class JointCheck {
     if (checked.problems.length > 0 && this.promised?.ask === ask) this.promised = undefined;
     return checked;
   }
+}
+
+/**
+ * The nodes that cannot hear a question before `text` is in force, because it corrects their address. Like a node that was away, each checks the text
+ * when it gets it. The address from which a frame comes is not authenticated, so nothing is sent there until an operator has named it.
+ */
+async function readdressed(
+  text: string,
+  sendsFrom: ReadonlyMap<string, string> = new Map(),
+): Promise<readonly string[]> {
+  if (sendsFrom.size === 0) return [];
+  const listed = (await import("./edit-systole-yaml.js")).addressesIn(text);
+  return [...sendsFrom].flatMap(([node, address]) => (listed.get(node)?.includes(address) ? node : []));
 }
 
 const SILENT = "the node fell silent during the check";

@@ -123,8 +123,13 @@ function linkAlerts({ node, nodes }: Situation): readonly Alert[] {
   });
 }
 
-function unheardAlerts({ node, unheardBy = [] }: Situation): readonly Alert[] {
-  return unheardBy.map((peer) => newAlert("not-heard", [node, peer], { node, peer }));
+function unheardAlerts({ node, nodes, unheardBy = [] }: Situation): readonly Alert[] {
+  return unheardBy.map((peer) => {
+    const address = nodes.find(({ name }) => name === peer)?.sendsFrom;
+    return address === undefined
+      ? newAlert("not-heard", [node, peer], { node, peer })
+      : newAlert("address-differs", [peer], { node, peer, address });
+  });
 }
 
 /** Quorums that do not answer, by name, with the reason. The check at the time of the request overrides the last answer. */

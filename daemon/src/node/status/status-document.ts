@@ -52,13 +52,14 @@ export function statusDocument(status: ClusterStatus): StatusDocument {
 
 function nodeFields(
   node: Omit<NodeView, "heardAtMs" | "uuid" | "older">,
-  { keys, lateBeats, silences, policy }: ClusterStatus,
+  { keys, lateBeats, silences, sendsFrom, policy }: ClusterStatus,
 ) {
   const watchdog: Omit<WatchdogView, "node"> | undefined = policy.watchdogs?.find(
     (one) => one.node === node.name,
   );
   const frames = keys?.peers.find((peer) => peer.node === node.name)?.sends;
-  return { ...node, frames, watchdog, late: lateBeats?.get(node.name), silentMs: silences?.get(node.name) };
+  const [late, silentMs] = [lateBeats?.get(node.name), silences?.get(node.name)];
+  return { ...node, frames, watchdog, late, silentMs, sendsFrom: sendsFrom?.get(node.name) };
 }
 
 function groupFields(group: Omit<GroupView, "promotionBanned" | "runsAs">, { unserved }: ClusterStatus) {
@@ -136,6 +137,8 @@ export interface ClusterStatus {
   readonly lateBeats?: ReadonlyMap<string, LateBeats>;
   /** By living node that has been silent for longer than warntime: for how many milliseconds. */
   readonly silences?: ReadonlyMap<string, number>;
+  /** By peer that does not hear this node: the address from which it sends, if frames for it go to another one. */
+  readonly sendsFrom?: ReadonlyMap<string, string>;
   /** By group: for how many milliseconds no node has served it. Absent: not measured. */
   readonly unserved?: ReadonlyMap<string, number>;
   /** Results of `look`: disks that cannot be written to, and whether each quorum answers. */

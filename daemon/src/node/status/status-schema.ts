@@ -111,6 +111,10 @@ const Node = v.object({
     v.object({ times: Count, longestMs: Count }),
     "status messages that came later than warntime since this daemon started; absent: none",
   ),
+  sendsFrom: optional(
+    v.string(),
+    "the address from which it sends; only if it does not hear the answering node, which sends to another one",
+  ),
   silentMs: optional(Count, "for how long a living node has been silent; absent: less than warntime"),
 });
 
