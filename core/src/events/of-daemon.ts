@@ -123,6 +123,9 @@ export const JOURNAL_EVENTS = {
     "sees {group} served by {nodes}[, after {unservedMs} without service]",
   ),
   "maintenance.seen": event("info", { groups: "list" }, "monitors all groups[ except for {groups}]"),
+  "unit.taken": event("info", { unit: "text", ...GROUP }, "takes {unit} of {group} over from systemd", {
+    meaning: "A unit that is new in the configuration was disabled, or stopped because another node runs it.",
+  }),
   "alert.test": event("info", {}, "tests its alerts: nothing has happened"),
   "alert.failed": event(
     "warn",

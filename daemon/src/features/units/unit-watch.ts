@@ -1,5 +1,5 @@
-// Looks at the units of resources again and again. It orders them before the daemon, so that a shutdown is a planned move, and reports those that
-// could run on two nodes.
+// Looks at the units of resources again and again. It takes new ones over, orders them before the daemon, so that a shutdown is a planned move, and
+// reports those that could run on two nodes.
 import { specOf } from "@systole/core";
 import { NodeClock, NodeProcesses } from "@systole/core/node";
 import { errorText, timeLimit } from "@systole/core/ports";
@@ -9,22 +9,19 @@ import { pause } from "../../kit/until-interrupted.js";
 import type { DaemonContext, DaemonTask } from "../../node/peers/service.js";
 import { newAlert } from "../../node/problems/problems.js";
 import type { Alert } from "../../node/status/status-schema.js";
+import { NewUnits, type UsedUnit } from "./new-units.js";
 
 /** The pause between two looks: at least this long, and this many times as long as a look. */
 const PAUSE = { leastMs: 5000, factor: 10, longestMs: 60_000 } as const;
+/** How often a pause asks whether a new unit can be taken over. */
+const NEW_UNITS_MS = 250;
 const LOOK_MS = 120_000;
 const NEVER_RUN_SU: ReadonlySet<string> = new Set(["ipaddr", "systemd", "nginx", "haproxy"]);
-
-interface UsedUnit {
-  readonly unit: string;
-  readonly group: string;
-  /** It must never run on two nodes. */
-  readonly isExclusive: boolean;
-}
 
 export class UnitWatch implements DaemonTask {
   private readonly stopping = new AbortController();
   private readonly units: SystemdUnits;
+  private readonly newUnits: NewUnits;
   private readonly loop: Promise<void>;
   private endPause = new AbortController();
   private alerts: readonly Alert[] = [];
@@ -35,6 +32,7 @@ export class UnitWatch implements DaemonTask {
 
   constructor(private readonly context: DaemonContext) {
     this.units = new SystemdUnits(new NodeProcesses(posixSpawn()), new NodeClock(), context.log);
+    this.newUnits = new NewUnits(context, this.units);
     context.handle.problemSources.add(() => this.alerts);
     this.loop = hasSystemd() ? this.run() : Promise.resolve();
   }
@@ -58,8 +56,13 @@ export class UnitWatch implements DaemonTask {
         this.context.log.error("daemon.service.failed", { service: "units", reason: errorText(error) });
       });
       const pauseMs = Math.min(PAUSE.longestMs, PAUSE.factor * (performance.now() - beganMs));
-      await pause(Math.max(PAUSE.leastMs, pauseMs), this.endPause.signal);
+      await this.rest(timeLimit(Math.ceil(Math.max(PAUSE.leastMs, pauseMs)), this.endPause.signal));
     }
+  }
+
+  private async rest(until: AbortSignal): Promise<void> {
+    while (!until.aborted && !this.newUnits.areDue())
+      await pause(this.newUnits.areWaiting ? NEW_UNITS_MS : PAUSE.longestMs, until);
   }
 
   private async look(signal: AbortSignal): Promise<void> {
@@ -68,7 +71,8 @@ export class UnitWatch implements DaemonTask {
       [...new Set(used.map(({ unit }) => unit)), ...(await this.lastingSessions(signal))],
       signal,
     );
-    const exclusive = used.filter(({ isExclusive }) => isExclusive);
+    const coming = await this.newUnits.takeOver(used, () => expectedStopped(this.context, used), signal);
+    const exclusive = used.filter((one) => one.isExclusive && !coming.includes(one));
     const alerts = [
       ...(await this.strayAlerts(exclusive, signal)),
       ...(await this.bootAlerts(exclusive, signal)),
@@ -137,7 +141,8 @@ async function usedUnits(
       const spec = agent?.unit && specOf(model(), name);
       const unit = spec && (await agent.unit?.(spec, signal));
       const mayRunTwice = (canHandOver ?? agent?.supports.handover) === true || spec?.clone !== undefined;
-      if (unit !== undefined) used.push({ unit, group, isExclusive: !mayRunTwice });
+      if (spec !== undefined && unit !== undefined)
+        used.push({ unit, group, spec, isExclusive: !mayRunTwice });
     }
   return used;
 }
