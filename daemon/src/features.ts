@@ -21,6 +21,7 @@ import { readiness } from "./features/readiness/index.js";
 import { record } from "./features/record/index.js";
 import { report } from "./features/report/index.js";
 import { rollingEdit } from "./features/rolling-edit/index.js";
+import { resources } from "./features/resources/index.js";
 import { simulate } from "./features/simulate/index.js";
 import { status } from "./features/status/index.js";
 import { sync } from "./features/sync/index.js";
@@ -32,6 +33,6 @@ import { registerFeatures } from "./node/feature.js";
 
 // prettier-ignore
 registerFeatures([
-  init, convert, check, config, simulate, status, doctor, explain, history, report, apply, operate, record, nodes, sync,
+  init, convert, check, config, simulate, status, doctor, explain, history, report, resources, apply, operate, record, nodes, sync,
   jobs, fence, keys, alerts, web, witness, agents, plugin, wire, compat, completion, readiness, units, rollingEdit,
 ]);

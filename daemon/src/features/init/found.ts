@@ -141,7 +141,7 @@ async function suitedFile(
 }
 
 /** The configuration of the services whose agents can test and reload it: their directories, and the certificates elsewhere in /etc. */
-async function servicePaths(model: ClusterModel): Promise<readonly string[]> {
+export async function servicePaths(model: ClusterModel): Promise<readonly string[]> {
   const members = model.groups
     .flatMap(({ resources }) => resources)
     .filter(({ agent }) => SERVICE_AGENTS.some((one) => one === agent));

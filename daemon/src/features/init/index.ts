@@ -7,3 +7,6 @@ export const init: Feature = {
   commands,
   examples: { init: "make this machine the first node of a cluster" },
 };
+
+/** What `add` needs to treat addresses and services as `init` does. */
+export const loadResourceRules = () => import("./resource-rules.js");

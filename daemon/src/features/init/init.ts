@@ -1,7 +1,6 @@
 // `systole init`: collects the answers, and asks only for what it cannot find out. It then makes this machine a cluster, or writes files for the nodes
 // that are named.
 import { existsSync, readFileSync } from "node:fs";
-import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { type Ask, askText, hasTerminal } from "../../kit/questions.js";
 import { holds } from "../../kit/subnets.js";
@@ -30,6 +29,7 @@ import {
 } from "./answers.js";
 import { writeForCopying } from "./copied-files.js";
 import { found, foundAlready, type FoundOptions } from "./found.js";
+import { networkOf, type OwnNetwork, ownNetworks, withPrefix } from "./own-networks.js";
 
 export interface InitOptions extends FoundOptions {
   readonly cluster?: string;
@@ -57,14 +57,6 @@ interface InitParts {
   readonly networks: readonly OwnNetwork[];
 }
 
-/** An IPv4 network to which this machine is connected. */
-interface OwnNetwork {
-  readonly interface: string;
-  /** The address of this machine in it. */
-  readonly address: string;
-  readonly prefix: number;
-}
-
 const CANCELLED = "cancelled; nothing was written";
 
 function processParts(): InitParts {
@@ -73,14 +65,6 @@ function processParts(): InitParts {
     (one, other) => Number(holds(other, gateway)) - Number(holds(one, gateway)),
   );
   return { machine: thisMachine(), isReal: true, ask: askText, isTerminal: hasTerminal(), gateway, networks };
-}
-
-function ownNetworks(): readonly OwnNetwork[] {
-  return Object.entries(networkInterfaces()).flatMap(([name, held]) =>
-    (held ?? [])
-      .filter(({ family, internal }) => family === "IPv4" && !internal)
-      .map(({ address, cidr }) => ({ interface: name, address, prefix: Number(cidr?.split("/")[1] ?? 32) })),
-  );
 }
 
 export async function init(
@@ -149,18 +133,6 @@ function withAddress(text: string, { machine }: InitParts): string {
   if (text.includes("=") || !NODE_NAME.test(text)) return text;
   const address = machine.addressOf(text);
   return address === undefined ? text : `${text}=${address}`;
-}
-
-/** `ADDRESS/PREFIX` for an address in a network of this machine. */
-function withPrefix(text: string, { networks }: InitParts): string {
-  const network = networks.find((one) => holds(one, text));
-  return network === undefined ? text : `${text}/${network.prefix}`;
-}
-
-/** The first network of this machine that has one of the addresses. */
-function networkOf(addresses: readonly string[], { networks }: InitParts): OwnNetwork | undefined {
-  const found = addresses.map((address) => networks.find((one) => holds(one, address.split("/")[0])));
-  return found.find((network) => network !== undefined);
 }
 
 /** The interface to the network of the cluster's addresses, or else to that of the nodes. */

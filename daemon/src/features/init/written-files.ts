@@ -41,7 +41,7 @@ ${resourceLines(services)}${paths.length === 0 ? "" : sync}`;
 }
 
 /** The operator may have named another one. */
-function onInterface(address: string, device: string): string {
+export function onInterface(address: string, device: string): string {
   return address.split("/").length > 2 ? address : `${address}/${device}`;
 }
 
@@ -78,7 +78,8 @@ ${hasMajority(nodes) ? majorityLines(names.length) : ""}${watchdog ? WATCHDOG_LI
 ${resourceLines(services)}`;
 }
 
-function resourceLines(services: readonly string[]): string {
+/** The key `resources` with the settings of these services; empty if they need none. */
+export function resourceLines(services: readonly string[]): string {
   const others = [...new Set(services)].filter(
     (text) => nativeAgent(text.split("::")[0] ?? "") === undefined,
   );

@@ -21,3 +21,4 @@ export const sync: Feature = {
 export type { Comparison } from "./differing-files.js";
 export const loadFirstCopy = () => import("./first-copy.js");
 export const loadComparison = () => import("./differing-files.js");
+export const loadSync = () => import("./diff-and-sync.js");

@@ -1,0 +1,35 @@
+// The networks of this machine, from which an address gets the length of its prefix and its interface.
+import { networkInterfaces } from "node:os";
+import { holds } from "../../kit/subnets.js";
+
+/** An IPv4 network to which this machine is connected. */
+export interface OwnNetwork {
+  readonly interface: string;
+  /** The address of this machine in it. */
+  readonly address: string;
+  readonly prefix: number;
+}
+
+interface Connected {
+  readonly networks: readonly OwnNetwork[];
+}
+
+export function ownNetworks(): readonly OwnNetwork[] {
+  return Object.entries(networkInterfaces()).flatMap(([name, held]) =>
+    (held ?? [])
+      .filter(({ family, internal }) => family === "IPv4" && !internal)
+      .map(({ address, cidr }) => ({ interface: name, address, prefix: Number(cidr?.split("/")[1] ?? 32) })),
+  );
+}
+
+/** `ADDRESS/PREFIX` for an address in a network of this machine. */
+export function withPrefix(text: string, { networks }: Connected): string {
+  const network = networks.find((one) => holds(one, text));
+  return network === undefined ? text : `${text}/${network.prefix}`;
+}
+
+/** The first network of this machine that has one of the addresses. */
+export function networkOf(addresses: readonly string[], { networks }: Connected): OwnNetwork | undefined {
+  const found = addresses.map((address) => networks.find((one) => holds(one, address.split("/")[0])));
+  return found.find((network) => network !== undefined);
+}

@@ -1,0 +1,143 @@
+// `systole add`: does for a running cluster what `init` does with `--address` and `--service`.
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import type { Terminal } from "../../kit/terminal.js";
+import type { Answer } from "../../node/control/cluster-handle.js";
+import { ownStatus } from "../../node/control/control-client.js";
+import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
+import { loadResourceRules } from "../init/index.js";
+import { loadSync } from "../sync/index.js";
+import { isCalled, meaningOf, type Member, membersIn, withPaths, withResources } from "./edit-groups.js";
+import { changeFile, type ChangeOptions, type FileChange } from "./file-change.js";
+
+interface Wanted {
+  readonly address?: readonly string[];
+  readonly service?: readonly string[];
+  readonly group?: string;
+}
+
+export interface AddOptions extends ChangeOptions, Wanted {
+  readonly interface?: string;
+  readonly keepFiles?: boolean;
+}
+
+export function add(options: AddOptions, terminal: Terminal): Promise<number> {
+  return changeFile("add", options, terminal, async (change): Promise<Answer> => {
+    const { address = [], service = [] } = options;
+    const members = membersIn(change.text);
+    const group = groupFor(options, members);
+    const isNew = (text: string): boolean =>
+      !members.some((one) => one.group === group && isCalled(one, text));
+    const [addresses, services] = [
+      await completed(address.filter(isNew), options, change.text),
+      service.filter(isNew),
+    ];
+    const added = [...addresses, ...services].join(", ");
+    if (added === "")
+      return {
+        ok: true,
+        changed: false,
+        reason: `${group} has ${[...address, ...service].join(", ")} already`,
+      };
+    const { resourceLines } = await loadResourceRules();
+    const unknown = services.filter((text) => !members.some((one) => isCalled(one, text)));
+    const draft = withResources(change.text, {
+      group,
+      addresses,
+      services,
+      settings: resourceLines(unknown),
+    });
+    const copy = await copyFor(group, draft, change, options);
+    const text = withPaths(draft, group, copy.paths);
+    const notes = [...(unknown.length > 0 ? [unitNote(unknown)] : []), ...copy.notes];
+    const answer = await change.apply(text, notes, true);
+    if (!answer.ok && answer.mayStillHappen !== true) return answer;
+    const { groups } = (await ownStatus(options.runDir)).status;
+    const { state, why, failures = [] } = groups.find(({ key }) => key === group) ?? {};
+    if (!answer.ok && state !== "started" && failures.length > 0 && (await change.undo(text)))
+      return {
+        ok: false,
+        changed: false,
+        reason: `the change was undone, because ${group} did not start: ${why}`,
+      };
+    if (!answer.ok || !copy.isDue) return answer;
+    const { sync } = await loadSync();
+    const how = { runDir: options.runDir, timeout: options.timeout, from: change.status.node };
+    if ((await sync(group, how, change.terminal)) === EXIT_CODES.ok) return answer;
+    const reason = `${group} has ${added} now, but not every node has its files; when the cause is gone, run \`systole sync ${group} --from ${how.from}\``;
+    return { ok: false, changed: true, reason };
+  });
+}
+
+/** The group that is named, that has one of the resources, that an address and a service make, or the only one. */
+export function groupFor({ address = [], service = [], group }: Wanted, members: readonly Member[]): string {
+  if (address.length + service.length === 0)
+    throw new Error("name an --address, a --service or both; `systole add --help` has examples");
+  if (group !== undefined) return group;
+  const groupsOf = (some: readonly Member[]): string[] => [...new Set(some.map((one) => one.group))];
+  const having = (texts: readonly string[]): string[] =>
+    groupsOf(members.filter((one) => texts.some((text) => isCalled(one, text))));
+  const [all, related = []] = [
+    groupsOf(members),
+    [having(address), having(service)].find(({ length }) => length > 0),
+  ];
+  const [first] = service;
+  if (related.length === 0 && first !== undefined && (address.length > 0 || all.length === 0)) {
+    // Of `systemd:shop`, or `ocf:heartbeat:apache::port=80`.
+    const name = meaningOf(first).replace(/::.*/, "").replace(/.*:/, "");
+    if (!all.includes(name)) return name;
+    throw new Error(`there is a group ${name} already; name it, or a new one, with --group`);
+  }
+  const [only = "web", ...others] = related.length > 0 ? related : all;
+  if (others.length === 0) return only;
+  throw new Error(`name the group with --group: ${[only, ...others].join(", ")}, or a new one`);
+}
+
+/** Gives each address its prefix. One outside the networks of this machine also gets an interface: that of the nodes, unless another is named. */
+async function completed(
+  given: readonly string[],
+  options: AddOptions,
+  text: string,
+): Promise<readonly string[]> {
+  const { judgeAddress, networkOf, onInterface, ownNetworks, withPrefix } = await loadResourceRules();
+  const machine = { networks: ownNetworks() };
+  const ofNodes = networkOf([...addressesIn(text).values()].flat(), machine)?.interface;
+  return given.map((one) => {
+    const address = withPrefix(one, machine);
+    const problem = judgeAddress(address);
+    if (problem !== undefined) throw new Error(`--address ${one}: ${problem}`);
+    const device = options.interface ?? (networkOf([address], machine) === undefined ? ofNodes : undefined);
+    return device === undefined ? address : onInterface(address, device);
+  });
+}
+
+interface Copy {
+  /** New under `sync`. */
+  readonly paths: readonly string[];
+  /** They are copied from this node at once. */
+  readonly isDue: boolean;
+  readonly notes: readonly string[];
+}
+
+/** A copy takes all files of a group, so it is not made from a node whose other files may be older than those of the serving one. */
+async function copyFor(group: string, draft: string, change: FileChange, options: AddOptions): Promise<Copy> {
+  const { node, sealing, groups } = change.status;
+  const rules = (await change.modelOf(change.text))?.sync ?? [];
+  const listed = rules.flatMap((rule) => rule.paths);
+  const found = sealing === "enforce" ? await change.pathsOnlyOf(draft, change.text) : [];
+  const paths = found.filter(
+    (path) => !listed.some((one) => `${path}/`.startsWith(`${one}/`) || one.startsWith(`${path}/`)),
+  );
+  if (paths.length === 0) return { paths, isDue: false, notes: [] };
+  const isLatest =
+    !rules.some((rule) => rule.group === group) ||
+    groups.some(({ key, owner }) => key === group && owner === node);
+  const isDue = isLatest && options.keepFiles !== true;
+  const note = isDue
+    ? `copy ${paths.join(", ")} from ${node} to the other nodes`
+    : `${paths.join(", ")} is not copied now; \`systole sync ${group} --from NODE\` copies all files of ${group}`;
+  return { paths, isDue, notes: [note] };
+}
+
+function unitNote(services: readonly string[]): string {
+  return `the cluster starts and stops ${services.join(", ")} from now on; each node takes it out of systemd's boot`;
+}

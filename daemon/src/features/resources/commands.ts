@@ -1,0 +1,44 @@
+// Declares `systole add` and `systole remove`.
+import { addOperation, collect, type Commands } from "../../kit/options.js";
+import type { AddOptions } from "./add.js";
+import type { RemoveOptions } from "./remove.js";
+
+const ADD_HELP = `
+An address with a service makes a new group, named after the service. One of them alone joins the only group.
+The command changes nothing if the cluster has them already.
+
+Examples:
+  systole add --address 192.0.2.11 --service systemd:shop    a new group, shop
+  systole add --address 192.0.2.12 --group web               one more address for web
+`;
+
+const REMOVE_HELP = `
+Their settings, their paths under \`sync\` and the constraints of a group go too. Files stay, and units stay disabled.
+The command changes nothing if the cluster does not have them.
+
+Examples:
+  systole remove shop          the group, with all its resources
+  systole remove 192.0.2.12    one address
+`;
+
+export const commands: Commands = (program, terminal) => {
+  addOperation(program, "add", "add an address or a service to the cluster, on every node")
+    .option("--address <address/prefix>", "address, as for `init`; repeatable", collect)
+    .option("--service <name>", "service, such as nginx or systemd:UNIT; repeatable", collect)
+    .option("--group <name>", "group that gets them; it is made if it does not exist")
+    .option("--interface <name>", "interface of the addresses, if it is not that of their network")
+    .option("--keep-files", "do not copy the files of the service from this node to the others")
+    .option("--yes", "ask no question")
+    .addHelpText("after", ADD_HELP)
+    .action(async (options: AddOptions) => (await import("./add.js")).add(options, terminal));
+  addOperation(program, "remove", "stop a group, an address or a service, and remove it from the cluster")
+    .argument("[names...]", "groups or resources")
+    .option("--address <address>", "address; repeatable", collect)
+    .option("--service <name>", "service, also if a group has its name; repeatable", collect)
+    .option("--group <name>", "remove them only from this group; alone, remove the group")
+    .option("--yes", "ask no question")
+    .addHelpText("after", REMOVE_HELP)
+    .action(async (names: readonly string[], options: RemoveOptions) =>
+      (await import("./remove.js")).remove(names, options, terminal),
+    );
+};

@@ -1,0 +1,161 @@
+// Takes an edited text of this node's systole.yaml through `plan` and `apply`, for `add` and `remove`. The file itself is written by the daemon, and
+// only when all nodes have agreed.
+import { basename, dirname } from "node:path";
+import type { ClusterModel } from "@systole/core";
+import { errorText } from "@systole/core/errors";
+import { diffLines } from "diff";
+import { EXIT_CODES, exitCodeOf } from "../../kit/exit-codes.js";
+import { confirmation } from "../../kit/questions.js";
+import { paint, sanitize, type Terminal } from "../../kit/terminal.js";
+import { type GivenFile, readConfigFile, shownLine } from "../../node/config/config-file.js";
+import { hasErrors } from "../../node/config/problem.js";
+import { readConfig } from "../../node/config/read-config.js";
+import type { PlanDocument, PlanStep } from "../../node/control/answer-schema.js";
+import type { Answer } from "../../node/control/cluster-handle.js";
+import { askDaemon, ownStatus } from "../../node/control/control-client.js";
+import { type OperateOptions, printResult, requestOperation } from "../../node/control/operate.js";
+import { controlSocketPath } from "../../node/control/run-directory.js";
+import { isProblem } from "../../node/problems/problems.js";
+import type { StatusDocument } from "../../node/status/status-schema.js";
+import { loadResourceRules } from "../init/index.js";
+
+export interface ChangeOptions extends OperateOptions {
+  readonly yes?: boolean;
+}
+
+/** Long, because a plan may have to load every plugin. */
+const PLAN_MS = 60_000;
+/** A daemon only warns of these, but what is added must be able to run now. */
+const PREVENT_SERVING = ["interface.missing", "resource.unfit"];
+
+/** Prints the answer of `work`, or its error, and returns the exit code. With `json`, what it prints on its way goes to standard error. */
+export function changeFile(
+  command: string,
+  options: ChangeOptions,
+  terminal: Terminal,
+  work: (change: FileChange) => Promise<Answer>,
+): Promise<number> {
+  const aside = options.json === true ? { ...terminal, out: terminal.err } : terminal;
+  const refused = (error: unknown): Answer | Promise<never> =>
+    exitCodeOf(error) === EXIT_CODES.error
+      ? { ok: false, changed: false, reason: errorText(error) }
+      : Promise.reject(error);
+  return printResult(command, () => begin(options, aside).then(work).catch(refused), options, terminal);
+}
+
+async function begin(options: ChangeOptions, terminal: Terminal): Promise<FileChange> {
+  const plan = await planOf(options.runDir);
+  const { status } = await ownStatus(options.runDir);
+  const { file: path, problems, needsRestart, steps, quiet } = plan;
+  if (basename(path) !== "systole.yaml")
+    throw new Error(`the configuration is in ${path}; run \`systole convert\` first, or edit haresources`);
+  const isEdited =
+    hasErrors(problems) ||
+    needsRestart.length + steps.length + quiet.length > 0 ||
+    status.alerts?.some((alert) => isProblem(alert, "configuration-not-applied") && alert.node === undefined);
+  if (isEdited === true)
+    throw new Error(
+      `${path} has errors, or edits that were not applied; \`systole plan\` shows them: apply or undo them first`,
+    );
+  return new FileChange(textOf(path), plan, status, options, terminal);
+}
+
+export class FileChange {
+  constructor(
+    /** The file as it is. */
+    readonly text: string,
+    private readonly before: PlanDocument,
+    readonly status: StatusDocument,
+    private readonly options: ChangeOptions,
+    readonly terminal: Terminal,
+  ) {}
+
+  /** Undefined: the text has errors, which the plan reports. */
+  async modelOf(text: string): Promise<ClusterModel | undefined> {
+    const systoleYaml = this.fileWith(text);
+    const haDirectory = dirname(systoleYaml.path);
+    return (await readConfig({ haDirectory, node: this.status.node, systoleYaml, isElsewhere: true })).model;
+  }
+
+  /** The files that `init` would copy for the services of `text`, and not for those of `other`. */
+  async pathsOnlyOf(text: string, other: string): Promise<readonly string[]> {
+    const { servicePaths } = await loadResourceRules();
+    const [one, another] = [await this.modelOf(text), await this.modelOf(other)];
+    if (one === undefined || another === undefined) return [];
+    const shared = await servicePaths(another);
+    return (await servicePaths(one)).filter((path) => !shared.includes(path));
+  }
+
+  /** Shows the changed lines, the plan and `notes`, asks, and applies the text. Throws if it has not begun to. */
+  async apply(text: string, notes: readonly string[], isUsualAnswer: boolean): Promise<Answer> {
+    const { runDir } = this.options;
+    const first = await planOf(runDir, this.fileWith(text));
+    // The text is made from the latest version, so it means to take back what it lacks of that.
+    const overwrite = first.needsRestart.some(({ code }) => code === "change.conflict");
+    const plan = overwrite ? await planOf(runDir, this.fileWith(text), true) : first;
+    this.show(text, plan.steps, [...this.newWarnings(plan), ...notes]);
+    if ((await confirmation(this.options, isUsualAnswer)("Apply this on every node?")) !== true)
+      throw new Error("cancelled; nothing was changed");
+    if (textOf(this.before.file) !== this.text)
+      throw new Error(`nothing was changed, because ${this.before.file} has changed meanwhile; try again`);
+    const answer = await this.request(text, overwrite);
+    return answer.mayStillHappen === true ? answer : { ...answer, changed: answer.ok };
+  }
+
+  /** Applies the former text again, unless another change has followed `applied`. */
+  async undo(applied: string): Promise<boolean> {
+    return textOf(this.before.file) === applied && (await this.request(this.text, true)).ok;
+  }
+
+  private request(text: string, overwrite: boolean): Promise<Answer> {
+    const request = { command: "apply", systoleYaml: this.fileWith(text), overwrite } as const;
+    return requestOperation(request, this.options, this.terminal);
+  }
+
+  /** Throws the errors. The lines of both are left out, because the operator has no file with this text. */
+  private newWarnings({ problems, needsRestart }: PlanDocument): readonly string[] {
+    const known = this.before.problems.map(({ message }) => message);
+    const found = [...problems, ...needsRestart].filter(
+      ({ severity, message }) => severity === "error" || !known.includes(message),
+    );
+    const errors = found.filter(
+      ({ severity, code }) => severity === "error" || PREVENT_SERVING.includes(code),
+    );
+    if (errors.length > 0)
+      throw new Error(`nothing was changed: ${errors.map(({ message }) => message).join("; ")}`);
+    return found.map(({ message }) => `warning: ${message}`);
+  }
+
+  private show(text: string, steps: readonly PlanStep[], notes: readonly string[]): void {
+    const { out } = this.terminal;
+    out.write(`${sanitize(this.before.file)}:\n`);
+    for (const { added, value } of diffLines(this.text, text).filter((one) => one.added || one.removed))
+      for (const line of value.trimEnd().split("\n"))
+        out.write(`${paint(out, added ? "green" : "red", `${added ? "+" : "-"} ${shownLine(line)}`)}\n`);
+    for (const line of [...steps.flatMap(stepLines), ...notes]) out.write(`${sanitize(line)}\n`);
+  }
+
+  private fileWith(text: string): GivenFile {
+    return { path: this.before.file, text };
+  }
+}
+
+function stepLines({ kind, group = "", node, stops = [], starts = [] }: PlanStep): readonly string[] {
+  const line = (verb: string, names: readonly string[]): readonly string[] =>
+    names.length === 0 ? [] : [`${verb} ${names.join(", ")} of ${group} on ${node}`];
+  const lines = [...line("stop", stops), ...line("start", starts)];
+  return lines.length > 0 ? lines : [`${kind} ${group} on ${node}`];
+}
+
+async function planOf(runDir: string, systoleYaml?: GivenFile, overwrite?: boolean): Promise<PlanDocument> {
+  const question = { command: "plan", systoleYaml, overwrite } as const;
+  const answer = await askDaemon(controlSocketPath(runDir), question, { timeoutMs: PLAN_MS });
+  if (answer.ok && answer.plan !== undefined) return answer.plan;
+  throw new Error(answer.reason);
+}
+
+function textOf(path: string): string {
+  const file = readConfigFile(path);
+  if (file.ok) return file.text;
+  throw new Error(`${path} cannot be read: ${file.reason}`);
+}

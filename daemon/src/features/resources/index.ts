@@ -1,0 +1,5 @@
+// Adds addresses and services to a running cluster, and removes them.
+import type { Feature } from "../../node/feature.js";
+import { commands } from "./commands.js";
+
+export const resources: Feature = { name: "resources", commands };
