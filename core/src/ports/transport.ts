@@ -60,6 +60,8 @@ export interface Transport extends Startable {
   heardFrom?(node: string, from: string): void;
   /** The address from which `node` was last heard, if the medium is configured with another one for it. */
   otherAddressOf?(node: string): string | undefined;
+  /** For a limited time, frames also go to this address of `node`, which an operator has named. */
+  sendAlsoTo?(node: string, address: string): void;
   /** As `send`, to the machine that a frame came `from`, which need not be a node. Absent: `send` is used. */
   reply?(frame: Uint8Array, from: string): Promise<void>;
 }

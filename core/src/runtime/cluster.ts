@@ -31,7 +31,7 @@ import { EventLog } from "./event-log.js";
 import { fencingBy } from "./fencing/fencing-config.js";
 import { NodeFencing, type FenceDesk } from "./fencing/node-fencing.js";
 import { WatchdogDriver } from "./fencing/watchdog-driver.js";
-import type { Media, MediaView } from "./media.js";
+import type { Counters, Media } from "./media.js";
 import {
   composeEngine,
   fenceDevicesOf,
@@ -63,7 +63,7 @@ export interface Cluster {
   /** Opens the media and starts the engine. Throws `SystoleError`, and then has released everything. */
   start(signal: AbortSignal): Promise<void>;
   /** `operations`: running operations of agents, the oldest first. */
-  view(): ClusterView & MediaView & { readonly operations: readonly OperationView[] };
+  view(): ClusterView & { readonly counters: Counters; readonly operations: readonly OperationView[] };
   /** Resolves when the request was completed or refused. */
   request(request: OperatorRequest): Promise<Answer>;
   /** Changes the list of nodes, or the weight or site of a node, on all nodes. Resolves when that was completed or refused. */
@@ -96,6 +96,7 @@ export interface Cluster {
   renewAuthenticator(use: PluginUse): Promise<void>;
   /** Replaces the transports of one plugin. Throws a `SystoleError` when that is not possible; then nothing has changed. */
   renewTransports(renewal: TransportRenewal): Promise<void>;
+  readonly media: Pick<Media, "otherAddresses" | "sendAlsoTo">;
   /** The state of the address guard. Undefined: there is none. */
   addressGuard(): AddressGuardView | undefined;
   /** Asks every quorum whether it would answer, even if no node needs it now. Never rejects. */
@@ -144,7 +145,7 @@ class RunningCluster implements Cluster {
   private readonly engine: Engine;
   private readonly driver: Driver;
   private readonly successor: Successor;
-  private readonly media: Media;
+  readonly media: Media;
   private readonly transports: RunningTransports;
   private readonly sealer: Sealer | undefined;
   private readonly agents: RunningAgents;
@@ -240,7 +241,6 @@ class RunningCluster implements Cluster {
       ...view,
       ...(reported.length > 0 && { problems: [...(view.problems ?? []), ...reported] }),
       counters: this.media.counters(),
-      sendsFrom: this.media.otherAddresses(view.unheardBy ?? []),
       // There may be a thousand, and most callers want the groups.
       get operations() {
         return operations.views();

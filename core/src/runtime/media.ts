@@ -31,12 +31,6 @@ export interface Counters {
   readonly sendFailures: Readonly<Record<string, number>>;
 }
 
-export interface MediaView {
-  readonly counters: Counters;
-  /** By peer that does not hear this node: the address from which it sends, if frames for it go to another one. */
-  readonly sendsFrom: ReadonlyMap<string, string>;
-}
-
 export interface MediaInit extends FramingInit {
   readonly transports: readonly Transport[];
   readonly received: (link: string, message: Message) => void;
@@ -134,6 +128,12 @@ export class Media {
         if (address !== undefined) found.set(node, address);
       }
     return found;
+  }
+
+  /** As `Transport.sendAlsoTo`, on each medium that hears the node from there. */
+  sendAlsoTo(node: string, address: string): void {
+    for (const transport of this.transports)
+      if (transport.otherAddressOf?.(node) === address) transport.sendAlsoTo?.(node, address);
   }
 
   counters(): Counters {

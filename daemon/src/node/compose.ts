@@ -248,6 +248,7 @@ function handleOf(
     access: cluster.access,
     renewKeys: (use) => cluster.renewAuthenticator(use),
     renewTransports: (renewal) => cluster.renewTransports(renewal),
+    sendAlsoTo: (node, address) => cluster.media.sendAlsoTo(node, address),
     changeKeys: (request) => cluster.changeKeys(request),
     depart: () => cluster.depart(),
     stop: async () => {
@@ -261,8 +262,9 @@ function handleOf(
 }
 
 function statusOf(cluster: Cluster, watcher: JournalWatcher, { disks, quorums }: AskedChecks): ClusterStatus {
-  const { node, nodes, problems, counters, sendsFrom, operations, self: health, ...policy } = cluster.view();
+  const { node, nodes, problems, counters, operations, self: health, ...policy } = cluster.view();
   const [keys, addressGuard] = [cluster.keys(), cluster.addressGuard()];
+  const sendsFrom = cluster.media.otherAddresses(policy.unheardBy ?? []);
   const observed = { lateBeats: watcher.lateBeats, unserved: watcher.unserved(), disks, quorums };
   const optional = {
     ...(health && { health }),

@@ -71,6 +71,10 @@ export class Reader {
     return this.#unlisted.otherAddressOf(node);
   }
 
+  sendAlsoTo(node: string, address: string): void {
+    this.#unlisted.add(node, address, performance.now());
+  }
+
   /** Addresses, besides its own, to which a listener sends its frames. Empty for all but the first listener, so that each frame is sent once. */
   unlistedAddresses(listener: Listener): readonly string[] {
     const [first] = this.#listeners;
@@ -182,7 +186,7 @@ export class UnlistedNodes {
   readonly #origins = new Map<string, Origin>();
   /** Names and addresses of the nodes that have an address in the configuration. */
   #listed: ReadonlySet<string> = new Set();
-  /** By listed node: where its last frame came from. Nothing is sent there. */
+  /** By listed node: where its last frame came from. That alone sends nothing there. */
   readonly #lastFrom = new Map<string, string>();
   /** A broadcast or multicast medium reaches every node anyway. */
   #reachesAll = false;
@@ -205,6 +209,10 @@ export class UnlistedNodes {
     const isElsewhere = known !== undefined && known.address !== address;
     if (isElsewhere && nowMs - known.heardAtMs < FORGOTTEN_AFTER_MS) return;
     if (known === undefined && this.#origins.size >= MAX_UNLISTED_NODES) return;
+    this.add(node, address, nowMs);
+  }
+
+  add(node: string, address: string, nowMs: number): void {
     this.#origins.set(node, { address, heardAtMs: nowMs });
   }
 

@@ -149,6 +149,10 @@ export class UdpTransport implements Transport {
     return this.#running?.reader.otherAddressOf(node);
   }
 
+  sendAlsoTo(node: string, address: string): void {
+    this.#running?.reader.sendAlsoTo(node, address);
+  }
+
   #unlisted(): readonly string[] {
     return this.#running?.reader.unlistedAddresses(this.#listener) ?? [];
   }

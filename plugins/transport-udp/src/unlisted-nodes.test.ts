@@ -41,6 +41,13 @@ it("tells from which other address a listed node sends, until it sends from its 
   expect(nodes.otherAddressOf("bravo")).toBeUndefined();
 });
 
+it("an address that an operator has named is used for a limited time, whatever comes from there", () => {
+  const nodes = nodesFor(MEDIA);
+  nodes.add("bravo", "192.0.2.99", 0);
+  nodes.heard("bravo", "192.0.2.99:1", 1);
+  expect([nodes.addresses(1), nodes.addresses(FORGOTTEN_AFTER_MS)]).toEqual([["192.0.2.99"], []]);
+});
+
 it("no extra addresses are used on an interface with a broadcast medium", () => {
   const nodes = nodesFor([...MEDIA, { name: "b", kind: "bcast", interface: "eth0", port: 694 }]);
   nodes.heard("delta", "192.0.2.4:1", 0);

@@ -1,10 +1,10 @@
-// A running node gets another address, before or after `systole apply` has named it.
+// The first node, which serves and coordinates, gets another address, before or after `systole apply` has named it.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import { Lab } from "../lab-kit/lab.js";
 import { THREE, TWO, YAML_FILE } from "../lab-kit/machine-files.js";
 
-const [FIRST, SECOND] = ["10.10.180.12", "10.10.180.52"];
+const [FIRST, SECOND] = ["10.10.180.11", "10.10.180.52"];
 const PATIENCE = { timeout: 60_000 };
 
 for (const nodes of [THREE, TWO])
@@ -12,15 +12,15 @@ for (const nodes of [THREE, TWO])
     let lab: Lab;
 
     const readdress = (from: string, to: string) =>
-      lab.node("bravo").shell(`ip address del ${from}/24 dev eth0; ip address add ${to}/24 dev eth0`);
+      lab.node("alpha").shell(`ip address del ${from}/24 dev eth0; ip address add ${to}/24 dev eth0`);
     const apply = async (from: string, to: string): Promise<void> => {
-      const alpha = lab.node("alpha");
-      alpha.write([{ path: YAML_FILE, text: alpha.read(YAML_FILE).replace(from, to) }]);
-      await lab.systole("alpha", "apply");
+      const bravo = lab.node("bravo");
+      bravo.write([{ path: YAML_FILE, text: bravo.read(YAML_FILE).replace(from, to) }]);
+      await lab.systole("bravo", "apply");
     };
     const reported = (address: string) =>
       expect
-        .poll(async () => (await lab.status("alpha"))?.alerts, PATIENCE)
+        .poll(async () => (await lab.status("bravo"))?.alerts, PATIENCE)
         .toContainEqual(
           expect.objectContaining({ name: "address-differs", text: expect.stringContaining(address) }),
         );
@@ -38,10 +38,10 @@ for (const nodes of [THREE, TWO])
     it("is reported, and applied afterwards", async () => {
       await readdress(FIRST, SECOND);
       await reported(SECOND);
-      expect((await lab.run("alpha", "status")).stdout).not.toMatch(/firewall|older Systole/);
+      expect((await lab.run("bravo", "status")).stdout).not.toMatch(/firewall|older Systole/);
       await apply(FIRST, SECOND);
       await healthy();
-      expect(lab.node("bravo").read(YAML_FILE)).toContain(SECOND);
+      expect(lab.node("alpha").read(YAML_FILE)).toContain(SECOND);
     }, 180_000);
 
     it("is applied first", async () => {

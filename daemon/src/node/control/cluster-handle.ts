@@ -67,6 +67,8 @@ export interface ClusterHandle {
   renewKeys(use: PluginUse): Promise<void>;
   /** As `Cluster.renewTransports`. */
   renewTransports(renewal: TransportRenewal): Promise<void>;
+  /** As `Transport.sendAlsoTo`. */
+  sendAlsoTo?(node: string, address: string): void;
   /** Changes the sealing keys or the sealing mode. Resolves when the change is done, has begun, or is refused. */
   changeKeys(request: KeyRequest): Promise<Answer>;
   /** Ends the work of this daemon without stopping its groups. After an answer that is ok the process must end at once. */

@@ -14,8 +14,6 @@ class Daemons {
   readonly problems = new Map<string, readonly string[]>();
   /** Nodes whose messages are lost. */
   readonly mute = new Set<string>();
-  /** By node: the address from which it sends, which the others do not have. */
-  readonly sendsFrom = new Map<string, string>();
   /** Called when a node checks a configuration. */
   checking: () => void = () => undefined;
   private readonly listeners = new Map<string, Listener[]>();
@@ -60,13 +58,7 @@ class Daemons {
     const all = NAMES.map((name) => {
       return { ...node, name, ...(this.dead.has(name) && { state: "dead" }) } as NodeView;
     });
-    return {
-      ...status,
-      self,
-      nodes: all,
-      sendsFrom: this.sendsFrom,
-      policy: { ...policy, coordinator: "bravo" },
-    };
+    return { ...status, self, nodes: all, policy: { ...policy, coordinator: "bravo" } };
   }
 }
 
@@ -104,15 +96,6 @@ describe("the joint check of a configuration", () => {
     daemons.problems.clear();
     expect(await ask("charlie")).toBe("done");
     expect(done).toEqual(["charlie"]);
-  });
-
-  it("leaves out a node that sends from another address only if the text gives it that one", async () => {
-    daemons.sendsFrom.set("charlie", "192.0.2.53");
-    daemons.problems.set("charlie", ["it was asked"]);
-    expect(await ask("alpha", "nodes: { charlie: { address: 192.0.2.3 } }")).toEqual([
-      "charlie: it was asked",
-    ]);
-    expect(await ask("alpha", "nodes: { charlie: { address: 192.0.2.53 } }")).toBe("done");
   });
 
   it("fails if a node falls silent before it has answered", async () => {

@@ -4,6 +4,7 @@ import { asciiJson } from "@systole/core";
 import { type MemberChange, type Message, parsedJson, textField, textMessage } from "@systole/core/ports";
 import { timeLimit } from "@systole/sdk";
 import * as v from "valibot";
+import { pause } from "../../kit/until-interrupted.js";
 import type { ClusterHandle } from "../control/cluster-handle.js";
 import type { Checked } from "./running-configuration.js";
 
@@ -13,6 +14,9 @@ const CHECK_MS = 30_000;
 const CHARACTERS_PER_SECOND = 100_000;
 /** A node's reservation for one configuration expires after this time if no `done` arrives. */
 const PROMISE_MS = 180_000;
+
+/** How long a node gets to hear this one at its new address, and the pause between two looks. */
+const REACH = { withinMs: 15_000, everyMs: 100 } as const;
 
 /** The messages by which nodes check a configuration together. */
 const TYPE = "systole_check";
@@ -51,7 +55,7 @@ function problemTexts(problems: readonly string[]): string[] {
 }
 
 interface JointCheckInit {
-  readonly handle: Pick<ClusterHandle, "access" | "status">;
+  readonly handle: Pick<ClusterHandle, "access" | "status" | "sendAlsoTo">;
   readonly check: (text: string, joining?: string) => Promise<Checked>;
   readonly nowMs?: () => number;
 }
@@ -117,10 +121,13 @@ export class JointCheck {
     then: (remarks: readonly string[]) => Promise<Value>,
     { join, force, delete: gone = [] }: MemberChange = {},
   ): Promise<Value | readonly string[]> {
-    const { self, policy, nodes, sendsFrom } = this.init.handle.status();
-    const unasked = [join?.node, ...gone, ...(await readdressed(text, sendsFrom))];
+    if (this.init.handle.status().sendsFrom?.size) await this.reachNewAddresses(text);
+    const { self, policy, nodes } = this.init.handle.status();
     const living = nodes
-      .filter(({ kind, state, name }) => kind === "normal" && state !== "dead" && !unasked.includes(name))
+      .filter(
+        ({ kind, state, name }) =>
+          kind === "normal" && state !== "dead" && ![join?.node, ...gone].includes(name),
+      )
       .map(({ name }) => name);
     const first = policy.coordinator ?? (force === true ? self : undefined);
     if (first === undefined)
@@ -142,6 +149,20 @@ export class JointCheck {
       if (this.promised?.ask === ask) this.promised = undefined;
       this.init.handle.access.send(checkMessage({ say: "done", ask }));
     }
+  }
+
+  /**
+   * A node whose address `text` corrects is heard, but hears no question. The source of a frame can be forged, so frames go there only now that an
+   * operator has named it too.
+   */
+  private async reachNewAddresses(text: string): Promise<void> {
+    const { handle } = this.init;
+    const listed = (await import("./edit-systole-yaml.js")).addressesIn(text);
+    const unreached = (): readonly (readonly [string, string])[] =>
+      [...(handle.status().sendsFrom ?? [])].filter(([node, address]) => listed.get(node)?.includes(address));
+    for (const [node, address] of unreached()) handle.sendAlsoTo?.(node, address);
+    const limit = timeLimit(REACH.withinMs);
+    while (unreached().length > 0 && !limit.aborted) await pause(REACH.everyMs, limit);
   }
 
   private async round(
@@ -210,19 +231,6 @@ export class JointCheck {
     if (checked.problems.length > 0 && this.promised?.ask === ask) this.promised = undefined;
     return checked;
   }
-}
-
-/**
- * The nodes that cannot hear a question before `text` is in force, because it corrects their address. Like a node that was away, each checks the text
- * when it gets it. The address from which a frame comes is not authenticated, so nothing is sent there until an operator has named it.
- */
-async function readdressed(
-  text: string,
-  sendsFrom: ReadonlyMap<string, string> = new Map(),
-): Promise<readonly string[]> {
-  if (sendsFrom.size === 0) return [];
-  const listed = (await import("./edit-systole-yaml.js")).addressesIn(text);
-  return [...sendsFrom].flatMap(([node, address]) => (listed.get(node)?.includes(address) ? node : []));
 }
 
 const SILENT = "the node fell silent during the check";
