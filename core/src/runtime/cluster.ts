@@ -96,6 +96,7 @@ export interface Cluster {
   renewAuthenticator(use: PluginUse): Promise<void>;
   /** Replaces the transports of one plugin. Throws a `SystoleError` when that is not possible; then nothing has changed. */
   renewTransports(renewal: TransportRenewal): Promise<void>;
+  readonly media: Pick<Media, "otherAddresses" | "sendAlsoTo">;
   /** The state of the address guard. Undefined: there is none. */
   addressGuard(): AddressGuardView | undefined;
   /** Asks every quorum whether it would answer, even if no node needs it now. Never rejects. */
@@ -144,7 +145,7 @@ class RunningCluster implements Cluster {
   private readonly engine: Engine;
   private readonly driver: Driver;
   private readonly successor: Successor;
-  private readonly media: Media;
+  readonly media: Media;
   private readonly transports: RunningTransports;
   private readonly sealer: Sealer | undefined;
   private readonly agents: RunningAgents;

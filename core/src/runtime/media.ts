@@ -119,6 +119,23 @@ export class Media {
     this.refused.set(reason, (this.refused.get(reason) ?? 0) + 1);
   }
 
+  /** By node: the address from which it sends, where a medium sends to another one. */
+  otherAddresses(nodes: readonly string[]): ReadonlyMap<string, string> {
+    const found = new Map<string, string>();
+    for (const node of nodes)
+      for (const transport of this.transports) {
+        const address = transport.otherAddressOf?.(node);
+        if (address !== undefined) found.set(node, address);
+      }
+    return found;
+  }
+
+  /** As `Transport.sendAlsoTo`, on each medium that hears the node from there. */
+  sendAlsoTo(node: string, address: string): void {
+    for (const transport of this.transports)
+      if (transport.otherAddressOf?.(node) === address) transport.sendAlsoTo?.(node, address);
+  }
+
   counters(): Counters {
     return {
       framesSent: this.sent,

@@ -248,6 +248,7 @@ function handleOf(
     access: cluster.access,
     renewKeys: (use) => cluster.renewAuthenticator(use),
     renewTransports: (renewal) => cluster.renewTransports(renewal),
+    sendAlsoTo: (node, address) => cluster.media.sendAlsoTo(node, address),
     changeKeys: (request) => cluster.changeKeys(request),
     depart: () => cluster.depart(),
     stop: async () => {
@@ -263,13 +264,14 @@ function handleOf(
 function statusOf(cluster: Cluster, watcher: JournalWatcher, { disks, quorums }: AskedChecks): ClusterStatus {
   const { node, nodes, problems, counters, operations, self: health, ...policy } = cluster.view();
   const [keys, addressGuard] = [cluster.keys(), cluster.addressGuard()];
+  const sendsFrom = cluster.media.otherAddresses(policy.unheardBy ?? []);
   const observed = { lateBeats: watcher.lateBeats, unserved: watcher.unserved(), disks, quorums };
   const optional = {
     ...(health && { health }),
     ...(keys && { keys }),
     ...(addressGuard && { addressGuard }),
   };
-  return { self: node, nodes, policy, problems, counters, operations, ...observed, ...optional };
+  return { self: node, nodes, policy, problems, counters, sendsFrom, operations, ...observed, ...optional };
 }
 
 /** Only with heartbeat's membership is every node heard all the time. */

@@ -145,6 +145,14 @@ export class UdpTransport implements Transport {
     this.#running?.reader.heardFrom(node, from);
   }
 
+  otherAddressOf(node: string): string | undefined {
+    return this.#running?.reader.otherAddressOf(node);
+  }
+
+  sendAlsoTo(node: string, address: string): void {
+    this.#running?.reader.sendAlsoTo(node, address);
+  }
+
   #unlisted(): readonly string[] {
     return this.#running?.reader.unlistedAddresses(this.#listener) ?? [];
   }

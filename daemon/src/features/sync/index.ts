@@ -22,3 +22,4 @@ export type { Comparison } from "./differing-files.js";
 export const loadFirstCopy = () => import("./first-copy.js");
 export const loadFoundFiles = () => import("./found-files.js");
 export const loadComparison = () => import("./differing-files.js");
+export const loadSync = () => import("./diff-and-sync.js");
