@@ -12,7 +12,7 @@ import { explain } from "./features/explain/index.js";
 import { fence } from "./features/fence/index.js";
 import { history } from "./features/history/index.js";
 import { init } from "./features/init/index.js";
-import { jobs } from "./features/jobs/index.js";
+import { edits, jobs } from "./features/jobs/index.js";
 import { keys } from "./features/keys/index.js";
 import { nodes } from "./features/nodes/index.js";
 import { operate } from "./features/operate/index.js";
@@ -20,7 +20,6 @@ import { plugin } from "./features/plugin/index.js";
 import { readiness } from "./features/readiness/index.js";
 import { record } from "./features/record/index.js";
 import { report } from "./features/report/index.js";
-import { rollingEdit } from "./features/rolling-edit/index.js";
 import { simulate } from "./features/simulate/index.js";
 import { status } from "./features/status/index.js";
 import { sync } from "./features/sync/index.js";
@@ -33,5 +32,5 @@ import { registerFeatures } from "./node/feature.js";
 // prettier-ignore
 registerFeatures([
   init, convert, check, config, simulate, status, doctor, explain, history, report, apply, operate, record, nodes, sync,
-  jobs, fence, keys, alerts, web, witness, agents, plugin, wire, compat, completion, readiness, units, rollingEdit,
+  jobs, fence, keys, alerts, web, witness, agents, plugin, wire, compat, completion, readiness, units, edits,
 ]);

@@ -202,7 +202,8 @@ async function serve(
       signal: stopping.signal,
       loaded: pluginsLoaded,
     }));
-    const restart = () => replaceDaemon({ ...successionOf(running, reloads, journal), environment });
+    const restart: DaemonRequests["restart"] = (how) =>
+      replaceDaemon({ ...successionOf(running, reloads, journal, how?.ignoresEdits), environment });
     services = attach(sockets, running, restart, reloads, options, outputs);
     if (stopping.signal.aborted) void leave();
     else if (reloadWanted) reload();
@@ -305,9 +306,9 @@ async function stopCluster(
 }
 
 /** What this daemon needs to hand over to its successor. */
-function successionOf(handle: ClusterHandle, reloads: Reloads, journal: Journal) {
+function successionOf(handle: ClusterHandle, reloads: Reloads, journal: Journal, ignoresEdits?: boolean) {
   return {
-    obstacle: () => reloads.obstacleToRestart(),
+    obstacle: () => reloads.obstacleToRestart(ignoresEdits),
     depart: async () => {
       await reloads.configuration.settled();
       const answer = await handle.depart();

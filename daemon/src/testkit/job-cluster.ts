@@ -288,6 +288,7 @@ export class JobCluster {
       authorize: async () => undefined,
       copies: async () =>
         (await this.askFrom(node)({ action: "read" })).map((one) => (one.ok ? one.value.job : undefined)),
+      succeeds: () => false,
       isWorking: async () => [...node.workers].some(({ pid }) => pid === node.recordedPid),
       startWorker: async () => this.startWorker(node),
       recordWorker: async (pid) => void (node.recordedPid = pid),
@@ -430,6 +431,7 @@ export class JobCluster {
     const startDaemon = async (): Promise<void> => this.startDaemon(node);
     return {
       node: node.name,
+      runDir: "",
       logPath: "update.log",
       store: this.storeOf(node, () => worker),
       ask: this.askFrom(node),

@@ -10,7 +10,7 @@ export interface ClusterOptions {
   readonly members?: readonly string[];
   /** Options of `init`. Default: `--address` with `WEB`. The preset is `vm` unless they name one. */
   readonly init?: readonly string[];
-  /** YAML with keys that `apply` cannot change, such as `timings` and `fence`. They are set before the first daemon starts. */
+  /** YAML with start settings, such as `timings` and `fence`. They are set before the first daemon starts. */
   readonly settings?: string;
   /** YAML with keys that are applied when all have joined. */
   readonly apply?: string;

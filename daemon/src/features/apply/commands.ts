@@ -9,7 +9,7 @@ Exit codes: 0 nothing to do · 2 something to do · 6 the file has errors · 1 r
 `;
 
 const OVERWRITE =
-  "where the file conflicts with a change that was applied meanwhile, use the version of the file";
+  "where the file conflicts with another change, or with the file of another node, use this version";
 
 export const commands: Commands = (program, terminal) => {
   program
@@ -29,6 +29,7 @@ export const commands: Commands = (program, terminal) => {
     .argument("[file]", "path of a systole.yaml; unless given, the one that the daemon reads")
     .option("--overwrite", OVERWRITE)
     .option("--no-undo", "keep the change even if a group that was served is not served with it")
+    .option("--force", "replace daemons even if deadtime is too short for a new one to adopt the groups")
     .addOption(runDir())
     .addOption(timeout())
     .addOption(jsonAnswer())

@@ -6,9 +6,12 @@ import { readConfigFile, shownLine, splitLines, type GivenFile } from "../../nod
 import { PROBLEM_CODES, type Problem, hasErrors } from "../../node/config/problem.js";
 import { formatProblem, summary } from "../../node/config/problem-text.js";
 import type { PlanDocument, PlanStep } from "../../node/control/answer-schema.js";
+import type { Answer } from "../../node/control/cluster-handle.js";
 import { askDaemon } from "../../node/control/control-client.js";
-import { operate, printResult, type OperateOptions } from "../../node/control/operate.js";
+import { printResult, requestOperation, type OperateOptions } from "../../node/control/operate.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
+import { NEEDS_RESTART } from "../../node/reconfigure/configuration-change.js";
+import { loadApplySettings, type SettingsPlan } from "../jobs/index.js";
 
 export interface PlanOptions {
   readonly runDir: string;
@@ -16,6 +19,7 @@ export interface PlanOptions {
   readonly overwrite?: boolean;
   /** Of `apply`. */
   readonly undo?: boolean;
+  readonly force?: boolean;
 }
 
 /** Long, because a plan may have to load every plugin. */
@@ -32,9 +36,11 @@ export async function plan(
     terminal.err.write(`systole plan: ${sanitize(planned.refused)}\n`);
     return planned.exitCode;
   }
-  const text = json === true ? jsonText(planned) : planText(planned, terminal.out);
-  terminal.out.write(text);
-  return exitCodeOfPlan(planned);
+  const settings = await settingsPlanOf(planned, file, options);
+  terminal.out.write(
+    json === true ? jsonText(planned) : planText(withSettings(planned, settings), terminal.out),
+  );
+  return exitCodeOfPlan(withSettings(planned, settings));
 }
 
 interface Refusal {
@@ -69,14 +75,61 @@ export async function apply(
     await printResult("apply", async () => ({ ok: false, reason: planned.refused }), options, terminal);
     return planned.exitCode;
   }
-  const isPossible = planned.needsRestart.length === 0 && !hasErrors(planned.problems);
-  if (options.json !== true) terminal.out.write(planText(planned, terminal.out, isPossible));
+  const settings = await settingsPlanOf(planned, file, options);
+  const shown = withSettings(planned, settings);
+  const isPossible = shown.needsRestart.length === 0 && !hasErrors(planned.problems);
+  if (options.json !== true) terminal.out.write(planText(shown, terminal.out, isPossible));
   if (!isPossible && options.json !== true)
     return hasErrors(planned.problems) ? EXIT_CODES.notConfigured : EXIT_CODES.error;
   const given = file === undefined ? undefined : givenFile(file);
-  const systoleYaml = typeof given === "object" ? { systoleYaml: given } : {};
   const how = { overwrite: options.overwrite, ...(options.undo === false && { undo: false }) };
-  return operate({ command: "apply", ...how, ...systoleYaml }, options, terminal);
+  const request = (systoleYaml: GivenFile | undefined): Promise<Answer> =>
+    requestOperation({ command: "apply", ...how, systoleYaml }, options, terminal);
+  const show = (line: string): void =>
+    void (options.json === true || terminal.out.write(`${sanitize(line)}\n`));
+  const work = async (): Promise<Answer> => {
+    const { applySettings, copyFiles } = await loadApplySettings();
+    if (settings?.refusal !== undefined)
+      return { ok: false, reason: `nothing was changed: ${settings.refusal}` };
+    if (settings !== undefined && isPossible) await copyFiles(settings, { ...options, show });
+    return settings === undefined || settings.changes.length === 0 || !isPossible
+      ? request(typeof given === "object" ? given : undefined)
+      : applySettings(settings, { ...options, show }, request);
+  };
+  return printResult("apply", work, options, terminal);
+}
+
+async function settingsPlanOf(
+  planned: PlanDocument,
+  file: string | undefined,
+  options: PlanOptions,
+): Promise<SettingsPlan | undefined> {
+  const given = givenFile(file ?? planned.file);
+  if (typeof given === "string" || hasErrors(planned.problems)) return undefined;
+  return (await loadApplySettings()).planSettings(given, options);
+}
+
+/** The daemon takes over no start settings itself. Where a job can bring them to all nodes, they are no obstacle. */
+function withSettings(planned: PlanDocument, settings: SettingsPlan | undefined): PlanDocument {
+  if (settings === undefined || settings.changes.length === 0) return planned;
+  const obstacles = planned.needsRestart.filter(({ message }) => !message.endsWith(NEEDS_RESTART));
+  const { refusal: message, changes } = settings;
+  const refused = {
+    severity: "error",
+    code: "yaml.contradiction",
+    file: planned.file,
+    line: 0,
+    column: 0,
+  } as const;
+  const rows = changes.map(({ path }) => ({
+    group: path.join("."),
+    why: "one daemon after the other is replaced; the groups keep running",
+  }));
+  return {
+    ...planned,
+    needsRestart: message === undefined ? obstacles : [...obstacles, { ...refused, message }],
+    quiet: [...planned.quiet, ...rows],
+  };
 }
 
 /** Its text; or why it cannot be read, as a sentence. */

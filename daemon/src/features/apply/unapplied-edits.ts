@@ -11,15 +11,12 @@ import { newAlert } from "../../node/problems/problems.js";
 import { ownFile } from "../../node/reconfigure/check-own-files.js";
 import { addressesIn, quorumIn } from "../../node/reconfigure/edit-systole-yaml.js";
 import { agreedPath } from "../../node/reconfigure/lineage.js";
+import { hasOpenJob } from "../jobs/index.js";
 
 const ASK_EVERY_MS = 3000;
 const REFUSED_MS = 10_000;
 
-const ADVICE = {
-  shared: undefined,
-  quorum:
-    "they change the quorum: undo them, or make them on every node and run `systole restart-daemon` on each",
-} as const;
+type Edits = "shared" | "quorum" | undefined;
 
 /** Answers with a hash, because the settings may hold the secret of a witness. */
 export const writtenQuorumService: Service = {
@@ -52,14 +49,12 @@ export function watchEdits(context: DaemonContext): DaemonTask {
   const { handle, requests, directories, model } = context;
   const path = join(directories.ha, "systole.yaml");
   const stopping = new AbortController();
-  let edits: keyof typeof ADVICE | undefined;
+  let edits: Edits;
   const look = async (): Promise<void> => {
     edits = await requests.shared?.unapplied().catch(() => undefined);
   };
   handle.problemSources.add(() =>
-    edits === undefined
-      ? []
-      : [newAlert("configuration-not-applied", [model().self], { path, advice: ADVICE[edits] })],
+    edits === undefined ? [] : [newAlert("configuration-not-applied", [model().self], { path })],
   );
   // Each change of the shared configuration writes systole.yaml.agreed.
   const changed = (_kind: string, name: string | null): void => {
@@ -81,11 +76,12 @@ export function watchEdits(context: DaemonContext): DaemonTask {
 
 async function adoptUnanimous(
   context: DaemonContext,
-  edits: () => keyof typeof ADVICE | undefined,
+  edits: () => Edits,
   signal: AbortSignal,
 ): Promise<void> {
   const { call, model, requests } = context;
   for (; edits() !== undefined && !signal.aborted; await pause(ASK_EVERY_MS, signal)) {
+    if (hasOpenJob(context.directories.state)) continue;
     const { nodes, hash } = written(context);
     const added = nodes.filter(([name]) => !model().nodes.includes(name));
     if (added.length === 0 && edits() !== "quorum") return;

@@ -1,9 +1,13 @@
-// Updates and drills, which the nodes carry out one step after the other.
+// Updates, drills and edits of all nodes, which the nodes carry out one step after the other, under one lock.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Feature } from "../../node/feature.js";
+import type { DaemonContext } from "../../node/peers/service.js";
 import { commands } from "./commands.js";
 import { STORED } from "./stored-names.js";
+
+const has = ({ directories }: DaemonContext, ...names: readonly string[]): boolean =>
+  names.some((name) => existsSync(join(directories.state, name)));
 
 export const jobs: Feature = {
   name: "jobs",
@@ -14,11 +18,32 @@ export const jobs: Feature = {
   },
   // A new daemon resumes an open job, and keeps the time of a planned drill.
   task: (context) =>
-    [STORED.openJob, STORED.plannedDrill].some((name) => existsSync(join(context.directories.state, name)))
+    has(context, STORED.openJob, STORED.plannedDrill)
       ? import("./job-service.js").then(({ taskOf }) => taskOf(context))
       : undefined,
 };
 
-/** Whether an update or a drill has begun and not ended. */
-export const hasOpenJob = (stateDirectory: string): boolean =>
-  existsSync(join(stateDirectory, STORED.openJob));
+export const edits: Feature = {
+  name: "edits",
+  calls: {
+    "rolling-edit": async () => (await import("./edits/edit-service.js")).editService,
+    settings: async () => (await import("./edits/settings-service.js")).settingsService,
+  },
+  task(context) {
+    if (has(context, STORED.madeEdit))
+      void import("./edits/edit-service.js")
+        .then(({ undoIfUnheard }) => undoIfUnheard(context))
+        .catch((error: unknown) =>
+          context.log.error("daemon.service.failed", { service: "edits", reason: String(error) }),
+        );
+    return context.requests.acceptsApply?.() === true
+      ? import("./edits/settings-watch.js").then(({ watchSettings }) => watchSettings(context))
+      : undefined;
+  },
+};
+
+export type { SettingsPlan } from "./edits/apply-settings.js";
+export { hasOpenJob } from "./stored-names.js";
+export const loadNamedEdits = () => import("./edits/named-edits.js");
+export const loadRollingEdit = () => import("./edits/edit-all-nodes.js");
+export const loadApplySettings = () => import("./edits/apply-settings.js");

@@ -3,11 +3,12 @@ import { randomUUID } from "node:crypto";
 import { NodeClock } from "@systole/core/node";
 import { pause, type Clock } from "@systole/core/ports";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import { clockText, sanitize, type Output } from "../../kit/terminal.js";
+import { clockText, sanitize } from "../../kit/terminal.js";
 import { checked, type NodeAnswer } from "../../node/control/call-answers.js";
 import { askNodes } from "../../node/peers/ask-nodes.js";
 import {
   busyText,
+  editsOf,
   halted,
   hasEnded,
   isNewer,
@@ -32,6 +33,7 @@ export type JobStart = Pick<Job, "order" | "by" | "node" | "ignore">;
 interface Copies {
   readonly newest: Job | undefined;
   readonly nodes: readonly string[];
+  readonly answering: readonly string[];
   /** One sentence for each node that gave no answer. */
   readonly failures: readonly string[];
 }
@@ -69,15 +71,18 @@ export class JobClient {
     return copiesIn(await this.ask({ action: "read", id }, [node]).catch(() => [])).newest;
   }
 
-  async write(job: Job): Promise<Copies> {
-    return copiesIn(await this.ask({ action: "write", job }));
+  async write(job: Job, nodes?: readonly string[]): Promise<Copies> {
+    return copiesIn(await this.ask({ action: "write", job }, nodes));
   }
 
   /** Takes the lock on every node and starts the job, or returns why it must wait. Throws when a node refuses the job. */
   async begin(start: JobStart): Promise<Job | string> {
-    const { newest, nodes, failures } = await this.read();
+    const { newest, nodes: all, answering, failures } = await this.read();
     if (newest !== undefined && !hasEnded(newest)) return busyText(newest);
-    if (failures.length > 0) return `every node must answer; ${failures.join("; ")}`;
+    // The nodes that an edit needs have been asked already.
+    const isEdit = editsOf(start) !== undefined;
+    const nodes = isEdit ? answering : all;
+    if (failures.length > 0 && !isEdit) return `every node must answer; ${failures.join("; ")}`;
     const identity = { id: randomUUID(), number: (newest?.number ?? 0) + 1, beganAtMs: this.clock.wallMs() };
     const job: Job = { ...start, ...identity, ...FIRST_STEP, lines: [] };
     try {
@@ -87,7 +92,7 @@ export class JobClient {
         if (answer?.ok !== true) throw refusal(`nothing was changed: ${node}: ${answer?.reason}`);
         if (answer.value.busy !== undefined) return answer.value.busy;
       }
-      const problem = (await this.write(job)).failures.join("; ");
+      const problem = (await this.write(job, nodes)).failures.join("; ");
       if (problem === "") return job;
       await this.write(halted(job, problem));
       throw refusal(`nothing was changed: ${problem}`);
@@ -97,7 +102,12 @@ export class JobClient {
   }
 
   /** Prints the lines of the job until it no longer runs, and returns it. The daemon of this node, `self`, may be away for a step. */
-  async follow(first: Job, self: string, output: Output | undefined, afterRevision = -1): Promise<Job> {
+  async follow(
+    first: Job,
+    self: string,
+    output: { write(text: string): unknown } | undefined,
+    afterRevision = -1,
+  ): Promise<Job> {
     let [job, shown, heardAtMs] = [first, afterRevision, this.clock.nowMs()];
     for (;;) {
       output?.write(linesText(job, shown));
@@ -128,5 +138,10 @@ function copiesIn(answers: readonly NodeAnswer<JobAnswer>[]): Copies {
     if (answer.ok && answer.value.job !== undefined && isNewer(answer.value.job, newest))
       newest = answer.value.job;
   const failures = answers.flatMap((answer) => (answer.ok ? [] : `${answer.node}: ${answer.reason}`));
-  return { newest, nodes: answers.map(({ node }) => node), failures };
+  return {
+    newest,
+    nodes: answers.map(({ node }) => node),
+    answering: answers.flatMap(({ node, ok }) => (ok ? node : [])),
+    failures,
+  };
 }

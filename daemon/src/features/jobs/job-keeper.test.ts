@@ -22,6 +22,7 @@ function cluster() {
     store: { read: nothing, write: nothing, remove: nothing },
     authorize: () => (node === world.refusing ? Promise.reject(new Error("no")) : nothing()),
     copies: async () => [],
+    succeeds: () => false,
     isWorking: async () => world.isWorking,
     startWorker: async () => 2,
     recordWorker: nothing,

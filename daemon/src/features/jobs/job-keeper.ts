@@ -7,7 +7,17 @@
 import { isDeepStrictEqual } from "node:util";
 import { durationText } from "@systole/core/durations";
 import { Mutex, type Clock, type Store } from "@systole/core/ports";
-import { busyText, halted, hasEnded, isNewer, Job, readStored, writeStored } from "./job.js";
+import {
+  busyText,
+  changed,
+  editsOf,
+  halted,
+  hasEnded,
+  isNewer,
+  Job,
+  readStored,
+  writeStored,
+} from "./job.js";
 import type { JobAnswer, JobRequest } from "./job.js";
 import { STORED } from "./stored-names.js";
 
@@ -25,6 +35,8 @@ export interface KeeperHost {
   authorize(job: Job, from: string): Promise<void>;
   /** The copies of the nodes that answer. */
   copies(): Promise<readonly (Job | undefined)[]>;
+  /** Whether that node is dead, and this one is the first of those that may go on. */
+  succeeds(node: string): boolean;
   isWorking(): Promise<boolean>;
   /** Returns the process id. */
   startWorker(): Promise<number>;
@@ -134,6 +146,11 @@ export class JobKeeper {
     const { job, host, step } = this;
     if (job?.state !== "running") return;
     if (this.clock.nowMs() - step.sinceMs > job.withinMs) return this.timeOut(job);
+    if (editsOf(job) !== undefined && host.succeeds(job.node)) {
+      const line = `${host.node} goes on in place of ${job.node}`;
+      const next = changed(job, { node: host.node, round: job.round + 1 }, line, this.clock.wallMs());
+      return void (await this.answer({ action: "write", job: next }, host.node));
+    }
     if (job.node !== host.node || step.starts >= MAX_STARTS || (await host.isWorking())) return;
     step.starts += 1;
     await host.recordWorker(await host.startWorker());

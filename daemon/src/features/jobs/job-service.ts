@@ -8,7 +8,7 @@ import { distrustOfPeers } from "../../node/peers/weak-key.js";
 import { newAlert } from "../../node/problems/problems.js";
 import { keepReport, reportOf } from "./drill-report.js";
 import { DrillInput, DrillScheduler } from "./drill-scheduler.js";
-import { busyText, hasEnded, JobAnswer, JobRequest, refusal, type Job } from "./job.js";
+import { busyText, editsOf, hasEnded, JobAnswer, JobRequest, refusal, type Job } from "./job.js";
 import { JobKeeper, type KeeperHost } from "./job-keeper.js";
 import { recordedWorker, recordWorker, startWorker } from "./worker-process.js";
 
@@ -44,7 +44,7 @@ async function startTask(context: DaemonContext): Promise<Task> {
   await keeper.start();
   context.handle.problemSources.add(() => {
     const job = keeper.latest();
-    if (job?.state === "running")
+    if (job?.state === "running" && editsOf(job) === undefined)
       return [
         newAlert("node-standby", [job.node], {
           node: job.node,
@@ -73,6 +73,14 @@ function hostOf(context: DaemonContext): KeeperHost {
       const answers = await Promise.all(model().nodes.map((one) => call(one, "update", { action: "read" })));
       return answers.map((one) => (one.ok && v.is(JobAnswer, one.value) ? one.value.job : undefined));
     },
+    succeeds(lost) {
+      const { nodes, policy } = context.handle.status();
+      const living = nodes
+        .filter(({ kind, state }) => kind === "normal" && state === "active")
+        .map(({ name }) => name);
+      const isDead = nodes.some(({ name, state }) => name === lost && state === "dead");
+      return isDead && policy.isolation?.serves !== false && living.toSorted()[0] === node;
+    },
     isWorking: async () => (await recordedWorker(place)) !== undefined,
     startWorker: () => startWorker(place),
     recordWorker: (pid) => recordWorker(place, pid),
@@ -96,6 +104,7 @@ function authorize({ order }: Job, from: string, context: DaemonContext): void {
 async function report(job: Job, context: DaemonContext): Promise<void> {
   const { id, order, state, by, node, problem } = job;
   const { log } = context;
+  if (editsOf(job) !== undefined) return;
   if (order.kind === "drill") {
     if (hasEnded(job)) await keepReport(reportOf(job, order), context);
     else logEvent(log, newEvent("drill.started", { by, group: order.group, fault: order.fault, job: id }));

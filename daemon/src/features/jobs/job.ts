@@ -1,11 +1,11 @@
-// A job is an update or a drill. Every node keeps a copy of the latest one, and a job that has not ended is the lock of the cluster. Each node does its own
+// A job is an update, a drill or an edit of all nodes. Every node keeps a copy of the latest one, and a job that has not ended is the lock of the cluster. Each node does its own
 // turn in a worker process, so no coordinator can be rebooted away, and the worker outlives a daemon that it replaces.
 //
 //   state      lock  meaning                           next
 //   running    held  one node performs one step        any other
 //   stopped    held  an update waits for an operator   running, in a new round; abandoned
 //   refused    free  the first check has failed, and nothing was changed
-//   done, failed (a drill), abandoned (an update): the job has ended, and the lock is free
+//   done, failed (no update), abandoned (an update): the job has ended, and the lock is free
 import { SystoleError } from "@systole/core/errors";
 import type { Store } from "@systole/core/ports";
 import * as v from "valibot";
@@ -20,6 +20,18 @@ const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const Text = v.pipe(v.string(), v.maxLength(JOB_LIMITS.commandLength));
 const Texts = v.pipe(v.array(Text), v.readonly());
 
+const EditOrder = v.looseObject({
+  /** A `NamedEdit`. */
+  edit: v.unknown(),
+  /** The nodes that need it, in their order. `needsAll`: none of them may be left out. */
+  turns: Texts,
+  needsAll: v.boolean(),
+  force: v.boolean(),
+  /** The time that each node may take. */
+  nodeMs: Count,
+});
+export type EditOrder = v.InferOutput<typeof EditOrder>;
+
 // Objects are loose: during an update of Systole, older daemons pass on the fields of newer ones.
 const UpdateOrder = v.looseObject({
   kind: v.literal("update"),
@@ -29,8 +41,26 @@ const UpdateOrder = v.looseObject({
   reboot: v.picklist(["if-needed", "always", "never"]),
   commandMs: Count,
   rebootMs: Count,
+  /** An edit has the form of an update of no node, so that daemons of release 1.0 hold the lock for it too. */
+  edits: v.optional(EditOrder),
 });
 export type UpdateOrder = v.InferOutput<typeof UpdateOrder>;
+
+export function editOrder(edits: EditOrder): UpdateOrder {
+  return {
+    kind: "update",
+    command: ["systole", "apply"],
+    nodes: [],
+    reboot: "never",
+    commandMs: 0,
+    rebootMs: 0,
+    edits,
+  };
+}
+
+export function editsOf({ order }: Pick<Job, "order">): EditOrder | undefined {
+  return order.kind === "update" ? order.edits : undefined;
+}
 
 export const Fault = v.picklist(["move", "kill-daemon", "freeze-daemon", "cut-link", "stop-service"]);
 
@@ -141,13 +171,17 @@ export function changed(job: Job, change: JobChange, text?: string, atMs = job.b
   return { ...next, problem: next.problem?.slice(0, JOB_LIMITS.problemLength) };
 }
 
-/** After a problem an update keeps the lock, so that no further node gets the same update. A drill ends. */
+/** After a problem an update keeps the lock, so that no further node gets the same update. Other jobs end. */
 export function halted(job: Job, problem: string): Job {
   const { order, step, node, round } = job;
   const isUntouched = step === "check" && round === 0 && (order.kind === "drill" || order.nodes[0] === node);
   return changed(job, {
     problem,
-    state: isUntouched ? "refused" : order.kind === "update" ? "stopped" : "failed",
+    state: isUntouched
+      ? "refused"
+      : order.kind === "update" && order.edits === undefined
+        ? "stopped"
+        : "failed",
   });
 }
 
@@ -155,6 +189,8 @@ export function halted(job: Job, problem: string): Job {
 export function busyText({ order, by, node, state }: Job): string {
   if (order.kind === "drill")
     return `a drill of ${order.group}, started on ${by}, is under way; \`systole drill --follow\` shows it`;
+  if (order.edits !== undefined)
+    return `a change of the settings, started on ${by}, is under way; \`systole update --follow\` shows it`;
   const how = state === "stopped" ? "has stopped" : "is under way";
   return `an update, started on ${by}, ${how} at ${node}; \`systole update --status\` shows it`;
 }

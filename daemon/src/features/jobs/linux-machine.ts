@@ -40,6 +40,7 @@ export function linuxMachine(place: Place): Machine {
   const { node, runDir } = place;
   return {
     node,
+    runDir,
     logPath: logPath(place),
     store: new FileStore(place.stateDir),
     ask: askThrough(runDir),

@@ -14,6 +14,7 @@ const MAX_SHOWN = 5;
 /** A call that fails throws the reason for the operator. */
 export interface Machine {
   readonly node: string;
+  readonly runDir: string;
   readonly logPath: string;
   readonly store: Store;
   readonly ask: Ask;

@@ -5,7 +5,16 @@ import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { sanitize, wrappedText, type Output, type Terminal, jsonText } from "../../kit/terminal.js";
 import { ownStatus } from "../../node/control/control-client.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import { changed, hasEnded, JOB_LIMITS, refusal, type Job, type JobChange, type UpdateOrder } from "./job.js";
+import {
+  changed,
+  editsOf,
+  hasEnded,
+  JOB_LIMITS,
+  refusal,
+  type Job,
+  type JobChange,
+  type UpdateOrder,
+} from "./job.js";
 import { askThrough, JobClient, linesText, type JobStart } from "./job-client.js";
 import { nodesIn } from "./machine.js";
 
@@ -46,7 +55,14 @@ export async function update(
   let job = await (isNew
     ? begin(jobs, startOf(command, options, status), options.wait ?? 0, terminal)
     : latestJob(jobs, options, terminal.err));
-  if (job?.order.kind !== "update") {
+  if (
+    job !== undefined &&
+    editsOf(job) !== undefined &&
+    (!hasEnded(job) || options.abandon === true) &&
+    out !== undefined
+  )
+    return showEdit(job, options.follow === true ? jobs : undefined, status.node, out);
+  if (job?.order.kind !== "update" || editsOf(job) !== undefined) {
     terminal.out.write(
       out === undefined ? '{"schemaVersion":1,"state":"none"}\n' : "no update is under way\n",
     );
@@ -66,6 +82,16 @@ export async function update(
   if (out === undefined) terminal.out.write(jsonText(documentOf(job, order)));
   else (isGood ? out : terminal.err).write(summaryText(job, order, (await ownStatus(options.runDir)).status));
   return isGood ? EXIT_CODES.ok : EXIT_CODES.error;
+}
+
+/** `jobs`: follow it to its end. */
+async function showEdit(begun: Job, jobs: JobClient | undefined, self: string, out: Output): Promise<number> {
+  out.write(
+    `change of the settings, started on ${sanitize(begun.by)}\n${jobs === undefined ? linesText(begun) : ""}`,
+  );
+  const { problem } = (await jobs?.follow(begun, self, out)) ?? begun;
+  if (problem !== undefined) out.write(wrappedText(problem, ""));
+  return problem === undefined ? EXIT_CODES.ok : EXIT_CODES.error;
 }
 
 /** Nodes with the fewest groups come first, so that a bad update shows where it costs least. */

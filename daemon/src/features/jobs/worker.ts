@@ -7,8 +7,9 @@
 import { errorText } from "@systole/core/errors";
 import { type Clock, withoutSecrets } from "@systole/core/ports";
 import type { StatusDocument } from "../../node/status/status-schema.js";
+import { editSteps } from "./edits/edit-steps.js";
 import { faultSteps } from "./faults.js";
-import { changed, halted, isNewer, refusal, STEP_MS, type Job, type JobChange } from "./job.js";
+import { changed, editsOf, halted, isNewer, refusal, STEP_MS, type Job, type JobChange } from "./job.js";
 import { JobClient } from "./job-client.js";
 import { ownersIn, SETTLE_MS, type Machine, type Owners } from "./machine.js";
 import { observerSteps } from "./observer.js";
@@ -39,8 +40,15 @@ export async function performJob(machine: Machine, clock?: Clock): Promise<void>
   await worker.retry(recorded, RESTART_MS);
   try {
     const { order } = job;
+    const edits = editsOf(job);
     const drillSteps = order.kind === "drill" && order.owner === machine.node ? faultSteps : observerSteps;
-    const steps = order.kind === "update" ? await updateSteps(worker, order) : drillSteps(worker, order);
+    const steps = edits
+      ? editSteps(worker, edits)
+      : order.kind === "update"
+        ? await updateSteps(worker, order)
+        : drillSteps(worker, order);
+    // Another node may have gone on meanwhile.
+    if (edits !== undefined) await worker.replicate();
     while (worker.job.state === "running" && worker.job.node === machine.node) {
       const step = steps[worker.job.step];
       if (step === undefined) throw refusal(`this version of Systole has no step "${worker.job.step}"`);
@@ -75,7 +83,8 @@ export class Worker {
       const isSameRound = newest.id === job.id && newest.round === job.round && newest.state === "running";
       // A newer copy is in order when the next node has begun its turn.
       isSuperseded = isNewer(newest, job) && !(isSameRound && job.node !== this.machine.node);
-      return isSuperseded ? undefined : failures[0];
+      // Any step of an edit can be repeated from its beginning, so a node may miss one.
+      return isSuperseded || editsOf(job) !== undefined ? undefined : failures[0];
     });
     if (isSuperseded) throw new Superseded();
   }

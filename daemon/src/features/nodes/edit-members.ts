@@ -10,7 +10,7 @@ import { type OperateOptions, printResult, requestOperation } from "../../node/c
 import { controlSocketPath } from "../../node/control/run-directory.js";
 import { askNode, askNodes } from "../../node/peers/ask-nodes.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import { loadRollingEdit } from "../rolling-edit/index.js";
+import { loadRollingEdit } from "../jobs/index.js";
 import type { Members } from "./admission.js";
 import type { Invited, NodesQuestion } from "./nodes-service.js";
 import { type Outcome, report } from "./outcome.js";

@@ -4,6 +4,7 @@ import { relative, resolve } from "node:path";
 import { type Document, parseDocument } from "yaml";
 import { holds } from "../../kit/subnets.js";
 import { DEFAULT_UDP_PORT } from "../../node/config/cluster-settings.js";
+import { pathsIn } from "../../node/config/named-files.js";
 import type { SystoleYaml } from "../../node/config/systole-yaml/schema.js";
 import { addressesIn, withListedNodes } from "../../node/reconfigure/edit-systole-yaml.js";
 import type { Hello, Offer, OwnAddress } from "./join-messages.js";
@@ -13,8 +14,6 @@ type Written = Pick<SystoleYaml, "media">;
 
 /** @limit Commands: Size of a secret file that `join` passes on. The new machine must have the file. */
 const MAX_FILE_BYTES = 256 * 1024;
-/** The keys whose values can be the paths of secrets and certificates. */
-const PATH_KEYS: ReadonlySet<string> = new Set(["file", "ca", "cert", "key"]);
 
 /** The first UDP medium. Machines join on the TCP port of the same number. */
 export function firstMedium(systoleYaml: string): { readonly interface?: string; readonly port: number } {
@@ -90,11 +89,4 @@ async function filesOf(document: Document, haDirectory: string): Promise<Offer["
       files.push([relative(haDirectory, path), await readFile(path, "base64")]);
   }
   return Object.fromEntries(files);
-}
-
-function pathsIn(value: unknown): readonly string[] {
-  if (typeof value !== "object" || value === null) return [];
-  return Object.entries(value).flatMap(([key, part]) =>
-    typeof part === "string" && PATH_KEYS.has(key) ? part : pathsIn(part),
-  );
 }

@@ -12,7 +12,7 @@ import { printResult, type OperateOptions } from "../../node/control/operate.js"
 import { askNode, fewAtOnce, unlessDaemonIsDown } from "../../node/peers/ask-nodes.js";
 import { askEveryNode, inSteps, StepFailure } from "../../node/peers/every-node.js";
 import { boxesFor } from "../../node/peers/secret-box.js";
-import { loadRollingEdit } from "../rolling-edit/index.js";
+import { loadRollingEdit } from "../jobs/index.js";
 import { Begun, type WitnessQuestion } from "./witness-service.js";
 import { usageError } from "./witness.js";
 

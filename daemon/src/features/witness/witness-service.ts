@@ -14,7 +14,7 @@ import { readConfigFile } from "../../node/config/config-file.js";
 import { SecretBox, SecretInbox } from "../../node/peers/secret-box.js";
 import type { Service } from "../../node/peers/service.js";
 import { ownFile } from "../../node/reconfigure/check-own-files.js";
-import { loadNamedEdits } from "../rolling-edit/index.js";
+import { loadNamedEdits } from "../jobs/index.js";
 
 const Secrets = { boxes: v.record(v.string(), SecretBox), ca: v.optional(v.string()) };
 

@@ -82,6 +82,8 @@ export interface DaemonRequests {
   /** A peer can `apply` a configuration to this node, and so run programs here. Absent: false. */
   readonly acceptsApply?: () => boolean;
   readonly shared?: {
+    /** The systole.yaml by which this node runs. */
+    text(): string | undefined;
     /** As `RunningConfiguration.unapplied`. */
     unapplied(): Promise<"shared" | "quorum" | undefined>;
     /** Resolves when this node uses the configuration and the keys in its record. */
@@ -103,8 +105,8 @@ export interface DaemonRequests {
   reloadKeys(): Promise<Answer>;
   /** As `RunningConfiguration.editFile`. */
   editFile(edit: (text: string) => string, options?: { readonly isInEffect: boolean }): Promise<boolean>;
-  /** Replaces this daemon by a new one that adopts the groups. Resolves shortly before that, or when it is refused. */
-  restart(): Promise<Answer>;
+  /** Replaces this daemon by a new one that adopts the groups. Resolves shortly before that, or when it is refused. `ignoresEdits`: the file may have edits of groups that were not applied. */
+  restart(how?: { readonly ignoresEdits: boolean }): Promise<Answer>;
 }
 
 export interface NodeEdit {

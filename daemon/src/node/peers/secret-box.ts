@@ -38,7 +38,7 @@ export function boxesFor(
   return Object.fromEntries([...nodes].map(([node, { address }]) => [node, boxFor(address, secret)]));
 }
 
-function boxFor(address: string, secret: string): SecretBox {
+export function boxFor(address: string, secret: string): SecretBox {
   const own = SecretKey.generate();
   const cipher = createCipheriv(CIPHER, keyOf(own, address), NONCE);
   const text = base64(Buffer.concat([cipher.update(secret), cipher.final()]));

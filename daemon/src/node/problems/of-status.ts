@@ -217,6 +217,13 @@ export const STATUS_PROBLEMS = {
     advice: "`systole plan` on that node shows them, and `systole apply` applies them",
     permitsUpdate: true,
   },
+  "settings-differ": {
+    text: "{nodes} run with different {settings}[, and catching up has failed: {why}]",
+    matters: "after a cut the nodes may disagree on when, and whether, to take over",
+    advice: "run `systole apply --overwrite` on the node whose file is right",
+    isShared: true,
+    permitsUpdate: true,
+  },
   "alerts-not-delivered": {
     text: "{receiver} does not accept alerts: {reason}",
     matters: "nobody hears of the next failure",

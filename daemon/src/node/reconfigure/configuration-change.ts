@@ -235,6 +235,9 @@ function problemOf(obstacle: Obstacle, running: Before, next: GoodConfig): Probl
   }
 }
 
+export const NEEDS_RESTART =
+  ", which needs a restart; write it on each node, and restart one daemon after the other";
+
 function fixedProblem(part: string, running: Before, next: GoodConfig): Problem {
   const plugin = pluginOf(part);
   const directive = plugin === API ? changedDirective(running.model, next) : undefined;
@@ -243,7 +246,7 @@ function fixedProblem(part: string, running: Before, next: GoodConfig): Problem 
   const values = changedValues(key, running, next);
   const changed = values.find(({ from }) => from?.includes(":")) ?? values[0];
   const what = changed === undefined ? `${key} has changed` : whatChanged(changed);
-  const message = `${what}, which needs a restart; write it on each node, and restart one daemon after the other`;
+  const message = `${what}${NEEDS_RESTART}`;
   if (changed?.from?.includes(":") === true) return problem(next, changed.from, message);
   return { ...problem(next, undefined, message), ...(at ?? writtenAt(next, key)) };
 }

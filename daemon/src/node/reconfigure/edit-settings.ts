@@ -2,13 +2,13 @@
 import { isSameData } from "@systole/core";
 import { isCollection, isMap, isNode, parseDocument, type Document } from "yaml";
 
-/** `change` may set keys, and delete those below the top level. Returns `text` itself if its meaning stays. Throws if it is not YAML. */
+/** `change` may set and delete keys. Returns `text` itself if its meaning stays. Throws if it is not YAML. */
 export function withSettings(text: string, change: (document: Document) => void): string {
   const [before, after] = [parseDocument(text), parseDocument(text)];
   if (before.errors.length > 0) throw new Error("systole.yaml has errors; `systole check` shows them");
   change(after);
   const [was, is] = [before.toJS() ?? {}, after.toJS() ?? {}] as Record<string, unknown>[];
-  const changed = Object.keys(is ?? {}).filter((key) => !isSameData(was?.[key], is?.[key]));
+  const changed = Object.keys({ ...was, ...is }).filter((key) => !isSameData(was?.[key], is?.[key]));
   if (changed.length === 0) return text;
   const whole = after.toString({ lineWidth: 0 });
   const spliced = changed.reduce((result, key) => withKeyOf(whole, key, result), text);
@@ -28,6 +28,8 @@ export function setIn(document: Document, path: readonly (string | number)[], va
 function withKeyOf(source: string, key: string, text: string): string {
   const part = source.slice(...(rangeOf(source, key) ?? [0, 0]));
   const range = rangeOf(text, key);
+  if (range !== undefined && part === "")
+    return text.slice(0, range[0]) + text.slice(range[1]).replace(/^.*\n/, "");
   if (range !== undefined) return `${text.slice(0, range[0])}${part}${text.slice(range[1])}`;
   return `${text}${text === "" || text.endsWith("\n") ? "" : "\n"}${part}\n`;
 }

@@ -187,7 +187,9 @@ function withoutDroppedKeys(found: Examined, given: GivenFile, haDirectory: stri
   const own = readConfigFile(join(haDirectory, "systole.yaml"));
   if (change?.next.model.placement === undefined || change.needsRestart.length > 0 || !own.ok) return found;
   const dropped = new Problems(given.path);
-  for (const key of ["authentication", "security"].filter((one) => !isAlikeIn([one], own.text, given.text)))
+  for (const key of ["authentication", "security.mode"].filter(
+    (one) => !isAlikeIn([one], own.text, given.text),
+  ))
     dropped.error(
       WHOLE_FILE,
       "yaml.contradiction",

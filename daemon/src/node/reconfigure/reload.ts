@@ -71,11 +71,13 @@ export class Reloads {
   }
 
   /** Why a new daemon with the present files could not adopt the running groups. Undefined: it could. */
-  async obstacleToRestart(): Promise<string | undefined> {
+  async obstacleToRestart(ignoresEdits = false): Promise<string | undefined> {
     const { change } = await this.configuration.consider();
     if (change === undefined)
       return "the configuration has errors, so a new daemon would not start; `systole check` shows them";
-    return changesSomething(change) ? UNAPPLIED : undefined;
+    // A daemon starts with the agreed groups, whatever its file has.
+    const isIgnored = ignoresEdits && this.configuration.agreed !== undefined;
+    return changesSomething(change) && !isIgnored ? UNAPPLIED : undefined;
   }
 
   /** The operations of the control socket that concern the configuration. */
@@ -93,6 +95,7 @@ export class Reloads {
     return {
       acceptsApply: () => agreement.isPossible,
       shared: {
+        text: () => configuration.text,
         unapplied: () => configuration.unapplied(),
         followed: async () => void (await Promise.all([keys.follow(), agreement.caughtUp()])),
       },

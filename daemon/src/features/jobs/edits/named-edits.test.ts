@@ -1,7 +1,7 @@
 // Tests the edits that one node may ask of another, as functions of the text.
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
-import { composedQuorums } from "../../testkit/documented-plugins.js";
+import { composedQuorums } from "../../../testkit/documented-plugins.js";
 import { edited, type NamedEdit } from "./named-edits.js";
 
 const WITNESS = { name: "witness", url: "http://192.0.2.9:8470/", cluster: "web", hasCa: false } as const;

@@ -6,7 +6,8 @@ import { isRecord } from "@systole/core/ports";
 import { isClusterName } from "@systole/witness";
 import * as v from "valibot";
 import { isMap, isSeq, type Document } from "yaml";
-import { setIn, withSettings } from "../../node/reconfigure/edit-settings.js";
+import { setIn, withSettings } from "../../../node/reconfigure/edit-settings.js";
+import { SettingChange, withChanges } from "./start-settings.js";
 
 /** In the directory of systole.yaml. They must be there before the edit `witness`. */
 export const WITNESS_FILES = { key: "witness.key", ca: "witness-ca.pem" } as const;
@@ -23,11 +24,19 @@ export const NamedEdit = v.variant("name", [
   WitnessEdit,
   /** A file without a quorum gets `majority`, with the lowest node as its tie-breaker. Either of two nodes still serves alone, if it reaches the ping nodes. */
   v.object({ name: v.literal("majority") }),
+  /** What an operator has changed of the start settings. `overwrite`: also where a node has a third value. */
+  v.object({
+    name: v.literal("settings"),
+    changes: v.array(SettingChange),
+    overwrite: v.boolean(),
+    isCatchingUp: v.optional(v.boolean()),
+  }),
 ]);
 export type NamedEdit = v.InferOutput<typeof NamedEdit>;
 
 /** Throws if the file has settings that the edit must not replace. */
 export function edited(text: string, edit: NamedEdit, haDirectory: string): string {
+  if (edit.name === "settings") return withChanges(text, edit.changes);
   return withSettings(text, (document) =>
     edit.name === "witness" ? addWitness(document, edit, haDirectory) : addMajority(document),
   );

@@ -1,0 +1,233 @@
+// The service `rolling-edit`: one node checks a named edit, makes it or undoes it, and replaces its daemon.
+import { randomUUID } from "node:crypto";
+import { setTimeout as pause } from "node:timers/promises";
+import { isSameData } from "@systole/core";
+import { errorText } from "@systole/core/errors";
+import { replaceFile } from "@systole/core/files";
+import { FileStore } from "@systole/core/node";
+import * as v from "valibot";
+import { readConfigFile } from "../../../node/config/config-file.js";
+import type { DaemonContext, Service } from "../../../node/peers/service.js";
+import { checkOwnFiles, checkWritable, ownFile } from "../../../node/reconfigure/check-own-files.js";
+import { agreedFile, settingsOf } from "../../../node/reconfigure/edit-systole-yaml.js";
+import type { ClusterStatus } from "../../../node/status/status-document.js";
+import { readStored, writeStored } from "../job.js";
+import { STORED } from "../stored-names.js";
+import { edited, NamedEdit } from "./named-edits.js";
+import {
+  changesBetween,
+  conflictsIn,
+  interfacesIn,
+  namesOf,
+  valuesIn,
+  withChanges,
+} from "./start-settings.js";
+
+const Question = v.object({
+  ask: v.picklist(["state", "check", "make", "undo"]),
+  edit: NamedEdit,
+  /** For `check`: a text with the nodes and groups that will be in force with the edit. */
+  shared: v.optional(v.string()),
+});
+export type EditQuestion = v.InferOutput<typeof Question>;
+
+/** The answer to every question. After `make` and `undo` it comes from the daemon that is about to be replaced. */
+export const EditState = v.object({
+  isWritten: v.boolean(),
+  isInEffect: v.boolean(),
+  deadMs: v.number(),
+  /** Differs for each daemon. */
+  daemon: v.string(),
+  /** Why the daemon has not let itself be replaced. */
+  refusal: v.optional(v.string()),
+  hasAdopted: v.boolean(),
+  /** The groups that run on the node, and whether the state of all their resources is known. */
+  groups: v.array(v.string()),
+  isChecked: v.boolean(),
+  /** The peers that it has just heard, and that hear it. Absent: the daemon is of release 1.0. */
+  hears: v.optional(v.array(v.string())),
+  /** The groups that it could not serve. */
+  hindered: v.optional(v.array(v.string())),
+});
+export type EditState = v.InferOutput<typeof EditState>;
+
+/** The last edit, for the next daemon. `former`: the text by which the daemon ran before. `hadPeers`: it heard one then, and the edit is still on trial. */
+const Made = v.object({ edit: NamedEdit, former: v.string(), hadPeers: v.boolean() });
+
+/** A daemon refuses its replacement while an agent works, or a peer has only just come back. */
+const RESTART_ATTEMPTS = 15;
+const RESTART_PAUSE_MS = 1000;
+
+const daemon = randomUUID();
+const knownSinceMs = performance.now();
+/** The latest replacement that was asked for. */
+let replacement: { refusal?: string } = {};
+
+export const editService: Service<EditQuestion> = {
+  input: Question,
+  forReaders: () => false,
+  async answer({ ask, edit, shared }, context): Promise<EditState> {
+    if (edit.name === "settings" && context.requests.acceptsApply?.() !== true)
+      throw new Error("it accepts no configuration from other nodes");
+    if (ask === "check") await check(edit, shared, context);
+    if (ask === "make" || ask === "undo") await change(ask, edit, context, context.from);
+    return stateOf(edit, context);
+  },
+};
+
+/** The new daemon must not bring other changes into effect. */
+async function check(edit: NamedEdit, shared: string | undefined, context: DaemonContext): Promise<void> {
+  const { text } = ownFile(context);
+  const next = edited(text, edit, context.directories.ha);
+  if (next === text && isInEffect(edit, context)) return;
+  if (edit.name !== "settings") {
+    if (next !== text) await checkOwnFiles(context, { mayDiffer: "no" });
+    return checkOwnFiles(context, { text: next, mayDiffer: "until-restart" });
+  }
+  await checkWritable(context.directories.ha);
+  const running = runningText(context);
+  const conflicts = edit.overwrite ? [] : conflictsIn(running, edit.changes);
+  if (conflicts.length > 0)
+    throw new Error(
+      `its file has another value of ${namesOf(conflicts)}; \`systole apply --overwrite\` replaces it`,
+    );
+  const wanted = withChanges(running, edit.changes);
+  const others = changesBetween(wanted, next);
+  if (others.length > 0)
+    throw new Error(
+      `its file has edits of ${namesOf(others)} that were not applied; apply or undo them first`,
+    );
+  checkLinks(running, wanted, context.handle.status());
+  await checkOwnFiles(context, {
+    text: agreedFile({ own: wanted, agreed: shared ?? wanted }),
+    mayDiffer: "yes",
+  });
+}
+
+/** Each peer that is heard must be heard on a medium that stays. */
+function checkLinks(before: string, after: string, { self, nodes }: ClusterStatus): void {
+  const [was = [], is = []] = [before, after].map((text) => interfacesIn(settingsOf(text)?.["media"]));
+  const gone = was.filter((name) => !is.includes(name));
+  const lost = nodes.filter(
+    ({ name, kind, state, links }) =>
+      name !== self &&
+      kind === "normal" &&
+      state === "active" &&
+      !links.some((link) => link.state === "up" && !gone.includes(link.name)),
+  );
+  if (gone.length > 0 && lost.length > 0)
+    throw new Error(
+      `it hears ${lost.map(({ name }) => name).join(", ")} only on ${gone.join(", ")}; repair the other network first`,
+    );
+}
+
+async function change(
+  ask: "make" | "undo",
+  edit: NamedEdit,
+  context: DaemonContext,
+  by: string,
+): Promise<void> {
+  replacement = {};
+  await (ask === "make" ? make(edit, context) : undo(edit, context));
+  context.log.info("daemon.configuration.edited", { edit: edit.name, change: ask, by });
+  if (isInEffect(edit, context) === (ask === "undo")) void replaceDaemon(context);
+}
+
+async function make(edit: NamedEdit, context: DaemonContext): Promise<void> {
+  const { path, text } = ownFile(context);
+  const next = (present: string): string => edited(present, edit, context.directories.ha);
+  if (!isInEffect(edit, context)) {
+    const hadPeers = peersOf(context).length > 0;
+    await writeStored(storeOf(context), STORED.madeEdit, { edit, former: runningText(context), hadPeers });
+  }
+  if (text !== "" && next(text) !== text) await replaceFile(`${path}.former`, text, { mode: 0o600 });
+  await context.requests.editFile(next);
+}
+
+/** Restores the former settings, if the file has the edit. What the file had is then in systole.yaml.former. */
+async function undo(edit: NamedEdit, context: DaemonContext): Promise<void> {
+  const { path, text } = ownFile(context);
+  const next = (present: string): string => edited(present, edit, context.directories.ha);
+  if (next(text) !== text) return;
+  if (edit.name === "settings") {
+    const made = isInEffect(edit, context) ? await madeEdit(context) : { edit, former: runningText(context) };
+    if (made === undefined || !isSameData(made.edit, edit)) return;
+    await replaceFile(`${path}.former`, text, { mode: 0o600 });
+    await context.requests.editFile((present) => withChanges(present, valuesIn(made.former, edit.changes)));
+  } else {
+    const former = readConfigFile(`${path}.former`);
+    const before = [...(former.ok ? [former.text] : []), ""].find((one) => next(one) === text);
+    if (before === undefined) throw new Error("its systole.yaml was changed meanwhile");
+    await context.requests.editFile(() => before);
+  }
+  await storeOf(context).remove(STORED.madeEdit);
+}
+
+/** For a daemon that starts after an edit. If it hears none of its peers, no other node can tell it to go back, so it does so by itself. */
+export async function undoIfUnheard(context: DaemonContext): Promise<void> {
+  const made = await madeEdit(context);
+  if (made?.hadPeers !== true) return;
+  const { deadMs, keepaliveMs } = context.model().timings;
+  await pause(deadMs + 2 * keepaliveMs, undefined, { ref: false });
+  if (peersOf(context).length === 0) return change("undo", made.edit, context, context.model().self);
+  if (isSameData(await madeEdit(context), made))
+    await writeStored(storeOf(context), STORED.madeEdit, { ...made, hadPeers: false });
+}
+
+const storeOf = ({ directories }: DaemonContext): FileStore => new FileStore(directories.state);
+
+function madeEdit(context: DaemonContext): Promise<v.InferOutput<typeof Made> | undefined> {
+  return readStored(storeOf(context), STORED.madeEdit, Made);
+}
+
+async function replaceDaemon({ requests }: DaemonContext): Promise<void> {
+  const mine = replacement;
+  for (let attempt = 1; attempt <= RESTART_ATTEMPTS; attempt += 1) {
+    if (replacement !== mine) return;
+    const answer = await requests
+      .restart({ ignoresEdits: true })
+      .catch((error: unknown) => ({ ok: false, reason: errorText(error) }));
+    if (answer.ok) return;
+    if (attempt === RESTART_ATTEMPTS) return void (mine.refusal = answer.reason);
+    await pause(RESTART_PAUSE_MS, undefined, { ref: false });
+  }
+}
+
+export const runningText = ({ requests }: DaemonContext): string => requests.shared?.text() ?? "";
+
+/** Whether the edit would change nothing in the settings that the daemon runs with. */
+function isInEffect(edit: NamedEdit, context: DaemonContext): boolean {
+  const text = runningText(context);
+  return edited(text, edit, context.directories.ha) === text;
+}
+
+function peersOf({ handle }: DaemonContext): string[] {
+  const { self, nodes, policy, silences } = handle.status();
+  return nodes
+    .filter(({ name, kind, state }) => name !== self && kind === "normal" && state === "active")
+    .map(({ name }) => name)
+    .filter((name) => silences?.has(name) !== true && policy.unheardBy?.includes(name) !== true);
+}
+
+function stateOf(edit: NamedEdit, context: DaemonContext): EditState {
+  const { self, nodes, policy } = context.handle.status();
+  const running = policy.groups.filter(({ owner, state }) => owner === self && state === "started");
+  const { text } = ownFile(context);
+  return {
+    isWritten: edited(text, edit, context.directories.ha) === text,
+    isInEffect: isInEffect(edit, context),
+    deadMs: context.model().timings.deadMs,
+    daemon,
+    ...replacement,
+    hasAdopted: nodes.some(({ name, reason }) => name === self && reason === "continued"),
+    groups: running.map(({ key }) => key),
+    // A new daemon takes its peers for heard, until they are late.
+    isChecked:
+      performance.now() - knownSinceMs > context.model().timings.warnMs &&
+      running.every(({ resources }) => resources.every(({ state }) => state !== "unknown")),
+    hears: peersOf(context),
+    hindered: policy.groups.flatMap(({ key, obstacles = [] }) =>
+      obstacles.some(({ node }) => node === self) ? key : [],
+    ),
+  };
+}

@@ -1,0 +1,130 @@
+// The worker's part in an edit of all nodes. One worker asks each node in turn; if its own node is lost, that of another node begins again.
+//
+//   step   the worker                                                                      next
+//   check  nothing: the command has asked every node                                       make
+//   make   has each node edit its file and replace its daemon, and examines the new one    done; undo
+//   undo   has the nodes go back, in the reverse order                                     failed
+//
+// Invariant: one daemon is replaced at a time, and the next only when that one has its groups and hears the peers that it heard before.
+import { errorText } from "@systole/core/errors";
+import * as v from "valibot";
+import { askNodes } from "../../../node/peers/ask-nodes.js";
+import { askEveryNode } from "../../../node/peers/every-node.js";
+import { type EditOrder, refusal } from "../job.js";
+import type { Steps, Transition, Worker } from "../worker.js";
+import { EditState, type EditQuestion } from "./edit-service.js";
+import { NamedEdit } from "./named-edits.js";
+
+const LOOK_EVERY_MS = 200;
+const LOOK_TIMEOUT_MS = 2000;
+/** A daemon that does not answer after this time has not started, or is not heard. */
+const START_MS = 30_000;
+
+export function editSteps(worker: Worker, order: EditOrder): Steps {
+  const edit = v.parse(NamedEdit, order.edit);
+  return {
+    check: async () => ({ step: "make" }),
+    make: () =>
+      make(worker, order, edit).catch((error: unknown) => ({ step: "undo", problem: errorText(error) })),
+    undo: () => undo(worker, order, edit),
+  };
+}
+
+async function make(worker: Worker, order: EditOrder, edit: NamedEdit): Promise<Transition> {
+  for (const node of order.turns) {
+    // Such a node catches up when it is back.
+    if (!order.needsAll && (await isLost(worker, node))) continue;
+    await change(worker, order, node, { ask: "make", edit });
+    await worker.publish({ line: `${node} uses the new settings` });
+  }
+  if (edit.name === "settings" && edit.isCatchingUp !== true)
+    await askNodes(
+      worker.machine.runDir,
+      "settings",
+      { ask: "note", id: worker.job.id, changes: edit.changes },
+      { nodes: order.turns },
+    );
+  return { state: "done" };
+}
+
+async function undo(worker: Worker, order: EditOrder, edit: NamedEdit): Promise<Transition> {
+  const why = worker.job.problem;
+  await worker.publish({ line: `the nodes go back, because ${why}` });
+  const failures: string[] = [];
+  for (const node of order.turns.toReversed())
+    await change(worker, { ...order, force: true }, node, { ask: "undo", edit }).catch((error: unknown) =>
+      failures.push(errorText(error)),
+    );
+  const problem =
+    failures.length === 0
+      ? `${why}; the edit was undone`
+      : `${why}; the edit could not be undone everywhere (${failures.join("; ")}); run the command again when all nodes are up`;
+  return { state: "failed", step: failures.length === 0 ? "undone" : "undo", problem };
+}
+
+async function isLost(worker: Worker, node: string): Promise<boolean> {
+  return (await worker.status()).nodes.some(({ name, state }) => name === node && state === "dead");
+}
+
+/** Resolves when the node runs with its edited or restored file, and is as fit as before. */
+async function change(worker: Worker, order: EditOrder, node: string, question: EditQuestion): Promise<void> {
+  let before: EditState | undefined;
+  await worker.retry(async () => void (before = await ask(worker, node, question, START_MS)), START_MS);
+  if (before === undefined || before.isInEffect === (question.ask === "make")) return;
+  const after = await successorOf(worker, order, node, before, question.edit);
+  if (order.force) return;
+  if (!after.hasAdopted)
+    throw refusal(`the new daemon of ${node} started too late to adopt its groups; raise deadtime`);
+  const stopped = before.groups.filter((group) => !after.groups.includes(group));
+  if (stopped.length > 0)
+    throw refusal(`${stopped.join(", ")} did not keep running on ${node}; \`systole events\` shows why`);
+  const hindered = after.hindered?.filter((group) => before?.hindered?.includes(group) === false) ?? [];
+  if (hindered.length > 0)
+    throw refusal(`${node} cannot serve ${hindered.join(", ")} with it; \`systole events\` shows why`);
+}
+
+async function successorOf(
+  worker: Worker,
+  order: EditOrder,
+  node: string,
+  before: EditState,
+  edit: NamedEdit,
+): Promise<EditState> {
+  const { clock } = worker.jobs;
+  const untilMs = clock.nowMs() + order.nodeMs;
+  let [heardAtMs, problem] = [
+    clock.nowMs(),
+    `the new daemon of ${node} has not started, or is not heard; its log has the reason`,
+  ];
+  while (clock.nowMs() < Math.min(untilMs, heardAtMs + START_MS)) {
+    await worker.jobs.pause(LOOK_EVERY_MS);
+    // No daemon answers while it is replaced.
+    const state = await ask(worker, node, { ask: "state", edit }, LOOK_TIMEOUT_MS).catch(() => undefined);
+    if (state?.refusal !== undefined)
+      throw refusal(`the daemon of ${node} cannot be replaced: ${state.refusal}`);
+    if (state === undefined) continue;
+    const isNew = state.daemon !== before.daemon;
+    if (isNew && state.isInEffect === before.isInEffect)
+      throw refusal(`${node} heard no peer with it, and has gone back by itself`);
+    const unheard = order.force
+      ? []
+      : (before.hears?.filter((peer) => state.hears?.includes(peer) === false) ?? []);
+    if (isNew && state.isChecked && unheard.length === 0) return state;
+    if (isNew && unheard.length > 0) problem = `${node} and ${unheard.join(", ")} no longer hear each other`;
+    else heardAtMs = clock.nowMs();
+  }
+  throw refusal(problem);
+}
+
+async function ask(
+  worker: Worker,
+  node: string,
+  question: EditQuestion,
+  timeoutMs: number,
+): Promise<EditState | undefined> {
+  const states = await askEveryNode(worker.machine.runDir, "rolling-edit", question, EditState, {
+    nodes: [node],
+    timeoutMs,
+  });
+  return states.get(node);
+}

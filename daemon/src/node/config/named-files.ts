@@ -1,0 +1,11 @@
+// Finds the files that a configuration names, so that other nodes can get them.
+
+/** The keys whose values can be the paths of secrets and certificates. */
+const PATH_KEYS: ReadonlySet<string> = new Set(["file", "ca", "cert", "key"]);
+
+export function pathsIn(value: unknown): string[] {
+  if (typeof value !== "object" || value === null) return [];
+  return Object.entries(value).flatMap(([key, part]) =>
+    typeof part === "string" && PATH_KEYS.has(key) ? part : pathsIn(part),
+  );
+}
