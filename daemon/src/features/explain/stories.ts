@@ -83,6 +83,8 @@ class OpenStory {
   acts = false;
   /** It contains a move of a group or the loss of a node. */
   moves = false;
+  /** It contains what a daemon has found out about the end of the one before it. */
+  tellsDeath = false;
   beganMs = Number.POSITIVE_INFINITY;
   endedMs = Number.NEGATIVE_INFINITY;
 
@@ -90,6 +92,7 @@ class OpenStory {
     const { name, fields } = step.entry;
     this.moves ||= MOVES.test(name) || (name === "node.changed" && fields["reason"] === "silent");
     this.acts ||= name.startsWith("resource.");
+    this.tellsDeath ||= name === "daemon.died";
     this.beganMs = Math.min(this.beganMs, step.wallMs);
     this.endedMs = Math.max(this.endedMs, step.wallMs);
     this.steps.push(step);
@@ -233,9 +236,10 @@ function candidates(stories: readonly OpenStory[]): OpenStory[] {
   return stories.filter((story) => last.includes(story));
 }
 
-/** Of each node, the last story with starts or stops that began there. */
+/** Of each node, the last story that began there with starts or stops, or with the death of its daemon. */
 function lastActs(stories: readonly OpenStory[]): readonly OpenStory[] {
-  return [...new Map(stories.filter(({ acts }) => acts).map((story) => [story.node, story])).values()];
+  const telling = stories.filter(({ acts, tellsDeath }) => acts || tellsDeath);
+  return [...new Map(telling.map((story) => [story.node, story])).values()];
 }
 
 /** Chooses the last story, with what other nodes did meanwhile. One with starts or stops comes before one that only shows how other nodes saw them at the same time. */
