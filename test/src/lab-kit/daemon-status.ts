@@ -55,6 +55,7 @@ export interface StatusDocument {
     readonly state: string;
     readonly dialect: string;
     readonly generation: number;
+    readonly links: readonly { readonly state: string }[];
     readonly watchdog?: { readonly state: string; readonly timeoutMs?: number; readonly reason?: string };
   }[];
   readonly alerts?: readonly {

@@ -21,7 +21,8 @@ describeInLab("start settings in a cluster made by init and join", () => {
     return lab.run(name, "apply", ...options);
   };
   const lost = () => attempts.filter(({ answeredBy }) => answeredBy === undefined);
-  const problemsOn = async (name: string) => (await lab.status(name, { peers: true }))?.alerts?.map(({ name: one }) => one);
+  const problemsOn = async (name: string) =>
+    (await lab.status(name, { peers: true }))?.alerts?.map(({ name: one }) => one);
   async function expectAtRest(): Promise<void> {
     for (const name of THREE) {
       await expect.poll(() => problemsOn(name), SOON).toEqual([]);
@@ -40,7 +41,10 @@ describeInLab("start settings in a cluster made by init and join", () => {
     editConfiguration(lab.node("charlie"), "logging: { level: 0 }");
     await lab.systole("charlie", "restart-daemon");
     editConfiguration(lab.node("bravo"), "timings: { deadtime: 8s }");
-    expect(await lab.run("bravo", "plan")).toMatchObject({ code: 2, stdout: expect.stringContaining("timings.deadtime") });
+    expect(await lab.run("bravo", "plan")).toMatchObject({
+      code: 2,
+      stdout: expect.stringContaining("timings.deadtime"),
+    });
     expect(await lab.run("bravo", "apply")).toMatchObject({ code: 0 });
     expect(deadtimes()).toEqual(["8s", "8s", "8s"]);
     expect(THREE.map((name) => fileOf(name).logging)).toEqual([undefined, undefined, { level: 0 }]);
@@ -49,7 +53,8 @@ describeInLab("start settings in a cluster made by init and join", () => {
 
   it("adds a second network with the addresses of the nodes", LONG, async () => {
     const { nodes, media } = fileOf("alpha");
-    for (const name of THREE) nodes[name] = { addresses: [nodes[name].address, nodes[name].address.replace(".180.", ".181.")] };
+    for (const name of THREE)
+      nodes[name] = { addresses: [nodes[name].address, nodes[name].address.replace(".180.", ".181.")] };
     const edit = JSON.stringify({ nodes, media: [...media, { unicast: { interface: "eth1" } }] });
     expect(await apply("alpha", edit)).toMatchObject({ code: 0 });
     for (const name of THREE) {
@@ -84,7 +89,9 @@ describeInLab("start settings in a cluster made by init and join", () => {
     editConfiguration(lab.node("charlie"), "timings: { deadtime: 30s }");
     await lab.systole("charlie", "restart-daemon");
     await expect.poll(() => problemsOn("alpha"), SOON).toContain("settings-differ");
-    expect(await lab.run("charlie", "apply")).toMatchObject({ stdout: expect.stringMatching(/different timings/) });
+    expect(await lab.run("charlie", "apply")).toMatchObject({
+      stdout: expect.stringMatching(/different timings/),
+    });
     expect(await lab.run("alpha", "apply", "--overwrite")).toMatchObject({ code: 0 });
     expect(deadtimes()).toEqual(["9s", "9s", "9s"]);
     await expectAtRest();
