@@ -7,7 +7,7 @@ import { registerSettings, type Settings } from "./config/feature-settings.js";
 import type { LoadedConfig } from "./config/read-config.js";
 import type { Receiver } from "./journal/outbox.js";
 import type { NodeDirectories } from "./peers/node-subprocess.js";
-import type { DaemonHook, Services } from "./peers/service.js";
+import type { DaemonHook, Preparation, Services } from "./peers/service.js";
 import type { StatusDocument } from "./status/status-schema.js";
 
 export interface Feature {
@@ -21,6 +21,8 @@ export interface Feature {
   readonly calls?: Services;
   /** Starts the feature's work in the background of the daemon. */
   readonly task?: DaemonHook;
+  /** Gets what this machine needs for a configuration that the cluster has agreed on, before the node checks it. */
+  readonly prepare?: Preparation;
   /** The receivers of the journal's events. */
   readonly receivers?: (model: () => ClusterModel) => readonly Receiver[];
   /** What `systole doctor` examines on each node. */

@@ -251,7 +251,8 @@ function attach(
   );
   const directories = { ha: resolve(haDir), state: resolve(stateDir), run: resolve(runDir) };
   const model = () => reloads.configuration.model;
-  const { reload, ...others } = reloads.requests(handle, new NewcomerFile(stateDir), stateDir);
+  const prepare = (text: string): Promise<void> => services.prepare(text);
+  const { reload, ...others } = reloads.requests(handle, new NewcomerFile(stateDir), stateDir, prepare);
   const requests: DaemonRequests = {
     ...others,
     restart,

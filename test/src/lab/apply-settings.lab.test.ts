@@ -56,7 +56,14 @@ describeInLab("start settings in a cluster made by init and join", () => {
     for (const name of THREE)
       nodes[name] = { addresses: [nodes[name].address, nodes[name].address.replace(".180.", ".181.")] };
     const edit = JSON.stringify({ nodes, media: [...media, { unicast: { interface: "eth1" } }] });
-    expect(await apply("alpha", edit)).toMatchObject({ code: 0 });
+    await lab.node("bravo").shell("ip link set eth1 down; ip link set eth1 name ens4; ip link set ens4 up");
+    expect(await apply("alpha", edit)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining("bravo: it has no interface eth1"),
+    });
+    expect(await apply("alpha", "overrides: { bravo: { interfaces: { eth1: ens4 } } }")).toMatchObject({
+      code: 0,
+    });
     for (const name of THREE) {
       const peers = (await lab.status(name))?.nodes.slice(1, 3) ?? [];
       expect(peers.map(({ links }) => links.filter(({ state }) => state === "up").length)).toEqual([2, 2]);
@@ -90,7 +97,7 @@ describeInLab("start settings in a cluster made by init and join", () => {
     await lab.systole("charlie", "restart-daemon");
     await expect.poll(() => problemsOn("alpha"), SOON).toContain("settings-differ");
     expect(await lab.run("charlie", "apply")).toMatchObject({
-      stdout: expect.stringMatching(/different timings/),
+      stdout: expect.stringMatching(/alpha runs with other timings.deadtime/),
     });
     expect(await lab.run("alpha", "apply", "--overwrite")).toMatchObject({ code: 0 });
     expect(deadtimes()).toEqual(["9s", "9s", "9s"]);
@@ -111,7 +118,58 @@ describeInLab("start settings in a cluster made by init and join", () => {
   });
 
   it("goes back when a node is no longer heard with the change", LONG, async () => {
-    const sealed = `${JSON.stringify({ transports: [] })}`;
-    void sealed;
+    const before = THREE.map(fileOf);
+    const applied = apply("alpha", JSON.stringify({ media: fileOf("alpha").media.slice(0, 1) }));
+    await expect
+      .poll(() => lab.node("alpha").has("/var/lib/systole/job"), { ...SOON, interval: 10 })
+      .toBe(true);
+    for (const node of ["bravo", "charlie"]) await lab.inject({ kind: "pull-cable", node });
+    const { code, stderr } = await applied;
+    await lab.inject({ kind: "mend" });
+    expect([code, stderr]).toEqual([1, expect.stringContaining("undone")]);
+    expect(THREE.map(fileOf)).toEqual(before);
+    await expectAtRest();
+  });
+
+  it("gives up the first of two networks", LONG, async () => {
+    const { nodes, media } = fileOf("alpha");
+    for (const name of THREE) nodes[name] = { address: nodes[name].addresses[1] };
+    expect(await apply("alpha", JSON.stringify({ nodes, media: media.slice(1) }))).toMatchObject({ code: 0 });
+    for (const name of THREE) expect(fileOf(name)).toMatchObject({ nodes, media: media.slice(1) });
+    await expectAtRest();
+    await lab.systole("bravo", "config", "rollback");
+    expect(fileOf("charlie").media).toEqual(media);
+    await expectAtRest();
+  });
+
+  it(
+    "passes through timings that go with both, if the new keepalive is above the old deadtime",
+    LONG,
+    async () => {
+      const { code, stdout } = await apply("bravo", "timings: { keepalive: 8s, deadtime: 30s }");
+      expect([code, stdout]).toEqual([0, expect.stringContaining("between the old and the new")]);
+      for (const name of THREE) expect(fileOf(name).timings).toEqual({ keepalive: "8s", deadtime: "30s" });
+      await expectAtRest();
+    },
+  );
+
+  it("tells on each node who has changed what, and goes back to before any change", LONG, async () => {
+    const { changes } = JSON.parse(await lab.systole("charlie", "config", "history", "--json"));
+    const network = changes.find(({ settings }: { settings: { path: string[] }[] }) =>
+      settings.some(({ path }) => path[0] === "media"),
+    );
+    expect(network).toMatchObject({ node: "alpha", user: "root" });
+    expect(await lab.systole("bravo", "config", "diff", network.id)).toMatch(
+      /\+ nodes.charlie.addresses.*\+ media.*eth1/s,
+    );
+    expect(await lab.run("charlie", "config", "rollback", network.id)).toMatchObject({ code: 0 });
+    const { nodes, media, alerts, timings } = fileOf("alpha");
+    expect([nodes.bravo, media.length, alerts, timings]).toEqual([
+      { address: "10.10.180.12" },
+      1,
+      undefined,
+      { deadtime: "8s" },
+    ]);
+    await expectAtRest();
   });
 });

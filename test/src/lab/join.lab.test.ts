@@ -133,6 +133,8 @@ describeInLab("a cluster made by init and join", () => {
         reason: expect.stringContaining("both may serve"),
       });
       expect(lab.node("bravo").read(NGINX.path)).toBe(NGINX.text);
+      for (const name of ["mike", "bravo"])
+        expect(lab.node(name).read("/etc/ha.d/systole.yaml")).toMatch(/interface: eth0.*eth0: ens18/s);
       expect(await join("bravo")).toMatchObject({ code: 0, changed: false });
       expect((await join("bravo", "--node", "mike")).reason).toContain("has the files of bravo");
       expect(await join("charlie")).toMatchObject({ code: 1, reason: expect.stringContaining("used") });

@@ -12,3 +12,5 @@ export const apply: Feature = {
       : undefined,
   examples: { "plan new.yaml": "show what a changed file would do; `systole apply` applies it" },
 };
+
+export const loadApply = () => import("./plan-and-apply.js");

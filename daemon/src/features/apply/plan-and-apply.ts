@@ -6,6 +6,7 @@ import { readConfigFile, shownLine, splitLines, type GivenFile } from "../../nod
 import { PROBLEM_CODES, type Problem, hasErrors } from "../../node/config/problem.js";
 import { formatProblem, summary } from "../../node/config/problem-text.js";
 import type { PlanDocument, PlanStep } from "../../node/control/answer-schema.js";
+import { newAuthor } from "../../node/control/author.js";
 import type { Answer } from "../../node/control/cluster-handle.js";
 import { askDaemon } from "../../node/control/control-client.js";
 import { printResult, requestOperation, type OperateOptions } from "../../node/control/operate.js";
@@ -20,6 +21,8 @@ export interface PlanOptions {
   /** Of `apply`. */
   readonly undo?: boolean;
   readonly force?: boolean;
+  /** The text means to take later changes back. */
+  readonly isRollback?: true;
 }
 
 /** Long, because a plan may have to load every plugin. */
@@ -36,11 +39,16 @@ export async function plan(
     terminal.err.write(`systole plan: ${sanitize(planned.refused)}\n`);
     return planned.exitCode;
   }
-  const settings = await settingsPlanOf(planned, file, options);
-  terminal.out.write(
-    json === true ? jsonText(planned) : planText(withSettings(planned, settings), terminal.out),
-  );
-  return exitCodeOfPlan(withSettings(planned, settings));
+  terminal.out.write(json === true ? jsonText(planned.document) : planText(planned.shown, terminal.out));
+  return exitCodeOfPlan(planned.shown);
+}
+
+interface Planned {
+  /** As the daemon has made it, and with the start settings. */
+  readonly document: PlanDocument;
+  readonly shown: PlanDocument;
+  readonly settings: SettingsPlan | undefined;
+  readonly given: GivenFile | undefined;
 }
 
 interface Refusal {
@@ -48,65 +56,58 @@ interface Refusal {
   readonly exitCode: number;
 }
 
+/** `file`: a path, or a text that stands for the file at its path. */
 async function askPlan(
-  file: string | undefined,
-  { runDir, overwrite }: PlanOptions,
-): Promise<PlanDocument | Refusal> {
-  const given = file === undefined ? undefined : givenFile(file);
+  file: string | GivenFile | undefined,
+  options: PlanOptions,
+): Promise<Planned | Refusal> {
+  const given = typeof file === "string" ? givenFile(file) : file;
   if (typeof given === "string") return { refused: given, exitCode: EXIT_CODES.notConfigured };
-  const question = {
-    command: "plan",
-    overwrite,
-    ...(given !== undefined && { systoleYaml: given }),
-  } as const;
-  const answer = await askDaemon(controlSocketPath(runDir), question, { timeoutMs: TIMEOUT_MS });
-  if (answer.ok && answer.plan !== undefined) return answer.plan;
-  return { refused: answer.reason ?? "the daemon gave no reason", exitCode: EXIT_CODES.error };
+  const question = { command: "plan", overwrite: winsConflicts(options), systoleYaml: given } as const;
+  const answer = await askDaemon(controlSocketPath(options.runDir), question, { timeoutMs: TIMEOUT_MS });
+  if (!answer.ok || answer.plan === undefined)
+    return { refused: answer.reason ?? "the daemon gave no reason", exitCode: EXIT_CODES.error };
+  const whole = given ?? givenFile(answer.plan.file);
+  const settings =
+    typeof whole === "string" || hasErrors(answer.plan.problems)
+      ? undefined
+      : await (await loadApplySettings()).planSettings(whole, options);
+  return { document: answer.plan, shown: withSettings(answer.plan, settings), settings, given };
 }
+
+const winsConflicts = ({ overwrite, isRollback }: PlanOptions): boolean | undefined =>
+  isRollback ?? overwrite;
 
 /** Applies the file on every node, or on none. Resolves to the exit code when the cluster is stable again. */
 export async function apply(
-  file: string | undefined,
+  file: string | GivenFile | undefined,
   options: OperateOptions & PlanOptions,
   terminal: Terminal,
 ): Promise<number> {
+  const command = options.isRollback === true ? "config rollback" : "apply";
   const planned = await askPlan(file, options);
   if ("refused" in planned) {
-    await printResult("apply", async () => ({ ok: false, reason: planned.refused }), options, terminal);
+    await printResult(command, async () => ({ ok: false, reason: planned.refused }), options, terminal);
     return planned.exitCode;
   }
-  const settings = await settingsPlanOf(planned, file, options);
-  const shown = withSettings(planned, settings);
-  const isPossible = shown.needsRestart.length === 0 && !hasErrors(planned.problems);
+  const { shown, settings, given } = planned;
+  const isPossible = shown.needsRestart.length === 0 && !hasErrors(shown.problems);
   if (options.json !== true) terminal.out.write(planText(shown, terminal.out, isPossible));
   if (!isPossible && options.json !== true)
-    return hasErrors(planned.problems) ? EXIT_CODES.notConfigured : EXIT_CODES.error;
-  const given = file === undefined ? undefined : givenFile(file);
-  const how = { overwrite: options.overwrite, ...(options.undo === false && { undo: false }) };
-  const request = (systoleYaml: GivenFile | undefined): Promise<Answer> =>
-    requestOperation({ command: "apply", ...how, systoleYaml }, options, terminal);
+    return hasErrors(shown.problems) ? EXIT_CODES.notConfigured : EXIT_CODES.error;
+  const author = newAuthor();
+  const how = { author, ...(options.undo === false && { undo: false }) };
+  const request = (systoleYaml = given, overwrite = winsConflicts(options)): Promise<Answer> =>
+    requestOperation({ command: "apply", ...how, overwrite, systoleYaml }, options, terminal);
   const show = (line: string): void =>
     void (options.json === true || terminal.out.write(`${sanitize(line)}\n`));
   const work = async (): Promise<Answer> => {
-    const { applySettings, copyFiles } = await loadApplySettings();
     if (settings?.refusal !== undefined)
       return { ok: false, reason: `nothing was changed: ${settings.refusal}` };
-    if (settings !== undefined && isPossible) await copyFiles(settings, { ...options, show });
-    return settings === undefined || settings.changes.length === 0 || !isPossible
-      ? request(typeof given === "object" ? given : undefined)
-      : applySettings(settings, { ...options, show }, request);
+    if (settings === undefined || !isPossible) return request();
+    return (await loadApplySettings()).applyWhole(settings, { ...options, author, show }, request);
   };
-  return printResult("apply", work, options, terminal);
-}
-
-async function settingsPlanOf(
-  planned: PlanDocument,
-  file: string | undefined,
-  options: PlanOptions,
-): Promise<SettingsPlan | undefined> {
-  const given = givenFile(file ?? planned.file);
-  if (typeof given === "string" || hasErrors(planned.problems)) return undefined;
-  return (await loadApplySettings()).planSettings(given, options);
+  return printResult(command, work, options, terminal);
 }
 
 /** The daemon takes over no start settings itself. Where a job can bring them to all nodes, they are no obstacle. */
@@ -121,8 +122,8 @@ function withSettings(planned: PlanDocument, settings: SettingsPlan | undefined)
     line: 0,
     column: 0,
   } as const;
-  const rows = changes.map(({ path }) => ({
-    group: path.join("."),
+  const rows = [...new Set(changes.map(({ path }) => path.join(".")))].map((group) => ({
+    group,
     why: "one daemon after the other is replaced; the groups keep running",
   }));
   return {

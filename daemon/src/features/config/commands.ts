@@ -1,5 +1,7 @@
-// Declares `systole config explain` and `systole config show`.
-import { type Commands, haDir, ownName } from "../../kit/options.js";
+// Declares `systole config` and its subcommands.
+import { addOperation, type Commands, haDir, ownName, runDir } from "../../kit/options.js";
+import type { HistoryOptions } from "./history.js";
+import type { RollbackOptions } from "./rollback.js";
 import type { ShowOptions } from "./show-config.js";
 
 const CONFIG_HELP = `
@@ -8,12 +10,16 @@ Examples:
   systole config explain groups.web.prefer  show its meaning, type, default and an example
   systole config explain preset             show the presets, with their times and reasons
   systole config show                       show the values in effect, and where each comes from
+  systole config history                    show who has changed what, and when
+  systole config rollback                   take the last change back, on every node
 `;
+
+const CHANGE = "as `systole config history` names it; the last one unless given";
 
 export const commands: Commands = (program, terminal) => {
   const config = program
     .command("config")
-    .description("explain keys of systole.yaml, and show the values in effect on this node")
+    .description("explain keys of systole.yaml, show their values and their history, and take changes back")
     .helpCommand(false)
     .addHelpText("after", CONFIG_HELP);
   config
@@ -31,4 +37,25 @@ export const commands: Commands = (program, terminal) => {
     .addOption(ownName())
     .option("--json", "print JSON")
     .action(async (options: ShowOptions) => (await import("./show-config.js")).showConfig(options, terminal));
+  config
+    .command("history")
+    .description("list the changes of the configuration: who made them, when, and of which settings")
+    .option("--json", "print JSON")
+    .addOption(runDir())
+    .action(async (options: HistoryOptions) => (await import("./history.js")).history(options, terminal));
+  config
+    .command("diff")
+    .description("show the values before and after a change")
+    .argument("[change]", CHANGE)
+    .option("--json", "print JSON")
+    .addOption(runDir())
+    .action(async (id: string | undefined, options: HistoryOptions) =>
+      (await import("./history.js")).diff(id, options, terminal),
+    );
+  addOperation(config, "rollback", "take a change and all later ones back, on every node")
+    .argument("[change]", CHANGE)
+    .option("--force", "as for `apply`")
+    .action(async (id: string | undefined, options: RollbackOptions) =>
+      (await import("./rollback.js")).rollback(id, options, terminal),
+    );
 };

@@ -1,6 +1,7 @@
 // Updates, drills and edits of all nodes, which the nodes carry out one step after the other, under one lock.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { mayNameFiles } from "../../node/config/named-files.js";
 import type { Feature } from "../../node/feature.js";
 import type { DaemonContext } from "../../node/peers/service.js";
 import { commands } from "./commands.js";
@@ -29,6 +30,10 @@ export const edits: Feature = {
     "rolling-edit": async () => (await import("./edits/edit-service.js")).editService,
     settings: async () => (await import("./edits/settings-service.js")).settingsService,
   },
+  prepare: (text, context) =>
+    mayNameFiles(text)
+      ? import("./edits/secret-files.js").then(({ fetchMissing }) => fetchMissing(text, context))
+      : undefined,
   task(context) {
     if (has(context, STORED.madeEdit))
       void import("./edits/edit-service.js")
@@ -46,4 +51,6 @@ export type { SettingsPlan } from "./edits/apply-settings.js";
 export { hasOpenJob } from "./stored-names.js";
 export const loadNamedEdits = () => import("./edits/named-edits.js");
 export const loadRollingEdit = () => import("./edits/edit-all-nodes.js");
+export const loadStartSettings = () => import("./edits/start-settings.js");
+export const loadSettingsService = () => import("./edits/settings-service.js");
 export const loadApplySettings = () => import("./edits/apply-settings.js");

@@ -8,7 +8,7 @@ export const STORED = {
   plannedDrill: "planned-drill",
   signOfLife: "drill-sign-of-life",
   madeEdit: "made-edit",
-  appliedSettings: "applied-settings",
+  triedSettings: "tried-settings",
 } as const;
 
 /** Whether a job has begun and not ended. */

@@ -16,13 +16,15 @@ import {
 } from "@systole/core/ports";
 import * as v from "valibot";
 import { pause } from "../../kit/until-interrupted.js";
+import { newAuthor } from "../../node/control/author.js";
 import { checked, unansweredAmong, unansweredSentences } from "../../node/control/call-answers.js";
 import type { Answer, NodeEdit } from "../../node/control/cluster-handle.js";
 import type { DaemonContext } from "../../node/peers/service.js";
+import { logChanges, type SettingChange } from "../../node/reconfigure/change-log.js";
 import { checkOwnFiles, ownFile } from "../../node/reconfigure/check-own-files.js";
 import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
 import { keyDirectoryOf } from "../../node/reconfigure/member-keys.js";
-import { hasOpenJob } from "../jobs/index.js";
+import { hasOpenJob, loadStartSettings } from "../jobs/index.js";
 import { loadTrustedKeys, type TrustQuestion } from "../keys/index.js";
 import { loadFirstCopy } from "../sync/index.js";
 import type { Guest } from "./invitations.js";
@@ -77,7 +79,7 @@ export class Admission {
       await this.expectRoomFor(name);
       const systoleYaml = await this.systoleYaml();
       const hasPlacement = model().placement !== undefined;
-      const { offer, addresses } = await offerFor({
+      const { offer, addresses, changes } = await offerFor({
         systoleYaml,
         haDirectory: directories.ha,
         hasPlacement,
@@ -104,6 +106,7 @@ export class Admission {
       const sentences = await this.complete(hello, mode);
       signal.throwIfAborted();
       await rm(this.pendingPath);
+      if (changes.length > 0) await this.keepOverride(changes);
       log.info("join.done", { node: name, from: source });
       const next = hello.invitesNext ? await this.invite(systoleYaml).catch(() => undefined) : undefined;
       channel.send({ say: "joined", sentences, next });
@@ -118,6 +121,16 @@ export class Admission {
       channel.send({ say: "failed", reason, isPending: left !== "" });
       return false;
     }
+  }
+
+  /** The other nodes catch up with it, and no daemon needs to be replaced. */
+  private async keepOverride(settings: SettingChange[]): Promise<void> {
+    const { requests, directories, model } = this.context;
+    const { withChanges } = await loadStartSettings();
+    await requests.editFile((text) => withChanges(text, settings), { isInEffect: true });
+    await logChanges(directories.state, [
+      { id: newAuthor().id, node: model().self, part: "start", settings },
+    ]);
   }
 
   /** Undoes the join that has not ended, if there is one. */

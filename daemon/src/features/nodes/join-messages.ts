@@ -35,6 +35,8 @@ export const FromMachine = v.variant("say", [
     chosen: v.array(v.pipe(v.string(), v.ip())),
     keepsFiles: v.boolean(),
     invitesNext: v.boolean(),
+    /** Absent: the machine has an earlier release, which does not know the key `overrides`. */
+    readsOverrides: v.optional(v.boolean()),
   }),
   v.object({ say: v.literal("ready") }),
   v.object({ say: v.literal("started") }),

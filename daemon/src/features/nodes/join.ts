@@ -256,7 +256,13 @@ class Join {
       addresses: ownAddresses(),
       chosen: [...(options.address ?? [])],
     };
-    channel.send({ say: "hello", ...own, keepsFiles: options.keepFiles === true, invitesNext });
+    channel.send({
+      say: "hello",
+      ...own,
+      keepsFiles: options.keepFiles === true,
+      invitesNext,
+      readsOverrides: true,
+    });
     const { systoleYaml, files } = expected("offer", await this.receive(signal));
     this.init.onOffer();
     await node.stopDaemon();

@@ -1,16 +1,20 @@
 // Makes the configuration of a joining machine from that of this node: with its name, and with its own addresses and interfaces.
 import { readFile, stat } from "node:fs/promises";
 import { relative, resolve } from "node:path";
+import { isSameData } from "@systole/core";
 import { type Document, parseDocument } from "yaml";
 import { holds } from "../../kit/subnets.js";
 import { DEFAULT_UDP_PORT } from "../../node/config/cluster-settings.js";
-import { pathsIn } from "../../node/config/named-files.js";
+import { filesNamedIn } from "../../node/config/named-files.js";
 import type { SystoleYaml } from "../../node/config/systole-yaml/schema.js";
+import type { SettingChange } from "../../node/reconfigure/change-log.js";
+import { withSettings } from "../../node/reconfigure/edit-settings.js";
 import { addressesIn, withListedNodes } from "../../node/reconfigure/edit-systole-yaml.js";
+import { loadStartSettings } from "../jobs/index.js";
 import type { Hello, Offer, OwnAddress } from "./join-messages.js";
 
 /** As they are written in a systole.yaml without errors. */
-type Written = Pick<SystoleYaml, "media">;
+type Written = Pick<SystoleYaml, "media" | "overrides">;
 
 /** @limit Commands: Size of a secret file that `join` passes on. The new machine must have the file. */
 const MAX_FILE_BYTES = 256 * 1024;
@@ -31,28 +35,46 @@ export interface OfferInit {
   readonly source: string;
 }
 
-/** Throws if the machine cannot be reached over the media. `addresses`: its own, as `nodes` has them. */
-export async function offerFor(init: OfferInit): Promise<{ offer: Offer; addresses: readonly string[] }> {
+/** Throws if the machine cannot be reached over the media. `addresses`: its own, as `nodes` has them. `changes`: what the other files need under `overrides`. */
+export async function offerFor(
+  init: OfferInit,
+): Promise<{ offer: Offer; addresses: readonly string[]; changes: SettingChange[] }> {
   const { systoleYaml, hello, haDirectory, hasPlacement } = init;
   const document = parseDocument(systoleYaml);
-  const { media = [] } = document.toJS() as Written;
+  const { media = [], overrides = {} } = document.toJS() as Written;
   if (media.some(({ unicast }) => unicast?.address !== undefined))
     throw new Error(
       "the media send to fixed addresses, which a new node does not have; on each node, move them to `nodes` as `address`, and restart the daemon",
     );
-  const networks = media.flatMap(({ unicast }, position) => (unicast === undefined ? [] : position));
-  const own = networks.map((position, network) => {
-    const found = addressOn(network, init);
-    document.setIn(["media", position, "unicast", "interface"], found.interface);
-    return found;
-  });
+  const networks = media.flatMap(({ unicast }, position) =>
+    unicast === undefined ? [] : { position, written: unicast.interface ?? "" },
+  );
+  const own = networks.map((one, network) => ({ ...one, ...addressOn(network, init) }));
+  const renamed = own.filter((one) => one.interface !== one.written);
+  const before = overrides[hello.name];
+  const interfaces = Object.fromEntries(renamed.map((one) => [one.written, one.interface]));
+  // A machine that takes the place of another gets its own names.
+  const { interfaces: _former, ...others } = before ?? {};
+  const override = { ...others, ...(renamed.length > 0 && { interfaces }) };
+  const after = Object.keys(override).length > 0 ? override : undefined;
+  const changes =
+    hello.readsOverrides === true && !isSameData(before, after)
+      ? [{ path: ["overrides", hello.name], before, after }]
+      : [];
+  const text =
+    hello.readsOverrides === true
+      ? (await loadStartSettings()).withChanges(systoleYaml, changes)
+      : withSettings(systoleYaml, (file) => {
+          file.delete("overrides");
+          for (const one of renamed)
+            file.setIn(["media", one.position, "unicast", "interface"], one.interface);
+        });
   const addresses = own.map(({ address }) => address);
-  const isAlike = networks.every((at, network) => media[at]?.unicast?.interface === own[network]?.interface);
-  const text = isAlike ? systoleYaml : document.toString({ lineWidth: 0 });
   const listed = withListedNodes(text, { add: { [hello.name]: addresses } }, hasPlacement);
   return {
     offer: { say: "offer", systoleYaml: listed, files: await filesOf(document, haDirectory) },
     addresses,
+    changes,
   };
 }
 
@@ -82,7 +104,7 @@ function addressOn(network: number, { systoleYaml, hello, source }: OfferInit): 
 /** The files in the directory of the configuration that it names. The machine must have all others itself. */
 export async function filesOf(document: Document, haDirectory: string): Promise<Offer["files"]> {
   const files: [string, string][] = [];
-  for (const written of pathsIn({ ...document.toJS(), logging: undefined })) {
+  for (const written of filesNamedIn(document.toJS())) {
     const path = resolve(haDirectory, written);
     const found = path.startsWith(`${haDirectory}/`) ? await stat(path).catch(() => undefined) : undefined;
     if (found?.isFile() === true && found.size <= MAX_FILE_BYTES)

@@ -3,7 +3,17 @@
 /** The keys whose values can be the paths of secrets and certificates. */
 const PATH_KEYS: ReadonlySet<string> = new Set(["file", "ca", "cert", "key"]);
 
-export function pathsIn(value: unknown): string[] {
+/** As they are written. A log is no such file. */
+export function filesNamedIn(settings: object | undefined): string[] {
+  return pathsIn({ ...settings, logging: undefined });
+}
+
+/** Tells most texts that name none without parsing them. */
+export function mayNameFiles(text: string): boolean {
+  return /\b(?:file|ca|cert|key)["']?\s*:/.test(text);
+}
+
+function pathsIn(value: unknown): string[] {
   if (typeof value !== "object" || value === null) return [];
   return Object.entries(value).flatMap(([key, part]) =>
     typeof part === "string" && PATH_KEYS.has(key) ? part : pathsIn(part),

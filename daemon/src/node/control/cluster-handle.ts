@@ -15,6 +15,7 @@ import { type SpanRecorder } from "@systole/core/spans";
 import type { ClusterStatus } from "../status/status-document.js";
 import type { Alert, StatusDocument } from "../status/status-schema.js";
 import type { PlanDocument } from "./answer-schema.js";
+import type { Author } from "./author.js";
 import type { NodeAnswer } from "./call-answers.js";
 import type { PlanQuestion, CallQuestion, RoutedOperation } from "./protocol.js";
 
@@ -97,7 +98,11 @@ export interface DaemonRequests {
   apply(
     systoleYaml: PlanQuestion["systoleYaml"],
     signal: AbortSignal,
-    how?: { readonly overwrite?: boolean | undefined; readonly undo?: boolean | undefined },
+    how?: {
+      readonly overwrite?: boolean | undefined;
+      readonly undo?: boolean | undefined;
+      readonly author?: Author | undefined;
+    },
   ): Promise<Answer>;
   /** Adds or deletes nodes, or changes weight or site of one, on all nodes. */
   editNodes(edit: NodeEdit, signal: AbortSignal): Promise<Answer>;
@@ -117,6 +122,7 @@ export interface NodeEdit {
   readonly addresses?: undefined | Readonly<Record<string, readonly string[]>>;
   /** Recorded in the same change. The nodes then agree on a configuration, even if they have not shared one so far. */
   readonly members?: MemberChange;
+  readonly author?: undefined | Author;
   /** The operator vouches that the nodes to delete are off. */
   readonly force?: undefined | boolean;
   /** Nodes that are deleted, and still run, are stopped first. */

@@ -5,6 +5,7 @@ import { EXIT_CODES, exitCodeOf } from "../../kit/exit-codes.js";
 import { sanitize, widthOf, type Output, type Terminal } from "../../kit/terminal.js";
 import type { StatusDocument } from "../status/status-schema.js";
 import type { ControlResponse } from "./answer-schema.js";
+import { newAuthor } from "./author.js";
 import type { Answer } from "./cluster-handle.js";
 import { askOperating, askReading } from "./control-client.js";
 import { endsDaemon, type Operation } from "./protocol.js";
@@ -36,11 +37,12 @@ export async function requestOperation(
   terminal: Terminal,
 ): Promise<Answer> {
   const timeoutMs = Math.round(options.timeout * 1000);
+  const isAuthored = request.command === "apply" || request.command === "node";
   const ask = (): Promise<ControlResponse> => {
     const endProgress = showProgress(options.runDir, terminal.err);
     return askOperating(
       options.runDir,
-      { ...request, timeoutMs },
+      { ...(isAuthored && { author: newAuthor() }), ...request, timeoutMs },
       { timeoutMs: timeoutMs + CLIENT_GRACE_MS, untilClosed: endsDaemon(request), changes: true },
     ).finally(endProgress);
   };

@@ -1,5 +1,6 @@
 // The control protocol: requests and answers are JSON objects, one a line. Schemas and limits of the requests.
 import * as v from "valibot";
+import { Author } from "./author.js";
 import { orUndefined } from "../../kit/or-undefined.js";
 import { isEntry, type JournalEntry } from "../journal/journal-entry.js";
 import type { FailureCode } from "./answer-schema.js";
@@ -95,7 +96,7 @@ const PlanQuestion = v.object({ command: v.literal("plan"), systoleYaml, overwri
 export type PlanQuestion = v.InferOutput<typeof PlanQuestion>;
 
 const CHANGE_OPERATIONS = [
-  timed("apply", { systoleYaml, overwrite, undo: v.optional(v.boolean()) }),
+  timed("apply", { systoleYaml, overwrite, undo: v.optional(v.boolean()), author: v.optional(Author) }),
   timed("reload", {}),
 ] as const;
 
@@ -139,6 +140,7 @@ export const ControlRequest = v.variant("command", [
   timed("node", {
     edit: NodeEdit,
     addresses: v.optional(v.record(Name, v.pipe(v.array(ResourceName), v.maxLength(MAX_ADDRESSES)))),
+    author: v.optional(Author),
     stop: v.optional(v.boolean()),
     force: v.optional(v.boolean()),
   }),

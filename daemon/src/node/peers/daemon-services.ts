@@ -11,6 +11,7 @@ import {
   CALL_MESSAGE,
   type DaemonContext,
   type DaemonHook,
+  type Preparation,
   type DaemonTask,
   type Services,
 } from "./service.js";
@@ -20,6 +21,7 @@ interface Part {
   readonly name: string;
   readonly calls?: Services;
   readonly task?: DaemonHook;
+  readonly prepare?: Preparation;
 }
 
 export class DaemonServices implements PeerAccess {
@@ -54,6 +56,12 @@ export class DaemonServices implements PeerAccess {
 
   async request(question: CallQuestion, isReader: boolean): Promise<readonly NodeAnswer[]> {
     return (await this.loaded()).request(question, isReader);
+  }
+
+  /** Never rejects. */
+  async prepare(text: string): Promise<void> {
+    for (const { name, prepare } of this.parts)
+      await prepare?.(text, this.context)?.catch(this.logFailure(name));
   }
 
   async withPeers(own: () => Promise<StatusDocument>): Promise<StatusDocument> {

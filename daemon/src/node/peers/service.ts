@@ -64,6 +64,8 @@ export interface DaemonTask {
 /** Called at the daemon's start, before peers are heard, and after each reconfiguration, until it returns a task. Every daemon loads it, so it imports the task lazily. */
 export type DaemonHook = (context: DaemonContext) => Promise<DaemonTask> | undefined;
 
+export type Preparation = (text: string, context: DaemonContext) => Promise<void> | undefined;
+
 export const TOO_LARGE = failure(
   "too-large",
   `a call carries at most ${MAX_BODY_BYTES / 1024 / 1024} MiB each way`,

@@ -63,7 +63,7 @@ function agreement(by = examine): Agreement {
     handle: cluster,
     configuration: runningIn(made.path, log, by),
     log,
-    followKeys: async () => undefined,
+    beforeFollowing: async () => undefined,
   });
   agreements.push(one);
   return one;

@@ -8,6 +8,7 @@ import * as v from "valibot";
 import { errorsAmong, sentenceOf } from "../config/problem.js";
 import type { Answer, ClusterHandle } from "../control/cluster-handle.js";
 import type { ClusterStatus } from "../status/status-document.js";
+import type { Origin } from "./change-log.js";
 import { obstaclesInCluster, type Change, type ExamineRequest } from "./configuration-change.js";
 import { JointCheck } from "./joint-check.js";
 import type { Checked, Proposal, RunningConfiguration } from "./running-configuration.js";
@@ -20,8 +21,8 @@ interface AgreementInit {
   readonly handle: ClusterHandle;
   readonly configuration: RunningConfiguration;
   readonly log: Logger;
-  /** Gives this node the keys that the record has. Never rejects. */
-  readonly followKeys: () => Promise<void>;
+  /** Gives this node the keys that the record has, and what else that text needs. Never rejects. */
+  readonly beforeFollowing: (text: string) => Promise<void>;
 }
 
 const BY_HAND = "copy the files to every node, and run `systole reload` on each";
@@ -63,10 +64,10 @@ export class Agreement {
 
   constructor(private readonly init: AgreementInit) {
     const { handle, configuration } = init;
-    const check = async (text: string, joining?: string): Promise<Checked> => {
+    const check = async (text: string, joining?: string, origin?: Origin): Promise<Checked> => {
       const refusal = this.refusal();
       return refusal === undefined
-        ? configuration.check(text, joining, handle.status().policy.groups)
+        ? configuration.check(text, joining, handle.status().policy.groups, origin)
         : { problems: [refusal] };
     };
     this.joint = new JointCheck({ handle, check });
@@ -183,7 +184,7 @@ export class Agreement {
       );
       return { ...recorded, ...outcome, reason: [outcome.reason, ...firstOnes(remarks)].join("; ") };
     };
-    const answer = await this.joint.agreed(text, commit, members);
+    const answer = await this.joint.agreed(text, commit, members, examined.author);
     if ("ok" in answer) return answer;
     return { ok: false, reason: `nothing was changed on any node: ${answer.join("; ")}` };
   }
@@ -208,7 +209,7 @@ export class Agreement {
 
   /** A node that cannot run with the agreed configuration stops its groups and leaves the cluster. One that is too busy to check it tries again. */
   private async follow(recorded: Recorded): Promise<void> {
-    const { handle, configuration, log, followKeys } = this.init;
+    const { handle, configuration, log, beforeFollowing } = this.init;
     const { text: agreed, rival } = recorded;
     [this.followed, this.united] = [recorded, undefined];
     // This node keeps its own configuration. Its engine starts no group before it has an answer.
@@ -216,7 +217,8 @@ export class Agreement {
       return handle
         .reconfigure(configuration.model, agreed)
         .catch((error: unknown) => log.error("daemon.configuration.kept", { reason: errorText(error) }));
-    await followKeys();
+    await beforeFollowing(agreed);
+    if (recorded !== this.followed) return;
     let answer = await configuration.follow(handle, agreed, rival);
     for (let attempt = 1; answer.mayStillHappen === true && attempt < FOLLOW_ATTEMPTS; attempt += 1) {
       log.warn("daemon.configuration.unchecked", { reason: answer.reason, attempt });

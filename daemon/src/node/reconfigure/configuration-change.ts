@@ -16,6 +16,7 @@ import { Problems, WHOLE_FILE, type Position, type Problem } from "../config/pro
 import type { GoodConfig, LoadedConfig, LoadOptions } from "../config/read-config.js";
 import type { UsableKeys } from "../config/signing-keys.js";
 import type { ClusterHandle } from "../control/cluster-handle.js";
+import type { SettingChange } from "./change-log.js";
 import type { ListedNodes } from "./edit-systole-yaml.js";
 import type { GroupChange } from "./group-changes.js";
 import type { Lineage } from "./lineage.js";
@@ -81,6 +82,8 @@ export interface Examined {
   /** The text that `file` replaces, and whether that has edits. */
   readonly fileBefore?: string;
   readonly isEdited?: boolean;
+  /** The shared settings that the agreed text changes. */
+  readonly settings?: SettingChange[];
   /** The quorum settings with which this node follows the agreement. */
   readonly quorum?: unknown;
   /** For daemons of earlier releases: `file` is to be written even if no group changes. */
@@ -234,6 +237,9 @@ function problemOf(obstacle: Obstacle, running: Before, next: GoodConfig): Probl
     }
   }
 }
+
+export const BY_KEYS =
+  "undo the edit, and run `systole keys seal` or `systole keys rotate`, or see docs/security.md for changes by hand";
 
 export const NEEDS_RESTART =
   ", which needs a restart; write it on each node, and restart one daemon after the other";

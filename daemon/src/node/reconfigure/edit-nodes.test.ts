@@ -63,7 +63,7 @@ function nodes(states: Readonly<Record<string, NodeView["state"]>>, hasRecord = 
 
 function edit(request: NodeEdit): ReturnType<NodeEdits["edit"]> {
   const [handle, configuration, log] = [cluster, runningIn(made.path), recordingLogger()];
-  const agreement = new Agreement({ handle, configuration, log, followKeys: async () => undefined });
+  const agreement = new Agreement({ handle, configuration, log, beforeFollowing: async () => undefined });
   return new NodeEdits({
     handle,
     configuration,

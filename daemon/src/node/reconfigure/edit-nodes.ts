@@ -110,7 +110,7 @@ export class NodeEdits {
 
   private async add(
     names: readonly string[],
-    { addresses = {}, members }: NodeEdit,
+    { addresses = {}, members, author }: NodeEdit,
     signal: AbortSignal,
   ): Promise<Answer> {
     const { agreement, configuration } = this.init;
@@ -129,7 +129,7 @@ export class NodeEdits {
     }
     const add = Object.fromEntries(names.map((name) => [name, addresses[name] ?? []]));
     const next = `copy ${configuration.path} and the key to the new node, start its daemon, and see in \`systole status\` whether it joins`;
-    return withAdvice(await this.agreeOn({ add }, members ?? {}, signal), next);
+    return withAdvice(await this.agreeOn({ add }, members ?? {}, signal, author), next);
   }
 
   private async delete(names: readonly string[], request: NodeEdit, signal: AbortSignal): Promise<Answer> {
@@ -193,7 +193,7 @@ export class NodeEdits {
       };
     const members = { ...request.members, ...(this.isForced(gone, running, request) && { force: true }) };
     const answer = await (isShared
-      ? this.agreeOn({ delete: gone }, members, signal)
+      ? this.agreeOn({ delete: gone }, members, signal, request.author)
       : this.deleteUnshared(gone, isRecorded ? members : undefined, signal));
     if (answer.ok || running.length === 0) return answer;
     return {
@@ -276,12 +276,17 @@ export class NodeEdits {
     return `nothing was changed: this needs nodes that are not heard (${absent.join(", ")}); start them, or restore the connection`;
   }
 
-  private async agreeOn(nodes: ListedNodes, members: MemberChange, signal: AbortSignal): Promise<Answer> {
+  private async agreeOn(
+    nodes: ListedNodes,
+    members: MemberChange,
+    signal: AbortSignal,
+    author: NodeEdit["author"],
+  ): Promise<Answer> {
     const { configuration, agreement } = this.init;
     await agreement.caughtUp();
     const examined = await configuration.consider(undefined, { nodes, joining: members.join?.node });
     const lacking = errorsAmong(examined.problems).find(({ code }) => code === "medium.incomplete");
-    if (lacking === undefined) return agreement.apply(examined, signal, members);
+    if (lacking === undefined) return agreement.apply({ ...examined, author }, signal, members);
     const [name = "NODE"] = Object.keys(nodes.add ?? {});
     return {
       ok: false,

@@ -21,6 +21,7 @@ import type { SystoleFile } from "../config/systole-yaml/parse-systole-yaml.js";
 import { refusals, reloadedResources, unfitResources } from "../plugins/plugin-problems.js";
 import { pluginsWithNewCode } from "./changed-code.js";
 import {
+  BY_KEYS,
   needsRestart,
   READ_AT_START,
   runningBy,
@@ -36,12 +37,13 @@ import {
   isAgreedAlike,
   isAlikeIn,
   quorumIn,
+  settingsOf,
   withAgreedNodes,
   withListedNodes,
 } from "./edit-systole-yaml.js";
 import { changedGroups, changedRules, memberOf } from "./group-changes.js";
 import { agreedPath } from "./lineage.js";
-import { mergeConfigurations } from "./merge-configurations.js";
+import { asChange, differences, mergeConfigurations } from "./merge-configurations.js";
 import { rebaseFile } from "./rebase-file.js";
 
 /** Agents are asked for this long whether their resources could run; the remaining ones are not asked. */
@@ -151,7 +153,8 @@ async function examineAgreed(
   const text = agreedFile({ own, agreed, kept });
   const checked = await examined({ ...request, systoleYaml: { path, text } }, machine, wasAsked !== true);
   const there = readConfigFile(path);
-  const found = { ...checked, quorum: quorumIn(text), ...(there.ok && { fileBefore: there.text }) };
+  const settings = differences(settingsOf(own) ?? {}, settingsOf(text) ?? {}).map(asChange);
+  const found = { ...checked, settings, quorum: quorumIn(text), ...(there.ok && { fileBefore: there.text }) };
   if (!there.ok) return found;
   const last = readConfigFile(agreedPath(path));
   const before = running.agreed === undefined && last.ok ? last.text : own;
@@ -193,7 +196,7 @@ function withoutDroppedKeys(found: Examined, given: GivenFile, haDirectory: stri
     dropped.error(
       WHOLE_FILE,
       "yaml.contradiction",
-      `\`${key}\` differs from this node's systole.yaml, and \`systole apply\` does not change it; edit it in the file of each node, and run \`systole keys reload\` there`,
+      `\`${key}\` differs from this node's systole.yaml, and \`systole apply\` does not change it; ${BY_KEYS}`,
     );
   return dropped.found.length === 0 ? found : { ...rest, problems: [...found.problems, ...dropped.found] };
 }

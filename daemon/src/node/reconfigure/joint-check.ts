@@ -5,7 +5,9 @@ import { type MemberChange, type Message, parsedJson, textField, textMessage } f
 import { timeLimit } from "@systole/sdk";
 import * as v from "valibot";
 import { pause } from "../../kit/until-interrupted.js";
+import { Author } from "../control/author.js";
 import type { ClusterHandle } from "../control/cluster-handle.js";
+import type { Origin } from "./change-log.js";
 import type { Checked } from "./running-configuration.js";
 
 /** Time limit for a node to examine the configuration with all its plugins. A timeout counts as a refusal. */
@@ -27,7 +29,13 @@ const Ask = v.pipe(v.string(), v.minLength(1), v.maxLength(100));
 
 const Word = v.variant("say", [
   /** Can this node run with it? Until `done`, or for `PROMISE_MS`, the node refuses any other one. */
-  v.object({ say: v.literal("check"), ask: Ask, text: v.string(), joining: v.optional(v.string()) }),
+  v.object({
+    say: v.literal("check"),
+    ask: Ask,
+    text: v.string(),
+    joining: v.optional(v.string()),
+    author: v.optional(Author),
+  }),
   v.object({
     say: v.literal("checked"),
     ask: Ask,
@@ -56,7 +64,7 @@ function problemTexts(problems: readonly string[]): string[] {
 
 interface JointCheckInit {
   readonly handle: Pick<ClusterHandle, "access" | "status" | "sendAlsoTo">;
-  readonly check: (text: string, joining?: string) => Promise<Checked>;
+  readonly check: (text: string, joining: string | undefined, origin: Origin) => Promise<Checked>;
   readonly nowMs?: () => number;
 }
 
@@ -120,6 +128,7 @@ export class JointCheck {
     text: string,
     then: (remarks: readonly string[]) => Promise<Value>,
     { join, force, delete: gone = [] }: MemberChange = {},
+    author?: Author,
   ): Promise<Value | readonly string[]> {
     if (this.init.handle.status().sendsFrom?.size) await this.reachNewAddresses(text);
     const { self, policy, nodes } = this.init.handle.status();
@@ -140,7 +149,11 @@ export class JointCheck {
     const ask = randomUUID();
     try {
       for (const round of [[first], living.filter((name) => name !== first)]) {
-        const problems = await this.round({ say: "check", ask, text, joining: join?.node }, round, self);
+        const problems = await this.round(
+          { say: "check", ask, text, joining: join?.node, author },
+          round,
+          self,
+        );
         if (problems.length > 0) return problems;
       }
       return await then(this.remarks.toSorted());
@@ -221,13 +234,13 @@ export class JointCheck {
     if (open !== undefined && open.missing.has(node)) this.answered(node, open.ask, { problems: [SILENT] });
   }
 
-  private async answer({ ask, text, joining }: Question, by: string): Promise<Checked> {
+  private async answer({ ask, text, joining, author }: Question, by: string): Promise<Checked> {
     const { promised } = this;
     // A node asks for one configuration at a time, so an earlier reservation is that of a daemon that has been replaced.
     if (promised !== undefined && promised.by !== by && this.nowMs() < promised.untilMs)
       return { problems: [busy(promised.by)] };
     this.promised = { ask, by, untilMs: this.nowMs() + PROMISE_MS };
-    const checked = await this.init.check(text, joining);
+    const checked = await this.init.check(text, joining, { id: ask.slice(0, 8), ...author, node: by });
     if (checked.problems.length > 0 && this.promised?.ask === ask) this.promised = undefined;
     return checked;
   }

@@ -5,6 +5,7 @@ import { isRecord } from "@systole/core/ports";
 import { diffLines } from "diff";
 import { isMap, parseDocument, stringify } from "yaml";
 import { orUndefined } from "../../kit/or-undefined.js";
+import type { SettingChange } from "./change-log.js";
 import { agreedKeys, type Settings, settingsOf } from "./edit-systole-yaml.js";
 
 /** A setting with two values. Undefined: that side does not have it. */
@@ -53,6 +54,11 @@ export function differences(ours: Settings, theirs: Settings, keys = agreedKeys(
   const below = (one: Difference): readonly Difference[] =>
     isSameData(one.ours, one.theirs) ? [] : (partsOf(one)?.flatMap(below) ?? [one]);
   return keys.flatMap((key) => below({ path: [key], ours: ours[key], theirs: theirs[key] }));
+}
+
+/** From our value to theirs. */
+export function asChange({ path, ours, theirs }: Difference): SettingChange {
+  return { path: [...path], before: ours, after: theirs };
 }
 
 export function valueAt(value: unknown, path: readonly string[]): unknown {

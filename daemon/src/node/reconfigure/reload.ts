@@ -7,7 +7,7 @@ import { errorsAmong, Problems, WHOLE_FILE } from "../config/problem.js";
 import type { GoodConfig } from "../config/read-config.js";
 import type { Answer, ClusterHandle, DaemonRequests } from "../control/cluster-handle.js";
 import { Agreement } from "./agree-on-configuration.js";
-import { changesSomething, type Examined, type KeysRead } from "./configuration-change.js";
+import { BY_KEYS, changesSomething, type Examined, type KeysRead } from "./configuration-change.js";
 import { NodeEdits } from "./edit-nodes.js";
 import { MemberKeys } from "./member-keys.js";
 import type { KeyReload } from "./reload-keys.js";
@@ -85,10 +85,15 @@ export class Reloads {
     handle: ClusterHandle,
     newcomer: { exists(): boolean; write(): Promise<void> },
     stateDirectory: string,
+    prepare?: (text: string) => Promise<void>,
   ): Omit<DaemonRequests, "restart"> {
     const { configuration, log } = this;
     const keys = new MemberKeys({ handle, model: () => configuration.model, stateDirectory, log });
-    const agreement = new Agreement({ handle, configuration, log, followKeys: () => keys.follow() });
+    const beforeFollowing = async (text: string): Promise<void> => {
+      await keys.follow();
+      if (text !== configuration.agreed) await prepare?.(text);
+    };
+    const agreement = new Agreement({ handle, configuration, log, beforeFollowing });
     const nodes = new NodeEdits({ handle, configuration, agreement, log, newcomer });
     this.agreement = agreement;
     if (agreement.isPossible) void this.upkeep(handle, agreement, nodes, keys);
@@ -107,13 +112,13 @@ export class Reloads {
           handle,
         );
       },
-      apply: async (systoleYaml, signal, { overwrite, undo = true } = {}) => {
+      apply: async (systoleYaml, signal, { overwrite, undo = true, author } = {}) => {
         const proposal = await this.withPendingKeys(handle, systoleYaml, {
           overwrite,
           isShared: agreement.isPossible,
         });
         configuration.propose(proposal);
-        return this.applyOnTrial(handle, agreement, proposal, undo, signal);
+        return this.applyOnTrial(handle, agreement, { ...proposal, author }, undo, signal);
       },
       editNodes: (edit, signal) => nodes.edit(edit, signal),
       editFile: (edit, options) => configuration.editFile(edit, options),
@@ -226,7 +231,6 @@ export class Reloads {
 
 const UNAPPLIED =
   "the files have changes of groups that this daemon does not use yet; apply them first with `systole reload` or `systole apply`, or undo them";
-const NOT_BY_APPLY =
-  "which `systole apply` does not take over; make the change on each node, and run `systole keys reload` there";
+const NOT_BY_APPLY = `which \`systole apply\` does not take over; ${BY_KEYS}`;
 const NOT_AGREED =
   "the configuration of this node differs from the one that all nodes share; `systole plan` shows the differences, and `systole apply` applies them on every node";

@@ -7,7 +7,9 @@ import { replaceFile } from "@systole/core/files";
 import { type Logger, Mutex, type GroupView } from "@systole/core/ports";
 import { decode, readConfigFile, type GivenFile } from "../config/config-file.js";
 import { errorsAmong, sentenceOf, type Problem } from "../config/problem.js";
+import type { Author } from "../control/author.js";
 import type { Answer, ClusterHandle } from "../control/cluster-handle.js";
+import { logChanges, type Origin } from "./change-log.js";
 import {
   changesSomething,
   continued,
@@ -41,7 +43,7 @@ export interface Checked {
 }
 
 /** `base`: the text in the cluster record that this node followed when it was examined. Empty: none. */
-export type Proposal = Examined & { readonly base: string };
+export type Proposal = Examined & { readonly base: string; readonly author?: Author | undefined };
 
 /** A longer file is not parsed in the daemon, which would delay its status messages. */
 const MAX_PARSED_CHARACTERS = 32_000;
@@ -50,6 +52,7 @@ export class RunningConfiguration {
   private running: Running;
   /** The last configuration that another node asked this one to check. */
   private asked: string | undefined;
+  private origin: Origin | undefined;
   private recorded = "";
   private lineage: Lineage | undefined;
   /** The last text that an operator has applied on this node. */
@@ -151,6 +154,7 @@ export class RunningConfiguration {
     return this.inTurn(async () => {
       const before = this.running.systoleYamlText ?? "";
       const how = { isForAll: true, wasAsked: this.asked === text, rival };
+      const origin = how.wasAsked ? this.origin : undefined;
       const examined = await this.consider(this.fileWith(text), how).catch(errorText);
       if (typeof examined === "string") return { ok: false, reason: examined, mayStillHappen: true };
       const sinceMs = Date.now();
@@ -164,14 +168,20 @@ export class RunningConfiguration {
         before,
       );
       this.recorded = text;
+      if (origin !== undefined) await this.logChange(origin, examined);
       if (hasUnagreed === true) this.logUnagreed();
       return { ...answer, ...(united && { united }) };
     });
   }
 
   /** Checks a configuration that is proposed for all nodes. Changes nothing. */
-  async check(text: string, joining?: string, groups: readonly GroupView[] = []): Promise<Checked> {
-    this.asked = text;
+  async check(
+    text: string,
+    joining?: string,
+    groups: readonly GroupView[] = [],
+    origin?: Origin,
+  ): Promise<Checked> {
+    [this.asked, this.origin] = [text, origin];
     await this.settled();
     const examined = await this.consider(this.fileWith(text), { isForAll: true, wasAsked: true, joining });
     const problems = (examined.change?.needsRestart ?? errorsAmong(examined.problems)).map(sentenceOf);
@@ -289,6 +299,13 @@ export class RunningConfiguration {
       log.warn("daemon.configuration.not-written", { path, error });
     }
     await this.remember({ ...lineage, versions: withVersion(versions, version) });
+  }
+
+  private async logChange(origin: Origin, { settings = [] }: Examined): Promise<void> {
+    if (settings.length === 0) return;
+    await logChanges(this.init.stateDirectory, [{ ...origin, part: "shared", settings }]).catch(
+      (error: unknown) => this.init.log.error("state.write-failed", { name: "configuration-changes", error }),
+    );
   }
 
   private async remember(lineage: Lineage): Promise<void> {

@@ -1,67 +1,81 @@
 // `systole apply` for a file that changes start settings. The nodes and groups go through the cluster record as always, and the settings through a job.
 // Every node checks both before either begins.
-import { everyNodeBut } from "@systole/core";
-import * as v from "valibot";
+import { everyNodeBut, firstOnes } from "@systole/core";
+import type { MembershipTimings } from "@systole/core/ports";
 import type { GivenFile } from "../../../node/config/config-file.js";
-import { pathsIn } from "../../../node/config/named-files.js";
+import { filesNamedIn } from "../../../node/config/named-files.js";
 import { readConfig } from "../../../node/config/read-config.js";
 import { checked } from "../../../node/control/call-answers.js";
 import type { Answer } from "../../../node/control/cluster-handle.js";
 import { askDaemon, ownStatus } from "../../../node/control/control-client.js";
 import { controlSocketPath } from "../../../node/control/run-directory.js";
-import { askNode, unlessDaemonIsDown } from "../../../node/peers/ask-nodes.js";
+import { askNodes } from "../../../node/peers/ask-nodes.js";
 import { inSteps, StepFailure } from "../../../node/peers/every-node.js";
+import type { SettingChange } from "../../../node/reconfigure/change-log.js";
 import { agreedFile, isAgreedAlike, settingsOf } from "../../../node/reconfigure/edit-systole-yaml.js";
 import type { StatusDocument } from "../../../node/status/status-schema.js";
 import { checkEdit, editAllNodes, requireTimeToAdopt, type RollingEditOptions } from "./edit-all-nodes.js";
-import { Running, SAME_EVERYWHERE } from "./settings-service.js";
-import {
-  changesBetween,
-  namesOf,
-  needsAllNodes,
-  type SettingChange,
-  whyUnsafe,
-  withChanges,
-} from "./start-settings.js";
+import { needsAllNodes, timingsBetween, whyUnsafe, withAddressesBetween } from "./mixed-settings.js";
+import type { NamedEdit } from "./named-edits.js";
+import { Fetched } from "./secret-files.js";
+import { Running } from "./settings-service.js";
+import { changesBetween, deviations, namesOf, withChanges } from "./start-settings.js";
 
 /** What a file changes of the start settings. */
 export interface SettingsPlan {
   readonly file: GivenFile;
-  /** The text by which this node runs, and its directory. */
-  readonly running: v.InferOutput<typeof Running>;
+  readonly running: Running;
+  readonly status: StatusDocument;
   readonly changes: SettingChange[];
   readonly refusal: string | undefined;
+  /** A sentence for each node that will still differ from the file. */
+  readonly remarks: readonly string[];
 }
 
-/** With `overwrite` the other nodes also get the values in which they differ from this one. */
+/** With `overwrite` the other nodes also get the values and files in which they differ from this one. */
 export interface ApplyOptions extends RollingEditOptions {
   readonly overwrite?: boolean | undefined;
 }
 
+/** Applies the nodes and groups of a text through the cluster record. Without a text, those of the operator's file. */
+type ApplyShared = (file?: GivenFile, winsConflicts?: boolean) => Promise<Answer>;
+
+const PLAN_MS = 60_000;
+const OVERWRITE = "`systole apply --overwrite` replaces that";
+
 /** Undefined: the nodes do not share one file, or the daemon is of an earlier release. */
 export async function planSettings(
   file: GivenFile,
-  { runDir, overwrite }: Pick<ApplyOptions, "runDir" | "overwrite">,
+  { runDir, overwrite = false }: Pick<ApplyOptions, "runDir" | "overwrite">,
 ): Promise<SettingsPlan | undefined> {
   const { status } = await ownStatus(runDir);
-  const textOf = async (node: string): Promise<SettingsPlan["running"] | undefined> => {
-    const answer = await unlessDaemonIsDown(askNode(runDir, node, "settings", { ask: "text" }));
-    const valid = answer && checked(answer, Running);
-    return valid?.ok === true ? valid.value : undefined;
-  };
-  const running = await textOf(status.node);
-  if (running === undefined || settingsOf(file.text) === undefined) return undefined;
-  const changes = changesBetween(running.text, file.text);
-  let refusal = whyUnsafe(running.text, file.text);
-  for (const node of overwrite === true ? livingIn(status).slice(1) : []) {
-    const { text = file.text } = (await textOf(node)) ?? {};
-    const isNew = ({ path }: SettingChange): boolean =>
-      SAME_EVERYWHERE.includes(path[0] ?? "") && !changes.some((one) => one.path.join() === path.join());
-    const more = changesBetween(text, file.text).filter(isNew);
-    changes.push(...more);
-    refusal ??= whyUnsafe(text, withChanges(text, more));
+  const answers = await askNodes(runDir, "settings", { ask: "text" }, { nodes: livingIn(status) }).catch(
+    () => [],
+  );
+  const texts = answers.map((answer) => checked(answer, Running));
+  const own = texts.find(({ node }) => node === status.node);
+  if (own?.ok !== true || settingsOf(file.text) === undefined) return undefined;
+  const changes = changesBetween(own.value.text, file.text);
+  const [refusals, remarks] = [[whyUnsafe(own.value.text, file.text)], [] as string[]];
+  for (const peer of texts.flatMap((one) => (one.ok && one !== own ? one : []))) {
+    const text = withChanges(peer.value.text, changes);
+    const more = deviations(text, file.text);
+    if (more.length === 0) continue;
+    if (!overwrite) remarks.push(`${peer.node} runs with other ${namesOf(more)}`);
+    else {
+      refusals.push(whyUnsafe(peer.value.text, withChanges(text, more)));
+      changes.push(...more);
+    }
   }
-  return { file, running, changes, refusal };
+  for (const peer of changes.length > 0 ? texts : [])
+    if (!peer.ok)
+      refusals.push(
+        peer.code === "unsupported"
+          ? `${peer.node} runs an earlier release, which cannot take over ${namesOf(changes)}; update it first`
+          : `${peer.node}: ${peer.reason}`,
+      );
+  const refusal = refusals.find((one) => one !== undefined);
+  return { file, running: own.value, status, changes, refusal, remarks };
 }
 
 function livingIn({ nodes }: StatusDocument): readonly string[] {
@@ -70,82 +84,121 @@ function livingIn({ nodes }: StatusDocument): readonly string[] {
   );
 }
 
-/** Gives the other nodes the files that the configuration names. A node of an earlier release must have them itself. */
-export async function copyFiles(
-  { file }: SettingsPlan,
-  { runDir, overwrite = false, show }: ApplyOptions,
-): Promise<void> {
-  const paths = pathsIn({ ...settingsOf(file.text), logging: undefined });
-  const [from = "", ...nodes] = livingIn((await ownStatus(runDir)).status);
-  for (const node of paths.length > 0 ? nodes : []) {
-    const answer = checked(
-      await askNode(runDir, node, "settings", { ask: "fetch", from, paths, overwrite }),
-      v.array(v.string()),
-    );
-    if (answer.ok && answer.value.length > 0) show?.(`${node} has got ${answer.value.join(", ")}`);
-  }
+/** Brings the file, and the secret files that it names, to all nodes. */
+export async function applyWhole(
+  plan: SettingsPlan,
+  options: ApplyOptions,
+  applyShared: ApplyShared,
+): Promise<Answer> {
+  const remarks = [...plan.remarks, ...(await copyFiles(plan, options))];
+  const answer = await (plan.changes.length === 0
+    ? applyShared()
+    : inSteps(() => applySettings(plan, options, applyShared)));
+  if (!answer.ok || remarks.length === 0) return answer;
+  return { ...answer, reason: `${answer.reason}; but ${firstOnes(remarks).join("; ")}: ${OVERWRITE}` };
 }
 
-/** `applyShared` applies the nodes and groups of a text through the cluster record. */
-export function applySettings(
-  plan: SettingsPlan,
-  given: ApplyOptions,
-  applyShared: (file: GivenFile) => Promise<Answer>,
-): Promise<Answer> {
-  const { file, running, changes, refusal } = plan;
-  return inSteps(async () => {
-    if (refusal !== undefined) throw new StepFailure(refusal);
-    const { status } = await ownStatus(given.runDir);
-    if (status.isolation?.serves === false || status.coordinator === null)
-      throw new StepFailure(
-        "this node is not in the part of the cluster that may serve; `systole status` shows why",
-      );
-    const options = {
-      ...given,
-      nodes: needsAllNodes(running.text, file.text) ? undefined : livingIn(status),
-    };
-    const { model } = await readConfig({ haDirectory: running.haDir, node: status.node, systoleYaml: file });
-    requireTimeToAdopt(model?.timings.deadMs ?? Infinity, options);
-    const edit = { name: "settings", changes, overwrite: given.overwrite === true } as const;
-    const hasShared = !isAgreedAlike(running.text, file.text);
-    await checkEdit(edit, options, hasShared ? file.text : undefined);
-    const roll = async (): Promise<Answer> => {
-      const answer = await editAllNodes(edit, options);
-      const absent = status.nodes
-        .filter(({ name, kind }) => kind === "normal" && !livingIn(status).includes(name))
-        .map(({ name }) => name);
-      return answer.ok
-        ? { ...answer, reason: `${everyNodeBut(absent)} uses the new ${namesOf(changes)}` }
-        : answer;
-    };
-    if (!hasShared) return roll();
-    // A second network needs the addresses of the nodes first, and a group may need its plugin first.
-    const early = { path: file.path, text: agreedFile({ own: running.text, agreed: file.text }) };
-    const steps = (await isGood(early, given.runDir))
-      ? [() => applyShared(early), roll]
-      : [roll, () => applyShared(file)];
-    return inTurn(steps);
+/** Returns a sentence for each node that keeps other files. A node of an earlier release must have the files itself. */
+async function copyFiles(
+  { file, status }: SettingsPlan,
+  { runDir, overwrite = false, show }: ApplyOptions,
+): Promise<readonly string[]> {
+  const paths = filesNamedIn(settingsOf(file.text));
+  const nodes = livingIn(status).filter((name) => name !== status.node);
+  if (paths.length === 0 || nodes.length === 0) return [];
+  const question = { ask: "fetch", from: status.node, paths, overwrite };
+  return (await askNodes(runDir, "settings", question, { nodes })).flatMap((one) => {
+    const answer = checked(one, Fetched);
+    const { written = [], kept = [] } = answer.ok ? answer.value : {};
+    if (written.length > 0) show?.(`${one.node} has got ${written.join(", ")}`);
+    return kept.length > 0 ? `${one.node} has another ${kept.join(", ")}` : [];
   });
 }
 
-async function isGood(systoleYaml: GivenFile, runDir: string): Promise<boolean> {
-  const answer = await askDaemon(
-    controlSocketPath(runDir),
-    { command: "plan", systoleYaml },
-    { timeoutMs: 60_000 },
-  );
-  return answer.ok && answer.plan?.problems.every(({ severity }) => severity !== "error") === true;
+async function applySettings(
+  plan: SettingsPlan,
+  given: ApplyOptions,
+  applyShared: ApplyShared,
+): Promise<Answer> {
+  const { file, running, changes, status } = plan;
+  if (status.isolation?.serves === false || status.coordinator === null)
+    throw new StepFailure(
+      "this node is not in the part of the cluster that may serve; `systole status` shows why",
+    );
+  const [before, after] = [await timingsOf(running.text, plan), await timingsOf(file.text, plan)];
+  requireTimeToAdopt(after?.deadMs ?? Infinity, given);
+  const between = before && after && timingsBetween(before, after);
+  const editOf = (some: SettingChange[]): NamedEdit => ({
+    name: "settings",
+    changes: some,
+    overwrite: given.overwrite === true,
+  });
+  const halfway = withChanges(file.text, between ?? []);
+  const edit = editOf(between === undefined ? changes : changesBetween(running.text, halfway));
+  const options: RollingEditOptions = {
+    ...given,
+    nodes: between !== undefined || needsAllNodes(running.text, file.text) ? undefined : livingIn(status),
+    ...(between && { next: editOf(changesBetween(halfway, file.text)) }),
+  };
+  const roll = async (): Promise<Answer> => {
+    const answer = await editAllNodes(edit, options);
+    const absent = status.nodes.flatMap(({ name, kind }) =>
+      kind === "normal" && !livingIn(status).includes(name) ? name : [],
+    );
+    return answer.ok
+      ? { ...answer, reason: `${everyNodeBut(absent)} uses the new ${namesOf(changes)}` }
+      : answer;
+  };
+  if (isAgreedAlike(running.text, file.text)) return roll();
+  await checkEdit(edit, options, file.text);
+  return inTurn(await stepsAround(roll, plan, given.runDir, applyShared));
 }
 
-async function inTurn(steps: readonly (() => Promise<Answer>)[]): Promise<Answer> {
-  const reasons: string[] = [];
+type Step = () => Promise<Answer>;
+
+/** A second network needs the addresses of the nodes first, and a group may need its plugin first. */
+async function stepsAround(
+  roll: Step,
+  { file, running }: SettingsPlan,
+  runDir: string,
+  applyShared: ApplyShared,
+): Promise<readonly Step[]> {
+  const between = withAddressesBetween(running.text, file.text);
+  const early = { path: file.path, text: agreedFile({ own: running.text, agreed: between ?? file.text }) };
+  const rollOrUndo = async (): Promise<Answer> => {
+    const answer = await roll();
+    // With the addresses in between, only one of the networks works.
+    if (answer.changed === false && !answer.ok)
+      await applyShared({ path: file.path, text: running.text }, true);
+    return answer;
+  };
+  if (between !== undefined) return [() => applyShared(early), rollOrUndo, () => applyShared(file, true)];
+  const question = { command: "plan", systoleYaml: early } as const;
+  const answer = await askDaemon(controlSocketPath(runDir), question, { timeoutMs: PLAN_MS });
+  const isGood = answer.ok && answer.plan?.problems.every(({ severity }) => severity !== "error") === true;
+  return isGood ? [() => applyShared(early), roll] : [roll, () => applyShared(file)];
+}
+
+async function timingsOf(
+  text: string,
+  { file, running, status }: SettingsPlan,
+): Promise<MembershipTimings | undefined> {
+  const systoleYaml = { path: file.path, text };
+  return (await readConfig({ haDirectory: running.haDir, node: status.node, systoleYaml })).draft?.timings;
+}
+
+/** Goes on when the terminal is closed. */
+async function inTurn(steps: readonly Step[]): Promise<Answer> {
+  const ignore = (): void => undefined;
+  process.on("SIGHUP", ignore);
+  for (const stream of [process.stdout, process.stderr]) stream.on("error", ignore);
+  const reasons = new Set<string>();
   for (const step of steps) {
     const answer = await step();
+    if (!answer.ok && reasons.size === 0) return answer;
     if (!answer.ok)
-      return reasons.length === 0
-        ? answer
-        : { ...answer, changed: true, reason: `${reasons.join("; ")}; but then: ${answer.reason}` };
-    reasons.push(answer.reason);
+      return { ...answer, changed: true, reason: `${[...reasons].join("; ")}; but then: ${answer.reason}` };
+    reasons.add(answer.reason);
   }
-  return { ok: true, reason: reasons.join("; "), changed: true };
+  return { ok: true, changed: true, reason: [...reasons].join("; ") };
 }

@@ -1,11 +1,17 @@
 // Starts the job that makes a named edit in the systole.yaml of all nodes, and follows it. The nodes do the work, so the command may end at any time.
 import type { Answer } from "../../../node/control/cluster-handle.js";
+import { type Author, newAuthor } from "../../../node/control/author.js";
+import { checked } from "../../../node/control/call-answers.js";
 import { ownStatus } from "../../../node/control/control-client.js";
+import { askNode } from "../../../node/peers/ask-nodes.js";
 import { askEveryNode, inSteps, StepFailure } from "../../../node/peers/every-node.js";
 import { editOrder } from "../job.js";
 import { askThrough, JobClient } from "../job-client.js";
 import { EditState } from "./edit-service.js";
-import type { NamedEdit } from "./named-edits.js";
+import type { EditExtras } from "./edit-steps.js";
+import { edited, type NamedEdit } from "./named-edits.js";
+import { Running } from "./settings-service.js";
+import { changesBetween } from "./start-settings.js";
 
 export interface RollingEditOptions {
   readonly runDir: string;
@@ -18,6 +24,12 @@ export interface RollingEditOptions {
   /** Called when every node has accepted the edit, and at least one needs it. May throw `StepFailure`. */
   readonly beforeChange?: () => Promise<void>;
   readonly show?: (progress: string) => void;
+  /** A second edit, which begins when all nodes have the first. */
+  readonly next?: NamedEdit;
+  /** Default: the user of this process. */
+  readonly author?: Author | undefined;
+  /** The cluster has the change already, so it is not logged again. */
+  readonly isCatchingUp?: boolean;
 }
 
 /** That of the default preset. With less, a new daemon is rarely up before its peers give up on it. */
@@ -58,7 +70,13 @@ export function editAllNodes(edit: NamedEdit, options: RollingEditOptions): Prom
     const { node } = (await ownStatus(options.runDir)).status;
     const jobs = new JobClient(askThrough(options.runDir));
     const how = { turns, force: options.force === true, needsAll: options.nodes === undefined };
-    const order = editOrder({ edit, nodeMs: Math.ceil(options.timeout * 1000), ...how });
+    const more: EditExtras = { next: options.next, change: await changeOf(edit, options, node) };
+    const order = editOrder({
+      edit,
+      ...JSON.parse(JSON.stringify(more)),
+      nodeMs: Math.ceil(options.timeout * 1000),
+      ...how,
+    });
     const begun = await jobs.begin({ order, by: node, node, ignore: [] });
     if (typeof begun === "string") throw new StepFailure(begun);
     begin();
@@ -76,4 +94,20 @@ export function editAllNodes(edit: NamedEdit, options: RollingEditOptions): Prom
     if (state === "refused" || step === "undone") return { ok: false, reason: problem, changed: false };
     return { ok: false, reason: problem, changed: true, mayStillHappen: true };
   });
+}
+
+/** The entry for the log of changes. Undefined: there is to be none, or the nodes have no such log. */
+async function changeOf(
+  edit: NamedEdit,
+  { runDir, next, isCatchingUp, author = newAuthor() }: RollingEditOptions,
+  node: string,
+): Promise<EditExtras["change"]> {
+  const own = checked(await askNode(runDir, node, "settings", { ask: "text" }), Running);
+  if (isCatchingUp === true || !own.ok) return undefined;
+  const { text, haDir } = own.value;
+  const after = [edit, next ?? []].flat().reduce((before, one) => edited(before, one, haDir), text);
+  // With `--overwrite` this node may have the values already.
+  const settings =
+    edit.name === "settings" && next === undefined ? edit.changes : changesBetween(text, after);
+  return { ...author, node, part: "start", settings };
 }

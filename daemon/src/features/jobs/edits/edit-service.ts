@@ -7,18 +7,21 @@ import { replaceFile } from "@systole/core/files";
 import { FileStore } from "@systole/core/node";
 import * as v from "valibot";
 import { readConfigFile } from "../../../node/config/config-file.js";
+import { thisMachine } from "../../../node/config/local-machine.js";
 import type { DaemonContext, Service } from "../../../node/peers/service.js";
 import { checkOwnFiles, checkWritable, ownFile } from "../../../node/reconfigure/check-own-files.js";
-import { agreedFile, settingsOf } from "../../../node/reconfigure/edit-systole-yaml.js";
+import { agreedFile } from "../../../node/reconfigure/edit-systole-yaml.js";
 import type { ClusterStatus } from "../../../node/status/status-document.js";
 import { readStored, writeStored } from "../job.js";
 import { STORED } from "../stored-names.js";
 import { edited, NamedEdit } from "./named-edits.js";
+import { runningText } from "./settings-service.js";
 import {
   changesBetween,
+  concerns,
   conflictsIn,
-  interfacesIn,
   namesOf,
+  ownInterfaces,
   valuesIn,
   withChanges,
 } from "./start-settings.js";
@@ -104,9 +107,14 @@ async function check(edit: NamedEdit, shared: string | undefined, context: Daemo
   });
 }
 
-/** Each peer that is heard must be heard on a medium that stays. */
+/** New interfaces must exist, and each peer that is heard must be heard on a medium that stays. */
 function checkLinks(before: string, after: string, { self, nodes }: ClusterStatus): void {
-  const [was = [], is = []] = [before, after].map((text) => interfacesIn(settingsOf(text)?.["media"]));
+  const [was = [], is = []] = [before, after].map((text) => ownInterfaces(text, self));
+  const missing = is.find((name) => !was.includes(name) && !thisMachine().interfaceExists(name));
+  if (missing !== undefined)
+    throw new Error(
+      `it has no interface ${missing}; write its own name for that as \`overrides: { ${self}: { interfaces: { ${missing}: NAME } } }\``,
+    );
   const gone = was.filter((name) => !is.includes(name));
   const lost = nodes.filter(
     ({ name, kind, state, links }) =>
@@ -137,11 +145,11 @@ async function make(edit: NamedEdit, context: DaemonContext): Promise<void> {
   const { path, text } = ownFile(context);
   const next = (present: string): string => edited(present, edit, context.directories.ha);
   if (!isInEffect(edit, context)) {
-    const hadPeers = peersOf(context).length > 0;
+    const hadPeers = needsNewDaemon(edit, context) && peersOf(context).length > 0;
     await writeStored(storeOf(context), STORED.madeEdit, { edit, former: runningText(context), hadPeers });
   }
   if (text !== "" && next(text) !== text) await replaceFile(`${path}.former`, text, { mode: 0o600 });
-  await context.requests.editFile(next);
+  await context.requests.editFile(next, { isInEffect: !needsNewDaemon(edit, context) });
 }
 
 /** Restores the former settings, if the file has the edit. What the file had is then in systole.yaml.former. */
@@ -153,7 +161,9 @@ async function undo(edit: NamedEdit, context: DaemonContext): Promise<void> {
     const made = isInEffect(edit, context) ? await madeEdit(context) : { edit, former: runningText(context) };
     if (made === undefined || !isSameData(made.edit, edit)) return;
     await replaceFile(`${path}.former`, text, { mode: 0o600 });
-    await context.requests.editFile((present) => withChanges(present, valuesIn(made.former, edit.changes)));
+    await context.requests.editFile((present) => withChanges(present, valuesIn(made.former, edit.changes)), {
+      isInEffect: !needsNewDaemon(edit, context),
+    });
   } else {
     const former = readConfigFile(`${path}.former`);
     const before = [...(former.ok ? [former.text] : []), ""].find((one) => next(one) === text);
@@ -193,7 +203,10 @@ async function replaceDaemon({ requests }: DaemonContext): Promise<void> {
   }
 }
 
-export const runningText = ({ requests }: DaemonContext): string => requests.shared?.text() ?? "";
+/** An edit of what stands under other nodes is in effect at once. */
+function needsNewDaemon(edit: NamedEdit, { model }: DaemonContext): boolean {
+  return edit.name !== "settings" || edit.changes.some((one) => concerns(one, model().self));
+}
 
 /** Whether the edit would change nothing in the settings that the daemon runs with. */
 function isInEffect(edit: NamedEdit, context: DaemonContext): boolean {

@@ -5,11 +5,14 @@
 //   make   has each node edit its file and replace its daemon, and examines the new one    done; undo
 //   undo   has the nodes go back, in the reverse order                                     failed
 //
+// Timings that change much take a second edit, with the steps make-next and undo-next.
+//
 // Invariant: one daemon is replaced at a time, and the next only when that one has its groups and hears the peers that it heard before.
 import { errorText } from "@systole/core/errors";
 import * as v from "valibot";
 import { askNodes } from "../../../node/peers/ask-nodes.js";
 import { askEveryNode } from "../../../node/peers/every-node.js";
+import { LoggedChange } from "../../../node/reconfigure/change-log.js";
 import { type EditOrder, refusal } from "../job.js";
 import type { Steps, Transition, Worker } from "../worker.js";
 import { EditState, type EditQuestion } from "./edit-service.js";
@@ -20,31 +23,44 @@ const LOOK_TIMEOUT_MS = 2000;
 /** A daemon that does not answer after this time has not started, or is not heard. */
 const START_MS = 30_000;
 
+/** The further fields of an `EditOrder`. `change`: what the nodes log at the end. */
+const EditExtras = v.object({
+  next: v.optional(NamedEdit),
+  change: v.optional(v.omit(LoggedChange, ["atMs"])),
+});
+export type EditExtras = v.InferOutput<typeof EditExtras>;
+
 export function editSteps(worker: Worker, order: EditOrder): Steps {
-  const edit = v.parse(NamedEdit, order.edit);
+  const [edit, { next, change: logged }] = [v.parse(NamedEdit, order.edit), v.parse(EditExtras, order)];
+  const done = async (): Promise<Transition> => {
+    if (logged !== undefined)
+      await askNodes(worker.machine.runDir, "settings", { ask: "log", change: logged });
+    return { state: "done" };
+  };
+  const attempt = (one: NamedEdit, then: () => Promise<Transition>, step: string): Promise<Transition> =>
+    make(worker, order, one).then(then, (error: unknown) => ({ step, problem: errorText(error) }));
+  const halfway = "the nodes have timings between the old and the new ones, which go with both";
   return {
     check: async () => ({ step: "make" }),
-    make: () =>
-      make(worker, order, edit).catch((error: unknown) => ({ step: "undo", problem: errorText(error) })),
+    make: () => attempt(edit, next ? async () => ({ step: "make-next", line: halfway }) : done, "undo"),
     undo: () => undo(worker, order, edit),
+    ...(next && {
+      "make-next": () => attempt(next, done, "undo-next"),
+      "undo-next": async () => {
+        const { problem } = await undo(worker, order, next);
+        return { state: "failed", problem: `${problem}; ${halfway}` };
+      },
+    }),
   };
 }
 
-async function make(worker: Worker, order: EditOrder, edit: NamedEdit): Promise<Transition> {
+async function make(worker: Worker, order: EditOrder, edit: NamedEdit): Promise<void> {
   for (const node of order.turns) {
     // Such a node catches up when it is back.
     if (!order.needsAll && (await isLost(worker, node))) continue;
     await change(worker, order, node, { ask: "make", edit });
     await worker.publish({ line: `${node} uses the new settings` });
   }
-  if (edit.name === "settings" && edit.isCatchingUp !== true)
-    await askNodes(
-      worker.machine.runDir,
-      "settings",
-      { ask: "note", id: worker.job.id, changes: edit.changes },
-      { nodes: order.turns },
-    );
-  return { state: "done" };
 }
 
 async function undo(worker: Worker, order: EditOrder, edit: NamedEdit): Promise<Transition> {

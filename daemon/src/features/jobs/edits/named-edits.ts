@@ -6,8 +6,9 @@ import { isRecord } from "@systole/core/ports";
 import { isClusterName } from "@systole/witness";
 import * as v from "valibot";
 import { isMap, isSeq, type Document } from "yaml";
+import { SettingChange } from "../../../node/reconfigure/change-log.js";
 import { setIn, withSettings } from "../../../node/reconfigure/edit-settings.js";
-import { SettingChange, withChanges } from "./start-settings.js";
+import { withChanges } from "./start-settings.js";
 
 /** In the directory of systole.yaml. They must be there before the edit `witness`. */
 export const WITNESS_FILES = { key: "witness.key", ca: "witness-ca.pem" } as const;
@@ -29,7 +30,6 @@ export const NamedEdit = v.variant("name", [
     name: v.literal("settings"),
     changes: v.array(SettingChange),
     overwrite: v.boolean(),
-    isCatchingUp: v.optional(v.boolean()),
   }),
 ]);
 export type NamedEdit = v.InferOutput<typeof NamedEdit>;

@@ -1,28 +1,37 @@
 // The settings that a daemon reads only when it starts, such as timings, media and plugins: how two files differ in them, and how a node takes such a
 // change into its own file. Pure. Only what an operator has changed travels, so files that differ in other settings keep their meaning.
 import { isSameData } from "@systole/core";
-import { isRecord } from "@systole/core/ports";
-import * as v from "valibot";
+import type { SettingChange } from "../../../node/reconfigure/change-log.js";
 import { setIn, withSettings } from "../../../node/reconfigure/edit-settings.js";
-import { agreedKeys, quorumIn, settingsOf } from "../../../node/reconfigure/edit-systole-yaml.js";
-import { differences, valueAt } from "../../../node/reconfigure/merge-configurations.js";
+import { agreedKeys, settingsOf } from "../../../node/reconfigure/edit-systole-yaml.js";
+import { asChange, differences, valueAt } from "../../../node/reconfigure/merge-configurations.js";
 
-/** A list is one value. `before` or `after` is absent where the setting is. */
-export const SettingChange = v.object({
-  path: v.array(v.string()),
-  before: v.optional(v.unknown()),
-  after: v.optional(v.unknown()),
-});
-export type SettingChange = v.InferOutput<typeof SettingChange>;
+/** `systole keys` changes these, in steps of its own. */
+const OF_KEYS: readonly string[] = ["authentication", "security.mode"];
+/** Files that were written by hand may differ in these for good reasons. */
+const OF_MACHINE: readonly string[] = ["watchdog", "security.keys"];
+
+const isAmong = (keys: readonly string[], { path }: SettingChange): boolean =>
+  keys.some((key) => `${path.join(".")}.`.startsWith(`${key}.`));
 
 export function changesBetween(before: string, after: string): SettingChange[] {
   const [was = {}, is = {}] = [settingsOf(before), settingsOf(after)];
   const keys = Object.keys({ ...was, ...is }).filter((key) => !agreedKeys().includes(key));
-  return differences(was, is, keys).map(({ path, ours, theirs }) => ({
-    path: [...path],
-    before: ours,
-    after: theirs,
-  }));
+  return differences(was, is, keys)
+    .map(asChange)
+    .filter((change) => !isAmong(OF_KEYS, change));
+}
+
+/** What another node's file needs in order to mean the same as `wanted`. */
+export function deviations(text: string, wanted: string): SettingChange[] {
+  return changesBetween(text, wanted)
+    .map((change) => (change.path.join() === "media" ? { ...change, before: change.after } : change))
+    .filter((change) => !isAmong(OF_MACHINE, change) && withChanges(text, [change]) !== text);
+}
+
+/** Whether that node needs a new daemon for it. */
+export function concerns({ path: [key, name] }: SettingChange, node: string): boolean {
+  return key !== "overrides" || name === undefined || name.toLowerCase() === node;
 }
 
 /** Changes nothing when it is made a second time. */
@@ -60,9 +69,9 @@ export function valuesIn(text: string, changes: readonly SettingChange[]): Setti
 }
 
 export const namesOf = (changes: readonly SettingChange[]): string =>
-  changes.map(({ path }) => path.join(".")).join(", ");
+  [...new Set(changes.map(({ path }) => path.join(".")))].join(", ");
 
-/** A machine keeps its own names of interfaces, which `join` has written into its file. */
+/** A machine keeps its own names of interfaces, if its file has them in `media`. */
 function localized(change: SettingChange, text: string): SettingChange {
   if (change.path.join() !== "media") return change;
   const [own = [], before = [], after = []] = [settingsOf(text)?.["media"], change.before, change.after].map(
@@ -75,55 +84,17 @@ function localized(change: SettingChange, text: string): SettingChange {
   return JSON.parse(JSON.stringify(change), renamed) as SettingChange;
 }
 
-export function interfacesIn(value: unknown): readonly string[] {
+/** The interfaces of the media, as that node calls them. */
+export function ownInterfaces(text: string, node: string): readonly string[] {
+  const { media, overrides } = settingsOf(text) ?? {};
+  const [, own] = Object.entries(overrides ?? {}).find(([name]) => name.toLowerCase() === node) ?? [];
+  return interfacesIn(media).map((name) => String(valueAt(own, ["interfaces", name]) ?? name));
+}
+
+function interfacesIn(value: unknown): readonly string[] {
   if (typeof value !== "object" || value === null) return [];
   const names = Object.entries(value).flatMap(([key, part]) =>
     key === "interface" ? String(part) : interfacesIn(part),
   );
   return [...new Set(names)];
-}
-
-/** With these, old and new daemons would not understand each other, or a new one could not adopt the groups. */
-const NOT_NODE_BY_NODE = ["policy", "membership", "authenticator", "store", "security.keys"];
-
-/** Why the change is not safe while some nodes have it and others do not. Undefined: it is. */
-export function whyUnsafe(before: string, after: string): string | undefined {
-  const changes = changesBetween(before, after);
-  const whole = changes.filter(({ path }) => NOT_NODE_BY_NODE.includes(path.join(".")));
-  if (whole.length > 0)
-    return `${namesOf(whole)} cannot change while the groups run; stop all daemons, write it into the file of each node, and start them again`;
-  const [was = [], is = []] = [before, after].map((text) => carriersIn(text));
-  if (was.length > 0 && !was.some((one) => is.some((other) => isSameData(one, other))))
-    return "none of the present media stays, so the nodes would not hear each other meanwhile; add the new one with one `systole apply`, and remove the old one with the next";
-  const [old = [], next = []] = [before, after].map(arbitersIn);
-  if (old.some((one) => !next.includes(one)) && next.some((one) => !old.includes(one)))
-    return "one quorum replaces another, so each side of a cut could get a grant meanwhile; remove the old one with one `systole apply`, and add the new one with the next";
-  return undefined;
-}
-
-/** Whether a node that misses the change might serve beside the others, or never hear them again. */
-export function needsAllNodes(before: string, after: string): boolean {
-  const isKept = (medium: unknown): boolean => carriersIn(after).some((one) => isSameData(one, medium));
-  const [was, is] = [before, after].map((text) => [quorumIn(text), valueAt(settingsOf(text), ["fencing"])]);
-  return !isSameData(was, is) || !carriersIn(before).every(isKept);
-}
-
-function carriersIn(text: string): readonly unknown[] {
-  return [settingsOf(text)?.["media"] ?? []]
-    .flat()
-    .filter((medium) => isRecord(medium) && !("ping" in medium));
-}
-
-/** All that can grant one side of a cut the right to serve. */
-function arbitersIn(text: string): readonly string[] {
-  const { quorum = [], plugins } = quorumIn(text);
-  const options = [plugins]
-    .flat()
-    .flatMap((entry) =>
-      ["tieBreaker", "weights", "cluster"].flatMap((key) => valueAt(entry, ["with", key]) ?? []),
-    );
-  const witnesses = [plugins].flat().flatMap((entry) => [valueAt(entry, ["with", "witnesses"]) ?? []].flat());
-  return [quorum, options, witnesses.map((one) => valueAt(one, ["url"]))]
-    .flat()
-    .map((one) => JSON.stringify(one));
 }

@@ -62,6 +62,7 @@ export const HEARTBEAT_KEYS = [
   "watchdog",
   "logging",
   "media",
+  "overrides",
   "authentication",
   "groups",
   "constraints",

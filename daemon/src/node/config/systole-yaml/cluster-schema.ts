@@ -278,6 +278,14 @@ const Node = mapping({
   ),
 });
 
+const Override = mapping({
+  interfaces: optional(
+    table(text("write the name that the interface has on that machine")),
+    "The names that the interfaces under `media` have on this node, e.g. `{ eth0: ens3 }`.",
+  ),
+  watchdog: optional(FullPath, "Watchdog device of this node, e.g. `/dev/watchdog1`."),
+});
+
 const NODES = "write a mapping of names, such as `alpha: { address: 192.0.2.11 }`";
 
 const Nodes = v.pipe(
@@ -353,6 +361,10 @@ export const clusterKeys = {
   watchdog: optional(
     FullPath,
     "Watchdog device, which resets the machine when the daemon hangs, e.g. `/dev/watchdog`. It can also fence: see docs/watchdog.md.",
+  ),
+  overrides: optional(
+    v.pipe(table(Override), atMost(MAX_NODES, "nodes")),
+    "What differs on single machines, by the name of the node: `bravo: { interfaces: { eth0: ens3 } }`.",
   ),
   logging: optional(Logging, "Where the log is written besides stderr."),
 };

@@ -25,6 +25,7 @@ import type { Located, Position, Problems } from "../problem.js";
 import { DEFAULT_PRESET, PRESETS } from "../timings.js";
 import type { HeartbeatYaml, MediumYaml, NodesYaml } from "./cluster-schema.js";
 import type { SystoleSettings } from "./parse-systole-yaml.js";
+import { overrideOf, withInterfaces } from "./overrides.js";
 import type { SystoleYaml } from "./schema.js";
 
 type Place = SystoleSettings["place"];
@@ -41,7 +42,11 @@ export function settingsOf(
   const { nodes = {}, media = [], timings = {}, heartbeat = {}, logging = {}, transports = [] } = settings;
   const located = <Value>(value: Value | undefined, ...path: readonly string[]): Located<Value> | undefined =>
     value === undefined ? undefined : { value, at: place(...path) };
-  const read = mediaOf(media, { self, nodes, place, problems });
+  const { interfaces = {}, watchdog } = overrideOf({ settings, place }, self, problems);
+  const read = mediaOf(
+    media.map((one) => withInterfaces(one, interfaces)),
+    { self, nodes, place, problems },
+  );
   const clusterName = located(settings.cluster, "cluster");
   if (read.media.length + read.serialPorts.length + read.brokers.length + transports.length === 0)
     reportNoMedium(place, problems);
@@ -66,7 +71,7 @@ export function settingsOf(
     failback: { value: failback, at: place("defaults", "failback") },
     ipfail: heartbeat.ipfail === true ? place("heartbeat", "ipfail") : undefined,
     ...programsOf(heartbeat, place),
-    watchdog: located(settings.watchdog, "watchdog"),
+    watchdog: watchdog ?? located(settings.watchdog, "watchdog"),
     stonith: stonithOf(heartbeat, place),
     uuidFrom: heartbeat["uuid-from"] ?? "file",
     autoJoin: located(heartbeat.autojoin, "heartbeat", "autojoin"),

@@ -1,0 +1,115 @@
+// `systole config history` and `config diff`: the log of changes, as all nodes that answer have it.
+import { firstOnes, secretsIn } from "@systole/core";
+import { SystoleError } from "@systole/core/errors";
+import { stringify } from "yaml";
+import { EXIT_CODES } from "../../kit/exit-codes.js";
+import {
+  clockText,
+  dayText,
+  jsonText,
+  paint,
+  sanitize,
+  type Terminal,
+  wideTable,
+} from "../../kit/terminal.js";
+import { checked } from "../../node/control/call-answers.js";
+import { askNodes } from "../../node/peers/ask-nodes.js";
+import { type LoggedChange, mergedChanges, type SettingChange } from "../../node/reconfigure/change-log.js";
+import { loadSettingsService } from "../jobs/index.js";
+
+export interface HistoryOptions {
+  readonly runDir: string;
+  readonly json?: boolean;
+}
+
+/** All that one command has changed. */
+export type Change = Omit<LoggedChange, "part">;
+
+/** The oldest first. Throws if this node has no log. */
+export async function changesOf({ runDir }: HistoryOptions): Promise<readonly Change[]> {
+  const { Comparison } = await loadSettingsService();
+  const asked = await askNodes(runDir, "settings", { ask: "compare", known: [] });
+  const answers = asked.map((one) => checked(one, Comparison));
+  const [own] = answers;
+  if (own?.ok !== true) throw refusal(`this node has no history of the configuration: ${own?.reason}`);
+  const byId = new Map<string, Change>();
+  for (const { part: _part, ...one } of mergedChanges(
+    answers.flatMap((answer) => (answer.ok ? answer.value.changes : [])),
+  ))
+    byId.set(one.id, { ...one, settings: [...(byId.get(one.id)?.settings ?? []), ...one.settings] });
+  return [...byId.values()];
+}
+
+/** That change and the later ones. Throws if there is none. */
+export function since(id: string | undefined, changes: readonly Change[]): readonly [Change, ...Change[]] {
+  const at = changes.findLastIndex((one) => id === undefined || one.id === id.toLowerCase());
+  const found = changes[at];
+  if (found !== undefined) return [found, ...changes.slice(at + 1)];
+  throw refusal(id === undefined ? NONE : `there is no change ${id}; \`systole config history\` lists them`);
+}
+
+const NONE = "no change of the configuration is known";
+
+export function refusal(message: string): SystoleError {
+  return new SystoleError("CONTROL_REFUSED", message, { details: { exitCode: EXIT_CODES.error } });
+}
+
+export async function history(options: HistoryOptions, { out }: Terminal): Promise<number> {
+  const changes = await changesOf(options);
+  const rows = changes.map((one) => ({ cells: [one.id, timeOf(one), authorOf(one), summaryOf(one)] }));
+  if (options.json === true) out.write(jsonText({ changes: changes.map(documentOf) }));
+  else out.write(rows.length === 0 ? `${NONE}\n` : wideTable(["change", "when", "by", "what"], rows, out));
+  return EXIT_CODES.ok;
+}
+
+export async function diff(
+  id: string | undefined,
+  options: HistoryOptions,
+  { out }: Terminal,
+): Promise<number> {
+  const [change] = since(id, await changesOf(options));
+  if (options.json === true) out.write(jsonText(documentOf(change)));
+  else {
+    out.write(`${sanitize(`${change.id}  ${timeOf(change)}  ${authorOf(change)}`)}\n`);
+    for (const { path, before, after } of change.settings.map(withoutSecrets))
+      for (const [value, sign, colour] of [[before, "-", "red"] as const, [after, "+", "green"] as const])
+        for (const line of value === undefined ? [] : linesOf(path, value))
+          out.write(`${paint(out, colour, sanitize(`${sign} ${line}`))}\n`);
+  }
+  return EXIT_CODES.ok;
+}
+
+const timeOf = ({ atMs }: Change): string => `${dayText(atMs)} ${clockText(atMs).slice(0, 8)}`;
+const authorOf = ({ user, node }: Change): string => `${user ?? "the daemon"} on ${node}`;
+
+function summaryOf({ settings }: Change): string {
+  const words = settings.map(({ path, before, after }) => {
+    const verb = before === undefined ? "added" : after === undefined ? "removed" : "changed";
+    return `${path.join(".")} ${verb}`;
+  });
+  return firstOnes(words).join(", ");
+}
+
+function documentOf({ id, atMs, node, user, settings }: Change): object {
+  return { id, time: new Date(atMs).toISOString(), node, user, settings: settings.map(withoutSecrets) };
+}
+
+function linesOf(path: readonly string[], value: unknown): readonly string[] {
+  return stringify({ [path.join(".")]: value }, { lineWidth: 0 })
+    .trimEnd()
+    .split("\n");
+}
+
+function withoutSecrets({ path, ...values }: SettingChange): SettingChange {
+  const [before, after] = [values.before, values.after].map((value): unknown => {
+    const secrets = secretsIn(linesOf(path.slice(-1), value).join("\n"));
+    const masked = (_key: string, part: unknown): unknown =>
+      typeof part === "string" || typeof part === "number"
+        ? secrets.some((secret) => String(part).includes(secret))
+          ? "***"
+          : part
+        : part;
+    return value === undefined ? undefined : JSON.parse(JSON.stringify(value), masked);
+  });
+  return { path, before, after };
+}

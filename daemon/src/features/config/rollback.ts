@@ -1,0 +1,69 @@
+// `systole config rollback`: applies the present file with the values from before a change. That is a change too, so it can be taken back.
+import { join } from "node:path";
+import { errorText } from "@systole/core/errors";
+import { EXIT_CODES, exitCodeOf } from "../../kit/exit-codes.js";
+import type { Terminal } from "../../kit/terminal.js";
+import { type GivenFile, readConfigFile } from "../../node/config/config-file.js";
+import { checked } from "../../node/control/call-answers.js";
+import { type OperateOptions, printResult } from "../../node/control/operate.js";
+import { askNodes } from "../../node/peers/ask-nodes.js";
+import type { SettingChange } from "../../node/reconfigure/change-log.js";
+import { isAgreedAlike } from "../../node/reconfigure/edit-systole-yaml.js";
+import { loadApply } from "../apply/index.js";
+import { loadSettingsService, loadStartSettings } from "../jobs/index.js";
+import { changesOf, refusal, since } from "./history.js";
+
+export interface RollbackOptions extends OperateOptions {
+  readonly force?: boolean;
+}
+
+export async function rollback(
+  id: string | undefined,
+  options: RollbackOptions,
+  terminal: Terminal,
+): Promise<number> {
+  const file = await formerFile(id, options).catch((error: unknown) =>
+    exitCodeOf(error) === EXIT_CODES.error ? errorText(error) : Promise.reject(error),
+  );
+  if (typeof file !== "string")
+    return (await loadApply()).apply(file, { ...options, isRollback: true }, terminal);
+  const answer = { ok: false, changed: false, reason: `nothing was changed: ${file}` };
+  return printResult("config rollback", async () => answer, options, terminal);
+}
+
+async function formerFile(id: string | undefined, options: RollbackOptions): Promise<GivenFile> {
+  const [{ changesBetween, withChanges }, { Running }] = [
+    await loadStartSettings(),
+    await loadSettingsService(),
+  ];
+  const changes = since(id, await changesOf(options));
+  const [own] = (await askNodes(options.runDir, "settings", { ask: "text" })).map((one) =>
+    checked(one, Running),
+  );
+  if (own?.ok !== true) throw refusal(`${own?.reason}`);
+  const path = join(own.value.haDir, "systole.yaml");
+  const file = readConfigFile(path);
+  if (
+    !file.ok ||
+    !isAgreedAlike(file.text, own.value.text) ||
+    changesBetween(own.value.text, file.text).length > 0
+  )
+    throw refusal(
+      `${path} has edits that were not applied; \`systole plan\` shows them: apply or undo them first`,
+    );
+  const settings = changes.flatMap((change) => change.settings).filter((one) => !isOfMembers(one));
+  if (settings.length === 0)
+    throw refusal(
+      "nodes have joined or left, which only `systole leave` and `systole join` take back; name an earlier change",
+    );
+  const undoing = settings
+    .toReversed()
+    .map(({ path: at, before, after }) => ({ path: at, before: after, after: before }));
+  return { path, text: withChanges(file.text, undoing) };
+}
+
+/** A machine that has joined or left stays so, with the names of its interfaces. */
+function isOfMembers({ path, before, after }: SettingChange): boolean {
+  const isWhole = path.length === 2 && (before === undefined || after === undefined);
+  return isWhole && (path[0] === "nodes" || path[0] === "overrides");
+}

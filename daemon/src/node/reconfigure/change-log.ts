@@ -1,0 +1,65 @@
+// Who has changed what of the configuration, and when. The nodes that take part in a change write it down, and the others get it from them later.
+// An entry has settings and their values instead of a text, because the files of two nodes may differ.
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { replaceFile } from "@systole/core/files";
+import { Mutex, parsedJson } from "@systole/core/ports";
+import * as v from "valibot";
+
+/** A list is one value. `before` or `after` is absent where the setting is. */
+export const SettingChange = v.object({
+  path: v.array(v.string()),
+  before: v.optional(v.unknown()),
+  after: v.optional(v.unknown()),
+});
+export type SettingChange = v.InferOutput<typeof SettingChange>;
+
+export const LoggedChange = v.object({
+  /** Of the command, which may make one entry of each `part`. */
+  id: v.string(),
+  /** `shared`: the settings in the cluster record. `start`: those that a daemon reads when it starts. */
+  part: v.picklist(["shared", "start"]),
+  atMs: v.number(),
+  /** Where the command was given. */
+  node: v.string(),
+  /** Absent: the daemon made the change by itself, or is of an earlier release. */
+  user: v.optional(v.string()),
+  settings: v.array(SettingChange),
+});
+export type LoggedChange = v.InferOutput<typeof LoggedChange>;
+export type Origin = Pick<LoggedChange, "id" | "node" | "user">;
+
+const FILE = "configuration-changes";
+/** @limit Configuration: Changes that `systole config history` has, and that a node which was away can catch up with. Fewer, if they exceed 1 MB. */
+const MAX_CHANGES = 100;
+const MAX_CHARACTERS = 1_000_000;
+
+const writes = new Mutex();
+
+export const keyOf = ({ id, part }: LoggedChange): string => `${id}/${part}`;
+
+/** The oldest first. */
+export async function readChanges(stateDirectory: string): Promise<readonly LoggedChange[]> {
+  const saved = parsedJson(await readFile(join(stateDirectory, FILE), "utf8").catch(() => ""));
+  return v.is(v.array(LoggedChange), saved) ? saved : [];
+}
+
+/** Of two entries with one key, the first stays. */
+export function mergedChanges(entries: readonly LoggedChange[]): LoggedChange[] {
+  const distinct = new Map(entries.toReversed().map((entry) => [keyOf(entry), entry]));
+  return [...distinct.values()].toSorted((one, other) => one.atMs - other.atMs);
+}
+
+/** An entry without a time has just happened. It comes last, even if the clock of this node is behind. */
+export function logChanges(
+  stateDirectory: string,
+  added: readonly (Omit<LoggedChange, "atMs"> & { readonly atMs?: number })[],
+): Promise<void> {
+  return writes.run(async () => {
+    const present = await readChanges(stateDirectory);
+    const atMs = Math.max(Date.now(), (present.at(-1)?.atMs ?? 0) + 1);
+    const kept = mergedChanges([...present, ...added.map((one) => ({ atMs, ...one }))]).slice(-MAX_CHANGES);
+    while (kept.length > 1 && JSON.stringify(kept).length > MAX_CHARACTERS) kept.shift();
+    await replaceFile(join(stateDirectory, FILE), JSON.stringify(kept), { mode: 0o600 });
+  });
+}
