@@ -107,9 +107,9 @@ export interface Cluster {
   changeKeys(request: KeyRequest): Promise<Answer>;
   /**
    * Ends the work of this daemon without stopping its groups, which the next one adopts. After an answer that is ok the process must end at once.
-   * Otherwise nothing has changed.
+   * Otherwise nothing has changed. `mayStartAnew`: a node without groups also departs if the next daemon must begin as after a crash.
    */
-  depart(): Promise<Answer>;
+  depart(mayStartAnew?: boolean): Promise<Answer>;
   /** Resolves when the node has left the cluster and closed everything, after a `stop` request or a violated invariant. */
   readonly ended: Promise<ClusterEnd>;
 }
@@ -255,7 +255,7 @@ class RunningCluster implements Cluster {
     return answer;
   }
 
-  async depart(): Promise<Answer> {
+  async depart(mayStartAnew = false): Promise<Answer> {
     await this.state.settled();
     await this.nodeState.settled();
     // The next daemon repeats checks and drains.
@@ -265,7 +265,9 @@ class RunningCluster implements Cluster {
         ok: false,
         reason: `${busy.action} ${busy.resource} is under way; try again when it has ended`,
       };
-    if (!this.successor.prepare(undefined)) return { ok: false, reason: CANNOT_DEPART };
+    const { node, groups } = this.engine.view();
+    const isFree = mayStartAnew && groups.every(({ owner }) => owner !== node);
+    if (!this.successor.prepare(undefined) && !isFree) return { ok: false, reason: CANNOT_DEPART };
     this.driver.stop();
     return { ok: true, reason: "the groups stay as they are, and the next daemon adopts them" };
   }

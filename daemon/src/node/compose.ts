@@ -25,6 +25,7 @@ import { requestProblem } from "@systole/sdk/node";
 import { EXIT_CODES } from "../kit/exit-codes.js";
 import { watchByPidfd } from "../kit/pidfd.js";
 import { posixSpawn } from "../kit/posix-spawn.js";
+import { orUndefined } from "../kit/or-undefined.js";
 import { withoutSettings } from "./config/feature-settings.js";
 import type { ClusterHandle } from "./control/cluster-handle.js";
 import { ClientSupervisor } from "./heartbeat/client-programs.js";
@@ -215,7 +216,14 @@ function handleOf(
   const beforeMoves: ClusterHandle["beforeMoves"] = new Set();
   return {
     spans: watcher.spans,
-    status: () => ({ ...status(), alerts: [...problemSources].flatMap((source) => source()) }),
+    status() {
+      const own = status();
+      // Decisions read the status too, so a source that throws would end the daemon.
+      return {
+        ...own,
+        alerts: [...problemSources].flatMap((source) => orUndefined(() => source(own)) ?? []),
+      };
+    },
     problemSources,
     beforeMoves,
     setObstacles: (reasons) => cluster.setObstacles(reasons),
@@ -250,7 +258,7 @@ function handleOf(
     renewTransports: (renewal) => cluster.renewTransports(renewal),
     sendAlsoTo: (node, address) => cluster.media.sendAlsoTo(node, address),
     changeKeys: (request) => cluster.changeKeys(request),
-    depart: () => cluster.depart(),
+    depart: (mayStartAnew) => cluster.depart(mayStartAnew),
     stop: async () => {
       companions.leaving();
       leaving ??= cluster.request({ kind: "stop" });

@@ -14,7 +14,7 @@ import type { Machine } from "./config/local-machine.js";
 import { CLIENT_API } from "./config/model-plugins.js";
 import { refuseConfiguration } from "./config/problem-text.js";
 import { isGood, readConfig, type GoodConfig, type LoadedConfig } from "./config/read-config.js";
-import type { Answer, ClusterHandle, DaemonRequests } from "./control/cluster-handle.js";
+import type { Answer, ClusterHandle, DaemonRequests, Restart } from "./control/cluster-handle.js";
 import { ControlSockets } from "./control/control-server.js";
 import { features } from "./feature.js";
 import { answerToStop, StopSignals } from "./host/daemon-stop.js";
@@ -203,7 +203,7 @@ async function serve(
       loaded: pluginsLoaded,
     }));
     const restart: DaemonRequests["restart"] = (how) =>
-      replaceDaemon({ ...successionOf(running, reloads, journal, how?.ignoresEdits), environment });
+      replaceDaemon({ ...successionOf(running, reloads, journal, how), environment });
     services = attach(sockets, running, restart, reloads, options, outputs);
     if (stopping.signal.aborted) void leave();
     else if (reloadWanted) reload();
@@ -307,12 +307,12 @@ async function stopCluster(
 }
 
 /** What this daemon needs to hand over to its successor. */
-function successionOf(handle: ClusterHandle, reloads: Reloads, journal: Journal, ignoresEdits?: boolean) {
+function successionOf(handle: ClusterHandle, reloads: Reloads, journal: Journal, how: Restart = {}) {
   return {
-    obstacle: () => reloads.obstacleToRestart(ignoresEdits),
+    obstacle: () => reloads.obstacleToRestart(how.ignoresEdits),
     depart: async () => {
       await reloads.configuration.settled();
-      const answer = await handle.depart();
+      const answer = await handle.depart(how.mayStartAnew);
       // Replacing the daemon is how an operator applies other quorum settings.
       if (answer.ok) orUndefined(() => rmSync(quorumPath(dirname(reloads.configuration.path))));
       return answer;

@@ -35,18 +35,19 @@ describeInLab("the README", () => {
   it("has a plugin that works", { timeout: 120_000 }, async () => {
     const node = lab.node("charlie");
     editConfiguration(node, "{ plugins: [{ use: ./wall }], notifiers: [wall] }");
-    node.write([
-      {
-        path: "/etc/ha.d/wall/index.js",
-        text: readmeBlock("plugin").replace('command: "wall"', 'command: "/etc/ha.d/tell"'),
-      },
-      { path: "/etc/ha.d/tell", text: '#!/bin/sh\necho "$1" >> /run/wall\n', mode: 0o755 },
-      {
-        path: "/etc/ha.d/wall/package.json",
-        text: '{ "type": "module", "peerDependencies": { "@systole/sdk": "^1.0.0" } }',
-      },
-    ]);
-    expect(await lab.run("charlie", "restart-daemon")).toMatchObject({ code: 0, stderr: "" });
+    for (const one of lab.nodes)
+      one.write([
+        {
+          path: "/etc/ha.d/wall/index.js",
+          text: readmeBlock("plugin").replace('command: "wall"', 'command: "/etc/ha.d/tell"'),
+        },
+        { path: "/etc/ha.d/tell", text: '#!/bin/sh\necho "$1" >> /run/wall\n', mode: 0o755 },
+        {
+          path: "/etc/ha.d/wall/package.json",
+          text: '{ "type": "module", "peerDependencies": { "@systole/sdk": "^1.0.0" } }',
+        },
+      ]);
+    expect(await lab.run("charlie", "apply")).toMatchObject({ code: 0, stderr: "" });
     await lab.run("charlie", "move", "web", "charlie");
     await expect.poll(() => node.read("/run/wall"), { timeout: 20_000 }).toContain("nginx runs here now");
   });

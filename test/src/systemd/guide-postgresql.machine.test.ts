@@ -40,11 +40,9 @@ beforeAll(async () => {
   site.host.spawn([process.execPath, "-e", CONTROLLERS, ...all.map(({ cgroup }) => cgroup)], "ignore");
   await guide.type("cluster");
   await guide.type("data");
-  for (const machine of all) {
-    await machine.must("cat > /usr/bin/ipmitool", IPMITOOL);
-    await machine.must("umask 077 && echo password-of-ipmi > /etc/ha.d/ipmi.password");
-    await guide.edit("fencing", machine);
-  }
+  for (const machine of all) await machine.must("cat > /usr/bin/ipmitool", IPMITOOL);
+  await all[0].must("umask 077 && echo password-of-ipmi > /etc/ha.d/ipmi.password");
+  await guide.edit("fencing", all[0]);
   await guide.type("restart");
   await guide.edit("database", all[0]);
   await guide.type("apply");

@@ -27,8 +27,8 @@ export interface ClusterHandle {
   status(): ClusterStatus;
   /** Who has served each group when, as this node has seen it. */
   readonly spans: SpanRecorder;
-  /** Each of these adds to the alerts of the status, on every node. They are asked for each status, so they only read memory. */
-  readonly problemSources: Set<() => readonly Alert[]>;
+  /** Each of these adds to the alerts of the status, on every node. They are asked for each status, so they only read memory, and do not call `status`. */
+  readonly problemSources: Set<(status: ClusterStatus) => readonly Alert[]>;
   /** While a node has an obstacle, a request that may move a group waits for each of these. They never reject. */
   readonly beforeMoves: Set<() => Promise<void>>;
   /** As `Cluster.setObstacles`. */
@@ -73,7 +73,7 @@ export interface ClusterHandle {
   /** Changes the sealing keys or the sealing mode. Resolves when the change is done, has begun, or is refused. */
   changeKeys(request: KeyRequest): Promise<Answer>;
   /** Ends the work of this daemon without stopping its groups. After an answer that is ok the process must end at once. */
-  depart(): Promise<Answer>;
+  depart(mayStartAnew?: boolean): Promise<Answer>;
   /** Stops the groups of this node and leaves the cluster. Idempotent; `done` resolves. */
   stop(): Promise<void>;
   /** Resolves when this node has left the cluster, for whatever reason. Never rejects. */
@@ -112,8 +112,15 @@ export interface DaemonRequests {
   reloadKeys(): Promise<Answer>;
   /** As `RunningConfiguration.editFile`. */
   editFile(edit: (text: string) => string, options?: { readonly isInEffect: boolean }): Promise<boolean>;
-  /** Replaces this daemon by a new one that adopts the groups. Resolves shortly before that, or when it is refused. `ignoresEdits`: the file may have edits of groups that were not applied. */
-  restart(how?: { readonly ignoresEdits: boolean }): Promise<Answer>;
+  /** Replaces this daemon by a new one that adopts the groups. Resolves shortly before that, or when it is refused. */
+  restart(how?: Restart): Promise<Answer>;
+}
+
+export interface Restart {
+  /** The file may have edits of groups that were not applied. */
+  readonly ignoresEdits?: boolean;
+  /** As for `Cluster.depart`. */
+  readonly mayStartAnew?: boolean;
 }
 
 export interface NodeEdit {

@@ -239,7 +239,7 @@ function problemOf(obstacle: Obstacle, running: Before, next: GoodConfig): Probl
 }
 
 export const BY_KEYS =
-  "undo the edit, and run `systole keys seal` or `systole keys rotate`, or see docs/security.md for changes by hand";
+  "`systole keys seal` and `systole keys rotate` change the keys of all nodes, and `systole keys reload` reads those of this one";
 
 export const NEEDS_RESTART =
   ", which needs a restart; write it on each node, and restart one daemon after the other";

@@ -14,6 +14,7 @@ import { agreedFile } from "../../../node/reconfigure/edit-systole-yaml.js";
 import type { ClusterStatus } from "../../../node/status/status-document.js";
 import { readStored, writeStored } from "../job.js";
 import { STORED } from "../stored-names.js";
+import { livingPeers } from "./living-peers.js";
 import { edited, NamedEdit } from "./named-edits.js";
 import { runningText } from "./settings-service.js";
 import {
@@ -58,7 +59,7 @@ export type EditState = v.InferOutput<typeof EditState>;
 const Made = v.object({ edit: NamedEdit, former: v.string(), hadPeers: v.boolean() });
 
 /** A daemon refuses its replacement while an agent works, or a peer has only just come back. */
-const RESTART_ATTEMPTS = 15;
+const RESTART_MS = 15_000;
 const RESTART_PAUSE_MS = 1000;
 
 const daemon = randomUUID();
@@ -134,11 +135,12 @@ async function change(
   edit: NamedEdit,
   context: DaemonContext,
   by: string,
+  isUnheard = false,
 ): Promise<void> {
   replacement = {};
   await (ask === "make" ? make(edit, context) : undo(edit, context));
   context.log.info("daemon.configuration.edited", { edit: edit.name, change: ask, by });
-  if (isInEffect(edit, context) === (ask === "undo")) void replaceDaemon(context);
+  if (isInEffect(edit, context) === (ask === "undo")) void replaceDaemon(context, isUnheard);
 }
 
 async function make(edit: NamedEdit, context: DaemonContext): Promise<void> {
@@ -177,9 +179,10 @@ async function undo(edit: NamedEdit, context: DaemonContext): Promise<void> {
 export async function undoIfUnheard(context: DaemonContext): Promise<void> {
   const made = await madeEdit(context);
   if (made?.hadPeers !== true) return;
-  const { deadMs, keepaliveMs } = context.model().timings;
-  await pause(deadMs + 2 * keepaliveMs, undefined, { ref: false });
-  if (peersOf(context).length === 0) return change("undo", made.edit, context, context.model().self);
+  const { deadMs, warnMs, keepaliveMs } = context.model().timings;
+  // Before deadtime, so that an idle node is back before either side concludes that the other is dead.
+  await pause(Math.max(deadMs / 2, warnMs + keepaliveMs), undefined, { ref: false });
+  if (peersOf(context).length === 0) return change("undo", made.edit, context, context.model().self, true);
   if (isSameData(await madeEdit(context), made))
     await writeStored(storeOf(context), STORED.madeEdit, { ...made, hadPeers: false });
 }
@@ -190,15 +193,16 @@ function madeEdit(context: DaemonContext): Promise<v.InferOutput<typeof Made> | 
   return readStored(storeOf(context), STORED.madeEdit, Made);
 }
 
-async function replaceDaemon({ requests }: DaemonContext): Promise<void> {
+async function replaceDaemon({ requests, model }: DaemonContext, mayStartAnew: boolean): Promise<void> {
   const mine = replacement;
-  for (let attempt = 1; attempt <= RESTART_ATTEMPTS; attempt += 1) {
-    if (replacement !== mine) return;
+  // A node that hears nobody may first have to stop its groups.
+  const untilMs = performance.now() + RESTART_MS + (mayStartAnew ? 2 * model().timings.deadMs : 0);
+  while (replacement === mine) {
     const answer = await requests
-      .restart({ ignoresEdits: true })
+      .restart({ ignoresEdits: true, mayStartAnew })
       .catch((error: unknown) => ({ ok: false, reason: errorText(error) }));
     if (answer.ok) return;
-    if (attempt === RESTART_ATTEMPTS) return void (mine.refusal = answer.reason);
+    if (performance.now() >= untilMs) return void (mine.refusal = answer.reason);
     await pause(RESTART_PAUSE_MS, undefined, { ref: false });
   }
 }
@@ -215,11 +219,11 @@ function isInEffect(edit: NamedEdit, context: DaemonContext): boolean {
 }
 
 function peersOf({ handle }: DaemonContext): string[] {
-  const { self, nodes, policy, silences } = handle.status();
-  return nodes
-    .filter(({ name, kind, state }) => name !== self && kind === "normal" && state === "active")
-    .map(({ name }) => name)
-    .filter((name) => silences?.has(name) !== true && policy.unheardBy?.includes(name) !== true);
+  const status = handle.status();
+  const { policy, silences } = status;
+  return livingPeers(status).filter(
+    (name) => silences?.has(name) !== true && policy.unheardBy?.includes(name) !== true,
+  );
 }
 
 function stateOf(edit: NamedEdit, context: DaemonContext): EditState {

@@ -1,7 +1,6 @@
-import type { DaemonContext } from "../../../node/peers/service.js";
+import type { ClusterStatus } from "../../../node/status/status-document.js";
 
-export function livingPeers({ handle }: DaemonContext): readonly string[] {
-  const { self, nodes } = handle.status();
+export function livingPeers({ self, nodes }: ClusterStatus): readonly string[] {
   return nodes.flatMap(({ name, kind, state }) =>
     kind === "normal" && state === "active" && name !== self ? name : [],
   );

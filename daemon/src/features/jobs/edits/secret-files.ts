@@ -81,7 +81,7 @@ export async function fetchMissing(text: string, context: DaemonContext): Promis
   const paths = filesNamedIn(settingsOf(text)).filter(isMissing);
   const limit = timeLimit(PEER.withinMs);
   while (paths.length > 0 && context.model().nodes.length > 1 && !limit.aborted) {
-    for (const from of livingPeers(context))
+    for (const from of livingPeers(context.handle.status()))
       if (await fetchFiles({ from, paths, overwrite: false }, context).catch(() => undefined)) return;
     await pause(PEER.everyMs, limit);
   }

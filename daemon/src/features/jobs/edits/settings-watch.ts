@@ -21,8 +21,8 @@ export function watchSettings(context: DaemonContext): DaemonTask {
   /** By peer. */
   const found = new Map<string, Alert>();
   const isIdle = (): boolean => !hasOpenJob(context.directories.state);
-  context.handle.problemSources.add(() =>
-    found.size > 0 && isIdle() ? livingPeers(context).flatMap((peer) => found.get(peer) ?? []) : [],
+  context.handle.problemSources.add((status) =>
+    found.size > 0 && isIdle() ? livingPeers(status).flatMap((peer) => found.get(peer) ?? []) : [],
   );
   const look = async (peer: string): Promise<void> => {
     const alert = await compare(peer, context);
@@ -32,7 +32,7 @@ export function watchSettings(context: DaemonContext): DaemonTask {
   const watch = async (): Promise<void> => {
     await pause(FIRST_PAUSE_MS, signal);
     for (let turn = 0; !signal.aborted; turn += 1, await pause(EVERY_MS, signal)) {
-      const peers = livingPeers(context);
+      const peers = livingPeers(context.handle.status());
       // A difference that is known is looked at each time, so that it goes soon.
       const due = peers.filter((peer, at) => at === turn % peers.length || found.has(peer));
       if (!isIdle()) found.clear();
