@@ -6,6 +6,7 @@ import type { Commands } from "../kit/options.js";
 import { registerSettings, type Settings } from "./config/feature-settings.js";
 import type { LoadedConfig } from "./config/read-config.js";
 import type { Receiver } from "./journal/outbox.js";
+import type { Procedure } from "./peers/every-node.js";
 import type { NodeDirectories } from "./peers/node-subprocess.js";
 import type { DaemonHook, Services } from "./peers/service.js";
 import type { StatusDocument } from "./status/status-schema.js";
@@ -19,6 +20,8 @@ export interface Feature {
   readonly settings?: Settings;
   /** What commands and the daemons of other nodes can call on this node. */
   readonly calls?: Services;
+  /** What the worker of a job can do for all nodes, by name. Any peer may start these, so they only call services. */
+  readonly procedures?: Readonly<Record<string, () => Promise<Procedure>>>;
   /** Starts the feature's work in the background of the daemon. */
   readonly task?: DaemonHook;
   /** The receivers of the journal's events. */

@@ -1,4 +1,4 @@
-// Updates, drills and edits of all nodes, which the nodes carry out one step after the other, under one lock.
+// Updates, drills and changes of all nodes, which the nodes carry out one step after the other, under one lock.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Feature } from "../../node/feature.js";
@@ -44,6 +44,7 @@ export const edits: Feature = {
 
 export type { SettingsPlan } from "./edits/apply-settings.js";
 export { hasOpenJob } from "./stored-names.js";
+export const loadProcedures = () => import("./procedures.js");
 export const loadNamedEdits = () => import("./edits/named-edits.js");
 export const loadRollingEdit = () => import("./edits/edit-all-nodes.js");
 export const loadApplySettings = () => import("./edits/apply-settings.js");

@@ -10,9 +10,9 @@ import { Mutex, type Clock, type Store } from "@systole/core/ports";
 import {
   busyText,
   changed,
-  editsOf,
   halted,
   hasEnded,
+  isForAllNodes,
   isNewer,
   Job,
   readStored,
@@ -146,7 +146,7 @@ export class JobKeeper {
     const { job, host, step } = this;
     if (job?.state !== "running") return;
     if (this.clock.nowMs() - step.sinceMs > job.withinMs) return this.timeOut(job);
-    if (editsOf(job) !== undefined && host.succeeds(job.node)) {
+    if (isForAllNodes(job) && host.succeeds(job.node)) {
       const line = `${host.node} goes on in place of ${job.node}`;
       const next = changed(job, { node: host.node, round: job.round + 1 }, line, this.clock.wallMs());
       return void (await this.answer({ action: "write", job: next }, host.node));

@@ -8,7 +8,7 @@ import { distrustOfPeers } from "../../node/peers/weak-key.js";
 import { newAlert } from "../../node/problems/problems.js";
 import { keepReport, reportOf } from "./drill-report.js";
 import { DrillInput, DrillScheduler } from "./drill-scheduler.js";
-import { busyText, editsOf, hasEnded, JobAnswer, JobRequest, refusal, type Job } from "./job.js";
+import { busyText, hasEnded, isForAllNodes, JobAnswer, JobRequest, refusal, type Job } from "./job.js";
 import { JobKeeper, type KeeperHost } from "./job-keeper.js";
 import { recordedWorker, recordWorker, startWorker } from "./worker-process.js";
 
@@ -44,7 +44,7 @@ async function startTask(context: DaemonContext): Promise<Task> {
   await keeper.start();
   context.handle.problemSources.add(() => {
     const job = keeper.latest();
-    if (job?.state === "running" && editsOf(job) === undefined)
+    if (job?.state === "running" && !isForAllNodes(job))
       return [
         newAlert("node-standby", [job.node], {
           node: job.node,
@@ -104,7 +104,7 @@ function authorize({ order }: Job, from: string, context: DaemonContext): void {
 async function report(job: Job, context: DaemonContext): Promise<void> {
   const { id, order, state, by, node, problem } = job;
   const { log } = context;
-  if (editsOf(job) !== undefined) return;
+  if (isForAllNodes(job)) return;
   if (order.kind === "drill") {
     if (hasEnded(job)) await keepReport(reportOf(job, order), context);
     else logEvent(log, newEvent("drill.started", { by, group: order.group, fault: order.fault, job: id }));

@@ -1,5 +1,6 @@
-// A job is an update, a drill or an edit of all nodes. Every node keeps a copy of the latest one, and a job that has not ended is the lock of the cluster. Each node does its own
-// turn in a worker process, so no coordinator can be rebooted away, and the worker outlives a daemon that it replaces.
+// A job is an update, a drill, or a change of all nodes. Every node keeps a copy of the latest one, and a job that has not ended is the lock of the cluster.
+// The work is done by worker processes, which outlive a daemon that they replace. In an update or a drill each node does its own turn, so no coordinator can
+// be rebooted away. In a change of all nodes, which is an edit or a procedure, one worker calls the nodes, and that of another node succeeds it if it is lost.
 //
 //   state      lock  meaning                           next
 //   running    held  one node performs one step        any other
@@ -32,6 +33,10 @@ const EditOrder = v.looseObject({
 });
 export type EditOrder = v.InferOutput<typeof EditOrder>;
 
+/** `name`: of a feature's `Procedure`. */
+const ProcedureOrder = v.looseObject({ name: Text, timeoutMs: Count });
+export type ProcedureOrder = v.InferOutput<typeof ProcedureOrder>;
+
 // Objects are loose: during an update of Systole, older daemons pass on the fields of newer ones.
 const UpdateOrder = v.looseObject({
   kind: v.literal("update"),
@@ -41,21 +46,28 @@ const UpdateOrder = v.looseObject({
   reboot: v.picklist(["if-needed", "always", "never"]),
   commandMs: Count,
   rebootMs: Count,
-  /** An edit has the form of an update of no node, so that daemons of release 1.0 hold the lock for it too. */
   edits: v.optional(EditOrder),
+  procedure: v.optional(ProcedureOrder),
 });
 export type UpdateOrder = v.InferOutput<typeof UpdateOrder>;
 
-export function editOrder(edits: EditOrder): UpdateOrder {
-  return {
-    kind: "update",
-    command: ["systole", "apply"],
-    nodes: [],
-    reboot: "never",
-    commandMs: 0,
-    rebootMs: 0,
-    edits,
-  };
+/** A change of all nodes has the form of an update of no node, so that daemons of release 1.0 hold the lock for it too. `command` is only shown. */
+export function orderForAllNodes(
+  command: string,
+  work: Pick<UpdateOrder, "edits" | "procedure">,
+): UpdateOrder {
+  const nothing = { nodes: [], reboot: "never", commandMs: 0, rebootMs: 0 } as const;
+  return { kind: "update", command: ["systole", ...command.split(" ")], ...nothing, ...work };
+}
+
+export const editOrder = (edits: EditOrder): UpdateOrder => orderForAllNodes("apply", { edits });
+
+export function isForAllNodes({ order }: Pick<Job, "order">): boolean {
+  return order.kind === "update" && order.nodes.length === 0;
+}
+
+export function procedureOf({ order }: Pick<Job, "order">): ProcedureOrder | undefined {
+  return order.kind === "update" ? order.procedure : undefined;
 }
 
 export function editsOf({ order }: Pick<Job, "order">): EditOrder | undefined {
@@ -129,10 +141,15 @@ export const Job = v.looseObject({
   /** The owner's part of `measured`. */
   reset: v.optional(Reset),
   measured: v.optional(Measured),
+  /** The answer of a procedure that is done. */
+  result: v.optional(v.looseObject({ reason: Text, changed: v.boolean() })),
 });
 export type Job = v.InferOutput<typeof Job>;
 export type JobChange = Partial<
-  Pick<Job, "state" | "node" | "step" | "withinMs" | "problem" | "reset" | "measured" | "round" | "ignore">
+  Pick<
+    Job,
+    "state" | "node" | "step" | "withinMs" | "problem" | "reset" | "measured" | "result" | "round" | "ignore"
+  >
 >;
 
 export const JobRequest = v.variant("action", [
@@ -174,25 +191,23 @@ export function changed(job: Job, change: JobChange, text?: string, atMs = job.b
 /** After a problem an update keeps the lock, so that no further node gets the same update. Other jobs end. */
 export function halted(job: Job, problem: string): Job {
   const { order, step, node, round } = job;
-  const isUntouched = step === "check" && round === 0 && (order.kind === "drill" || order.nodes[0] === node);
-  return changed(job, {
-    problem,
-    state: isUntouched
-      ? "refused"
-      : order.kind === "update" && order.edits === undefined
-        ? "stopped"
-        : "failed",
-  });
+  const isUpdate = order.kind === "update" && !isForAllNodes(job);
+  const isUntouched = step === "check" && round === 0 && (!isUpdate || order.nodes[0] === node);
+  return changed(job, { problem, state: isUntouched ? "refused" : isUpdate ? "stopped" : "failed" });
 }
 
 /** Why a job that has not ended keeps another one from beginning. */
-export function busyText({ order, by, node, state }: Job): string {
+export function busyText(job: Job): string {
+  const { order, by, node, state } = job;
   if (order.kind === "drill")
     return `a drill of ${order.group}, started on ${by}, is under way; \`systole drill --follow\` shows it`;
-  if (order.edits !== undefined)
-    return `a change of the settings, started on ${by}, is under way; \`systole update --follow\` shows it`;
+  if (isForAllNodes(job)) return `a ${changeText(job)}, is under way; \`systole update --follow\` shows it`;
   const how = state === "stopped" ? "has stopped" : "is under way";
   return `an update, started on ${by}, ${how} at ${node}; \`systole update --status\` shows it`;
+}
+
+export function changeText(job: Job): string {
+  return `${procedureOf(job)?.name ?? "change of the settings"}, started on ${job.by}`;
 }
 
 /** An error that a command shows as it is. */

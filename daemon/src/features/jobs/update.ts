@@ -7,9 +7,11 @@ import { ownStatus } from "../../node/control/control-client.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import {
   changed,
-  editsOf,
+  changeText,
   hasEnded,
+  isForAllNodes,
   JOB_LIMITS,
+  procedureOf,
   refusal,
   type Job,
   type JobChange,
@@ -55,14 +57,11 @@ export async function update(
   let job = await (isNew
     ? begin(jobs, startOf(command, options, status), options.wait ?? 0, terminal)
     : latestJob(jobs, options, terminal.err));
-  if (
-    job !== undefined &&
-    editsOf(job) !== undefined &&
-    (!hasEnded(job) || options.abandon === true) &&
-    out !== undefined
-  )
-    return showEdit(job, options.follow === true ? jobs : undefined, status.node, out);
-  if (job?.order.kind !== "update" || editsOf(job) !== undefined) {
+  // The end of a procedure is shown nowhere else once its terminal has gone.
+  const isShown = job && (!hasEnded(job) || options.abandon === true || procedureOf(job) !== undefined);
+  if (job !== undefined && isForAllNodes(job) && isShown && out !== undefined)
+    return showChange(job, options.follow === true ? jobs : undefined, status.node, out);
+  if (job?.order.kind !== "update" || isForAllNodes(job)) {
     terminal.out.write(
       out === undefined ? '{"schemaVersion":1,"state":"none"}\n' : "no update is under way\n",
     );
@@ -85,12 +84,16 @@ export async function update(
 }
 
 /** `jobs`: follow it to its end. */
-async function showEdit(begun: Job, jobs: JobClient | undefined, self: string, out: Output): Promise<number> {
-  out.write(
-    `change of the settings, started on ${sanitize(begun.by)}\n${jobs === undefined ? linesText(begun) : ""}`,
-  );
-  const { problem } = (await jobs?.follow(begun, self, out)) ?? begun;
-  if (problem !== undefined) out.write(wrappedText(problem, ""));
+async function showChange(
+  begun: Job,
+  jobs: JobClient | undefined,
+  self: string,
+  out: Output,
+): Promise<number> {
+  out.write(`${sanitize(changeText(begun))}\n${jobs === undefined ? linesText(begun) : ""}`);
+  const { problem, result } = (await jobs?.follow(begun, self, out)) ?? begun;
+  const end = problem ?? result?.reason;
+  if (end !== undefined) out.write(wrappedText(end, ""));
   return problem === undefined ? EXIT_CODES.ok : EXIT_CODES.error;
 }
 

@@ -9,10 +9,22 @@ import { type Clock, withoutSecrets } from "@systole/core/ports";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { editSteps } from "./edits/edit-steps.js";
 import { faultSteps } from "./faults.js";
-import { changed, editsOf, halted, isNewer, refusal, STEP_MS, type Job, type JobChange } from "./job.js";
+import {
+  changed,
+  editsOf,
+  halted,
+  isForAllNodes,
+  isNewer,
+  procedureOf,
+  refusal,
+  STEP_MS,
+  type Job,
+  type JobChange,
+} from "./job.js";
 import { JobClient } from "./job-client.js";
 import { ownersIn, SETTLE_MS, type Machine, type Owners } from "./machine.js";
 import { observerSteps } from "./observer.js";
+import { procedureSteps } from "./procedures.js";
 import { updateSteps } from "./update-steps.js";
 
 /** Time for a daemon that was killed to start again. */
@@ -39,16 +51,9 @@ export async function performJob(machine: Machine, clock?: Clock): Promise<void>
   const recorded: Attempt = async () => ((await machine.isRecordedWorker()) ? undefined : UNRECORDED);
   await worker.retry(recorded, RESTART_MS);
   try {
-    const { order } = job;
-    const edits = editsOf(job);
-    const drillSteps = order.kind === "drill" && order.owner === machine.node ? faultSteps : observerSteps;
-    const steps = edits
-      ? editSteps(worker, edits)
-      : order.kind === "update"
-        ? await updateSteps(worker, order)
-        : drillSteps(worker, order);
+    const steps = await stepsOf(worker);
     // Another node may have gone on meanwhile.
-    if (edits !== undefined) await worker.replicate();
+    if (isForAllNodes(job)) await worker.replicate();
     while (worker.job.state === "running" && worker.job.node === machine.node) {
       const step = steps[worker.job.step];
       if (step === undefined) throw refusal(`this version of Systole has no step "${worker.job.step}"`);
@@ -58,6 +63,14 @@ export async function performJob(machine: Machine, clock?: Clock): Promise<void>
     if (error instanceof Superseded) await jobs.read();
     else await worker.finish(halted(worker.job, withoutSecrets(errorText(error))));
   }
+}
+
+async function stepsOf(worker: Worker): Promise<Steps> {
+  const { order } = worker.job;
+  if (order.kind === "drill")
+    return (order.owner === worker.machine.node ? faultSteps : observerSteps)(worker, order);
+  if (order.procedure !== undefined) return procedureSteps(worker, order.procedure);
+  return order.edits === undefined ? updateSteps(worker, order) : editSteps(worker, order.edits);
 }
 
 export class Worker {
@@ -85,7 +98,7 @@ export class Worker {
       isSuperseded = isNewer(newest, job) && !(isSameRound && job.node !== this.machine.node);
       // Any step of an edit can be repeated from its beginning, so a node may miss one.
       return isSuperseded || editsOf(job) !== undefined ? undefined : failures[0];
-    });
+    }, procedureOf(job)?.timeoutMs);
     if (isSuperseded) throw new Superseded();
   }
 

@@ -6,7 +6,7 @@ import type { KeyStatusOptions } from "./key-status.js";
 import type { RotateOptions } from "./rotate.js";
 
 const AFTER_HELP = `
-Examples, on any node. The cluster keeps serving, and an interrupted command can be run again:
+Examples, on any node. The cluster keeps serving, and the nodes go on without this terminal:
   systole keys seal                give each node a key, and encrypt all messages
   systole keys rotate              replace this node's key; without sealing, the key that all nodes share
   systole keys rotate --all        replace the key of every node

@@ -11,6 +11,11 @@ export const keys: Feature = {
     sealing: async () => (await import("./sealing-service.js")).sealingService,
     "shared-key": async () => (await import("./shared-key.js")).sharedKeyService,
   },
+  procedures: {
+    "change to sealed frames": async () => (await import("./seal.js")).sealAll,
+    "rotation of all keys": async () => (await import("./rotate.js")).rotateAll,
+    "rotation of the shared key": async () => (await import("./shared-key.js")).rotateSharedKey,
+  },
 };
 
 export type { TrustedKeys, TrustQuestion } from "./trusted-keys.js";

@@ -8,10 +8,9 @@ import type { Answer } from "../../node/control/cluster-handle.js";
 import { askDaemon } from "../../node/control/control-client.js";
 import { failureOf, printResult, type OperateOptions } from "../../node/control/operate.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
-import { inSteps, StepFailure } from "../../node/peers/every-node.js";
+import { type Procedure, StepFailure } from "../../node/peers/every-node.js";
 import { describeStep } from "./key-status.js";
-import { askSealing } from "./seal.js";
-import { rotateSharedKey } from "./shared-key.js";
+import { askSealing, keyJob } from "./seal.js";
 
 export interface RotateOptions extends OperateOptions {
   readonly all?: boolean;
@@ -28,8 +27,11 @@ const NOT_FINISHED: Answer = {
 export function rotateKey(options: RotateOptions, terminal: Terminal): Promise<number> {
   const show = (step: string): void => void (options.json === true || terminal.out.write(`${step}\n`));
   const rotate = async (): Promise<Answer> => {
-    if ((await ownKeys(options)) === undefined) return inSteps((begin) => rotateSharedKey(options, begin));
-    return options.all === true ? inSteps((begin) => rotateAll(options, begin)) : rotateOwn(options, show);
+    if ((await ownKeys(options)) === undefined)
+      return keyJob("rotation of the shared key", "keys rotate", options, terminal);
+    return options.all === true
+      ? keyJob("rotation of all keys", "keys rotate --all", options, terminal)
+      : rotateOwn(options, show);
   };
   return printResult("keys rotate", rotate, options, terminal);
 }
@@ -43,48 +45,38 @@ async function rotateOwn(options: OperateOptions, show: (step: string) => void):
     { timeoutMs: ASK_TIMEOUT_MS, changes: true },
   );
   if (!begun.ok) return { ...failureOf(begun), changed: false };
-  let shown = "";
-  return untilDone(options, async () => {
+  const untilMs = performance.now() + options.timeout * 1000;
+  for (let shown = ""; ; await pause(LOOK_EVERY_MS)) {
     const own = await ownKeys(options).catch((error: unknown) => {
       throw unknownOutcome(
         `${errorText(error)}; the rotation has begun, and \`systole keys status\` shows its progress`,
       );
     });
     const step = own === undefined ? shown : describeStep(own);
-    if (own?.step === "steady") return step;
+    if (own?.step === "steady") return { ok: true, reason: step, changed: true };
     if (step !== shown) show((shown = step));
-    return undefined;
-  });
+    if (performance.now() >= untilMs) return NOT_FINISHED;
+  }
 }
 
 /** A rotation that is under way counts as that node's. */
-async function rotateAll(options: OperateOptions, begin: () => void): Promise<Answer> {
-  for (const [node, { mode, isCredential }] of await askSealing({ ask: "state" }, options)) {
+export const rotateAll: Procedure = async (run) => {
+  for (const [node, { mode, isCredential }] of await askSealing({ ask: "state" }, run)) {
     if (mode === "off") throw new StepFailure(`${node} does not seal its frames; run \`systole keys seal\``);
     if (isCredential)
       throw new StepFailure(
         `the key of ${node} is a credential, which Systole cannot change; replace it there, and run \`systole keys rotate\` on each other node`,
       );
   }
-  begin();
-  const names = [...(await askSealing({ ask: "rotate" }, options)).keys()].toSorted().join(", ");
-  return untilDone(options, async () => {
-    const nodes = [...(await askSealing({ ask: "state" }, options)).values()];
-    return nodes.some(({ isRotating }) => isRotating) ? undefined : `done: ${names} have new keys`;
-  });
-}
-
-/** `result` resolves to undefined while the rotation is under way. */
-async function untilDone(
-  { timeout }: OperateOptions,
-  result: () => Promise<string | undefined>,
-): Promise<Answer> {
-  for (const untilMs = performance.now() + timeout * 1000; ; await pause(LOOK_EVERY_MS)) {
-    const reason = await result();
-    if (reason !== undefined) return { ok: true, reason, changed: true };
-    if (performance.now() >= untilMs) return NOT_FINISHED;
+  await run.announce("each node makes a new key, and gives it to the others");
+  const names = [...(await askSealing({ ask: "rotate" }, run)).keys()].toSorted().join(", ");
+  for (const untilMs = performance.now() + run.timeoutMs; ; await pause(LOOK_EVERY_MS)) {
+    const nodes = [...(await askSealing({ ask: "state" }, run)).values()];
+    if (!nodes.some(({ isRotating }) => isRotating))
+      return { reason: `done: ${names} have new keys`, changed: true };
+    if (performance.now() >= untilMs) throw new StepFailure(NOT_FINISHED.reason);
   }
-}
+};
 
 /** Undefined: frames are only signed. */
 async function ownKeys({ runDir }: OperateOptions): Promise<KeyDocument["own"] | undefined> {

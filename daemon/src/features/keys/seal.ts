@@ -1,37 +1,54 @@
 // `systole keys seal`: takes all nodes to the mode enforce. No node takes a step before all have taken the one before, so they understand each other
-// wherever the command is interrupted.
+// wherever the job is interrupted.
 import * as v from "valibot";
 import type { Terminal } from "../../kit/terminal.js";
 import type { Answer } from "../../node/control/cluster-handle.js";
 import { printResult, type OperateOptions } from "../../node/control/operate.js";
-import { askEveryNode, inSteps, StepFailure } from "../../node/peers/every-node.js";
+import { askEveryNode, inSteps, type Procedure, StepFailure } from "../../node/peers/every-node.js";
+import { loadProcedures } from "../jobs/index.js";
 import { MODES, Sealing, type SealingQuestion } from "./sealing-service.js";
 import type { TrustQuestion } from "./trusted-keys.js";
 
 export function seal(options: OperateOptions, terminal: Terminal): Promise<number> {
-  return printResult("keys seal", () => inSteps((begin) => sealAll(options, begin)), options, terminal);
+  const work = () => keyJob("change to sealed frames", "keys seal", options, terminal);
+  return printResult("keys seal", work, options, terminal);
+}
+
+/** The first question finds nodes that are absent, or too old for these jobs. */
+export function keyJob(
+  name: string,
+  command: string,
+  options: OperateOptions,
+  terminal: Terminal,
+): Promise<Answer> {
+  return inSteps(async () => {
+    await askSealing({ ask: "state" }, options);
+    return (await loadProcedures()).runProcedure(name, command, options, terminal);
+  });
 }
 
 export function askSealing(
   question: SealingQuestion,
-  { runDir, timeout }: OperateOptions,
+  { runDir, timeoutMs }: { readonly runDir: string; readonly timeoutMs?: number },
 ): Promise<ReadonlyMap<string, Sealing>> {
-  return askEveryNode(runDir, "sealing", question, Sealing, { timeoutMs: Math.ceil(timeout * 1000) });
+  return askEveryNode(runDir, "sealing", question, Sealing, { timeoutMs });
 }
 
-async function sealAll(options: OperateOptions, begin: () => void): Promise<Answer> {
-  refuseRevoked(await askSealing({ ask: "check" }, options));
-  begin();
-  const nodes = await askSealing({ ask: "make-key" }, options);
+export const sealAll: Procedure = async (run) => {
+  refuseRevoked(await askSealing({ ask: "check" }, run));
+  await run.announce("each node gets a key, and those of the others");
+  const nodes = await askSealing({ ask: "make-key" }, run);
   const answers = [...nodes.values()];
-  await exchangeKeys(nodes, options);
-  for (const mode of MODES.slice(1))
-    answers.push(...(await askSealing({ ask: "raise", mode }, options)).values());
+  await exchangeKeys(nodes, run.runDir);
+  for (const mode of MODES.slice(1)) {
+    await run.announce(`each node goes at least to the mode ${mode}`);
+    answers.push(...(await askSealing({ ask: "raise", mode }, run)).values());
+  }
   const changed = answers.some((answer) => answer.changed);
   const names = [...nodes.keys()].toSorted().join(", ");
   const reason = `${names} send and accept only sealed frames ${changed ? "now" : "already"}`;
-  return { ok: true, reason, changed };
-}
+  return { reason, changed };
+};
 
 function refuseRevoked(nodes: ReadonlyMap<string, Sealing>): void {
   const revoked = new Set([...nodes.values()].flatMap((one) => one.revoked));
@@ -41,7 +58,7 @@ function refuseRevoked(nodes: ReadonlyMap<string, Sealing>): void {
 }
 
 /** A node in the mode enforce has answered, so it has the keys. */
-async function exchangeKeys(all: ReadonlyMap<string, Sealing>, { runDir }: OperateOptions): Promise<void> {
+async function exchangeKeys(all: ReadonlyMap<string, Sealing>, runDir: string): Promise<void> {
   for (const [node, { keys }] of all) {
     const nodes = [...all].flatMap(([other, { mode }]) =>
       other === node || mode === "enforce" ? [] : other,

@@ -1,5 +1,5 @@
-// Replaces the key with which all nodes sign their frames: the command, and the service `shared-key` that does each step on a node.
-// At every moment each node accepts the keys with which the others sign. A command that finds a change half done begins a new one, with an id that no
+// Replaces the key with which all nodes sign their frames: the procedure, and the service `shared-key` that does each step on a node.
+// At every moment each node accepts the keys with which the others sign. A run that finds a change half done begins a new one, with an id that no
 // node uses, and retires all earlier keys at its end.
 import { randomBytes, randomUUID } from "node:crypto";
 import { rm } from "node:fs/promises";
@@ -10,9 +10,7 @@ import { Mutex } from "@systole/core/ports";
 import * as v from "valibot";
 import { readConfigFile } from "../../node/config/config-file.js";
 import { readAuthKeys } from "../../node/config/signing-keys.js";
-import type { Answer } from "../../node/control/cluster-handle.js";
-import type { OperateOptions } from "../../node/control/operate.js";
-import { askEveryNode, StepFailure } from "../../node/peers/every-node.js";
+import { askEveryNode, type Procedure, StepFailure } from "../../node/peers/every-node.js";
 import { boxesFor, SecretBox, SecretInbox } from "../../node/peers/secret-box.js";
 import type { Service, ServiceContext } from "../../node/peers/service.js";
 import { recordWeakKey } from "../../node/peers/weak-key.js";
@@ -33,7 +31,7 @@ const MAX_ID = 15;
 const IN_FLIGHT_MS = 500;
 
 const Question = v.variant("ask", [
-  /** Ends any earlier rotation on this node, so that the steps of two commands never mix. */
+  /** Ends any earlier rotation on this node, so that the steps of two runs never mix. */
   v.object({ ask: v.literal("begin"), rotation: v.string() }),
   v.object({
     ask: v.picklist(STEPS),
@@ -46,12 +44,16 @@ type Question = v.InferOutput<typeof Question>;
 
 const Begun = v.object({ address: v.string(), ids: v.array(v.number()), hasAuthkeys: v.boolean() });
 
-export async function rotateSharedKey(
-  { runDir, timeout }: OperateOptions,
-  begin: () => void,
-): Promise<Answer> {
+const PROGRESS = {
+  accept: "the nodes accept the new key as number",
+  sign: "the nodes sign with key",
+  retire: "the nodes remove all keys but",
+} as const;
+
+/** The new key is only in the memory of the worker, and in boxes that only the daemons can open. */
+export const rotateSharedKey: Procedure = async ({ runDir, timeoutMs, announce }) => {
   const ask = <Value>(question: Question, schema: v.GenericSchema<unknown, Value>) =>
-    askEveryNode(runDir, "shared-key", question, schema, { timeoutMs: Math.ceil(timeout * 1000) });
+    askEveryNode(runDir, "shared-key", question, schema, { timeoutMs });
   const rotation = randomUUID();
   const nodes = await ask({ ask: "begin", rotation }, Begun);
   const used = new Set([PLAIN_ID, ...[...nodes.values()].flatMap(({ ids }) => ids)]);
@@ -61,15 +63,15 @@ export async function rotateSharedKey(
   // With a second round the new key gets the id and the file of the old one, so that copies of systole.yaml stay valid.
   const ids = [...nodes.values()].every(({ hasAuthkeys }) => hasAuthkeys) ? [free] : [free, PLAIN_ID];
   const boxes = boxesFor(nodes, randomBytes(32).toString("hex"));
-  begin();
   for (const id of ids)
     for (const step of STEPS) {
+      await announce(`${PROGRESS[step]} ${id}`);
       if (step === "retire") await pause(IN_FLIGHT_MS);
       await ask({ ask: step, rotation, id, boxes }, v.null());
     }
   const names = [...nodes.keys()].toSorted().join(", ");
-  return { ok: true, reason: `done: ${names} share a new key, and accept no other`, changed: true };
-}
+  return { reason: `done: ${names} share a new key, and accept no other`, changed: true };
+};
 
 interface Rotation {
   readonly name: string;
