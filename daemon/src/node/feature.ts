@@ -8,7 +8,7 @@ import type { LoadedConfig } from "./config/read-config.js";
 import type { Receiver } from "./journal/outbox.js";
 import type { Procedure } from "./peers/every-node.js";
 import type { NodeDirectories } from "./peers/node-subprocess.js";
-import type { DaemonHook, Services } from "./peers/service.js";
+import type { DaemonHook, OperationGuard, Services } from "./peers/service.js";
 import type { StatusDocument } from "./status/status-schema.js";
 
 export interface Feature {
@@ -22,6 +22,7 @@ export interface Feature {
   readonly calls?: Services;
   /** What the worker of a job can do for all nodes, by name. Any peer may start these, so they only call services. */
   readonly procedures?: Readonly<Record<string, () => Promise<Procedure>>>;
+  readonly refuses?: OperationGuard;
   /** Starts the feature's work in the background of the daemon. */
   readonly task?: DaemonHook;
   /** The receivers of the journal's events. */

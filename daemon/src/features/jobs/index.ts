@@ -9,6 +9,9 @@ import { STORED } from "./stored-names.js";
 const has = ({ directories }: DaemonContext, ...names: readonly string[]): boolean =>
   names.some((name) => existsSync(join(directories.state, name)));
 
+export const whyLocked = async (runDir: string, how?: { mends: boolean }): Promise<string | undefined> =>
+  (await import("./job-client.js")).whyLocked(runDir, how);
+
 export const jobs: Feature = {
   name: "jobs",
   commands,
@@ -16,6 +19,11 @@ export const jobs: Feature = {
     update: async () => (await import("./job-service.js")).jobService,
     drill: async () => (await import("./job-service.js")).drillService,
   },
+  // The operations that change all nodes without a job. `apply` may be what a stopped update waits for.
+  refuses: async ({ command }, context) =>
+    ["apply", "node", "keys-rotate"].includes(command) && has(context, STORED.openJob)
+      ? whyLocked(context.directories.run, { mends: command === "apply" })
+      : undefined,
   // A new daemon resumes an open job, and keeps the time of a planned drill.
   task: (context) =>
     has(context, STORED.openJob, STORED.plannedDrill)

@@ -36,11 +36,19 @@ interface Copies {
   readonly answering: readonly string[];
   /** One sentence for each node that gave no answer. */
   readonly failures: readonly string[];
+  /** Why the lock is not free: a job has not ended, or is about to begin. */
+  readonly busy: string | undefined;
 }
 
 export function askThrough(runDir: string): Ask {
   return async (request, nodes) =>
     (await askNodes(runDir, "update", request, { nodes })).map((answer) => checked(answer, JobAnswer));
+}
+
+/** Why nothing else may change all nodes now. It asks them all, because this node may have missed the end of a job. `mends`: a stopped update is no obstacle. */
+export async function whyLocked(runDir: string, { mends = false } = {}): Promise<string | undefined> {
+  const { newest, busy } = await new JobClient(askThrough(runDir)).read();
+  return mends && newest?.state === "stopped" ? undefined : busy;
 }
 
 export class JobClient {
@@ -143,5 +151,9 @@ function copiesIn(answers: readonly NodeAnswer<JobAnswer>[]): Copies {
     nodes: answers.map(({ node }) => node),
     answering: answers.flatMap(({ node, ok }) => (ok ? node : [])),
     failures,
+    busy:
+      newest && !hasEnded(newest)
+        ? busyText(newest)
+        : answers.flatMap((one) => (one.ok && one.value.busy) || [])[0],
   };
 }

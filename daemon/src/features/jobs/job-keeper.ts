@@ -86,7 +86,10 @@ export class JobKeeper {
   private async perform(request: JobRequest, from: string): Promise<JobAnswer> {
     switch (request.action) {
       case "read":
-        return { job: this.previous && this.previous.id === request.id ? this.previous : this.job };
+        return {
+          job: this.previous && this.previous.id === request.id ? this.previous : this.job,
+          busy: this.whyReserved(),
+        };
       case "reserve":
         return { busy: await this.reserve(request.job, from) };
       case "release":
@@ -99,15 +102,21 @@ export class JobKeeper {
   }
 
   private async reserve(job: Job, from: string): Promise<string | undefined> {
-    const { host, clock, reserved } = this;
+    const { host, clock } = this;
     await host.authorize(job, from);
     if (this.job !== undefined && !hasEnded(this.job)) return busyText(this.job);
-    if (reserved !== undefined && clock.nowMs() < reserved.untilMs) return busyText(reserved.job);
+    const reserved = this.whyReserved();
+    if (reserved !== undefined) return reserved;
     if (!isNewer(job, this.job)) return "another update or drill has just ended; try again";
     if (this.job?.state === "abandoned" && (await host.isWorking()))
       return `${this.job.node} still runs a step of an abandoned update; wait until it has ended`;
     this.reserved = { job, untilMs: clock.nowMs() + RESERVATION_MS };
     return undefined;
+  }
+
+  private whyReserved(): string | undefined {
+    const { reserved, clock } = this;
+    return reserved && clock.nowMs() < reserved.untilMs ? busyText(reserved.job) : undefined;
   }
 
   private async write(job: Job): Promise<void> {

@@ -22,7 +22,7 @@ import type { DaemonContext } from "../../node/peers/service.js";
 import { checkOwnFiles, ownFile } from "../../node/reconfigure/check-own-files.js";
 import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
 import { keyDirectoryOf } from "../../node/reconfigure/member-keys.js";
-import { hasOpenJob } from "../jobs/index.js";
+import { hasOpenJob, whyLocked } from "../jobs/index.js";
 import { loadTrustedKeys, type TrustQuestion } from "../keys/index.js";
 import { loadFirstCopy } from "../sync/index.js";
 import type { Guest } from "./invitations.js";
@@ -180,13 +180,11 @@ export class Admission {
 
   /** Throws unless the name is free, and all other nodes answer. */
   private async expectRoomFor(name: string): Promise<void> {
-    const { handle, model } = this.context;
+    const { handle, model, directories } = this.context;
     if (!isNodeName(name))
       throw new Error(`"${name}" cannot be the name of a node; choose another with --node`);
-    if (hasOpenJob(this.context.directories.state))
-      throw new Error(
-        "an update or a drill is under way, as `systole status` on a node shows; join when it has ended",
-      );
+    const busy = hasOpenJob(directories.state) ? await whyLocked(directories.run) : undefined;
+    if (busy !== undefined) throw new Error(`${busy} on a node; join when it has ended`);
     if (!hasQuorum(model()) && !model().nodes.includes(name))
       throw new Error("the cluster needs a quorum before it grows; `systole invite` on a node adds one");
     const { nodes } = handle.status();

@@ -16,7 +16,7 @@ import type { ClusterStatus } from "../status/status-document.js";
 import type { Alert, StatusDocument } from "../status/status-schema.js";
 import type { PlanDocument } from "./answer-schema.js";
 import type { NodeAnswer } from "./call-answers.js";
-import type { PlanQuestion, CallQuestion, RoutedOperation } from "./protocol.js";
+import type { PlanQuestion, CallQuestion, Operation, RoutedOperation } from "./protocol.js";
 
 export type { Answer };
 
@@ -128,6 +128,8 @@ export interface PeerAccess {
   request(question: CallQuestion, isReader: boolean): Promise<readonly NodeAnswer[]>;
   /** Adds what the peers report to the status of this node. */
   withPeers(own: () => Promise<StatusDocument>): Promise<StatusDocument>;
+  /** Why a feature forbids the operation now. */
+  refusalOf?(operation: Operation): Promise<string | undefined>;
   /** Performs the operation on the node that it concerns. */
   route(operation: RoutedOperation, signal: AbortSignal): Promise<Answer>;
 }

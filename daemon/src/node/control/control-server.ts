@@ -280,18 +280,18 @@ function fieldsOf(operation: Operation): FieldsOf<"operator.requested"> {
   };
 }
 
-function perform(
+async function perform(
   { handle, requests, services }: Attached,
   operation: Operation,
   signal: AbortSignal,
 ): Promise<Answer> {
+  const refusal = await services?.refusalOf?.(operation);
+  if (refusal !== undefined) return { ok: false, reason: `nothing was changed: ${refusal}` };
   const isRouted = operation.command === "restart" || operation.command === "cleanup";
   if (isRouted && services !== undefined) return services.route(operation, signal);
   if (isRecordOperation(operation) || isRoutine(operation)) {
     const request = policyRequest(operation, handle.status());
-    return "refused" in request
-      ? Promise.resolve({ ok: false, reason: request.refused })
-      : handle.request(request, signal);
+    return "refused" in request ? { ok: false, reason: request.refused } : handle.request(request, signal);
   }
   switch (operation.command) {
     case "keys-rotate":

@@ -2,7 +2,7 @@
 import { textField } from "@systole/core/ports";
 import type { NodeAnswer } from "../control/call-answers.js";
 import type { Answer, PeerAccess } from "../control/cluster-handle.js";
-import type { CallQuestion, RoutedOperation } from "../control/protocol.js";
+import type { CallQuestion, Operation, RoutedOperation } from "../control/protocol.js";
 import type { StatusDocument } from "../status/status-schema.js";
 import type { Calls } from "./calls.js";
 import type { ClusterWideStatus } from "./cluster-status.js";
@@ -12,6 +12,7 @@ import {
   type DaemonContext,
   type DaemonHook,
   type DaemonTask,
+  type OperationGuard,
   type Services,
 } from "./service.js";
 
@@ -19,6 +20,7 @@ import {
 interface Part {
   readonly name: string;
   readonly calls?: Services;
+  readonly refuses?: OperationGuard;
   readonly task?: DaemonHook;
 }
 
@@ -69,6 +71,13 @@ export class DaemonServices implements PeerAccess {
 
   route(operation: RoutedOperation, signal: AbortSignal): Promise<Answer> {
     return route(operation, this.context, signal);
+  }
+
+  async refusalOf(operation: Operation): Promise<string | undefined> {
+    const reasons = await Promise.all(
+      this.parts.map(async ({ refuses }) => refuses?.(operation, this.context)),
+    );
+    return reasons.find((reason) => reason !== undefined);
   }
 
   /** Starts the tasks that the configuration needs now, and informs those that run. */

@@ -4,6 +4,7 @@ import type { Logger } from "@systole/core/ports";
 import * as v from "valibot";
 import { type NodeAnswer, failure } from "../control/call-answers.js";
 import type { ClusterHandle, DaemonRequests } from "../control/cluster-handle.js";
+import type { Operation } from "../control/protocol.js";
 import type { RecentEntries } from "../journal/journal.js";
 
 /** @limit Commands: Size of a call between daemons, and of its answer. */
@@ -63,6 +64,9 @@ export interface DaemonTask {
 
 /** Called at the daemon's start, before peers are heard, and after each reconfiguration, until it returns a task. Every daemon loads it, so it imports the task lazily. */
 export type DaemonHook = (context: DaemonContext) => Promise<DaemonTask> | undefined;
+
+/** Resolves to why the daemon must not perform an operator's request now. */
+export type OperationGuard = (operation: Operation, context: DaemonContext) => Promise<string | undefined>;
 
 export const TOO_LARGE = failure(
   "too-large",
