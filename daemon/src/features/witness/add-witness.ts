@@ -12,7 +12,7 @@ import { printResult, type OperateOptions } from "../../node/control/operate.js"
 import { askNode, fewAtOnce, unlessDaemonIsDown } from "../../node/peers/ask-nodes.js";
 import { askEveryNode, inSteps, StepFailure } from "../../node/peers/every-node.js";
 import { boxesFor } from "../../node/peers/secret-box.js";
-import { loadRollingEdit } from "../jobs/index.js";
+import { loadRollingEdit, whyLocked } from "../jobs/index.js";
 import { Begun, type WitnessQuestion } from "./witness-service.js";
 import { usageError } from "./witness.js";
 
@@ -95,6 +95,8 @@ async function add(
   if ([...nodes.values()].some(({ missing }) => missing.includes("key"))) refuseLongWait(readyAtMs, options);
   const { editAllNodes } = await loadRollingEdit();
   const beforeChange = () => untilReady(readyAtMs, options, show);
+  const busy = await whyLocked(runDir);
+  if (busy !== undefined) throw new StepFailure(busy);
   let answer: Answer | undefined;
   try {
     const stored = await ask({ ask: "store", ...secrets }, v.boolean());
@@ -109,7 +111,8 @@ async function add(
       changed,
     };
   } finally {
-    if (answer?.ok !== true)
+    // A job that has taken the lock meanwhile may need the files: that of another `witness add`, or this one's own.
+    if (answer?.ok !== true && (await unlessDaemonIsDown(whyLocked(runDir))) === undefined)
       await fewAtOnce([...nodes], ([node, { missing: files }]) =>
         unlessDaemonIsDown(askNode(runDir, node, "witness", { ask: "discard", files })),
       );
