@@ -13,6 +13,7 @@ import type { ControlResponse } from "../../node/control/answer-schema.js";
 import { askDaemon } from "../../node/control/control-client.js";
 import type { ControlRequest } from "../../node/control/protocol.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
+import { askNodes, unlessDaemonIsDown } from "../../node/peers/ask-nodes.js";
 
 export interface NewKeyOptions {
   readonly haDir: string;
@@ -66,7 +67,7 @@ export async function newKey(
   return EXIT_CODES.ok;
 }
 
-/** Revokes the keys of `node` on this node. Throws `KEYS_INVALID` if `keys/revoked` cannot be written. */
+/** Revokes the keys of `node` on this node, and on those that answer. Throws `KEYS_INVALID` if `keys/revoked` cannot be written. */
 export async function revokeKey(node: string, options: RevokeOptions, terminal: Terminal): Promise<number> {
   const name = node.toLowerCase();
   const refuse = (reason: string) => {
@@ -98,12 +99,26 @@ export async function revokeKey(node: string, options: RevokeOptions, terminal: 
     );
   if (answer === undefined)
     terminal.out.write("No daemon runs on this node; the change applies when it starts.\n");
-  terminal.out.write(`Run this on every other node too: systole keys revoke ${name}\n`);
+  const others = report?.peers.flatMap((one) => (one.node === name ? [] : one.node));
+  terminal.out.write(await revokeOn(others, name, options.runDir));
   if (report !== undefined && report.mode !== "enforce")
     terminal.out.write(
       `This node still accepts signed frames (mode ${report.mode}): change authkeys as well.\n`,
     );
   return EXIT_CODES.ok;
+}
+
+/** Takes no lock, because a stolen key cannot wait for a job. Returns what the operator must know. Without `nodes`, they are unknown. */
+async function revokeOn(nodes: readonly string[] | undefined, name: string, runDir: string): Promise<string> {
+  if (nodes?.length === 0) return "";
+  const answers =
+    nodes &&
+    (await unlessDaemonIsDown(askNodes(runDir, "trusted-keys", { ask: "revoke", node: name }, { nodes })));
+  const advice = (where: string): string => `Run this on ${where} too: systole keys revoke ${name}\n`;
+  const lines = answers?.map((one) =>
+    one.ok ? `${one.node} has revoked it too.\n` : advice(`${one.node} (${sanitize(one.reason)})`),
+  );
+  return lines?.join("") ?? advice("every other node");
 }
 
 async function stillAccepts(runDir: string, name: string): Promise<boolean> {

@@ -100,9 +100,8 @@ describe("systole keys revoke", () => {
 
   it("revokes the key, reloads the daemon, and names the remaining steps", async () => {
     const key = await withKeyOf("cluster1");
-    await daemonWith(
-      report({ peers: [{ ...report().peers[0], sends: "nothing" } as KeyReport["peers"][number]] }),
-    );
+    const silent = { ...report().peers[0], sends: "nothing" } as KeyReport["peers"][number];
+    await daemonWith(report({ peers: [silent, { ...silent, node: "third" }] }));
     forgetAtReload();
     expect(await revoke("cluster1")).toBe(0);
     expect(daemon.cluster.keyRequests).toMatchObject([{ kind: "reload" }]);
