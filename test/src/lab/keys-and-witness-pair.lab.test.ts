@@ -37,12 +37,12 @@ describeInLab("two nodes with heartbeat's files", () => {
   const logOf = (name: NodeName): string => lab.node(name).read("/var/log/daemon.log");
   const addWitness = (): string[] => ["witness", "add", witness.url, "--cluster", "shop"];
 
-  it("get a new key in authkeys, also after an interruption", async () => {
+  it("get a new key in authkeys, although the command is killed", async () => {
     const isSigning = () => !lab.node("master").read(AUTHKEYS).startsWith("auth 3");
     expect((await interrupt(lab.node("master"), ["keys", "rotate"], isSigning)).ok).toBe(false);
-    expect(await resultOf(lab.node("cluster1"), ["keys", "rotate"])).toMatchObject(DONE);
+    expect(await lab.systole("cluster1", "update", "--follow")).toContain("share a new key");
     const text = lab.node("master").read(AUTHKEYS);
-    expect(text).toMatch(/^auth 4\n#1 crc\n#2 sha1 HI!\n4 sha1 [0-9a-f]{64}\n$/);
+    expect(text).toMatch(/^auth 2\n#1 crc\n#2 sha1 HI!\n2 sha1 [0-9a-f]{64}\n$/);
     expect(lab.node("cluster1").read(AUTHKEYS)).toBe(text);
   });
 

@@ -9,6 +9,7 @@ import { memberLines, WEB, yamlFiles, YAML_FILE, THREE, TWO } from "../lab-kit/m
 import { waitFor } from "../lab-kit/wait.js";
 
 const KEY = "/etc/ha.d/cluster.key";
+const WITNESS_KEY = "/etc/ha.d/witness.key";
 const DONE = { code: 0, ok: true, changed: true };
 const UNCHANGED = { code: 0, ok: true, changed: false };
 const REFUSED = { code: 1, ok: false, changed: false };
@@ -96,10 +97,60 @@ describeInLab("three nodes with a majority", () => {
       expect([lab.node(name).read(KEY), lab.node(name).read(YAML_FILE)]).toEqual([key, BEFORE]);
   });
 
-  it("finish a rotation that was interrupted", async () => {
+  it("finish a rotation whose command is killed, and keep its key out of the job and the logs", async () => {
+    const before = lab.node("alpha").read(KEY);
     expect((await interrupt(lab.node("bravo"), ["keys", "rotate"], has("alpha", "sign: 2"))).ok).toBe(false);
-    await lab.systole("charlie", "restart-daemon");
-    expect(await on("alpha", "keys", "rotate")).toMatchObject(DONE);
+    expect(await lab.systole("charlie", "update", "--follow")).toMatch(
+      /^rotation of the shared key, started on bravo\n[^]*sign with key 1\n[^]*share a new key/,
+    );
+    const key = lab.node("alpha").read(KEY);
+    expect(key).not.toBe(before);
+    for (const file of ["/var/lib/systole/last-job", "/var/lib/systole/update.log", "/var/log/daemon.log"])
+      expect(lab.node("bravo").read(file)).not.toContain(key.trim());
+  });
+
+  it("refuse other changes during a rotation, and finish it when its node has been lost", async () => {
+    const before = lab.node("alpha").read(KEY);
+    const result = on("charlie", "keys", "rotate");
+    await expect.poll(has("alpha", "sign: 2"), { interval: 5 }).toBe(true);
+    await lab.node("charlie").killAll();
+    await result;
+    await expect
+      .poll(() => lab.systole("bravo", "update", "--status"))
+      .toContain("alpha goes on in place of charlie");
+    for (const args of [["apply"], ["node", "delete", "charlie"], ["update", "--", "true"]])
+      expect(await on("bravo", ...args)).toMatchObject({
+        code: 1,
+        reason: expect.stringContaining(
+          "a rotation of the shared key, started on charlie, is under way; `systole update --follow` shows it",
+        ),
+      });
+    await lab.node("charlie").start();
+    expect(await lab.systole("bravo", "update", "--follow")).toContain("share a new key");
+    await lab.settled("web alpha", THREE);
+    expect(lab.node("alpha").read(KEY)).not.toBe(before);
+  });
+
+  it("free the lock if a node stays away, and finish with the next command", async () => {
+    const result = on("bravo", "keys", "rotate", "--timeout", "8");
+    await expect.poll(has("alpha", "sign: 2"), { interval: 5 }).toBe(true);
+    await lab.node("charlie").killAll();
+    expect(await result).toMatchObject({
+      code: 124,
+      mayStillHappen: true,
+      reason: expect.stringMatching(/charlie.*run the command again/),
+    });
+    await lab.node("charlie").start();
+    await lab.settled("web alpha", THREE);
+    expect(await on("charlie", "keys", "rotate")).toMatchObject(DONE);
+  });
+
+  it("give the lock to one of two rotations", async () => {
+    const results = await Promise.all([on("alpha", "keys", "rotate"), on("bravo", "keys", "rotate")]);
+    expect(results.toSorted((one, other) => Number(one.code) - Number(other.code))).toMatchObject([
+      DONE,
+      { ...REFUSED, reason: expect.stringContaining("is under way") },
+    ]);
     for (const name of THREE) {
       expect(lab.node(name).read(KEY)).toBe(lab.node("alpha").read(KEY));
       expect([has(name, "rotating")(), lab.node(name).has(`${KEY}.rotating-2`)]).toEqual([false, false]);
@@ -111,7 +162,7 @@ describeInLab("three nodes with a majority", () => {
     expect((await interrupt(lab.node("alpha"), ["keys", "seal"], has("bravo", "receive-only"))).ok).toBe(
       false,
     );
-    expect(await on("charlie", "keys", "seal")).toMatchObject(DONE);
+    expect(await lab.systole("charlie", "update", "--follow")).toContain("only sealed frames now");
     await expectNothingToApply();
     await lab.systole("bravo", "reload");
     await lab.systole("alpha", "restart-daemon");
@@ -137,15 +188,46 @@ describeInLab("three nodes with a majority", () => {
     ).toEqual([]);
   });
 
+  it("change no key and no member while an update has stopped, but take a mended file", async () => {
+    const update = ["update", "--nodes", "charlie", "--reboot", "never", "--", "false"];
+    expect(await on("bravo", ...update)).toMatchObject({ state: "stopped" });
+    const results = [
+      await on("alpha", "keys", "seal"),
+      await on("alpha", "keys", "rotate"),
+      await on("alpha", "keys", "rotate", "--all"),
+      await on("alpha", "node", "delete", "bravo"),
+      await addWitness("alpha"),
+    ];
+    expect(new Set(results.map(({ code, reason }) => `${code} ${reason}`))).toEqual(
+      new Set([
+        "1 nothing was changed: an update, started on bravo, has stopped at charlie; `systole update --status` shows it",
+      ]),
+    );
+    expect(THREE.filter((name) => lab.node(name).has(WITNESS_KEY))).toEqual([]);
+    await applyStickiness(25);
+    await lab.systole("alpha", "update", "--abandon");
+    await lab.run("alpha", "node", "online", "charlie");
+  });
+
   it("get a witness after an interruption, and keep it through `apply`", async () => {
     const args = ["witness", "add", witness.url];
     expect((await interrupt(lab.node("alpha"), args, has("bravo", "witness"), witness.key)).ok).toBe(false);
-    await expect.poll(() => lab.node("bravo").read("/var/log/daemon.log")).toContain("witness.reached");
+    expect(await lab.systole("charlie", "update", "--follow")).toContain("alpha uses the new settings");
     await lab.settled("web alpha", THREE);
-    expect(await addWitness("charlie")).toMatchObject(DONE);
     await expectNothingToApply();
     await applyStickiness(30);
     expect(await addWitness("alpha")).toMatchObject(UNCHANGED);
+  });
+
+  it("revoke a key on all other nodes, also while an update holds the lock", async () => {
+    const update = ["update", "--nodes", "charlie", "--reboot", "never", "--", "false"];
+    expect(await on("bravo", ...update)).toMatchObject({ state: "stopped" });
+    await lab.node("charlie").stop();
+    expect(await lab.systole("alpha", "keys", "revoke", "--force", "charlie")).toContain(
+      "bravo has revoked it too",
+    );
+    for (const name of TWO)
+      expect(await on(name, "keys", "status")).toMatchObject({ revoked: [{ node: "charlie" }] });
   });
 });
 
@@ -163,7 +245,7 @@ describeInLab("two nodes without a quorum", () => {
       /^the daemon of alpha cannot be replaced: .*; the edit was undone$/,
     );
     expect(TWO.map((name) => lab.node(name).read(YAML_FILE))).toEqual([edited, BEFORE]);
-    expect(TWO.filter((name) => lab.node(name).has("/etc/ha.d/witness.key"))).toEqual([]);
+    expect(TWO.filter((name) => lab.node(name).has(WITNESS_KEY))).toEqual([]);
     expect(await lab.run("bravo", "plan")).toMatchObject({ code: 0 });
   });
 
@@ -175,8 +257,13 @@ describeInLab("two nodes without a quorum", () => {
     lab.node("alpha").write([{ path: YAML_FILE, text: BEFORE }]);
   });
 
-  it("get a witness, although that changes what they do without a quorum", async () => {
-    expect(await addWitness("alpha")).toMatchObject(DONE);
+  it("get a witness, although that changes what they do without a quorum, and two commands ask at once", async () => {
+    const results = await Promise.all(TWO.map(addWitness));
+    expect(results.toSorted((one, other) => Number(one.code) - Number(other.code))).toMatchObject([
+      DONE,
+      { ...REFUSED, reason: expect.stringContaining("is under way") },
+    ]);
+    for (const name of TWO) expect(lab.node(name).read(WITNESS_KEY)).toBe(`${witness.key}\n`);
     for (const name of TWO) expect(lab.node(name).read(YAML_FILE).startsWith(BEFORE)).toBe(true);
     await lab.node("bravo").killHard();
     await expect
