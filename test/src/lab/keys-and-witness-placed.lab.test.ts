@@ -203,6 +203,10 @@ describeInLab("three nodes with a majority", () => {
         "1 nothing was changed: an update, started on bravo, has stopped at charlie; `systole update --status` shows it",
       ]),
     );
+    expect(await on("bravo", "leave", "--yes")).toMatchObject({
+      code: 1,
+      reason: expect.stringContaining("has stopped at charlie"),
+    });
     expect(THREE.filter((name) => lab.node(name).has(WITNESS_KEY))).toEqual([]);
     await applyStickiness(25);
     await lab.systole("alpha", "update", "--abandon");
