@@ -1,4 +1,4 @@
-// Updates, drills and edits of all nodes, which the nodes carry out one step after the other, under one lock.
+// Updates, drills and changes of all nodes, which the nodes carry out one step after the other, under one lock.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { mayNameFiles } from "../../node/config/named-files.js";
@@ -10,6 +10,9 @@ import { STORED } from "./stored-names.js";
 const has = ({ directories }: DaemonContext, ...names: readonly string[]): boolean =>
   names.some((name) => existsSync(join(directories.state, name)));
 
+export const whyLocked = async (runDir: string, how?: { mends: boolean }): Promise<string | undefined> =>
+  (await import("./job-client.js")).whyLocked(runDir, how);
+
 export const jobs: Feature = {
   name: "jobs",
   commands,
@@ -17,6 +20,11 @@ export const jobs: Feature = {
     update: async () => (await import("./job-service.js")).jobService,
     drill: async () => (await import("./job-service.js")).drillService,
   },
+  // The operations that change all nodes without a job. `apply` may be what a stopped update waits for.
+  refuses: async ({ command }, context) =>
+    ["apply", "node", "keys-rotate"].includes(command) && has(context, STORED.openJob)
+      ? whyLocked(context.directories.run, { mends: command === "apply" })
+      : undefined,
   // A new daemon resumes an open job, and keeps the time of a planned drill.
   task: (context) =>
     has(context, STORED.openJob, STORED.plannedDrill)
@@ -49,6 +57,7 @@ export const edits: Feature = {
 
 export type { SettingsPlan } from "./edits/apply-settings.js";
 export { hasOpenJob } from "./stored-names.js";
+export const loadProcedures = () => import("./procedures.js");
 export const loadNamedEdits = () => import("./edits/named-edits.js");
 export const loadRollingEdit = () => import("./edits/edit-all-nodes.js");
 export const loadStartSettings = () => import("./edits/start-settings.js");

@@ -2,7 +2,7 @@
 import { textField } from "@systole/core/ports";
 import type { NodeAnswer } from "../control/call-answers.js";
 import type { Answer, PeerAccess } from "../control/cluster-handle.js";
-import type { CallQuestion, RoutedOperation } from "../control/protocol.js";
+import type { CallQuestion, Operation, RoutedOperation } from "../control/protocol.js";
 import type { StatusDocument } from "../status/status-schema.js";
 import type { Calls } from "./calls.js";
 import type { ClusterWideStatus } from "./cluster-status.js";
@@ -13,6 +13,7 @@ import {
   type DaemonHook,
   type Preparation,
   type DaemonTask,
+  type OperationGuard,
   type Services,
 } from "./service.js";
 
@@ -20,6 +21,7 @@ import {
 interface Part {
   readonly name: string;
   readonly calls?: Services;
+  readonly refuses?: OperationGuard;
   readonly task?: DaemonHook;
   readonly prepare?: Preparation;
 }
@@ -77,6 +79,13 @@ export class DaemonServices implements PeerAccess {
 
   route(operation: RoutedOperation, signal: AbortSignal): Promise<Answer> {
     return route(operation, this.context, signal);
+  }
+
+  async refusalOf(operation: Operation): Promise<string | undefined> {
+    const reasons = await Promise.all(
+      this.parts.map(async ({ refuses }) => refuses?.(operation, this.context)),
+    );
+    return reasons.find((reason) => reason !== undefined);
   }
 
   /** Starts the tasks that the configuration needs now, and informs those that run. */

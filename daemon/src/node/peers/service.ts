@@ -4,6 +4,7 @@ import type { Logger } from "@systole/core/ports";
 import * as v from "valibot";
 import { type NodeAnswer, failure } from "../control/call-answers.js";
 import type { ClusterHandle, DaemonRequests } from "../control/cluster-handle.js";
+import type { Operation } from "../control/protocol.js";
 import type { RecentEntries } from "../journal/journal.js";
 
 /** @limit Commands: Size of a call between daemons, and of its answer. */
@@ -65,6 +66,9 @@ export interface DaemonTask {
 export type DaemonHook = (context: DaemonContext) => Promise<DaemonTask> | undefined;
 
 export type Preparation = (text: string, context: DaemonContext) => Promise<void> | undefined;
+
+/** Resolves to why the daemon must not perform an operator's request now. */
+export type OperationGuard = (operation: Operation, context: DaemonContext) => Promise<string | undefined>;
 
 export const TOO_LARGE = failure(
   "too-large",
