@@ -131,7 +131,7 @@ export interface Engine {
    * What the next daemon of this node needs to go on without stopping the groups, as plain JSON. Undefined: it must begin anew. Unlike a `snapshot` it
    * is small, can be read by later versions, and may be used at any time within deadtime after the last status message.
    */
-  continuation(): Continuation | undefined;
+  continuation(peersKeepaliveMs?: number): Continuation | undefined;
 }
 
 /** Passed on as `continues` to the membership and the policy of the next daemon. */
@@ -286,9 +286,9 @@ class ComposedEngine implements Engine {
     };
   }
 
-  continuation(): Continuation | undefined {
+  continuation(peersKeepaliveMs?: number): Continuation | undefined {
     if (this.halted || this.left !== undefined) return undefined;
-    const membership = this.init.membership.continuation?.(this.nowMs);
+    const membership = this.init.membership.continuation?.(this.nowMs, peersKeepaliveMs);
     const policy = membership === undefined ? undefined : this.init.policy.continuation?.(this.nowMs);
     return policy === undefined ? undefined : { membership, policy };
   }

@@ -166,9 +166,9 @@ export interface MembershipMachine {
   resume?(snapshot: unknown): void;
   /**
    * What a new daemon needs to go on as the same node, as plain JSON that later versions can read too. Undefined while it could not. Absent: a new
-   * daemon always begins anew.
+   * daemon always begins anew. `peersKeepaliveMs`: peers may send as rarely as this, while the nodes change their timings.
    */
-  continuation?(nowMs: number): unknown;
+  continuation?(nowMs: number, peersKeepaliveMs?: number): unknown;
 }
 
 /** Creates membership machines. They do no I/O and have no timers, clock or random source of their own. */

@@ -55,7 +55,7 @@ import { RunningAgents, RunningConfiguration } from "./running-configuration.js"
 import { RunningTransports, type TransportRenewal } from "./running-transports.js";
 import { nextIdentity, StateWriter, type Identity } from "./saved-state.js";
 import { SelfWatch } from "./self-watch.js";
-import { predecessorOf, Successor, type Predecessor } from "./succession.js";
+import { CANNOT_DEPART, type Departure, predecessorOf, Successor, type Predecessor } from "./succession.js";
 import { UnwelcomeSenders } from "./unwelcome-senders.js";
 
 /** A running node, as the program that created it uses it. */
@@ -107,9 +107,9 @@ export interface Cluster {
   changeKeys(request: KeyRequest): Promise<Answer>;
   /**
    * Ends the work of this daemon without stopping its groups, which the next one adopts. After an answer that is ok the process must end at once.
-   * Otherwise nothing has changed. `mayStartAnew`: a node without groups also departs if the next daemon must begin as after a crash.
+   * Otherwise nothing has changed.
    */
-  depart(mayStartAnew?: boolean): Promise<Answer>;
+  depart(how?: Departure): Promise<Answer>;
   /** Resolves when the node has left the cluster and closed everything, after a `stop` request or a violated invariant. */
   readonly ended: Promise<ClusterEnd>;
 }
@@ -255,7 +255,7 @@ class RunningCluster implements Cluster {
     return answer;
   }
 
-  async depart(mayStartAnew = false): Promise<Answer> {
+  async depart({ mayStartAnew = false, peersKeepaliveMs }: Departure = {}): Promise<Answer> {
     await this.state.settled();
     await this.nodeState.settled();
     // The next daemon repeats checks and drains.
@@ -267,7 +267,8 @@ class RunningCluster implements Cluster {
       };
     const { node, groups } = this.engine.view();
     const isFree = mayStartAnew && groups.every(({ owner }) => owner !== node);
-    if (!this.successor.prepare(undefined) && !isFree) return { ok: false, reason: CANNOT_DEPART };
+    if (!this.successor.prepare(undefined, peersKeepaliveMs) && !isFree)
+      return { ok: false, reason: CANNOT_DEPART };
     this.driver.stop();
     return { ok: true, reason: "the groups stay as they are, and the next daemon adopts them" };
   }
@@ -483,9 +484,6 @@ class RunningCluster implements Cluster {
     this.end(end);
   }
 }
-
-const CANNOT_DEPART =
-  "another node could take over meanwhile, so the groups would have to stop: this node is not active, does not hear every living peer, waits for a fence, has a peer that runs heartbeat, or uses the membership swim; see `systole status`";
 
 function namesOf({ nodes }: ClusterView): ReadonlySet<string> {
   return new Set(nodes.filter(({ kind }) => kind === "normal").map(({ name }) => name));

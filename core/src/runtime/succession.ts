@@ -47,6 +47,16 @@ export function predecessorOf(succession: Succession | undefined, clock: Clock):
   };
 }
 
+export const CANNOT_DEPART =
+  "another node could take over meanwhile, so the groups would have to stop: this node is not active, does not hear every living peer, waits for a fence, has a peer that runs heartbeat, or uses the membership swim; see `systole status`";
+
+export interface Departure {
+  /** A node without groups also departs if the next daemon must begin as after a crash. */
+  readonly mayStartAnew?: boolean | undefined;
+  /** Peers may have this keepalive, while the nodes change theirs. */
+  readonly peersKeepaliveMs?: number | undefined;
+}
+
 /** Prepares everything for a daemon that follows this one. */
 export class Successor {
   private saidAtMs = 0;
@@ -62,13 +72,13 @@ export class Successor {
   ) {}
 
   /** Called before each numbered message. Returns whether another daemon could go on if this one ended now. */
-  prepare(type: string | undefined): boolean {
+  prepare(type: string | undefined, peersKeepaliveMs?: number): boolean {
     const { succession, generation } = this;
     if (succession === undefined) return false;
     const { engine, clock, guard } = this.parts;
     const nowMs = clock.nowMs();
     if (type === "status") this.saidAtMs = nowMs;
-    const state = engine.continuation();
+    const state = engine.continuation(peersKeepaliveMs);
     const silentMs = nowMs - this.saidAtMs;
     const left: Left | undefined = state && { version: VERSION, generation, silentMs, ...state };
     const mayCome = succession.leave(left) && left !== undefined;

@@ -216,14 +216,7 @@ function handleOf(
   const beforeMoves: ClusterHandle["beforeMoves"] = new Set();
   return {
     spans: watcher.spans,
-    status() {
-      const own = status();
-      // Decisions read the status too, so a source that throws would end the daemon.
-      return {
-        ...own,
-        alerts: [...problemSources].flatMap((source) => orUndefined(() => source(own)) ?? []),
-      };
-    },
+    status: () => withAlerts(status(), problemSources),
     problemSources,
     beforeMoves,
     setObstacles: (reasons) => cluster.setObstacles(reasons),
@@ -258,7 +251,7 @@ function handleOf(
     renewTransports: (renewal) => cluster.renewTransports(renewal),
     sendAlsoTo: (node, address) => cluster.media.sendAlsoTo(node, address),
     changeKeys: (request) => cluster.changeKeys(request),
-    depart: (mayStartAnew) => cluster.depart(mayStartAnew),
+    depart: (how) => cluster.depart(how),
     stop: async () => {
       companions.leaving();
       leaving ??= cluster.request({ kind: "stop" });
@@ -267,6 +260,11 @@ function handleOf(
     },
     done,
   };
+}
+
+/** Decisions read the status too, so a source that throws would end the daemon. */
+function withAlerts(status: ClusterStatus, sources: ClusterHandle["problemSources"]): ClusterStatus {
+  return { ...status, alerts: [...sources].flatMap((source) => orUndefined(() => source(status)) ?? []) };
 }
 
 function statusOf(cluster: Cluster, watcher: JournalWatcher, { disks, quorums }: AskedChecks): ClusterStatus {

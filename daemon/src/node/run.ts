@@ -173,7 +173,8 @@ async function serve(
   const stopping = new AbortController();
   const stopSignals = new StopSignals();
   let handle: ClusterHandle | undefined;
-  const leave = () => handle && stopCluster(handle, systemd && successionOf(handle, reloads, journal), log);
+  const succession = (running: ClusterHandle, how?: Restart) => successionOf(running, reloads, journal, how);
+  const leave = () => handle && stopCluster(handle, systemd && succession(handle), log);
   const stop = () => {
     stopSignals.received();
     stopping.abort();
@@ -190,8 +191,11 @@ async function serve(
     void reloads.all(handle).then(() => systemd?.ready());
   };
   let sockets: ControlSockets | undefined;
-  const signalLog = () => (sockets === undefined ? opened.log : log);
-  const endListening = listenToSignals(parts, opened, { log: signalLog, stop, reload });
+  const endListening = listenToSignals(parts, opened, {
+    log: () => (sockets ? log : opened.log),
+    stop,
+    reload,
+  });
   let result: Answer | undefined;
   try {
     sockets = await openSockets(loaded, options, outputs);
@@ -202,8 +206,7 @@ async function serve(
       signal: stopping.signal,
       loaded: pluginsLoaded,
     }));
-    const restart: DaemonRequests["restart"] = (how) =>
-      replaceDaemon({ ...successionOf(running, reloads, journal, how), environment });
+    const restart = (how?: Restart) => replaceDaemon({ ...succession(running, how), environment });
     services = attach(sockets, running, restart, reloads, options, outputs);
     if (stopping.signal.aborted) void leave();
     else if (reloadWanted) reload();
@@ -312,7 +315,7 @@ function successionOf(handle: ClusterHandle, reloads: Reloads, journal: Journal,
     obstacle: () => reloads.obstacleToRestart(how.ignoresEdits),
     depart: async () => {
       await reloads.configuration.settled();
-      const answer = await handle.depart(how.mayStartAnew);
+      const answer = await handle.depart(how);
       // Replacing the daemon is how an operator applies other quorum settings.
       if (answer.ok) orUndefined(() => rmSync(quorumPath(dirname(reloads.configuration.path))));
       return answer;

@@ -20,7 +20,9 @@ describeInLab("systole add and remove", () => {
 
   const run = (name: string, ...words: readonly string[]) => resultOf(lab.node(name), words);
   const files = (): readonly string[] => lab.nodes.map((node) => node.read(YAML_FILE));
-  const isAsBefore = () => expect.poll(files).toEqual([before, before, before]);
+  const expectAsBefore = async () => {
+    await expect.poll(files).toEqual([before, before, before]);
+  };
 
   beforeAll(async () => {
     lab = await Lab.open({ init: ["--address", WEB, "--service", "nginx"], files: [BROKEN] });
@@ -36,14 +38,14 @@ describeInLab("systole add and remove", () => {
     expect(lab.node("charlie").read(YAML_FILE)).toBe(before.replace(`${WEB}/24`, `${WEB}/24, ${SECOND}/24`));
     expect(await run("charlie", "remove", SECOND)).toMatchObject({ code: 0, changed: true });
     expect(lab.holdersOf(SECOND)).toEqual([]);
-    await isAsBefore();
+    await expectAsBefore();
   });
 
   it("changes nothing if one node lacks the service", async () => {
     for (const name of ["alpha", "bravo"]) lab.node(name).write([MARK_SCRIPT]);
     const reason = expect.stringContaining("charlie");
     expect(await run("alpha", ...MARK)).toMatchObject({ code: 1, changed: false, reason });
-    await isAsBefore();
+    await expectAsBefore();
     lab.node("charlie").write([MARK_SCRIPT]);
   });
 
@@ -58,7 +60,7 @@ describeInLab("systole add and remove", () => {
   it("undoes a new group that does not start", async () => {
     const result = await run("alpha", "add", "--address", SECOND, "--service", "broken");
     expect(result).toMatchObject({ code: 1, changed: false });
-    await isAsBefore();
+    await expectAsBefore();
   });
 
   it("makes a group, once", async () => {
@@ -73,7 +75,7 @@ describeInLab("systole add and remove", () => {
     await lab.systole("bravo", "apply", "/etc/ha.d/new.yaml");
     expect(await run("charlie", "remove", "mark")).toMatchObject({ code: 0, changed: true });
     expect(await run("charlie", "remove", "mark")).toMatchObject({ code: 0, changed: false });
-    await isAsBefore();
+    await expectAsBefore();
   });
 
   it("has lost no request", () => {

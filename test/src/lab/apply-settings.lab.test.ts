@@ -143,12 +143,12 @@ describeInLab("start settings in a cluster made by init and join", () => {
   });
 
   it(
-    "passes through timings that go with both, if the new keepalive is above the old deadtime",
+    "passes through timings that go with both, if the new keepalive is too long for the old deadtime",
     LONG,
     async () => {
-      const { code, stdout } = await apply("bravo", "timings: { keepalive: 8s, deadtime: 30s }");
-      expect([code, stdout]).toEqual([0, expect.stringContaining("between the old and the new")]);
-      for (const name of THREE) expect(fileOf(name).timings).toEqual({ keepalive: "8s", deadtime: "30s" });
+      const { stderr, stdout } = await apply("bravo", "timings: { keepalive: 4s, deadtime: 14s }");
+      expect([stderr, stdout]).toEqual(["", expect.stringContaining("between the old and the new")]);
+      for (const name of THREE) expect(fileOf(name).timings).toEqual({ keepalive: "4s", deadtime: "14s" });
       await expectAtRest();
     },
   );

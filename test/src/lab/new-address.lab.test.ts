@@ -18,12 +18,13 @@ for (const nodes of [THREE, TWO])
       bravo.write([{ path: YAML_FILE, text: bravo.read(YAML_FILE).replace(from, to) }]);
       await lab.systole("bravo", "apply");
     };
-    const reported = (address: string) =>
-      expect
+    const expectReported = async (address: string) => {
+      await expect
         .poll(async () => (await lab.status("bravo"))?.alerts, PATIENCE)
         .toContainEqual(
           expect.objectContaining({ name: "address-differs", text: expect.stringContaining(address) }),
         );
+    };
     const healthy = async (): Promise<void> => {
       for (const name of nodes)
         await expect.poll(() => lab.run(name, "status", "--check"), PATIENCE).toMatchObject({ code: 0 });
@@ -37,7 +38,7 @@ for (const nodes of [THREE, TWO])
 
     it("is reported, and applied afterwards", async () => {
       await readdress(FIRST, SECOND);
-      await reported(SECOND);
+      await expectReported(SECOND);
       expect((await lab.run("bravo", "status")).stdout).not.toMatch(/firewall|older Systole/);
       await apply(FIRST, SECOND);
       await healthy();
@@ -46,7 +47,7 @@ for (const nodes of [THREE, TWO])
 
     it("is applied first", async () => {
       await apply(SECOND, FIRST);
-      await reported(SECOND);
+      await expectReported(SECOND);
       await readdress(SECOND, FIRST);
       await healthy();
     }, 180_000);

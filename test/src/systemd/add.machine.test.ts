@@ -18,10 +18,11 @@ async function states(unit: string): Promise<readonly string[]> {
   const command = `echo $(systemctl is-enabled ${unit}) $(systemctl is-active ${unit})`;
   return (await Promise.all(all.map((machine) => machine.must(command)))).toSorted();
 }
-const isTaken = (unit: string) =>
-  expect
+async function expectTaken(unit: string) {
+  await expect
     .poll(() => states(unit), PATIENCE)
     .toEqual(["disabled active", "disabled inactive", "disabled inactive"]);
+}
 
 beforeAll(async () => {
   const deb = makePackage("deb");
@@ -48,7 +49,7 @@ explainFailures(() => all);
 it("takes the unit over on every node, and loses no request", async () => {
   const visit = await visitors.during(async () => {
     await new Guide("systemd-service.md", all).type("add");
-    await isTaken("shop");
+    await expectTaken("shop");
   });
   expect(visit.lost).toEqual([]);
   await Promise.all(all.map(healthy));
@@ -69,7 +70,7 @@ it("takes it over on a node that was away during `apply`", async () => {
     "sed -i 's/systemd:shop ]/systemd:shop, systemd:mail ]/' /etc/ha.d/systole.yaml; systole apply",
   );
   await all[2].must("systemctl start systole");
-  await isTaken("mail");
+  await expectTaken("mail");
   await Promise.all(all.map(healthy));
 });
 

@@ -115,10 +115,10 @@ class HeartbeatMembership implements MembershipMachine {
     readState(this, stateIn(snapshot, 2), PARTS);
   }
 
-  continuation(nowMs: number): unknown {
+  continuation(nowMs: number, peersKeepaliveMs = 0): unknown {
     const { own, peers } = this.roster;
     // A peer that was not heard just now may not hear this node either, and may have counted its silence for a while.
-    const sinceMs = nowMs - HEARD_KEEPALIVES * this.init.timings.keepaliveMs;
+    const sinceMs = nowMs - HEARD_KEEPALIVES * Math.max(this.init.timings.keepaliveMs, peersKeepaliveMs);
     const isHeard = peers.every((peer) => !peer.isLive() || (peer.heardAtMs ?? nowMs) >= sinceMs);
     if (own.state !== "active" || this.left || !isHeard) return undefined;
     return leftMembership(this.roster, this.outbox.highest(), nowMs);

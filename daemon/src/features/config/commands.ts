@@ -54,7 +54,10 @@ export const commands: Commands = (program, terminal) => {
     );
   addOperation(config, "rollback", "take a change and all later ones back, on every node")
     .argument("[change]", CHANGE)
-    .option("--force", "as for `apply`")
+    .option(
+      "--force",
+      "go on although a secret file is gone, or deadtime is too short for a new daemon to adopt the groups",
+    )
     .action(async (id: string | undefined, options: RollbackOptions) =>
       (await import("./rollback.js")).rollback(id, options, terminal),
     );

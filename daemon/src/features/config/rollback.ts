@@ -1,14 +1,16 @@
 // `systole config rollback`: applies the present file with the values from before a change. That is a change too, so it can be taken back.
-import { join } from "node:path";
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
 import { errorText } from "@systole/core/errors";
 import { EXIT_CODES, exitCodeOf } from "../../kit/exit-codes.js";
 import type { Terminal } from "../../kit/terminal.js";
 import { type GivenFile, readConfigFile } from "../../node/config/config-file.js";
+import { filesNamedIn } from "../../node/config/named-files.js";
 import { checked } from "../../node/control/call-answers.js";
 import { type OperateOptions, printResult } from "../../node/control/operate.js";
 import { askNodes } from "../../node/peers/ask-nodes.js";
 import type { SettingChange } from "../../node/reconfigure/change-log.js";
-import { isAgreedAlike } from "../../node/reconfigure/edit-systole-yaml.js";
+import { isAgreedAlike, settingsOf } from "../../node/reconfigure/edit-systole-yaml.js";
 import { loadApply } from "../apply/index.js";
 import { loadSettingsService, loadStartSettings } from "../jobs/index.js";
 import { changesOf, refusal, since } from "./history.js";
@@ -59,7 +61,14 @@ async function formerFile(id: string | undefined, options: RollbackOptions): Pro
   const undoing = settings
     .toReversed()
     .map(({ path: at, before, after }) => ({ path: at, before: after, after: before }));
-  return { path, text: withChanges(file.text, undoing) };
+  const text = withChanges(file.text, undoing);
+  const [present = [], former = []] = [file.text, text].map((one) => filesNamedIn(settingsOf(one)));
+  const gone = former.filter((one) => !present.includes(one) && !existsSync(resolve(own.value.haDir, one)));
+  if (gone.length > 0 && options.force !== true)
+    throw refusal(
+      `the former configuration needs ${gone.join(", ")}, which is gone; restore that, or add --force`,
+    );
+  return { path, text };
 }
 
 /** A machine that has joined or left stays so, with the names of its interfaces. */

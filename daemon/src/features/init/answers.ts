@@ -37,7 +37,7 @@ const WEB_SERVER = /^(?:nginx|haproxy|apache2?|httpd|caddy|lighttpd)$/;
 
 /** For a cluster and its group: `web` with a web server or without a service, else the last service, as `redis` for `systemd:redis-server`. */
 export function clusterNameFor(services: readonly string[]): string {
-  const names = services.map((text) => text.replaceAll(/::.*|@.*|\.service$/g, "").replace(/.*:/, ""));
+  const names = services.map((text) => text.replaceAll(/::.*|@.*|\.service$/g, "").replace(/^.*:/, ""));
   const name = names.at(-1)?.replace(/-server$/, "") ?? "";
   return names.some((one) => WEB_SERVER.test(one)) || judgeCluster(name) !== undefined ? "web" : name;
 }

@@ -83,7 +83,7 @@ export function groupFor({ address = [], service = [], group }: Wanted, members:
   const [first] = service;
   if (related.length === 0 && first !== undefined && (address.length > 0 || all.length === 0)) {
     // Of `systemd:shop`, or `ocf:heartbeat:apache::port=80`.
-    const name = meaningOf(first).replace(/::.*/, "").replace(/.*:/, "");
+    const name = meaningOf(first).replace(/::.*/, "").replace(/^.*:/, "");
     if (!all.includes(name)) return name;
     throw new Error(`there is a group ${name} already; name it, or a new one, with --group`);
   }

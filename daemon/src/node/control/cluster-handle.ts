@@ -1,5 +1,5 @@
 // The interface between the running cluster and the rest of the daemon: status, operators' requests, reconfiguration, stop.
-import type { Answer, ClusterModel, FenceDesk, PluginUse, TransportRenewal } from "@systole/core";
+import type { Cluster, Answer, ClusterModel, FenceDesk, PluginUse, TransportRenewal } from "@systole/core";
 import type {
   ClusterAccess,
   KeyRequest,
@@ -73,7 +73,7 @@ export interface ClusterHandle {
   /** Changes the sealing keys or the sealing mode. Resolves when the change is done, has begun, or is refused. */
   changeKeys(request: KeyRequest): Promise<Answer>;
   /** Ends the work of this daemon without stopping its groups. After an answer that is ok the process must end at once. */
-  depart(mayStartAnew?: boolean): Promise<Answer>;
+  readonly depart: Cluster["depart"];
   /** Stops the groups of this node and leaves the cluster. Idempotent; `done` resolves. */
   stop(): Promise<void>;
   /** Resolves when this node has left the cluster, for whatever reason. Never rejects. */
@@ -116,12 +116,8 @@ export interface DaemonRequests {
   restart(how?: Restart): Promise<Answer>;
 }
 
-export interface Restart {
-  /** The file may have edits of groups that were not applied. */
-  readonly ignoresEdits?: boolean;
-  /** As for `Cluster.depart`. */
-  readonly mayStartAnew?: boolean;
-}
+/** `ignoresEdits`: the file may have edits of groups that were not applied. */
+export type Restart = Parameters<Cluster["depart"]>[0] & { readonly ignoresEdits?: boolean };
 
 export interface NodeEdit {
   readonly edit: NodeRequest;

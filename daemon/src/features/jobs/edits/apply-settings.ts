@@ -132,6 +132,7 @@ async function applySettings(
     name: "settings",
     changes: some,
     overwrite: given.overwrite === true,
+    keepaliveMs: Math.max(before?.keepaliveMs ?? 0, after?.keepaliveMs ?? 0),
   });
   const halfway = withChanges(file.text, between ?? []);
   const edit = editOf(between === undefined ? changes : changesBetween(running.text, halfway));

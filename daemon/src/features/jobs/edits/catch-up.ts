@@ -18,7 +18,7 @@ const Tried = v.array(SettingChange);
 /** Returns why it could not. A setting stays if it has a third value here, or if the peer no longer has the new one. */
 export async function catchUp(
   missed: readonly LoggedChange[],
-  peer: string,
+  { peer, keepaliveMs }: { readonly peer: string; readonly keepaliveMs: number },
   context: DaemonContext,
 ): Promise<string | undefined> {
   const [running, { self }] = [runningText(context), context.model()];
@@ -42,7 +42,7 @@ export async function catchUp(
   await writeStored(store, STORED.triedSettings, changes);
   // If it works, this daemon is replaced meanwhile, and the next one finds nothing to change.
   const { ok, reason } = await editAllNodes(
-    { name: "settings", changes, overwrite: false },
+    { name: "settings", changes, overwrite: false, keepaliveMs },
     { runDir: context.directories.run, timeout: SECONDS, nodes: [self], isCatchingUp: true },
   );
   await store.remove(STORED.triedSettings);

@@ -140,7 +140,7 @@ async function change(
   replacement = {};
   await (ask === "make" ? make(edit, context) : undo(edit, context));
   context.log.info("daemon.configuration.edited", { edit: edit.name, change: ask, by });
-  if (isInEffect(edit, context) === (ask === "undo")) void replaceDaemon(context, isUnheard);
+  if (isInEffect(edit, context) === (ask === "undo")) void replaceDaemon(context, edit, isUnheard);
 }
 
 async function make(edit: NamedEdit, context: DaemonContext): Promise<void> {
@@ -193,13 +193,19 @@ function madeEdit(context: DaemonContext): Promise<v.InferOutput<typeof Made> | 
   return readStored(storeOf(context), STORED.madeEdit, Made);
 }
 
-async function replaceDaemon({ requests, model }: DaemonContext, mayStartAnew: boolean): Promise<void> {
+async function replaceDaemon(
+  { requests, model }: DaemonContext,
+  edit: NamedEdit,
+  mayStartAnew: boolean,
+): Promise<void> {
+  const peersKeepaliveMs = edit.name === "settings" ? edit.keepaliveMs : undefined;
   const mine = replacement;
   // A node that hears nobody may first have to stop its groups.
   const untilMs = performance.now() + RESTART_MS + (mayStartAnew ? 2 * model().timings.deadMs : 0);
-  while (replacement === mine) {
+  for (;;) {
+    if (replacement !== mine) return;
     const answer = await requests
-      .restart({ ignoresEdits: true, mayStartAnew })
+      .restart({ ignoresEdits: true, mayStartAnew, peersKeepaliveMs })
       .catch((error: unknown) => ({ ok: false, reason: errorText(error) }));
     if (answer.ok) return;
     if (performance.now() >= untilMs) return void (mine.refusal = answer.reason);

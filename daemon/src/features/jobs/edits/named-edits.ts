@@ -30,6 +30,8 @@ export const NamedEdit = v.variant("name", [
     name: v.literal("settings"),
     changes: v.array(SettingChange),
     overwrite: v.boolean(),
+    /** The longer of the old and the new one. */
+    keepaliveMs: v.optional(v.number()),
   }),
 ]);
 export type NamedEdit = v.InferOutput<typeof NamedEdit>;

@@ -26,6 +26,7 @@ export const Comparison = v.object({
   changes: v.array(LoggedChange),
   settings: v.record(v.string(), v.unknown()),
   isBusy: v.boolean(),
+  keepaliveMs: v.number(),
 });
 
 export const settingsService: Service<SettingsQuestion> = {
@@ -41,7 +42,13 @@ export const settingsService: Service<SettingsQuestion> = {
       case "compare": {
         const all = await readChanges(directories.state);
         const changes = all.filter((one) => !question.known.includes(keyOf(one)));
-        return { changes, settings: mustBeAlike(context), isBusy: hasOpenJob(directories.state) };
+        const { keepaliveMs } = context.model().timings;
+        return {
+          changes,
+          settings: mustBeAlike(context),
+          isBusy: hasOpenJob(directories.state),
+          keepaliveMs,
+        };
       }
       case "log":
         return logChanges(directories.state, [question.change]).then(() => null);

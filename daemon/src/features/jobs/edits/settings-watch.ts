@@ -35,7 +35,11 @@ export function watchSettings(context: DaemonContext): DaemonTask {
       const peers = livingPeers(context.handle.status());
       // A difference that is known is looked at each time, so that it goes soon.
       const due = peers.filter((peer, at) => at === turn % peers.length || found.has(peer));
-      if (!isIdle()) found.clear();
+      if (!isIdle()) {
+        found.clear();
+        // The job may have ended while this node was away.
+        await (await import("../job-client.js")).whyLocked(context.directories.run).catch(() => undefined);
+      }
       for (const peer of isIdle() ? due : [])
         await look(peer).catch((error: unknown) =>
           context.log.error("daemon.service.failed", { service: "settings", reason: errorText(error) }),
@@ -52,10 +56,12 @@ async function compare(peer: string, context: DaemonContext): Promise<Alert | un
   const answer = checked(await context.call(peer, "settings", { ask: "compare", known }), Comparison);
   // A node of an earlier release does not say.
   if (!answer.ok || answer.value.isBusy) return undefined;
-  const { changes, settings } = answer.value;
+  const { changes, settings, keepaliveMs } = answer.value;
   const missed = changes.filter(({ part }) => part === "start");
   const why =
-    missed.length > 0 ? await (await import("./catch-up.js")).catchUp(missed, peer, context) : undefined;
+    missed.length > 0
+      ? await (await import("./catch-up.js")).catchUp(missed, { peer, keepaliveMs }, context)
+      : undefined;
   if (changes.length > 0 && why === undefined) await logChanges(state, changes);
   const own = mustBeAlike(context);
   const keys = Object.keys({ ...own, ...settings }).filter((key) => !isSameData(own[key], settings[key]));
