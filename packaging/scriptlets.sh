@@ -43,6 +43,8 @@ after_installation() {
 	restore_modules
 	# Its members may see the status, if systole.yaml says so.
 	getent group systole-readers >/dev/null || groupadd --system systole-readers
+	# Its members may move groups, if systole.yaml says so. `systole web enable --actions` needs it.
+	getent group systole-operators >/dev/null || groupadd --system systole-operators
 	has_systemd || return 0
 	systemctl daemon-reload || true
 	if systemctl --quiet is-active systole-web.service; then $control_units try-restart systole-web.service || true; fi

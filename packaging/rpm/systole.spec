@@ -7,6 +7,7 @@ Summary: Keeps addresses and services running when a machine fails
 License: Apache-2.0 AND MIT AND ISC AND BSD-3-Clause AND 0BSD
 Provides: bundled(nodejs) = @RUNTIME@
 Requires: iproute, nftables
+Recommends: openssl
 Requires(pre): coreutils, findutils
 Requires(posttrans): coreutils, findutils, shadow-utils
 Requires(postun): coreutils, findutils

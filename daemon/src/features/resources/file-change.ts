@@ -1,5 +1,5 @@
-// Takes an edited text of this node's systole.yaml through `plan` and `apply`, for `add` and `remove`. The file itself is written by the daemon, and
-// only when all nodes have agreed.
+// Takes an edited text of this node's systole.yaml through `plan` and `apply`, for commands such as `add`. The file itself is written by the
+// daemon, and only when all nodes have agreed.
 import { basename, dirname } from "node:path";
 import type { ClusterModel } from "@systole/core";
 import { errorText } from "@systole/core/errors";
@@ -13,11 +13,18 @@ import { readConfig } from "../../node/config/read-config.js";
 import type { PlanDocument, PlanStep } from "../../node/control/answer-schema.js";
 import type { Answer } from "../../node/control/cluster-handle.js";
 import { askDaemon, ownStatus } from "../../node/control/control-client.js";
-import { type OperateOptions, printResult, requestOperation } from "../../node/control/operate.js";
+import {
+  type OperateOptions,
+  printResult,
+  requestOperation,
+  type Result,
+} from "../../node/control/operate.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
 import { isProblem } from "../../node/problems/problems.js";
+import { NEEDS_RESTART } from "../../node/reconfigure/configuration-change.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { loadResourceRules } from "../init/index.js";
+import { loadApplySettings } from "../jobs/index.js";
 
 export interface ChangeOptions extends OperateOptions {
   readonly yes?: boolean;
@@ -25,6 +32,7 @@ export interface ChangeOptions extends OperateOptions {
 
 /** Long, because a plan may have to load every plugin. */
 const PLAN_MS = 60_000;
+const REPLACES = "one daemon after the other is replaced; the groups keep running";
 /** A daemon only warns of these, but what is added must be able to run now. */
 const PREVENT_SERVING = ["interface.missing", "resource.unfit"];
 
@@ -33,7 +41,7 @@ export function changeFile(
   command: string,
   options: ChangeOptions,
   terminal: Terminal,
-  work: (change: FileChange) => Promise<Answer>,
+  work: (change: FileChange) => Promise<Result>,
 ): Promise<number> {
   const aside = options.json === true ? { ...terminal, out: terminal.err } : terminal;
   const refused = (error: unknown): Answer | Promise<never> =>
@@ -70,10 +78,14 @@ export class FileChange {
     readonly terminal: Terminal,
   ) {}
 
+  get haDirectory(): string {
+    return dirname(this.before.file);
+  }
+
   /** Undefined: the text has errors, which the plan reports. */
   async modelOf(text: string): Promise<ClusterModel | undefined> {
     const systoleYaml = this.fileWith(text);
-    const haDirectory = dirname(systoleYaml.path);
+    const { haDirectory } = this;
     return (await readConfig({ haDirectory, node: this.status.node, systoleYaml, isElsewhere: true })).model;
   }
 
@@ -93,13 +105,34 @@ export class FileChange {
     // The text is made from the latest version, so it means to take back what it lacks of that.
     const overwrite = first.needsRestart.some(({ code }) => code === "change.conflict");
     const plan = overwrite ? await planOf(runDir, this.fileWith(text), true) : first;
-    this.show(text, plan.steps, [...this.newWarnings(plan), ...notes]);
+    const { planSettings, applySettings } = await loadApplySettings();
+    const settings = await planSettings(this.fileWith(text), { runDir });
+    const replaces = settings !== undefined && settings.changes.length > 0;
+    const needsRestart = plan.needsRestart.filter(
+      ({ message }) => !(replaces && message.endsWith(NEEDS_RESTART)),
+    );
+    this.show(text, plan.steps, [
+      ...this.newWarnings({ ...plan, needsRestart }),
+      ...(replaces ? [REPLACES] : []),
+      ...notes,
+    ]);
     if ((await confirmation(this.options, isUsualAnswer)("Apply this on every node?")) !== true)
       throw new Error("cancelled; nothing was changed");
     if (textOf(this.before.file) !== this.text)
       throw new Error(`nothing was changed, because ${this.before.file} has changed meanwhile; try again`);
+    await this.copyFiles(text);
+    const show = (line: string): void => this.terminal.out.write(`${sanitize(line)}\n`);
+    const request = (file: GivenFile): Promise<Answer> => this.request(file.text, overwrite);
+    if (replaces) return applySettings(settings, { ...this.options, show }, request);
     const answer = await this.request(text, overwrite);
     return answer.mayStillHappen === true ? answer : { ...answer, changed: answer.ok };
+  }
+
+  /** Gives the other nodes those of the secret files of `text` that they lack. */
+  async copyFiles(text: string): Promise<void> {
+    const { planSettings, copyFiles } = await loadApplySettings();
+    const settings = await planSettings(this.fileWith(text), this.options);
+    if (settings !== undefined) await copyFiles(settings, this.options);
   }
 
   /** Applies the former text again, unless another change has followed `applied`. */

@@ -3,3 +3,6 @@ import type { Feature } from "../../node/feature.js";
 import { commands } from "./commands.js";
 
 export const resources: Feature = { name: "resources", commands };
+
+export type { ChangeOptions, FileChange } from "./file-change.js";
+export const loadFileChange = () => import("./file-change.js");

@@ -1,10 +1,14 @@
-// Declares `systole web`.
-import { runDir, type Commands } from "../../kit/options.js";
+// Declares `systole web`, with `enable` and `disable`.
+import { type Command, Option } from "commander";
+import { addOperation, collect, runDir, wholeNumber, type Commands } from "../../kit/options.js";
+import type { Terminal } from "../../kit/terminal.js";
 import { untilInterrupted } from "../../kit/until-interrupted.js";
+import type { DisableOptions, EnableOptions } from "./enable.js";
 import type { WebOptions } from "./web.js";
 
 const HELP = `
 Examples:
+  systole web enable                                     set the page up on every node, and print its link
   systole web                                            answer programs of this machine at http://127.0.0.1:9664
   systole web --listen :9664 --web-config web.yml        answer other hosts too, which need a password or a certificate
   systole web --web-config web.yml --operator alice      let the user alice act on the page
@@ -14,9 +18,50 @@ Examples:
 docs/monitoring.md lists the addresses and the metrics.
 `;
 
+const ENABLE_HELP = `
+What no option names stays as it is, so a second run only prints the link again.
+
+Examples:
+  systole web enable --actions                     a page on which the user admin can move groups
+  systole web enable --user prometheus             one more user, who may only read
+  systole web enable --cert web.crt --key web.key  use your own certificate, or its successor
+`;
+
+function setupCommands(parent: Command, terminal: Terminal): void {
+  const ofMade = (flags: string, description: string): Option =>
+    new Option(flags, description).conflicts("cert");
+  addOperation(parent, "enable", "serve the page on every node, with TLS and a login, and print its link")
+    .option("--user <name>", "user to add or change; default: the first one, or admin")
+    .option("--actions", "let the user move and restart groups")
+    .option("--no-actions", "let the user only read")
+    .addOption(
+      new Option("--new-password", "generate another password, and print it").conflicts("passwordFile"),
+    )
+    .option(
+      "--password-file <file>",
+      "take the password from this file; - asks for it, or reads standard input",
+    )
+    .option("--cert <file>", "your own certificate, followed by its chain")
+    .option("--key <file>", "its private key")
+    .addOption(ofMade("--new-certificate", "make another certificate, for the present nodes and addresses"))
+    .addOption(
+      ofMade("--name <host>", "further name in the certificate that is made; repeatable").argParser(collect),
+    )
+    .option("--port <number>", "port of the page; at first 9664", wholeNumber(1024, 65_535))
+    .option("--probe <url>", "port for load balancers, as for `systole web`; repeatable", collect)
+    .option("--yes", "ask no question")
+    .addHelpText("after", ENABLE_HELP)
+    .action(async (options: EnableOptions) => (await import("./enable.js")).enable(options, terminal));
+  addOperation(parent, "disable", "stop the page on every node, and delete its certificate and logins")
+    .option("--user <name>", "only delete this user")
+    .option("--yes", "ask no question")
+    .action(async (options: DisableOptions) => (await import("./enable.js")).disable(options, terminal));
+}
+
 export const commands: Commands = (program, terminal) => {
-  program
+  const command = program
     .command("web")
+    .enablePositionalOptions()
     .description("serve a page for browsers, health checks and metrics over HTTP")
     .option("--listen <address:port>", "where to listen", "127.0.0.1:9664")
     .option("--web-config <file>", "Prometheus' web configuration file, with certificates and passwords")
@@ -35,4 +80,5 @@ export const commands: Commands = (program, terminal) => {
       const { web } = await import("./web.js");
       return untilInterrupted((signal) => web(options, terminal, signal));
     });
+  setupCommands(command, terminal);
 };

@@ -1,10 +1,24 @@
 // Answers browsers, load balancers and Prometheus.
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import type { Feature } from "../../node/feature.js";
 import { commands } from "./commands.js";
+import { settings } from "./settings.js";
 
 export const web: Feature = {
   name: "web",
   commands,
-  examples: { web: "answer health checks and Prometheus" },
-  calls: { page: async () => (await import("./page-service.js")).pageService },
+  examples: { "web enable": "serve the page, health checks and metrics on every node" },
+  settings,
+  calls: {
+    page: async () => (await import("./page-service.js")).pageService,
+    "page-setup": async () => (await import("./page-keeper.js")).setupService,
+  },
+  // The folder is left of a page that was disabled while this daemon did not run.
+  task: (context) =>
+    context.model().web !== undefined || existsSync(join(context.directories.run, "web"))
+      ? import("./page-keeper.js").then(({ keeperOf }) => keeperOf(context))
+      : undefined,
 };
+
+export const loadPageUnit = () => import("./page-unit.js");

@@ -19,7 +19,7 @@ const ACTION_MS = 150_000;
 const ANSWER_MS = 5000;
 
 const NO_OPERATORS =
-  "This page is read-only. Run the command, or allow actions with `systole web --operator NAME`.";
+  "This page is read-only. Run the command, or allow actions with `systole web enable --actions`.";
 const NO_SOCKET =
   "The daemon accepts no actions from `systole web`. It must run, and name a group of this program's user as `security.operators` in systole.yaml.";
 

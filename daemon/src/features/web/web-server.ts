@@ -1,6 +1,6 @@
 // Serves what `systole web` offers over HTTP: health checks, metrics, the status and events of the cluster, and the page.
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { isIP } from "node:net";
+import { isIP, type Socket } from "node:net";
 import { hostname } from "node:os";
 import { TLSSocket } from "node:tls";
 import { errorText } from "@systole/core/errors";
@@ -58,7 +58,7 @@ export interface WebServerInit {
   readonly watch: ClusterWatch;
   readonly api: PageApi;
   readonly config: Pick<WebConfigFile, "current">;
-  /** Names by which clients may call the server, besides addresses and this machine's own names. */
+  /** Names by which clients may call the server, besides addresses, this machine's own names and those of the certificate. */
   readonly hosts: readonly string[];
 }
 
@@ -108,16 +108,16 @@ export class WebServer {
     }
   }
 
-  #refusal({ method = "GET", headers }: IncomingMessage, path: string): Page | undefined {
+  #refusal({ method = "GET", headers, socket }: IncomingMessage, path: string): Page | undefined {
     const methods = this.init.api.methodOf(path) === "POST" ? ["POST"] : ["GET", "HEAD", "OPTIONS"];
     const allow = methods.join(", ");
     if (!methods.includes(method))
       return { ...text(405, `this address accepts only ${allow}`), headers: { allow } };
     const host = nameIn(headers.host);
-    if (host !== undefined && isIP(host) === 0 && !this.#hosts.has(host))
+    if (host !== undefined && isIP(host) === 0 && !this.#hosts.has(host) && !isCertifiedFor(socket, host))
       return text(
         421,
-        `this server does not answer for the name ${JSON.stringify(host)}; add it with --allow-host`,
+        `this server does not answer for the name ${JSON.stringify(host)}; add it to its certificate, or with --allow-host`,
       );
     return undefined;
   }
@@ -247,6 +247,10 @@ const CHECKS: Readonly<Record<string, (seen: Seen) => Verdict>> = {
 function checkAt(path: string): ((seen: Seen) => Verdict) | undefined {
   const group = groupIn(path);
   return group === undefined ? CHECKS[path] : (seen) => serving(seen, group);
+}
+
+function isCertifiedFor(socket: Socket, host: string): boolean {
+  return socket instanceof TLSSocket && socket.getX509Certificate()?.checkHost(host) !== undefined;
 }
 
 /** The name in a `Host` header, without the port and in small letters. Old health checks send none. */

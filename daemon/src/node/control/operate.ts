@@ -62,22 +62,26 @@ export function failureOf({ code, reason }: ControlResponse & { readonly ok: fal
   return { ok: false, reason: reason + advice, mayStillHappen: true };
 }
 
+/** `details`: further fields of the JSON. */
+export type Result = Answer & { readonly details?: object };
+
 /** Does the work of a command, prints its answer as a sentence or as JSON, and returns the exit code. */
 export async function printResult(
   command: string,
-  work: () => Promise<Answer>,
+  work: () => Promise<Result>,
   { json }: { readonly json?: boolean },
   terminal: Terminal,
 ): Promise<number> {
   const beganMs = performance.now();
-  const { ok, reason, changed, mayStillHappen } = await work().catch((error: unknown): Answer => {
+  const { ok, reason, changed, mayStillHappen, details } = await work().catch((error: unknown): Result => {
     if (exitCodeOf(error) !== EXIT_CODES.timeout) throw error;
     return { ok: false, reason: errorText(error), mayStillHappen: true };
   });
   const tookMs = Math.round(performance.now() - beganMs);
   const outcome =
     !ok && mayStillHappen === true ? { changed: changed || undefined, mayStillHappen } : { changed };
-  if (json === true) terminal.out.write(`${JSON.stringify({ ok, reason, tookMs, ...outcome })}\n`);
+  if (json === true)
+    terminal.out.write(`${JSON.stringify({ ok, reason, tookMs, ...outcome, ...details })}\n`);
   else if (ok) terminal.out.write(`${sanitize(reason)}\n`);
   if (ok) return EXIT_CODES.ok;
   terminal.err.write(`systole ${command}: ${sanitize(reason)}\n`);

@@ -232,6 +232,12 @@ export const STATUS_PROBLEMS = {
     isShared: true,
     permitsUpdate: true,
   },
+  "page-not-served": {
+    text: "{node} does not serve the page as configured: {reason}",
+    matters: "browsers, Prometheus and load balancers may get no answer from this node",
+    advice: "remove the cause, then run `systole web enable`",
+    permitsUpdate: true,
+  },
   "alerts-not-delivered": {
     text: "{receiver} does not accept alerts: {reason}",
     matters: "nobody hears of the next failure",

@@ -1,0 +1,44 @@
+// The files that `systole web enable` puts beside the configuration. `apply` replaces no file on another node, so each content has a name of its own.
+import { randomBytes } from "node:crypto";
+import { mkdir, readdir, rm, rmdir } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import { replaceFile } from "@systole/core/files";
+import { pathsIn } from "../../node/config/named-files.js";
+import type { WebYaml } from "./settings.js";
+
+const FOLDER = "web";
+const MADE = /^[0-9a-f]{12}\.(?:crt|key|hash)$/;
+
+/** Files that are written only when the change is about to be applied. */
+export class NewFiles {
+  private readonly contents = new Map<string, string>();
+
+  constructor(private readonly haDirectory: string) {}
+
+  /** Returns the path for systole.yaml. */
+  add(ending: "crt" | "key" | "hash", content: string): string {
+    const path = `${FOLDER}/${randomBytes(6).toString("hex")}.${ending}`;
+    this.contents.set(path, content);
+    return path;
+  }
+
+  async write(): Promise<void> {
+    for (const [path, content] of this.contents) {
+      await mkdir(join(this.haDirectory, FOLDER), { recursive: true, mode: 0o700 });
+      await replaceFile(join(this.haDirectory, path), content, { mode: 0o600 });
+    }
+  }
+
+  async delete(): Promise<void> {
+    for (const path of this.contents.keys()) await rm(join(this.haDirectory, path), { force: true });
+  }
+}
+
+/** Deletes those that `web` does not name. Files of the operator stay. */
+export async function deleteUnusedFiles(haDirectory: string, web: WebYaml | undefined): Promise<void> {
+  const folder = resolve(haDirectory, FOLDER);
+  const used = pathsIn(web).map((path) => resolve(haDirectory, path));
+  for (const name of await readdir(folder).catch(() => []))
+    if (MADE.test(name) && !used.includes(join(folder, name))) await rm(join(folder, name), { force: true });
+  await rmdir(folder).catch(() => undefined);
+}
