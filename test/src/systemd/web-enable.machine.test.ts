@@ -100,7 +100,6 @@ it("leaves a page alone that was set up by hand, and says how to replace it", as
 it("serves the page on every node after one command, moves a group from it, and loses no request", async () => {
   const visit = await visitors.during(async () => {
     const said = await bravo.must(documented("docs/page.md", "enable"));
-    process.stderr.write(`${said}\n`);
     admin = `admin:${passwordIn(said)}`;
     await trust(bravo, said);
     expect(said).toContain(`page         https://${ADDRESS}:9664\n`);
@@ -160,6 +159,7 @@ it("takes users, passwords and certificates without a restart, and deletes the f
 it("leaves nothing on a machine that leaves, and comes to one that joins", async () => {
   await charlie.must("systole leave --yes");
   await expectNoPage(charlie);
+  await expect.poll(() => alpha.must("cat /etc/ha.d/systole.yaml"), PATIENCE).not.toContain("charlie");
   await trust(alpha, await alpha.must("systole web enable --new-certificate"));
   await join(charlie);
   await expect.poll(() => statuses(admin), PATIENCE).toEqual(["200", "200", "200"]);

@@ -11,6 +11,7 @@ import { type GivenFile, readConfigFile, shownLine } from "../../node/config/con
 import { hasErrors } from "../../node/config/problem.js";
 import { readConfig } from "../../node/config/read-config.js";
 import type { PlanDocument, PlanStep } from "../../node/control/answer-schema.js";
+import { newAuthor } from "../../node/control/author.js";
 import type { Answer } from "../../node/control/cluster-handle.js";
 import { askDaemon, ownStatus } from "../../node/control/control-client.js";
 import {
@@ -105,7 +106,7 @@ export class FileChange {
     // The text is made from the latest version, so it means to take back what it lacks of that.
     const overwrite = first.needsRestart.some(({ code }) => code === "change.conflict");
     const plan = overwrite ? await planOf(runDir, this.fileWith(text), true) : first;
-    const { planSettings, applySettings } = await loadApplySettings();
+    const { planSettings, applyWhole } = await loadApplySettings();
     const settings = await planSettings(this.fileWith(text), { runDir });
     const replaces = settings !== undefined && settings.changes.length > 0;
     const needsRestart = plan.needsRestart.filter(
@@ -120,19 +121,16 @@ export class FileChange {
       throw new Error("cancelled; nothing was changed");
     if (textOf(this.before.file) !== this.text)
       throw new Error(`nothing was changed, because ${this.before.file} has changed meanwhile; try again`);
-    await this.copyFiles(text);
-    const show = (line: string): void => this.terminal.out.write(`${sanitize(line)}\n`);
-    const request = (file: GivenFile): Promise<Answer> => this.request(file.text, overwrite);
-    if (replaces) return applySettings(settings, { ...this.options, show }, request);
-    const answer = await this.request(text, overwrite);
-    return answer.mayStillHappen === true ? answer : { ...answer, changed: answer.ok };
-  }
-
-  /** Gives the other nodes those of the secret files of `text` that they lack. */
-  async copyFiles(text: string): Promise<void> {
-    const { planSettings, copyFiles } = await loadApplySettings();
-    const settings = await planSettings(this.fileWith(text), this.options);
-    if (settings !== undefined) await copyFiles(settings, this.options);
+    const author = newAuthor();
+    const show = (line: string): void => void this.terminal.out.write(`${sanitize(line)}\n`);
+    const request = (file = this.fileWith(text), winsConflicts = overwrite): Promise<Answer> =>
+      this.request(file.text, winsConflicts, author);
+    const answer = await (settings === undefined
+      ? request()
+      : applyWhole(settings, { ...this.options, author, show }, request));
+    return answer.mayStillHappen === true
+      ? answer
+      : { ...answer, changed: answer.ok || answer.changed === true };
   }
 
   /** Applies the former text again, unless another change has followed `applied`. */
@@ -140,8 +138,8 @@ export class FileChange {
     return textOf(this.before.file) === applied && (await this.request(this.text, true)).ok;
   }
 
-  private request(text: string, overwrite: boolean): Promise<Answer> {
-    const request = { command: "apply", systoleYaml: this.fileWith(text), overwrite } as const;
+  private request(text: string, overwrite: boolean, author = newAuthor()): Promise<Answer> {
+    const request = { command: "apply", systoleYaml: this.fileWith(text), overwrite, author } as const;
     return requestOperation(request, this.options, this.terminal);
   }
 

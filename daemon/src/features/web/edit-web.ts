@@ -1,13 +1,11 @@
 // Writes the key `web` into the text of a systole.yaml, with the groups that its unit needs. Comments stay.
 import { isSameData } from "@systole/core";
 import { isRecord } from "@systole/core/ports";
-import { type Document, parseDocument } from "yaml";
+import type { Document } from "yaml";
+import { setIn, withSettings } from "../../node/reconfigure/edit-settings.js";
 import { settingsOf } from "../../node/reconfigure/edit-systole-yaml.js";
 import { operatorsOf } from "./page-unit.js";
 import type { WebYaml } from "./settings.js";
-
-/** The packages make these groups. */
-const GROUPS = { readers: "systole-readers", operators: "systole-operators" } as const;
 
 /** `text` must have no errors. */
 export function webIn(text: string): WebYaml | undefined {
@@ -16,17 +14,15 @@ export function webIn(text: string): WebYaml | undefined {
 
 /** Returns `text` itself if it says so already. */
 export function withWeb(text: string, web: WebYaml | undefined): string {
-  const document = parseDocument(text);
-  setChanged(document, ["web"], webIn(text), web);
-  const needed =
-    web === undefined
-      ? []
-      : operatorsOf(web).length === 0
-        ? ["readers" as const]
-        : (["readers", "operators"] as const);
-  for (const key of needed)
-    if (!document.hasIn(["security", key])) document.setIn(["security", key], GROUPS[key]);
-  return isSameData(document.toJS(), settingsOf(text)) ? text : document.toString({ lineWidth: 0 });
+  return withSettings(text, (document) => {
+    setChanged(document, ["web"], webIn(text), web);
+    const need = (key: string, group: string): void => {
+      if (!document.hasIn(["security", key])) setIn(document, ["security", key], group);
+    };
+    // The packages make these groups.
+    if (web !== undefined) need("readers", "systole-readers");
+    if (web !== undefined && operatorsOf(web).length > 0) need("operators", "systole-operators");
+  });
 }
 
 function setChanged(document: Document, path: readonly string[], before: unknown, after: unknown): void {

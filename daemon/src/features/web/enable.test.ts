@@ -11,7 +11,7 @@ import { deleteUnusedFiles, NewFiles } from "./secret-files.js";
 import type { WebYaml } from "./settings.js";
 
 const WEB: WebYaml = { cert: "a.crt", key: "a.key", users: { admin: { file: "a.hash" } } };
-const FILE = "# ours\nsecurity: { mode: enforce, readers: staff } # sealed\n";
+const FILE = "sync: # ours\n  web: { paths: [/srv] }\nsecurity: { mode: enforce, readers: staff } # sealed\n";
 
 let directory: string;
 beforeEach(() => {
@@ -41,7 +41,7 @@ it("adds and removes the key, and keeps comments and the operator's group", () =
 it("names a group of operators only for actions, and one of readers where there is none", () => {
   const acting = { ...WEB, users: { admin: { file: "a.hash", actions: true } } };
   expect(withWeb(FILE, acting)).toContain("readers: staff, operators: systole-operators }");
-  expect(withWeb("cluster: shop\n", WEB)).toMatch(/security:\n {2}readers: systole-readers\n$/);
+  expect(withWeb("cluster: shop\n", WEB)).toContain("security: { readers: systole-readers }");
 });
 
 it("stores only the hash of a generated password, for root alone, and keeps it until asked", async () => {

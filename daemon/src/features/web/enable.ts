@@ -133,8 +133,7 @@ async function requireFitNodes(runDir: string, isFirst: boolean): Promise<void> 
 
 async function applyWeb(change: FileChange, web: WebYaml | undefined, files: NewFiles): Promise<Answer> {
   const text = withWeb(change.text, web);
-  if (text === change.text)
-    return change.copyFiles(text).then(() => ({ ok: true, changed: false, reason: "" }));
+  if (text === change.text) return { ok: true, changed: false, reason: "" };
   await files.write();
   let mayBeUsed = false;
   try {

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { mkdir, readdir, rm, rmdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { replaceFile } from "@systole/core/files";
-import { pathsIn } from "../../node/config/named-files.js";
+import { filesNamedIn } from "../../node/config/named-files.js";
 import type { WebYaml } from "./settings.js";
 
 const FOLDER = "web";
@@ -37,7 +37,7 @@ export class NewFiles {
 /** Deletes those that `web` does not name. Files of the operator stay. */
 export async function deleteUnusedFiles(haDirectory: string, web: WebYaml | undefined): Promise<void> {
   const folder = resolve(haDirectory, FOLDER);
-  const used = pathsIn(web).map((path) => resolve(haDirectory, path));
+  const used = filesNamedIn(web).map((path) => resolve(haDirectory, path));
   for (const name of await readdir(folder).catch(() => []))
     if (MADE.test(name) && !used.includes(join(folder, name))) await rm(join(folder, name), { force: true });
   await rmdir(folder).catch(() => undefined);
