@@ -23,6 +23,8 @@ export interface Feature {
   readonly task?: DaemonHook;
   /** Gets what this machine needs for a configuration that the cluster has agreed on, before the node checks it. */
   readonly prepare?: Preparation;
+  /** Removes what the feature has set up on a machine that leaves the cluster. Its daemon has stopped. */
+  readonly giveBack?: (directories: NodeDirectories) => Promise<void>;
   /** The receivers of the journal's events. */
   readonly receivers?: (model: () => ClusterModel) => readonly Receiver[];
   /** What `systole doctor` examines on each node. */

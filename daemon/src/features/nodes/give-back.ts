@@ -7,11 +7,11 @@ import { errorText, writtenName } from "@systole/core/ports";
 import { parseDocument } from "yaml";
 import { readConfig } from "../../node/config/read-config.js";
 import { DISK, isShared, typeOf } from "../../node/config/resource-risks.js";
+import { features } from "../../node/feature.js";
 import { NewcomerFile } from "../../node/host/newcomer-file.js";
 import { replaceTakenUnits, takenUnits } from "../../node/host/taken-units.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
 import { loadFoundFiles } from "../sync/index.js";
-import { loadPageUnit } from "../web/index.js";
 import type { NewNode } from "./new-node.js";
 import { filesOf } from "./offer.js";
 
@@ -24,7 +24,7 @@ export async function giveBack(node: NewNode, options: GiveBackOptions): Promise
   const { haDir, stateDir, keepFiles = false } = options;
   const { model } = await readConfig({ haDirectory: haDir });
   const isLast = model?.nodes.length === 1;
-  await new (await loadPageUnit()).PageUnit({ ha: haDir, run: options.runDir }).remove();
+  for (const feature of features()) await feature.giveBack?.(options);
   await node.disableOwnUnits();
   const units = await enableUnits(node, stateDir, isLast || (model !== undefined && !hasDisk(model)));
   // What comes back may be from a cluster that had deleted this machine before it joined again.

@@ -19,6 +19,6 @@ export const web: Feature = {
     context.model().web !== undefined || existsSync(join(context.directories.run, "web"))
       ? import("./page-keeper.js").then(({ keeperOf }) => keeperOf(context))
       : undefined,
+  giveBack: ({ haDir, runDir }) =>
+    import("./page-unit.js").then(({ PageUnit }) => new PageUnit({ ha: haDir, run: runDir }).remove()),
 };
-
-export const loadPageUnit = () => import("./page-unit.js");
