@@ -41,7 +41,7 @@ it("is upgraded in place, and then needs the machine's Node.js no more", async (
 it("refuses to set the page up while the other node runs 1.0.0", async () => {
   const { code, stderr } = await cluster.alpha.run("systole web enable");
   expect(code).toBe(1);
-  expect(stderr).toMatch(/nothing was changed: bravo: .*upgrade it/);
+  expect(stderr).toMatch(/nothing was changed: .*bravo: .*upgrade it/);
   await cluster.alpha.must("test ! -e /etc/ha.d/web");
 });
 

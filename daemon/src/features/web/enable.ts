@@ -158,7 +158,7 @@ async function settled(applied: Answer, done: string, runDir: string): Promise<A
   const left = answers.flatMap((one) => {
     const isAway = !one.ok && one.code === "dead";
     const problem = one.ok ? one.value.problem : isAway ? undefined : one.reason;
-    const words = problem ?? (one.ok ? one.value.toDo : "it is away, and follows when it is back");
+    const words = problem ?? (one.ok ? one.value.instruction : "it is away, and follows when it is back");
     return words === undefined ? [] : { node: one.node, words, hasFailed: problem !== undefined };
   });
   const summary =

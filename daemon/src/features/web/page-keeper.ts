@@ -25,11 +25,11 @@ const REREAD_MS = 1500;
 export const SET_UP_BY_HAND =
   "systole-web.service was set up by hand, and stays as it is; to replace that page, run `systemctl disable --now systole-web` there";
 
-/** `problem`: why the page is not as configured. `toDo`: what the operator must do, because the node has no unit. */
+/** `problem`: why the page is not as configured. `instruction`: what the operator must do, because the node has no unit. */
 export const PageState = v.object({
   isByHand: v.optional(v.boolean()),
   problem: v.optional(v.string()),
-  toDo: v.optional(v.string()),
+  instruction: v.optional(v.string()),
 });
 export type PageState = v.InferOutput<typeof PageState>;
 
@@ -110,7 +110,7 @@ class PageKeeper implements DaemonTask {
     if (state === "foreign") return { problem: SET_UP_BY_HAND };
     if (state === "missing")
       return {
-        toDo: `systemd has no systole-web.service for this daemon; link the unit (docs/service.md), or keep this running: ${this.unit.commandLine(web)}`,
+        instruction: `systemd has no systole-web.service for this daemon; link the unit (docs/service.md), or keep this running: ${this.unit.commandLine(web)}`,
       };
     await this.unit.configure(web, starts);
     if (isChanged) await pause(REREAD_MS, this.stopping.signal);
