@@ -7,6 +7,7 @@ import { errorText, writtenName } from "@systole/core/ports";
 import { parseDocument } from "yaml";
 import { readConfig } from "../../node/config/read-config.js";
 import { DISK, isShared, typeOf } from "../../node/config/resource-risks.js";
+import { features } from "../../node/feature.js";
 import { NewcomerFile } from "../../node/host/newcomer-file.js";
 import { replaceTakenUnits, takenUnits } from "../../node/host/taken-units.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
@@ -23,6 +24,7 @@ export async function giveBack(node: NewNode, options: GiveBackOptions): Promise
   const { haDir, stateDir, keepFiles = false } = options;
   const { model } = await readConfig({ haDirectory: haDir });
   const isLast = model?.nodes.length === 1;
+  for (const feature of features()) await feature.giveBack?.(options);
   await node.disableOwnUnits();
   const units = await enableUnits(node, stateDir, isLast || (model !== undefined && !hasDisk(model)));
   // What comes back may be from a cluster that had deleted this machine before it joined again.
