@@ -2,7 +2,6 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { isIP } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { NodeProcesses } from "@systole/core/node";
 import { errorText } from "@systole/core/ports";
@@ -22,7 +21,7 @@ export interface KeyPair {
 }
 
 /** `names`: host names and addresses. It is no authority, so whoever trusts it trusts nothing else that its key signs. */
-export async function makeCertificate(names: readonly string[]): Promise<KeyPair> {
+export async function makeCertificate(names: readonly string[], haDirectory: string): Promise<KeyPair> {
   const entries = [...new Set([COMMON_NAME, ...names])].flatMap((name, at) =>
     isIP(name) !== 0 ? `IP.${at} = ${name}` : HOST_NAME.test(name) ? `DNS.${at} = ${name}` : [],
   );
@@ -39,7 +38,7 @@ subjectAltName = @names
 [names]
 ${entries.join("\n")}
 `;
-  const folder = await mkdtemp(join(tmpdir(), "systole-web-"));
+  const folder = await mkdtemp(join(haDirectory, "web-"));
   const [config, cert, key] = [join(folder, "request"), join(folder, "cert"), join(folder, "key")];
   try {
     await writeFile(config, request);

@@ -70,13 +70,13 @@ it("refuses a name that would split a command line, and passwords that are short
 
 it("makes a certificate for names and addresses, which is no authority", async () => {
   const names = ["alpha", "192.0.2.1", "2001:db8::1"];
-  const certificate = new X509Certificate((await makeCertificate(names)).cert);
+  const certificate = new X509Certificate((await makeCertificate(names, directory)).cert);
   expect([...names, "systole-web", "bravo"].filter((name) => !covers(certificate, name))).toEqual(["bravo"]);
   expect(certificate.ca).toBe(false);
 });
 
 it("refuses a certificate and a key that a server could not use", async () => {
-  const [one, other] = [await makeCertificate([]), await makeCertificate([])];
+  const [one, other] = [await makeCertificate([], directory), await makeCertificate([], directory)];
   const [cert, key] = [written("cert", one.cert), written("key", one.key)];
   expect(await readKeyPair(cert, key)).toEqual(one);
   await expect(readKeyPair(cert, written("other", other.key))).rejects.toThrow("is not the key of");

@@ -208,7 +208,7 @@ async function newKeyPair(
   }
   const wrong = names.find((name) => isIP(name) === 0 && !HOST_NAME.test(name));
   if (wrong !== undefined) throw new Error(`--name ${wrong}: write a host name or an address`);
-  if (before === undefined || newCertificate) return makeCertificate([...hosts, ...names]);
+  if (before === undefined || newCertificate) return makeCertificate([...hosts, ...names], haDirectory);
   if (present?.cert === undefined)
     throw new Error(
       `${before.cert} is missing on this node; run the command on another, or add --new-certificate`,
