@@ -170,8 +170,7 @@ async function serve(
   pluginsLoaded: (plugins: readonly LoadedPlugin[]) => void,
 ): Promise<number> {
   const { opened, journal, log } = outputs;
-  const stopping = new AbortController();
-  const stopSignals = new StopSignals();
+  const [stopping, stopSignals] = [new AbortController(), new StopSignals()];
   let handle: ClusterHandle | undefined;
   const succession = (running: ClusterHandle, how?: Restart) => successionOf(running, reloads, journal, how);
   const leave = () => handle && stopCluster(handle, systemd && succession(handle), log);
@@ -191,11 +190,8 @@ async function serve(
     void reloads.all(handle).then(() => systemd?.ready());
   };
   let sockets: ControlSockets | undefined;
-  const endListening = listenToSignals(parts, opened, {
-    log: () => (sockets ? log : opened.log),
-    stop,
-    reload,
-  });
+  const signalLog = () => (sockets === undefined ? opened.log : log);
+  const endListening = listenToSignals(parts, opened, { log: signalLog, stop, reload });
   let result: Answer | undefined;
   try {
     sockets = await openSockets(loaded, options, outputs);

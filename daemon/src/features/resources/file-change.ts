@@ -45,10 +45,10 @@ export function changeFile(
   work: (change: FileChange) => Promise<Result>,
 ): Promise<number> {
   const aside = options.json === true ? { ...terminal, out: terminal.err } : terminal;
-  const refused = (error: unknown): Answer | Promise<never> =>
-    exitCodeOf(error) === EXIT_CODES.error
-      ? { ok: false, changed: false, reason: errorText(error) }
-      : Promise.reject(error);
+  const refused = (error: unknown): Answer => {
+    if (exitCodeOf(error) !== EXIT_CODES.error) throw error;
+    return { ok: false, changed: false, reason: errorText(error) };
+  };
   return printResult(command, () => begin(options, aside).then(work).catch(refused), options, terminal);
 }
 

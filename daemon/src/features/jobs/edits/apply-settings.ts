@@ -90,10 +90,12 @@ export async function applyWhole(
   options: ApplyOptions,
   applyShared: ApplyShared,
 ): Promise<Answer> {
-  const remarks = [...plan.remarks, ...(await copyFiles(plan, options))];
-  const answer = await (plan.changes.length === 0
-    ? applyShared()
-    : inSteps(() => applySettings(plan, options, applyShared)));
+  const remarks = [...plan.remarks];
+  const answer = await inSteps(async () => {
+    if (plan.refusal !== undefined) throw new StepFailure(plan.refusal);
+    remarks.push(...(await copyFiles(plan, options)));
+    return plan.changes.length === 0 ? applyShared() : applySettings(plan, options, applyShared);
+  });
   if (!answer.ok || remarks.length === 0) return answer;
   return { ...answer, reason: `${answer.reason}; but ${firstOnes(remarks).join("; ")}: ${OVERWRITE}` };
 }
@@ -109,6 +111,7 @@ async function copyFiles(
   const question = { ask: "fetch", from: status.node, paths, overwrite };
   return (await askNodes(runDir, "settings", question, { nodes })).flatMap((one) => {
     const answer = checked(one, Fetched);
+    if (!answer.ok && answer.code === "failed") throw new StepFailure(`${one.node}: ${answer.reason}`);
     const { written = [], kept = [] } = answer.ok ? answer.value : {};
     if (written.length > 0) show?.(`${one.node} has got ${written.join(", ")}`);
     return kept.length > 0 ? `${one.node} has another ${kept.join(", ")}` : [];
