@@ -1,5 +1,5 @@
 // `systole config history` and `config diff`: the log of changes, as all nodes that answer have it.
-import { firstOnes, secretsIn } from "@systole/core";
+import { firstOnes, isSameData, secretsIn } from "@systole/core";
 import { SystoleError } from "@systole/core/errors";
 import { stringify } from "yaml";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
@@ -23,7 +23,7 @@ export interface HistoryOptions {
 }
 
 /** All that one command has changed. */
-export type Change = Omit<LoggedChange, "part">;
+export type Change = Omit<LoggedChange, "part" | "step">;
 
 /** The oldest first. Throws if this node has no log. */
 export async function changesOf({ runDir }: HistoryOptions): Promise<readonly Change[]> {
@@ -32,12 +32,23 @@ export async function changesOf({ runDir }: HistoryOptions): Promise<readonly Ch
   const answers = asked.map((one) => checked(one, Comparison));
   const [own] = answers;
   if (own?.ok !== true) throw refusal(`this node has no history of the configuration: ${own?.reason}`);
+  return byCommand(mergedChanges(answers.flatMap((answer) => (answer.ok ? answer.value.changes : []))));
+}
+
+/** Leaves out the values between the steps of a command. */
+export function byCommand(entries: readonly LoggedChange[]): readonly Change[] {
   const byId = new Map<string, Change>();
-  for (const { part: _part, ...one } of mergedChanges(
-    answers.flatMap((answer) => (answer.ok ? answer.value.changes : [])),
-  ))
-    byId.set(one.id, { ...one, settings: [...(byId.get(one.id)?.settings ?? []), ...one.settings] });
-  return [...byId.values()];
+  for (const entry of entries) {
+    const earlier = byId.get(entry.id)?.settings ?? [];
+    const byPath = new Map(earlier.map((one) => [one.path.join("\n"), one]));
+    for (const one of entry.settings) {
+      const key = one.path.join("\n");
+      byPath.set(key, { ...one, before: (byPath.get(key) ?? one).before });
+    }
+    const settings = [...byPath.values()].filter(({ before, after }) => !isSameData(before, after));
+    byId.set(entry.id, { ...entry, settings });
+  }
+  return [...byId.values()].filter(({ settings }) => settings.length > 0);
 }
 
 /** That change and the later ones. Throws if there is none. */
@@ -100,7 +111,7 @@ function linesOf(path: readonly string[], value: unknown): readonly string[] {
     .split("\n");
 }
 
-function withoutSecrets({ path, ...values }: SettingChange): SettingChange {
+export function withoutSecrets({ path, ...values }: SettingChange): SettingChange {
   const [before, after] = [values.before, values.after].map((value): unknown => {
     const secrets = secretsIn(linesOf(path.slice(-1), value).join("\n"));
     const masked = (_key: string, part: unknown): unknown =>

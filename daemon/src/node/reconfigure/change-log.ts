@@ -15,8 +15,9 @@ export const SettingChange = v.object({
 export type SettingChange = v.InferOutput<typeof SettingChange>;
 
 export const LoggedChange = v.object({
-  /** Of the command, which may make one entry of each `part`. */
+  /** Of the command, which may make several entries. `step` tells those of one `part` apart. */
   id: v.string(),
+  step: v.optional(v.string()),
   /** `shared`: the settings in the cluster record. `start`: those that a daemon reads when it starts. */
   part: v.picklist(["shared", "start"]),
   atMs: v.number(),
@@ -27,7 +28,7 @@ export const LoggedChange = v.object({
   settings: v.array(SettingChange),
 });
 export type LoggedChange = v.InferOutput<typeof LoggedChange>;
-export type Origin = Pick<LoggedChange, "id" | "node" | "user">;
+export type Origin = Pick<LoggedChange, "id" | "step" | "node" | "user">;
 
 const FILE = "configuration-changes";
 /** @limit Configuration: Changes that `systole config history` has, and that a node which was away can catch up with. Fewer, if they exceed 1 MB. */
@@ -36,7 +37,7 @@ const MAX_CHARACTERS = 1_000_000;
 
 const writes = new Mutex();
 
-export const keyOf = ({ id, part }: LoggedChange): string => `${id}/${part}`;
+export const keyOf = ({ id, part, step = part }: LoggedChange): string => `${id}/${step}`;
 
 /** The oldest first. */
 export async function readChanges(stateDirectory: string): Promise<readonly LoggedChange[]> {

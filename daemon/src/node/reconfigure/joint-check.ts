@@ -240,7 +240,8 @@ export class JointCheck {
     if (promised !== undefined && promised.by !== by && this.nowMs() < promised.untilMs)
       return { problems: [busy(promised.by)] };
     this.promised = { ask, by, untilMs: this.nowMs() + PROMISE_MS };
-    const checked = await this.init.check(text, joining, { id: ask.slice(0, 8), ...author, node: by });
+    const step = ask.slice(0, 8);
+    const checked = await this.init.check(text, joining, { id: step, step, ...author, node: by });
     if (checked.problems.length > 0 && this.promised?.ask === ask) this.promised = undefined;
     return checked;
   }

@@ -1,0 +1,31 @@
+import { expect, it } from "vitest";
+import { mergedChanges, type LoggedChange } from "../../node/reconfigure/change-log.js";
+import { byCommand, since, withoutSecrets } from "./history.js";
+
+const entry = (id: string, atMs: number, before: unknown, after: unknown): LoggedChange => {
+  return {
+    id,
+    step: `${atMs}`,
+    part: "shared",
+    atMs,
+    node: "alpha",
+    settings: [{ path: ["x"], before, after }],
+  };
+};
+
+it("shows each command once with its net effect, whichever nodes know its steps", () => {
+  const [one, two, three] = [entry("a", 1, 1, 2), entry("a", 2, 2, 3), entry("b", 3, 3, 4)];
+  const undone = [entry("c", 4, 4, 5), entry("c", 5, 5, 4)];
+  const changes = byCommand(mergedChanges([three, two, ...undone, one, two]));
+  expect(changes).toMatchObject([{ id: "a", settings: [{ before: 1, after: 3 }] }, { id: "b" }]);
+  expect([since("A", changes).length, since(undefined, changes)[0].id]).toEqual([2, "b"]);
+  expect(() => since("d", changes)).toThrow("there is no change d");
+});
+
+it.each([
+  [["plugins"], [{ use: "fence-agents", with: { parameters: { password: "hunter22", ip: "192.0.2.9" } } }]],
+  [["resources", "db", "parameters", "passwd"], "hunter22"],
+  [["alerts"], [{ webhook: "https://anna:hunter22@example.com/" }]],
+])("hides the secret in %j", (path, value) => {
+  expect(JSON.stringify(withoutSecrets({ path, before: value, after: value }))).not.toContain("hunter22");
+});
