@@ -17,6 +17,7 @@ import { keys } from "./features/keys/index.js";
 import { nodes } from "./features/nodes/index.js";
 import { operate } from "./features/operate/index.js";
 import { plugin } from "./features/plugin/index.js";
+import { reachability } from "./features/reachability/index.js";
 import { readiness } from "./features/readiness/index.js";
 import { record } from "./features/record/index.js";
 import { report } from "./features/report/index.js";
@@ -33,5 +34,5 @@ import { registerFeatures } from "./node/feature.js";
 // prettier-ignore
 registerFeatures([
   init, convert, check, config, simulate, status, doctor, explain, history, report, resources, apply, operate, record, nodes, sync,
-  jobs, fence, keys, alerts, web, witness, agents, plugin, wire, compat, completion, readiness, units, edits,
+  jobs, fence, keys, alerts, web, witness, agents, plugin, wire, compat, completion, readiness, reachability, units, edits,
 ]);

@@ -123,6 +123,11 @@ export const JOURNAL_EVENTS = {
     "sees {group} served by {nodes}[, after {unservedMs} without service]",
   ),
   "maintenance.seen": event("info", { groups: "list" }, "monitors all groups[ except for {groups}]"),
+  "group.sent-back": event(
+    "warn",
+    { ...GROUP, from: "text", to: "text", reason: "text" },
+    "moves {group} back to {to}, because clients may not reach it on {from}: {reason}",
+  ),
   "unit.taken": event("info", { unit: "text", ...GROUP }, "takes {unit} of {group} over from systemd", {
     meaning: "A unit that is new in the configuration was disabled, or stopped because another node runs it.",
   }),

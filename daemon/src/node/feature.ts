@@ -8,7 +8,7 @@ import type { LoadedConfig } from "./config/read-config.js";
 import type { Receiver } from "./journal/outbox.js";
 import type { Procedure } from "./peers/every-node.js";
 import type { NodeDirectories } from "./peers/node-subprocess.js";
-import type { DaemonHook, OperationGuard, Preparation, Services } from "./peers/service.js";
+import type { DaemonHook, OperationWrapper, Preparation, Services } from "./peers/service.js";
 import type { StatusDocument } from "./status/status-schema.js";
 
 export interface Feature {
@@ -22,7 +22,7 @@ export interface Feature {
   readonly calls?: Services;
   /** What the worker of a job can do for all nodes, by name. Any peer may start these, so they only call services. */
   readonly procedures?: Readonly<Record<string, () => Promise<Procedure>>>;
-  readonly refuses?: OperationGuard;
+  readonly wraps?: OperationWrapper;
   /** Starts the feature's work in the background of the daemon. */
   readonly task?: DaemonHook;
   /** Gets what this machine needs for a configuration that the cluster has agreed on, before the node checks it. */

@@ -21,10 +21,13 @@ export const jobs: Feature = {
     drill: async () => (await import("./job-service.js")).drillService,
   },
   // The operations that change all nodes without a job. `apply` may be what a stopped update waits for.
-  refuses: async ({ command }, context) =>
-    ["apply", "node", "keys-rotate"].includes(command) && has(context, STORED.openJob)
-      ? whyLocked(context.directories.run, { mends: command === "apply" })
-      : undefined,
+  async wraps({ command }, context, proceed) {
+    const mayBeLocked = ["apply", "node", "keys-rotate"].includes(command) && has(context, STORED.openJob);
+    const busy = mayBeLocked
+      ? await whyLocked(context.directories.run, { mends: command === "apply" })
+      : undefined;
+    return busy === undefined ? proceed() : { ok: false, reason: `nothing was changed: ${busy}` };
+  },
   // A new daemon resumes an open job, and keeps the time of a planned drill.
   task: (context) =>
     has(context, STORED.openJob, STORED.plannedDrill)

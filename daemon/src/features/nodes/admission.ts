@@ -26,6 +26,7 @@ import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
 import { keyDirectoryOf } from "../../node/reconfigure/member-keys.js";
 import { hasOpenJob, loadStartSettings, whyLocked } from "../jobs/index.js";
 import { loadTrustedKeys, type TrustQuestion } from "../keys/index.js";
+import { loadAskOwners } from "../reachability/index.js";
 import { loadFirstCopy } from "../sync/index.js";
 import type { Guest } from "./invitations.js";
 import { expected, FromMachine, type Hello, type Invitation } from "./join-messages.js";
@@ -242,7 +243,7 @@ export class Admission {
     await this.setMode(name, mode);
     const kept =
       mode === "online" ? [] : [`It is in ${mode}, as before; \`systole node online ${name}\` ends that.`];
-    return [...copied, ...kept];
+    return [...copied, ...kept, ...(await (await loadAskOwners()).warningsFor(name, this.context))];
   }
 
   /** Gives the node these addresses in the configuration of all nodes. */

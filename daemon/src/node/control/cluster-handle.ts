@@ -137,8 +137,8 @@ export interface PeerAccess {
   request(question: CallQuestion, isReader: boolean): Promise<readonly NodeAnswer[]>;
   /** Adds what the peers report to the status of this node. */
   withPeers(own: () => Promise<StatusDocument>): Promise<StatusDocument>;
-  /** Why a feature forbids the operation now. */
-  refusalOf?(operation: Operation): Promise<string | undefined>;
+  /** Lets the features refuse the operation, or act before and after it. */
+  wrap?(operation: Operation, perform: () => Promise<Answer>): Promise<Answer>;
   /** Performs the operation on the node that it concerns. */
   route(operation: RoutedOperation, signal: AbortSignal): Promise<Answer>;
 }

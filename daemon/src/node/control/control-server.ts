@@ -280,13 +280,16 @@ function fieldsOf(operation: Operation): FieldsOf<"operator.requested"> {
   };
 }
 
-async function perform(
+function perform(attached: Attached, operation: Operation, signal: AbortSignal): Promise<Answer> {
+  const proceed = (): Promise<Answer> => dispatch(attached, operation, signal);
+  return attached.services?.wrap?.(operation, proceed) ?? proceed();
+}
+
+async function dispatch(
   { handle, requests, services }: Attached,
   operation: Operation,
   signal: AbortSignal,
 ): Promise<Answer> {
-  const refusal = await services?.refusalOf?.(operation);
-  if (refusal !== undefined) return { ok: false, reason: `nothing was changed: ${refusal}` };
   const isRouted = operation.command === "restart" || operation.command === "cleanup";
   if (isRouted && services !== undefined) return services.route(operation, signal);
   if (isRecordOperation(operation) || isRoutine(operation)) {

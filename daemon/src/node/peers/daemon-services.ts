@@ -13,7 +13,7 @@ import {
   type DaemonHook,
   type Preparation,
   type DaemonTask,
-  type OperationGuard,
+  type OperationWrapper,
   type Services,
 } from "./service.js";
 
@@ -21,7 +21,7 @@ import {
 interface Part {
   readonly name: string;
   readonly calls?: Services;
-  readonly refuses?: OperationGuard;
+  readonly wraps?: OperationWrapper;
   readonly task?: DaemonHook;
   readonly prepare?: Preparation;
 }
@@ -81,11 +81,12 @@ export class DaemonServices implements PeerAccess {
     return route(operation, this.context, signal);
   }
 
-  async refusalOf(operation: Operation): Promise<string | undefined> {
-    const reasons = await Promise.all(
-      this.parts.map(async ({ refuses }) => refuses?.(operation, this.context)),
-    );
-    return reasons.find((reason) => reason !== undefined);
+  wrap(operation: Operation, perform: () => Promise<Answer>): Promise<Answer> {
+    const wrappers = this.parts.flatMap(({ wraps }) => wraps ?? []);
+    return wrappers.reduceRight<typeof perform>(
+      (proceed, wraps) => () => wraps(operation, this.context, proceed),
+      perform,
+    )();
   }
 
   /** Starts the tasks that the configuration needs now, and informs those that run. */

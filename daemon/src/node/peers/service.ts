@@ -3,7 +3,7 @@ import type { ClusterModel } from "@systole/core";
 import type { Logger } from "@systole/core/ports";
 import * as v from "valibot";
 import { type NodeAnswer, failure } from "../control/call-answers.js";
-import type { ClusterHandle, DaemonRequests } from "../control/cluster-handle.js";
+import type { Answer, ClusterHandle, DaemonRequests } from "../control/cluster-handle.js";
 import type { Operation } from "../control/protocol.js";
 import type { RecentEntries } from "../journal/journal.js";
 
@@ -67,8 +67,12 @@ export type DaemonHook = (context: DaemonContext) => Promise<DaemonTask> | undef
 
 export type Preparation = (text: string, context: DaemonContext) => Promise<void> | undefined;
 
-/** Resolves to why the daemon must not perform an operator's request now. */
-export type OperationGuard = (operation: Operation, context: DaemonContext) => Promise<string | undefined>;
+/** Performs an operator's request by calling `proceed`, or refuses it. */
+export type OperationWrapper = (
+  operation: Operation,
+  context: DaemonContext,
+  proceed: () => Promise<Answer>,
+) => Promise<Answer>;
 
 export const TOO_LARGE = failure(
   "too-large",

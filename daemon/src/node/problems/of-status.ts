@@ -232,6 +232,20 @@ export const STATUS_PROBLEMS = {
     isShared: true,
     permitsUpdate: true,
   },
+  "group-unreachable": {
+    text: "{group} runs on {node}, but clients may not reach it: {reason}",
+    matters: "the service runs and serves nobody",
+    advice: "{advice}",
+    subject: "group",
+    permitsUpdate: true,
+  },
+  "group-listens-otherwise": {
+    text: "{group} does not listen on {ports} on {node}, as it did on {former}",
+    matters: "clients of that port get no answer",
+    advice: "{advice}; if it is meant, `systole restart-daemon` on {node} ends this",
+    subject: "group",
+    permitsUpdate: true,
+  },
   "page-not-served": {
     text: "{node} does not serve the page as configured: {reason}",
     matters: "browsers, Prometheus and load balancers may get no answer from this node",

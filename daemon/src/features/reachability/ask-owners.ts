@@ -1,0 +1,49 @@
+// Gets new verdicts from the nodes that serve groups.
+import type { GroupView } from "@systole/core/ports";
+import { checked } from "../../node/control/call-answers.js";
+import type { DaemonContext } from "../../node/peers/service.js";
+import { addressesOf } from "./examine.js";
+import { Verdict } from "./verdict.js";
+import { GROUPS_AT_ONCE, type ReachabilityQuestion } from "./watch.js";
+
+export interface Placed {
+  readonly group: string;
+  readonly owner: string;
+}
+
+/** The first groups with an address that are served. */
+export function probedAmong(groups: readonly GroupView[], { model }: DaemonContext): readonly Placed[] {
+  const placed: Placed[] = [];
+  for (const { key: group, owner, state, copyOf } of groups)
+    if (
+      placed.length < GROUPS_AT_ONCE &&
+      owner &&
+      state === "started" &&
+      !copyOf &&
+      addressesOf(group, model()).length > 0
+    )
+      placed.push({ group, owner });
+  return placed;
+}
+
+/** Undefined: the node does not say. */
+export async function verdictOn(
+  { group, owner }: Placed,
+  { call }: DaemonContext,
+  by?: string,
+): Promise<Verdict | undefined> {
+  const question: ReachabilityQuestion = { ask: "verdict", group, by };
+  const answer = checked(await call(owner, "reachability", question), Verdict);
+  return answer.ok ? answer.value : undefined;
+}
+
+/** A warning for each group that this new node does not reach. */
+export async function warningsFor(node: string, context: DaemonContext): Promise<string[]> {
+  const placed = probedAmong(context.handle.status().policy.groups, context);
+  const verdicts = await Promise.all(placed.map((one) => verdictOn(one, context, node)));
+  return verdicts.flatMap((verdict, at) =>
+    verdict?.state === "unreachable"
+      ? `warning: clients may not reach ${placed[at]?.group}: ${verdict.reason}; ${verdict.advice}.`
+      : [],
+  );
+}

@@ -1,0 +1,95 @@
+// The two halves of a probe: the node that serves a group finds its sockets and asks peers, and a peer asks the addresses.
+import { isIP } from "node:net";
+import { networkInterfaces } from "node:os";
+import { type ClusterModel, specOf } from "@systole/core";
+import { type GroupView, timeLimit } from "@systole/core/ports";
+import * as v from "valibot";
+import { isInNetworkOf } from "../../kit/subnets.js";
+import { DISK, typeOf } from "../../node/config/resource-risks.js";
+import { checked } from "../../node/control/call-answers.js";
+import type { DaemonContext } from "../../node/peers/service.js";
+import { Listeners, plainAddress, type Service } from "./listeners.js";
+import { isProbed } from "./settings.js";
+import { probe, PROBE_MS } from "./syn-probe.js";
+import { MAX_PROBED, type Observation, Probed, type Target, targetsOf } from "./verdict.js";
+
+const PEERS = 2;
+const UNIT_MS = 5000;
+
+const listeners = new Listeners();
+/** The addresses from which this node has had an answer. */
+const reached = new Set<string>();
+
+/** Empty: the group is not probed. Link-local addresses are not, because the same one may be on several links. */
+export function addressesOf(group: string, model: ClusterModel): readonly string[] {
+  const members = isProbed(group, model)
+    ? (model.groups.find(({ key }) => key === group)?.resources ?? [])
+    : [];
+  return members
+    .filter(({ agent }) => agent === "ipaddr")
+    .slice(0, MAX_PROBED)
+    .flatMap(({ name }) => specOf(model, name)?.args[0]?.split(/[/%]/)[0] ?? [])
+    .filter((address) => isIP(address) !== 0 && !/^(?:fe80:|127\.)/i.test(address))
+    .map(plainAddress);
+}
+
+/** `first`: the peer to ask before the others. */
+export async function observe(
+  { key: group, obstacles = [] }: GroupView,
+  context: DaemonContext,
+  first?: string,
+): Promise<Omit<Observation, "former">> {
+  const { self, nodes } = context.handle.status();
+  const addresses = addressesOf(group, context.model());
+  const seen = { node: self, addresses, listeners: await listeners.of(await servicesOf(group, context)) };
+  // A peer that could not serve the group may have lost its link to the clients.
+  const fit = nodes
+    .filter(({ name, kind, state }) => name !== self && kind === "normal" && state === "active")
+    .map(({ name }) => name)
+    .filter((name) => !obstacles.some(({ node }) => node === name))
+    .toSorted((one, other) => Number(other === first) - Number(one === first));
+  const question = { ask: "probe", group, targets: targetsOf(seen) };
+  const answers = await Promise.all(
+    fit
+      .slice(0, PEERS)
+      .map((peer) => context.call(peer, "reachability", question, { timeoutMs: PROBE_MS + 1500 })),
+  );
+  const valid = answers.map((one) => checked(one, v.array(Probed)));
+  return { ...seen, probed: new Map(valid.flatMap((one) => (one.ok ? [[one.node, one.value]] : []))) };
+}
+
+async function servicesOf(group: string, { model, handle }: DaemonContext): Promise<readonly Service[]> {
+  const members = model().groups.find(({ key }) => key === group)?.resources ?? [];
+  const services: Service[] = [];
+  for (const { name, agent } of members.filter((one) => one.agent !== "ipaddr")) {
+    const spec = specOf(model(), name);
+    const unit = spec && (await handle.agent?.(agent).unit?.(spec, timeLimit(UNIT_MS)));
+    // Disks, mounts and timers have no process.
+    if (unit?.endsWith(".service") ?? !DISK.test(typeOf(agent, spec?.args ?? [])))
+      services.push({ unit, name: agent });
+  }
+  return services;
+}
+
+/** Asks only the addresses that the group has in this node's configuration. One that this node has itself, as while it drains, would answer from here. */
+export function probeAll(group: string, targets: readonly Target[], model: ClusterModel): Promise<Probed[]> {
+  const own = Object.values(networkInterfaces()).flatMap((held = []) => held);
+  const allowed = addressesOf(group, model).filter((address) => !own.some((one) => one.address === address));
+  return Promise.all(
+    targets.map(async ({ address, ports }): Promise<Probed> => {
+      if (!allowed.includes(address)) return { results: ["unknown"], isDirect: false };
+      const isDirect = reached.has(address) || isInNetworkOf(own, address);
+      const pending = ports.map((port) => probe(address, port));
+      // Other ports may be behind a firewall, and take all the time.
+      const anyOpen = Promise.any(
+        pending.map(async (one) => ((await one) === "open" ? one : Promise.reject(new Error("closed")))),
+      );
+      const results = await anyOpen.then(
+        (open) => [open],
+        () => Promise.all(pending),
+      );
+      if (results.includes("open")) reached.add(address);
+      return { results, isDirect };
+    }),
+  );
+}

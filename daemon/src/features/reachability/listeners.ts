@@ -1,0 +1,106 @@
+// Where the services of a group listen, as the kernel has it in /proc.
+import { open, readdir, readFile, readlink } from "node:fs/promises";
+import { SocketAddress } from "node:net";
+import { endianness } from "node:os";
+
+export interface Listener {
+  readonly protocol: "tcp" | "udp";
+  /** `0.0.0.0` and `::` are all addresses. */
+  readonly address: string;
+  readonly port: number;
+}
+
+/** A resource's processes: those of its unit, or without one those of the program that its agent is named after. */
+export interface Service {
+  readonly unit: string | undefined;
+  readonly name: string;
+}
+
+type Socket = Listener & { readonly inode: string };
+
+const STATES = { tcp: "0A", udp: "07" } as const;
+/** Linux gives ports from here on to programs that ask for any. */
+export const FIRST_RANDOM_PORT = 32_768;
+/** Listeners are among the first descriptors of a process, and a busy one has tens of thousands. */
+const MAX_DESCRIPTORS = 1024;
+
+export class Listeners {
+  /** By service: the inodes of its sockets. They are searched anew when the listeners of the machine have changed. */
+  private readonly owned = new Map<string, Promise<ReadonlySet<string> | undefined>>();
+  private inodes = "";
+
+  /** Undefined: the processes of these services are not known. */
+  async of(services: readonly Service[]): Promise<readonly Listener[] | undefined> {
+    if (services.length === 0) return undefined;
+    const tables = (["tcp", "udp"] as const).flatMap((one) => [socketsIn(one, ""), socketsIn(one, "6")]);
+    const all = (await Promise.all(tables)).flat();
+    const inodes = all.map(({ inode }) => inode).join();
+    if (inodes !== this.inodes) this.owned.clear();
+    this.inodes = inodes;
+    const sets = await Promise.all(
+      services.map((service) => {
+        const key = JSON.stringify(service);
+        const found = this.owned.get(key) ?? socketsOf(service);
+        this.owned.set(key, found);
+        return found;
+      }),
+    );
+    const own = all.filter(({ inode }) => sets.some((set) => set?.has(inode)));
+    // A service that is not known may be the one that clients call.
+    return sets.includes(undefined) && own.every(({ address }) => /^127\.|^::1$/.test(address))
+      ? undefined
+      : own;
+  }
+}
+
+async function socketsIn(protocol: Listener["protocol"], family: "" | "6"): Promise<readonly Socket[]> {
+  const file = await open(`/proc/net/${protocol}${family}`).catch(() => undefined);
+  const found: Socket[] = [];
+  try {
+    for await (const line of file?.readLines({ highWaterMark: 4096 }) ?? []) {
+      const [first, local = "", , state, , , , , , inode = ""] = line.trim().split(/ +/);
+      const [hex = "", digits = ""] = local.split(":");
+      const port = Number.parseInt(digits, 16);
+      const listens = state === STATES[protocol] && (protocol === "tcp" || port < FIRST_RANDOM_PORT);
+      if (listens) found.push({ protocol, address: addressOf(hex), port, inode });
+      // The kernel lists the listeners before the connections.
+      else if (protocol === "tcp" && first !== "sl") break;
+    }
+  } finally {
+    await file?.close();
+  }
+  return found;
+}
+
+/** /proc has words of 32 bits in the order of the machine. */
+export function addressOf(hex: string): string {
+  const bytes = Buffer.from(hex, "hex");
+  if (endianness() === "LE") bytes.swap32();
+  if (bytes.length === 4) return bytes.join(".");
+  return plainAddress(bytes.toString("hex").replaceAll(/(.{4})(?!$)/g, "$1:"));
+}
+
+/** One spelling for each address. */
+export function plainAddress(address: string): string {
+  if (!address.includes(":")) return address;
+  return new SocketAddress({ address, family: "ipv6" }).address.replace(/^::ffff:(?=.*\.)/, "");
+}
+
+async function socketsOf({ unit, name }: Service): Promise<ReadonlySet<string> | undefined> {
+  const stem = unit?.replace(/\.service$/, "");
+  const inodes = new Set<string>();
+  let hasProcess = false;
+  for (const pid of (await readdir("/proc")).filter((entry) => /^\d+$/.test(entry))) {
+    const text = await readFile(`/proc/${pid}/${unit ? "cgroup" : "comm"}`, "utf8").catch(() => "");
+    // The instances of a unit count as its processes.
+    const isOfUnit = text.split(/[/\n]/).some((part) => part === unit || part.startsWith(`${stem}@`));
+    if (!(unit ? isOfUnit : text.trim() === name)) continue;
+    const descriptors = await readdir(`/proc/${pid}/fd`).catch(() => []);
+    hasProcess ||= descriptors.length > 0;
+    for (const fd of descriptors.filter((one) => Number(one) < MAX_DESCRIPTORS)) {
+      const [, inode] = /^socket:\[(\d+)/.exec(await readlink(`/proc/${pid}/fd/${fd}`).catch(() => "")) ?? [];
+      if (inode !== undefined) inodes.add(inode);
+    }
+  }
+  return hasProcess ? inodes : undefined;
+}

@@ -1,0 +1,147 @@
+// Takes an operator's move back if a group that peers reached before is unreachable after it. The daemon does it, not the command, because the
+// operator's connection may go through that address.
+import { setTimeout as sleep } from "node:timers/promises";
+import { logEvent, newEvent } from "@systole/core/events";
+import {
+  type ClusterRecord,
+  type GroupView,
+  type OperatorRequest,
+  type RecordChange,
+  type RecordedWish,
+  timeLimit,
+} from "@systole/core/ports";
+import type { Answer } from "../../node/control/cluster-handle.js";
+import type { Operation } from "../../node/control/protocol.js";
+import type { DaemonContext } from "../../node/peers/service.js";
+import { hasOpenJob } from "../jobs/index.js";
+import { type Placed, probedAmong, verdictOn } from "./ask-owners.js";
+import type { Verdict } from "./verdict.js";
+import { CONFIRM_MS } from "./watch.js";
+
+/** A move waits no longer for the verdicts before it, and for one after it that no peer can give yet. */
+const BEFORE_MS = 500;
+const PATIENCE_MS = 1000;
+/** Longer than a drain, during which the former node cannot probe. */
+const WATCH_MS = 70_000;
+const LOOK_EVERY_MS = 200;
+const BACK_MS = 150_000;
+
+/** Counts the operator's requests on this node. A later one ends the trial of an earlier one. */
+let requests = 0;
+
+export async function moveOnTrial(
+  operation: Operation,
+  context: DaemonContext,
+  proceed: () => Promise<Answer>,
+): Promise<Answer> {
+  const mine = (requests += 1);
+  const { groups, record } = context.handle.status().policy;
+  const meant = groups.filter((group) => isMeant(group, operation, context.model().self));
+  const reached = await Promise.all(
+    probedAmong(meant, context).map(async (one) => {
+      const verdict = await Promise.race([
+        verdictOn(one, context),
+        sleep(BEFORE_MS, undefined, { ref: false }),
+      ]);
+      return verdict?.state === "reached" ? [one] : [];
+    }),
+  );
+  const answer = await proceed();
+  if (!answer.ok) return answer;
+  let hasDoubt = false;
+  const watch = { isOver: () => requests !== mine, doubt: () => void (hasDoubt = true) };
+  const trial = Promise.all(reached.flat().map((one) => lossOf(one, context, watch))).then((found) => {
+    const losses = found.flatMap((one) => one ?? []);
+    return losses.length === 0 || watch.isOver() ? answer : goBack(losses, record, context);
+  });
+  await Promise.race([trial, sleep(PATIENCE_MS, undefined, { ref: false })]);
+  // An update must not go on while its node may get a group back.
+  return hasDoubt || hasOpenJob(context.directories.state) ? trial : Promise.race([trial, answer]);
+}
+
+function isMeant({ key, owner, resources }: GroupView, operation: Operation, self: string): boolean {
+  if ("group" in operation)
+    return [key, ...resources.map(({ name }) => name)].includes(operation.group ?? "");
+  if (operation.command === "node-mode")
+    return operation.mode === "standby" && owner === (operation.node ?? self);
+  return (owner === self) === (operation.command === "standby");
+}
+
+interface Loss extends Placed {
+  readonly next: string;
+  readonly verdict: Verdict;
+}
+
+/** Undefined: the group has stayed, is reached, has moved on, or nobody could tell. */
+async function lossOf(
+  before: Placed,
+  context: DaemonContext,
+  watch: { readonly isOver: () => boolean; readonly doubt: () => void },
+): Promise<Loss | undefined> {
+  const ownerNow = (): string | undefined =>
+    context.handle.status().policy.groups.find(({ key }) => key === before.group)?.owner;
+  const [next = before.owner, beganMs] = [ownerNow(), performance.now()];
+  let failsSinceMs = Infinity;
+  while (next !== before.owner && ownerNow() === next && !watch.isOver()) {
+    const askedMs = performance.now();
+    const asked = verdictOn({ ...before, owner: next }, context);
+    // A probe that gets no answer takes long.
+    if (!(await Promise.race([asked.then(() => true), sleep(BEFORE_MS, false, { ref: false })])))
+      watch.doubt();
+    const verdict = await asked;
+    if (verdict === undefined || verdict.state === "reached" || askedMs - beganMs > WATCH_MS) break;
+    if (verdict.state === "unknown") failsSinceMs = Infinity;
+    else {
+      watch.doubt();
+      failsSinceMs = Math.min(failsSinceMs, askedMs);
+      if (performance.now() - failsSinceMs >= CONFIRM_MS[verdict.state]) return { ...before, next, verdict };
+    }
+    await sleep(LOOK_EVERY_MS, undefined, { ref: false });
+  }
+  return undefined;
+}
+
+/** Restores the modes, moves and bans that held before, with the groups where they were. */
+async function goBack(
+  losses: readonly Loss[],
+  before: ClusterRecord | undefined,
+  { handle, log }: DaemonContext,
+): Promise<Answer> {
+  const why = losses
+    .map(({ group, next, verdict }) => `${group} was not reachable on ${next}: ${verdict.reason}`)
+    .join("; ");
+  for (const { group, next, owner, verdict } of losses)
+    logEvent(
+      log,
+      newEvent("group.sent-back", { group, from: next, to: owner, reason: verdict.reason ?? "" }),
+    );
+  const failures: string[] = [];
+  const request = async (one: OperatorRequest): Promise<void> => {
+    const { ok, reason } = await handle.request(one, timeLimit(BACK_MS));
+    if (!ok) failures.push(reason);
+  };
+  const record = (change: RecordChange): Promise<void> => request({ kind: "record", change });
+  const wishesNow = (): readonly RecordedWish[] => handle.status().policy.record?.wishes ?? [];
+  const lacks = (all: readonly RecordedWish[] = [], { kind, group, node }: RecordedWish): boolean =>
+    !all.some((one) => one.kind === kind && one.group === group && one.node === node);
+  for (const { group, owner } of losses) {
+    if (handle.status().policy.record?.modes[owner] === "standby")
+      await record({ kind: "mode", node: owner, mode: "online" });
+    await request({ kind: "move", group, to: owner });
+    for (const wish of before?.wishes ?? [])
+      if (wish.group === group && lacks(wishesNow(), wish)) await record({ kind: "wish", wish });
+    for (const wish of wishesNow())
+      if (wish.group === group && lacks(before?.wishes, wish)) await record({ kind: "revoke", wish });
+  }
+  if (failures.length > 0)
+    return {
+      ok: false,
+      reason: `${why}; it could not go back: ${failures.join("; ")}`,
+      mayStillHappen: true,
+    };
+  return {
+    ok: false,
+    changed: false,
+    reason: `the move was taken back, because ${why}; ${losses[0]?.verdict.advice}`,
+  };
+}

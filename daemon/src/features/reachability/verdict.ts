@@ -1,0 +1,130 @@
+// Decides from the sockets of a group's services, and from what a peer has got, whether a client would get an answer. Pure.
+//
+//   the services listen              the peer gets                     verdict
+//   only on other addresses          anything                          unreachable
+//   anywhere, or it is not known     no answer to ARP                  unreachable
+//   on TCP ports of the address      an answer from one                reached
+//   on TCP ports of the address      silence or refusals               unreachable
+//   on UDP only, or it is not known  a refusal from a closed port      reached
+//   on UDP only, or it is not known  silence, as behind any firewall   unknown
+//
+// A peer outside the network of the address may have no way there, so its failure counts only if it has had an answer before.
+import { isIPv6 } from "node:net";
+import * as v from "valibot";
+import { FIRST_RANDOM_PORT, type Listener } from "./listeners.js";
+import { PROBE_RESULTS } from "./syn-probe.js";
+
+/** @limit Resources: Addresses of a group, and ports of each, that peers probe. Further ones are not probed. */
+export const MAX_PROBED = 8;
+/** `discard`, on which nothing listens. */
+const CLOSED_PORT = 9;
+
+export const Target = v.object({
+  address: v.string(),
+  ports: v.pipe(v.array(v.number()), v.maxLength(MAX_PROBED)),
+});
+export type Target = v.InferOutput<typeof Target>;
+
+/** One result for each port. `isDirect`: the peer is in the network of the address, or has reached it before. */
+export const Probed = v.object({ results: v.array(v.picklist(PROBE_RESULTS)), isDirect: v.boolean() });
+export type Probed = v.InferOutput<typeof Probed>;
+
+export const Verdict = v.object({
+  /** `starting`: its services have no socket yet, unlike on the node before. */
+  state: v.picklist(["reached", "unreachable", "starting", "unknown"]),
+  /** Such as `80/tcp`: where the services listen on the addresses of the group. */
+  ports: v.array(v.string()),
+  reason: v.optional(v.string()),
+  advice: v.optional(v.string()),
+});
+export type Verdict = v.InferOutput<typeof Verdict>;
+
+export interface Observation {
+  readonly node: string;
+  readonly addresses: readonly string[];
+  readonly listeners: readonly Listener[] | undefined;
+  /** By peer: one entry for each address. */
+  readonly probed: ReadonlyMap<string, readonly Probed[]>;
+  /** The node that had the group before, and its ports. */
+  readonly former: { readonly node: string; readonly ports: readonly string[] } | undefined;
+}
+
+function listenersOn(address: string, listeners: readonly Listener[] = []): readonly Listener[] {
+  const covering = [address, "::", ...(isIPv6(address) ? [] : ["0.0.0.0"])];
+  return listeners.filter((one) => covering.includes(one.address));
+}
+
+export function targetsOf({ addresses, listeners }: Pick<Observation, "addresses" | "listeners">): Target[] {
+  return addresses.map((address) => {
+    const tcp = listenersOn(address, listeners).flatMap(({ protocol, port }) =>
+      protocol === "tcp" ? port : [],
+    );
+    const ports = [...new Set(tcp)].toSorted((one, other) => one - other).slice(0, MAX_PROBED);
+    return { address, ports: ports.length > 0 ? ports : [CLOSED_PORT] };
+  });
+}
+
+export const SAME_FILES = "give the service the same configuration on all nodes (docs/sync.md)";
+const SWITCH_OFF = "if only the nodes are kept out, switch `reachability` off (docs/reachability.md)";
+
+export function verdictOf(seen: Observation): Verdict {
+  const { node, addresses, listeners, former } = seen;
+  const open = addresses.flatMap((address) => listenersOn(address, listeners));
+  const fixed = open.filter(({ port }) => port < FIRST_RANDOM_PORT);
+  const ports = [...new Set(fixed.map(({ port, protocol }) => `${port}/${protocol}`))].toSorted();
+  const unreachable = (reason: string, advice: string): Verdict => ({
+    state: "unreachable",
+    ports,
+    reason,
+    advice,
+  });
+  if (listeners !== undefined && listeners.length > 0 && open.length === 0) {
+    const places = listeners.map(
+      ({ address, port }) => `${isIPv6(address) ? `[${address}]` : address}:${port}`,
+    );
+    const reason = `its service listens only on ${[...new Set(places)].slice(0, MAX_PROBED).join(", ")}`;
+    return unreachable(reason, `let it listen on all addresses, and ${SAME_FILES}`);
+  }
+  const before = listeners === undefined ? [] : (former?.ports ?? []);
+  if (before.length > 0 && !before.some((port) => ports.includes(port))) {
+    const verdict = unreachable(
+      `its service does not listen on ${before.join(", ")}, as it did on ${former?.node}`,
+      SAME_FILES,
+    );
+    return listeners?.length === 0 ? { ...verdict, state: "starting" } : verdict;
+  }
+  const states = targetsOf(seen).map((target, at) => judged(target, at, seen));
+  const failed = states.find((one) => typeof one === "object");
+  if (failed === undefined) return { state: states.includes("reached") ? "reached" : "unknown", ports };
+  const { peer, target, isAbsent } = failed;
+  return isAbsent
+    ? unreachable(
+        `${peer} finds no host with the address ${target.address}`,
+        `the network probably lets ${node} use only its own address, as clouds and port security do (docs/guides/clouds.md)`,
+      )
+    : unreachable(
+        `${peer} gets no connection to ${target.address} on port ${target.ports.join(", ")}`,
+        `open the firewall of ${node}, or let the network pass that address (docs/guides/clouds.md); ${SWITCH_OFF}`,
+      );
+}
+
+interface Failure {
+  readonly peer: string;
+  readonly target: Target;
+  readonly isAbsent: boolean;
+}
+
+/** One peer with an answer is enough. */
+function judged(target: Target, at: number, { probed }: Observation): "reached" | "unknown" | Failure {
+  const isClosed = target.ports[0] === CLOSED_PORT;
+  const answers = [...probed].flatMap(([peer, all]) =>
+    all.slice(at, at + 1).map((one) => ({ peer, ...one })),
+  );
+  if (answers.some(({ results }) => results.includes("open") || (isClosed && results.includes("refused"))))
+    return "reached";
+  const failed = answers.find(
+    ({ results, isDirect }) =>
+      isDirect && (results.includes("absent") || (!isClosed && !results.includes("unknown"))),
+  );
+  return failed ? { peer: failed.peer, target, isAbsent: failed.results.includes("absent") } : "unknown";
+}
