@@ -12,7 +12,7 @@ const nginx = (...listens: string[]) => ({
   text: `pid /run/nginx.pid;\nevents {}\nhttp { access_log off; server { ${listens.map((one) => `listen ${one};`).join(" ")} return 200 "this is $hostname!\\n"; } }\n`,
 });
 const FIREWALL =
-  "nft 'add table inet own; add chain inet own in { type filter hook input priority 0; }; add rule inet own in tcp dport { 80, 81 } drop'";
+  "nft 'add table inet own; add chain inet own in { type filter hook input priority 0; }; add rule inet own in iifname eth0 tcp dport { 80, 81 } drop'";
 const NO_FIREWALL = "nft delete table inet own";
 
 for (const nodes of [TWO, THREE])

@@ -4,7 +4,9 @@ import { checked } from "../../node/control/call-answers.js";
 import type { DaemonContext } from "../../node/peers/service.js";
 import { addressesOf } from "./examine.js";
 import { Verdict } from "./verdict.js";
-import { GROUPS_AT_ONCE, type ReachabilityQuestion } from "./watch.js";
+import { GROUPS_AT_ONCE, type VerdictQuestion } from "./watch.js";
+
+const CALL_MS = 2000;
 
 export interface Placed {
   readonly group: string;
@@ -30,17 +32,18 @@ export function probedAmong(groups: readonly GroupView[], { model }: DaemonConte
 export async function verdictOn(
   { group, owner }: Placed,
   { call }: DaemonContext,
-  by?: string,
+  how: Pick<VerdictQuestion, "by" | "withinMs"> = {},
 ): Promise<Verdict | undefined> {
-  const question: ReachabilityQuestion = { ask: "verdict", group, by };
-  const answer = checked(await call(owner, "reachability", question), Verdict);
+  const question: VerdictQuestion = { ask: "verdict", group, ...how };
+  const limit = how.withinMs === undefined ? {} : { timeoutMs: how.withinMs + CALL_MS };
+  const answer = checked(await call(owner, "reachability", question, limit), Verdict);
   return answer.ok ? answer.value : undefined;
 }
 
 /** A warning for each group that this new node does not reach. */
 export async function warningsFor(node: string, context: DaemonContext): Promise<string[]> {
   const placed = probedAmong(context.handle.status().policy.groups, context);
-  const verdicts = await Promise.all(placed.map((one) => verdictOn(one, context, node)));
+  const verdicts = await Promise.all(placed.map((one) => verdictOn(one, context, { by: node })));
   return verdicts.flatMap((verdict, at) =>
     verdict?.state === "unreachable"
       ? `warning: clients may not reach ${placed[at]?.group}: ${verdict.reason}; ${verdict.advice}.`

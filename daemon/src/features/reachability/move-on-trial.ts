@@ -39,10 +39,7 @@ export async function moveOnTrial(
   const meant = groups.filter((group) => isMeant(group, operation, context.model().self));
   const reached = await Promise.all(
     probedAmong(meant, context).map(async (one) => {
-      const verdict = await Promise.race([
-        verdictOn(one, context),
-        sleep(BEFORE_MS, undefined, { ref: false }),
-      ]);
+      const verdict = await verdictOn(one, context, { withinMs: BEFORE_MS });
       return verdict?.state === "reached" ? [one] : [];
     }),
   );
@@ -78,19 +75,22 @@ async function lossOf(
   context: DaemonContext,
   watch: { readonly isOver: () => boolean; readonly doubt: () => void },
 ): Promise<Loss | undefined> {
-  const ownerNow = (): string | undefined =>
-    context.handle.status().policy.groups.find(({ key }) => key === before.group)?.owner;
-  const [next = before.owner, beganMs] = [ownerNow(), performance.now()];
-  let failsSinceMs = Infinity;
-  while (next !== before.owner && ownerNow() === next && !watch.isOver()) {
+  const beganMs = performance.now();
+  let [next, failsSinceMs] = [before.owner, Infinity];
+  while (!watch.isOver() && performance.now() - beganMs < WATCH_MS) {
+    const { stable, groups } = context.handle.status().policy;
+    const { owner = next } = groups.find(({ key }) => key === before.group) ?? {};
     const askedMs = performance.now();
+    // The answer to a request may come before this node hears of the move.
+    if (next === before.owner) next = owner;
+    if (owner !== next || (next === before.owner && stable)) break;
     const asked = verdictOn({ ...before, owner: next }, context);
     // A probe that gets no answer takes long.
     if (!(await Promise.race([asked.then(() => true), sleep(BEFORE_MS, false, { ref: false })])))
       watch.doubt();
     const verdict = await asked;
-    if (verdict === undefined || verdict.state === "reached" || askedMs - beganMs > WATCH_MS) break;
-    if (verdict.state === "unknown") failsSinceMs = Infinity;
+    if (verdict === undefined || (verdict.state === "reached" && next !== before.owner)) break;
+    if (verdict.state === "unknown" || verdict.state === "reached") failsSinceMs = Infinity;
     else {
       watch.doubt();
       failsSinceMs = Math.min(failsSinceMs, askedMs);

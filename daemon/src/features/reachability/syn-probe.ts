@@ -28,10 +28,10 @@ function load() {
   return {
     errno: (): number => koffi.errno(),
     socket: libc.func("int socket(int, int, int)"),
-    setsockopt: libc.func("int setsockopt(int, int, int, const void *, unsigned)"),
+    setsockopt: libc.func("int setsockopt(int, int, int, const void *, uint32_t)"),
     getsockopt: libc.func("int getsockopt(int, int, int, void *, void *)"),
     pton: libc.func("int inet_pton(int, const char *, void *)"),
-    connect: libc.func("int connect(int, const void *, unsigned)"),
+    connect: libc.func("int connect(int, const void *, uint32_t)"),
     poll: libc.func("int poll(void *, unsigned long, int)"),
     close: libc.func("int close(int)"),
   };

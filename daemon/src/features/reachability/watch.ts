@@ -25,10 +25,18 @@ const Question = v.variant("ask", [
   }),
   /** The caller serves these groups on these ports. */
   v.object({ ask: v.literal("note"), ports: v.record(v.string(), v.array(v.string())) }),
-  /** Answered with a new `Verdict`, or null if this node does not serve the group. `by`: the peer to ask. */
-  v.object({ ask: v.literal("verdict"), group: v.string(), by: v.optional(v.string()) }),
+  /** Answered with a new `Verdict`. `by`: the peer to ask. After `withinMs` the last verdict must do. */
+  v.object({
+    ask: v.literal("verdict"),
+    group: v.string(),
+    by: v.optional(v.string()),
+    withinMs: v.optional(v.number()),
+  }),
 ]);
-export type ReachabilityQuestion = v.InferOutput<typeof Question>;
+type ReachabilityQuestion = v.InferOutput<typeof Question>;
+export type VerdictQuestion = Extract<ReachabilityQuestion, { ask: "verdict" }>;
+
+const UNKNOWN: Verdict = { state: "unknown", ports: [] };
 
 export const reachabilityService: Service<ReachabilityQuestion> = {
   input: Question,
@@ -37,10 +45,7 @@ export const reachabilityService: Service<ReachabilityQuestion> = {
     if (question.ask === "probe") return probeAll(question.group, question.targets, context.model());
     const watch = watchOf(context);
     if (question.ask === "note") return watch.note(context.from, question.ports) ?? null;
-    const group = watch.served().find(({ key }) => key === question.group);
-    const verdict = group && (await watch.examine(group, question.by));
-    await watch.tellPeers();
-    return verdict ?? null;
+    return watch.verdictOf(question);
   },
 };
 
@@ -101,14 +106,23 @@ class Watch implements DaemonTask {
     for (const [group, its] of Object.entries(ports)) this.formers.set(group, { node, ports: its });
   }
 
-  served(): readonly GroupView[] {
+  async verdictOf({ group: key, by, withinMs }: VerdictQuestion): Promise<Verdict> {
+    const group = this.served().find((one) => one.key === key);
+    const examined = group && this.examine(group, by).finally(() => this.tellPeers());
+    const limit = withinMs === undefined ? [] : [pause(withinMs, new AbortController().signal)];
+    return (
+      (await Promise.race([examined, ...limit])) ?? (group && this.findings.get(key)?.verdict) ?? UNKNOWN
+    );
+  }
+
+  private served(): readonly GroupView[] {
     const { self, policy } = this.context.handle.status();
     return policy.groups.filter(
       ({ owner, state, copyOf }) => owner === self && state === "started" && !copyOf,
     );
   }
 
-  async examine(group: GroupView, by?: string): Promise<Verdict> {
+  private async examine(group: GroupView, by?: string): Promise<Verdict> {
     const { key } = group;
     const former = this.formers.get(key);
     const seen = await observe(group, this.context, by);
@@ -138,11 +152,12 @@ class Watch implements DaemonTask {
     return verdict;
   }
 
-  async tellPeers(): Promise<void> {
+  /** The ports of a group with a fault are no measure for the next node. */
+  private async tellPeers(): Promise<void> {
     const { self, nodes } = this.context.handle.status();
     const ports = Object.fromEntries(
-      [...this.findings].flatMap(([group, { verdict }]) =>
-        verdict.ports.length > 0 ? [[group, verdict.ports]] : [],
+      [...this.findings].flatMap(([group, { verdict, fault }]) =>
+        verdict.ports.length > 0 && fault === undefined ? [[group, verdict.ports]] : [],
       ),
     );
     const isNews = Object.keys(ports).length > 0 && !isSameData(ports, this.told);
