@@ -1,9 +1,9 @@
 // `systole leave` on real daemons, in front of a client, until no node is left. test/src/systemd/readme.machine.test.ts has the units.
 import { readdirSync } from "node:fs";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { activeCount } from "../lab-kit/daemon-status.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
-import { formCluster, joinCluster } from "../lab-kit/init-and-join.js";
+import { editConfiguration, formCluster, joinCluster } from "../lab-kit/init-and-join.js";
 import { Lab } from "../lab-kit/lab.js";
 import { THREE, WEB, YAML_FILE } from "../lab-kit/machine-files.js";
 
@@ -100,5 +100,21 @@ describeInLab("machines that leave their cluster", () => {
     await expectGivenBack("bravo");
     expect(lab.holdersOf(WEB)).toEqual([]);
     expect(lab.node("bravo").read(FOUND.path)).toBe(SERVED.text);
+  });
+});
+
+describeInLab("machines that leave a cluster with fencing", () => {
+  it("are not fenced, whichever peer deletes them first", LONG, async () => {
+    const nodes = [...THREE, "delta"];
+    const lab = await Lab.open({ nodes });
+    onTestFinished(() => lab.close());
+    editConfiguration(lab.node("alpha"), "{ plugins: [{ use: fence-meatware }], fence: [meatware] }");
+    await lab.systole("alpha", "apply");
+    for (const name of ["delta", "charlie"]) {
+      await lab.systole(name, "leave");
+      for (const peer of ["alpha", "bravo"])
+        await expect.poll(() => lab.node(peer).read(YAML_FILE), SOON).not.toContain(name);
+    }
+    expect(await lab.systole("alpha", "events")).not.toContain("fence.needed");
   });
 });

@@ -71,8 +71,7 @@ export class IsolationWatch {
 
   constructor(private readonly init: IsolationInit) {
     const { self, nextId, emit, deadMs = 0 } = init;
-    const nodes = (): readonly string[] =>
-      (init.record?.members() ?? init.nodes).filter((name) => name !== this.newcomer);
+    const nodes = (): readonly string[] => this.members().filter((name) => name !== this.newcomer);
     this.patience = patienceOf(init.keepaliveMs, deadMs, init.quorum);
     const answerWithinMs = this.patience.silentAfterMs - this.patience.askAfterMs;
     const isCutOff = (): boolean => this.cutOff;
@@ -118,6 +117,10 @@ export class IsolationWatch {
 
   reported(id: number, answers: readonly NamedQuorumAnswer[]): void {
     this.poll?.report(id, answers);
+  }
+
+  members(): readonly string[] {
+    return this.init.record?.members() ?? this.init.nodes;
   }
 
   /** The last decision. */

@@ -75,7 +75,11 @@ export class Ownership implements Protocol {
       for (const group of this.groups) if (group.runner.state() === "stopped") group.distrustClaim();
     this.standing = this.judgeIsolation(nodes, nowMs);
     this.init.watchdog?.judgePeers(nodes, (node) => this.suspect(node, nodes), nowMs);
-    this.accusations.addUnheard(() => this.world(nodes, nowMs), nodes);
+    this.accusations.addUnheard(
+      () => this.world(nodes, nowMs),
+      nodes,
+      (node) => this.isDeleted(node),
+    );
     this.accusations.advance(this.standing, ours < this.groups.length, nodes, nowMs);
     this.reports.comparePings(pingsOf(nodes), nowMs);
     const isOff = (node: string): boolean => this.init.fencing.isFenced(node);
@@ -101,6 +105,13 @@ export class Ownership implements Protocol {
   /** Even a node that has left in order may have served since, unless it has promised not to. */
   private suspect(node: NodeView, nodes: readonly NodeView[]): void {
     if (!hasLeft(node) || !this.givingWay.by.has(node.name)) this.accusations.died(node.name, nodes);
+  }
+
+  /** A node that was added at run time may own a group without being a member. */
+  private isDeleted(node: string): boolean {
+    return (
+      !this.init.isolation.members().includes(node) && !this.groups.some(({ claim }) => claim.owner === node)
+    );
   }
 
   private load(): Load {

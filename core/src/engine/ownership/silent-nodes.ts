@@ -40,9 +40,10 @@ export class SilentNodes {
   }
 
   /** Nodes that only other nodes heard are treated as dead once those no longer hear them. `world` is computed only when there is such a node. */
-  addUnheard(world: () => World, nodes: readonly NodeView[]): void {
+  addUnheard(world: () => World, nodes: readonly NodeView[], isDeleted: (node: string) => boolean): void {
     if (this.secondHand.isEmpty()) return;
-    for (const node of this.secondHand.lost(world())) this.died(node, nodes);
+    // A peer that has deleted a node no longer reports it as unheard, which looks as if it heard it again.
+    for (const node of this.secondHand.lost(world())) if (!isDeleted(node)) this.died(node, nodes);
   }
 
   /** `wanting`: there are groups that this node does not own. */

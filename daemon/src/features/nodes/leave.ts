@@ -25,6 +25,7 @@ export interface LeaveOptions extends OperateOptions, GiveBackOptions {
 }
 
 const LOOK_EVERY_MS = 20;
+const ENDING_MS = 15_000;
 const STILL_LISTED =
   "If `systole status` on another node still lists this machine, run `systole node delete` there.";
 
@@ -128,10 +129,14 @@ async function stopForGood(node: NewNode, options: LeaveOptions, terminal: Termi
   // A daemon that a peer has stopped may end at any moment.
   const answer = await requestOperation({ command: "stop" }, options, terminal).catch(() => undefined);
   if (answer?.ok === true) node.say(answer.reason);
-  else if (answer !== undefined && answer.mayStillHappen !== true) throw new Error(answer.reason);
-  const limit = timeLimit(options.timeout * 1000);
+  // It refuses also when it is about to end by itself.
+  const isRefused = answer?.ok === false && answer.mayStillHappen !== true;
+  const limit = timeLimit(isRefused ? ENDING_MS : options.timeout * 1000);
   while (await node.hasDaemon().catch(() => true)) {
-    if (limit.aborted) throw new Error("the daemon has not stopped in time; `systole status` shows why");
+    if (limit.aborted)
+      throw new Error(
+        isRefused ? answer.reason : "the daemon has not stopped in time; `systole status` shows why",
+      );
     await pause(LOOK_EVERY_MS, limit);
   }
 }
