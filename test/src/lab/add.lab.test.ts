@@ -49,6 +49,19 @@ describeInLab("systole add and remove", () => {
     lab.node("charlie").write([MARK_SCRIPT]);
   });
 
+  it("refuses the address of another host, and a file that has lost its groups", async () => {
+    expect(await run("alpha", "add", "--address", "10.10.180.1")).toMatchObject({
+      code: 1,
+      reason: expect.stringContaining("has 10.10.180.1;"),
+    });
+    lab.node("alpha").write([{ path: "/etc/ha.d/short.yaml", text: before.replace(/^groups:.*/ms, "") }]);
+    expect(await run("alpha", "apply", "/etc/ha.d/short.yaml")).toMatchObject({
+      code: 1,
+      reason: expect.stringContaining("no `groups`"),
+    });
+    await expectAsBefore();
+  });
+
   it("does not apply another edit of the file", async () => {
     const edited = before.replace("10.10.180.13", "10.10.180.53");
     lab.node("alpha").write([{ path: YAML_FILE, text: edited }]);

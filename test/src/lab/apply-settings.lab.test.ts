@@ -92,6 +92,18 @@ describeInLab("start settings in a cluster made by init and join", () => {
     expect(lab.node("charlie").read("/etc/ha.d/hook.url")).toContain("127.0.0.1");
   });
 
+  it("gives all nodes the new content of a secret file, also one that is off", LONG, async () => {
+    const path = "/etc/ha.d/hook.url";
+    const text = "http://127.0.0.1:9/other\n";
+    await lab.node("charlie").stop();
+    lab.node("bravo").write([{ path, text, mode: 0o600 }]);
+    await lab.systole("bravo", "apply");
+    expect(await lab.systole("alpha", "config", "history")).toContain("hook.url changed");
+    await lab.node("charlie").start();
+    await expect.poll(() => THREE.map((name) => lab.node(name).read(path)), SOON).toEqual([text, text, text]);
+    await expectAtRest();
+  });
+
   it("names a node that runs with another deadtime, until --overwrite ends that", LONG, async () => {
     editConfiguration(lab.node("charlie"), "timings: { deadtime: 30s }");
     await lab.systole("charlie", "restart-daemon");

@@ -32,11 +32,11 @@ for (const nodes of [THREE, TWO])
 
     beforeAll(async () => {
       lab = await Lab.open({ nodes });
-      await healthy();
     }, 240_000);
     afterAll(() => lab.close());
 
     it("is reported, and applied afterwards", async () => {
+      await healthy();
       await readdress(FIRST, SECOND);
       await expectReported(SECOND);
       expect((await lab.run("bravo", "status")).stdout).not.toMatch(/firewall|older Systole/);

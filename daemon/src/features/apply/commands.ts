@@ -29,7 +29,10 @@ export const commands: Commands = (program, terminal) => {
     .argument("[file]", "path of a systole.yaml; unless given, the one that the daemon reads")
     .option("--overwrite", OVERWRITE)
     .option("--no-undo", "keep the change even if a group that was served is not served with it")
-    .option("--force", "replace daemons even if deadtime is too short for a new one to adopt the groups")
+    .option(
+      "--force",
+      "go on although the file has no groups, or deadtime is too short for a new daemon to adopt them",
+    )
     .addOption(runDir())
     .addOption(timeout())
     .addOption(jsonAnswer())

@@ -12,6 +12,7 @@ import { askDaemon } from "../../node/control/control-client.js";
 import { printResult, requestOperation, type OperateOptions } from "../../node/control/operate.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
 import { NEEDS_RESTART } from "../../node/reconfigure/configuration-change.js";
+import { settingsOf } from "../../node/reconfigure/edit-systole-yaml.js";
 import { loadApplySettings, type SettingsPlan } from "../jobs/index.js";
 
 export interface PlanOptions {
@@ -75,6 +76,15 @@ async function askPlan(
   return { document: answer.plan, shown: withSettings(answer.plan, settings), settings, given };
 }
 
+const CUT_SHORT =
+  "nothing was changed, because the file has no `groups`, so all groups would stop; if it is complete, write `groups: {}` or add --force";
+
+/** As after a copy that has lost its end. */
+function isCutShort({ file, running }: SettingsPlan): boolean {
+  const [before, after] = [settingsOf(running.text), settingsOf(file.text)];
+  return Object.keys(before?.["groups"] ?? {}).length > 0 && after !== undefined && !("groups" in after);
+}
+
 const winsConflicts = ({ overwrite, isRollback }: PlanOptions): boolean | undefined =>
   isRollback ?? overwrite;
 
@@ -105,6 +115,8 @@ export async function apply(
     if (settings?.refusal !== undefined)
       return { ok: false, reason: `nothing was changed: ${settings.refusal}` };
     if (settings === undefined || !isPossible) return request();
+    if (options.force !== true && options.isRollback !== true && isCutShort(settings))
+      return { ok: false, reason: CUT_SHORT };
     return (await loadApplySettings()).applyWhole(settings, { ...options, author, show }, request);
   };
   return printResult(command, work, options, terminal);

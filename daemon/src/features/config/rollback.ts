@@ -53,10 +53,12 @@ async function formerFile(id: string | undefined, options: RollbackOptions): Pro
     throw refusal(
       `${path} has edits that were not applied; \`systole plan\` shows them: apply or undo them first`,
     );
-  const settings = changes.flatMap((change) => change.settings).filter((one) => !isOfMembers(one));
+  const settings = changes
+    .flatMap((change) => change.settings)
+    .filter((one) => !isOfMembers(one) && one.path[0] !== "file");
   if (settings.length === 0)
     throw refusal(
-      "nodes have joined or left, which only `systole leave` and `systole join` take back; name an earlier change",
+      "only the members or a secret file have changed, which no rollback takes back; name an earlier change",
     );
   const undoing = settings
     .toReversed()

@@ -8,6 +8,7 @@ export const STORED = {
   plannedDrill: "planned-drill",
   signOfLife: "drill-sign-of-life",
   madeEdit: "made-edit",
+  appliedFiles: "applied-files",
   triedSettings: "tried-settings",
 } as const;
 

@@ -157,6 +157,13 @@ export class Agreement {
     if (text === undefined || !change.next.isWhole) return { ok: false, reason: `${IN_HA_CF}; ${BY_HAND}` };
     const tooLong = tooLongFor(handle.status().nodes.find(({ older }) => older)?.name, text);
     if (tooLong !== undefined) return { ok: false, reason: `nothing was changed: ${tooLong}` };
+    const taken =
+      change.groups.length === 0
+        ? []
+        : await (
+            await import("./new-addresses.js")
+          ).takenAddresses(configuration.model, change.next.model, handle);
+    if (taken.length > 0) return { ok: false, reason: `nothing was changed: ${firstOnes(taken).join("; ")}` };
     const [before, after] = [configuration.model.nodes, change.next.model.nodes];
     const add = after.filter((name) => !before.includes(name) && name !== more.join?.node);
     const gone = before.filter((name) => !after.includes(name));

@@ -18,8 +18,8 @@ export const LoggedChange = v.object({
   /** Of the command, which may make several entries. `step` tells those of one `part` apart. */
   id: v.string(),
   step: v.optional(v.string()),
-  /** `shared`: the settings in the cluster record. `start`: those that a daemon reads when it starts. */
-  part: v.picklist(["shared", "start"]),
+  /** `shared`: the settings in the cluster record. `start`: those that a daemon reads when it starts. `files`: the contents of secret files, each with the path `file`, PATH. */
+  part: v.picklist(["shared", "start", "files"]),
   atMs: v.number(),
   /** Where the command was given. */
   node: v.string(),

@@ -52,6 +52,8 @@ export function agreedFile({ own, agreed, kept = [], onlyNodes = false }: Agreed
     .filter((key) => !isSameData(written?.[key], listed?.[key]));
   if (!onlyNodes && differing.length === 0 && isSameData(restOf(mine), restOf(theirs))) return agreed;
   for (const key of differing) copy(mine, theirs, ["nodes", key]);
+  const deleted = namesIn(mine).filter((name) => !namesIn(theirs).includes(name));
+  for (const name of deleted) forgetOverride(mine, name);
   for (const key of onlyNodes ? ["nodes"] : agreedKeys()) copy(theirs, mine, [key]);
   if (!onlyNodes && theirs.has("policy")) copy(theirs, mine, ["policy"]);
   return mine.toString({ lineWidth: 0 });
@@ -154,6 +156,7 @@ export function withListedNodes(
     const key = listedAs(document, name);
     if (key !== undefined) document.deleteIn(["nodes", key]);
     forgetInGroups(document, name);
+    forgetOverride(document, name);
   }
   if (hasPlacement && namesIn(document).length <= 2 && !document.has("policy"))
     document.set("policy", "placement");
@@ -218,6 +221,13 @@ function listedAs(document: Document, name: string): string | undefined {
   const nodes = document.get("nodes");
   const keys = isMap(nodes) ? nodes.items.map(({ key }) => String(key)) : [];
   return keys.find((key) => key.toLowerCase() === name);
+}
+
+function forgetOverride(document: Document, name: string): void {
+  const overrides = document.get("overrides");
+  if (!isMap(overrides)) return;
+  overrides.items = overrides.items.filter((item) => nameOf(item) !== name);
+  if (overrides.items.length === 0) document.delete("overrides");
 }
 
 /** A node that is gone is neither preferred nor avoided. */

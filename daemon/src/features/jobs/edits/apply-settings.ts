@@ -2,14 +2,15 @@
 // Every node checks both before either begins.
 import { everyNodeBut, firstOnes } from "@systole/core";
 import type { MembershipTimings } from "@systole/core/ports";
+import * as v from "valibot";
 import type { GivenFile } from "../../../node/config/config-file.js";
-import { filesNamedIn } from "../../../node/config/named-files.js";
 import { readConfig } from "../../../node/config/read-config.js";
+import { newAuthor } from "../../../node/control/author.js";
 import { checked } from "../../../node/control/call-answers.js";
 import type { Answer } from "../../../node/control/cluster-handle.js";
 import { askDaemon, ownStatus } from "../../../node/control/control-client.js";
 import { controlSocketPath } from "../../../node/control/run-directory.js";
-import { askNodes } from "../../../node/peers/ask-nodes.js";
+import { askNode, askNodes } from "../../../node/peers/ask-nodes.js";
 import { inSteps, StepFailure } from "../../../node/peers/every-node.js";
 import type { SettingChange } from "../../../node/reconfigure/change-log.js";
 import { agreedFile, isAgreedAlike, settingsOf } from "../../../node/reconfigure/edit-systole-yaml.js";
@@ -17,7 +18,7 @@ import type { StatusDocument } from "../../../node/status/status-schema.js";
 import { checkEdit, editAllNodes, requireTimeToAdopt, type RollingEditOptions } from "./edit-all-nodes.js";
 import { needsAllNodes, timingsBetween, whyUnsafe, withAddressesBetween } from "./mixed-settings.js";
 import type { NamedEdit } from "./named-edits.js";
-import { Fetched } from "./secret-files.js";
+import { Fetched, secretFilesIn } from "./secret-files.js";
 import { Running } from "./settings-service.js";
 import { changesBetween, deviations, namesOf, withChanges } from "./start-settings.js";
 
@@ -103,19 +104,34 @@ export async function applyWhole(
 /** Returns a sentence for each node that keeps other files. A node of an earlier release must have the files itself. */
 async function copyFiles(
   { file, status }: SettingsPlan,
-  { runDir, overwrite = false, show }: ApplyOptions,
+  { runDir, overwrite = false, author = newAuthor(), show }: ApplyOptions,
 ): Promise<readonly string[]> {
-  const paths = filesNamedIn(settingsOf(file.text));
-  const nodes = livingIn(status).filter((name) => name !== status.node);
-  if (paths.length === 0 || nodes.length === 0) return [];
-  const question = { ask: "fetch", from: status.node, paths, overwrite };
-  return (await askNodes(runDir, "settings", question, { nodes })).flatMap((one) => {
+  const { node } = status;
+  const paths = secretFilesIn(file.text);
+  if (paths.length === 0) return [];
+  const remembered = checked(
+    await askNode(runDir, node, "settings", { ask: "remember", paths }),
+    v.array(v.string()),
+  );
+  const nodes = livingIn(status).filter((name) => name !== node);
+  const question = { ask: "fetch", from: node, paths, overwrite };
+  const answers = nodes.length === 0 ? [] : await askNodes(runDir, "settings", question, { nodes });
+  const remarks = answers.flatMap((one) => {
     const answer = checked(one, Fetched);
     if (!answer.ok && answer.code === "failed") throw new StepFailure(`${one.node}: ${answer.reason}`);
     const { written = [], kept = [] } = answer.ok ? answer.value : {};
     if (written.length > 0) show?.(`${one.node} has got ${written.join(", ")}`);
     return kept.length > 0 ? `${one.node} has another ${kept.join(", ")}` : [];
   });
+  const contents = { before: "an earlier content", after: `the content of ${node}` };
+  const settings = (remembered.ok ? remembered.value : []).map((path) => ({
+    path: ["file", path],
+    ...contents,
+  }));
+  const change = { ...author, node, part: "files", settings };
+  if (settings.length > 0)
+    await askNodes(runDir, "settings", { ask: "log", change }, { nodes: livingIn(status) });
+  return remarks;
 }
 
 async function applySettings(

@@ -82,7 +82,7 @@ function carriersIn(text: string): readonly unknown[] {
     .filter((medium) => isRecord(medium) && !("ping" in medium));
 }
 
-/** All that can grant one side of a cut the right to serve. */
+/** All that can grant one side of a cut the right to serve. The lowest node may make way for a witness, as in `systole witness add`. */
 function arbitersIn(text: string): readonly string[] {
   const { quorum = [], plugins } = quorumIn(text);
   const options = [plugins]
@@ -93,5 +93,6 @@ function arbitersIn(text: string): readonly string[] {
   const witnesses = [plugins].flat().flatMap((entry) => [valueAt(entry, ["with", "witnesses"]) ?? []].flat());
   return [quorum, options, witnesses.map((one) => valueAt(one, ["url"]))]
     .flat()
+    .filter((one) => one !== "lowest")
     .map((one) => JSON.stringify(one));
 }

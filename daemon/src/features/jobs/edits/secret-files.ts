@@ -1,9 +1,14 @@
 // Copies the secret files that a configuration names from one node to another, encrypted also where frames are not.
+//
+// Files may differ on purpose, as client certificates do. So each node remembers the digests of the contents that were applied, and replaces a file only if
+// it has an earlier content of the sender, or if an operator says so.
+import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { mkdir, readFile } from "node:fs/promises";
 import { dirname, relative, resolve } from "node:path";
 import { replaceFile } from "@systole/core/files";
-import { timeLimit } from "@systole/core/ports";
+import { FileStore } from "@systole/core/node";
+import { Mutex, timeLimit } from "@systole/core/ports";
 import * as v from "valibot";
 import { orUndefined } from "../../../kit/or-undefined.js";
 import { pause } from "../../../kit/until-interrupted.js";
@@ -13,11 +18,20 @@ import { boxFor, SecretBox, SecretInbox } from "../../../node/peers/secret-box.j
 import type { DaemonContext } from "../../../node/peers/service.js";
 import { settingsOf } from "../../../node/reconfigure/edit-systole-yaml.js";
 import { keyDirectoryOf } from "../../../node/reconfigure/member-keys.js";
+import { readStored, writeStored } from "../job.js";
+import { STORED } from "../stored-names.js";
 import { livingPeers } from "./living-peers.js";
 
 const Files = v.array(v.tuple([v.string(), SecretBox]));
+const Texts = v.array(v.string());
 /** `kept`: the files that are there with another content. */
-export const Fetched = v.object({ written: v.array(v.string()), kept: v.array(v.string()) });
+export const Fetched = v.object({ written: Texts, kept: Texts });
+/** By path: the digests, the latest last. */
+const Applied = v.record(v.string(), Texts);
+const Sent = v.object({ content: v.string(), digests: Texts });
+const MAX_DIGESTS = 20;
+
+const changes = new Mutex();
 
 /** How long a node that has just started waits for a peer to ask, and the pause between two attempts. */
 const PEER = { withinMs: 10_000, everyMs: 500 } as const;
@@ -33,52 +47,104 @@ function placeOf(path: string, context: DaemonContext): string | undefined {
 const contentOf = (place: string | undefined): Promise<string | undefined> =>
   readFile(place ?? "", "base64").catch(() => undefined);
 
-export async function filesFor(
+const digestOf = (content: string): string => createHash("sha256").update(content).digest("hex");
+
+/** `work` may change the digests, which are then saved. */
+function withApplied<Value>(
+  { directories }: DaemonContext,
+  work: (applied: v.InferOutput<typeof Applied>) => Promise<Value>,
+): Promise<Value> {
+  return changes.run(async () => {
+    const store = new FileStore(directories.state);
+    const applied = (await readStored(store, STORED.appliedFiles, Applied).catch(() => undefined)) ?? {};
+    const before = JSON.stringify(applied);
+    const value = await work(applied);
+    if (JSON.stringify(applied) !== before) await writeStored(store, STORED.appliedFiles, applied);
+    return value;
+  });
+}
+
+/** The present contents count as applied; with `onlyFirst` only where none has so far. Returns the paths of those that replace another. */
+export function rememberFiles(
+  paths: readonly string[],
+  context: DaemonContext,
+  onlyFirst = false,
+): Promise<string[]> {
+  return withApplied(context, async (applied) => {
+    const changed: string[] = [];
+    for (const path of paths) {
+      const place = placeOf(path, context) ?? "";
+      const [content, digests = []] = [await contentOf(place), applied[place]];
+      if (content === undefined || digests.at(-1) === digestOf(content) || (onlyFirst && digests.length > 0))
+        continue;
+      if (digests.length > 0) changed.push(path);
+      applied[place] = [...digests, digestOf(content)].slice(-MAX_DIGESTS);
+    }
+    return changed;
+  });
+}
+
+/** An edit that was not applied stays here. */
+export function filesFor(
   { paths, address }: { readonly paths: readonly string[]; readonly address: string },
   context: DaemonContext,
 ): Promise<v.InferOutput<typeof Files>> {
-  const files: v.InferOutput<typeof Files> = [];
-  for (const path of paths) {
-    const content = await contentOf(placeOf(path, context));
-    if (content !== undefined) files.push([path, boxFor(address, content)]);
-  }
-  return files;
-}
-
-interface Fetch {
-  readonly from: string;
-  readonly paths: readonly string[];
-  /** A file that is there may differ on purpose, such as a client certificate, so it is replaced only with this. */
-  readonly overwrite: boolean;
+  return withApplied(context, async (applied) => {
+    const files: v.InferOutput<typeof Files> = [];
+    for (const path of paths) {
+      const place = placeOf(path, context) ?? "";
+      const [content, digests = []] = [await contentOf(place), applied[place]];
+      if (content !== undefined && (digests.at(-1) ?? digestOf(content)) === digestOf(content))
+        files.push([path, boxFor(address, JSON.stringify({ content, digests }))]);
+    }
+    return files;
+  });
 }
 
 export async function fetchFiles(
-  { from, paths, overwrite }: Fetch,
+  {
+    from,
+    paths,
+    overwrite,
+  }: { readonly from: string; readonly paths: readonly string[]; readonly overwrite: boolean },
   context: DaemonContext,
 ): Promise<v.InferOutput<typeof Fetched>> {
   const inbox = new SecretInbox();
   const question = { ask: "files", paths, address: inbox.address };
   const answer = checked(await context.call(from, "settings", question), Files);
   if (!answer.ok) throw new Error(`${from} does not send the files: ${answer.reason}`);
-  const [written, kept]: [string[], string[]] = [[], []];
-  for (const [path, box] of answer.value) {
-    const [place, content] = [placeOf(path, context), inbox.open(box)];
-    const own = await contentOf(place);
-    if (place === undefined || own === content) continue;
-    if (own !== undefined && !overwrite) kept.push(place);
-    else {
+  return withApplied(context, async (applied) => {
+    const [written, kept]: [string[], string[]] = [[], []];
+    for (const [path, box] of answer.value) {
+      const [place, { content, digests }] = [
+        placeOf(path, context),
+        v.parse(Sent, JSON.parse(inbox.open(box))),
+      ];
+      const own = await contentOf(place);
+      if (place === undefined) continue;
+      if (own !== undefined && own !== content && !overwrite && !digests.includes(digestOf(own))) {
+        kept.push(place);
+        continue;
+      }
+      applied[place] = digests.length > 0 ? digests : [digestOf(content)];
+      if (own === content) continue;
       await mkdir(dirname(place), { recursive: true, mode: 0o700 });
       await replaceFile(place, Buffer.from(content, "base64"), { mode: 0o600 });
       written.push(place);
     }
-  }
-  return { written, kept };
+    return { written, kept };
+  });
+}
+
+/** `systole keys` sees to the key that signs frames. */
+export function secretFilesIn(text: string): string[] {
+  return filesNamedIn({ ...settingsOf(text), authentication: undefined });
 }
 
 /** For a node that was away: gets the files that `text` names, and that it lacks, from the first peer that answers. */
 export async function fetchMissing(text: string, context: DaemonContext): Promise<void> {
   const isMissing = (path: string): boolean => !existsSync(placeOf(path, context) ?? "/");
-  const paths = filesNamedIn(settingsOf(text)).filter(isMissing);
+  const paths = secretFilesIn(text).filter(isMissing);
   const limit = timeLimit(PEER.withinMs);
   while (paths.length > 0 && context.model().nodes.length > 1 && !limit.aborted) {
     for (const from of livingPeers(context.handle.status()))

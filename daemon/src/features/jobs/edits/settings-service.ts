@@ -12,6 +12,8 @@ const Question = v.variant("ask", [
   v.object({ ask: v.literal("compare"), known: Texts }),
   /** The change is in force in the cluster. */
   v.object({ ask: v.literal("log"), change: v.omit(LoggedChange, ["atMs"]) }),
+  /** The files are being applied. Answered with the paths of those that have changed. */
+  v.object({ ask: v.literal("remember"), paths: Texts }),
   /** Gets the files from that node. Answered with `Fetched`. */
   v.object({ ask: v.literal("fetch"), from: v.string(), paths: Texts, overwrite: v.boolean() }),
   v.object({ ask: v.literal("files"), paths: Texts, address: v.string() }),
@@ -52,6 +54,8 @@ export const settingsService: Service<SettingsQuestion> = {
       }
       case "log":
         return logChanges(directories.state, [question.change]).then(() => null);
+      case "remember":
+        return (await import("./secret-files.js")).rememberFiles(question.paths, context);
       case "fetch":
         return (await import("./secret-files.js")).fetchFiles(question, context);
       case "files":

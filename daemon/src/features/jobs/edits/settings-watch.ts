@@ -3,6 +3,7 @@
 import { isSameData } from "@systole/core";
 import { errorText } from "@systole/core/errors";
 import { pause } from "../../../kit/until-interrupted.js";
+import { mayNameFiles } from "../../../node/config/named-files.js";
 import { checked } from "../../../node/control/call-answers.js";
 import type { DaemonContext, DaemonTask } from "../../../node/peers/service.js";
 import { newAlert } from "../../../node/problems/problems.js";
@@ -10,7 +11,7 @@ import { keyOf, logChanges, readChanges } from "../../../node/reconfigure/change
 import type { Alert } from "../../../node/status/status-schema.js";
 import { hasOpenJob } from "../stored-names.js";
 import { livingPeers } from "./living-peers.js";
-import { Comparison, mustBeAlike } from "./settings-service.js";
+import { Comparison, mustBeAlike, runningText } from "./settings-service.js";
 
 const FIRST_PAUSE_MS = 3000;
 const EVERY_MS = 10_000;
@@ -24,6 +25,8 @@ export function watchSettings(context: DaemonContext): DaemonTask {
   context.handle.problemSources.add((status) =>
     found.size > 0 && isIdle() ? livingPeers(status).flatMap((peer) => found.get(peer) ?? []) : [],
   );
+  const logFailure = (error: unknown): void =>
+    context.log.error("daemon.service.failed", { service: "settings", reason: errorText(error) });
   const look = async (peer: string): Promise<void> => {
     const alert = await compare(peer, context);
     if (alert === undefined) found.delete(peer);
@@ -31,6 +34,7 @@ export function watchSettings(context: DaemonContext): DaemonTask {
   };
   const watch = async (): Promise<void> => {
     await pause(FIRST_PAUSE_MS, signal);
+    await rememberFirstFiles(context).catch(logFailure);
     for (let turn = 0; !signal.aborted; turn += 1, await pause(EVERY_MS, signal)) {
       const peers = livingPeers(context.handle.status());
       // A difference that is known is looked at each time, so that it goes soon.
@@ -40,14 +44,18 @@ export function watchSettings(context: DaemonContext): DaemonTask {
         // The job may have ended while this node was away.
         await (await import("../job-client.js")).whyLocked(context.directories.run).catch(() => undefined);
       }
-      for (const peer of isIdle() ? due : [])
-        await look(peer).catch((error: unknown) =>
-          context.log.error("daemon.service.failed", { service: "settings", reason: errorText(error) }),
-        );
+      for (const peer of isIdle() ? due : []) await look(peer).catch(logFailure);
     }
   };
   void watch();
   return { stop: () => stopping.abort() };
+}
+
+/** Those that `join` has brought, or that were copied by hand. */
+async function rememberFirstFiles(context: DaemonContext): Promise<void> {
+  if (!mayNameFiles(runningText(context))) return;
+  const { rememberFiles, secretFilesIn } = await import("./secret-files.js");
+  await rememberFiles(secretFilesIn(runningText(context)), context, true);
 }
 
 async function compare(peer: string, context: DaemonContext): Promise<Alert | undefined> {
@@ -57,6 +65,11 @@ async function compare(peer: string, context: DaemonContext): Promise<Alert | un
   // A node of an earlier release does not say.
   if (!answer.ok || answer.value.isBusy) return undefined;
   const { changes, settings, keepaliveMs } = answer.value;
+  const paths = changes.flatMap((one) =>
+    one.part === "files" ? one.settings.flatMap(({ path }) => path.slice(1)) : [],
+  );
+  if (paths.length > 0)
+    await (await import("./secret-files.js")).fetchFiles({ from: peer, paths, overwrite: false }, context);
   const missed = changes.filter(({ part }) => part === "start");
   const why =
     missed.length > 0
