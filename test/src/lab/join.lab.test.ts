@@ -326,7 +326,8 @@ describeInLab("two nodes with copied files, the home rule and a shared key", () 
       reason: expect.stringContaining("With 3 nodes any one can fail"),
     });
     await lab.settled("web mike", ALL);
-    expect(attempts.filter(({ failure }) => failure !== undefined)).toEqual([]);
+    const lost = attempts.filter(({ failure }) => failure !== undefined);
+    expect(lost, `the nodes say: ${await lab.systole("mike", "events")}`).toEqual([]);
     await lab.inject({ kind: "isolate", node: "mike" });
     await expect.poll(() => lab.holdersOf(ADDRESS), { timeout: 30_000 }).toEqual(["bravo"]);
   });

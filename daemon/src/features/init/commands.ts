@@ -19,7 +19,10 @@ export const commands: Commands = (program, terminal) => {
     .addOption(haDir("directory to write to"))
     .addOption(stateDir())
     .addOption(runDir())
-    .option("--cluster <name>", "name of the cluster and its group; otherwise web, or that of the service")
+    .option(
+      "--cluster <name>",
+      "name of the cluster and its group; otherwise web, or on a terminal that of the service",
+    )
     .option(
       "--node <name=address>",
       "a node, this one first; repeat for each node. One other node is added to this one",

@@ -207,8 +207,8 @@ async function askFor(options: InitOptions, isFirst: boolean, parts: InitParts):
   if (device === undefined || addresses === undefined || missing.length > 0)
     throw new Error(`missing options: ${missing.join(", ")}; \`systole init --help\` has an example`);
   const services = options.service ?? (isAsking ? await askServices(parts.ask) : []);
-  // Files for copying have always named their group web, and scripts rely on it.
-  const cluster = options.cluster ?? clusterNameFor(isFirst ? services : []);
+  // Scripts rely on the name web.
+  const cluster = options.cluster ?? clusterNameFor(isFirst && isAsking ? services : []);
   return { cluster, nodes, interface: device, addresses, services };
 }
 
