@@ -24,6 +24,7 @@ import { resources } from "./features/resources/index.js";
 import { simulate } from "./features/simulate/index.js";
 import { status } from "./features/status/index.js";
 import { sync } from "./features/sync/index.js";
+import { tickle } from "./features/tickle/index.js";
 import { units } from "./features/units/index.js";
 import { web } from "./features/web/index.js";
 import { wire } from "./features/wire/index.js";
@@ -33,5 +34,5 @@ import { registerFeatures } from "./node/feature.js";
 // prettier-ignore
 registerFeatures([
   init, convert, check, config, simulate, status, doctor, explain, history, report, resources, apply, operate, record, nodes, sync,
-  jobs, fence, keys, alerts, web, witness, agents, plugin, wire, compat, completion, readiness, units, edits,
+  jobs, fence, keys, alerts, web, witness, agents, plugin, wire, compat, completion, readiness, tickle, units, edits,
 ]);

@@ -168,7 +168,25 @@ export interface NetworkSockets {
    * still has the address. Resolves to their number; to 0 if the kernel cannot do that. Never rejects. Absent on platforms without support.
    */
   endConnectionsOf?(address: string): Promise<number>;
+  /**
+   * The TCP connections between `address` on this host and other hosts, each as `PEER PEER_PORT LOCAL_PORT`. Calls side by side share one look at the
+   * kernel, and `MAX_LISTED_CONNECTIONS`. Throws `NETWORK_UNSUPPORTED`. Absent on platforms without support.
+   */
+  listConnections?(address: string): Promise<readonly string[]>;
+  /**
+   * Sends a "tickle" ACK on connections that another host has listed. The peer answers it, and gets a reset if the connection is unknown where its
+   * answer arrives. Each `round` from 0 to 3 passes other stateful firewalls. Paced. Throws `ADDRESS_FAILED`. Absent on platforms without support.
+   */
+  tickle?(
+    place: AddressPlace,
+    connections: readonly string[],
+    round: number,
+    signal: AbortSignal,
+  ): Promise<void>;
 }
+
+/** @limit Addresses: Connections of one node whose clients learn of its failure at once. Further clients learn of it when they send. */
+export const MAX_LISTED_CONNECTIONS = 20_000;
 
 /** Where packets of open TCP connections go: the host that answered for the address before. */
 export interface FormerOwner {

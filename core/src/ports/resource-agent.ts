@@ -181,6 +181,16 @@ export interface ResourceAgent {
    */
   elsewhere?(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult>;
   /**
+   * The open connections of clients, each as a text of at most 64 characters. Undefined: the resource does not serve here. Asked every few seconds on
+   * every node, also during other operations. The other nodes get those that last, for `tickle`.
+   */
+  connections?(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[] | undefined>;
+  /**
+   * Makes clients notice that connections which another node has listed are gone. Called beside other operations, after a start here or when that node
+   * has died. False: it has held back, because they may be alive.
+   */
+  tickle?(resource: ResourceSpec, connections: readonly string[], signal: AbortSignal): Promise<boolean>;
+  /**
    * Makes this running copy the leading one, such as the primary of a database; `status` must report that from then on. Only called for a running
    * resource with `promotable`. Only with `supports.promote`.
    */

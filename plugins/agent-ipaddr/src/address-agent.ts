@@ -33,6 +33,7 @@ import { type WantedAddress, wantedAddress } from "./address-text.js";
 import { ADDRESS_LIMITS } from "./address-timing.js";
 import { askSegment } from "./ask-segment.js";
 import type { PlannedMoves } from "./planned-move.js";
+import type { Tickles } from "./tickles.js";
 
 /** The agent `ipaddr`. */
 export class AddressAgent implements ResourceAgent {
@@ -40,6 +41,8 @@ export class AddressAgent implements ResourceAgent {
   readonly elsewhere?: NonNullable<ResourceAgent["elsewhere"]>;
   readonly warm?: NonNullable<ResourceAgent["warm"]>;
   readonly remarks?: NonNullable<ResourceAgent["remarks"]>;
+  readonly connections?: NonNullable<ResourceAgent["connections"]>;
+  readonly tickle?: NonNullable<ResourceAgent["tickle"]>;
   readonly #network: Network;
   readonly #keeper: AddressKeeper;
   readonly #log: Logger;
@@ -51,13 +54,28 @@ export class AddressAgent implements ResourceAgent {
    * `clock` limits how long other hosts are asked for an address before it is added. Without a clock they are not asked. Without `moves`, a planned
    * move removes the address from one node before the next one adds it.
    */
-  constructor(network: Network, keeper: AddressKeeper, log: Logger, clock?: Clock, moves?: PlannedMoves) {
+  constructor(
+    network: Network,
+    keeper: AddressKeeper,
+    log: Logger,
+    clock?: Clock,
+    moves?: PlannedMoves,
+    tickles?: Tickles,
+  ) {
     this.supports = { announce: true, elsewhere: clock !== undefined, handover: moves !== undefined };
     this.#moves = moves;
     this.#network = network;
     this.#keeper = keeper;
     this.#log = log;
     if (clock !== undefined) this.elsewhere = (resource, signal) => this.#elsewhere(resource, clock, signal);
+    if (tickles !== undefined) {
+      const idOf = (resource: ResourceSpec): string => {
+        const wanted = wantedAddress(resource);
+        return wanted.ok ? this.#idOf(wanted.value) : "";
+      };
+      this.connections = (resource) => tickles.list(idOf(resource));
+      this.tickle = (resource, connections, signal) => tickles.send(idOf(resource), connections, signal);
+    }
     if (moves === undefined) return;
     this.warm = (resource, signal, options) => this.#warm(resource, moves, signal, options);
     this.remarks = (resource) => this.#remarks(resource);

@@ -176,6 +176,12 @@ export class AddressKeeper implements Startable {
     return this.#kept.get(address)?.spec;
   }
 
+  /** Whether this node answers for the address, and has heard no other host do so. */
+  isSoleOwner(address: string): boolean {
+    const kept = this.#kept.get(address);
+    return kept !== undefined && this.#isKept(kept) && !kept.contested.isContested();
+  }
+
   /** Resolves when the change of the address that is under way has ended, such as its return after the daemon has hung. */
   async settled(address: string): Promise<void> {
     await this.#kept.get(address)?.change;

@@ -12,6 +12,8 @@ export interface AddressConfig {
   readonly deadMs: number;
   /** Whether to ask other hosts for an address before it is added. Default: true. */
   readonly probe?: boolean;
+  /** Whether the next owner of an address ends the connections that clients had to the former one. Default: true. */
+  readonly tickle?: boolean;
   /**
    * After a planned move, open TCP connections go on through the former owner for at most this long. 0: they end with the move. Default: 30 s.
    */
@@ -25,7 +27,7 @@ const SECOND_MS = 1000;
 /** @limit Addresses: Longest `drain` of a planned move. */
 const MAX_DRAIN_MS = 50_000;
 
-/** Accepts `undefined` and `{ leaseMs?, exactLease?, guardMs?, deadMs?, probe?, drainMs? }`. */
+/** Accepts `undefined` and `{ leaseMs?, exactLease?, guardMs?, deadMs?, probe?, tickle?, drainMs? }`. */
 export const AddressConfig: StandardSchema<AddressConfig> = {
   "~standard": {
     version: 1,
@@ -40,11 +42,12 @@ export const AddressConfig: StandardSchema<AddressConfig> = {
         guardMs,
         deadMs = DEFAULT_DEAD_MS,
         probe = true,
+        tickle = true,
         drainMs,
         ...others
       }: Partial<Record<string, unknown>> = { ...value };
       const issues = Object.keys(others).map((key) => ({
-        message: "is not a setting; use leaseMs, exactLease, guardMs, deadMs, probe or drainMs",
+        message: "is not a setting; use leaseMs, exactLease, guardMs, deadMs, probe, tickle or drainMs",
         path: [key],
       }));
       if (!isPositive(deadMs)) issues.push({ message: "must be a positive number", path: ["deadMs"] });
@@ -52,7 +55,7 @@ export const AddressConfig: StandardSchema<AddressConfig> = {
         issues.push({ message: "must be a positive number", path: ["guardMs"] });
       if (leaseMs !== undefined && !(isPositive(leaseMs) && leaseMs % SECOND_MS === 0))
         issues.push({ message: "must be a multiple of 1000 ms", path: ["leaseMs"] });
-      for (const [key, flag] of Object.entries({ probe, exactLease }))
+      for (const [key, flag] of Object.entries({ probe, tickle, exactLease }))
         if (typeof flag !== "boolean") issues.push({ message: "must be true or false", path: [key] });
       if (drainMs !== undefined && !isDrain(drainMs))
         issues.push({ message: `must be a number from 0 to ${MAX_DRAIN_MS}`, path: ["drainMs"] });
@@ -60,7 +63,16 @@ export const AddressConfig: StandardSchema<AddressConfig> = {
       const lease = isPositive(leaseMs) ? { leaseMs, ...(exactLease === true && { exactLease }) } : {};
       const guard = isPositive(guardMs) ? { guardMs } : {};
       const drain = isDrain(drainMs) ? { drainMs } : {};
-      return { value: { deadMs, ...lease, ...guard, ...drain, ...(!probe && { probe }) } };
+      return {
+        value: {
+          deadMs,
+          ...lease,
+          ...guard,
+          ...drain,
+          ...(!probe && { probe }),
+          ...(tickle === false && { tickle }),
+        },
+      };
     },
   },
 };
@@ -110,6 +122,8 @@ export const ADDRESS_LIMITS = {
   claimSeries: 3,
   /** A contest has ended if no claim was received for this long. */
   contestOverMs: 60_000,
+  /** The pause before each round of tickles. In the first, another owner can object. Linux answers one tickle of a connection in 500 ms. */
+  ticklePausesMs: [200, 600, 600, 2000],
   /** Default of `drainMs`, and how often the former owner looks whether its connections have ended. */
   drainMs: 30_000,
   lookAgainMs: 250,

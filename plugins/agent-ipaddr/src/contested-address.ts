@@ -37,6 +37,11 @@ export class ContestedAddress {
     }
   }
 
+  /** Whether another host has claimed the address lately. */
+  isContested(): boolean {
+    return isUnderWay(this.#contest, this.#init.clock.nowMs());
+  }
+
   close(): void {
     this.#endListening();
     this.#cancelAnswer();
@@ -96,6 +101,10 @@ export interface Contest {
   readonly answerMs?: number;
 }
 
+function isUnderWay(contest: Contest | undefined, nowMs: number): boolean {
+  return contest !== undefined && nowMs - contest.lastClaimMs < ADDRESS_LIMITS.contestOverMs;
+}
+
 export interface ClaimVerdict {
   readonly contest: Contest;
   /** Whether to log an event: for the first claim, and then at most every `answerClaimEveryMs`. */
@@ -108,8 +117,8 @@ export interface ClaimVerdict {
 
 /** Decides how to react to a claim. `isAnswerDue`: an announcement is already planned, so that this claim needs no further one. */
 export function judgeClaim(before: Contest | undefined, nowMs: number, isAnswerDue: boolean): ClaimVerdict {
-  const { contestOverMs, answerClaimAfterMs, answerClaimEveryMs, claimSeries } = ADDRESS_LIMITS;
-  const known = before !== undefined && nowMs - before.lastClaimMs < contestOverMs ? before : undefined;
+  const { answerClaimAfterMs, answerClaimEveryMs, claimSeries } = ADDRESS_LIMITS;
+  const known = isUnderWay(before, nowMs) ? before : undefined;
   const { claims = 0, answers = 0, reportedMs = -Infinity, answerMs = -Infinity } = known ?? {};
   const report = nowMs - reportedMs >= answerClaimEveryMs;
   const answerAtMs = isAnswerDue

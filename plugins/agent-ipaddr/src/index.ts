@@ -16,6 +16,7 @@ import { ADDRESS_LIMITS, AddressConfig } from "./address-timing.js";
 import { AddressKeeper, Keeper } from "./address-keeper.js";
 import { PlannedMoves } from "./planned-move.js";
 import { SummaryLog } from "./summary-log.js";
+import { Tickles } from "./tickles.js";
 
 export type { AddressConfig } from "./address-timing.js";
 export { parseAddressText, type Parsed, type WantedAddress } from "./address-text.js";
@@ -47,8 +48,18 @@ const agentIpaddr = definePlugin({
     });
     host.provide(ResourceAgent, "ipaddr", {
       inject: [Network, Keeper, Log, Clock, Moves],
-      create: (network, keeper, log, clock, { moves }) =>
-        new AddressAgent(network, keeper, log, config.probe === false ? undefined : clock, moves),
+      create: (network, keeper, log, clock, { moves }) => {
+        const tickles =
+          config.tickle === false ? undefined : new Tickles({ network, keeper, moves, clock, log });
+        return new AddressAgent(
+          network,
+          keeper,
+          log,
+          config.probe === false ? undefined : clock,
+          moves,
+          tickles,
+        );
+      },
     });
     host.provide(AgentCatalogue, "ipaddr", { inject: [], create: () => addressCatalogue });
   },

@@ -1,13 +1,22 @@
 // Ends the TCP connections of addresses between two requests, for any service. It knows no protocol: it watches the kernel's counters of each socket
 // (sock_diag), and resets a connection on which the server has sent last and nothing waits.
 import { setTimeout as sleep } from "node:timers/promises";
-import type { IpFamily } from "@systole/sdk";
 import { groupBy, nextTurn } from "./batches.js";
-import { commonBits, formatIp, type IpAddress } from "./ip-address.js";
-import { AF_INET, AF_INET6, type Libc } from "./libc.js";
-import { decodeAttributes, encodeAttribute, type NetlinkMessage } from "./netlink-messages.js";
+import type { IpAddress } from "./ip-address.js";
+import type { Libc } from "./libc.js";
+import { decodeAttributes, type NetlinkMessage } from "./netlink-messages.js";
 import { Errno } from "./network-errors.js";
 import { Rtnetlink } from "./rtnetlink.js";
+import {
+  addressAt,
+  dumpRequests,
+  encodeRequest,
+  ESTABLISHED,
+  ID_BYTES,
+  NETLINK_SOCK_DIAG,
+  type Query,
+  SOCK_DIAG_BY_FAMILY,
+} from "./sock-diag.js";
 
 /** A connection that has carried nothing for this long is idle. */
 const IDLE_MS = 1000;
@@ -161,16 +170,10 @@ function isUnchanged(one: SocketActivity, other: SocketActivity): boolean {
   return one.segmentsIn === other.segmentsIn && one.segmentsOut === other.segmentsOut;
 }
 
-const NETLINK_SOCK_DIAG = 4;
-const SOCK_DIAG_BY_FAMILY = 20;
 const SOCK_DESTROY = 21;
-const IPPROTO_TCP = 6;
-const ESTABLISHED = 1;
-const INET_DIAG_REQ_BYTECODE = 1;
 const INET_DIAG_INFO = 2;
-const INET_DIAG_BC_S_COND = 7;
-/** Sizes of struct inet_diag_sockid, of struct inet_diag_msg, and of struct tcp_info in Linux 4.6, which added the last field that is read here. */
-const ID_BYTES = 48;
+const WITH_INFO: Query = { states: 1 << ESTABLISHED, extensions: 1 << (INET_DIAG_INFO - 1) };
+/** Sizes of struct inet_diag_msg, and of struct tcp_info in Linux 4.6, which added the last field that is read here. */
 const MESSAGE_BYTES = 72;
 const INFO_BYTES = 160;
 
@@ -186,13 +189,12 @@ interface DiagSocket extends SocketActivity {
 
 /** The sockets of these addresses, and of others that begin with the same bits. */
 function establishedSockets(netlink: Rtnetlink, ips: readonly IpAddress[]): readonly DiagSocket[] {
-  return [...groupBy(ips, ({ family }) => family)].flatMap(([family, alike]) => {
-    const filter = encodeAttribute(INET_DIAG_REQ_BYTECODE, localAddressFilter(family, alike));
-    return (family === 4 ? [AF_INET, AF_INET6] : [AF_INET6])
-      .flatMap((domain) => netlink.dump(SOCK_DIAG_BY_FAMILY, Buffer.concat([encodeRequest(domain), filter])))
+  return dumpRequests(WITH_INFO, ips).flatMap(({ family, request }) =>
+    netlink
+      .dump(SOCK_DIAG_BY_FAMILY, request)
       .flatMap((message) => decodeSocket(message) ?? [])
-      .filter(({ address }) => address.includes(":") === (family === 6));
-  });
+      .filter(({ address }) => address.includes(":") === (family === 6)),
+  );
 }
 
 /** Looks at this socket once more, because its moment may have passed while others were ended, or while this process waited for a processor. */
@@ -202,7 +204,7 @@ function resetIfStillDue(
   history: History,
   share: number,
 ): "ended" | "left" | "unsupported" {
-  const request = encodeRequest(socket.family, socket.id);
+  const request = encodeRequest(WITH_INFO, socket.family, socket.id);
   const answer = netlink.get(SOCK_DIAG_BY_FAMILY, request);
   const [now] = answer.ok ? answer.messages.map(decodeSocket) : [];
   if (now === undefined || !isUnchanged(socket, now)) return "left";
@@ -212,28 +214,12 @@ function resetIfStillDue(
   return reset.errno === Errno.EOPNOTSUPP || reset.errno === Errno.EPERM ? "unsupported" : "left";
 }
 
-/** A struct inet_diag_req_v2 that asks for tcp_info. */
-function encodeRequest(family: number, id: Buffer = Buffer.alloc(ID_BYTES)): Buffer {
-  const head = Buffer.from([family, IPPROTO_TCP, 1 << (INET_DIAG_INFO - 1), 0, 1 << ESTABLISHED, 0, 0, 0]);
-  return Buffer.concat([head, id]);
-}
-
-/** A struct inet_diag_bc_op with a struct inet_diag_hostcond for any port. A jump to its end accepts the socket, and one beyond its end does not. */
-function localAddressFilter(family: IpFamily, ips: readonly IpAddress[]): Buffer {
-  const bytes = ips[0]?.bytes ?? Buffer.alloc(0);
-  const prefixLength = ips.reduce((least, ip) => Math.min(least, commonBits(bytes, ip.bytes)), Infinity);
-  const length = 12 + bytes.length;
-  const operation = [INET_DIAG_BC_S_COND, length, length + 4, 0];
-  const condition = [family === 4 ? AF_INET : AF_INET6, prefixLength, 0, 0, 0xff, 0xff, 0xff, 0xff];
-  return Buffer.from([...operation, ...condition, ...bytes]);
-}
-
 function decodeSocket({ body }: NetlinkMessage): DiagSocket | undefined {
   const info = decodeAttributes(body.subarray(MESSAGE_BYTES)).get(INET_DIAG_INFO);
   if (info === undefined || info.length < INFO_BYTES || body[1] !== ESTABLISHED) return undefined;
   return {
     family: body.readUInt8(0),
-    address: formatIp(body.subarray(8, body[0] === AF_INET ? 12 : 24)).replace(/^::ffff:(?=\d+\.)/u, ""),
+    address: addressAt(body, "local"),
     id: body.subarray(4, 4 + ID_BYTES),
     cookie: body.readBigUInt64LE(44),
     waitingBytes: body.readUInt32LE(56) + info.readUInt32LE(144),

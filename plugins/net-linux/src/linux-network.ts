@@ -28,6 +28,8 @@ import { type NativeEcho, openBoundUdp, openEchoSocket, openPingEcho } from "./s
 import { NativeLinks, ProgramLinks } from "./links.js";
 import { Rtnetlink } from "./rtnetlink.js";
 import { askOwnerByProgram, PROGRAM_PACE, ProgramAddresses, ProgramAnnouncer } from "./program-addresses.js";
+import { connectionLister } from "./list-connections.js";
+import { Tickler } from "./tickle.js";
 import { listTranslations } from "./translated-connections.js";
 
 const BACKENDS = ["auto", "native", "programs"] as const;
@@ -145,6 +147,7 @@ function openNativeNetwork(libc: Libc, log: Logger): BackEnd {
   const announcements = new Announcements(log);
   const addresses = new NativeAddresses({ rtnetlink, renewals, mirror, packets, announcements });
   const betweenRequests = new BetweenRequests(libc);
+  const tickler = new Tickler(libc, (name) => mirror.findInterface(name).index);
   const echoes = new Set<NativeEcho>();
   return {
     name: "native",
@@ -164,6 +167,8 @@ function openNativeNetwork(libc: Libc, log: Logger): BackEnd {
         return echo;
       },
       ...connectionEnders(),
+      listConnections: connectionLister(libc, addresses),
+      tickle: (...round) => tickler.send(...round),
     },
     close: async () => {
       announcements.close();

@@ -258,6 +258,34 @@ export function decodeEchoReply(family: IpFamily, message: Buffer): DecodedEcho 
   };
 }
 
+const TCP = 6;
+const TCP_HEADER_BYTES = 20;
+const ACK = 0x10;
+
+/**
+ * A TCP segment without data whose numbers the peer does not expect, so that it answers with its own (RFC 9293, 3.10.7.4). Connection tracking lets it
+ * pass if both numbers are behind the true ones. That holds in one of the rounds 0 to 3, because they combine opposite points of the number circle.
+ */
+export function tickleAck(
+  from: IpAddress,
+  fromPort: number,
+  to: IpAddress,
+  toPort: number,
+  round: number,
+): Buffer {
+  const segment = smallBuffer(TCP_HEADER_BYTES);
+  segment.writeUInt16BE(fromPort, 0);
+  segment.writeUInt16BE(toPort, 2);
+  segment[4] = (round & 1) << 7; // sequence number
+  segment[8] = (round & 2) << 6; // acknowledgement number
+  segment[12] = (TCP_HEADER_BYTES / 4) << 4;
+  segment[13] = ACK;
+  segment.writeUInt16BE(0xffff, 14); // window
+  const pseudo = [from.bytes, to.bytes, Buffer.of(0, TCP, 0, TCP_HEADER_BYTES)];
+  segment.writeUInt16BE(internetChecksum([...pseudo, segment]), 16);
+  return segment;
+}
+
 /** Removes the IPv4 header, which raw sockets deliver. Undefined if the packet is truncated. */
 export function withoutIpv4Header(packet: Buffer): Buffer | undefined {
   const headerBytes = ((packet[0] ?? 0) & 0x0f) * 4;

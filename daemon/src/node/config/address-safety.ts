@@ -48,6 +48,8 @@ export interface AddressSafety {
   readonly guardMs: number | undefined;
   /** Whether an isolated node asks the network for other owners of an address before it takes the address for the first time. */
   readonly probe: boolean;
+  /** Whether the next owner of an address ends the connections that clients had to the former one. Absent: it does. */
+  readonly tickle?: false;
   /** How long connections may go on through the former node after a planned move. Undefined: the agent's default. */
   readonly drainMs: number | undefined;
 }
@@ -59,7 +61,13 @@ export function addressSafety(
   inSettings: Problems,
   inSystoleYaml: Problems,
 ): AddressSafety {
-  const { lease = "auto", guard = "auto", probe = "on", drain } = systoleYaml.settings.addresses ?? {};
+  const {
+    lease = "auto",
+    guard = "auto",
+    probe = "on",
+    tickle,
+    drain,
+  } = systoleYaml.settings.addresses ?? {};
   const inTimeMs = guard === "off" ? undefined : guardTime(timings);
   const guardMs = guard === "off" ? undefined : (inTimeMs ?? DEADTIMES_OF_LATE_GUARD * timings.deadMs);
   if (lease !== "auto" && lease !== "off")
@@ -70,7 +78,14 @@ export function addressSafety(
   const isMeant = lease === "off" && guard === "off";
   if (leaseMs === undefined && inTimeMs === undefined && hasAddresses && works && !isMeant)
     warnOfNone(cluster, timings, guard, inSettings);
-  return { leaseMs, exactLease: typeof lease === "number", guardMs, probe: probe === "on", drainMs: drain };
+  return {
+    leaseMs,
+    exactLease: typeof lease === "number",
+    guardMs,
+    probe: probe === "on",
+    ...(tickle === "off" && { tickle: false }),
+    drainMs: drain,
+  };
 }
 
 function automatic(timings: MembershipTimings): number | undefined {

@@ -81,13 +81,14 @@ function nameMedia(media: readonly Medium[]): readonly { readonly name: string; 
 
 function agentPlugins(parts: ModelParts, agents: ReadonlySet<string>): readonly PluginUse[] {
   const { timings, addresses, lookup } = parts;
-  const { leaseMs, exactLease, guardMs, probe, drainMs } = addresses;
+  const { leaseMs, exactLease, guardMs, probe, tickle, drainMs } = addresses;
   const held = {
     deadMs: timings.deadMs,
     ...(leaseMs !== undefined && { leaseMs }),
     ...(exactLease === true && { exactLease }),
     ...(guardMs !== undefined && { guardMs }),
     ...(!probe && { probe }),
+    ...(tickle === false && { tickle }),
     ...(drainMs !== undefined && { drainMs }),
   };
   const { resourceDirectory, initDirectory } = lookup;

@@ -42,6 +42,10 @@ const Addresses = mapping({
     oneOf(["on", "off"], "write `on` or `off`"),
     "Whether a node that has never heard a peer first asks the network whether another host uses an address (ARP, neighbour discovery). Default `on`.",
   ),
+  tickle: optional(
+    oneOf(["on", "off"], "write `on` or `off`"),
+    "Whether the node that takes an address over ends the TCP connections that clients had to the former node. The nodes then exchange lists of them. Default `on`.",
+  ),
   drain: optional(
     duration({ leastMs: 1000, zero: "ending them with the move", most: LONGEST_DRAIN }),
     "How long open TCP connections may go on through the former node after a planned move, e.g. `30s` (default). `0s`: they end with the move.",

@@ -1,0 +1,157 @@
+// Lists the connections of this node's resources for its peers, and keeps their lists. The agent of a resource gets a peer's connections to end when
+// the resource starts here, and again and again while it serves here and that peer is dead, until it no longer holds back.
+import { typed } from "@systole/core/events";
+import { errorText, type ResourceAgent, type ResourceSpec } from "@systole/core/ports";
+import { pause } from "../../kit/until-interrupted.js";
+import type { DaemonContext, DaemonTask, Service } from "../../node/peers/service.js";
+import { type ConnectionList, LastingConnections, withChanges } from "./connection-list.js";
+import { ListSender, Update } from "./list-sender.js";
+
+/** The pause between two looks. After two slow ones it is `PAUSE_FACTOR` times as long as a look, so that looks take a hundredth of a processor. */
+const LOOK_EVERY_MS = 2000;
+const PAUSE_FACTOR = 100;
+const LONGEST_PAUSE_MS = 20_000;
+/** A copy that its node has not confirmed for this long is dropped. A takeover may wait for a person who fences. */
+const COPY_KEPT_MS = 3_600_000;
+
+/** A peer's list. */
+interface Copy {
+  readonly version: string;
+  readonly list: ConnectionList;
+  readonly atMs: number;
+  /** The resources whose connections were ended, or are being ended. */
+  readonly tickled: Set<string>;
+}
+
+const running = new WeakMap<DaemonContext["handle"], TickleTask>();
+
+export const connectionsService: Service<Update> = {
+  input: Update,
+  forReaders: () => false,
+  answer(update, { handle, from }) {
+    const task = running.get(handle);
+    if (task === undefined) throw new Error("this node keeps no lists of connections");
+    return task.update(from, update);
+  },
+};
+
+export class TickleTask implements DaemonTask {
+  private readonly stopping = new AbortController();
+  private readonly own = new LastingConnections();
+  private readonly senders = new Map<string, ListSender>();
+  private readonly copies = new Map<string, Copy>();
+  private readonly deadNodes = new Set<string>();
+  private readonly underWay = new Map<AbortController, string>();
+  private readonly ends: readonly (() => void)[];
+  private resources = new Map<string, { readonly spec: ResourceSpec; readonly agent: ResourceAgent }>();
+  private hasFailed = false;
+
+  constructor(private readonly context: DaemonContext) {
+    running.set(context.handle, this);
+    this.reconfigured();
+    this.ends = [
+      context.events.listen((entry) => {
+        const { name, fields } = typed(entry);
+        if (name === "resource.started" && fields.resource !== undefined)
+          for (const node of this.copies.keys()) void this.tickle(node, fields.resource);
+      }),
+      context.handle.access.watch((happening) => {
+        if (happening.kind === "node.changed") this.nodeChanged(happening.node, happening.to === "dead");
+      }),
+    ];
+    void this.run();
+  }
+
+  reconfigured(): void {
+    const { model, handle } = this.context;
+    const specs = new Map(model().resources.map((spec) => [spec.name, spec]));
+    this.resources = new Map();
+    for (const member of model().groups.flatMap(({ resources }) => resources)) {
+      const [spec, agent] = [specs.get(member.name), handle.agent?.(member.agent)];
+      if (spec !== undefined && agent?.tickle !== undefined) this.resources.set(spec.name, { spec, agent });
+    }
+  }
+
+  stop(): void {
+    this.stopping.abort();
+    for (const end of this.ends) end();
+    for (const tickling of this.underWay.keys()) tickling.abort();
+  }
+
+  update(from: string, { base, version, changes }: Update): boolean {
+    const before = base === undefined ? undefined : this.copies.get(from);
+    if (before?.version !== base) return false;
+    const list = withChanges(before?.list ?? new Map(), changes);
+    this.copies.set(from, { version, list, atMs: performance.now(), tickled: new Set() });
+    return true;
+  }
+
+  private nodeChanged(node: string, isDead: boolean): void {
+    this.senders.delete(node);
+    if (isDead) this.deadNodes.add(node);
+    // A node that returns may still have its connections.
+    else if (this.deadNodes.delete(node))
+      for (const [tickling, of] of this.underWay) if (of === node) tickling.abort();
+  }
+
+  private async run(): Promise<void> {
+    const { signal } = this.stopping;
+    for (let lastTookMs = 0; !signal.aborted;) {
+      const beganMs = performance.now();
+      await this.look().catch((error: unknown) => this.failed(error));
+      const tookMs = performance.now() - beganMs;
+      const fairMs = Math.min(LONGEST_PAUSE_MS, PAUSE_FACTOR * Math.min(tookMs, lastTookMs));
+      lastTookMs = tookMs;
+      await pause(Math.max(LOOK_EVERY_MS, fairMs), signal);
+    }
+  }
+
+  private async look(): Promise<void> {
+    const found = new Map<string, readonly string[]>();
+    await Promise.all(
+      Array.from(this.resources, async ([name, { spec, agent }]) => {
+        const open = await agent.connections?.(spec, this.stopping.signal);
+        if (open !== undefined) found.set(name, open);
+      }),
+    );
+    if (this.stopping.signal.aborted) return;
+    const nowMs = performance.now();
+    this.own.look(found, nowMs);
+    const { self, nodes } = this.context.model();
+    for (const node of nodes)
+      if (node !== self && !this.deadNodes.has(node)) void this.senderTo(node).offer(this.own.list, nowMs);
+    for (const [node, { atMs }] of this.copies)
+      if (nowMs - atMs > COPY_KEPT_MS) this.copies.delete(node);
+      else if (this.deadNodes.has(node)) for (const name of found.keys()) void this.tickle(node, name);
+  }
+
+  private senderTo(node: string): ListSender {
+    const sender =
+      this.senders.get(node) ?? new ListSender((update) => this.context.call(node, "connections", update));
+    this.senders.set(node, sender);
+    return sender;
+  }
+
+  private async tickle(node: string, name: string): Promise<void> {
+    const [copy, resource] = [this.copies.get(node), this.resources.get(name)];
+    const connections = copy?.list.get(name);
+    if (copy === undefined || connections === undefined || resource === undefined || copy.tickled.has(name))
+      return;
+    const tickling = new AbortController();
+    this.underWay.set(tickling, node);
+    copy.tickled.add(name);
+    try {
+      if (!(await resource.agent.tickle?.(resource.spec, [...connections], tickling.signal)))
+        copy.tickled.delete(name);
+    } catch (error) {
+      this.failed(error);
+    }
+    this.underWay.delete(tickling);
+  }
+
+  /** Logs only the first failure: a kernel that does not list its sockets fails at every look. */
+  private failed(error: unknown): void {
+    if (!this.hasFailed) this.context.log.warn("connections.not-listed", { error: errorText(error) });
+    this.hasFailed = true;
+  }
+}
