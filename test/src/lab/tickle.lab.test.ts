@@ -11,7 +11,7 @@ import { pause } from "../lab-kit/wait.js";
 import { ECHO_PORT, LISTED_WITHIN_MS, startEchoServer, WaitingClients } from "../lab-kit/waiting-clients.js";
 
 const WEB6 = "fd00:180::20";
-/** Enough that each round of tickles is needed behind a firewall, and that a list takes several pieces of a call. */
+/** So many that each round of tickles is needed behind a firewall. */
 const COUNT = 300;
 /** Longer than all rounds of tickles. */
 const TICKLED_WITHIN_MS = 5000;
@@ -32,14 +32,10 @@ async function connect(addresses: readonly string[], port?: number): Promise<voi
   await pause(LISTED_WITHIN_MS);
 }
 
-async function expectAllEnded(): Promise<void> {
-  await expect.poll(ended).toEqual(clients.map(() => COUNT));
-}
-
-async function expectAllAlive(ticklesBefore: number): Promise<void> {
+/** How many connections are lost when tickles would have had their time, and how often any were sent. */
+async function harm(): Promise<{ lost: number[]; tickles: number }> {
   await pause(TICKLED_WITHIN_MS);
-  expect(await Promise.all(clients.map((one) => one.lost()))).toEqual(clients.map(() => 0));
-  expect(tickles()).toBe(ticklesBefore);
+  return { lost: await Promise.all(clients.map((one) => one.lost())), tickles: tickles() };
 }
 
 async function healthy(): Promise<void> {
@@ -71,11 +67,11 @@ describeInLab("clients that wait, with three nodes, IPv4 and IPv6", () => {
     const first = owner();
     await connect([WEB, WEB6]);
     await lab.systole(first, "restart-daemon");
-    await expectAllAlive(0);
+    expect(await harm()).toEqual({ lost: [0, 0], tickles: 0 });
     await lab.systole(first, "move", "web", others(first)[0] ?? "");
-    await expectAllAlive(0);
+    expect(await harm()).toEqual({ lost: [0, 0], tickles: 0 });
     await lab.systole(first, "move", "web", first);
-    await expectAllAlive(0);
+    expect(await harm()).toEqual({ lost: [0, 0], tickles: 0 });
     await lab.systole(first, "clear", "web");
   });
 
@@ -87,7 +83,7 @@ describeInLab("clients that wait, with three nodes, IPv4 and IPv6", () => {
     for (const name of others(fault.node)) await lab.systole(name, "restart-daemon");
     await pause(2 * LISTED_WITHIN_MS);
     await lab.inject(fault);
-    await expectAllEnded();
+    await expect.poll(ended).toEqual([COUNT, COUNT]);
     await nft(lab.client, "delete table inet f");
     await lab.end(fault);
     await healthy();
@@ -102,7 +98,7 @@ describeInLab("clients that wait, with three nodes, IPv4 and IPv6", () => {
       "add table inet m; add chain inet m out { type filter hook output priority 0; }; add rule inet m out meta l4proto tcp drop",
     );
     await node.killAll();
-    await expectAllEnded();
+    await expect.poll(ended).toEqual([COUNT, COUNT]);
     await nft(node.host, "delete table inet m");
     await startEchoServer(lab, node.host);
     await lab.start([node.name]);
@@ -118,7 +114,7 @@ describeInLab("clients that wait, with three nodes, IPv4 and IPv6", () => {
     );
     await connect([WEB, WEB6], 99);
     await lab.inject({ kind: "power-off", node: node.name });
-    await expectAllEnded();
+    await expect.poll(ended).toEqual([COUNT, COUNT]);
   });
 
   it("are in no log", () => {

@@ -15,29 +15,30 @@ const listOf = (written: Written): ConnectionList =>
   new Map(Object.entries(written).map(([resource, all]) => [resource, new Set(all)]));
 const many = (count: number): string[] => Array.from({ length: count }, (_, index) => String(index));
 
-function listAfter(looks: readonly Written[], everyMs = 2000): ConnectionList {
+async function listAfter(looks: readonly Written[], everyMs = 2000): Promise<ConnectionList> {
   const lasting = new LastingConnections();
-  looks.forEach((found, index) => lasting.look(new Map(Object.entries(found)), index * everyMs));
+  for (const [index, found] of looks.entries())
+    await lasting.look(new Map(Object.entries(found)), index * everyMs);
   return lasting.list;
 }
 
 describe("the list", () => {
-  it("has a connection from its second look until it has ended", () => {
+  it("has a connection from its second look until it has ended", async () => {
     const looks = [{ ip: ["a", "b"] }, { ip: ["a", "c"] }, { ip: ["c", "d"] }, { ip: ["e"] }];
-    expect([1, 2, 3, 4].map((count) => listAfter(looks.slice(0, count)))).toEqual(
+    expect(await Promise.all([1, 2, 3, 4].map((count) => listAfter(looks.slice(0, count))))).toEqual(
       [{}, { ip: ["a"] }, { ip: ["c"] }, {}].map((one) => listOf(one as Written)),
     );
   });
 
-  it("keeps those of a resource that has stopped for a while", () => {
+  it("keeps those of a resource that has stopped for a while", async () => {
     const looks = [{ ip: ["a"] }, { ip: ["a"] }, {}];
-    expect(listAfter(looks, KEPT_AFTER_STOP_MS - 1)).toEqual(listOf({ ip: ["a"] }));
-    expect(listAfter(looks, KEPT_AFTER_STOP_MS).size).toBe(0);
+    expect(await listAfter([...looks, {}], KEPT_AFTER_STOP_MS / 2 - 1)).toEqual(listOf({ ip: ["a"] }));
+    expect((await listAfter(looks, KEPT_AFTER_STOP_MS)).size).toBe(0);
   });
 
-  it("has one limit for all resources, which a copy enforces too", () => {
+  it("has one limit for all resources, which a copy enforces too", async () => {
     const found = { one: many(MAX_LISTED_CONNECTIONS - 1), two: many(5) };
-    const list = listAfter([found, found]);
+    const list = await listAfter([found, found]);
     expect([...list.values()].map(({ size }) => size)).toEqual([MAX_LISTED_CONNECTIONS - 1, 1]);
     expect(() => withChanges(list, [{ resource: "two", added: ["x"], removed: [] }])).toThrow(/at most/);
   });

@@ -1,4 +1,5 @@
 // A node's list of lasting connections: what enters and leaves it, and the changes by which other nodes keep a copy. No I/O.
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { MAX_LISTED_CONNECTIONS } from "@systole/core/ports";
 import * as v from "valibot";
 
@@ -7,6 +8,8 @@ export type ConnectionList = ReadonlyMap<string, ReadonlySet<string>>;
 
 /** The connections of a resource that has stopped here stay in the list this long, because its next node has yet to start it. */
 export const KEPT_AFTER_STOP_MS = 60_000;
+/** The most connections that are compared without a pause for other work. */
+const AT_ONCE = 1000;
 const NONE: ReadonlySet<string> = new Set();
 
 /** A connection is lasting when two looks in a row have found it, so short ones cause no update. */
@@ -15,28 +18,28 @@ export class LastingConnections {
   private seen: ConnectionList = new Map();
   private readonly servedAtMs = new Map<string, number>();
 
-  /** `found` has the resources that serve here. */
-  look(found: ReadonlyMap<string, readonly string[]>, nowMs: number): void {
+  /** `found` has the resources that serve here. Calls must not overlap. */
+  async look(found: ReadonlyMap<string, readonly string[]>, nowMs: number): Promise<void> {
     const list = new Map<string, ReadonlySet<string>>();
     const seen = new Map<string, ReadonlySet<string>>();
-    let room = MAX_LISTED_CONNECTIONS;
+    let [room, count] = [MAX_LISTED_CONNECTIONS, 0];
+    for (const [resource, atMs] of this.servedAtMs)
+      if (nowMs - atMs >= KEPT_AFTER_STOP_MS) this.servedAtMs.delete(resource);
     for (const resource of found.keys()) this.servedAtMs.set(resource, nowMs);
-    for (const [resource, atMs] of this.servedAtMs) {
-      if (nowMs - atMs >= KEPT_AFTER_STOP_MS) {
-        this.servedAtMs.delete(resource);
-        continue;
+    for (const resource of this.servedAtMs.keys()) {
+      const [listed = NONE, before = NONE] = [this.list.get(resource), this.seen.get(resource)];
+      const [open, lasting] = [new Set<string>(), new Set<string>()];
+      let hasNew = false;
+      for (const one of found.get(resource) ?? listed) {
+        if ((count += 1) % AT_ONCE === 0) await nextTurn();
+        open.add(one);
+        if (!before.has(one) || lasting.size === room) continue;
+        lasting.add(one);
+        hasNew ||= !listed.has(one);
       }
-      const [open, listed = NONE, before = NONE] = [
-        found.get(resource),
-        this.list.get(resource),
-        this.seen.get(resource),
-      ];
-      const lasting = (open?.filter((one) => before.has(one)) ?? [...listed]).slice(0, room);
-      const isSame = lasting.length === listed.size && lasting.every((one) => listed.has(one));
-      const next = isSame ? listed : new Set(lasting);
-      if (next.size > 0) list.set(resource, next);
-      if (open !== undefined) seen.set(resource, open.length === next.size ? next : new Set(open));
-      room -= next.size;
+      if (lasting.size > 0) list.set(resource, hasNew || lasting.size < listed.size ? lasting : listed);
+      seen.set(resource, open);
+      room -= lasting.size;
     }
     [this.list, this.seen] = [list, seen];
   }

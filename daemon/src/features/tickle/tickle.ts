@@ -1,5 +1,6 @@
 // Lists the connections of this node's resources for its peers, and keeps their lists. The agent of a resource gets a peer's connections to end when
 // the resource starts here, and again and again while it serves here and that peer is dead, until it no longer holds back.
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { typed } from "@systole/core/events";
 import { errorText, type ResourceAgent, type ResourceSpec } from "@systole/core/ports";
 import { pause } from "../../kit/until-interrupted.js";
@@ -114,12 +115,15 @@ export class TickleTask implements DaemonTask {
         if (open !== undefined) found.set(name, open);
       }),
     );
-    if (this.stopping.signal.aborted) return;
     const nowMs = performance.now();
-    this.own.look(found, nowMs);
+    await this.own.look(found, nowMs);
     const { self, nodes } = this.context.model();
-    for (const node of nodes)
+    for (const node of nodes) {
+      // A comparison of long lists takes milliseconds.
+      await nextTurn();
+      if (this.stopping.signal.aborted) return;
       if (node !== self && !this.deadNodes.has(node)) void this.senderTo(node).offer(this.own.list, nowMs);
+    }
     for (const [node, { atMs }] of this.copies)
       if (nowMs - atMs > COPY_KEPT_MS) this.copies.delete(node);
       else if (this.deadNodes.has(node)) for (const name of found.keys()) void this.tickle(node, name);
