@@ -8,10 +8,10 @@ import type { DaemonContext, DaemonTask, Service } from "../../node/peers/servic
 import { type ConnectionList, LastingConnections, withChanges } from "./connection-list.js";
 import { ListSender, Update } from "./list-sender.js";
 
-/** The pause between two looks. After two slow ones it is `PAUSE_FACTOR` times as long as a look, so that looks take a hundredth of a processor. */
+/** The pause between two looks. After two slow ones it is `PAUSE_FACTOR` times as long as a look, so that looks take 4 % of a processor. */
 const LOOK_EVERY_MS = 2000;
-const PAUSE_FACTOR = 100;
-const LONGEST_PAUSE_MS = 20_000;
+const PAUSE_FACTOR = 25;
+const LONGEST_PAUSE_MS = 10_000;
 /** A copy that its node has not confirmed for this long is dropped. A takeover may wait for a person who fences. */
 const COPY_KEPT_MS = 3_600_000;
 
@@ -98,9 +98,11 @@ export class TickleTask implements DaemonTask {
   private async run(): Promise<void> {
     const { signal } = this.stopping;
     for (let lastTookMs = 0; !signal.aborted;) {
-      const beganMs = performance.now();
+      const before = process.cpuUsage();
       await this.look().catch((error: unknown) => this.failed(error));
-      const tookMs = performance.now() - beganMs;
+      // Not the time that has passed, which on a busy machine is mostly that of others.
+      const { user, system } = process.cpuUsage(before);
+      const tookMs = (user + system) / 1000;
       const fairMs = Math.min(LONGEST_PAUSE_MS, PAUSE_FACTOR * Math.min(tookMs, lastTookMs));
       lastTookMs = tookMs;
       await pause(Math.max(LOOK_EVERY_MS, fairMs), signal);
