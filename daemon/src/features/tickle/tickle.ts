@@ -8,7 +8,7 @@ import type { DaemonContext, DaemonTask, Service } from "../../node/peers/servic
 import { type ConnectionList, LastingConnections, withChanges } from "./connection-list.js";
 import { ListSender, Update } from "./list-sender.js";
 
-/** The pause between two looks. After two slow ones it is `PAUSE_FACTOR` times as long as a look, so that looks take 4 % of a processor. */
+/** The pause between two looks. After two costly ones it is `PAUSE_FACTOR` times the processor time of a look. */
 const LOOK_EVERY_MS = 2000;
 const PAUSE_FACTOR = 25;
 const LONGEST_PAUSE_MS = 10_000;
