@@ -49,6 +49,11 @@ const CHANGES = { ...GROUP, changes: "text" } as const;
 
 export const FILE_EVENTS = {
   "sync.version-made": event("info", CHANGES, "has tested the changed files of {group}: {changes}"),
+  "sync.paths-added": event(
+    "info",
+    { ...GROUP, paths: "text" },
+    "adds {paths} to the files of {group}, because its service uses them",
+  ),
   "sync.received": event(
     "info",
     { ...CHANGES, from: "text" },

@@ -131,6 +131,14 @@ export interface StopOptions extends OperationOptions {
   readonly urgent?: boolean;
 }
 
+/** What a service keeps on the disk of its node, as absolute paths of files and directories. */
+export interface ServiceNeeds {
+  /** What must be the same on all nodes, such as settings and certificates. Paths that do not exist, or belong to the machine, are not copied. */
+  readonly configuration: readonly string[];
+  /** Where it keeps what clients would miss on another node. It is never copied. */
+  readonly data: readonly string[];
+}
+
 /**
  * Manages one kind of resource. All operations are idempotent: a start of a running resource and a stop of a stopped one succeed. There is at most
  * one operation at a time for a resource, except for `drain`. When `signal` aborts, end the operation with all its processes, and return `timeout`.
@@ -201,6 +209,16 @@ export interface ResourceAgent {
   canReload?(before: ResourceSpec, after: ResourceSpec, signal: AbortSignal): Promise<boolean>;
   /** The absolute paths of the files that the service reads, such as its configuration and certificates. `systole diff` and `doctor` compare them between nodes. */
   files?(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]>;
+  /**
+   * `systole init` and `add` put the configuration under `sync`, and they and `doctor` warn of data that stays behind. The serving node asks again about
+   * twice a minute. Absent: the configuration is what `files` names in /etc, and there is no data.
+   */
+  needs?(resource: ResourceSpec, signal: AbortSignal): Promise<ServiceNeeds>;
+  /**
+   * For a service whose `test` cannot judge its configuration: when it last loaded that and went on running, in milliseconds since 1970; 0 if it does
+   * not run. Later changes of the configuration in `needs` are not copied automatically. Absent: `test` decides.
+   */
+  loadedAtMs?(resource: ResourceSpec, signal: AbortSignal): Promise<number>;
   /** The absolute paths of the directories that the service writes to, such as those of its logs. Every node checks that they can be written. */
   directories?(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]>;
   /**
@@ -216,7 +234,7 @@ export interface ResourceAgent {
   /** Whether the service runs here and has not loaded its files as they are on disk, as after a reload that has failed. For `systole doctor`. */
   isOutdated?(resource: ResourceSpec, signal: AbortSignal): Promise<boolean>;
   /**
-   * Applies changes to a running resource: parameters that `canReload` has accepted, after which a failure restarts it; or, if the agent has `files`,
+   * Applies changes to a running resource: parameters that `canReload` has accepted, after which a failure restarts it; or, if the agent has `files` or `needs`,
    * those that `systole sync` has replaced. That call comes on every node, also during other operations, and must leave a stopped resource stopped.
    */
   reload?(resource: ResourceSpec, signal: AbortSignal, options?: OperationOptions): Promise<OperationResult>;

@@ -21,7 +21,7 @@ const plugin = definePlugin({
     host.provide(ResourceAgent, "systemd", {
       inject: [Processes, Clock, Logger],
       create: (processes, clock, log) =>
-        new UnitAgent(new SystemdUnits(processes, clock, log, config.systemctl)),
+        new UnitAgent(new SystemdUnits(processes, clock, log, config.systemctl), processes),
     });
     host.provide(AgentCatalogue, "systemd", {
       inject: [Processes],

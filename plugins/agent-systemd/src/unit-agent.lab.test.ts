@@ -20,7 +20,10 @@ let log: RecordingLogger;
 
 function agentOf({ program }: ScriptedSystemctl): UnitAgent {
   log = new RecordingLogger();
-  return new UnitAgent(new SystemdUnits(new NodeProcesses(), new NodeClock(), log, program));
+  return new UnitAgent(
+    new SystemdUnits(new NodeProcesses(), new NodeClock(), log, program),
+    new NodeProcesses(),
+  );
 }
 
 beforeEach(async () => {

@@ -5,17 +5,28 @@ import type {
   AgentCatalogue,
   AgentLookup,
   OperationResult,
+  Processes,
   ResourceAgent,
   ResourceSpec,
+  ServiceNeeds,
 } from "@systole/sdk";
 import type { Systemctl, SystemdUnits } from "@systole/sdk/node";
+import { changedAtMs, loadOf, provenAtMs } from "./loaded-files.js";
+import { Packages } from "./packages.js";
 import { unitName } from "./unit-name.js";
+import { needsOf } from "./unit-needs.js";
 
 /** `args[0]` of a resource is the unit. */
 export class UnitAgent implements ResourceAgent {
   readonly supports = { announce: false };
+  private readonly packages: Packages;
 
-  constructor(private readonly units: SystemdUnits) {}
+  constructor(
+    private readonly units: SystemdUnits,
+    processes: Processes,
+  ) {
+    this.packages = new Packages(processes);
+  }
 
   start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     return this.operate("start", resource, signal);
@@ -41,6 +52,32 @@ export class UnitAgent implements ResourceAgent {
   async unit({ args }: ResourceSpec): Promise<string | undefined> {
     const name = unitName(args[0]);
     return name.ok ? name.unit : undefined;
+  }
+
+  async needs({ args }: ResourceSpec, signal: AbortSignal): Promise<ServiceNeeds> {
+    const name = unitName(args[0]);
+    const { units, packages } = this;
+    return name.ok ? needsOf(name.unit, { units, packages }, signal) : { configuration: [], data: [] };
+  }
+
+  async loadedAtMs({ args }: ResourceSpec, signal: AbortSignal): Promise<number> {
+    const name = unitName(args[0]);
+    return name.ok ? provenAtMs(await loadOf(name.unit, this.units, signal), Date.now()) : 0;
+  }
+
+  /** A unit that runs with older files is reloaded, or restarted where that would not load them all. */
+  async reload(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+    const name = unitName(resource.args[0]);
+    if (!name.ok) return { ok: false, kind: "not-here", reason: name.problem };
+    const read = await this.units.systemctl.ask(["daemon-reload"], signal);
+    if (!read.ok) return read.answer;
+    const { atMs, canReload } = await loadOf(name.unit, this.units, signal);
+    if (atMs > 0 && (await changedAtMs((await this.needs(resource, signal)).configuration)) > atMs) {
+      const verb = canReload ? "try-reload-or-restart" : "try-restart";
+      const loaded = await this.units.systemctl.ask([verb, "--", name.unit], signal);
+      if (!loaded.ok) return loaded.answer;
+    }
+    return this.status(resource, signal);
   }
 
   async test({ args }: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {

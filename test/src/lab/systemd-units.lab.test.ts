@@ -57,7 +57,7 @@ describeInLab("a systemd unit as a resource", () => {
     const script = `import { NodeClock, NodeProcesses } from "${ROOT}core/dist/host/node.js";
       import { SystemdUnits } from "${ROOT}sdk/dist/node/index.js";
       import { UnitAgent } from "${ROOT}plugins/agent-systemd/dist/unit-agent.js";
-      const agent = new UnitAgent(new SystemdUnits(new NodeProcesses(), new NodeClock(), console));
+      const agent = new UnitAgent(new SystemdUnits(new NodeProcesses(), new NodeClock(), console), new NodeProcesses());
       const ask = (action, name) => agent[action]({ name, args: [name], parameters: {} }, AbortSignal.timeout(30000));
       for (const name of ["good", "no-program", "no-file"]) console.log(await ask("test", name));
       console.log((await ask("start", "good")).pid > 1, (await ask("stop", "good")).state);`;

@@ -1,0 +1,53 @@
+// Asks dpkg or rpm which files belong to a package.
+import { existsSync } from "node:fs";
+import { basename } from "node:path";
+import { type Processes, runAgentProgram } from "@systole/sdk";
+
+const MAX_REMEMBERED = 64;
+
+export interface Package {
+  readonly name: string;
+  readonly paths: readonly string[];
+}
+
+/** Remembers the answers, because a search reads the lists of all packages. On a machine with neither program, no file has a package. */
+export class Packages {
+  private readonly answers = new Map<string, string>();
+  private readonly isDebian = existsSync("/var/lib/dpkg/status");
+
+  constructor(private readonly processes: Processes) {}
+
+  async ofUnit(unitFile: string, signal: AbortSignal): Promise<Package | undefined> {
+    // dpkg may know the file under /lib or under /usr/lib, and an operator may have copied it to /etc.
+    const name = basename(unitFile);
+    const owner = this.isDebian
+      ? await this.ask(["--search", `*/systemd/system/${name}`], signal)
+      : await this.ask(["-qf", "--queryformat=%{NAME}: \n", `/usr/lib/systemd/system/${name}`], signal);
+    const found = /^([^\s:]+)\S*: /m.exec(owner)?.[1];
+    if (found === undefined) return undefined;
+    const listed = await this.ask([this.isDebian ? "--listfiles" : "-ql", found], signal);
+    return { name: found, paths: listed.split("\n") };
+  }
+
+  /** Those of the paths that no package has installed. They must exist. */
+  async unowned(paths: readonly string[], signal: AbortSignal): Promise<readonly string[]> {
+    if (paths.length === 0) return [];
+    const answer = await this.ask([this.isDebian ? "--search" : "-qf", ...paths], signal);
+    return paths.filter((path) =>
+      this.isDebian ? !answer.includes(`: ${path}\n`) : answer === "" || answer.includes(` ${path} is not`),
+    );
+  }
+
+  private async ask(args: readonly string[], signal: AbortSignal): Promise<string> {
+    const known = this.answers.get(args.join("\n"));
+    if (known !== undefined) return known;
+    const command = this.isDebian ? "dpkg-query" : "rpm";
+    const program = { command, args, env: { LC_ALL: "C" }, maxOutputBytes: 1_048_576 };
+    const run = await runAgentProgram(this.processes, program, signal);
+    signal.throwIfAborted();
+    if (!run.ran) return "";
+    if (this.answers.size === MAX_REMEMBERED) this.answers.clear();
+    this.answers.set(args.join("\n"), run.result.stdout);
+    return run.result.stdout;
+  }
+}

@@ -1,0 +1,54 @@
+// Tells from names alone which paths a text mentions, and which are a service's configuration or data. Pure.
+import { basename, dirname, resolve } from "node:path";
+import type { Package } from "./packages.js";
+
+const SETTINGS = /\.(?:conf|cfg|cnf|ini|env|toml|ya?ml)$/;
+const CERTIFICATE = /\.(?:pem|crt|cer|key|p12|pfx|jks)$/;
+/** Programs, and what need not outlast a move. */
+const PASSING =
+  /^\/(?:usr|s?bin|lib\w*|boot|dev|proc|sys|run|tmp|var\/(?:run|lock|log|cache|tmp))(?:\/|$)|\.(?:log|pid|lock)$/;
+const COMMON = /^\/(?:var|var\/lib|var\/spool|var\/opt|srv|opt|home|root|mnt|media)?$/;
+
+/** The absolute paths outside comments. Of a pattern it is the directory, and one with a variable is left out. */
+export function pathsIn(text: string): readonly string[] {
+  const code = text.replaceAll(/(?:^\s*(?:;|\/\/)|(?:^|\s)#).*/gm, "");
+  return [...code.matchAll(/(?<=^|[\s"'=:,(<[])\/\w[\w.@+/-]*([*$%{]?)/gm)].flatMap(([path, end]) => {
+    if (end === "") return resolve(path);
+    return end === "*" ? dirname(path) : [];
+  });
+}
+
+export function isConfiguration(path: string): boolean {
+  if (/^(?:\/usr\/local)?\/etc\//.test(path)) return true;
+  return (
+    !PASSING.test(path) && (CERTIFICATE.test(path) || (SETTINGS.test(path) && !path.startsWith("/var/")))
+  );
+}
+
+export function mayBeData(path: string): boolean {
+  return !PASSING.test(path) && !COMMON.test(path) && !/^\/etc(?:\/|$)/.test(path);
+}
+
+/** `redis` and `server` of `redis-server`, and `bind` of `bind9`. */
+export function wordsIn(names: readonly string[]): ReadonlySet<string> {
+  return new Set(names.flatMap((name) => name.split(/[-_@]/)).map(stemOf));
+}
+
+export function stemOf(name: string): string {
+  return name.replace(/\d*(?:\..*)?$/, "");
+}
+
+/**
+ * What a package has in /etc for its own service. It also puts files into the directories of others, such as /etc/logrotate.d and /etc/ufw, so a
+ * directory counts only if it is named after the service, or has the package's settings.
+ */
+export function configurationOf({ name, paths }: Package, units: readonly string[]): readonly string[] {
+  const words = wordsIn([name, ...units]);
+  const settings = paths.filter((path) => SETTINGS.test(path));
+  const isOwn = (path: string): boolean =>
+    words.has(stemOf(basename(path))) ||
+    settings.some((one) => one === path || (dirname(one) === path && !path.endsWith(".d")));
+  return paths.filter(
+    (path) => /^\/etc\/(?:default|sysconfig)\/[^/]+$/.test(path) || (dirname(path) === "/etc" && isOwn(path)),
+  );
+}

@@ -1,0 +1,94 @@
+// Tests the rules by which the files of a unit are found, and by which they count as loaded.
+import * as fs from "node:fs";
+import { tmpdir } from "node:os";
+import { expect, it, onTestFinished } from "vitest";
+import { loadIn, provenAtMs } from "./loaded-files.js";
+import { configurationOf, isConfiguration, mayBeData, pathsIn } from "./path-rules.js";
+import { withMentioned } from "./unit-needs.js";
+
+it.each<[string, readonly string[]]>([
+  ['cert = "/etc/a.pem"; key=/etc/b.key', ["/etc/a.pem", "/etc/b.key"]],
+  ["alias_maps = hash:/etc/aliases", ["/etc/aliases"]],
+  ["include /etc/shop.d/*.conf", ["/etc/shop.d"]],
+  ["<Directory /var/www/>", ["/var/www"]],
+  ["# /etc/a\n  ; /etc/b\n// /etc/c\nport 1 # /etc/d", []],
+  ["url http://host/etc/a $root/etc/b /etc/c/${name}.pem", []],
+])("%j mentions %j", (text, paths) => {
+  expect(pathsIn(text)).toEqual(paths);
+});
+
+it.each([
+  ["/etc/shop", "configuration"],
+  ["/opt/shop/config.yaml", "configuration"],
+  ["/var/lib/acme/shop.pem", "configuration"],
+  ["/var/lib/shop/state.yaml", "data"],
+  ["/srv/shop", "data"],
+  ["/usr/share/shop/defaults.conf", "neither"],
+  ["/run/shop/made.conf", "neither"],
+  ["/var/log/shop", "neither"],
+  ["/var/lib", "neither"],
+])("%s is %s", (path, kind) => {
+  expect(isConfiguration(path) ? "configuration" : mayBeData(path) ? "data" : "neither").toBe(kind);
+});
+
+it("takes of a package its own directories, and not those in which it has hooks", () => {
+  const own = ["/etc/pdns9", "/etc/powerdns", "/etc/default/pdns", "/etc/rr.conf"];
+  const others =
+    "powerdns/pdns.conf default logrotate.d logrotate.d/pdns rsyslog.d rsyslog.d/pdns.conf ufw ufw/applications.d/pdns";
+  const paths = [...own, ...others.split(" ").map((name) => `/etc/${name}`), "/usr/lib/pdns"];
+  expect(configurationOf({ name: "pdns-server", paths }, ["other"])).toEqual(own);
+});
+
+it("follows what files and links mention, but not scripts, packages or missing files", async () => {
+  const root = fs.mkdtempSync(`${tmpdir()}/systole-needs-`);
+  onTestFinished(() => fs.rmSync(root, { recursive: true }));
+  fs.mkdirSync(`${root}/own`);
+  const files = {
+    "own/main": `include ${root}/more.conf ${root}/packaged.conf ${root}/missing.conf\ndir /srv/shop`,
+    "own/script": `#!/bin/sh\ncat ${root}/unused.conf`,
+    "more.conf": `key ${root}/a.key ${root}/more.conf`,
+    ...Object.fromEntries(["a.key", "linked.conf", "packaged.conf", "unused.conf"].map((name) => [name, ""])),
+  };
+  for (const [name, text] of Object.entries(files)) fs.writeFileSync(`${root}/${name}`, text);
+  fs.symlinkSync("../linked.conf", `${root}/own/link`);
+  const found = await withMentioned(
+    [`${root}/own`],
+    async (paths) => paths.filter((one) => !one.includes("packaged")),
+    (path) => path.startsWith(root),
+  );
+  expect(found).toEqual({
+    files: ["own", "linked.conf", "more.conf", "a.key"].map((name) => `${root}/${name}`),
+    others: ["/srv/shop"],
+  });
+});
+
+const [STARTED, RELOADED] = [new Date(2020, 0, 1, 10).getTime(), new Date(2020, 0, 1, 11).getTime() + 250];
+const reload = (command: string, status = 0): string =>
+  `ExecReload={ argv[]=${command} ; start_time=[Wed 2020-01-01 11:00:00.250000 CET] ; code=exited ; status=${status} }`;
+
+it.each<[string, string, number]>([
+  ["its start", "ActiveState=active", STARTED],
+  [
+    "a reload that checks",
+    `ActiveState=active\n${reload("shop -t")}\n${reload("/bin/kill -HUP 1")}`,
+    RELOADED,
+  ],
+  ["no signal", `ActiveState=active\n${reload("/bin/kill -HUP 1")}`, STARTED],
+  ["no reload that has failed", `ActiveState=active\n${reload("shop reload", 1)}`, STARTED],
+  [
+    "no reload after a change of its variables",
+    `ActiveState=active\nEnvironmentFiles=/etc/passwd (ignore_errors=no)\n${reload("shop reload")}`,
+    STARTED,
+  ],
+  ["nothing while systemd has not read the unit", "ActiveState=active\nNeedDaemonReload=yes", 0],
+  ["nothing while it does not run", "ActiveState=failed", 0],
+])("a unit has loaded its files by %s", async (_, lines, atMs) => {
+  const unit =
+    "Id=shop.service\nExecStart={ path=/bin/shop ; }\nActiveEnterTimestamp=Wed 2020-01-01 10:00:00 CET";
+  expect((await loadIn(`${unit}\n${lines}`))?.atMs).toBe(atMs);
+});
+
+it("trusts no service that has only just started", () => {
+  const load = { atMs: STARTED, startedAtMs: STARTED, canReload: false };
+  expect([provenAtMs(load, STARTED + 500), provenAtMs(load, STARTED + 5000)]).toEqual([0, STARTED]);
+});

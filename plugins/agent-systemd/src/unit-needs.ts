@@ -1,0 +1,154 @@
+// Finds the configuration and the data of any unit: from its properties, its package, the paths that its configuration mentions, and its processes.
+import type { Stats } from "node:fs";
+import { lstat, readdir, readFile, readlink, realpath, stat } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
+import type { ServiceNeeds } from "@systole/sdk";
+import type { SystemdUnits } from "@systole/sdk/node";
+import type { Packages } from "./packages.js";
+import { configurationOf, isConfiguration, mayBeData, pathsIn, stemOf, wordsIn } from "./path-rules.js";
+
+/** Bounds of the search for mentioned paths, and for open files. */
+const MAX_READ = { files: 2000, bytes: 1_048_576, processes: 16, descriptors: 256 } as const;
+/** Debian makes this certificate on each machine, and names it in many default configurations. */
+const PLACEHOLDER = "ssl-cert-snakeoil";
+
+const PROPERTIES = [
+  "Id",
+  "FragmentPath",
+  "EnvironmentFiles",
+  "ExecStartPre",
+  "User",
+  "ConfigurationDirectory",
+  "StateDirectory",
+  "ReadWritePaths",
+  "WorkingDirectory",
+  "ControlGroup",
+] as const;
+type Unit = Readonly<Record<(typeof PROPERTIES)[number], string>>;
+
+const nothing = (): undefined => undefined;
+const statOf = (path: string): Promise<Stats | undefined> => stat(path).catch(nothing);
+const namesIn = async (path: string): Promise<readonly string[]> =>
+  (await readdir(path).catch(nothing)) ?? [];
+const below = (directory: string, list: string): readonly string[] =>
+  list.match(/(?<=^| )[^\s:]+/g)?.map((name) => join(directory, name)) ?? [];
+
+/** The files that systemd reads for a unit and an operator may write, whether they exist or not. */
+export function unitFiles(unit: Pick<Unit, "Id" | "FragmentPath" | "EnvironmentFiles">): readonly string[] {
+  const dropIns = [unit.Id, unit.Id.replace(/@.*\./, "@.")].map((name) => `/etc/systemd/system/${name}.d`);
+  const variables = pathsIn(unit.EnvironmentFiles).filter((path) => isConfiguration(path) || mayBeData(path));
+  return [...[unit.FragmentPath].filter(isConfiguration), ...dropIns, ...variables];
+}
+
+export async function needsOf(
+  name: string,
+  { units, packages }: { readonly units: SystemdUnits; readonly packages: Packages },
+  signal: AbortSignal,
+): Promise<ServiceNeeds> {
+  const shown = await units.systemctl.show(
+    [name, ...(await units.partsOf(name, signal))],
+    PROPERTIES,
+    signal,
+  );
+  if (!shown.ok) throw new Error(shown.answer.reason);
+  const [configuration, data] = [new Set<string>(), new Set<string>()];
+  for (const unit of shown.value.filter(({ FragmentPath }) => FragmentPath !== "")) {
+    const own = unit.Id.replace(/(?:@.*)?\.\w+$/, "");
+    const from = await packages.ofUnit(unit.FragmentPath, signal);
+    const { command, environment } = await units.invocationOf(unit.Id, signal);
+    const given = pathsIn([...command.slice(1), ...Object.values(environment), unit.ExecStartPre].join("\n"));
+    const known = [
+      ...unitFiles(unit),
+      ...below("/etc", unit.ConfigurationDirectory),
+      ...[own, `${own}.conf`, `default/${own}`, `sysconfig/${own}`].map((one) => `/etc/${one}`),
+      ...(from === undefined ? [] : configurationOf(from, [own])),
+      ...given.filter(isConfiguration),
+    ];
+    const { files, others } = await withMentioned(known, (paths) => packages.unowned(paths, signal));
+    const words = from === undefined ? new Set([own]) : wordsIn([from.name, own, unit.User]);
+    for (const path of files) configuration.add(path);
+    for (const path of await dataOf(unit, words, [...given, ...others])) data.add(path);
+  }
+  return { configuration: [...configuration], data: [...data] };
+}
+
+/**
+ * Adds the configuration that these files mention, and what that mentions. Files of packages, such as /etc/mime.types, are on every node already.
+ * `others`: the mentioned paths that are no configuration.
+ */
+export async function withMentioned(
+  known: readonly string[],
+  unowned: (paths: readonly string[]) => Promise<readonly string[]>,
+  isWanted = isConfiguration,
+): Promise<{ files: readonly string[]; others: readonly string[] }> {
+  const [files, seen, read] = [[...known], new Set(known), new Set<string>()];
+  for (let fresh = known; fresh.length > 0; files.push(...fresh)) {
+    const found: string[] = [];
+    for (const path of await mentionedIn(fresh, read)) {
+      const isNew = !seen.has(path) && isWanted(path) && !path.includes(PLACEHOLDER);
+      seen.add(path);
+      // A table may have a compiled form beside it, as /etc/aliases has.
+      for (const one of isNew ? [path, `${path}.db`] : [])
+        if (!read.has(one) && (await statOf(one)) !== undefined) found.push(one);
+    }
+    fresh = await unowned(found);
+  }
+  return { files, others: [...seen].filter((path) => !isWanted(path) && !known.includes(path)) };
+}
+
+/** A link mentions its target. Scripts are not read: they mention much that they only look for. */
+async function mentionedIn(paths: readonly string[], read: Set<string>): Promise<readonly string[]> {
+  const [queue, found] = [[...paths], [] as (readonly string[])[]];
+  for (const path of queue) {
+    if (read.has(path) || read.size === MAX_READ.files) continue;
+    read.add(path);
+    const info = await lstat(path).catch(nothing);
+    if (info?.isDirectory() === true) queue.push(...(await namesIn(path)).map((name) => join(path, name)));
+    if (info?.isSymbolicLink() === true) found.push([await realpath(path).catch(() => path)]);
+    if (info?.isFile() !== true || info.size > MAX_READ.bytes) continue;
+    const text = await readFile(path, "utf8").catch(() => "");
+    if (!/^#!|\0|-----BEGIN /.test(text)) found.push(pathsIn(text));
+  }
+  return found.flat();
+}
+
+async function dataOf(
+  unit: Unit,
+  words: ReadonlySet<string>,
+  mentioned: readonly string[],
+): Promise<readonly string[]> {
+  const data = [...below("/var/lib", unit.StateDirectory), ...(await writtenBy(unit.ControlGroup))];
+  for (const path of [...mentioned, ...pathsIn(unit.ReadWritePaths.replaceAll(/(?<=^| )[-+]+/g, ""))])
+    if (mayBeData(path) && (await statOf(path))?.isDirectory() === true) data.push(path);
+  for (const path of pathsIn(unit.WorkingDirectory)) if ((await statOf(path))?.uid) data.push(path);
+  for (const parent of ["/var/lib", "/var/spool", "/srv"])
+    for (const name of await namesIn(parent))
+      if ((words.has(name) || words.has(stemOf(name))) && (await isInUse(join(parent, name))))
+        data.push(join(parent, name));
+  return data.filter(mayBeData);
+}
+
+/** False for a directory with nothing but directories of root, in which the scripts of a package keep their notes. */
+async function isInUse(directory: string): Promise<boolean> {
+  const names = (await namesIn(directory)).slice(0, MAX_READ.descriptors);
+  const found = await Promise.all([".", ...names].map((name) => statOf(join(directory, name))));
+  return found.some((one) => one !== undefined && (one.isFile() || one.uid !== 0 || one.gid !== 0));
+}
+
+/** The directories of the files that the processes of a control group have open for writing. */
+async function writtenBy(controlGroup: string): Promise<readonly string[]> {
+  if (controlGroup === "") return [];
+  const pids = await readFile(`/sys/fs/cgroup${controlGroup}/cgroup.procs`, "utf8").catch(() => "");
+  const directories: string[] = [];
+  for (const pid of pids.match(/\d+/g)?.slice(0, MAX_READ.processes) ?? [])
+    for (const number of (await namesIn(`/proc/${pid}/fd`)).slice(0, MAX_READ.descriptors)) {
+      const link = `/proc/${pid}/fd/${number}`;
+      const path = await readlink(link).catch(() => "");
+      if (!path.startsWith("/") || path.endsWith(" (deleted)") || !mayBeData(path)) continue;
+      // The mode of the link tells how the file was opened.
+      const isWritten = (((await lstat(link).catch(nothing))?.mode ?? 0) & 0o200) !== 0;
+      if (isWritten && !/log/i.test(basename(dirname(path))))
+        directories.push(mayBeData(dirname(path)) ? dirname(path) : path);
+    }
+  return directories;
+}
