@@ -93,7 +93,7 @@ export function fileFindings(
 ): readonly Finding[] {
   const files = group === undefined ? "the named files" : `the files of ${group}`;
   const remedy = isSynced
-    ? `\`systole sync ${group}\` copies them`
+    ? `\`systole sync ${group}\` copies those below \`paths\` of \`sync\`; add the others there`
     : "copy the right ones to the other nodes";
   const about = group === undefined ? [...new Set(differences.map(({ path }) => path))] : [group];
   const list = differences.slice(0, SHOWN_FILES).map(({ path, reason }) => `${path} (${reason})`);

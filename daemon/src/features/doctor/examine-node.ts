@@ -80,14 +80,14 @@ export async function examineNode(
     ...(isRoot && loaded.model !== undefined ? await checksOf(loaded.model) : []),
   ];
   const findings = [
-    // The comparison of files finds that one, also on nodes of version 1.0.
+    // The comparison of files finds these, also on nodes of version 1.0.
     ...alertsIn(status)
-      .filter((one) => !isProblem(one, "files-not-copied"))
+      .filter((one) => !isProblem(one, "files-not-copied", "files-differ"))
       .map(findingOf),
     ...(await Promise.all(checks.map(([name, check]) => findingsOf(name, check)))).flat(),
     // Agents of other users refuse what root may do.
     ...(isRoot ? await resourceFindings(loaded, haDir, status) : []),
-    ...riskFindings(loaded),
+    ...(await riskFindings(loaded, isRoot)),
     ...(await spaceFindings(stateDir, loaded, parts.spaceOf)),
     ...clockFindings(parts.isClockSynchronised()),
     ...ofProgram({ version, build }),

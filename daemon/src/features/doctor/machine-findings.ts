@@ -12,6 +12,7 @@ import { agentsOf } from "../../node/plugins/lone-providers.js";
 import { type AgentRefusal, agentRefusals, refusals } from "../../node/plugins/plugin-problems.js";
 import { newFinding } from "../../node/problems/problems.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
+import { loadNeeds } from "../sync/index.js";
 import type { Finding } from "./daemon-findings.js";
 
 const ASK_MS = 10_000;
@@ -70,8 +71,21 @@ async function failedTests(
   return (await Promise.all(tests)).flat();
 }
 
-export function riskFindings({ model }: LoadedConfig): readonly Finding[] {
-  return model === undefined ? [] : resourceRisks(model);
+/** A fence device does not help a service whose data stays behind. `asksAgents`: they need root. */
+export async function riskFindings(
+  { model }: LoadedConfig,
+  asksAgents: boolean,
+): Promise<readonly Finding[]> {
+  if (model === undefined) return [];
+  // An agent that cannot be loaded has a finding already.
+  const needs = asksAgents ? await (await loadNeeds()).needsOnMachine(model).catch(() => []) : [];
+  const behind = needs.filter(({ data }) => data.length > 0);
+  return [
+    ...behind.map(({ resource, data }) =>
+      newFinding("data-stays-behind", [resource], { resource, paths: data.join(", ") }),
+    ),
+    ...resourceRisks(model).filter(({ about }) => !behind.some(({ resource }) => about.includes(resource))),
+  ];
 }
 
 /** False: what an agent misses may come from an earlier resource, such as a file system, that does not run here now. */

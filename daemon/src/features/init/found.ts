@@ -2,19 +2,19 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { SecretKey } from "@systole/auth-sealed/keys";
-import { type ClusterModel, specOf } from "@systole/core";
-import { timeLimit } from "@systole/core/ports";
+import type { ClusterModel } from "@systole/core";
+import { errorText, timeLimit } from "@systole/core/ports";
 import { confirmation } from "../../kit/questions.js";
 import type { Terminal } from "../../kit/terminal.js";
 import { STOP_OR_HANGUP, untilInterrupted } from "../../kit/until-interrupted.js";
 import { thisMachine } from "../../node/config/local-machine.js";
 import { isGood, readConfig } from "../../node/config/read-config.js";
-import { SERVICE_AGENTS } from "../../node/config/resolve-resource.js";
 import { NewcomerFile } from "../../node/host/newcomer-file.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
-import { agentsOf, quorumProblem } from "../../node/plugins/lone-providers.js";
+import { quorumProblem } from "../../node/plugins/lone-providers.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { loadFounding, type Outcome } from "../nodes/index.js";
+import { loadNeeds } from "../sync/index.js";
 import type { Answers } from "./answers.js";
 import { firstNodeFile } from "./written-files.js";
 
@@ -56,7 +56,10 @@ export function found(answers: Answers, options: FoundOptions, terminal: Termina
       if (options.start === false)
         return {
           changed: true,
-          sentences: ["When the daemon runs, `systole invite` lets the next machine join."],
+          sentences: [
+            ...(await filesSentences(model)),
+            "When the daemon runs, `systole invite` lets the next machine join.",
+          ],
         };
       await node.start();
       let status: StatusDocument;
@@ -66,7 +69,7 @@ export function found(answers: Answers, options: FoundOptions, terminal: Termina
       const serves = `${name} serves ${[...answers.addresses, ...answers.services].join(", ")}.`;
       return {
         changed: true,
-        sentences: [serves, quorumSentence(model)],
+        sentences: [serves, ...(await filesSentences(model)), quorumSentence(model)],
         invitation: await invitation(options, tokens),
       };
     } catch (error) {
@@ -131,39 +134,28 @@ async function suitedFile(
     );
   if (silent !== undefined)
     out.write(`the gateway ${answers.ping} does not answer a ping, so it is not used\n`);
+  const { needsOnMachine, outermost } = await loadNeeds();
+  // The check of the configuration says why an agent cannot be loaded.
+  const needs = await needsOnMachine(model).catch(() => []);
   return firstNodeFile(
     { ...answers, ...(silent !== undefined && { ping: undefined }) },
     {
-      paths: await servicePaths(model),
+      paths: outermost(needs.flatMap(({ paths }) => paths)),
       readers: thisMachine().groupId(READERS) === undefined ? undefined : READERS,
     },
   );
 }
 
-/** The configuration of the services whose agents can test and reload it: their directories, and the certificates elsewhere in /etc. */
-export async function servicePaths(model: ClusterModel): Promise<readonly string[]> {
-  const members = model.groups
-    .flatMap(({ resources }) => resources)
-    .filter(({ agent }) => SERVICE_AGENTS.some((one) => one === agent));
-  const agents = await agentsOf(
-    model,
-    members.map(({ agent }) => agent),
+/** Asks the agents again, because a service that runs shows more of its data. */
+async function filesSentences(model: ClusterModel): Promise<readonly string[]> {
+  const { needsOnMachine, needsSentences } = await loadNeeds();
+  const copied = model.sync?.flatMap(({ paths }) => paths) ?? [];
+  return needsOnMachine(model).then(
+    (needs) => needsSentences(needs, copied),
+    (error: unknown) => [
+      `The files of the service were not found (${errorText(error)}); name them under \`sync\` (docs/sync.md).`,
+    ],
   );
-  const roots = [...members.map(({ agent }) => `/etc/${agent}`), "/etc/letsencrypt"];
-  const paths = new Set<string>();
-  for (const { name, agent } of members) {
-    const spec = specOf(model, name);
-    const files =
-      (spec &&
-        (await agents
-          .get(agent)
-          ?.files?.(spec, timeLimit(ASK_MS))
-          .catch(() => []))) ??
-      [];
-    for (const file of files.filter((one) => one.startsWith("/etc/") && existsSync(one)))
-      paths.add(roots.find((root) => file.startsWith(`${root}/`)) ?? file);
-  }
-  return [...paths];
 }
 
 function isServing({ groups }: StatusDocument): boolean {

@@ -21,8 +21,8 @@ export function firstNodeFile(answers: Answers, { paths, readers }: Found): stri
     ...addresses.map((address) => (isLocal ? address : onInterface(address, device))),
     ...services,
   ];
-  const sync = `sync: # \`systole sync ${cluster}\` copies these from the serving node to the others, and a machine that joins gets them
-  ${keyText(cluster)}: { paths: ${inline(paths)} }
+  const sync = `sync: # change these on the serving node; the others get them once they are tested
+  ${keyText(cluster)}: { paths: ${inline(paths)}, copy: auto }
 `;
   return `# Written by \`systole init\`. Change it on any node, and run \`systole apply\`. \`systole config explain KEY\` shows what a key means.
 cluster: ${inline(cluster)}

@@ -25,6 +25,7 @@ import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
 import { keyIn, keyText } from "../../node/reconfigure/member-keys.js";
+import { KEEPS_FILES } from "../sync/index.js";
 import { type JoinChannel, openChannel } from "./join-channel.js";
 import { type Admitted, expected, type FromMachine, FromNode, type OwnAddress } from "./join-messages.js";
 import { NewNode } from "./new-node.js";
@@ -291,6 +292,8 @@ class Join {
   private async install(model: ClusterModel, admitted: Admitted): Promise<void> {
     const { name, node, options } = this.init;
     await new NewcomerFile(options.stateDir).write();
+    if (options.keepFiles === true)
+      await new FileStore(options.stateDir).write(KEEPS_FILES, Buffer.from("\n"));
     if (admitted.generation > Date.now() / 1000)
       await new FileStore(options.stateDir).write("generation", Buffer.from(`${admitted.generation}\n`));
     if (name !== selfName(options.haDir, undefined, thisMachine()).name)

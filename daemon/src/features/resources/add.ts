@@ -5,8 +5,16 @@ import type { Answer } from "../../node/control/cluster-handle.js";
 import { ownStatus } from "../../node/control/control-client.js";
 import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
 import { loadResourceRules } from "../init/index.js";
-import { loadSync } from "../sync/index.js";
-import { isCalled, meaningOf, type Member, membersIn, withPaths, withResources } from "./edit-groups.js";
+import { loadNeeds, loadSync } from "../sync/index.js";
+import {
+  isCalled,
+  meaningOf,
+  type Member,
+  membersIn,
+  withAutoCopy,
+  withPaths,
+  withResources,
+} from "./edit-groups.js";
 import { changeFile, type ChangeOptions, type FileChange } from "./file-change.js";
 
 interface Wanted {
@@ -53,19 +61,32 @@ export function add(options: AddOptions, terminal: Terminal): Promise<number> {
     if (!answer.ok && answer.mayStillHappen !== true) return answer;
     const { groups } = (await ownStatus(options.runDir)).status;
     const { state, why, failures = [] } = groups.find(({ key }) => key === group) ?? {};
-    if (!answer.ok && state !== "started" && failures.length > 0 && (await change.undo(text)))
+    if (!answer.ok && state !== "started" && failures.length > 0 && (await change.replace(text, change.text)))
       return {
         ok: false,
         changed: false,
         reason: `the change was undone, because ${group} did not start: ${why}`,
       };
-    if (!answer.ok || !copy.isDue) return answer;
-    const { sync } = await loadSync();
-    const how = { runDir: options.runDir, timeout: options.timeout, from: change.status.node };
-    if ((await sync(group, how, change.terminal)) === EXIT_CODES.ok) return answer;
-    const reason = `${group} has ${added} now, but not every node has its files; when the cause is gone, run \`systole sync ${group} --from ${how.from}\``;
-    return { ok: false, changed: true, reason };
+    const problem = answer.ok && copy.isDue ? await copyFirst(group, text, copy, change, options) : undefined;
+    if (problem === undefined) return answer;
+    return { ok: false, changed: true, reason: `${group} has ${added} now, but ${problem}` };
   });
+}
+
+/** Returns what is left to do. Copies become automatic only afterwards, or the serving node would spread the files that its package has brought. */
+async function copyFirst(
+  group: string,
+  text: string,
+  { isFirst }: Copy,
+  change: FileChange,
+  { runDir, timeout }: AddOptions,
+): Promise<string | undefined> {
+  const [{ sync }, from] = [await loadSync(), change.status.node];
+  const auto = `write \`copy: auto\` for ${group} under \`sync\``;
+  if ((await sync(group, { runDir, timeout, from }, change.terminal)) !== EXIT_CODES.ok)
+    return `not every node has its files; when the cause is gone, run \`systole sync ${group} --from ${from}\`${isFirst ? `, and ${auto}` : ""}`;
+  if (!isFirst || (await change.replace(text, withAutoCopy(text, group)))) return undefined;
+  return `later changes of its files are not copied; ${auto}, and run \`systole apply\``;
 }
 
 /** The group that is named, that has one of the resources, that an address and a service make, or the only one. */
@@ -115,6 +136,8 @@ interface Copy {
   readonly paths: readonly string[];
   /** They are copied from this node at once. */
   readonly isDue: boolean;
+  /** The group has had no files under `sync`. */
+  readonly isFirst: boolean;
   readonly notes: readonly string[];
 }
 
@@ -123,19 +146,32 @@ async function copyFor(group: string, draft: string, change: FileChange, options
   const { node, sealing, groups } = change.status;
   const rules = (await change.modelOf(change.text))?.sync ?? [];
   const listed = rules.flatMap((rule) => rule.paths);
-  const found = sealing === "enforce" ? await change.pathsOnlyOf(draft, change.text) : [];
-  const paths = found.filter(
+  const rule = rules.find((one) => one.group === group);
+  const [isFirst, isAuto] = [rule === undefined, rule?.copy === "auto"];
+  const needs = await change.needsOnlyOf(draft, change.text);
+  const { needsSentences, outermost } = await loadNeeds();
+  const found = outermost(needs.flatMap((one) => one.paths)).filter(
     (path) => !listed.some((one) => `${path}/`.startsWith(`${one}/`) || one.startsWith(`${path}/`)),
   );
-  if (paths.length === 0) return { paths, isDue: false, notes: [] };
-  const isLatest =
-    !rules.some((rule) => rule.group === group) ||
-    groups.some(({ key, owner }) => key === group && owner === node);
-  const isDue = isLatest && options.keepFiles !== true;
-  const note = isDue
-    ? `copy ${paths.join(", ")} from ${node} to the other nodes`
-    : `${paths.join(", ")} is not copied now; \`systole sync ${group} --from NODE\` copies all files of ${group}`;
-  return { paths, isDue, notes: [note] };
+  const paths = sealing === "enforce" && !(isAuto && options.keepFiles === true) ? found : [];
+  const owner = groups.find(({ key }) => key === group)?.owner;
+  const isDue = paths.length > 0 && (isFirst || owner === node) && options.keepFiles !== true;
+  const names = found.join(", ");
+  const noteOf = (): string => {
+    if (paths.length === 0)
+      return `${names} is not copied; docs/sync.md says how to keep it the same on all nodes`;
+    if (isDue)
+      return `copy ${names} from ${node} to the other nodes${isFirst ? ", now and after each change" : ""}`;
+    if (isAuto)
+      return `copy ${names} from the node that serves ${group}, not from ${node}, to the other nodes`;
+    return `${names} is not copied now; \`systole sync ${group} --from NODE\` copies all files of ${group}`;
+  };
+  return {
+    paths,
+    isDue,
+    isFirst,
+    notes: [...(found.length > 0 ? [noteOf()] : []), ...needsSentences(needs, [])],
+  };
 }
 
 function unitNote(services: readonly string[]): string {

@@ -79,6 +79,10 @@ export function withPaths(text: string, group: string, paths: readonly string[])
   });
 }
 
+export function withAutoCopy(text: string, group: string): string {
+  return withSettings(text, (document) => setIn(document, ["sync", group, "copy"], "auto"));
+}
+
 /** Removes paths from `sync`, and a group's entry with its last path. */
 export function withoutPaths(text: string, paths: readonly string[]): string {
   return withoutEntries(text, (document) => {

@@ -24,8 +24,8 @@ import { controlSocketPath } from "../../node/control/run-directory.js";
 import { isProblem } from "../../node/problems/problems.js";
 import { NEEDS_RESTART } from "../../node/reconfigure/configuration-change.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import { loadResourceRules } from "../init/index.js";
 import { loadApplySettings } from "../jobs/index.js";
+import { loadNeeds, type Needs } from "../sync/index.js";
 
 export interface ChangeOptions extends OperateOptions {
   readonly yes?: boolean;
@@ -90,13 +90,16 @@ export class FileChange {
     return (await readConfig({ haDirectory, node: this.status.node, systoleYaml, isElsewhere: true })).model;
   }
 
-  /** The files that `init` would copy for the services of `text`, and not for those of `other`. */
-  async pathsOnlyOf(text: string, other: string): Promise<readonly string[]> {
-    const { servicePaths } = await loadResourceRules();
+  /** What the services of `text` need that `other` does not have, without the paths that those of `other` need too. */
+  async needsOnlyOf(text: string, other: string): Promise<readonly Needs[]> {
+    const { needsOnMachine } = await loadNeeds();
     const [one, another] = [await this.modelOf(text), await this.modelOf(other)];
     if (one === undefined || another === undefined) return [];
-    const shared = await servicePaths(another);
-    return (await servicePaths(one)).filter((path) => !shared.includes(path));
+    const [all, staying] = [await needsOnMachine(one), await needsOnMachine(another)];
+    const shared = staying.flatMap(({ paths }) => paths);
+    return all
+      .filter(({ resource }) => !staying.some((needs) => needs.resource === resource))
+      .map((needs) => ({ ...needs, paths: needs.paths.filter((path) => !shared.includes(path)) }));
   }
 
   /** Shows the changed lines, the plan and `notes`, asks, and applies the text. Throws if it has not begun to. */
@@ -133,9 +136,9 @@ export class FileChange {
       : { ...answer, changed: answer.ok || answer.changed === true };
   }
 
-  /** Applies the former text again, unless another change has followed `applied`. */
-  async undo(applied: string): Promise<boolean> {
-    return textOf(this.before.file) === applied && (await this.request(this.text, true)).ok;
+  /** Applies `text` without asking, unless another change has followed `applied`. */
+  async replace(applied: string, text: string): Promise<boolean> {
+    return textOf(this.before.file) === applied && (await this.request(text, true)).ok;
   }
 
   private request(text: string, overwrite: boolean, author = newAuthor()): Promise<Answer> {

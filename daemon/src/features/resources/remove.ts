@@ -26,7 +26,11 @@ export function remove(
     const gone = [...named.values()].flat();
     if (gone.length === 0) return { ok: true, changed: false, reason: absent };
     const draft = withoutResources(change.text, gone);
-    const text = withoutPaths(draft, await change.pathsOnlyOf(change.text, draft));
+    const needs = await change.needsOnlyOf(change.text, draft);
+    const text = withoutPaths(
+      draft,
+      needs.flatMap(({ paths }) => paths),
+    );
     const staying = membersIn(text).map(({ name }) => name);
     const services = gone.flatMap(({ name, meaning }) =>
       looksLikeAddress(meaning) || staying.includes(name) ? [] : name,

@@ -34,6 +34,10 @@ export async function certificateProblem(files: FileList, changed: FileList): Pr
   return undefined;
 }
 
+export async function isWholePem(path: string): Promise<boolean> {
+  return PEM_NAME.test(path) && /-----END [A-Z ]+-----\s*$/.test((await textOf(path)) ?? "");
+}
+
 async function textOf(path: string): Promise<string | undefined> {
   const info = await stat(path).catch(ifMissing);
   if (info?.isFile() !== true || info.size > MAX_SHOWN_BYTES) return undefined;

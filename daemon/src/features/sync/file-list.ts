@@ -89,7 +89,7 @@ export function isInScope(path: string, scope: Scope): boolean {
   return path !== dirname(path) && !isExcluded(path, scope) && isInScope(dirname(path), scope);
 }
 
-function isExcluded(path: string, { exclude }: Scope): boolean {
+export function isExcluded(path: string, { exclude }: Scope): boolean {
   const names = path.split("/");
   // With the prefix, `*` also matches a leading dot.
   const matches = (pattern: string, name = ""): boolean => matchesSegment(`_${pattern}`, `_${name}`);

@@ -21,7 +21,7 @@ import { FOUND_HERE, includes, scopeDigest, type Version, type VersionStore } fr
 interface GroupFilesInit {
   readonly self: string;
   readonly store: VersionStore;
-  readonly programs: Pick<ServicePrograms, "run" | "trial">;
+  readonly programs: Pick<ServicePrograms, "run" | "trial" | "unproven">;
   readonly log: Logger;
   readonly signal: AbortSignal;
 }
@@ -77,6 +77,12 @@ export class GroupFiles {
   isEdited(service: Service, files: FileList): boolean {
     const { version, placed } = this.store.record;
     return version?.scope === scopeDigest(service) && placed !== fingerprintOf(files);
+  }
+
+  /** Why `files`, which are on disk, must not become a version unless an operator asks for it. */
+  async unproven(service: Service, files: FileList): Promise<string | undefined> {
+    const { changed, gone } = changesBetween(await this.versionFiles(), files);
+    return this.init.programs.unproven(service, [...changed, ...gone]);
   }
 
   /** Tests `files`, which are on disk, and makes them a version that replaces the `others`. Does nothing if this node's version is such a one. */

@@ -26,6 +26,8 @@ import { includes, scopeDigest, type Version } from "./version-store.js";
 /** Both count calls of `watch`: the longest interval between two comparisons with the peers, and how long files may keep changing without a warning. */
 const MAX_IDLE_LOOKS = 30;
 const MAX_RESTLESS_LOOKS = 30;
+/** How often changes that wait for their service are looked at. */
+const UNPROVEN_LOOKS = 3;
 
 export interface GroupSyncInit extends Pick<DaemonContext, "call" | "isSealed" | "log"> {
   /** See `distrustOfPeers`. */
@@ -37,12 +39,18 @@ export interface GroupSyncInit extends Pick<DaemonContext, "call" | "isSealed" |
   /** As the configuration has it now. */
   readonly service: () => Service;
   readonly serves: () => boolean;
+  /** See `KEEPS_FILES`. */
+  readonly keepsFiles: boolean;
+  /** Adds files that the service has begun to use to the configuration. Returns whether there were any. */
+  readonly includeNewPaths: () => Promise<boolean>;
   readonly peers: () => readonly { readonly name: string; readonly state: string }[];
 }
 
 export class GroupSync {
   /** Why the last copy from this node has failed. */
   problem: string | undefined;
+  /** Why changes on this node are not copied yet. */
+  unproven: string | undefined;
   readonly files: GroupFiles;
   /** The files have equalled this node's version since it began to serve, so any change is a new one, and no leftover or old backup. */
   private wasInStep = false;
@@ -50,6 +58,10 @@ export class GroupSync {
   private inherited: FileList | undefined;
   /** The files at the last scan. */
   seen: FileList = [];
+  /** Files that have not been the same on all nodes for a while. */
+  difference: string | undefined;
+  /** The peers whose files were others at the last comparison. */
+  private differing: readonly string[] = [];
   private restlessLooks = 0;
   /** The situation of the last automatic copy. A failed copy is retried with exponential backoff. */
   private last = { situation: "", pauseLooks: 0, looksLeft: 0 };
@@ -63,9 +75,10 @@ export class GroupSync {
     const service = this.init.service();
     const serves = this.init.serves();
     try {
-      if (service.copy === "manual") return;
+      if (service.copy === "manual" || this.keepsFiles()) return;
       if (serves) return await this.watchServing(service);
       this.problem = undefined;
+      this.unproven = undefined;
       this.inherited = undefined;
       this.last.situation = "";
       if (!this.wasInStep) return;
@@ -108,6 +121,7 @@ export class GroupSync {
   private async take(from: string, version: Version, cause: Cause): Promise<string> {
     const service = this.init.service();
     this.expectSealed();
+    if (cause === "auto" && this.keepsFiles()) return "";
     const fetch = async (pieces: Piece[]): Promise<readonly Buffer[]> => {
       const answer = await this.ask(
         from,
@@ -121,6 +135,10 @@ export class GroupSync {
     // This copy has superseded one from this node that failed.
     this.report(undefined);
     return changed;
+  }
+
+  private keepsFiles(): boolean {
+    return this.init.keepsFiles && this.files.store.record.version === undefined;
   }
 
   private expectSealed(): void {
@@ -156,8 +174,12 @@ export class GroupSync {
     if (!isNew && --this.last.looksLeft > 0) return;
     const pauseLooks = Math.min(MAX_IDLE_LOOKS, isNew ? 2 : 2 * this.last.pauseLooks + 2);
     this.last = { situation, pauseLooks, looksLeft: pauseLooks };
+    // A configuration must not reach the peers before the certificate that it names.
+    const isWaiting = !isNew && this.unproven !== undefined;
+    if (!isWaiting && (await this.init.includeNewPaths())) return;
     await this.round("auto", files);
-    if (this.problem === undefined) this.last = { situation, pauseLooks: 0, looksLeft: MAX_IDLE_LOOKS };
+    const looksLeft = this.unproven === undefined ? MAX_IDLE_LOOKS : UNPROVEN_LOOKS;
+    if (this.problem === undefined) this.last = { situation, pauseLooks: 0, looksLeft };
   }
 
   private async round(cause: Cause, files: FileList, to?: string): Promise<Results> {
@@ -206,6 +228,8 @@ export class GroupSync {
       return `received newer files from ${newest[0]}: ${await this.take(...newest, "request")}`;
     }
     if (cause === "auto" && unknown.length === 0) await this.expectIntended(service, files);
+    this.unproven = cause === "auto" ? await this.files.unproven(service, files) : undefined;
+    if (this.unproven !== undefined) return this.unproven;
     await this.files.publish(service, files, all);
     this.wasInStep = this.init.serves();
     if (this.files.needsReload) await this.files.reload(service);
@@ -230,12 +254,42 @@ export class GroupSync {
 
   /** Each peer has the files of one of these lists, as after an upgrade of a package on each node. Then they cannot be an old backup of this one. */
   private async isEverywhere(service: Service, own: readonly FileList[]): Promise<boolean> {
-    const question = { ask: "list", group: service.group, paths: [] } satisfies Question;
-    const lists = await Promise.all(this.init.peers().map(({ name }) => this.ask(name, question, Listing)));
     const fingerprints = own.map(fingerprintOf);
-    // A peer also lists the files that its agents name.
-    const synced = (files: FileList = []): FileList => files.filter(({ path }) => isInScope(path, service));
-    return lists.every((one) => one.ok && fingerprints.includes(fingerprintOf(synced(one.value.files))));
+    const lists = await this.filesOfPeers(service, own[0] ?? []);
+    return lists.every(({ files }) => files !== undefined && fingerprints.includes(fingerprintOf(files)));
+  }
+
+  /** A peer that does not answer has no `files`. One that has the `expected` ones does not send its list. */
+  private filesOfPeers(
+    service: Service,
+    expected: FileList,
+  ): Promise<readonly { readonly node: string; readonly files?: FileList }[]> {
+    const [{ group }, unless] = [service, fingerprintOf(expected)];
+    const lists = this.init.peers().map(async ({ name: node }) => {
+      const answer = await this.ask(
+        node,
+        { ask: "list", group, paths: [], unless, isSyncedOnly: true },
+        Listing,
+      );
+      if (!answer.ok) return { node };
+      // An older peer also lists the files that its agents name.
+      return { node, files: (answer.value.files ?? expected).filter(({ path }) => isInScope(path, service)) };
+    });
+    return Promise.all(lists);
+  }
+
+  /** Called about twice a minute. The serving node compares the files on the disks, and notes the `difference` when it finds one twice in a row. */
+  async compare(): Promise<void> {
+    const service = this.init.service();
+    const own = this.init.serves() ? await this.files.list(service).catch(() => undefined) : undefined;
+    const lists = own === undefined ? [] : await this.filesOfPeers(service, own);
+    this.seen = own ?? this.seen;
+    const differing = lists.flatMap(({ node, files }) => {
+      const names = own && files && changedNames(own, files);
+      return names ? { node, text: `${names} (between ${this.init.self} and ${node})` } : [];
+    });
+    this.difference = differing.find(({ node }) => this.differing.includes(node))?.text;
+    this.differing = differing.map(({ node }) => node);
   }
 
   private async offer(

@@ -18,8 +18,11 @@ export const sync: Feature = {
     }),
 };
 
+export { KEEPS_FILES } from "./settings.js";
 export type { Comparison } from "./differing-files.js";
 export const loadFirstCopy = () => import("./first-copy.js");
 export const loadFoundFiles = () => import("./found-files.js");
 export const loadComparison = () => import("./differing-files.js");
+export type { Needs } from "./service-needs.js";
+export const loadNeeds = () => import("./service-needs.js");
 export const loadSync = () => import("./diff-and-sync.js");

@@ -1,6 +1,6 @@
 // Lets a service test and load its files. New files are tested under their real paths before they are in place: a process with a mount namespace of
 // its own covers the directories with overlays, puts the files there, and runs the test.
-import { mkdir, readFile, realpath } from "node:fs/promises";
+import { lstat, mkdir, readFile, realpath } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { secretsIn, specOf, type ClusterModel } from "@systole/core";
 import { errorText } from "@systole/core/errors";
@@ -8,7 +8,8 @@ import { NodeProcesses } from "@systole/core/node";
 import { type Processes, type ResourceSpec, type ResourceAgent, waitFor } from "@systole/core/ports";
 import { hidingSecrets, timeLimit } from "@systole/sdk";
 import { runSystole } from "../../kit/run-systole.js";
-import { byPath } from "./file-list.js";
+import { isWholePem } from "./certificates.js";
+import { byPath, type FileList } from "./file-list.js";
 import { placeFiles, type Replacement } from "./place-files.js";
 import { type SyncRule, isWithin } from "./settings.js";
 
@@ -33,7 +34,8 @@ export function serviceOf(model: ClusterModel, group: string, agentOf: AgentOf):
   const members = model.groups.find(({ key }) => key === group)?.resources ?? [];
   const servers = members.flatMap(({ agent, name }): Service["servers"] => {
     const spec = specOf(model, name);
-    return spec !== undefined && agentOf(agent)?.files !== undefined ? [{ agent, spec }] : [];
+    const found = agentOf(agent);
+    return spec !== undefined && (found?.files ?? found?.needs) !== undefined ? [{ agent, spec }] : [];
   });
   const rule = model.sync?.find((one) => one.group === group);
   return { group, paths: [], exclude: [], copy: "manual", ...rule, servers };
@@ -50,6 +52,7 @@ export class ServicePrograms {
   /** Tests or loads the files on disk. Returns the reason of a failure, or undefined. */
   async run(step: "test" | "reload", service: Service): Promise<string | undefined> {
     for (const { agent, spec } of service.servers) {
+      if (this.hasNoTest(agent) && (step === "test" || service.reload !== undefined)) continue;
       const asked = this.ask(step, agent, spec)
         .catch(errorText)
         .then((failure) => ({ failure }));
@@ -59,6 +62,30 @@ export class ServicePrograms {
     }
     const command = service[step];
     return command && failureOf(this.processes, command, this.signal);
+  }
+
+  /**
+   * Why these changes may be half made: a service for which there is no test has not run with them. Whole certificates need no such proof, because
+   * they are checked, and renewed when nobody watches.
+   */
+  async unproven(service: Service, changes: FileList): Promise<string | undefined> {
+    for (const { agent: name, spec } of service.test === undefined ? service.servers : []) {
+      const [agent, signal] = [this.agentOf(name), timeLimit(COMMAND_MS, this.signal)];
+      if (agent?.loadedAtMs === undefined || changes.length === 0) continue;
+      const loadedAtMs = await agent.loadedAtMs(spec, signal);
+      const { configuration = [] } = (await agent.needs?.(spec, signal)) ?? {};
+      for (const { path, kind } of changes) {
+        if (kind === "directory" || !configuration.some((root) => isWithin(path, root))) continue;
+        if ((await changedAtMs(path)) > loadedAtMs && !(await isWholePem(path)))
+          return `${spec.name} has not been started with ${path} as it is, and has no test for it`;
+      }
+    }
+    return undefined;
+  }
+
+  /** Such an agent is not asked to test files, and the program under `reload` replaces its own. */
+  private hasNoTest(agent: string): boolean {
+    return this.agentOf(agent)?.loadedAtMs !== undefined;
   }
 
   private async ask(step: "test" | "reload", name: string, spec: ResourceSpec): Promise<string | undefined> {
@@ -71,7 +98,8 @@ export class ServicePrograms {
 
   /** Tests files that are not in place yet. */
   async trial(service: Service, replacement: Replacement): Promise<Trial> {
-    if (service.servers.length === 0 && service.test === undefined) return { kind: "passed" };
+    if (service.servers.every(({ agent }) => this.hasNoTest(agent)) && service.test === undefined)
+      return { kind: "passed" };
     const reason = await failureOf(this.processes, ["unshare", "--mount", "true"], this.signal);
     if (reason !== undefined) return { kind: "impossible", reason };
     const node = ["unshare", "--mount", "--propagation", "private", process.execPath];
@@ -88,6 +116,14 @@ export class ServicePrograms {
       reason: stderr.trim().slice(-MAX_REASON_CHARACTERS) || "it did not end in time",
     };
   }
+}
+
+/** Of a deleted file it is the last change of its directory. */
+function changedAtMs(path: string): Promise<number> {
+  return lstat(path).then(
+    ({ ctimeMs }) => ctimeMs,
+    () => changedAtMs(dirname(path)),
+  );
 }
 
 async function failureOf(

@@ -31,6 +31,8 @@ export const settings: Settings<SyncYaml> = {
   toModel: syncRules,
 };
 
+/** A file in the state directory, which `join --keep-files` writes. With it, a node gets the first version of a group only from `systole sync`. */
+export const KEEPS_FILES = "keeps-files";
 export const SEAL_ADVICE = "run `systole keys seal`";
 export const DATABASE_ADVICE = "a copy of its files would be damaged; use the database's own replication";
 

@@ -33,6 +33,8 @@ export const Question = v.variant("ask", [
     group: v.optional(group),
     paths: v.array(Path),
     unless: v.optional(Digest),
+    /** Without the files that only the agents name. */
+    isSyncedOnly: v.optional(v.boolean()),
   }),
   v.object({ ask: v.literal("show"), group, paths: v.pipe(v.array(Path), v.maxLength(MAX_SHOWN_FILES)) }),
   v.object({ ask: v.literal("state"), group }),

@@ -1,4 +1,5 @@
 // The service `sync` of the daemon, and the task that watches the files of groups with `copy: auto`.
+import { existsSync } from "node:fs";
 import { realpath } from "node:fs/promises";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
@@ -17,6 +18,7 @@ import {
   byPath,
   digestOf,
   fingerprintOf,
+  isExcluded,
   isInScope,
   piecesOf,
   refusal,
@@ -25,8 +27,10 @@ import {
 } from "./file-list.js";
 import { GroupFiles } from "./group-files.js";
 import { GroupSync } from "./group-sync.js";
+import { includeNewPaths } from "./new-paths.js";
+import { copyable } from "./service-needs.js";
 import { serviceOf, ServicePrograms, type Service, type AgentOf } from "./service-test.js";
-import { isWithin, overlaps } from "./settings.js";
+import { isWithin, KEEPS_FILES, overlaps } from "./settings.js";
 import { Question, type Groups, type FileContents } from "./sync-calls.js";
 import { VersionStore } from "./version-store.js";
 
@@ -35,6 +39,8 @@ const SCAN_PAUSE_MS = 1000;
 const PAUSE_PER_FILE_MS = 2;
 /** The pause before another attempt to open the version store. */
 const RETRY_MS = 60_000;
+/** The pause between two comparisons of the nodes. One that has found a lasting difference is repeated sooner, so that the problem ends with it. */
+const COMPARE_MS = { usual: 30_000, different: 5000 } as const;
 
 const tasks = new WeakMap<DaemonContext["handle"], SyncTask>();
 
@@ -59,8 +65,9 @@ class SyncTask implements DaemonTask {
   private readonly groups = new Map<string, Promise<GroupSync>>();
   /** By group: why its last scan or copy has failed. */
   private readonly problems = new Map<string, () => string | undefined>();
-  /** By group: expired certificates among its files. */
-  private readonly expired = new Map<string, readonly Alert[]>();
+  /** By group: a lasting difference, and the certificates among its files that expire. */
+  private readonly found = new Map<string, readonly Alert[]>();
+  private readonly comparedAtMs = new Map<string, number>();
   private readonly timers = new Map<string, NodeJS.Timeout>();
   private readonly scanner = new Scanner();
 
@@ -79,7 +86,7 @@ class SyncTask implements DaemonTask {
     return (this.context.model().sync ?? []).flatMap(({ group }) => {
       const reason = this.problems.get(group)?.();
       const failed = reason === undefined ? [] : [newAlert("files-not-copied", [group], { group, reason })];
-      return [...failed, ...(this.expired.get(group) ?? [])];
+      return [...failed, ...(this.found.get(group) ?? [])];
     });
   }
 
@@ -98,10 +105,10 @@ class SyncTask implements DaemonTask {
     if (question.ask === "groups") return this.described();
     if (question.ask === "show") return this.show(question.group, question.paths, signal);
     if (question.ask === "list") {
-      const { group, paths, unless } = question;
+      const { group, paths, unless, isSyncedOnly } = question;
       const files = await (group === undefined
         ? this.scanner.follow(paths, signal)
-        : this.list(group, signal));
+        : this.list(group, signal, isSyncedOnly));
       const problem = (await this.groups.get(group ?? ""))?.problem;
       return { problem, ...(fingerprintOf(files) !== unless && { files }) };
     }
@@ -121,7 +128,8 @@ class SyncTask implements DaemonTask {
       this.problems.set(group, () => sync.problem);
       await sync.watch();
       const pems = sync.seen.flatMap(({ path }) => (PEM_NAME.test(path) ? path : []));
-      this.expired.set(group, await certificates.among(pems, { hasArchive: true }));
+      const expiring = await certificates.among(pems, { hasArchive: true });
+      this.found.set(group, [...(await this.differences(group, sync)), ...expiring]);
       this.scheduleScan(group, SCAN_PAUSE_MS + PAUSE_PER_FILE_MS * sync.seen.length, certificates);
     };
     const failed = (error: unknown): void => {
@@ -130,6 +138,22 @@ class SyncTask implements DaemonTask {
       this.scheduleScan(group, RETRY_MS);
     };
     this.timers.set(group, setTimeout(() => void look().catch(failed), pauseMs).unref());
+  }
+
+  private async differences(group: string, sync: GroupSync): Promise<readonly Alert[]> {
+    const pauseMs = sync.difference === undefined ? COMPARE_MS.usual : COMPARE_MS.different;
+    if (performance.now() > (this.comparedAtMs.get(group) ?? 0) + pauseMs) {
+      await sync.compare();
+      this.comparedAtMs.set(group, performance.now());
+    }
+    const { difference: paths, problem, unproven } = sync;
+    // A copy that has failed is a problem already.
+    if (paths === undefined || problem !== undefined) return [];
+    const remedy =
+      unproven === undefined
+        ? `\`systole sync ${group} --from NODE\` copies those of one node`
+        : `${unproven}; restart it, or copy them untested with \`systole sync ${group}\``;
+    return [newAlert("files-differ", [group], { files: `the files of ${group}`, paths, group, remedy })];
   }
 
   private async syncOf(group: string): Promise<GroupSync> {
@@ -164,7 +188,21 @@ class SyncTask implements DaemonTask {
           (node) => node.kind === "normal" && node.name !== self && mayRun(model(), group, node.name),
         );
     const distrust = () => distrustOfPeers(this.context);
-    return new GroupSync({ self, files, service, serves, peers, log, call, isSealed, distrust, signal });
+    const active = () => peers().flatMap((node) => (node.state === "dead" ? [] : node.name));
+    return new GroupSync({
+      self,
+      files,
+      service,
+      serves,
+      peers,
+      log,
+      call,
+      isSealed,
+      distrust,
+      signal,
+      keepsFiles: existsSync(join(directories.state, KEEPS_FILES)),
+      includeNewPaths: () => includeNewPaths(service(), active(), this.context, signal),
+    });
   }
 
   /** The node that serves the group. Of a group with copies: the promoted one, or else the first that runs. */
@@ -192,11 +230,11 @@ class SyncTask implements DaemonTask {
   }
 
   /** The files below the paths of `sync`, and the others that the agents of the group name. */
-  private async list(group: string, signal: AbortSignal): Promise<FileList> {
+  private async list(group: string, signal: AbortSignal, isSyncedOnly = false): Promise<FileList> {
     const service = this.serviceOf(group);
     const others = new Set<string>();
-    for (const { agent, spec } of service.servers)
-      for (const path of (await this.agentOf(agent)?.files?.(spec, signal)) ?? []) {
+    for (const server of isSyncedOnly ? [] : service.servers)
+      for (const path of await this.filesOf(server, service, signal)) {
         const read = isInScope(path, service) ? await realpath(path).catch(() => path) : path;
         if (!service.paths.some((root) => isWithin(read, root))) others.add(read);
       }
@@ -204,6 +242,19 @@ class SyncTask implements DaemonTask {
       ...(await this.scanner.scan(service, signal)),
       ...(await this.scanner.follow([...others], signal)),
     ];
+  }
+
+  private async filesOf(
+    { agent: name, spec }: Service["servers"][number],
+    service: Service,
+    signal: AbortSignal,
+  ): Promise<readonly string[]> {
+    const agent = this.agentOf(name);
+    if (agent?.files !== undefined) return agent.files(spec, signal);
+    const { paths } = await copyable((await agent?.needs?.(spec, signal))?.configuration ?? [], signal);
+    return paths.filter(
+      (path) => !isExcluded(path, service) && !service.paths.some((one) => overlaps(one, path)),
+    );
   }
 
   /** Only files of the group are shown, and only with the content that was listed with their mode. */

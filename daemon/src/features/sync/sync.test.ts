@@ -33,8 +33,15 @@ function write(node: string, name: string, text: string): void {
 }
 
 /** The nodes alpha and bravo, with equal files. The link `here` leads to the files of the node that is at work. */
-async function pair() {
-  const world = { serving: "alpha", isCut: false, failing: "", distrustful: "", events: [] as string[] };
+async function pair(keeping = "") {
+  const world = {
+    serving: "alpha",
+    isCut: false,
+    failing: "",
+    distrustful: "",
+    keeping,
+    events: [] as string[],
+  };
   const nodes = new Map<string, GroupSync>();
   const on = (name: string): GroupSync => {
     fs.rmSync(`${root}/here`, { force: true });
@@ -48,6 +55,7 @@ async function pair() {
       store: await VersionStore.open(join(root, self, "state")),
       programs: {
         run: async (step) => (world.failing === `${step} on ${self}` ? "no" : undefined),
+        unproven: async () => (world.failing === `load on ${self}` ? "not loaded" : undefined),
         trial: async () => ({ kind: "impossible", reason: "no mounts" }),
       },
     });
@@ -57,6 +65,8 @@ async function pair() {
       service: () => service,
       serves: () => world.serving.includes(self),
       peers: () => [{ name: self === "alpha" ? "bravo" : "alpha", state: world.isCut ? "dead" : "active" }],
+      keepsFiles: world.keeping === self,
+      includeNewPaths: async () => false,
       isSealed: () => true,
       distrust: () => (world.distrustful === self ? "If it is safe, allow it" : undefined),
       call: async (node, _service, input) => {
@@ -168,6 +178,38 @@ describe("copies between two nodes", () => {
     write("alpha", "certificate", "renewed");
     write("bravo", "page", "upgraded");
     expect([await watch("alpha"), read("bravo", "certificate")]).toEqual([undefined, "renewed"]);
+  });
+
+  it("wait until the service has loaded a change, unless an operator asks", async () => {
+    const { world, on, watch } = await pair();
+    world.failing = "load on alpha";
+    write("alpha", "page", "half");
+    expect([await watch("alpha"), read("bravo")]).toEqual([undefined, "one"]);
+    world.failing = "";
+    await watch("alpha");
+    await watch("alpha");
+    expect(read("bravo")).toBe("half");
+    world.failing = "load on alpha";
+    write("alpha", "page", "asked for");
+    await on("alpha").send("request");
+    expect(read("bravo")).toBe("asked for");
+    write("alpha", "page", "broken, so that the group moves");
+    world.serving = "bravo";
+    await watch("alpha");
+    expect(read("bravo")).toBe("asked for");
+  });
+
+  it("leave the files of a node that has joined with --keep-files, and report the difference when it lasts", async () => {
+    write("bravo", "page", "own");
+    const { on } = await pair("bravo");
+    const compared = async (): Promise<string | undefined> => {
+      await on("alpha").compare();
+      return on("alpha").difference;
+    };
+    expect([read("bravo"), await compared()]).toEqual(["own", undefined]);
+    expect(await compared()).toMatch(/site\/page \(between alpha and bravo/);
+    await on("alpha").send("request");
+    expect([read("bravo"), await compared()]).toEqual(["one", undefined]);
   });
 
   it("forget a failed copy when a peer's has succeeded", async () => {

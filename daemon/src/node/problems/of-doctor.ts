@@ -26,17 +26,18 @@ export const DOCTOR_PROBLEMS = {
     advice: "add a fence device, or fence by watchdog, as docs/fencing.md describes",
     permitsUpdate: true,
   },
+  "data-stays-behind": {
+    text: "{resource} keeps data in {paths}, which stays behind when its group moves",
+    matters: "the next node serves without it, or with an old state",
+    advice:
+      "put it on a shared disk (docs/guides/shared-disk.md) or DRBD (docs/guides/drbd.md), or let the service replicate it (docs/databases.md); under `sync`, add files that only you change to `paths`, and what may be lost to `exclude`",
+    permitsUpdate: true,
+  },
   "files-not-loaded": {
     text: "{resource} still runs with older files than those on disk",
     matters: "its next start, here or on another node, uses files that have never worked",
     advice:
       "reload {resource}; if this finding stays, the reload has failed, and the log of {resource} says why",
-  },
-  "files-differ": {
-    text: "{files} are not the same on all nodes: {paths}",
-    matters: OTHER_FILES,
-    advice: "[`systole diff {group}` shows the differences; ]{remedy}",
-    permitsUpdate: true,
   },
   "files-not-compared": {
     text: "{files} on {node} were not compared: {reason}",

@@ -81,6 +81,15 @@ export const STATUS_PROBLEMS = {
     advice: "renew it, or remove it if it is no longer used",
     permitsUpdate: true,
   },
+  "certificate-expires": {
+    text: "the certificate in {path} expires on {day}",
+    matters: "from then on, clients refuse the service when this node serves it",
+    advice:
+      "renew it on the serving node, or find out why its renewal fails; remove it if it is no longer used",
+    meaning:
+      "Less than 14 days are left, and less than a sixth of its lifetime. A renewal that is due at boot has a minute first.",
+    permitsUpdate: true,
+  },
   "starts-at-boot": {
     text: "systemd starts {unit} when {node} boots, also while another node runs it",
     matters: RUNS_TWICE,
@@ -203,6 +212,14 @@ export const STATUS_PROBLEMS = {
     text: "the address guard does not run: if the daemon dies now, its addresses may stay on this node",
     matters: "two machines may have the same address after the daemon has died",
     advice: "see the daemon's log for the reason",
+  },
+  "files-differ": {
+    text: "{files} are not the same on all nodes: {paths}",
+    matters: "after a failover the service may run with another configuration, certificate or content",
+    advice: "[`systole diff {group}` shows the differences; ]{remedy}",
+    meaning:
+      "The status has it for files under `sync`, after about a minute. `systole doctor` also compares the other files of services.",
+    permitsUpdate: true,
   },
   "files-not-copied": {
     text: "the files of {group} are not copied: {reason}",

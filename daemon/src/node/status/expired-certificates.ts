@@ -1,16 +1,22 @@
-// Finds the certificates of services that have expired. A file is read again only after it has changed.
+// Finds the certificates of services that have expired, or will soon. A file is read again only after it has changed.
 import { X509Certificate } from "node:crypto";
 import { readFile, stat } from "node:fs/promises";
 import { newAlert } from "../problems/problems.js";
 import type { Alert } from "./status-schema.js";
 
 const MAX_FILE_BYTES = 131_072;
+/** A certificate expires soon when less than both is left. Clients of ACME renew it earlier, with a third of its lifetime left. */
+const SOON = { ms: 14 * 86_400_000, share: 1 / 6 } as const;
+/** A timer that has missed a renewal makes up for it right after the boot. */
+const RENEWAL_MS = 60_000;
 const BEGIN = "-----BEGIN CERTIFICATE-----";
 
 interface Certificate {
   /** The names that it is for. */
   readonly names: string;
   readonly untilMs: number;
+  /** From when it is a problem. */
+  readonly dueMs: number;
 }
 
 type Files = Map<string, { readonly changedMs: number; readonly certificate: Certificate | undefined }>;
@@ -18,7 +24,7 @@ type Files = Map<string, { readonly changedMs: number; readonly certificate: Cer
 export class ExpiredCertificates {
   private files: Files = new Map();
 
-  /** `hasArchive`: the files may include earlier certificates, so one that has a valid successor among them is left out. */
+  /** `hasArchive`: the files may include earlier certificates, so one that has a successor among them is left out. */
   async among(paths: readonly string[], { hasArchive = false } = {}): Promise<readonly Alert[]> {
     const files: Files = new Map();
     for (const path of new Set(paths)) {
@@ -35,11 +41,15 @@ export class ExpiredCertificates {
     const all = [...files].flatMap(([path, { certificate }]) =>
       certificate ? { path, ...certificate } : [],
     );
-    const valid = new Set(all.flatMap(({ names, untilMs }) => (untilMs > Date.now() ? names : [])));
+    const hasSuccessor = ({ names, untilMs }: Certificate): boolean =>
+      all.some((other) => other.names === names && other.untilMs > Math.max(untilMs, Date.now()));
     return all
-      .filter(({ names, untilMs }) => untilMs <= Date.now() && !(hasArchive && valid.has(names)))
+      .filter((one) => one.dueMs <= Date.now() && !(hasArchive && hasSuccessor(one)))
       .map(({ path, untilMs }) =>
-        newAlert("certificate-expired", [path], { path, day: new Date(untilMs).toISOString().slice(0, 10) }),
+        newAlert(untilMs > Date.now() ? "certificate-expires" : "certificate-expired", [path], {
+          path,
+          day: new Date(untilMs).toISOString().slice(0, 10),
+        }),
       );
   }
 }
@@ -49,9 +59,14 @@ async function certificateIn(path: string): Promise<Certificate | undefined> {
   try {
     const text = await readFile(path, "utf8");
     if (!text.includes(BEGIN)) return undefined;
-    const { ca, subject, subjectAltName, validTo } = new X509Certificate(text.slice(text.indexOf(BEGIN)));
+    const { ca, subject, subjectAltName, validFrom, validTo } = new X509Certificate(
+      text.slice(text.indexOf(BEGIN)),
+    );
     const isBundle = ca && subjectAltName === undefined && text.lastIndexOf(BEGIN) > text.indexOf(BEGIN);
-    return isBundle ? undefined : { names: subjectAltName ?? subject, untilMs: Date.parse(validTo) };
+    const untilMs = Date.parse(validTo);
+    const soonMs = untilMs - Math.min(SOON.ms, SOON.share * (untilMs - Date.parse(validFrom)));
+    const dueMs = Math.min(untilMs, Math.max(soonMs, Date.now() + RENEWAL_MS));
+    return isBundle ? undefined : { names: subjectAltName ?? subject, untilMs, dueMs };
   } catch {
     return undefined;
   }

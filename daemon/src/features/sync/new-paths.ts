@@ -1,0 +1,55 @@
+// Adds to `sync` the files that a service has begun to use, such as a certificate. It changes the configuration, so that a node still writes only below
+// the paths of its own.
+import { join } from "node:path";
+import { logEvent, newEvent } from "@systole/core/events";
+import { isSeq } from "yaml";
+import { checked } from "../../node/control/call-answers.js";
+import { features } from "../../node/feature.js";
+import type { DaemonContext } from "../../node/peers/service.js";
+import { withSettings } from "../../node/reconfigure/edit-settings.js";
+import { PEM_NAME } from "./certificates.js";
+import { changesBetween, type FileList, isExcluded } from "./file-list.js";
+import { needsOf } from "./service-needs.js";
+import { overlaps, type SyncRule } from "./settings.js";
+import { Listing } from "./sync-calls.js";
+
+/** A copy must replace nothing, because a node may have its own file on purpose. What all nodes have is added only for a certificate, which will change. */
+export function mayInclude(own: FileList, ofPeers: readonly FileList[]): boolean {
+  const changes = ofPeers.map((theirs) => changesBetween(own, theirs));
+  if (changes.length === 0 || changes.some(({ changed }) => changed.length > 0)) return false;
+  return changes.some(({ gone }) => gone.length > 0) || own.some(({ path }) => PEM_NAME.test(path));
+}
+
+/** Returns whether the configuration has changed. It does not while an operator or a job is changing it, and the next call tries again. */
+export async function includeNewPaths(
+  rule: SyncRule,
+  peers: readonly string[],
+  context: DaemonContext,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { model, handle, requests, directories, call, log } = context;
+  const { group } = rule;
+  const listed = model().sync?.flatMap(({ paths }) => paths) ?? [];
+  const needs = await needsOf(model(), (name) => handle.agent?.(name), group).catch(() => []);
+  const added: string[] = [];
+  for (const path of new Set(needs.flatMap(({ paths }) => paths))) {
+    if (isExcluded(path, rule) || [...listed, ...added].some((one) => overlaps(one, path))) continue;
+    const lists = [model().self, ...peers].map(async (node) => {
+      const answer = checked(await call(node, "sync", { ask: "list", paths: [path] }, { signal }), Listing);
+      return answer.ok ? answer.value.files : undefined;
+    });
+    const [own, ...others] = await Promise.all(lists);
+    if (own && others.every((one) => one !== undefined) && mayInclude(own, others)) added.push(path);
+  }
+  const text = requests.shared?.text();
+  if (added.length === 0 || text === undefined || (await requests.shared?.unapplied()) !== undefined)
+    return false;
+  for (const { refuses } of features()) if (await refuses?.({ command: "apply" }, context)) return false;
+  const edited = withSettings(text, (document) => {
+    const list = document.getIn(["sync", group, "paths"]);
+    if (isSeq(list)) list.items.push(...added);
+  });
+  const { ok } = await requests.apply({ path: join(directories.ha, "systole.yaml"), text: edited }, signal);
+  if (ok) logEvent(log, newEvent("sync.paths-added", { group, paths: added.join(", ") }));
+  return ok;
+}

@@ -1,0 +1,169 @@
+// Asks the agents what their services keep on disk, and decides which of it may be copied to other nodes and which stays behind.
+import { readdir, realpath, statfs } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import { type ClusterModel, specOf } from "@systole/core";
+import { type ResourceAgent, type ResourceSpec, type ServiceNeeds, timeLimit } from "@systole/core/ports";
+import { DISK, typeOf } from "../../node/config/resource-risks.js";
+import { newFinding } from "../../node/problems/problems.js";
+import { Scanner } from "./file-list.js";
+import type { AgentOf } from "./service-test.js";
+import { isWithin, overlaps } from "./settings.js";
+
+const ASK_MS = 20_000;
+/** A directory with more entries is not replaced by them, because `paths` is a short list. */
+const MAX_SPLIT = 24;
+/** It reads a file again only after a change. */
+const scanner = new Scanner();
+
+/** What makes a machine itself: its name, accounts, disks, network, keys, and the authorities that it trusts. */
+const OF_THE_MACHINE = new RegExp(
+  [
+    "^/etc/(?:hostname|hosts|mailname|machine-id|machine-info|os-release|localtime|timezone|environment|locale\\.conf|default/locale)$",
+    "^/etc/(?:passwd|shadow|group|gshadow|subuid|subgid|sudoers|nsswitch|fstab|crypttab|mtab|resolv|krb5\\.keytab)(?:$|[-.])",
+    "^/etc/(?:ha\\.d|network|netplan|NetworkManager|systemd/network|sysconfig/network[\\w-]*|iscsi|lvm|udev|security|pam\\.d|selinux)(?:$|/)",
+    "^/var/lib/systole/|/ssh_host_|_host_key$|/ca-(?:certificates|bundle|trust)\\b",
+  ].join("|"),
+);
+/** Directories in which many programs have files. */
+const SHARED =
+  /^(?:\/usr\/local)?\/etc(?:\/(?:default|sysconfig|opt|xdg|alternatives|apt|dbus-1|init\.d|cron[\w.]*|systemd(?:\/system)?|(?:ssl|pki|pki\/tls)(?:\/certs|\/private)?))?$/;
+/** NFS, SMB, CIFS, Ceph, GFS2, OCFS2 and FUSE, as `statfs` names them. */
+const NETWORK_FILE_SYSTEMS = [0x6969, 0xfe534d42, 0xff534d42, 0xc36400, 0x1161970, 0x7461636f, 0x65735546];
+
+export interface Needs {
+  readonly resource: string;
+  /** Sorted. None lies below another. */
+  readonly paths: readonly string[];
+  /** Configuration that cannot be copied. */
+  readonly left: readonly string[];
+  /** Data that does not follow the group. */
+  readonly data: readonly string[];
+}
+
+/** Of the resources whose agents know their files. Throws if an agent does. */
+export async function needsOf(
+  model: ClusterModel,
+  agentOf: AgentOf,
+  group?: string,
+): Promise<readonly Needs[]> {
+  const found: Needs[] = [];
+  for (const { key, resources } of model.groups.filter((one) => one.key === (group ?? one.key)))
+    for (const { name: resource, agent } of resources) {
+      const [spec, signal] = [specOf(model, resource), timeLimit(ASK_MS)];
+      const needs = spec && (await ask(agentOf(agent), agent, spec, signal));
+      if (spec === undefined || needs === undefined) continue;
+      // Each copy of a clone has its own data.
+      const data = spec.clone === undefined ? await stayingBehind(needs.data, model, key) : [];
+      found.push({ resource, ...(await copyable(needs.configuration, signal)), data });
+    }
+  return found;
+}
+
+/** The same for a command, which has no running agents. */
+export async function needsOnMachine(model: ClusterModel): Promise<readonly Needs[]> {
+  const names = new Set(model.groups.flatMap(({ resources }) => resources.map(({ agent }) => agent)));
+  const agents = await (await import("../../node/plugins/lone-providers.js")).agentsOf(model, [...names]);
+  return needsOf(model, (name) => agents.get(name));
+}
+
+async function ask(
+  agent: ResourceAgent | undefined,
+  name: string,
+  spec: ResourceSpec,
+  signal: AbortSignal,
+): Promise<ServiceNeeds | undefined> {
+  if (agent?.needs !== undefined) return agent.needs(spec, signal);
+  const files = (await agent?.files?.(spec, signal))?.filter((path) => path.startsWith("/etc/"));
+  const configuration = files?.map((path) => (isWithin(path, `/etc/${name}`) ? `/etc/${name}` : path));
+  return configuration && { configuration, data: [] };
+}
+
+export function outermost(paths: readonly string[]): readonly string[] {
+  const all = [...new Set(paths)].toSorted();
+  return all.filter((path) => !all.some((other) => other !== path && isWithin(path, other)));
+}
+
+/** Leaves out what does not exist. A directory that has something which cannot be copied is replaced by its other entries. */
+export async function copyable(
+  wanted: readonly string[],
+  signal: AbortSignal,
+): Promise<Pick<Needs, "paths" | "left">> {
+  const [paths, left]: [string[], string[]] = [[], []];
+  // The certificates of certbot are links, and the node that serves must be able to renew them.
+  const widened = wanted.map((path) =>
+    isWithin(path, "/etc/letsencrypt") ? "/etc/letsencrypt" : resolve(path),
+  );
+  const queue = new Set(outermost(widened.filter((path) => !SHARED.test(path))));
+  for (const path of queue) {
+    signal.throwIfAborted();
+    const real = await realpath(path).catch(() => undefined);
+    if (real === undefined) continue;
+    const roots = outermost([path, real]);
+    // A link to a file of a package leads to the same on every node.
+    if (real !== path && /^\/(?:usr\/(?!local)|lib|run|dev|proc)/.test(real)) continue;
+    if (roots.some((one) => OF_THE_MACHINE.test(one) || SHARED.test(one))) {
+      left.push(path);
+      continue;
+    }
+    const files = await scanner.scan({ paths: roots, exclude: [] }, signal).catch(() => undefined);
+    if (files?.every((one) => !OF_THE_MACHINE.test(one.path)) === true) paths.push(...roots);
+    else {
+      const names = await readdir(path).catch(() => []);
+      if (names.length === 0 || names.length > MAX_SPLIT) left.push(path);
+      else for (const name of names) queue.add(join(path, name));
+    }
+  }
+  return { paths: outermost(paths), left: outermost(left) };
+}
+
+/** Leaves out what is on a disk of the cluster or of the network, and what `sync` copies or leaves to each node. */
+export async function stayingBehind(
+  data: readonly string[],
+  model: ClusterModel,
+  group: string,
+): Promise<readonly string[]> {
+  const disks = model.groups.flatMap(({ resources }) =>
+    resources.flatMap(({ name, agent }) => {
+      const { args = [], parameters = {} } = specOf(model, name) ?? {};
+      const type = typeOf(agent, args);
+      if (!DISK.test(type)) return [];
+      return type.endsWith(".mount") ? mountPointOf(type) : [...args, ...Object.values(parameters)];
+    }),
+  );
+  const { paths = [], exclude = [] } = model.sync?.find((one) => one.group === group) ?? {};
+  const settled = [...disks, ...paths, ...exclude].flatMap((one) =>
+    one.startsWith("/") ? resolve(one) : [],
+  );
+  const staying: string[] = [];
+  for (const path of data) {
+    const real = await realpath(path).catch(() => path);
+    const { type = 0 } = (await statfs(path).catch(() => undefined)) ?? {};
+    // A directory above a settled one, as /var/www is above /var/www/html, is usually only its frame.
+    const isSettled = settled.some((one) => overlaps(path, one) || isWithin(real, one));
+    if (!isSettled && !NETWORK_FILE_SYSTEMS.includes(type)) staying.push(path);
+  }
+  return outermost(staying);
+}
+
+function mountPointOf(unit: string): string {
+  return `/${unit
+    .replace(/\.mount$/, "")
+    .replaceAll("-", "/")
+    .replaceAll("\\x2d", "-")}`;
+}
+
+/** For `init` and `add`. `copied`: the paths that are written under `sync`. */
+export function needsSentences(all: readonly Needs[], copied: readonly string[]): readonly string[] {
+  return all.flatMap(({ resource, paths, left, data }) => {
+    const own = paths.filter((path) => copied.some((one) => isWithin(path, one)));
+    const behind = newFinding("data-stays-behind", [], { resource, paths: data.join(", ") });
+    return [
+      paths.length === 0 &&
+        `No configuration of ${resource} was found. If it has one, name it under \`sync\` (docs/sync.md).`,
+      own.length > 0 && `All nodes get these files of ${resource}, and each later change: ${own.join(", ")}.`,
+      left.length > 0 &&
+        `Not copied, because they belong to one machine or are no configuration: ${left.join(", ")}.`,
+      data.length > 0 && `${behind.text}: ${behind.matters}. To change that, ${behind.advice}.`,
+    ].filter((sentence) => sentence !== false);
+  });
+}
