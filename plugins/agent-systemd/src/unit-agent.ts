@@ -69,10 +69,16 @@ export class UnitAgent implements ResourceAgent {
   async reload(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     const name = unitName(resource.args[0]);
     if (!name.ok) return { ok: false, kind: "not-here", reason: name.problem };
-    const read = await this.units.systemctl.ask(["daemon-reload"], signal);
-    if (!read.ok) return read.answer;
+    const { configuration } = await this.needs(resource, signal);
+    const shown = await this.units.systemctl.show([name.unit], ["NeedDaemonReload"], signal);
+    // systemd misses a change that has kept an old time, as a copy does.
+    const hasOwnFiles = configuration.some((path) => path.startsWith("/etc/systemd/") && existsSync(path));
+    if (hasOwnFiles || !shown.ok || shown.value[0]?.NeedDaemonReload === "yes") {
+      const read = await this.units.systemctl.ask(["daemon-reload"], signal);
+      if (!read.ok) return read.answer;
+    }
     const { atMs, canReload } = await loadOf(name.unit, this.units, signal);
-    if (atMs > 0 && (await changedAtMs((await this.needs(resource, signal)).configuration)) > atMs) {
+    if (atMs > 0 && (await changedAtMs(configuration)) > atMs) {
       const verb = canReload ? "try-reload-or-restart" : "try-restart";
       const loaded = await this.units.systemctl.ask([verb, "--", name.unit], signal);
       if (!loaded.ok) return loaded.answer;

@@ -77,14 +77,13 @@ export async function riskFindings(
   asksAgents: boolean,
 ): Promise<readonly Finding[]> {
   if (model === undefined) return [];
+  const { dataFindings, needsOnMachine } = await loadNeeds();
   // An agent that cannot be loaded has a finding already.
-  const needs = asksAgents ? await (await loadNeeds()).needsOnMachine(model).catch(() => []) : [];
-  const behind = needs.filter(({ data }) => data.length > 0);
+  const behind = dataFindings(asksAgents ? await needsOnMachine(model).catch(() => []) : []);
+  const resources = behind.flatMap(({ about }) => about);
   return [
-    ...behind.map(({ resource, data }) =>
-      newFinding("data-stays-behind", [resource], { resource, paths: data.join(", ") }),
-    ),
-    ...resourceRisks(model).filter(({ about }) => !behind.some(({ resource }) => about.includes(resource))),
+    ...behind,
+    ...resourceRisks(model).filter(({ about }) => !about.some((one) => resources.includes(one))),
   ];
 }
 

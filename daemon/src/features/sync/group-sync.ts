@@ -60,8 +60,8 @@ export class GroupSync {
   seen: FileList = [];
   /** Files that have not been the same on all nodes for a while. */
   difference: string | undefined;
-  /** The peers whose files were others at the last comparison. */
-  private differing: readonly string[] = [];
+  /** Of the last comparison, one for each peer. */
+  private differences: readonly string[] = [];
   private restlessLooks = 0;
   /** The situation of the last automatic copy. A failed copy is retried with exponential backoff. */
   private last = { situation: "", pauseLooks: 0, looksLeft: 0 };
@@ -284,12 +284,14 @@ export class GroupSync {
     const own = this.init.serves() ? await this.files.list(service).catch(() => undefined) : undefined;
     const lists = own === undefined ? [] : await this.filesOfPeers(service, own);
     this.seen = own ?? this.seen;
-    const differing = lists.flatMap(({ node, files }) => {
+    const differences = lists.flatMap(({ node, files }) => {
       const names = own && files && changedNames(own, files);
-      return names ? { node, text: `${names} (between ${this.init.self} and ${node})` } : [];
+      return names ? `${names} (between ${this.init.self} and ${node})` : [];
     });
-    this.difference = differing.find(({ node }) => this.differing.includes(node))?.text;
-    this.differing = differing.map(({ node }) => node);
+    this.difference = differences.find(
+      (one) => this.difference !== undefined || this.differences.includes(one),
+    );
+    this.differences = differences;
   }
 
   private async offer(

@@ -4,7 +4,7 @@ import { join, resolve } from "node:path";
 import { type ClusterModel, specOf } from "@systole/core";
 import { type ResourceAgent, type ResourceSpec, type ServiceNeeds, timeLimit } from "@systole/core/ports";
 import { DISK, typeOf } from "../../node/config/resource-risks.js";
-import { newFinding } from "../../node/problems/problems.js";
+import { type Found, newFinding } from "../../node/problems/problems.js";
 import { Scanner } from "./file-list.js";
 import type { AgentOf } from "./service-test.js";
 import { isWithin, overlaps } from "./settings.js";
@@ -154,16 +154,27 @@ function mountPointOf(unit: string): string {
 
 /** For `init` and `add`. `copied`: the paths that are written under `sync`. */
 export function needsSentences(all: readonly Needs[], copied: readonly string[]): readonly string[] {
-  return all.flatMap(({ resource, paths, left, data }) => {
-    const own = paths.filter((path) => copied.some((one) => isWithin(path, one)));
-    const behind = newFinding("data-stays-behind", [], { resource, paths: data.join(", ") });
+  const ofFiles = all.flatMap(({ resource, paths, left }) => {
+    const own = paths.filter((path) => copied.some((one) => isWithin(path, one))).join(", ");
     return [
       paths.length === 0 &&
         `No configuration of ${resource} was found. If it has one, name it under \`sync\` (docs/sync.md).`,
-      own.length > 0 && `All nodes get these files of ${resource}, and each later change: ${own.join(", ")}.`,
+      own !== "" && `All nodes get these files of ${resource}, and each later change: ${own}.`,
       left.length > 0 &&
-        `Not copied, because they belong to one machine or are no configuration: ${left.join(", ")}.`,
-      data.length > 0 && `${behind.text}: ${behind.matters}. To change that, ${behind.advice}.`,
+        `Not copied, because they belong to one machine, are too large or hold data: ${left.join(", ")}.`,
     ].filter((sentence) => sentence !== false);
   });
+  const behind = dataFindings(all);
+  const remedy = behind
+    .slice(0, 1)
+    .map(({ matters, advice }) => `After a move, ${matters}. To change that, ${advice}.`);
+  return [...ofFiles, ...behind.map(({ text }) => `${text}.`), ...remedy];
+}
+
+export function dataFindings(all: readonly Needs[]): readonly Found[] {
+  return all.flatMap(({ resource, data }) =>
+    data.length === 0
+      ? []
+      : newFinding("data-stays-behind", [resource], { resource, paths: data.join(", ") }),
+  );
 }
