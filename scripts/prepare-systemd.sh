@@ -9,6 +9,7 @@ TOOLS="debootstrap systemd-container dpkg-dev rpm podman buildah crun iproute2"
 # What a test may install on a machine.
 OFFERED="nftables nginx haproxy curl"
 OFFERED_ON_12="postgresql libpam-systemd logrotate resource-agents nodejs rpm resource-agents-paf fence-agents ipmitool etcd-server ansible-core openssh-server"
+OFFERED_ON_12="$OFFERED_ON_12 apache2 caddy squid bind9 bind9-dnsutils postfix mosquitto mosquitto-clients redis-server certbot pebble openssl"
 export DEBIAN_FRONTEND=noninteractive LC_ALL=C
 
 if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
