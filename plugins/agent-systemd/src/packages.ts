@@ -23,7 +23,7 @@ export class Packages {
     const owner = this.isDebian
       ? await this.ask(["--search", `*/systemd/system/${name}`], signal)
       : await this.ask(["-qf", "--queryformat=%{NAME}: \n", `/usr/lib/systemd/system/${name}`], signal);
-    const found = /^([^\s:]+)\S*: /m.exec(owner)?.[1];
+    const found = /^([^\s:]+)(?::\w+)?: /m.exec(owner)?.[1];
     if (found === undefined) return undefined;
     const listed = await this.ask([this.isDebian ? "--listfiles" : "-ql", found], signal);
     return { name: found, paths: listed.split("\n") };

@@ -6,12 +6,12 @@ const SETTINGS = /\.(?:conf|cfg|cnf|ini|env|toml|ya?ml)$/;
 const CERTIFICATE = /\.(?:pem|crt|cer|key|p12|pfx|jks)$/;
 /** Programs, and what need not outlast a move. */
 const PASSING =
-  /^\/(?:usr|s?bin|lib\w*|boot|dev|proc|sys|run|tmp|var\/(?:run|lock|log|cache|tmp))(?:\/|$)|\.(?:log|pid|lock)$/;
+  /^\/(?:usr|s?bin|lib\w*|boot|dev|proc|sys|run|tmp|var\/(?:run|lock|log|cache|tmp))(?:\/|$)|\.(?:log|pid|lock)$|\/s?bin$/;
 const COMMON = /^\/(?:var|var\/lib|var\/spool|var\/opt|srv|opt|home|root|mnt|media)?$/;
 
 /** The absolute paths outside comments. Of a pattern it is the directory, and one with a variable is left out. */
 export function pathsIn(text: string): readonly string[] {
-  const code = text.replaceAll(/(?:^\s*(?:;|\/\/)|(?:^|\s)#).*/gm, "");
+  const code = text.replaceAll(/(?:^[ \t]*(?:;|\/\/)|(?:^|\s)#).*/gm, "");
   return [...code.matchAll(/(?<=^|[\s"'=:,(<[])\/\w[\w.@+/-]*([*$%{]?)/gm)].flatMap(([path, end]) => {
     if (end === "") return resolve(path);
     return end === "*" ? dirname(path) : [];
@@ -35,7 +35,7 @@ export function wordsIn(names: readonly string[]): ReadonlySet<string> {
 }
 
 export function stemOf(name: string): string {
-  return name.replace(/\d*(?:\..*)?$/, "");
+  return (name.split(".")[0] ?? "").replace(/\d{1,4}$/, "");
 }
 
 /**

@@ -27,6 +27,7 @@ it.each([
   ["/run/shop/made.conf", "neither"],
   ["/var/log/shop", "neither"],
   ["/var/lib", "neither"],
+  ["/opt/shop/bin", "neither"],
 ])("%s is %s", (path, kind) => {
   expect(isConfiguration(path) ? "configuration" : mayBeData(path) ? "data" : "neither").toBe(kind);
 });

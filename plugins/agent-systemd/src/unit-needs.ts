@@ -1,7 +1,7 @@
 // Finds the configuration and the data of any unit: from its properties, its package, the paths that its configuration mentions, and its processes.
 import type { Stats } from "node:fs";
 import { lstat, readdir, readFile, readlink, realpath, stat } from "node:fs/promises";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, extname, join } from "node:path";
 import type { ServiceNeeds } from "@systole/sdk";
 import type { SystemdUnits } from "@systole/sdk/node";
 import type { Packages } from "./packages.js";
@@ -35,7 +35,7 @@ const below = (directory: string, list: string): readonly string[] =>
 
 /** The files that systemd reads for a unit and an operator may write, whether they exist or not. */
 export function unitFiles(unit: Pick<Unit, "Id" | "FragmentPath" | "EnvironmentFiles">): readonly string[] {
-  const dropIns = [unit.Id, unit.Id.replace(/@.*\./, "@.")].map((name) => `/etc/systemd/system/${name}.d`);
+  const dropIns = [unit.Id, unit.Id.replace(/@[^@]*\./, "@.")].map((name) => `/etc/systemd/system/${name}.d`);
   const variables = pathsIn(unit.EnvironmentFiles).filter((path) => isConfiguration(path) || mayBeData(path));
   return [...[unit.FragmentPath].filter(isConfiguration), ...dropIns, ...variables];
 }
@@ -53,7 +53,7 @@ export async function needsOf(
   if (!shown.ok) throw new Error(shown.answer.reason);
   const [configuration, data] = [new Set<string>(), new Set<string>()];
   for (const unit of shown.value.filter(({ FragmentPath }) => FragmentPath !== "")) {
-    const own = unit.Id.replace(/(?:@.*)?\.\w+$/, "");
+    const own = basename(unit.Id, extname(unit.Id)).split("@")[0] ?? "";
     const from = await packages.ofUnit(unit.FragmentPath, signal);
     const { command, environment } = await units.invocationOf(unit.Id, signal);
     const given = pathsIn([...command.slice(1), ...Object.values(environment), unit.ExecStartPre].join("\n"));

@@ -16,14 +16,13 @@ const MAX_SPLIT = 24;
 const scanner = new Scanner();
 
 /** What makes a machine itself: its name, accounts, disks, network, keys, and the authorities that it trusts. */
-const OF_THE_MACHINE = new RegExp(
-  [
-    "^/etc/(?:hostname|hosts|mailname|machine-id|machine-info|os-release|localtime|timezone|environment|locale\\.conf|default/locale)$",
-    "^/etc/(?:passwd|shadow|group|gshadow|subuid|subgid|sudoers|nsswitch|fstab|crypttab|mtab|resolv|krb5\\.keytab)(?:$|[-.])",
-    "^/etc/(?:ha\\.d|network|netplan|NetworkManager|systemd/network|sysconfig/network[\\w-]*|iscsi|lvm|udev|security|pam\\.d|selinux)(?:$|/)",
-    "^/var/lib/systole/|/ssh_host_|_host_key$|/ca-(?:certificates|bundle|trust)\\b",
-  ].join("|"),
-);
+const OF_THE_MACHINE = [
+  /^\/etc\/(?:hostname|hosts|mailname|machine-id|machine-info|os-release|localtime|timezone|environment|locale\.conf|default\/locale)$/,
+  /^\/etc\/(?:passwd|shadow|group|gshadow|subuid|subgid|sudoers|nsswitch|fstab|crypttab|mtab|resolv|krb5\.keytab)(?:$|[-.])/,
+  /^\/etc\/(?:ha\.d|network|netplan|NetworkManager|systemd\/network|sysconfig\/network[\w-]*|iscsi|lvm|udev|security|pam\.d|selinux)(?:$|\/)/,
+  /^\/var\/lib\/systole\/|\/ssh_host_|_host_key$|\/ca-(?:certificates|bundle|trust)\b/,
+];
+const isOfTheMachine = (path: string): boolean => OF_THE_MACHINE.some((pattern) => pattern.test(path));
 /** Directories in which many programs have files. */
 const SHARED =
   /^(?:\/usr\/local)?\/etc(?:\/(?:default|sysconfig|opt|xdg|alternatives|apt|dbus-1|init\.d|cron[\w.]*|systemd(?:\/system)?|(?:ssl|pki|pki\/tls)(?:\/certs|\/private)?))?$/;
@@ -101,12 +100,12 @@ export async function copyable(
     const roots = outermost([path, real]);
     // A link to a file of a package leads to the same on every node.
     if (real !== path && /^\/(?:usr\/(?!local)|lib|run|dev|proc)/.test(real)) continue;
-    if (roots.some((one) => OF_THE_MACHINE.test(one) || SHARED.test(one))) {
+    if (roots.some((one) => isOfTheMachine(one) || SHARED.test(one))) {
       left.push(path);
       continue;
     }
     const files = await scanner.scan({ paths: roots, exclude: [] }, signal).catch(() => undefined);
-    if (files?.every((one) => !OF_THE_MACHINE.test(one.path)) === true) paths.push(...roots);
+    if (files?.every((one) => !isOfTheMachine(one.path)) === true) paths.push(...roots);
     else {
       const names = await readdir(path).catch(() => []);
       if (names.length === 0 || names.length > MAX_SPLIT) left.push(path);
