@@ -12,6 +12,7 @@ import { agentsOf } from "../../node/plugins/lone-providers.js";
 import { type AgentRefusal, agentRefusals, refusals } from "../../node/plugins/plugin-problems.js";
 import { newFinding } from "../../node/problems/problems.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
+import { loadNeeds } from "../sync/index.js";
 import type { Finding } from "./daemon-findings.js";
 
 const ASK_MS = 10_000;
@@ -70,8 +71,20 @@ async function failedTests(
   return (await Promise.all(tests)).flat();
 }
 
-export function riskFindings({ model }: LoadedConfig): readonly Finding[] {
-  return model === undefined ? [] : resourceRisks(model);
+/** A fence device does not help a service whose data stays behind. `asksAgents`: they need root. */
+export async function riskFindings(
+  { model }: LoadedConfig,
+  asksAgents: boolean,
+): Promise<readonly Finding[]> {
+  if (model === undefined) return [];
+  const { dataFindings, needsOnMachine } = await loadNeeds();
+  // An agent that cannot be loaded has a finding already.
+  const behind = dataFindings(asksAgents ? await needsOnMachine(model).catch(() => []) : []);
+  const resources = behind.flatMap(({ about }) => about);
+  return [
+    ...behind,
+    ...resourceRisks(model).filter(({ about }) => !about.some((one) => resources.includes(one))),
+  ];
 }
 
 /** False: what an agent misses may come from an earlier resource, such as a file system, that does not run here now. */
