@@ -39,7 +39,8 @@ async function commandLines(path: readonly string[]): Promise<readonly string[]>
   const usage = /^Usage: (.*)$/m.exec(text)?.[1];
   // heartbeat's commands print a help of their own.
   if (usage === undefined) return [`cli ${name} (no usage)`];
-  const lines = [`cli ${usage}`];
+  // A command loses nothing when it gets optional subcommands.
+  const lines = [`cli ${usage}`, `cli ${usage.replace(/ \[command]$/, "")}`];
   const below: string[] = [];
   let part = "";
   for (const line of text.split("\n")) {
