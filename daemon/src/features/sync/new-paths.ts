@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { logEvent, newEvent } from "@systole/core/events";
 import { isSeq } from "yaml";
 import { checked } from "../../node/control/call-answers.js";
-import { features } from "../../node/feature.js";
 import type { DaemonContext } from "../../node/peers/service.js";
 import { withSettings } from "../../node/reconfigure/edit-settings.js";
+import { hasOpenJob } from "../jobs/index.js";
 import { PEM_NAME } from "./certificates.js";
 import { changesBetween, type FileList, isExcluded } from "./file-list.js";
 import { needsOf } from "./service-needs.js";
@@ -44,7 +44,7 @@ export async function includeNewPaths(
   const text = requests.shared?.text();
   if (added.length === 0 || text === undefined || (await requests.shared?.unapplied()) !== undefined)
     return false;
-  for (const { refuses } of features()) if (await refuses?.({ command: "apply" }, context)) return false;
+  if (hasOpenJob(directories.state)) return false;
   const edited = withSettings(text, (document) => {
     const list = document.getIn(["sync", group, "paths"]);
     if (isSeq(list)) list.items.push(...added);
