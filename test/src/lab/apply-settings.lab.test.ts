@@ -165,7 +165,7 @@ describeInLab("start settings in a cluster made by init and join", () => {
     },
   );
 
-  it("tells on each node who has changed what, and goes back to before any change", LONG, async () => {
+  it("lists the changes with their authors, and rolls back to an earlier one", LONG, async () => {
     const { changes } = JSON.parse(await lab.systole("charlie", "config", "history", "--json"));
     const network = changes.find(({ settings }: { settings: { path: string[] }[] }) =>
       settings.some(({ path }) => path[0] === "media"),

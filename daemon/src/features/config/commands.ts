@@ -10,7 +10,7 @@ Examples:
   systole config explain groups.web.prefer  show its meaning, type, default and an example
   systole config explain preset             show the presets, with their times and reasons
   systole config show                       show the values in effect, and where each comes from
-  systole config history                    show who has changed what, and when
+  systole config history                    list the changes, with their authors and times
   systole config rollback                   take the last change back, on every node
 `;
 

@@ -27,7 +27,7 @@ export async function giveBack(node: NewNode, options: GiveBackOptions): Promise
   for (const feature of features()) await feature.giveBack?.(options);
   await node.disableOwnUnits();
   const units = await enableUnits(node, stateDir, isLast || (model !== undefined && !hasDisk(model)));
-  // What comes back may be from a cluster that had deleted this machine before it joined again.
+  // The restored files may be those of a cluster that had deleted this machine before it joined again.
   do {
     // The last node has the only copy of the service's files.
     if (!keepFiles && !isLast)

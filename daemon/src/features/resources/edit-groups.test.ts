@@ -16,7 +16,7 @@ groups:
   web:
     resources: [ 192.0.2.10/24, nginx ] # in this order
 sync:
-  # What is copied.
+  # The files to copy.
   web: { paths: [ /etc/nginx ] }
 # The end.
 `;

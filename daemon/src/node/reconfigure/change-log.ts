@@ -1,4 +1,4 @@
-// Who has changed what of the configuration, and when. The nodes that take part in a change write it down, and the others get it from them later.
+// The log of configuration changes, each with its author and time. The nodes that take part in a change write its entry, and the others get it from them later.
 // An entry has settings and their values instead of a text, because the files of two nodes may differ.
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
