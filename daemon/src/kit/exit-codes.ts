@@ -51,5 +51,10 @@ export function exitCodeOf(error: unknown): number {
 
 /** The failure of a command that may have taken effect. The message must say how to find out. */
 export function unknownOutcome(message: string): SystoleError {
-  return new SystoleError("CONTROL_REFUSED", message, { details: { exitCode: EXIT_CODES.timeout } });
+  return refusal(message, EXIT_CODES.timeout);
+}
+
+/** An error that a command shows as it is. */
+export function refusal(message: string, exitCode: number = EXIT_CODES.error): SystoleError {
+  return new SystoleError("CONTROL_REFUSED", message, { details: { exitCode } });
 }

@@ -1,8 +1,8 @@
 // `systole config history` and `config diff`: the log of changes, as all nodes that answer have it.
 import { firstOnes, isSameData, secretsIn } from "@systole/core";
-import { SystoleError } from "@systole/core/errors";
 import { stringify } from "yaml";
-import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { EXIT_CODES, refusal } from "../../kit/exit-codes.js";
+import { groupBy } from "../../kit/group-by.js";
 import {
   clockText,
   dayText,
@@ -37,18 +37,13 @@ export async function changesOf({ runDir }: HistoryOptions): Promise<readonly Ch
 
 /** Leaves out the values between the steps of a command. */
 export function byCommand(entries: readonly LoggedChange[]): readonly Change[] {
-  const byId = new Map<string, Change>();
-  for (const entry of entries) {
-    const earlier = byId.get(entry.id)?.settings ?? [];
-    const byPath = new Map(earlier.map((one) => [one.path.join("\n"), one]));
-    for (const one of entry.settings) {
-      const key = one.path.join("\n");
-      byPath.set(key, { ...one, before: (byPath.get(key) ?? one).before });
-    }
-    const settings = [...byPath.values()].filter(({ before, after }) => !isSameData(before, after));
-    byId.set(entry.id, { ...entry, settings });
-  }
-  return [...byId.values()].filter(({ settings }) => settings.length > 0);
+  return [...groupBy(entries, ({ id }) => id).values()].flatMap((steps) => {
+    const all = steps.flatMap((step) => step.settings);
+    const settings = [...groupBy(all, ({ path }) => path.join("\n")).values()]
+      .map((ofPath) => ({ ...ofPath[0], after: ofPath.at(-1)?.after }))
+      .filter(({ before, after }) => !isSameData(before, after));
+    return settings.length === 0 ? [] : { ...(steps.at(-1) ?? steps[0]), settings };
+  });
 }
 
 /** That change and the later ones. Throws if there is none. */
@@ -60,10 +55,6 @@ export function since(id: string | undefined, changes: readonly Change[]): reado
 }
 
 const NONE = "no change of the configuration is known";
-
-export function refusal(message: string): SystoleError {
-  return new SystoleError("CONTROL_REFUSED", message, { details: { exitCode: EXIT_CODES.error } });
-}
 
 export async function history(options: HistoryOptions, { out }: Terminal): Promise<number> {
   const changes = await changesOf(options);

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { errorText } from "@systole/core/errors";
-import { EXIT_CODES, exitCodeOf } from "../../kit/exit-codes.js";
+import { EXIT_CODES, exitCodeOf, refusal } from "../../kit/exit-codes.js";
 import type { Terminal } from "../../kit/terminal.js";
 import { type GivenFile, readConfigFile } from "../../node/config/config-file.js";
 import { filesNamedIn } from "../../node/config/named-files.js";
@@ -13,7 +13,7 @@ import type { SettingChange } from "../../node/reconfigure/change-log.js";
 import { isAgreedAlike, settingsOf } from "../../node/reconfigure/edit-systole-yaml.js";
 import { loadApply } from "../apply/index.js";
 import { loadSettingsService, loadStartSettings } from "../jobs/index.js";
-import { changesOf, refusal, since } from "./history.js";
+import { changesOf, since } from "./history.js";
 
 export interface RollbackOptions extends OperateOptions {
   readonly force?: boolean;

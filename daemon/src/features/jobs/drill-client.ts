@@ -6,7 +6,8 @@ import { connect } from "node:net";
 import { networkInterfaces } from "node:os";
 import { errnoOf, errorText } from "@systole/core/errors";
 import { timeLimit } from "@systole/sdk";
-import { refusal, type Gap, type Measured } from "./job.js";
+import { refusal } from "../../kit/exit-codes.js";
+import { type Gap, type Measured } from "./job.js";
 
 const REQUEST_EVERY_MS = 20;
 /** TCP repeats a lost first packet after this time, so a later answer would hide a loss. */

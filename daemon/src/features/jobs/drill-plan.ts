@@ -4,9 +4,10 @@ import type { ClusterModel } from "@systole/core";
 import { durationText } from "@systole/core/durations";
 import type { GroupMember, GroupSpec } from "@systole/core/ports";
 import * as v from "valibot";
+import { refusal } from "../../kit/exit-codes.js";
 import { SERVICE_AGENTS } from "../../node/config/resolve-resource.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import { Fault, refusal, type DrillOrder } from "./job.js";
+import { Fault, type DrillOrder } from "./job.js";
 import { nodesIn, ownersIn, requireNone, type Obstacle } from "./machine.js";
 
 export const DrillRequest = v.object({

@@ -3,12 +3,13 @@ import { randomUUID } from "node:crypto";
 import { errorText } from "@systole/core/errors";
 import type { Store } from "@systole/core/ports";
 import * as v from "valibot";
+import { refusal } from "../../kit/exit-codes.js";
 import { momentText } from "../../kit/terminal.js";
 import type { DaemonContext } from "../../node/peers/service.js";
 import { statusDocument } from "../../node/status/status-document.js";
 import { DrillRequest, planDrill } from "./drill-plan.js";
 import { keepReport, readReports, type DrillReport } from "./drill-report.js";
-import { readStored, refusal, writeStored, type DrillOrder, type Job } from "./job.js";
+import { readStored, writeStored, type DrillOrder, type Job } from "./job.js";
 import { askThrough, JobClient } from "./job-client.js";
 import { STORED } from "./stored-names.js";
 

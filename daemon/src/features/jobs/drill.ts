@@ -1,12 +1,12 @@
 // `systole drill`: starts or plans a drill, and shows reports. The nodes do the work, so this command may end at any time.
-import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { EXIT_CODES, refusal } from "../../kit/exit-codes.js";
 import { sanitize, jsonText, momentText, wrappedText, type Terminal } from "../../kit/terminal.js";
 import { ownStatus } from "../../node/control/control-client.js";
 import { askNode, askNodes } from "../../node/peers/ask-nodes.js";
 import type { DrillRequest } from "./drill-plan.js";
 import { reportOf, reportsTable, reportText } from "./drill-report.js";
 import type { DrillAnswer, DrillInput } from "./drill-scheduler.js";
-import { refusal, type Job } from "./job.js";
+import { type Job } from "./job.js";
 import { askThrough, JobClient } from "./job-client.js";
 
 const EARLIER_SHOWN = 5;

@@ -7,7 +7,8 @@
 // Invariant: only the worker that has announced the fault causes it, and every worker in the step `fault` undoes it.
 import { durationText } from "@systole/core/durations";
 import { errorText } from "@systole/core/errors";
-import { refusal, STEP_MS, type DrillOrder } from "./job.js";
+import { refusal } from "../../kit/exit-codes.js";
+import { STEP_MS, type DrillOrder } from "./job.js";
 import { ownersIn, SETTLE_MS } from "./machine.js";
 import { ResetWatch } from "./reset-watch.js";
 import type { Steps, Worker } from "./worker.js";

@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { NodeClock } from "@systole/core/node";
 import { pause, type Clock } from "@systole/core/ports";
-import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { EXIT_CODES, refusal } from "../../kit/exit-codes.js";
 import { clockText, sanitize } from "../../kit/terminal.js";
 import { checked, type NodeAnswer } from "../../node/control/call-answers.js";
 import { askNodes } from "../../node/peers/ask-nodes.js";
@@ -13,7 +13,6 @@ import {
   hasEnded,
   isNewer,
   JobAnswer,
-  refusal,
   STEP_MS,
   type Job,
   type JobRequest,

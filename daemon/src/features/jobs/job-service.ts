@@ -3,12 +3,13 @@ import { errorText } from "@systole/core/errors";
 import { logEvent, newEvent } from "@systole/core/events";
 import { FileStore, NodeClock } from "@systole/core/node";
 import * as v from "valibot";
+import { refusal } from "../../kit/exit-codes.js";
 import type { DaemonContext, DaemonTask, Service } from "../../node/peers/service.js";
 import { distrustOfPeers } from "../../node/peers/weak-key.js";
 import { newAlert } from "../../node/problems/problems.js";
 import { keepReport, reportOf } from "./drill-report.js";
 import { DrillInput, DrillScheduler } from "./drill-scheduler.js";
-import { busyText, hasEnded, isForAllNodes, JobAnswer, JobRequest, refusal, type Job } from "./job.js";
+import { busyText, hasEnded, isForAllNodes, JobAnswer, JobRequest, type Job } from "./job.js";
 import { JobKeeper, type KeeperHost } from "./job-keeper.js";
 import { recordedWorker, recordWorker, startWorker } from "./worker-process.js";
 

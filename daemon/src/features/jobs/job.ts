@@ -7,10 +7,8 @@
 //   stopped    held  an update waits for an operator   running, in a new round; abandoned
 //   refused    free  the first check has failed, and nothing was changed
 //   done, failed (no update), abandoned (an update): the job has ended, and the lock is free
-import { SystoleError } from "@systole/core/errors";
 import type { Store } from "@systole/core/ports";
 import * as v from "valibot";
-import { EXIT_CODES } from "../../kit/exit-codes.js";
 
 /** Time limit of a step that neither runs the operator's command nor reboots. Longer than all its own limits together. */
 export const STEP_MS = 20 * 60_000;
@@ -208,11 +206,6 @@ export function busyText(job: Job): string {
 
 export function changeText(job: Job): string {
   return `${procedureOf(job)?.name ?? "change of the settings"}, started on ${job.by}`;
-}
-
-/** An error that a command shows as it is. */
-export function refusal(message: string, exitCode: number = EXIT_CODES.error): SystoleError {
-  return new SystoleError("CONTROL_REFUSED", message, { details: { exitCode } });
 }
 
 export async function readStored<Value>(

@@ -1,10 +1,11 @@
 // All that a worker can see and do, on its machine and in the cluster. Every call may be its last: the worker can die before or after it.
 import type { Store } from "@systole/core/ports";
+import { refusal } from "../../kit/exit-codes.js";
 import type { Operation } from "../../node/control/protocol.js";
 import type { WatchdogDrill } from "../../node/host/watchdog-drill.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import type { DrillClient } from "./drill-client.js";
-import { refusal, type UpdateOrder } from "./job.js";
+import { type UpdateOrder } from "./job.js";
 import type { Ask } from "./job-client.js";
 
 /** Time limit of a move, and of the wait for a cluster at rest. */

@@ -7,9 +7,10 @@
 // Invariant: one worker performs both steps, because the measurement is in its memory. Its successor fails the drill.
 import { durationText } from "@systole/core/durations";
 import { errorText } from "@systole/core/errors";
+import { refusal } from "../../kit/exit-codes.js";
 import { measure, type Serving } from "./drill-client.js";
 import { gapText } from "./drill-report.js";
-import { refusal, type DrillOrder, type Measured } from "./job.js";
+import { type DrillOrder, type Measured } from "./job.js";
 import { ownersIn, requireNone, type Owners } from "./machine.js";
 import type { Steps, Transition, Worker } from "./worker.js";
 

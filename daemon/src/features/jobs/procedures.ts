@@ -6,13 +6,14 @@
 //
 // Invariant: it goes on only while all nodes have the job. When a node is lost, the worker waits for it, and then begins the procedure again.
 import { errorText, SystoleError } from "@systole/core/errors";
+import { refusal } from "../../kit/exit-codes.js";
 import type { Terminal } from "../../kit/terminal.js";
 import type { Answer } from "../../node/control/cluster-handle.js";
 import { ownStatus } from "../../node/control/control-client.js";
 import type { OperateOptions } from "../../node/control/operate.js";
 import { features } from "../../node/feature.js";
 import { NodeAway } from "../../node/peers/every-node.js";
-import { orderForAllNodes, type ProcedureOrder, refusal } from "./job.js";
+import { orderForAllNodes, type ProcedureOrder } from "./job.js";
 import { askThrough, JobClient } from "./job-client.js";
 import type { Steps, Transition, Worker } from "./worker.js";
 

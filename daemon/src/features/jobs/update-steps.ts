@@ -13,7 +13,8 @@
 // - At most one node is out of service, and it runs no group when its command or its reboot begins.
 // - The command and the reboot run at most once in a round: each is recorded on disk before it begins.
 import * as v from "valibot";
-import { readStored, refusal, STEP_MS, writeStored, type UpdateOrder } from "./job.js";
+import { refusal } from "../../kit/exit-codes.js";
+import { readStored, STEP_MS, writeStored, type UpdateOrder } from "./job.js";
 import { ownersIn, requireNone, type Machine } from "./machine.js";
 import type { Steps, Transition, Worker } from "./worker.js";
 

@@ -1,7 +1,7 @@
 // `systole update`: starts, shows, continues and abandons an update. The nodes do the work, so this command may end at any time.
 import { secretsIn } from "@systole/core";
 import { withoutSecrets } from "@systole/core/ports";
-import { EXIT_CODES } from "../../kit/exit-codes.js";
+import { EXIT_CODES, refusal } from "../../kit/exit-codes.js";
 import { sanitize, wrappedText, type Output, type Terminal, jsonText } from "../../kit/terminal.js";
 import { ownStatus } from "../../node/control/control-client.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
@@ -12,7 +12,6 @@ import {
   isForAllNodes,
   JOB_LIMITS,
   procedureOf,
-  refusal,
   type Job,
   type JobChange,
   type UpdateOrder,

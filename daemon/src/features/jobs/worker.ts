@@ -6,6 +6,7 @@
 // - An error stops or ends the job, and becomes its `problem`.
 import { errorText } from "@systole/core/errors";
 import { type Clock, withoutSecrets } from "@systole/core/ports";
+import { refusal } from "../../kit/exit-codes.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { editSteps } from "./edits/edit-steps.js";
 import { faultSteps } from "./faults.js";
@@ -16,7 +17,6 @@ import {
   isForAllNodes,
   isNewer,
   procedureOf,
-  refusal,
   STEP_MS,
   type Job,
   type JobChange,

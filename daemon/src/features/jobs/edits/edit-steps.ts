@@ -10,10 +10,11 @@
 // Invariant: one daemon is replaced at a time, and the next only when that one has its groups and hears the peers that it heard before.
 import { errorText } from "@systole/core/errors";
 import * as v from "valibot";
+import { refusal } from "../../../kit/exit-codes.js";
 import { askNodes } from "../../../node/peers/ask-nodes.js";
 import { askEveryNode } from "../../../node/peers/every-node.js";
 import { LoggedChange } from "../../../node/reconfigure/change-log.js";
-import { type EditOrder, refusal } from "../job.js";
+import { type EditOrder } from "../job.js";
 import type { Steps, Transition, Worker } from "../worker.js";
 import { EditState, type EditQuestion } from "./edit-service.js";
 import { NamedEdit } from "./named-edits.js";
