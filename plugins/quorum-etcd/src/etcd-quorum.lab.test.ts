@@ -187,6 +187,20 @@ describe.runIf(HAS_ETCD)("a quorum in etcd", () => {
     expect(bravo.log.entries.map(({ event }) => event)).toContain("etcd.lost");
   });
 
+  it("does not take an answer that was overtaken for a loss of data", async () => {
+    let deliver: (() => void) | undefined;
+    // The first call is the one that a node makes when it starts.
+    const alpha = await openNode([etcd.url], {}, {}, async () => {
+      if (deliver === undefined) await new Promise<void>((resolve) => (deliver = resolve));
+    });
+    opened.push(alpha);
+    await expect.poll(() => deliver).toBeDefined();
+    expect((await ask(alpha, "alpha")).kind).toBe("granted");
+    deliver?.();
+    expect((await ask(alpha, "alpha")).kind).toBe("granted");
+    expect(alpha.log.entries.map(({ event }) => event)).not.toContain("etcd.lost");
+  });
+
   describe("passes the quorum contract", () => {
     const contract = contractFor("quorum");
     let isKilled = false;

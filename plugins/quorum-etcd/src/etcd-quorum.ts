@@ -64,14 +64,12 @@ export class EtcdQuorum implements Quorum, Startable {
   async start(): Promise<void> {
     const { open, config, log } = this.#init;
     this.#connection = await open();
-    this.#key = new LeaseKey((...call) => this.#ask(...call), `${config.prefix}${config.cluster}`);
+    const key = new LeaseKey((...call) => this.#ask(...call), `${config.prefix}${config.cluster}`);
+    this.#key = key;
     // Stores the state of etcd, so that a later loss of data is detected.
-    void this.#key
-      .read(this.#ended.signal)
-      .then((state) => this.#compare(state))
-      .catch((cause: unknown) => {
-        if (!this.#ended.signal.aborted) log.warn("etcd.unreachable", { reason: errorText(cause) });
-      });
+    void this.#observe(() => key.read(this.#ended.signal)).catch((cause: unknown) => {
+      if (!this.#ended.signal.aborted) log.warn("etcd.unreachable", { reason: errorText(cause) });
+    });
   }
 
   /** Returns the lease, so that another node need not wait for its end. */
@@ -121,7 +119,7 @@ export class EtcdQuorum implements Quorum, Startable {
     signal: AbortSignal,
   ): Promise<QuorumAnswer> {
     const { clock } = this.#init;
-    const { entry } = this.#compare(await this.#take(key, self, signal));
+    const { entry } = await this.#take(key, self, signal);
     if (entry === undefined) throw new Error("the key was deleted during the request");
     if (entry.lease === "0")
       throw new Error(`the key of ${entry.holder} has no lease, so Systole did not write it; delete it`);
@@ -149,15 +147,16 @@ export class EtcdQuorum implements Quorum, Startable {
   async #take(key: LeaseKey, self: string, signal: AbortSignal): Promise<KeyState> {
     await this.#renewLease(key, signal);
     if (this.#lease === undefined) {
-      const state = this.#compare(await key.read(signal));
+      const state = await this.#observe(() => key.read(signal));
       if (state.entry !== undefined && state.entry.holder !== self) return state;
       if (this.#init.clock.nowMs() < this.#distrustedUntilMs) return { ...state, entry: state.entry ?? LOST };
     }
     const lease = (this.#lease ??= await this.#newLease(key, signal));
-    const state = await key.take(self, lease.id, signal);
+    const state = await this.#observe(() => key.take(self, lease.id, signal));
     if (state.entry?.lease === lease.id) return state;
     // The key is this node's own: from before a restart, or with a lease that is being returned.
-    if (state.entry?.holder === self && state.entry.lease !== "0") return key.move(self, lease.id, signal);
+    if (state.entry?.holder === self && state.entry.lease !== "0")
+      return this.#observe(() => key.move(self, lease.id, signal));
     void this.#release(this.#ended.signal);
     return state;
   }
@@ -176,16 +175,21 @@ export class EtcdQuorum implements Quorum, Startable {
     return { id, untilMs: askedAtMs + ttlSeconds * 1000 };
   }
 
-  /** Detects a loss of data. Another etcd cluster, or one that was restored from a backup, may not know the owner of the key. */
-  #compare(state: KeyState): KeyState {
+  /**
+   * Makes a request, and detects a loss of data. Another etcd cluster, or one that was restored from a backup, may not know the owner of the key.
+   * Answers can overtake each other, so only what was known before the request is certainly older than its answer.
+   */
+  async #observe(request: () => Promise<KeyState>): Promise<KeyState> {
     const { clock, config, log } = this.#init;
-    const { etcd, revision } = state;
     const before = this.#lastState;
-    this.#lastState = { etcd, revision };
-    if (before !== undefined && (before.etcd !== etcd || before.revision > revision)) {
+    const state = await request();
+    const { etcd, revision } = state;
+    const isLost = before !== undefined && (before.etcd !== etcd || before.revision > revision);
+    if (isLost) {
       this.#distrustedUntilMs = clock.nowMs() + config.ttlSeconds * 1000;
       log.warn("etcd.lost", { revision, before: before.revision });
     }
+    if (isLost || revision >= (this.#lastState?.revision ?? 0)) this.#lastState = { etcd, revision };
     return state;
   }
 

@@ -4,7 +4,7 @@ import { RealClock, RecordingLogger } from "@systole/sdk/testkit";
 import { EtcdGateway } from "@systole/witness/etcd-gateway";
 import * as v from "valibot";
 import { EtcdConfig } from "../etcd-config.js";
-import { EtcdQuorum } from "../etcd-quorum.js";
+import { type EtcdConnection, EtcdQuorum } from "../etcd-quorum.js";
 import { connectToEtcd } from "../etcd-connection.js";
 
 export interface TestNode {
@@ -13,11 +13,12 @@ export interface TestNode {
   close(): Promise<void>;
 }
 
-/** Starts the quorum of a node in the cluster `web`. `env` has the variables that the configuration names. */
+/** Starts the quorum of a node in the cluster `web`. `env` has the variables that the configuration names. Each answer waits for `delay`. */
 export async function openNode(
   endpoints: readonly string[],
   settings: Readonly<Record<string, unknown>> = {},
   env: Readonly<Record<string, string>> = {},
+  delay: () => Promise<void> = async () => {},
 ): Promise<TestNode> {
   const log = new RecordingLogger();
   const clock = new RealClock();
@@ -26,7 +27,11 @@ export async function openNode(
   // Shorter than the configuration allows, so that tests can wait for the end of a lease.
   const config = typeof ttlSeconds === "number" ? { ...parsed, ttlSeconds } : parsed;
   const places = { env, read: () => Promise.reject(new Error("there are no files here")) };
-  const quorum = new EtcdQuorum({ config, open: () => connectToEtcd(config, places), clock, log });
+  const open = async (): Promise<EtcdConnection> => {
+    const connection = await connectToEtcd(config, places);
+    return { ...connection, ask: (...call) => connection.ask<never>(...call).finally(delay) };
+  };
+  const quorum = new EtcdQuorum({ config, open, clock, log });
   await quorum.start();
   return {
     quorum,
