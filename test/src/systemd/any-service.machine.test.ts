@@ -171,6 +171,22 @@ systemctl daemon-reload; systemctl restart shop`);
   await expect.poll(() => alpha.must("systemctl show -p Environment shop"), PATIENCE).toContain("WHEN=now");
 });
 
+it("does not restart a unit that has been serving when it receives files, but asks for that", async () => {
+  const pid = "systemctl show -p MainPID redis-server";
+  const before = await bravo.must(pid);
+  const age =
+    'echo $(( $(date +%s) - $(date +%s -d "$(systemctl show -P ActiveEnterTimestamp redis-server)") ))';
+  await expect
+    .poll(async () => Number(await onBravo(age)), { ...PATIENCE, timeout: 90_000 })
+    .toBeGreaterThan(60);
+  await alpha.must("echo 'maxclients 77' >> /etc/redis/redis.conf");
+  const { stdout, stderr } = await alpha.run("systole sync all --from alpha");
+  expect(unwrapped(stdout + stderr)).toContain("run `systole restart systemd:redis-server`");
+  expect(await bravo.must(pid)).toBe(before);
+  await bravo.must("systole restart systemd:redis-server; systole sync all");
+  expect(await bravo.must("redis-cli -a word config get maxclients")).toContain("77");
+});
+
 it("keeps a broken edit from the standby, and reports the difference", async () => {
   await bravo.must("echo 'half a li' >> /etc/redis/redis.conf");
   await expect

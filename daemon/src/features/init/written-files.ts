@@ -22,7 +22,7 @@ export function firstNodeFile(answers: Answers, { paths, readers }: Found): stri
     ...services,
   ];
   const sync = `sync: # change these on the serving node; the others get them once they are tested
-  ${keyText(cluster)}: { paths: ${inline(paths)}, copy: auto }
+  ${keyText(cluster)}: { paths: ${inline(paths)}, copy: auto, follow: true }
 `;
   return `# Written by \`systole init\`. Change it on any node, and run \`systole apply\`. \`systole config explain KEY\` shows what a key means.
 cluster: ${inline(cluster)}

@@ -37,7 +37,7 @@ it("adds a group with its settings and files, and changes no other line", () => 
   expect(TWO).toBe(
     ONE.replace("sync:", "  shop: { resources: [ 192.0.2.11/24, systemd:shop ] }\nsync:").replace(
       "# The end.\n",
-      `  shop: { paths: [ /etc/shop ] }\n# The end.\n${SHOP.settings}`,
+      `  shop: { paths: [ /etc/shop ], follow: true }\n# The end.\n${SHOP.settings}`,
     ),
   );
 });

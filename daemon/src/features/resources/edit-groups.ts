@@ -75,7 +75,7 @@ export function withPaths(text: string, group: string, paths: readonly string[])
     const list = document.getIn(["sync", group, "paths"]);
     if (isSeq(list)) return void list.items.push(...paths);
     if (!document.has("sync")) document.set("sync", document.createNode({}));
-    setIn(document, ["sync", group], { paths });
+    setIn(document, ["sync", group], { paths, follow: true });
   });
 }
 

@@ -93,7 +93,7 @@ export class GroupFiles {
       const [fingerprint, scope] = [fingerprintOf(files), scopeDigest(service)];
       if (placed === fingerprint && last?.scope === scope && others.every((one) => includes(last, one)))
         return;
-      const missing = service.paths.find((root) => !files.some(({ path }) => path === root));
+      const missing = await this.missingRoot(service, files);
       if (missing !== undefined)
         throw refusal(`${missing} does not exist on ${self}; create it, or remove it from \`sync\``);
       const before = await this.versionFiles();
@@ -180,6 +180,17 @@ export class GroupFiles {
   async versionFiles(): Promise<FileList> {
     const { version } = this.store.record;
     return version === undefined ? [] : (await this.store.snapshot(version.snapshot)).files;
+  }
+
+  /** One of `paths` that does not exist. With `follow`, a single file may have been deleted, because nobody chose to list it, as a former certificate. */
+  private async missingRoot(service: Service, files: FileList): Promise<string | undefined> {
+    const { version } = this.store.record;
+    const last = service.follow && version && (await this.store.snapshot(version.snapshot));
+    const wasFile = (root: string): boolean =>
+      last !== undefined &&
+      last.scope.paths.includes(root) &&
+      !last.files.some(({ path, kind }) => path === root && kind === "directory");
+    return service.paths.find((root) => !files.some(({ path }) => path === root) && !wasFile(root));
   }
 
   /** Small files share a call, and large ones need several. */

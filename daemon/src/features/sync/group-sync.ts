@@ -176,7 +176,7 @@ export class GroupSync {
     this.last = { situation, pauseLooks, looksLeft: pauseLooks };
     // A configuration must not reach the peers before the certificate that it names.
     const isWaiting = !isNew && this.unproven !== undefined;
-    if (!isWaiting && (await this.init.includeNewPaths())) return;
+    if (service.follow === true && !isWaiting && (await this.init.includeNewPaths())) return;
     await this.round("auto", files);
     const looksLeft = this.unproven === undefined ? MAX_IDLE_LOOKS : UNPROVEN_LOOKS;
     if (this.problem === undefined) this.last = { situation, pauseLooks: 0, looksLeft };

@@ -12,7 +12,7 @@ const COMMAND =
 export function syncSchema(parts: SchemaParts) {
   const { array, atMost, check, described, list, mapping, maxLength, oneOf, optional, pipe, table, text } =
     parts;
-  const { MAX_ARGUMENTS, Parameter } = parts;
+  const { Flag, MAX_ARGUMENTS, Parameter } = parts;
   const Command = pipe(
     array(Parameter, COMMAND),
     maxLength(MAX_ARGUMENTS, `at most ${MAX_ARGUMENTS} arguments`),
@@ -37,13 +37,17 @@ export function syncSchema(parts: SchemaParts) {
       oneOf(["auto", "manual"], "write auto or manual"),
       "When the serving node copies its files to the others. `auto`: after each change. `manual` (default): when an operator runs `systole sync`.",
     ),
+    follow: optional(
+      Flag,
+      "Follows the group's services: files that they begin to use are added to `paths`, a unit without a `test` must have run with a change before it is copied, and a unit that receives files loads them. `init` and `add` write it. Default: false.",
+    ),
     test: optional(
       Command,
       "Program that must accept new files before they are put in place, e.g. `[/usr/sbin/postfix, check]`. Services whose agents know their files, such as `nginx`, are always tested.",
     ),
     reload: optional(
       Command,
-      "Program that runs on a node after its files were replaced, e.g. `[/usr/bin/systemctl, try-reload-or-restart, postfix]`. Services whose agents know their files need none.",
+      "Program that runs on a node after its files were replaced, e.g. `[/usr/bin/systemctl, try-reload-or-restart, postfix]`. `nginx` and `haproxy` need none, and with `follow` no unit does.",
     ),
   });
 

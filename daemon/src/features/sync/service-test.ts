@@ -52,7 +52,8 @@ export class ServicePrograms {
   /** Tests or loads the files on disk. Returns the reason of a failure, or undefined. */
   async run(step: "test" | "reload", service: Service): Promise<string | undefined> {
     for (const { agent, spec } of service.servers) {
-      if (this.hasNoTest(agent) && (step === "test" || service.reload !== undefined)) continue;
+      const reloadsUnits = step === "reload" && service.follow === true && service.reload === undefined;
+      if (this.hasNoTest(agent) && !reloadsUnits) continue;
       const asked = this.ask(step, agent, spec)
         .catch(errorText)
         .then((failure) => ({ failure }));
@@ -69,9 +70,10 @@ export class ServicePrograms {
    * they are checked, and renewed when nobody watches.
    */
   async unproven(service: Service, changes: FileList): Promise<string | undefined> {
-    for (const { agent: name, spec } of service.test === undefined ? service.servers : []) {
+    if (service.follow !== true || service.test !== undefined || changes.length === 0) return undefined;
+    for (const { agent: name, spec } of service.servers) {
       const [agent, signal] = [this.agentOf(name), timeLimit(COMMAND_MS, this.signal)];
-      if (agent?.loadedAtMs === undefined || changes.length === 0) continue;
+      if (agent?.loadedAtMs === undefined) continue;
       const loadedAtMs = await agent.loadedAtMs(spec, signal);
       const { configuration = [] } = (await agent.needs?.(spec, signal)) ?? {};
       for (const { path, kind } of changes) {

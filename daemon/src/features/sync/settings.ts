@@ -12,6 +12,8 @@ export interface SyncRule {
   /** Patterns of names and of absolute paths that each node keeps for itself. */
   readonly exclude: readonly string[];
   readonly copy: "auto" | "manual";
+  /** Whether the rule follows what the services use. Absent in the rules of release 1.0, which keep their meaning. */
+  readonly follow?: true;
   /** Programs with their arguments: one that tests the files, and one that runs after they were replaced. */
   readonly test?: readonly string[];
   readonly reload?: readonly string[];
@@ -49,14 +51,17 @@ export function overlaps(one: string, other: string): boolean {
 }
 
 function syncRules(sync: SyncYaml): readonly SyncRule[] {
-  return Object.entries(sync).map(([group, { paths, exclude = [], copy = "manual", test, reload }]) => ({
-    group,
-    paths: paths.map((path) => resolve(path)).toSorted(),
-    exclude: exclude.map((one) => (one.startsWith("/") ? resolve(one) : one.replace("/", ""))).toSorted(),
-    copy,
-    ...(test !== undefined && { test }),
-    ...(reload !== undefined && { reload }),
-  }));
+  return Object.entries(sync).map(
+    ([group, { paths, exclude = [], copy = "manual", follow, test, reload }]) => ({
+      group,
+      paths: paths.map((path) => resolve(path)).toSorted(),
+      exclude: exclude.map((one) => (one.startsWith("/") ? resolve(one) : one.replace("/", ""))).toSorted(),
+      copy,
+      ...(follow === true && { follow }),
+      ...(test !== undefined && { test }),
+      ...(reload !== undefined && { reload }),
+    }),
+  );
 }
 
 function checkSync(

@@ -199,6 +199,24 @@ describe("copies between two nodes", () => {
     expect(read("bravo")).toBe("asked for");
   });
 
+  it.each([
+    [true, "page", undefined],
+    [undefined, "page", /page does not exist/],
+    [true, "directory", /directory does not exist/],
+  ] as const)("with follow %s, after the listed %s was deleted", async (follow, name, problem) => {
+    for (const one of ["directory/a", "other"]) write("alpha", one, "");
+    const paths = ["directory", "other", "page"].map((one) => at("here", one));
+    service = { ...service, paths, ...(follow && { follow }) };
+    const { on, watch } = await pair();
+    fs.rmSync(at("alpha", name), { recursive: true });
+    const [own] = await on("alpha").send("request");
+    expect(own?.reason).toMatch(problem ?? /source/);
+    expect(fs.existsSync(at("bravo", name))).toBe(problem !== undefined);
+    write("alpha", "other", "later");
+    await watch("alpha");
+    expect(read("bravo", "other")).toBe(problem === undefined ? "later" : "");
+  });
+
   it("leave the files of a node that has joined with --keep-files, and report the difference when it lasts", async () => {
     write("bravo", "page", "own");
     const { on } = await pair("bravo");
