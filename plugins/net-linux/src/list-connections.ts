@@ -20,51 +20,66 @@ import { listTranslations, withTranslations } from "./translated-connections.js"
 const CLOSE_WAIT = 8;
 const OPEN: Query = { states: (1 << ESTABLISHED) | (1 << CLOSE_WAIT), extensions: 0 };
 
+/** The place of the number in a struct inet_diag_msg by which the kernel tells a socket from all others. */
+const COOKIE_AT = 44;
+
+interface Socket extends Connection {
+  /** The address to which the client has connected. */
+  readonly to: string;
+  readonly text: string;
+}
+
 /** Returns `NetworkSockets.listConnections`. */
 export function connectionLister(
   libc: Libc,
   host: Required<Pick<NetworkAddresses, "snapshot">>,
 ): (address: string) => Promise<readonly string[]> {
+  let sockets: ReadonlyMap<number, Socket> = new Map();
   const batches = Batches.of<string, readonly string[]>(async (addresses) => {
     const held = new Set((await host.snapshot()).map(({ address }) => address));
-    const sockets = await socketsOf(libc, addresses, held);
+    sockets = await socketsOf(libc, new Set(addresses), held, sockets);
+    const byAddress = groupBy([...sockets.values()], ({ to }) => to);
     const translations = await listTranslations(new Set(addresses), libc);
     const translated = groupBy(translations.slice(0, MAX_LISTED_CONNECTIONS), ({ address }) => address);
     return (address) => {
-      const [own = [], others] = [sockets.get(address), translated.get(address)];
-      return (others === undefined ? own : withTranslations(address, own, others, held))
-        .filter(({ isLocal }) => !isLocal)
-        .map((one) => `${one.address} ${one.port} ${one.localPort}`);
+      const [own = [], others] = [byAddress.get(address), translated.get(address)];
+      if (others === undefined) return own.filter(isOfOtherHost).map(({ text }) => text);
+      return withTranslations(address, own, others, held).filter(isOfOtherHost).map(textOf);
     };
   });
   return (address) => batches.ask(withoutZone(canonicalIp(address)));
 }
 
+const isOfOtherHost = ({ isLocal }: Connection): boolean => !isLocal;
+const textOf = ({ address, port, localPort }: Connection): string => `${address} ${port} ${localPort}`;
+
+/** By cookie. Only sockets that are not `known` from the last call are decoded, which is most of the work. */
 async function socketsOf(
   libc: Libc,
-  addresses: readonly string[],
+  addresses: ReadonlySet<string>,
   held: ReadonlySet<string>,
-): Promise<ReadonlyMap<string, readonly Connection[]>> {
-  const found = new Map(addresses.map((address): [string, Connection[]] => [address, []]));
-  const ips = addresses.flatMap((address) => parseIp(address) ?? []);
+  known: ReadonlyMap<number, Socket>,
+): Promise<ReadonlyMap<number, Socket>> {
+  const found = new Map<number, Socket>();
+  const ips = [...addresses].flatMap((address) => parseIp(address) ?? []);
   const netlink = new Rtnetlink(libc, NETLINK_SOCK_DIAG);
-  let room = MAX_LISTED_CONNECTIONS;
   try {
     for (const { request } of dumpRequests(OPEN, ips))
       await netlink.dumpInParts(SOCK_DIAG_BY_FAMILY, request, ({ body }) => {
-        const list = room > 0 ? found.get(addressAt(body, "local")) : undefined;
-        if (list === undefined) return;
-        const address = addressAt(body, "peer");
-        list.push({
-          address,
-          port: body.readUInt16BE(6),
-          localPort: body.readUInt16BE(4),
-          isLocal: held.has(address),
-        });
-        room -= 1;
+        if (found.size === MAX_LISTED_CONNECTIONS) return;
+        const cookie = body.readInt32LE(COOKIE_AT);
+        const socket = known.get(cookie) ?? decode(body, held);
+        if (addresses.has(socket.to)) found.set(cookie, socket);
       });
     return found;
   } finally {
     netlink.close();
   }
+}
+
+function decode(body: Buffer, held: ReadonlySet<string>): Socket {
+  const address = addressAt(body, "peer");
+  const [localPort, port] = [body.readUInt16BE(4), body.readUInt16BE(6)];
+  const connection = { address, port, localPort, isLocal: held.has(address) };
+  return { ...connection, to: addressAt(body, "local"), text: textOf(connection) };
 }

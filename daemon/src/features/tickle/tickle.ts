@@ -10,7 +10,7 @@ import { ListSender, Update } from "./list-sender.js";
 
 /** The pause between two looks. After two costly ones it is `PAUSE_FACTOR` times the processor time of a look. */
 const LOOK_EVERY_MS = 2000;
-const PAUSE_FACTOR = 25;
+const PAUSE_FACTOR = 100;
 const LONGEST_PAUSE_MS = 10_000;
 /** A copy that its node has not confirmed for this long is dropped. A takeover may wait for a person who fences. */
 const COPY_KEPT_MS = 3_600_000;
