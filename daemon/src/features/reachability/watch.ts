@@ -70,7 +70,7 @@ class Watch implements DaemonTask {
   private readonly formers = new Map<string, { readonly node: string; readonly ports: readonly string[] }>();
   private told: unknown;
   private wake = new AbortController();
-  private isStopped = false;
+  private readonly stopping = new AbortController();
   private readonly endWatching: () => void;
 
   constructor(private readonly context: DaemonContext) {
@@ -97,7 +97,7 @@ class Watch implements DaemonTask {
   }
 
   stop(): void {
-    this.isStopped = true;
+    this.stopping.abort();
     this.endWatching();
     this.wake.abort();
   }
@@ -109,7 +109,7 @@ class Watch implements DaemonTask {
   async verdictOf({ group: key, by, withinMs }: VerdictQuestion): Promise<Verdict> {
     const group = this.served().find((one) => one.key === key);
     const examined = group && this.examine(group, by).finally(() => this.tellPeers());
-    const limit = withinMs === undefined ? [] : [pause(withinMs, new AbortController().signal)];
+    const limit = withinMs === undefined ? [] : [pause(withinMs, this.stopping.signal)];
     return (
       (await Promise.race([examined, ...limit])) ?? (group && this.findings.get(key)?.verdict) ?? UNKNOWN
     );
@@ -172,8 +172,10 @@ class Watch implements DaemonTask {
   }
 
   private async run(): Promise<void> {
-    while (!this.isStopped) {
-      await pause(PAUSES_MS.settle, new AbortController().signal);
+    const { signal } = this.stopping;
+    for (;;) {
+      await pause(PAUSES_MS.settle, signal);
+      if (signal.aborted) return;
       this.wake = new AbortController();
       const hasDoubt = await this.round().catch((error: unknown) =>
         this.context.log.error("daemon.service.failed", {
@@ -181,7 +183,7 @@ class Watch implements DaemonTask {
           reason: errorText(error),
         }),
       );
-      if (!this.isStopped) await pause(hasDoubt ? PAUSES_MS.doubt : PAUSES_MS.usual, this.wake.signal);
+      if (!signal.aborted) await pause(hasDoubt ? PAUSES_MS.doubt : PAUSES_MS.usual, this.wake.signal);
     }
   }
 
