@@ -9,8 +9,6 @@ import { configurationOf, isConfiguration, mayBeData, pathsIn, stemOf, wordsIn }
 
 /** Bounds of the search for mentioned paths, and for open files. */
 const MAX_READ = { files: 2000, bytes: 1_048_576, processes: 16, descriptors: 256 } as const;
-/** Debian makes this certificate on each machine, and names it in many default configurations. */
-const PLACEHOLDER = "ssl-cert-snakeoil";
 
 const PROPERTIES = [
   "Id",
@@ -45,11 +43,8 @@ export async function needsOf(
   { units, packages }: { readonly units: SystemdUnits; readonly packages: Packages },
   signal: AbortSignal,
 ): Promise<ServiceNeeds> {
-  const shown = await units.systemctl.show(
-    [name, ...(await units.partsOf(name, signal))],
-    PROPERTIES,
-    signal,
-  );
+  const names = [name, ...(await units.partsOf(name, signal)), ...servicesBehind(name)];
+  const shown = await units.systemctl.show(names, PROPERTIES, signal);
   if (!shown.ok) throw new Error(shown.answer.reason);
   const [configuration, data] = [new Set<string>(), new Set<string>()];
   for (const unit of shown.value.filter(({ FragmentPath }) => FragmentPath !== "")) {
@@ -72,6 +67,12 @@ export async function needsOf(
   return { configuration: [...configuration], data: [...data] };
 }
 
+/** What a socket unit starts for its clients: the service of the same name, or an instance of such a template for each. */
+function servicesBehind(name: string): readonly string[] {
+  const [, stem] = /^([^@]+)\.socket$/.exec(name) ?? [];
+  return stem === undefined ? [] : [`${stem}.service`, `${stem}@any.service`];
+}
+
 /**
  * Adds the configuration that these files mention, and what that mentions. Files of packages, such as /etc/mime.types, are on every node already.
  * `others`: the mentioned paths that are no configuration.
@@ -85,7 +86,7 @@ export async function withMentioned(
   for (let fresh = known; fresh.length > 0; files.push(...fresh)) {
     const found: string[] = [];
     for (const path of await mentionedIn(fresh, read)) {
-      const isNew = !seen.has(path) && isWanted(path) && !path.includes(PLACEHOLDER);
+      const isNew = !seen.has(path) && isWanted(path);
       seen.add(path);
       // A table may have a compiled form beside it, as /etc/aliases has.
       for (const one of isNew ? [path, `${path}.db`] : [])

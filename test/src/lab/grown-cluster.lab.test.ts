@@ -52,7 +52,9 @@ describeInLab("a grown cluster on a narrow path that loses packets", () => {
     expect(await lab.run("bravo", "apply", NEXT)).toMatchObject({ code: 0 });
     await lab.node("charlie").start();
     await serves("alpha", 120, THREE);
-    expect(THREE.filter((name) => lab.node(name).read(YAML_FILE) !== text)).toEqual([]);
+    // A node writes its file after the configuration is in force.
+    const lagging = () => THREE.filter((name) => lab.node(name).read(YAML_FILE) !== text);
+    await expect.poll(lagging, { timeout: 30_000 }).toEqual([]);
   });
 
   it("records more than fits into a datagram, and answers calls", { timeout: 240_000 }, async () => {

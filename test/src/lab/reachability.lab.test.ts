@@ -4,7 +4,9 @@ import { describeInLab } from "../lab-kit/in-lab.js";
 import { editConfiguration } from "../lab-kit/init-and-join.js";
 import { Lab } from "../lab-kit/lab.js";
 import { THREE, TWO, WEB } from "../lab-kit/machine-files.js";
+import { pause } from "../lab-kit/wait.js";
 
+const OTHER = "10.10.180.29";
 const LONG = { timeout: 180_000 };
 const SOON = { timeout: 90_000, interval: 500 };
 const nginx = (...listens: string[]) => ({
@@ -88,8 +90,23 @@ for (const nodes of [TWO, THREE])
       lab.node("bravo").write([nginx("80")]);
       await lab.systole("alpha", "move", "web", "bravo");
       await expect.poll(problems, SOON).toEqual(["group-listens-otherwise"]);
+      await lab.systole("alpha", "add", "--group", "other", "--address", OTHER);
+      await pause(3000);
+      expect(await problems()).toEqual(["group-listens-otherwise"]);
+      await lab.systole("alpha", "cleanup", "web");
+      await expect.poll(problems, SOON).toEqual([]);
       await lab.systole("alpha", "move", "web", "alpha");
       await lab.systole("alpha", "clear", "web");
+      await expectBackOnAlpha();
+    });
+
+    it("goes back although another group is moved meanwhile", LONG, async () => {
+      lab.node("bravo").write([nginx("127.0.0.1:80")]);
+      const moved = lab.run("alpha", "move", "web", "bravo");
+      await expect.poll(() => lab.holdersOf(WEB), { ...SOON, interval: 50 }).toContain("bravo");
+      await lab.systole("alpha", "move", "other", "bravo");
+      expect((await moved).code).toBe(1);
+      await lab.systole("alpha", "clear", "other");
       await expectBackOnAlpha();
     });
 

@@ -99,7 +99,10 @@ beforeAll(async () => {
   await alpha.must("systemctl stop caddy");
   for (const [unit, { change }] of Object.entries(SERVICES))
     await alpha.must(`${change}\nsystemctl restart ${unit} || { journalctl -n 20; exit 1; }`);
-  const services = Object.keys(SERVICES).map((unit) => `--service systemd:${unit}`);
+  // Squid has an init script too, and Caddy has none.
+  const services = Object.keys(SERVICES).map(
+    (unit) => `--service ${["squid", "caddy"].includes(unit) ? "" : "systemd:"}${unit}`,
+  );
   said = await alpha.must(`systole init --cluster all --address ${ADDRESS} ${services.join(" ")}`);
   await bravo.must(/systole join .*/.exec(said)?.[0] ?? "false");
 }, 600_000);
@@ -152,6 +155,27 @@ it("adds a service with the files of the node that asks, and without its host ke
   expect(await bravo.must(keys)).toBe(before);
   expect(await bravo.must("grep -c 'copy: auto' /etc/ha.d/systole.yaml")).toBe("2");
   await alpha.must("systole remove ssh; ! grep ssh /etc/ha.d/systole.yaml");
+});
+
+it("knows the port and the service of a socket unit", async () => {
+  for (const machine of [alpha, bravo]) {
+    await machine.write("/etc/systemd/system/day.socket", "[Socket]\nListenStream=7001\nAccept=yes\n");
+    await machine.write(
+      "/etc/systemd/system/day@.service",
+      "[Service]\nExecStart=/bin/date\nStandardOutput=socket\n",
+    );
+  }
+  expect(await alpha.must("systole add --address 192.0.2.12 --service systemd:day.socket")).toContain(
+    "/etc/systemd/system/day@.service",
+  );
+  await alpha.must(
+    "nft 'add table inet own; add chain inet own in { type filter hook input priority 0; }; add rule inet own in tcp dport 7001 drop'",
+  );
+  expect(await bravo.must("systole status")).toMatch(/^ {2}day.socket +started +on bravo/m);
+  await bravo.run("systole move day.socket alpha");
+  await expect.poll(() => bravo.must("systole events"), PATIENCE).toContain("on port 7001");
+  await expect.poll(() => onBravo("ip -o address"), PATIENCE).toContain("192.0.2.12");
+  await alpha.must("nft delete table inet own; systole remove day.socket");
 });
 
 it("serves the same after a move", async () => {

@@ -16,7 +16,7 @@ import type { StatusDocument } from "../../node/status/status-schema.js";
 import { loadFounding, type Outcome } from "../nodes/index.js";
 import { loadNeeds } from "../sync/index.js";
 import type { Answers } from "./answers.js";
-import { firstNodeFile } from "./written-files.js";
+import { firstNodeFile, unitsAmong } from "./written-files.js";
 
 export interface FoundOptions extends NodeDirectories {
   readonly ping?: string;
@@ -121,9 +121,10 @@ async function suitedFile(
   options: FoundOptions,
   { out }: Terminal,
 ): Promise<string> {
+  const units = unitsAmong(answers.services, options.haDir);
   const systoleYaml = {
     path: join(options.haDir, "systole.yaml"),
-    text: firstNodeFile(answers, { paths: [] }),
+    text: firstNodeFile(answers, { paths: [], units }),
   };
   const { model } = await readConfig({ haDirectory: options.haDir, node, systoleYaml, isElsewhere: true });
   if (model === undefined) return systoleYaml.text;
@@ -141,6 +142,7 @@ async function suitedFile(
     { ...answers, ...(silent !== undefined && { ping: undefined }) },
     {
       paths: outermost(needs.flatMap(({ paths }) => paths)),
+      units,
       readers: thisMachine().groupId(READERS) === undefined ? undefined : READERS,
     },
   );

@@ -1,3 +1,3 @@
 export { judgeAddress } from "./answers.js";
 export { networkOf, ownNetworks, withPrefix } from "./own-networks.js";
-export { onInterface, resourceLines } from "./written-files.js";
+export { onInterface, resourceLines, unitsAmong } from "./written-files.js";

@@ -1,7 +1,8 @@
 // The two kinds of systole.yaml that `systole init` writes.
 import { inline, keyText } from "../../kit/yaml-text.js";
+import { thisMachine } from "../../node/config/local-machine.js";
 import { isProxy } from "../../node/config/handover.js";
-import { nativeAgent } from "../../node/config/resolve-resource.js";
+import { lookupOn, nativeAgent, resolveResource } from "../../node/config/resolve-resource.js";
 import { type Answers, hasMajority } from "./answers.js";
 
 export const KEY_FILE = "cluster.key";
@@ -10,12 +11,14 @@ export const KEY_FILE = "cluster.key";
 interface Found {
   /** The files of the services. */
   readonly paths: readonly string[];
+  /** See `unitsAmong`. */
+  readonly units: readonly string[];
   /** The group under which `systole web` reads the state. */
   readonly readers?: string | undefined;
 }
 
 /** The text of systole.yaml for a cluster that other machines join. It needs no change for any number of them. */
-export function firstNodeFile(answers: Answers, { paths, readers }: Found): string {
+export function firstNodeFile(answers: Answers, { paths, units, readers }: Found): string {
   const { cluster, nodes, interface: device, addresses, isLocal, services, preset, watchdog } = answers;
   const resources = [
     ...addresses.map((address) => (isLocal ? address : onInterface(address, device))),
@@ -37,7 +40,7 @@ ${quorumLines(answers)}quorum: [majority] # of three nodes or more, only a major
 ${watchdog ? WATCHDOG_LINE : ""}groups:
   ${keyText(cluster)}:
     resources: ${inline(resources)} # started in this order; they stay on their node until it fails
-${resourceLines(services)}${paths.length === 0 ? "" : sync}`;
+${resourceLines(services, units)}${paths.length === 0 ? "" : sync}`;
 }
 
 /** The operator may have named another one. */
@@ -79,7 +82,7 @@ ${resourceLines(services)}`;
 }
 
 /** The key `resources` with the settings of these services; empty if they need none. */
-export function resourceLines(services: readonly string[]): string {
+export function resourceLines(services: readonly string[], units: readonly string[] = []): string {
   const others = [...new Set(services)].filter(
     (text) => nativeAgent(text.split("::")[0] ?? "") === undefined,
   );
@@ -88,9 +91,22 @@ export function resourceLines(services: readonly string[]): string {
       ? ["haproxy: { agent: haproxy } # Systole's own agent, not the init script"]
       : []),
     ...(others.length > 0 ? [HANDOVER_REMARK] : []),
-    ...others.map((text) => `${keyText(text)}: { handover: ${isProxy(text)} }`),
+    ...others.map((text) => {
+      const agent = units.includes(text) ? `agent: ${inline(`systemd:${text}`)}, ` : "";
+      return `${keyText(text)}: { ${agent}handover: ${isProxy(text)} }`;
+    }),
   ];
   return lines.length === 0 ? "" : `resources:\n${lines.map((line) => `  ${line}\n`).join("")}`;
+}
+
+/** The bare names that stand for a unit on this machine. In a file such a name means the init script, whose agent does not know the unit's files. */
+export function unitsAmong(services: readonly string[], haDirectory: string): readonly string[] {
+  const lookup = lookupOn(thisMachine(), haDirectory);
+  return services.filter((text) => {
+    if (text.includes(":") || !lookup.namesIn("/run/systemd").includes("system")) return false;
+    const meaning = resolveResource(text, lookup);
+    return (!meaning.ok || meaning.agent === "lsb") && resolveResource(`systemd:${text}`, lookup).ok;
+  });
 }
 
 const HANDOVER_REMARK =

@@ -2,8 +2,11 @@
 import { isIP } from "node:net";
 import { networkInterfaces } from "node:os";
 import { type ClusterModel, specOf } from "@systole/core";
+import { NodeProcesses } from "@systole/core/node";
 import { type GroupView, timeLimit } from "@systole/core/ports";
+import { Systemctl } from "@systole/sdk/node";
 import * as v from "valibot";
+import { posixSpawn } from "../../kit/posix-spawn.js";
 import { isInNetworkOf } from "../../kit/subnets.js";
 import { DISK, typeOf } from "../../node/config/resource-risks.js";
 import { checked } from "../../node/control/call-answers.js";
@@ -11,7 +14,7 @@ import type { DaemonContext } from "../../node/peers/service.js";
 import { Listeners, plainAddress, type Service } from "./listeners.js";
 import { isProbed } from "./settings.js";
 import { probe, PROBE_MS } from "./syn-probe.js";
-import { MAX_PROBED, type Observation, Probed, type Target, targetsOf } from "./verdict.js";
+import { listensElsewhere, MAX_PROBED, type Observation, Probed, type Target, targetsOf } from "./verdict.js";
 
 const PEERS = 2;
 const UNIT_MS = 5000;
@@ -58,17 +61,34 @@ export async function observe(
   return { ...seen, probed: new Map(valid.flatMap((one) => (one.ok ? [[one.node, one.value]] : []))) };
 }
 
+/** Why no client can reach the group with the files of this node, whatever the network does. */
+export async function whyNotListening(group: string, context: DaemonContext): Promise<string | undefined> {
+  const addresses = addressesOf(group, context.model());
+  if (addresses.length === 0) return undefined;
+  return listensElsewhere({ addresses, listeners: await listeners.of(await servicesOf(group, context)) });
+}
+
 async function servicesOf(group: string, { model, handle }: DaemonContext): Promise<readonly Service[]> {
   const members = model().groups.find(({ key }) => key === group)?.resources ?? [];
   const services: Service[] = [];
   for (const { name, agent } of members.filter((one) => one.agent !== "ipaddr")) {
     const spec = specOf(model(), name);
     const unit = spec && (await handle.agent?.(agent).unit?.(spec, timeLimit(UNIT_MS)));
+    if (unit?.endsWith(".socket") === true) services.push({ unit, name: agent, ports: await portsOf(unit) });
     // Disks, mounts and timers have no process.
     if (unit?.endsWith(".service") ?? !DISK.test(typeOf(agent, spec?.args ?? [])))
       services.push({ unit, name: agent });
   }
   return services;
+}
+
+/** Such as `80/tcp`. */
+async function portsOf(socketUnit: string): Promise<readonly string[]> {
+  const systemctl = new Systemctl(new NodeProcesses(posixSpawn()));
+  const shown = await systemctl.ask(["show", "--property=Listen", "--", socketUnit], timeLimit(UNIT_MS));
+  return [...(shown.ok ? shown.value : "").matchAll(/:(\d+) \((Stream|Datagram)\)$/gm)].map(
+    ([, port, kind]) => `${port}/${kind === "Stream" ? "tcp" : "udp"}`,
+  );
 }
 
 /** Asks only the addresses that the group has in this node's configuration. One that this node has itself, as while it drains, would answer from here. */

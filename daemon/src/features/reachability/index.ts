@@ -17,4 +17,5 @@ export const reachability: Feature = {
       : proceed(),
 };
 
+export const loadExamine = () => import("./examine.js");
 export const loadAskOwners = () => import("./ask-owners.js");

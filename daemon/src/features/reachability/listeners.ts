@@ -14,6 +14,8 @@ export interface Listener {
 export interface Service {
   readonly unit: string | undefined;
   readonly name: string;
+  /** Of a socket unit, for which systemd listens. */
+  readonly ports?: readonly string[];
 }
 
 type Socket = Listener & { readonly inode: string };
@@ -40,7 +42,7 @@ export class Listeners {
     const sets = await Promise.all(
       services.map((service) => {
         const key = JSON.stringify(service);
-        const found = this.owned.get(key) ?? socketsOf(service);
+        const found = this.owned.get(key) ?? socketsOf(service, all);
         this.owned.set(key, found);
         return found;
       }),
@@ -86,7 +88,14 @@ export function plainAddress(address: string): string {
   return new SocketAddress({ address, family: "ipv6" }).address.replace(/^::ffff:(?=.*\.)/, "");
 }
 
-async function socketsOf({ unit, name }: Service): Promise<ReadonlySet<string> | undefined> {
+async function socketsOf(
+  { unit, name, ports }: Service,
+  all: readonly Socket[],
+): Promise<ReadonlySet<string> | undefined> {
+  if (ports !== undefined) {
+    const own = all.filter(({ port, protocol }) => ports.includes(`${port}/${protocol}`));
+    return own.length === 0 ? undefined : new Set(own.map(({ inode }) => inode));
+  }
   const stem = unit?.replace(/\.service$/, "");
   const inodes = new Set<string>();
   let hasProcess = false;

@@ -26,17 +26,18 @@ const WATCH_MS = 70_000;
 const LOOK_EVERY_MS = 200;
 const BACK_MS = 150_000;
 
-/** Counts the operator's requests on this node. A later one ends the trial of an earlier one. */
-let requests = 0;
+/** By group: the operator's last request on this node that meant it. It ends the trial of an earlier one. */
+const requests = new Map<string, Operation>();
 
 export async function moveOnTrial(
   operation: Operation,
   context: DaemonContext,
   proceed: () => Promise<Answer>,
 ): Promise<Answer> {
-  const mine = (requests += 1);
   const { groups, record } = context.handle.status().policy;
   const meant = groups.filter((group) => isMeant(group, operation, context.model().self));
+  for (const { key } of meant) requests.set(key, operation);
+  const isOver = (group: string): boolean => requests.get(group) !== operation;
   const reached = await Promise.all(
     probedAmong(meant, context).map(async (one) => {
       const verdict = await verdictOn(one, context, { withinMs: BEFORE_MS });
@@ -46,10 +47,10 @@ export async function moveOnTrial(
   const answer = await proceed();
   if (!answer.ok) return answer;
   let hasDoubt = false;
-  const watch = { isOver: () => requests !== mine, doubt: () => void (hasDoubt = true) };
+  const watch = { isOver, doubt: () => void (hasDoubt = true) };
   const trial = Promise.all(reached.flat().map((one) => lossOf(one, context, watch))).then((found) => {
-    const losses = found.flatMap((one) => one ?? []);
-    return losses.length === 0 || watch.isOver() ? answer : goBack(losses, record, context);
+    const losses = found.flatMap((one) => (one === undefined || isOver(one.group) ? [] : one));
+    return losses.length === 0 ? answer : goBack(losses, record, context);
   });
   await Promise.race([trial, sleep(PATIENCE_MS, undefined, { ref: false })]);
   // An update must not go on while its node may get a group back.
@@ -73,11 +74,11 @@ interface Loss extends Placed {
 async function lossOf(
   before: Placed,
   context: DaemonContext,
-  watch: { readonly isOver: () => boolean; readonly doubt: () => void },
+  watch: { readonly isOver: (group: string) => boolean; readonly doubt: () => void },
 ): Promise<Loss | undefined> {
   const beganMs = performance.now();
   let [next, failsSinceMs] = [before.owner, Infinity];
-  while (!watch.isOver() && performance.now() - beganMs < WATCH_MS) {
+  while (!watch.isOver(before.group) && performance.now() - beganMs < WATCH_MS) {
     const { stable, groups } = context.handle.status().policy;
     const { owner = next } = groups.find(({ key }) => key === before.group) ?? {};
     const askedMs = performance.now();

@@ -67,6 +67,19 @@ export function targetsOf({ addresses, listeners }: Pick<Observation, "addresses
 export const SAME_FILES = "give the service the same configuration on all nodes (docs/sync.md)";
 const SWITCH_OFF = "if only the nodes are kept out, switch `reachability` off (docs/reachability.md)";
 
+/** Says where the services listen, if that is on none of the addresses. */
+export function listensElsewhere({
+  addresses,
+  listeners = [],
+}: Pick<Observation, "addresses" | "listeners">): string | undefined {
+  if (listeners.length === 0 || addresses.some((one) => listenersOn(one, listeners).length > 0))
+    return undefined;
+  const places = listeners.map(
+    ({ address, port }) => `${isIPv6(address) ? `[${address}]` : address}:${port}`,
+  );
+  return `its service listens only on ${[...new Set(places)].slice(0, MAX_PROBED).join(", ")}`;
+}
+
 export function verdictOf(seen: Observation): Verdict {
   const { node, addresses, listeners, former } = seen;
   const open = addresses.flatMap((address) => listenersOn(address, listeners));
@@ -78,13 +91,9 @@ export function verdictOf(seen: Observation): Verdict {
     reason,
     advice,
   });
-  if (listeners !== undefined && listeners.length > 0 && open.length === 0) {
-    const places = listeners.map(
-      ({ address, port }) => `${isIPv6(address) ? `[${address}]` : address}:${port}`,
-    );
-    const reason = `its service listens only on ${[...new Set(places)].slice(0, MAX_PROBED).join(", ")}`;
-    return unreachable(reason, `let it listen on all addresses, and ${SAME_FILES}`);
-  }
+  const elsewhere = listensElsewhere(seen);
+  if (elsewhere !== undefined)
+    return unreachable(elsewhere, `let it listen on all addresses, and ${SAME_FILES}`);
   const before = listeners === undefined ? [] : (former?.ports ?? []);
   if (before.length > 0 && !before.some((port) => ports.includes(port))) {
     const verdict = unreachable(

@@ -1,6 +1,7 @@
 // The daemon's task and service. It examines the groups that this node serves when they arrive, when a peer comes, and every minute. It tells the peers
 // where each listens, so that the next node of a group notices a difference. A failure becomes a problem only when it has lasted.
 import { isSameData } from "@systole/core";
+import { typed } from "@systole/core/events";
 import { errorText, type GroupView } from "@systole/core/ports";
 import * as v from "valibot";
 import { pause } from "../../kit/until-interrupted.js";
@@ -83,16 +84,18 @@ class Watch implements DaemonTask {
           : [],
       ),
     );
-    this.endWatching = context.events.listen(({ name }) => {
+    this.endWatching = context.events.listen((entry) => {
+      const { name, fields } = typed(entry);
+      // An operator has accepted the ports of the group, or may have meant to change them.
+      const isReset = name === "group.cleaned-up" || name === "group.changed";
+      if (isReset) this.formers.delete(fields.group ?? "");
       if (name === "node.changed") this.told = undefined;
-      if (name === "node.changed" || name === "group.seen") this.wake.abort();
+      if (isReset || name === "node.changed" || name === "group.seen") this.wake.abort();
     });
     void this.run();
   }
 
-  /** The change may be meant to give a service other ports. */
   reconfigured(): void {
-    for (const group of this.findings.keys()) this.formers.delete(group);
     this.wake.abort();
   }
 
@@ -140,7 +143,7 @@ class Watch implements DaemonTask {
               ...words,
               ports: missing.join(", "),
               former: former.node,
-              advice: SAME_FILES,
+              advice: `${SAME_FILES}; if it is intended, run \`systole cleanup ${key}\``,
             })
           : undefined;
     const [before, atMs] = [this.findings.get(key), performance.now()];

@@ -46,13 +46,13 @@ export function add(options: AddOptions, terminal: Terminal): Promise<number> {
         changed: false,
         reason: `${group} has ${[...address, ...service].join(", ")} already`,
       };
-    const { resourceLines } = await loadResourceRules();
+    const { resourceLines, unitsAmong } = await loadResourceRules();
     const unknown = services.filter((text) => !members.some((one) => isCalled(one, text)));
     const draft = withResources(change.text, {
       group,
       addresses,
       services,
-      settings: resourceLines(unknown),
+      settings: resourceLines(unknown, unitsAmong(unknown, change.haDirectory)),
     });
     const copy = await copyFor(group, draft, change, options);
     const text = withPaths(draft, group, copy.paths);

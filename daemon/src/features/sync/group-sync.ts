@@ -43,6 +43,8 @@ export interface GroupSyncInit extends Pick<DaemonContext, "call" | "isSealed" |
   readonly keepsFiles: boolean;
   /** Adds files that the service has begun to use to the configuration. Returns whether there were any. */
   readonly includeNewPaths: () => Promise<boolean>;
+  /** Why clients cannot reach the group with the files of this node. */
+  readonly whyNotListening: () => Promise<string | undefined>;
   readonly peers: () => readonly { readonly name: string; readonly state: string }[];
 }
 
@@ -228,12 +230,20 @@ export class GroupSync {
       return `received newer files from ${newest[0]}: ${await this.take(...newest, "request")}`;
     }
     if (cause === "auto" && unknown.length === 0) await this.expectIntended(service, files);
-    this.unproven = cause === "auto" ? await this.files.unproven(service, files) : undefined;
+    this.unproven = cause === "auto" && service.follow ? await this.whyUnproven(service, files) : undefined;
     if (this.unproven !== undefined) return this.unproven;
     await this.files.publish(service, files, all);
     this.wasInStep = this.init.serves();
     if (this.files.needsReload) await this.files.reload(service);
     return "its files are the source";
+  }
+
+  /** A change that does not work here must not replace the files with which a peer could take over. */
+  private async whyUnproven(service: Service, files: FileList): Promise<string | undefined> {
+    const unloaded = await this.files.unproven(service, files);
+    if (unloaded !== undefined) return `${unloaded}; restart it`;
+    const closed = this.files.isEdited(service, files) ? await this.init.whyNotListening() : undefined;
+    return closed && `with those of ${this.init.self}, ${closed}; correct that`;
   }
 
   /** Throws for changes that may be copied only at an operator's request. */

@@ -15,12 +15,12 @@ const MAX_SPLIT = 24;
 /** It reads a file again only after a change. */
 const scanner = new Scanner();
 
-/** What makes a machine itself: its name, accounts, disks, network, keys, and the authorities that it trusts. */
+/** What makes a machine itself: its name, accounts, disks, network, keys, the certificate that Debian makes for it, and the authorities that it trusts. */
 const OF_THE_MACHINE = [
   /^\/etc\/(?:hostname|hosts|mailname|machine-id|machine-info|os-release|localtime|timezone|environment|locale\.conf|default\/locale)$/,
   /^\/etc\/(?:passwd|shadow|group|gshadow|subuid|subgid|sudoers|nsswitch|fstab|crypttab|mtab|resolv|krb5\.keytab)(?:$|[-.])/,
   /^\/etc\/(?:ha\.d|network|netplan|NetworkManager|systemd\/network|sysconfig\/network[\w-]*|iscsi|lvm|udev|security|pam\.d|selinux)(?:$|\/)/,
-  /^\/var\/lib\/systole\/|\/ssh_host_|_host_key$|\/ca-(?:certificates|bundle|trust)\b/,
+  /^\/var\/lib\/systole\/|\/ssh_host_|_host_key$|\/ssl-cert-snakeoil\.|\/ca-(?:certificates|bundle|trust)\b/,
 ];
 const isOfTheMachine = (path: string): boolean => OF_THE_MACHINE.some((pattern) => pattern.test(path));
 /** Directories in which many programs have files. */

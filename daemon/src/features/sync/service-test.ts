@@ -70,7 +70,7 @@ export class ServicePrograms {
    * they are checked, and renewed when nobody watches.
    */
   async unproven(service: Service, changes: FileList): Promise<string | undefined> {
-    if (service.follow !== true || service.test !== undefined || changes.length === 0) return undefined;
+    if (service.test !== undefined || changes.length === 0) return undefined;
     for (const { agent: name, spec } of service.servers) {
       const [agent, signal] = [this.agentOf(name), timeLimit(COMMAND_MS, this.signal)];
       if (agent?.loadedAtMs === undefined) continue;

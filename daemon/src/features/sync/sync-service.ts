@@ -13,6 +13,7 @@ import { distrustOfPeers } from "../../node/peers/weak-key.js";
 import { newAlert } from "../../node/problems/problems.js";
 import { ExpiredCertificates } from "../../node/status/expired-certificates.js";
 import type { Alert } from "../../node/status/status-schema.js";
+import { loadExamine } from "../reachability/index.js";
 import { MAX_SHOWN_BYTES, PEM_NAME, shownOf } from "./certificates.js";
 import {
   byPath,
@@ -152,7 +153,7 @@ class SyncTask implements DaemonTask {
     const remedy =
       unproven === undefined
         ? `\`systole sync ${group} --from NODE\` copies those of one node`
-        : `${unproven}; restart it, or copy them untested with \`systole sync ${group}\``;
+        : `${unproven}, or copy them as they are with \`systole sync ${group}\``;
     return [newAlert("files-differ", [group], { files: `the files of ${group}`, paths, group, remedy })];
   }
 
@@ -201,6 +202,7 @@ class SyncTask implements DaemonTask {
       distrust,
       signal,
       keepsFiles: existsSync(join(directories.state, KEEPS_FILES)),
+      whyNotListening: async () => (await loadExamine()).whyNotListening(group, this.context),
       includeNewPaths: () => includeNewPaths(service(), active(), this.context, signal),
     });
   }

@@ -66,6 +66,7 @@ async function pair(keeping = "") {
       serves: () => world.serving.includes(self),
       peers: () => [{ name: self === "alpha" ? "bravo" : "alpha", state: world.isCut ? "dead" : "active" }],
       keepsFiles: world.keeping === self,
+      whyNotListening: async () => (world.failing === `listen on ${self}` ? "it is closed" : undefined),
       includeNewPaths: async () => false,
       isSealed: () => true,
       distrust: () => (world.distrustful === self ? "If it is safe, allow it" : undefined),
@@ -180,7 +181,22 @@ describe("copies between two nodes", () => {
     expect([await watch("alpha"), read("bravo", "certificate")]).toEqual([undefined, "renewed"]);
   });
 
+  it.each(["load", "listen"])(
+    "are made with an edit that fails to %s only without `follow`",
+    async (step) => {
+      const { world, watch } = await pair();
+      world.failing = `${step} on alpha`;
+      write("alpha", "page", "copied");
+      await watch("alpha");
+      service = { ...service, follow: true };
+      write("alpha", "page", "kept here");
+      await watch("alpha");
+      expect(read("bravo")).toBe("copied");
+    },
+  );
+
   it("wait until the service has loaded a change, unless an operator asks", async () => {
+    service = { ...service, follow: true };
     const { world, on, watch } = await pair();
     world.failing = "load on alpha";
     write("alpha", "page", "half");
