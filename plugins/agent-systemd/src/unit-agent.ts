@@ -16,8 +16,6 @@ import { Packages } from "./packages.js";
 import { unitName } from "./unit-name.js";
 import { needsOf } from "./unit-needs.js";
 
-const JUST_STARTED_MS = 60_000;
-
 /** `args[0]` of a resource is the unit. */
 export class UnitAgent implements ResourceAgent {
   readonly supports = { announce: false };
@@ -67,10 +65,7 @@ export class UnitAgent implements ResourceAgent {
     return name.ok ? provenAtMs(await loadOf(name.unit, this.units, signal), Date.now()) : 0;
   }
 
-  /**
-   * A unit that runs with older files is reloaded. Where that would not load them all, only one that has just started is restarted, as after a takeover:
-   * a restart ends the connections of clients, and the copies of a clone get their files at the same time.
-   */
+  /** A unit that runs with older files is reloaded, but never restarted: that would end the connections of clients, and might not succeed. */
   async reload(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     const name = unitName(resource.args[0]);
     if (!name.ok) return { ok: false, kind: "not-here", reason: name.problem };
@@ -82,14 +77,13 @@ export class UnitAgent implements ResourceAgent {
       const read = await this.units.systemctl.ask(["daemon-reload"], signal);
       if (!read.ok) return read.answer;
     }
-    const { atMs, startedAtMs, canReload } = await loadOf(name.unit, this.units, signal);
+    const { atMs, canReload } = await loadOf(name.unit, this.units, signal);
     if (atMs > 0 && (await changedAtMs(configuration)) > atMs) {
-      if (!canReload && (resource.clone !== undefined || Date.now() - startedAtMs > JUST_STARTED_MS)) {
+      if (!canReload) {
         const reason = `${name.unit} needs a restart for that; run \`systole restart ${resource.name}\` at a good time`;
         return { ok: false, kind: "error", reason };
       }
-      const verb = canReload ? "try-reload-or-restart" : "try-restart";
-      const loaded = await this.units.systemctl.ask([verb, "--", name.unit], signal);
+      const loaded = await this.units.systemctl.ask(["reload", "--", name.unit], signal);
       if (!loaded.ok) return loaded.answer;
     }
     return this.status(resource, signal);

@@ -195,14 +195,9 @@ systemctl daemon-reload; systemctl restart shop`);
   await expect.poll(() => alpha.must("systemctl show -p Environment shop"), PATIENCE).toContain("WHEN=now");
 });
 
-it("does not restart a unit that has been serving when it receives files, but asks for that", async () => {
+it("does not restart a unit when it receives files, but asks for that", async () => {
   const pid = "systemctl show -p MainPID redis-server";
   const before = await bravo.must(pid);
-  const age =
-    'echo $(( $(date +%s) - $(date +%s -d "$(systemctl show -P ActiveEnterTimestamp redis-server)") ))';
-  await expect
-    .poll(async () => Number(await onBravo(age)), { ...PATIENCE, timeout: 90_000 })
-    .toBeGreaterThan(60);
   await alpha.must("echo 'maxclients 77' >> /etc/redis/redis.conf");
   const { stdout, stderr } = await alpha.run("systole sync all --from alpha");
   expect(unwrapped(stdout + stderr)).toContain("run `systole restart systemd:redis-server`");

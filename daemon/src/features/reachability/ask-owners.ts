@@ -40,6 +40,18 @@ export async function verdictOn(
   return answer.ok ? answer.value : undefined;
 }
 
+/** For `systole cleanup`: the nodes forget on which ports these groups listened before. `name`: a group or resource; without one, all. */
+export async function acceptPorts(name: string | undefined, { handle, call }: DaemonContext): Promise<void> {
+  const meant = handle
+    .status()
+    .policy.groups.filter(
+      ({ key, resources }) => key === (name ?? key) || resources.some((one) => one.name === name),
+    );
+  const ports = Object.fromEntries(meant.map(({ key }) => [key, []]));
+  for (const owner of new Set(meant.flatMap((group) => group.owner ?? [])))
+    await call(owner, "reachability", { ask: "note", ports });
+}
+
 /** A warning for each group that this new node does not reach. */
 export async function warningsFor(node: string, context: DaemonContext): Promise<string[]> {
   const placed = probedAmong(context.handle.status().policy.groups, context);

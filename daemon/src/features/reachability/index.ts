@@ -7,14 +7,19 @@ export const reachability: Feature = {
   settings,
   calls: { reachability: async () => (await import("./watch.js")).reachabilityService },
   task: (context) => import("./watch.js").then(({ watchOf }) => watchOf(context)),
-  wraps: (operation, context, proceed) =>
-    ["move", "standby", "takeover", "ban", "node-mode"].includes(operation.command)
+  wraps(operation, context, proceed) {
+    if (operation.command === "cleanup")
+      loadAskOwners()
+        .then(({ acceptPorts }) => acceptPorts(operation.name, context))
+        .catch(() => undefined);
+    return ["move", "standby", "takeover", "ban", "node-mode"].includes(operation.command)
       ? import("./move-on-trial.js").then(
           ({ moveOnTrial }) => moveOnTrial(operation, context, proceed),
           // The code is gone if another version was installed since the daemon started.
           proceed,
         )
-      : proceed(),
+      : proceed();
+  },
 };
 
 export const loadExamine = () => import("./examine.js");

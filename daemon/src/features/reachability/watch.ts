@@ -86,11 +86,10 @@ class Watch implements DaemonTask {
     );
     this.endWatching = context.events.listen((entry) => {
       const { name, fields } = typed(entry);
-      // An operator has accepted the ports of the group, or may have meant to change them.
-      const isReset = name === "group.cleaned-up" || name === "group.changed";
-      if (isReset) this.formers.delete(fields.group ?? "");
+      // The change may be meant to give a service other ports.
+      if (name === "group.changed") this.formers.delete(fields.group ?? "");
       if (name === "node.changed") this.told = undefined;
-      if (isReset || name === "node.changed" || name === "group.seen") this.wake.abort();
+      if (name === "node.changed" || name === "group.seen") this.wake.abort();
     });
     void this.run();
   }

@@ -1,8 +1,9 @@
 // `systole add`: does for a running cluster what `init` does with `--address` and `--service`.
 import { EXIT_CODES } from "../../kit/exit-codes.js";
-import type { Terminal } from "../../kit/terminal.js";
+import type { Output, Terminal } from "../../kit/terminal.js";
 import type { Answer } from "../../node/control/cluster-handle.js";
 import { ownStatus } from "../../node/control/control-client.js";
+import { requestOperation } from "../../node/control/operate.js";
 import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
 import { loadResourceRules } from "../init/index.js";
 import { loadNeeds, loadSync } from "../sync/index.js";
@@ -16,6 +17,9 @@ import {
   withResources,
 } from "./edit-groups.js";
 import { changeFile, type ChangeOptions, type FileChange } from "./file-change.js";
+
+const NOWHERE: Output = { write: () => undefined, hasColours: false };
+const SILENT: Terminal = { out: NOWHERE, err: NOWHERE };
 
 interface Wanted {
   readonly address?: readonly string[];
@@ -67,7 +71,8 @@ export function add(options: AddOptions, terminal: Terminal): Promise<number> {
         changed: false,
         reason: `the change was undone, because ${group} did not start: ${why}`,
       };
-    const problem = answer.ok && copy.isDue ? await copyFirst(group, text, copy, change, options) : undefined;
+    const problem =
+      answer.ok && copy.isDue ? await copyFirst({ group, services }, text, copy, change, options) : undefined;
     if (problem === undefined) return answer;
     return { ok: false, changed: true, reason: `${group} has ${added} now, but ${problem}` };
   });
@@ -75,15 +80,22 @@ export function add(options: AddOptions, terminal: Terminal): Promise<number> {
 
 /** Returns what is left to do. Copies become automatic only afterwards, or the serving node would spread the files that its package has brought. */
 async function copyFirst(
-  group: string,
+  { group, services }: { readonly group: string; readonly services: readonly string[] },
   text: string,
   { isFirst }: Copy,
   change: FileChange,
-  { runDir, timeout }: AddOptions,
+  options: AddOptions,
 ): Promise<string | undefined> {
   const [{ sync }, from] = [await loadSync(), change.status.node];
   const auto = `write \`copy: auto\` for ${group} under \`sync\``;
-  if ((await sync(group, { runDir, timeout, from }, change.terminal)) !== EXIT_CODES.ok)
+  const copies = async (terminal: Terminal): Promise<boolean> =>
+    (await sync(group, { runDir: options.runDir, timeout: options.timeout, from }, terminal)) ===
+    EXIT_CODES.ok;
+  // On another node the new services have started with the files that they found there, and not all can reload.
+  const { groups } = (await ownStatus(options.runDir)).status;
+  if (groups.find(({ key }) => key === group)?.owner !== from && !(await copies(SILENT)))
+    for (const name of services) await requestOperation({ command: "restart", name }, options, SILENT);
+  if (!(await copies(change.terminal)))
     return `not every node has its files; when the cause is gone, run \`systole sync ${group} --from ${from}\`${isFirst ? `, and ${auto}` : ""}`;
   if (!isFirst || (await change.replace(text, withAutoCopy(text, group)))) return undefined;
   return `later changes of its files are not copied; ${auto}, and run \`systole apply\``;
