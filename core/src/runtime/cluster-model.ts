@@ -26,6 +26,8 @@ export interface PluginOrigin {
   readonly specifier: string;
   /** The directory of the configuration: relative paths start there, and packages are looked for there first. */
   readonly directory: string;
+  /** Of a packed plugin: that of its archive, by which it is found. */
+  readonly digest?: string;
 }
 
 /** The users and groups that may use the client API under a certain name (`apiauth`): names or numbers, as written. */

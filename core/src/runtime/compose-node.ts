@@ -31,6 +31,7 @@ import {
 } from "./compose-plugins.js";
 import type { Composition, HostService, PluginProblem, PluginEntry } from "./composition.js";
 import { ConfirmationDesk } from "./fencing/node-fencing.js";
+import { withLateMedia } from "./late-media.js";
 import { composition, compositionOf, missingPlugins } from "./node-parts.js";
 import {
   CompanionAccess,
@@ -93,7 +94,13 @@ export async function composeNode(
     pulse: new EnginePulse(host),
   };
   const offered = pluginServices(host, services);
-  const composed = await composePlugins(compositionOf(model, plugins, host.runtime, offered));
+  const { clock, onLateMedium } = host;
+  const composed = await composeInto(
+    new TsyringeTable(),
+    compositionOf(model, plugins, host.runtime, offered),
+    LIFECYCLE_DEADLINES,
+    onLateMedium && ((parts) => withLateMedia(parts, clock, onLateMedium)),
+  );
   return { composed, services };
 }
 

@@ -19,12 +19,13 @@ export interface ComposedPlugins {
 
 /**
  * Checks the composition, and creates the required services with their dependencies. Throws one `SystoleError` with the code of the first problem and
- * all problems in `details.problems`; then nothing was opened.
+ * all problems in `details.problems`; then nothing was opened. `arrange` may change how the parts start.
  */
 export async function composeInto(
   table: ServiceTable,
   composition: Composition,
   deadlines: LifecycleDeadlines = LIFECYCLE_DEADLINES,
+  arrange: (parts: readonly LifecyclePart[]) => readonly LifecyclePart[] = (parts) => parts,
 ): Promise<ComposedPlugins> {
   const { problems, declarations } = await inspectComposition(composition);
   throwProblems(problems);
@@ -34,7 +35,7 @@ export async function composeInto(
   const clock = container.resolve(Clock);
   const made = container.seal();
   for (const { instance, owner } of made) rememberPlugin(instance, owner);
-  const lifecycle = new Lifecycle(lifecycleParts(made), clock, deadlines);
+  const lifecycle = new Lifecycle(arrange(lifecycleParts(made)), clock, deadlines);
   return {
     get: (port, name) => container.resolve(port, name),
     names: (port) => container.names(port),

@@ -21,6 +21,7 @@ import {
   type RuntimeName,
   type SelfObserved,
 } from "../ports/index.js";
+import type { MediumListener } from "./late-media.js";
 import type { PluginLog } from "./agent-text.js";
 import { hostService, type HostService } from "./composition.js";
 import type { Answer, Driver } from "./engine-driver.js";
@@ -41,6 +42,8 @@ export interface ClusterHost {
   readonly processes: Processes;
   readonly randomBytes: (count: number) => Uint8Array;
   readonly observer?: ClusterObserver;
+  /** Absent: a node starts only when all its media do. */
+  readonly onLateMedium?: MediumListener;
   /** Absent: the machine is not observed. */
   readonly self?: SelfProbe;
   /** Absent: this host has no watchdog. */

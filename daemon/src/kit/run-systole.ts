@@ -33,13 +33,18 @@ export async function runSystole(args: readonly string[], request: SystoleReques
   const env = process.env as Record<string, string>;
   const program = {
     command,
-    args: [...first, bundledProgram() ?? PROGRAM, ...args],
+    args: [...first, ...systoleCommand(args).slice(1)],
     env,
     ...limits,
     ...(input !== undefined && { input: JSON.stringify(input) }),
   };
   const { stdout, ...result } = await new NodeProcesses(posixSpawn()).run(program, signal);
   return { ...result, document: documentIn(stdout) };
+}
+
+/** The words that run `systole` with these arguments. */
+export function systoleCommand(args: readonly string[]): readonly string[] {
+  return [process.execPath, bundledProgram() ?? PROGRAM, ...args];
 }
 
 /** The bundle starts in a fraction of the time. In a checkout, the launcher knows whether it is up to date. */

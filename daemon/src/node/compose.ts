@@ -38,12 +38,8 @@ import { Watchdog } from "./host/watchdog.js";
 import type { Journal } from "./journal/journal.js";
 import { JournalWatcher } from "./journal/journal-watcher.js";
 import { journalDirectory } from "./journal/read-journal.js";
-import {
-  loadPlugins,
-  type KnownPlugins,
-  type LoadedPlugin,
-  type LoadedPlugins,
-} from "./plugins/load-plugins.js";
+import { loadPlugins, type KnownPlugins, type LoadedPlugins } from "./plugins/load-plugins.js";
+import type { PluginGuard } from "./plugins/plugin-guard.js";
 import { AskedChecks, type KeptPlace } from "./status/asked-checks.js";
 import type { ClusterStatus } from "./status/status-document.js";
 
@@ -65,15 +61,17 @@ export interface ComposeOptions {
   readonly journal?: Journal;
   /** Absent: events for notifiers are queued in memory. */
   readonly notifications?: NotifierQueue;
-  /** Called with the loaded plugins before any of them starts. */
-  readonly loaded?: (plugins: readonly LoadedPlugin[]) => void;
+  /** Gets the loaded plugins before any of them starts, and their faults. */
+  readonly guard?: PluginGuard;
 }
 
 /** Resolves when every part has started. Throws a `SystoleError` otherwise, with nothing left open. */
 export async function composeCluster(model: ClusterModel, options: ComposeOptions): Promise<ClusterHandle> {
   const known: KnownPlugins = new Map();
   const { loaded, model: named } = await pluginsOf(model, known);
-  options.loaded?.(loaded);
+  options.guard?.watch(loaded);
+  const closePlugins = (how?: { atOnce: boolean }): Promise<unknown> =>
+    Promise.all(loaded.map(async ({ supervisor }) => supervisor?.close(how)));
   const plugins = loaded.map(({ plugin }) => plugin);
   const clock = new NodeClock();
   const succession =
@@ -115,8 +113,11 @@ export async function composeCluster(model: ClusterModel, options: ComposeOption
       succession?.configured(next);
       name = next.cluster;
     };
-    return handleOf(cluster, companions, watcher, checks, { status, reconfigure });
+    const handle = handleOf(cluster, companions, watcher, checks, { status, reconfigure }, closePlugins);
+    handle.problemSources.add(() => options.guard?.alerts() ?? []);
+    return handle;
   } catch (error) {
+    await closePlugins();
     companions.abandon();
     throw error;
   }
@@ -181,6 +182,8 @@ async function startCluster(
     awaitsPeers,
     self: new NodeSelf(),
     requestProblem,
+    onLateMedium: (plugin, problem) =>
+      problem === undefined ? options.guard?.recovered(plugin) : options.guard?.report(plugin, problem),
     selfReset: { stopFeeding: (reason) => companions.watchdog.stopFeeding(reason) },
     watchdog: companions.watchdog,
     ...(options.notifications !== undefined && { notifications: options.notifications }),
@@ -209,9 +212,10 @@ function handleOf(
   watcher: JournalWatcher,
   checks: AskedChecks,
   { status, reconfigure }: Pick<ClusterHandle, "status" | "reconfigure">,
+  closePlugins: (how?: { atOnce: boolean }) => Promise<unknown>,
 ): ClusterHandle {
   let leaving: Promise<unknown> | undefined;
-  const done = endOf(cluster, companions);
+  const done = endOf(cluster, companions).finally(closePlugins);
   const problemSources: ClusterHandle["problemSources"] = new Set();
   const beforeMoves: ClusterHandle["beforeMoves"] = new Set();
   return {
@@ -251,7 +255,12 @@ function handleOf(
     renewTransports: (renewal) => cluster.renewTransports(renewal),
     sendAlsoTo: (node, address) => cluster.media.sendAlsoTo(node, address),
     changeKeys: (request) => cluster.changeKeys(request),
-    depart: (how) => cluster.depart(how),
+    depart: async (how) => {
+      const answer = await cluster.depart(how);
+      // The next daemon has the same process id, and would not collect these children.
+      if (answer.ok) await closePlugins({ atOnce: true });
+      return answer;
+    },
     stop: async () => {
       companions.leaving();
       leaving ??= cluster.request({ kind: "stop" });

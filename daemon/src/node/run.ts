@@ -31,7 +31,6 @@ import { Outbox, type Receiver } from "./journal/outbox.js";
 import { journalDirectory } from "./journal/read-journal.js";
 import { newAlert } from "./problems/problems.js";
 import { DaemonServices } from "./peers/daemon-services.js";
-import type { LoadedPlugin } from "./plugins/load-plugins.js";
 import { PluginGuard } from "./plugins/plugin-guard.js";
 import { runningBy, type ExamineRequest } from "./reconfigure/configuration-change.js";
 import { examineInSubprocess } from "./reconfigure/examine-subprocess.js";
@@ -167,7 +166,7 @@ async function serve(
   options: RunOptions,
   parts: RunParts,
   outputs: EventOutputs,
-  pluginsLoaded: (plugins: readonly LoadedPlugin[]) => void,
+  guard: PluginGuard,
 ): Promise<number> {
   const { opened, journal, log } = outputs;
   const [stopping, stopSignals] = [new AbortController(), new StopSignals()];
@@ -200,7 +199,7 @@ async function serve(
       systemd,
       notifications: outputs.outbox.notifiers,
       signal: stopping.signal,
-      loaded: pluginsLoaded,
+      guard,
     }));
     const restart = (how?: Restart) => replaceDaemon({ ...succession(running, how), environment });
     services = attach(sockets, running, restart, reloads, options, outputs);
@@ -394,7 +393,6 @@ export async function run(
   const { opened, journal } = outputs;
   const before = openResources();
   const guard = new PluginGuard(opened.log);
-  let thirdParty: readonly string[] = [];
   const crashed = (error: Error) => {
     if (guard.survives(error)) return;
     opened.log.error("daemon.crashed", { error, stack: error.stack });
@@ -405,10 +403,10 @@ export async function run(
   process.on("uncaughtException", crashed);
   try {
     logWarnings(loaded, opened.log);
-    const exitCode = await serve({ ...loaded, ...shared }, options, parts, outputs, (plugins) => {
-      guard.watch(plugins);
-      thirdParty = plugins.filter(({ sdkRange }) => sdkRange !== undefined).map(({ plugin }) => plugin.name);
-    });
+    const exitCode = await serve({ ...loaded, ...shared }, options, parts, outputs, guard);
+    const thirdParty = guard.plugins.flatMap(({ sdkRange, plugin }) =>
+      sdkRange === undefined ? [] : plugin.name,
+    );
     await warnOfOpenResources(before, thirdParty, opened.log);
     return exitCode;
   } catch (error) {

@@ -39,6 +39,7 @@ export const edits: Feature = {
   name: "edits",
   calls: {
     "rolling-edit": async () => (await import("./edits/edit-service.js")).editService,
+    plugins: async () => (await import("./edits/plugin-service.js")).pluginService,
     settings: async () => (await import("./edits/settings-service.js")).settingsService,
   },
   prepare: (text, context) =>

@@ -20,6 +20,7 @@ import { newAuthor } from "../../node/control/author.js";
 import { checked, unansweredAmong, unansweredSentences } from "../../node/control/call-answers.js";
 import type { Answer, NodeEdit } from "../../node/control/cluster-handle.js";
 import type { DaemonContext } from "../../node/peers/service.js";
+import { answerCopy, outsideEntriesIn } from "../../node/plugins/copies.js";
 import { logChanges, type SettingChange } from "../../node/reconfigure/change-log.js";
 import { checkOwnFiles, ownFile } from "../../node/reconfigure/check-own-files.js";
 import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
@@ -89,7 +90,7 @@ export class Admission {
       });
       channel.send(offer);
       log.info("join.offered", { node: name, from: source, has: "the configuration and its secret files" });
-      expected("ready", await channel.receive(FromMachine));
+      expected("ready", await givePlugins(channel, systoleYaml, directories.ha));
       const mode = handle.status().policy.record?.modes[name] ?? "online";
       const isKeyRecorded = (await this.membersOnPeers(name)).every(({ followsRecord }) => followsRecord);
       const pending: Pending = {
@@ -305,4 +306,21 @@ export class Admission {
 
 function expectOk({ ok, reason }: Answer): void {
   if (!ok) throw new Error(reason);
+}
+
+/** Answers the machine's questions about the plugins of the configuration, and returns its next other message. */
+async function givePlugins(
+  channel: Guest["channel"],
+  systoleYaml: string,
+  haDirectory: string,
+): Promise<FromMachine> {
+  const names = outsideEntriesIn(systoleYaml).map(({ use }) => use);
+  for (;;) {
+    const message = await channel.receive(FromMachine);
+    if (message.say !== "asks") return message;
+    const { question } = message;
+    if (question.ask === "archive" && !names.includes(question.entry.use))
+      throw new Error("the machine asks for a plugin that the cluster does not have");
+    channel.send({ say: "answers", answer: await answerCopy(question, haDirectory) });
+  }
 }

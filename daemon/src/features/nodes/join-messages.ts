@@ -2,11 +2,14 @@
 //
 //   machine  hello      who it is
 //   node     offer      its configuration; the cluster has not changed yet
+//   machine  asks       for a plugin that it lacks, or a piece of one; as often as needed
+//   node     answers
 //   machine  ready      it has checked that it can run it
 //   node     admitted   all nodes know it and its key, and keep it in standby
 //   machine  started    its daemon hears all nodes
 //   node     joined     it has the files of the services, and may serve
 import * as v from "valibot";
+import { CopyQuestion } from "../../node/plugins/copies.js";
 
 const Name = v.pipe(v.string(), v.maxLength(255));
 const Key = v.pipe(v.string(), v.base64());
@@ -38,6 +41,7 @@ export const FromMachine = v.variant("say", [
     /** Absent: the machine has an earlier release, which does not know the key `overrides`. */
     readsOverrides: v.optional(v.boolean()),
   }),
+  v.object({ say: v.literal("asks"), question: CopyQuestion }),
   v.object({ say: v.literal("ready") }),
   v.object({ say: v.literal("started") }),
   Failed,
@@ -55,7 +59,10 @@ export const FromNode = v.variant("say", [
     systoleYaml: v.string(),
     /** Secrets and certificates that it names, by their paths below its directory, in base64. */
     files: v.record(RelativePath, v.string()),
+    /** Absent: the node has an earlier release, and cannot be asked for plugins. */
+    givesPlugins: v.optional(v.boolean()),
   }),
+  v.object({ say: v.literal("answers"), answer: v.unknown() }),
   v.object({
     say: v.literal("admitted"),
     nodes: NodeKeys,

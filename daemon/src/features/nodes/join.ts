@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { connect, isIP, type Socket } from "node:net";
 import { networkInterfaces } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { KeyDirectory, SecretKey } from "@systole/auth-sealed/keys";
 import { type ClusterModel, secretsIn } from "@systole/core";
 import { FileStore } from "@systole/core/node";
@@ -22,6 +22,7 @@ import { keyDirectory } from "../../node/config/security.js";
 import { NewcomerFile } from "../../node/host/newcomer-file.js";
 import { askNodes } from "../../node/peers/ask-nodes.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
+import { fetchPlugin, missingAmong, outsideEntriesIn } from "../../node/plugins/copies.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
 import { keyIn, keyText } from "../../node/reconfigure/member-keys.js";
@@ -264,12 +265,13 @@ class Join {
       invitesNext,
       readsOverrides: true,
     });
-    const { systoleYaml, files } = expected("offer", await this.receive(signal));
+    const { systoleYaml, files, givesPlugins } = expected("offer", await this.receive(signal));
     this.init.onOffer();
     await node.stopDaemon();
     await node.setAsideFormerCluster();
     for (const [path, content] of Object.entries(files))
       await node.write(path, Buffer.from(content, "base64"), 0o600);
+    if (givesPlugins === true) await this.fetchPlugins(systoleYaml);
     const model = await node.check(systoleYaml, name);
     await node.takeUnits(model, confirmation(options), true);
     channel.send({ say: "ready" });
@@ -286,6 +288,18 @@ class Join {
     const { sentences, next } = expected("joined", await this.receive(signal));
     const joined = [`${name} has joined. The nodes are ${model.nodes.join(", ")}.`, ...sentences];
     return { changed: true, sentences: [...joined, quorumSentence(model)], invitation: next };
+  }
+
+  private async fetchPlugins(systoleYaml: string): Promise<void> {
+    const { node, channel, options, signal } = this.init;
+    for (const entry of missingAmong(outsideEntriesIn(systoleYaml), options.haDir)) {
+      node.say(`fetching the plugin ${entry.use}`);
+      const made = await fetchPlugin(entry, resolve(options.haDir), async (question) => {
+        channel.send({ say: "asks", question });
+        return expected("answers", await this.receive(signal)).answer;
+      });
+      node.removeAtUndo(made);
+    }
   }
 
   /** Everything but systole.yaml, without which no daemon starts. */

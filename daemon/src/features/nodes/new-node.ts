@@ -91,15 +91,19 @@ export class NewNode {
     const path = join(this.places.haDir, name);
     await mkdir(dirname(path), { recursive: true });
     await this.setAside(this.places.haDir, name);
-    this.undoing.push(() => rm(path, { force: true }));
+    this.removeAtUndo([path]);
     await replaceFile(path, content, { mode });
+  }
+
+  removeAtUndo(paths: readonly string[]): void {
+    for (const path of paths) this.undoing.push(() => rm(path, { recursive: true, force: true }));
   }
 
   /** The empty directory for the keys of this configuration. */
   async keyDirectory(model: ClusterModel): Promise<KeyDirectory> {
     const { path } = keyDirectoryOf({ model: () => model });
     await this.setAside(dirname(path), basename(path));
-    this.undoing.push(() => rm(path, { recursive: true, force: true }));
+    this.removeAtUndo([path]);
     return new KeyDirectory(path);
   }
 

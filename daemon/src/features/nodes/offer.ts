@@ -72,7 +72,12 @@ export async function offerFor(
   const addresses = own.map(({ address }) => address);
   const listed = withListedNodes(text, { add: { [hello.name]: addresses } }, hasPlacement);
   return {
-    offer: { say: "offer", systoleYaml: listed, files: await filesOf(document, haDirectory) },
+    offer: {
+      say: "offer",
+      systoleYaml: listed,
+      files: await filesOf(document, haDirectory),
+      givesPlugins: true,
+    },
     addresses,
     changes,
   };

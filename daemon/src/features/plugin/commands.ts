@@ -1,16 +1,18 @@
 // Declares `systole plugin` and its subcommands.
 import { Argument } from "commander";
-import { type Commands, haDir, ownName } from "../../kit/options.js";
+import { addOperation, type Commands, haDir, ownName } from "../../kit/options.js";
 import { untilInterrupted } from "../../kit/until-interrupted.js";
+import type { AddOptions } from "./add-and-remove.js";
 import type { ListPluginsOptions } from "./list-plugins.js";
 import type { NewPluginOptions } from "./new-plugin.js";
+import type { PackOptions } from "./pack-plugin.js";
 import { PLUGIN_KINDS } from "./plugin-kinds.js";
 import type { TestPluginOptions } from "./test-plugin.js";
 
 export const commands: Commands = (program, terminal) => {
   const plugin = program
     .command("plugin")
-    .description("create a plugin, test it, and list the plugins in use")
+    .description("create, test and pack a plugin; add, remove and list those of the cluster")
     .helpCommand(false);
   plugin
     .command("new")
@@ -43,6 +45,58 @@ export const commands: Commands = (program, terminal) => {
       return untilInterrupted((signal) => developPlugin(path, terminal, signal));
     });
   addCommandsForPackages(plugin, terminal);
+  addCommandsForClusters(plugin, terminal);
+  addHiddenCommands(program, terminal);
+};
+
+const ADD_HELP = `
+The nodes get the file, and replace their daemons in turn while the groups keep running. If the plugin fails on one, all go back.
+A file of a package that the cluster has replaces that version, and keeps its configuration.
+
+Example:
+  systole plugin add systole-agent-lamp-0.1.0.tgz --with '{ directory: /run }'
+`;
+
+const addCommandsForClusters: Commands = (plugin, terminal) => {
+  plugin
+    .command("pack")
+    .description("build a plugin, and write it with its dependencies into one file for `plugin add`")
+    .argument("[path]", "directory of the package", ".")
+    .option("--output <file>", "file to write; NAME-VERSION.tgz unless given")
+    .action(async (path: string, options: PackOptions) =>
+      (await import("./pack-plugin.js")).packPlugin(path, options, terminal),
+    );
+  addOperation(plugin, "add", "install or upgrade a packed plugin on every node")
+    .argument("<file>", "file of `plugin pack`")
+    .option("--with <yaml>", "configuration of the plugin")
+    .option("--yes", "ask no question")
+    .addHelpText("after", ADD_HELP)
+    .action(async (file: string, options: AddOptions) =>
+      (await import("./add-and-remove.js")).addPlugin(file, options, terminal),
+    );
+  addOperation(plugin, "remove", "remove a plugin from the configuration of every node")
+    .argument("<name>", "as `plugin list` or `plugins` of systole.yaml has it")
+    .option("--yes", "ask no question")
+    .action(async (name: string, options: AddOptions) =>
+      (await import("./add-and-remove.js")).removePlugin(name, options, terminal),
+    );
+};
+
+/** The daemon runs these as subprocesses. */
+const addHiddenCommands: Commands = (program, terminal) => {
+  const answer = async (work: (input: never) => Promise<unknown>): Promise<void> =>
+    (await import("../../kit/run-systole.js")).answerParent(work, terminal);
+  program
+    .command("plugin-archive", { hidden: true })
+    .action(async () => answer((await import("./archive.js")).doArchiveWork));
+  program.command("describe-plugin", { hidden: true }).action(async () => {
+    await answer((await import("../../node/plugins/hosting/description.js")).describe);
+    // The plugin may have left timers.
+    process.stdout.write("", () => process.exit());
+  });
+  program
+    .command("host-plugin", { hidden: true })
+    .action(async () => (await import("../../node/plugins/hosting/host-plugin.js")).hostPlugin());
 };
 
 /** The subcommands that work on the package of a plugin, or on the configuration. */

@@ -1,4 +1,4 @@
-// Creates, tests and lists plugins.
+// Creates, tests and packs plugins, and adds them to a cluster.
 import type { Feature } from "../../node/feature.js";
 import { commands } from "./commands.js";
 

@@ -5,7 +5,8 @@ import { SystoleError, type Plugin } from "@systole/sdk";
 import { hasContract, runSubjects, type PluginSubjects, type SubjectReport } from "@systole/sdk/testkit";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { sanitize, paint, type Output, type Terminal, jsonText } from "../../kit/terminal.js";
-import { importDefault, importFile, loadPlugin } from "../../node/plugins/load-plugins.js";
+import { importDefault, importFile } from "../../node/plugins/import-plugin.js";
+import { loadPlugin } from "../../node/plugins/load-plugins.js";
 import { entryOf, isPath, readManifest } from "../../node/plugins/locate-plugin.js";
 
 export interface TestPluginOptions {

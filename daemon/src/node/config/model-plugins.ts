@@ -236,8 +236,9 @@ export function countsVotes({ use }: PluginEntry): boolean {
   return use.replace(/^@systole\//, "") === "quorum-majority";
 }
 
-function pluginUse({ use, with: config }: PluginEntry, directory: string): PluginUse {
-  return { use, from: { specifier: use, directory }, ...(config !== undefined && { with: config }) };
+function pluginUse({ use, digest, with: config }: PluginEntry, directory: string): PluginUse {
+  const from = { specifier: use, directory, ...(digest !== undefined && { digest }) };
+  return { use, from, ...(config !== undefined && { with: config }) };
 }
 
 /**

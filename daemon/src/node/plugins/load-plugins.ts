@@ -1,6 +1,5 @@
 // Loads the plugins of a configuration. Each package is checked before any of its code runs. Code that throws or never ends is reported as a
 // problem of that plugin, and does not end the daemon.
-import { pathToFileURL } from "node:url";
 import {
   EARLIER_SDK_VERSION,
   HOST_SDK_VERSION,
@@ -9,9 +8,11 @@ import {
   type PluginUse,
 } from "@systole/core";
 import { errorText } from "@systole/core/errors";
-import { type Plugin, waitFor } from "@systole/core/ports";
+import type { Plugin } from "@systole/core/ports";
+import type { PluginSupervisor } from "./hosting/plugin-supervisor.js";
+import { IMPORT_TIMEOUT_MS, importDefault, importPlugin } from "./import-plugin.js";
 import { entryOf, locatePlugin, programDirectory, readManifest, SDK_PACKAGE } from "./locate-plugin.js";
-import { offerSdk } from "./own-sdk.js";
+import { inOwnContext } from "./plugin-context.js";
 
 /** The plugins that are part of Systole. Each is imported only if a configuration needs it. */
 const BUILT_IN_PLUGINS: Readonly<Record<string, () => Promise<unknown>>> = {
@@ -58,9 +59,6 @@ export function builtInPlugin(name: string): BuiltInPlugin | undefined {
   return load && { packageName: `@systole/${name}`, load };
 }
 
-/** Time limit for importing one plugin. */
-const IMPORT_TIMEOUT_MS = 10_000;
-
 export interface LoadedPlugin {
   /** The name or path of the plugin in the configuration. */
   readonly configuredAs: string;
@@ -70,6 +68,8 @@ export interface LoadedPlugin {
   /** The range of SDK versions that the package requires. Undefined for built-in plugins. */
   readonly sdkRange: string | undefined;
   readonly directory: string;
+  /** Of a packed plugin: runs its agents, fence devices, notifiers and checks in a process of their own. */
+  readonly supervisor?: PluginSupervisor;
 }
 
 export interface LoadedPlugins {
@@ -93,7 +93,7 @@ export async function loadPlugins(
 ): Promise<LoadedPlugins> {
   const results = [];
   for (const use of model.plugins) {
-    const origin = JSON.stringify([use.use, use.from?.specifier, use.from?.directory]);
+    const origin = JSON.stringify([use.use, use.from]);
     const result = known.get(origin) ?? (await loadPlugin(use));
     if ("plugin" in result) known.set(origin, result);
     results.push({ use, result });
@@ -116,10 +116,10 @@ interface Refusal {
 
 /** Loads one plugin, or returns a sentence that names the plugin and says what to do. */
 export async function loadPlugin(
-  { use, from }: PluginUse,
+  { use, from, with: config }: PluginUse,
   importTimeoutMs = IMPORT_TIMEOUT_MS,
 ): Promise<LoadedPlugin | Refusal> {
-  const builtIn = builtInPlugin(from?.specifier ?? use);
+  const builtIn = from?.digest === undefined ? builtInPlugin(from?.specifier ?? use) : undefined;
   const isBuiltIn = from === undefined || builtIn !== undefined;
   const origin = isBuiltIn
     ? { specifier: builtIn?.packageName ?? `@systole/${use}`, directory: programDirectory() }
@@ -137,20 +137,25 @@ export async function loadPlugin(
   if (mismatch !== undefined) return refuse(`${manifest.name} ${manifest.version} ${mismatch}`);
   const entry = entryOf(directory, manifest, ".");
   if (entry === undefined) return refuse(`${directory}/package.json has no entry point "." under exports`);
-  if (!isBuiltIn) offerSdk(directory);
+  const { name: packageName, version, sdkRange } = manifest;
+  const found = {
+    configuredAs: use,
+    packageName,
+    version,
+    sdkRange: isBuiltIn ? undefined : sdkRange,
+    directory,
+  };
   try {
-    const plugin = await importDefault(builtIn?.load ?? (() => importFile(entry)), importTimeoutMs);
+    if (from?.digest !== undefined) {
+      const { hostedPlugin } = await import("./hosting/hosted-plugin.js");
+      return { ...found, ...(await hostedPlugin({ directory, entry, config })) };
+    }
+    const plugin = await (builtIn === undefined
+      ? importPlugin({ directory, entry }, importTimeoutMs)
+      : importDefault(builtIn.load, importTimeoutMs));
     if (!isPlugin(plugin))
       return refuse(`the default export of ${manifest.name} was not made by definePlugin of ${SDK_PACKAGE}`);
-    const { name: packageName, version, sdkRange } = manifest;
-    return {
-      configuredAs: use,
-      plugin,
-      packageName,
-      version,
-      sdkRange: isBuiltIn ? undefined : sdkRange,
-      directory,
-    };
+    return { ...found, plugin: isBuiltIn ? plugin : inOwnContext(plugin) };
   } catch (error) {
     return refuse(`the import of ${manifest.name} ${manifest.version} failed: ${errorText(error)}`);
   }
@@ -165,17 +170,6 @@ function sdkMismatch(range: string | undefined): string | undefined {
     return `requires ${SDK_PACKAGE} "${range}", which is not a range of versions; its author must write one such as "^${HOST_SDK_VERSION}"`;
   if (fits) return undefined;
   return `was built for SDK ${range}, but this daemon has SDK ${HOST_SDK_VERSION}; install a version of the plugin for SDK ${HOST_SDK_VERSION}, or a Systole with SDK ${range}`;
-}
-
-export function importFile(path: string): Promise<unknown> {
-  return import(/* @vite-ignore */ pathToFileURL(path).href);
-}
-
-/** Returns the default export of a module. Rejects if the module throws, or is not loaded within the time limit. */
-export async function importDefault(load: () => Promise<unknown>, timeoutMs: number): Promise<unknown> {
-  const module = await waitFor(load(), { limitMs: timeoutMs });
-  if (module === undefined) throw new Error(`it took longer than ${timeoutMs} ms`);
-  return (module as { readonly default?: unknown }).default;
 }
 
 // Version ranges, in the forms that are usual for peer dependencies.

@@ -9,6 +9,7 @@ import { readConfigFile } from "../config/config-file.js";
 /** The directory for plugins of this machine. The environment variable `SYSTOLE_PLUGINS` replaces it. */
 const DEFAULT_PLUGIN_DIRECTORY = "/usr/lib/systole/plugins";
 
+export const DIGEST: RegExp = /^sha256:[\da-f]{64}$/;
 const PACKAGE_NAME = /^(@[a-z0-9~-][a-z0-9._~-]*\/)?[a-z0-9~-][a-z0-9._~-]*$/;
 
 type Located =
@@ -21,7 +22,16 @@ export function isPath(specifier: string): boolean {
 }
 
 /** Returns the directory of a package. Symbolic links are resolved, because Node.js reports files by their real paths. */
-export function locatePlugin({ specifier, directory }: PluginOrigin): Located {
+export function locatePlugin({ specifier, directory, digest }: PluginOrigin): Located {
+  if (digest !== undefined) {
+    const found = at(packedPlace(directory, digest));
+    return found.ok
+      ? found
+      : {
+          ok: false,
+          reason: `${found.reason}; copy it from another node, or run \`systole plugin add\` with its file`,
+        };
+  }
   if (isPath(specifier)) return at(resolve(directory, specifier));
   if (!PACKAGE_NAME.test(specifier))
     return {
@@ -38,6 +48,11 @@ export function locatePlugin({ specifier, directory }: PluginOrigin): Located {
     ok: false,
     reason: `it is not in node_modules of ${roots.join(" or ")}; run \`npm install ${specifier}\` in one of these directories`,
   };
+}
+
+/** Where a packed plugin is unpacked. Its archive has the same path with `.tgz`. */
+export function packedPlace(haDirectory: string, digest: string): string {
+  return join(haDirectory, "packed-plugins", digest.replace("sha256:", ""));
 }
 
 function at(path: string): Located {

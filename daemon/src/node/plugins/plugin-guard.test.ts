@@ -3,11 +3,13 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { type PluginHost, Transport } from "@systole/sdk";
 import { RecordingLogger } from "@systole/sdk/testkit";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { leftOpen, openResources } from "../run.js";
 import type { LoadedPlugin } from "./load-plugins.js";
-import { GUARD_LIMITS, PluginGuard } from "./plugin-guard.js";
+import { inOwnContext } from "./plugin-context.js";
+import { LOGGED, PluginGuard, SHOWN_MS } from "./plugin-guard.js";
 
 let root: string;
 let log: RecordingLogger;
@@ -104,12 +106,46 @@ describe("an uncaught error", () => {
     expect(guard.survives(thrown)).toBe(false);
   });
 
-  it("ends the daemon if plugins fail too often within a minute", () => {
+  it("that comes again and again is survived, logged now and then, and shown for a while", () => {
     const failure = () => guard.survives(stackOf(join(root, "lamp/index.js")));
-    for (let count = 0; count < GUARD_LIMITS.failures; count += 1) expect(failure()).toBe(true);
-    expect(failure()).toBe(false);
-    nowMs = GUARD_LIMITS.windowMs;
-    expect(failure()).toBe(true);
+    for (let count = 0; count < 100; count += 1) expect(failure()).toBe(true);
+    expect(log.of("plugin.failed")).toHaveLength(LOGGED.first);
+    nowMs += LOGGED.everyMs;
+    failure();
+    expect(log.of("plugin.failed").at(-1)?.fields).toMatchObject({ failures: 101 });
+    expect(guard.alerts().map(({ text }) => text)).toEqual(["the plugin lamp has failed: bug"]);
+    nowMs += SHOWN_MS;
+    expect(guard.alerts()).toEqual([]);
+  });
+
+  it("belongs to the plugin in whose context it happens, and not to one that has called back into the daemon", async () => {
+    const blames: Record<string, boolean> = {};
+    const later = (what: string) => void setImmediate(() => (blames[what] = guard.survives("no stack")));
+    const listeners: (() => void)[] = [];
+    const service = Object.freeze({
+      watch: (listener: () => void) => (later("service"), listeners.push(listener)),
+    });
+    const create = (given: typeof service) => ({
+      attach(receiver: { frame(): void }) {
+        later("method");
+        given.watch(() => later("listener"));
+        receiver.frame();
+      },
+    });
+    const register = (host: PluginHost) => host.provide(Transport, "lamp", { inject: [], create } as never);
+    const provide = (_port: unknown, _name: string, provider: { create: typeof create }) =>
+      provider.create(service).attach({ frame: () => later("receiver") });
+    inOwnContext({ ...loaded("lamp").plugin, register }).register({ provide } as never, undefined as never);
+    for (const listener of listeners) listener();
+    later("afterwards");
+    await new Promise(setImmediate);
+    expect(blames).toEqual({
+      method: true,
+      listener: true,
+      service: false,
+      receiver: false,
+      afterwards: false,
+    });
   });
 });
 

@@ -1,25 +1,35 @@
-// Handles exceptions that a plugin throws outside of the daemon's calls, such as in a timer: each is logged and counted for its plugin. An error of
-// Systole's own code ends the daemon, as does a plugin that fails again and again.
+// Keeps the faults of plugins from the daemon: each is logged, and shown in the status for a while. An uncaught error of Systole's own code ends the daemon.
 import { dirname, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { errorText } from "@systole/core/errors";
-import type { Logger } from "@systole/core/ports";
+import { type Logger, withoutSecrets } from "@systole/core/ports";
+import { newAlert } from "../problems/problems.js";
+import type { Alert } from "../status/status-schema.js";
 import type { LoadedPlugin } from "./load-plugins.js";
 import { locatePlugin, programDirectory } from "./locate-plugin.js";
+import { runningPlugin } from "./plugin-context.js";
 
-export const GUARD_LIMITS = {
-  /** @limit Resources: Exceptions that plugins do not catch, in a minute. The daemon ends, and a peer takes over. */
-  failures: 10,
-  windowMs: 60_000,
-} as const;
+/** How long the status shows the last fault of a plugin. */
+export const SHOWN_MS = 300_000;
+/** Of a plugin that fails again and again, so many faults are logged, and then one a minute. */
+export const LOGGED = { first: 10, everyMs: 60_000 } as const;
+const MAX_REASON_CHARACTERS = 300;
 
 /** Systole's own packages: an error thrown there is not a plugin's. */
 const OWN_PACKAGES = ["@systole/core", "@systole/sdk"];
 
+interface Faults {
+  readonly reason: string;
+  readonly count: number;
+  readonly atMs: number;
+  readonly loggedAtMs: number;
+}
+
 export class PluginGuard {
-  private plugins: readonly LoadedPlugin[] = [];
+  plugins: readonly LoadedPlugin[] = [];
   private readonly own: readonly string[];
-  private failedAtMs: readonly number[] = [];
+  /** By the name of the plugin. */
+  private readonly faults = new Map<string, Faults>();
 
   constructor(
     private readonly log: Logger,
@@ -36,24 +46,45 @@ export class PluginGuard {
   /** Errors are attributed to these plugins from now on. */
   watch(plugins: readonly LoadedPlugin[]): void {
     this.plugins = plugins;
+    for (const { plugin, supervisor } of plugins)
+      if (supervisor !== undefined) supervisor.onFault = (error) => this.report(plugin.name, error);
   }
 
   /** Returns true if a plugin has thrown the error and the daemon can continue, and false if the daemon must end. */
   survives(thrown: unknown): boolean {
-    const plugin = this.blamed(thrown);
-    if (plugin === undefined) return false;
-    const nowMs = this.nowMs();
-    this.failedAtMs = [...this.failedAtMs.filter((atMs) => nowMs - atMs < GUARD_LIMITS.windowMs), nowMs];
-    const failures = this.failedAtMs.length;
-    const { name } = plugin.plugin;
-    const { packageName, version } = plugin;
-    const reason = errorText(thrown);
-    const stack = thrown instanceof Error ? thrown.stack : undefined;
-    this.log.error("plugin.failed", { plugin: name, packageName, version, reason, failures, stack });
-    return failures <= GUARD_LIMITS.failures;
+    const name = runningPlugin() ?? this.blamed(thrown)?.plugin.name;
+    if (name !== undefined) this.report(name, thrown);
+    return name !== undefined;
   }
 
-  /** The plugin whose code threw it: the innermost stack frame in a known package decides. */
+  report(name: string, error: unknown): void {
+    const atMs = this.nowMs();
+    const { count: before = 0, loggedAtMs = 0 } = new Map(this.recent()).get(name) ?? {};
+    const [count, reason] = [before + 1, withoutSecrets(errorText(error)).slice(0, MAX_REASON_CHARACTERS)];
+    const isLogged = count <= LOGGED.first || atMs - loggedAtMs >= LOGGED.everyMs;
+    this.faults.set(name, { reason, count, atMs, loggedAtMs: isLogged ? atMs : loggedAtMs });
+    if (!isLogged) return;
+    const { packageName, version } = this.plugins.find(({ plugin }) => plugin.name === name) ?? {};
+    const stack = error instanceof Error ? error.stack : undefined;
+    this.log.error("plugin.failed", { plugin: name, packageName, version, reason, failures: count, stack });
+  }
+
+  /** Its fault is over. */
+  recovered(name: string): void {
+    this.faults.delete(name);
+  }
+
+  alerts(): readonly Alert[] {
+    return this.recent().map(([plugin, { reason }]) =>
+      newAlert("plugin-fails", [plugin], { plugin, reason }),
+    );
+  }
+
+  private recent(): readonly (readonly [string, Faults])[] {
+    return [...this.faults].filter(([, { atMs }]) => this.nowMs() - atMs < SHOWN_MS);
+  }
+
+  /** For code that runs in no context, such as that of a built-in plugin: the innermost stack frame in a known package decides. */
   private blamed(thrown: unknown): LoadedPlugin | undefined {
     for (const path of pathsOf(thrown)) {
       const owner = this.plugins.find(({ directory }) => isBelow(path, directory));

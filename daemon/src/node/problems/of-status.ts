@@ -227,6 +227,15 @@ export const STATUS_PROBLEMS = {
     advice: "`systole diff {group}` shows the differences; `systole sync {group}` copies them",
     permitsUpdate: true,
   },
+  "plugin-fails": {
+    text: "the plugin {plugin} has failed: {reason}",
+    matters: "what the plugin does may be late or missing; services keep running",
+    advice:
+      "the daemon's log has the details as `plugin.failed`; `systole plugin add` installs a corrected version",
+    meaning:
+      "The problem ends five minutes after the last fault, or when a medium that was late has started.",
+    permitsUpdate: true,
+  },
   "update-stopped": {
     text: "{reason}",
     matters: "its node may be in standby, or half updated",

@@ -12,7 +12,8 @@ const MAX_FILES = 2000;
 /** Returns the plugins whose code has changed since `sinceMs`, a time of the wall clock. */
 export function pluginsWithNewCode(plugins: readonly PluginUse[], sinceMs: number): readonly string[] {
   return plugins.flatMap(({ from }) => {
-    if (from === undefined || builtInPlugin(from.specifier) !== undefined) return [];
+    if (from === undefined || from.digest !== undefined || builtInPlugin(from.specifier) !== undefined)
+      return [];
     const located = locatePlugin(from);
     return located.ok && changedSince(located.directory, sinceMs) ? [from.specifier] : [];
   });

@@ -12,6 +12,7 @@ import { askDaemon, ownStatus } from "../../../node/control/control-client.js";
 import { controlSocketPath } from "../../../node/control/run-directory.js";
 import { askNode, askNodes } from "../../../node/peers/ask-nodes.js";
 import { inSteps, StepFailure } from "../../../node/peers/every-node.js";
+import { outsideEntriesIn } from "../../../node/plugins/copies.js";
 import type { SettingChange } from "../../../node/reconfigure/change-log.js";
 import { agreedFile, isAgreedAlike, settingsOf } from "../../../node/reconfigure/edit-systole-yaml.js";
 import type { StatusDocument } from "../../../node/status/status-schema.js";
@@ -95,6 +96,7 @@ export async function applyWhole(
   const answer = await inSteps(async () => {
     if (plan.refusal !== undefined) throw new StepFailure(plan.refusal);
     remarks.push(...(await copyFiles(plan, options)));
+    await copyPlugins(plan, options);
     return plan.changes.length === 0 ? applyShared() : applySettings(plan, options, applyShared);
   });
   if (!answer.ok || remarks.length === 0) return answer;
@@ -132,6 +134,25 @@ async function copyFiles(
   if (settings.length > 0)
     await askNodes(runDir, "settings", { ask: "log", change }, { nodes: livingIn(status) });
   return remarks;
+}
+
+/** Nodes keep a folder of that name if they have one. */
+async function copyPlugins(
+  { file, changes, status }: SettingsPlan,
+  { runDir, timeout, show }: ApplyOptions,
+): Promise<void> {
+  const entries = changes.some(({ path }) => path[0] === "plugins") ? outsideEntriesIn(file.text) : [];
+  const nodes = livingIn(status).filter((name) => name !== status.node);
+  if (entries.length === 0 || nodes.length === 0) return;
+  const question = { ask: "fetch", from: status.node, entries };
+  for (const one of await askNodes(runDir, "plugins", question, {
+    nodes,
+    timeoutMs: Math.ceil(timeout * 1000),
+  })) {
+    const answer = checked(one, v.array(v.string()));
+    if (!answer.ok) throw new StepFailure(`${one.node}: ${answer.reason}`);
+    if (answer.value.length > 0) show?.(`${one.node} has got ${answer.value.join(", ")}`);
+  }
 }
 
 async function applySettings(

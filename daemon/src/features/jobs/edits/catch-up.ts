@@ -7,6 +7,7 @@ import { type LoggedChange, SettingChange } from "../../../node/reconfigure/chan
 import { readStored, writeStored } from "../job.js";
 import { STORED } from "../stored-names.js";
 import { editAllNodes } from "./edit-all-nodes.js";
+import { fetchMissingPlugins } from "./plugin-service.js";
 import { fetchMissing } from "./secret-files.js";
 import { Running, runningText } from "./settings-service.js";
 import { changesBetween, concerns, conflictsIn, namesOf, withChanges } from "./start-settings.js";
@@ -39,6 +40,7 @@ export async function catchUp(
   const tried = JSON.stringify(await readStored(store, STORED.triedSettings, Tried));
   if (tried === JSON.stringify(changes)) return `${self} did not work with the new ${namesOf(changes)}`;
   await fetchMissing(withChanges(running, changes), context);
+  await fetchMissingPlugins(withChanges(running, changes), context);
   await writeStored(store, STORED.triedSettings, changes);
   // If it works, this daemon is replaced meanwhile, and the next one finds nothing to change.
   const { ok, reason } = await editAllNodes(

@@ -9,6 +9,7 @@ import * as v from "valibot";
 import { readConfigFile } from "../../../node/config/config-file.js";
 import { thisMachine } from "../../../node/config/local-machine.js";
 import type { DaemonContext, Service } from "../../../node/peers/service.js";
+import { isProblem } from "../../../node/problems/problems.js";
 import { checkOwnFiles, checkWritable, ownFile } from "../../../node/reconfigure/check-own-files.js";
 import { agreedFile } from "../../../node/reconfigure/edit-systole-yaml.js";
 import type { ClusterStatus } from "../../../node/status/status-document.js";
@@ -52,6 +53,8 @@ export const EditState = v.object({
   hears: v.optional(v.array(v.string())),
   /** The groups that it could not serve. */
   hindered: v.optional(v.array(v.string())),
+  /** The plugins that have failed, each with the problem's text. */
+  failing: v.optional(v.record(v.string(), v.string())),
 });
 export type EditState = v.InferOutput<typeof EditState>;
 
@@ -233,7 +236,7 @@ function peersOf({ handle }: DaemonContext): string[] {
 }
 
 function stateOf(edit: NamedEdit, context: DaemonContext): EditState {
-  const { self, nodes, policy } = context.handle.status();
+  const { self, nodes, policy, alerts = [] } = context.handle.status();
   const running = policy.groups.filter(({ owner, state }) => owner === self && state === "started");
   const { text } = ownFile(context);
   return {
@@ -249,6 +252,9 @@ function stateOf(edit: NamedEdit, context: DaemonContext): EditState {
       performance.now() - knownSinceMs > context.model().timings.warnMs &&
       running.every(({ resources }) => resources.every(({ state }) => state !== "unknown")),
     hears: peersOf(context),
+    failing: Object.fromEntries(
+      alerts.flatMap((one) => (isProblem(one, "plugin-fails") ? [[one.about.join(), one.text]] : [])),
+    ),
     hindered: policy.groups.flatMap(({ key, obstacles = [] }) =>
       obstacles.some(({ node }) => node === self) ? key : [],
     ),

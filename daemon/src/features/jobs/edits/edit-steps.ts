@@ -95,6 +95,9 @@ async function change(worker: Worker, order: EditOrder, node: string, question: 
   const stopped = before.groups.filter((group) => !after.groups.includes(group));
   if (stopped.length > 0)
     throw refusal(`${stopped.join(", ")} did not keep running on ${node}; \`systole events\` shows why`);
+  const [, fault] =
+    Object.entries(after.failing ?? {}).find(([plugin]) => before?.failing?.[plugin] === undefined) ?? [];
+  if (fault !== undefined) throw refusal(`on ${node}, ${fault}`);
   const hindered = after.hindered?.filter((group) => before?.hindered?.includes(group) === false) ?? [];
   if (hindered.length > 0)
     throw refusal(`${node} cannot serve ${hindered.join(", ")} with it; \`systole events\` shows why`);

@@ -1,0 +1,63 @@
+// The service `plugins`: nodes fetch from each other the plugins that a configuration names.
+import { Mutex } from "@systole/core/ports";
+import * as v from "valibot";
+import type { DaemonContext, Service } from "../../../node/peers/service.js";
+import {
+  answerCopy,
+  CopyQuestion,
+  Entry,
+  fetchPlugin,
+  missingAmong,
+  outsideEntriesIn,
+  pruneArchives,
+} from "../../../node/plugins/copies.js";
+import { livingPeers } from "./living-peers.js";
+import { runningText } from "./settings-service.js";
+
+/** Packing a large folder takes a while. */
+const CALL_MS = 60_000;
+
+const Question = v.variant("ask", [
+  CopyQuestion,
+  /** Gets those that this node lacks from that one. Answered with their names. */
+  v.object({ ask: v.literal("fetch"), from: v.string(), entries: v.array(Entry) }),
+]);
+
+const fetches = new Mutex();
+
+export const pluginService: Service<v.InferOutput<typeof Question>> = {
+  input: Question,
+  forReaders: () => false,
+  answer(question, context) {
+    if (context.requests.acceptsApply?.() !== true)
+      throw new Error("it accepts no configuration from other nodes");
+    return question.ask === "fetch"
+      ? fetchFrom(question.from, question.entries, context)
+      : answerCopy(question, context.directories.ha);
+  },
+};
+
+function fetchFrom(
+  peer: string,
+  entries: readonly Entry[],
+  context: DaemonContext,
+): Promise<readonly string[]> {
+  const { ha } = context.directories;
+  return fetches.run(async () => {
+    await pruneArchives([...entries, ...outsideEntriesIn(runningText(context))], ha);
+    const missing = missingAmong(entries, ha);
+    for (const entry of missing)
+      await fetchPlugin(entry, ha, async (question) => {
+        const answer = await context.call(peer, "plugins", question, { timeoutMs: CALL_MS });
+        if (!answer.ok) throw new Error(`${peer}: ${answer.reason}`);
+        return answer.value;
+      });
+    return missing.map(({ use }) => use);
+  });
+}
+
+/** For a node that was away: gets the plugins that `text` names from the first peer that has them. The check of the configuration reports what is left. */
+export async function fetchMissingPlugins(text: string, context: DaemonContext): Promise<void> {
+  for (const peer of livingPeers(context.handle.status()))
+    if (await fetchFrom(peer, outsideEntriesIn(text), context).catch(() => undefined)) return;
+}

@@ -1,0 +1,151 @@
+// `systole plugin add` and `plugin remove`: change `plugins` of systole.yaml, and apply that. The nodes fetch a new plugin, and replace their daemons in turn.
+import { existsSync } from "node:fs";
+import { readFile, rm, stat } from "node:fs/promises";
+import { inspectComposition, type PluginUse } from "@systole/core";
+import { errorText } from "@systole/core/errors";
+import { Notifier } from "@systole/core/ports";
+import { type Document, isSeq, parse } from "yaml";
+import type { Terminal } from "../../kit/terminal.js";
+import type { Result } from "../../node/control/operate.js";
+import { type Entry, entriesIn } from "../../node/plugins/copies.js";
+import { loadPlugin } from "../../node/plugins/load-plugins.js";
+import { packedPlace, readManifest } from "../../node/plugins/locate-plugin.js";
+import { setIn, withSettings } from "../../node/reconfigure/edit-settings.js";
+import { type ChangeOptions, type FileChange, loadFileChange } from "../resources/index.js";
+import { digestOf, keep, MAX_ARCHIVE_BYTES, unpack } from "./archive.js";
+
+export interface AddOptions extends ChangeOptions {
+  /** The plugin's configuration, in YAML. */
+  readonly with?: string;
+}
+
+/** What a plugin is called and provides, as in `notifier:chat`. */
+interface Contents {
+  readonly name: string;
+  readonly provides: readonly string[];
+}
+
+export async function addPlugin(file: string, options: AddOptions, terminal: Terminal): Promise<number> {
+  return (await loadFileChange()).changeFile("plugin add", options, terminal, async (change) => {
+    if ((await stat(file)).isDirectory())
+      throw new Error(`${file} is a directory; \`systole plugin pack ${file}\` makes the file`);
+    if ((await stat(file)).size > MAX_ARCHIVE_BYTES)
+      throw new Error(`${file} is larger than ${MAX_ARCHIVE_BYTES / 2 ** 20} MiB`);
+    const bytes = await readFile(file);
+    const place = packedPlace(change.haDirectory, digestOf(bytes));
+    const isNew = !existsSync(place);
+    try {
+      await unpack(bytes, place).catch((error: unknown) =>
+        Promise.reject(new Error(`${file} cannot be added: ${errorText(error)}`)),
+      );
+      return await add(await keep(bytes, change.haDirectory), options, change);
+    } catch (error) {
+      if (isNew) for (const path of [place, `${place}.tgz`]) await rm(path, { recursive: true, force: true });
+      throw error;
+    }
+  });
+}
+
+async function add(digest: string, options: AddOptions, change: FileChange): Promise<Result> {
+  const read = readManifest(packedPlace(change.haDirectory, digest));
+  if (!read.ok) throw new Error(read.reason);
+  const { name: use, version } = read.manifest;
+  const entries = entriesIn(change.text);
+  const before = entries.find((one) => one.use === use);
+  const config: unknown = options.with === undefined ? before?.with : parse(options.with);
+  const entry = { use, digest, ...(config !== undefined && { with: config }) };
+  const { provides } = await contentsOf(entry, change);
+  const had =
+    before === undefined
+      ? []
+      : ((await contentsOf(before, change).catch(() => undefined))?.provides ?? provides);
+  const text = withSettings(change.text, (document) => {
+    const at = before === undefined ? entries.length : entries.indexOf(before);
+    if (entries.length === 0) setIn(document, ["plugins"], []);
+    for (const [key, value] of before === undefined ? [] : Object.entries(entry))
+      setIn(document, ["plugins", at, key], value);
+    if (before === undefined) document.addIn(["plugins"], document.createNode(entry));
+    exchangeNotifiers(document, had, provides);
+  });
+  if (text === change.text)
+    return { ok: true, changed: false, reason: `every node has ${use} ${version} already` };
+  const answer = await change.apply(
+    text,
+    [`${use} ${version} provides ${provides.join(", ")}; it runs as root on every node`],
+    true,
+  );
+  return answer.ok
+    ? { ...answer, reason: answer.reason.replace(/uses the new .*?(?=;|$)/, `has ${use} ${version}`) }
+    : answer;
+}
+
+export async function removePlugin(
+  name: string,
+  options: ChangeOptions,
+  terminal: Terminal,
+): Promise<number> {
+  return (await loadFileChange()).changeFile("plugin remove", options, terminal, async (change) => {
+    const entries = entriesIn(change.text);
+    const all = await Promise.all(entries.map((entry) => contentsOf(entry, change).catch(() => undefined)));
+    const at = entries.findIndex(({ use }, index) => use === name || all[index]?.name === name);
+    if (at < 0)
+      return {
+        ok: true,
+        changed: false,
+        reason: `\`plugins\` has no ${name}; it has ${entries.map(({ use }) => use).join(", ") || "none"}`,
+      };
+    const text = withSettings(change.text, (document) => {
+      document.deleteIn(entries.length === 1 ? ["plugins"] : ["plugins", at]);
+      exchangeNotifiers(document, all[at]?.provides ?? [], []);
+    });
+    const answer = await change.apply(text, [], true);
+    return answer.ok
+      ? { ...answer, reason: answer.reason.replace(/uses the new .*?(?=;|$)/, `runs without ${name}`) }
+      : answer;
+  });
+}
+
+/** Throws if the plugin cannot be loaded, or refuses its configuration. */
+async function contentsOf(
+  { use, digest, with: config }: Entry,
+  { haDirectory: directory }: FileChange,
+): Promise<Contents> {
+  const wanted: PluginUse = {
+    use,
+    with: config,
+    from: { specifier: use, directory, ...(digest !== undefined && { digest }) },
+  };
+  const loaded = await loadPlugin(wanted);
+  if ("problem" in loaded) throw new Error(loaded.problem);
+  const { plugin } = loaded;
+  const { declarations, problems } = await inspectComposition({
+    runtime: "node",
+    plugins: [{ plugin, with: config }],
+    required: [],
+    services: {},
+    hostServices: [],
+  });
+  const refused = problems
+    .filter(({ code }) => code === "PLUGIN_CONFIG_INVALID")
+    .map(({ message }) => message);
+  if (refused.length > 0)
+    throw new Error(`${refused.join("; ")}; give the configuration as --with '{ KEY: VALUE }'`);
+  return { name: plugin.name, provides: declarations.map(({ token, name }) => `${token.port}:${name}`) };
+}
+
+/** A notifier needs no further choice, so it is in use from when it is first provided. */
+function exchangeNotifiers(document: Document, before: readonly string[], after: readonly string[]): void {
+  const onlyIn = (one: readonly string[], other: readonly string[]): readonly string[] =>
+    one.flatMap((text) =>
+      text.startsWith(`${Notifier.port}:`) && !other.includes(text)
+        ? text.slice(Notifier.port.length + 1)
+        : [],
+    );
+  const list = document.get("notifiers");
+  const present = isSeq(list) ? (list.toJSON() as string[]) : [];
+  const wanted = [...new Set([...present, ...onlyIn(after, before)])].filter(
+    (name) => !onlyIn(before, after).includes(name),
+  );
+  if (wanted.length === 0) document.delete("notifiers");
+  else if (wanted.join() !== present.join()) setIn(document, ["notifiers"], wanted);
+}

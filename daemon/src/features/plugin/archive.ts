@@ -1,0 +1,114 @@
+// A packed plugin: a package of npm, that is a gzipped tar with the directory `package`, which also has the packages that it uses. The same files always
+// make the same archive. The daemon leaves this work to a subprocess.
+import { createHash } from "node:crypto";
+import { execFileSync } from "node:child_process";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname, join } from "node:path";
+import { gunzipSync, gzipSync } from "node:zlib";
+import { errorText } from "@systole/core/errors";
+import { replaceFile } from "@systole/core/files";
+import { packTar, unpackTar } from "modern-tar";
+import { packedPlace } from "../../node/plugins/locate-plugin.js";
+import { packageFiles } from "./package-files.js";
+
+/** @limit Commands: Size of a packed plugin. Unpacked, it may be eight times as large. */
+export const MAX_ARCHIVE_BYTES = 32 * 1024 * 1024;
+const MAX_UNPACKED_BYTES = 8 * MAX_ARCHIVE_BYTES;
+const TOO_LARGE = `a plugin may have ${MAX_ARCHIVE_BYTES / 2 ** 20} MiB, and ${MAX_UNPACKED_BYTES / 2 ** 20} MiB unpacked; move what nodes do not need to devDependencies`;
+
+/** `isWhole`: a copy of the folder, with all its files and their modes. */
+export async function archiveOf(
+  directory: string,
+  isWhole: boolean,
+): Promise<{ bytes: Buffer; files: number }> {
+  let total = 0;
+  const entries = [...packageFiles(directory, isWhole)].map(([name, path]) => {
+    const { mode, size } = statSync(path);
+    if ((total += size) > MAX_UNPACKED_BYTES) throw new Error(TOO_LARGE);
+    const usual = mode & 0o100 ? 0o755 : 0o644;
+    const header = {
+      name: `package/${name}`,
+      size,
+      mode: isWhole ? mode & 0o755 : usual,
+      mtime: new Date(0),
+    };
+    return { header, body: readFileSync(path) };
+  });
+  const bytes = gzipSync(await packTar(entries));
+  if (bytes.length > MAX_ARCHIVE_BYTES) throw new Error(TOO_LARGE);
+  return { bytes, files: entries.length };
+}
+
+export const digestOf = (bytes: Uint8Array): string =>
+  `sha256:${createHash("sha256").update(bytes).digest("hex")}`;
+
+/** Keeps the archive where peers can fetch it, and returns its digest. */
+export async function keep(bytes: Buffer, haDirectory: string): Promise<string> {
+  const digest = digestOf(bytes);
+  const path = `${packedPlace(haDirectory, digest)}.tgz`;
+  mkdirSync(dirname(path), { recursive: true });
+  await replaceFile(path, bytes, { mode: 0o600 });
+  return digest;
+}
+
+/** Does nothing if `target` exists. It appears whole or not at all, also after a loss of power. */
+export async function unpack(bytes: Buffer, target: string): Promise<void> {
+  if (existsSync(target)) return;
+  const entries = await (async () =>
+    unpackTar(gunzipSync(bytes, { maxOutputLength: 2 * MAX_UNPACKED_BYTES }), { strict: true }))().catch(
+    (error: unknown) => {
+      throw new Error(`it is damaged, or was not made by \`systole plugin pack\` (${errorText(error)})`);
+    },
+  );
+  mkdirSync(dirname(target), { recursive: true });
+  const scratch = mkdtempSync(`${target}.`);
+  try {
+    for (const { header, data } of entries.filter((one) => one.header.type !== "directory")) {
+      if (
+        header.type !== "file" ||
+        !header.name.startsWith("package/") ||
+        header.name.split("/").includes("..")
+      )
+        throw new Error(`it has ${header.name}, which is not a file of its package`);
+      mkdirSync(dirname(join(scratch, header.name)), { recursive: true });
+      writeFileSync(join(scratch, header.name), data ?? "", { mode: (header.mode ?? 0o644) & 0o755 });
+    }
+    if (!existsSync(join(scratch, "package/package.json"))) throw new Error("it has no package.json");
+    execFileSync("sync", ["-f", scratch]);
+    renameSync(join(scratch, "package"), target);
+    execFileSync("sync", ["-f", target]);
+  } finally {
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
+/** What the daemon asks for: to pack a folder, or to unpack an archive that it has fetched. */
+export type ArchiveWork =
+  | { readonly folder: string; readonly haDirectory: string }
+  | { readonly archive: string; readonly digest: string; readonly target: string };
+
+/** Runs in the daemon's subprocess. */
+export async function doArchiveWork(
+  work: ArchiveWork,
+): Promise<{ readonly digest: string } | { readonly failure: string }> {
+  try {
+    if ("folder" in work)
+      return { digest: await keep((await archiveOf(work.folder, true)).bytes, work.haDirectory) };
+    const bytes = readFileSync(work.archive);
+    if (digestOf(bytes) !== work.digest)
+      throw new Error(`its content does not have the digest ${work.digest}`);
+    await unpack(bytes, work.target);
+    return { digest: work.digest };
+  } catch (error) {
+    return { failure: errorText(error) };
+  }
+}

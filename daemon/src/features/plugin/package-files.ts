@@ -1,0 +1,69 @@
+// Chooses the files that a node needs of a plugin's package: its own, and those of the packages that it uses, wherever a package manager has put them.
+import { existsSync, readFileSync, realpathSync } from "node:fs";
+import { join, posix } from "node:path";
+import { globSync } from "tinyglobby";
+import { withParents } from "../../node/plugins/locate-plugin.js";
+
+type Names = Readonly<Record<string, string>>;
+interface Manifest {
+  readonly name?: string;
+  readonly files?: readonly string[];
+  readonly dependencies?: Names;
+  readonly optionalDependencies?: Names;
+  readonly peerDependencies?: Names;
+}
+
+const NEVER = ["node_modules/**", "**/.git/**", "*.tgz"];
+const FOR_COMPILERS = ["**/*.d.{ts,mts,cts}", "**/*.{js,mjs,cjs,ts}.map", "**/*.tsbuildinfo"];
+
+/** By path in the archive: the file on this machine. `isWhole`: also hidden files, and those that `files` of package.json leaves out. */
+export function packageFiles(directory: string, isWhole: boolean): ReadonlyMap<string, string> {
+  const found = new Map<string, string>();
+  for (const [place, source] of packagesOf(realpathSync(directory))) {
+    const isNarrowed = place === "." && !isWhole;
+    const listed = (isNarrowed ? manifestOf(source).files : undefined) ?? ["**"];
+    const patterns = [
+      ...listed.map((one) => one.replace(/^(!?)\.?\//, "$1")),
+      "package.json",
+      "{README,LICEN[CS]E,NOTICE}*",
+    ];
+    const options = { cwd: source, dot: !isNarrowed, ignore: [...NEVER, ...FOR_COMPILERS] };
+    for (const name of globSync(patterns, options).toSorted())
+      found.set(posix.join(place, name), join(source, name));
+  }
+  return found;
+}
+
+function manifestOf(directory: string): Manifest {
+  return JSON.parse(readFileSync(join(directory, "package.json"), "utf8").replace(/^\uFEFF/, "")) as Manifest;
+}
+
+/** By place in the archive: the directory. As npm does, it puts a package at the top, unless another version is in the way. */
+function packagesOf(root: string): ReadonlyMap<string, string> {
+  const places = new Map([[".", root]]);
+  for (const [place, source] of places) {
+    const {
+      name: user = source,
+      dependencies = {},
+      optionalDependencies = {},
+      peerDependencies,
+    } = manifestOf(source);
+    for (const name of Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies })) {
+      // The daemon supplies these.
+      if (name.startsWith("@systole/")) continue;
+      const below = (parent: string): string => posix.join(parent, "node_modules", name);
+      const installed = withParents(source)
+        .map(below)
+        .find((one) => existsSync(join(one, "package.json")));
+      if (installed === undefined && name in dependencies && !(name in optionalDependencies))
+        throw new Error(`${user} needs ${name}, which is not installed; run \`npm install\` in ${root}`);
+      if (installed === undefined) continue;
+      const seen = withParents(place)
+        .map((parent) => places.get(below(parent)))
+        .find((one) => one !== undefined);
+      if (seen !== realpathSync(installed))
+        places.set(below(seen === undefined ? "." : place), realpathSync(installed));
+    }
+  }
+  return places;
+}

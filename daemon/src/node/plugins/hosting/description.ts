@@ -1,0 +1,130 @@
+// What a packed plugin provides with a given configuration. Only its code can tell, so a short-lived process asks it. The answer is kept beside the
+// package, and a new daemon therefore starts without running any of that code: as fast as without the plugin, and also if the plugin hangs.
+import { createHash } from "node:crypto";
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { isPlugin } from "@systole/core";
+import { errorText } from "@systole/core/errors";
+import { replaceFile } from "@systole/core/files";
+import {
+  parsedJson,
+  type Plugin,
+  type StandardIssue,
+  type StandardResult,
+  type Token,
+} from "@systole/core/ports";
+import { runSystole } from "../../../kit/run-systole.js";
+import { daemonVersion } from "../../../kit/version.js";
+import { importPlugin, IMPORT_TIMEOUT_MS } from "../import-plugin.js";
+import { loneServices } from "../lone-services.js";
+import { borrowedBy, create, isHosted, isOfSystole, type Provided, providedBy } from "./providers.js";
+import { methodsOf } from "./remote-calls.js";
+
+const KEPT = ".description.json";
+/** The fields that the ports have besides their methods. */
+const FIELDS = ["supports", "endsOwnNode", "leavesRunning"];
+
+/** `entry`: the plugin's module in `directory`. */
+export interface HostedCode {
+  readonly directory: string;
+  readonly entry: string;
+  readonly config?: unknown;
+}
+
+export type PortName = Pick<Token<unknown>, "port" | "contract" | "provider">;
+
+export interface HostedProvider {
+  /** Its position among the providers of the plugin. */
+  readonly index: number;
+  readonly token: PortName;
+  readonly name: string;
+  readonly borrows: readonly PortName[];
+  readonly methods: readonly string[];
+  readonly fields: Readonly<Record<string, unknown>>;
+}
+
+export interface Description extends Pick<Plugin, "sdk" | "name" | "version" | "runtimes"> {
+  /** What is wrong with the configuration. Then there are no providers. */
+  readonly issues?: readonly StandardIssue[];
+  readonly hosted: readonly HostedProvider[];
+  /** It also has providers that run in the daemon. */
+  readonly hasOthers: boolean;
+}
+
+/** Throws if the plugin fails, hangs or ends its process. */
+export async function descriptionOf(code: HostedCode): Promise<Description> {
+  const path = join(code.directory, KEPT);
+  const key = createHash("sha256")
+    .update(JSON.stringify([daemonVersion(), code.config]))
+    .digest("hex");
+  const kept = parsedJson(await readFile(path, "utf8").catch(() => "")) as
+    | Record<string, Description>
+    | undefined;
+  if (kept?.[key] !== undefined) return kept[key];
+  const ran = await runSystole(["describe-plugin"], { input: code, timeoutMs: IMPORT_TIMEOUT_MS });
+  const answer = ran.document as Description | { readonly failure: string } | undefined;
+  if (answer === undefined && ran.timedOut) throw new Error(`it took longer than ${IMPORT_TIMEOUT_MS} ms`);
+  if (answer === undefined)
+    throw new Error(
+      `its process ended with ${ran.signal ?? `code ${ran.exitCode}`}: ${ran.stderr.trim().slice(-500)}`,
+    );
+  if ("failure" in answer) throw new Error(answer.failure);
+  // Other users than root cannot keep it.
+  if (answer.issues === undefined)
+    await replaceFile(path, JSON.stringify({ [key]: answer }), { mode: 0o600 }).catch(() => undefined);
+  return answer;
+}
+
+/** The plugin, and its configuration as its schema returns it. */
+export async function configured(
+  code: HostedCode,
+): Promise<{ plugin: Plugin; result: StandardResult<unknown> }> {
+  const plugin = await importPlugin(code);
+  if (!isPlugin(plugin)) throw new Error("its default export was not made by definePlugin");
+  const none =
+    code.config === undefined
+      ? { value: undefined }
+      : { issues: [{ message: "the plugin takes none; remove it." }] };
+  return { plugin, result: (await plugin.config?.["~standard"].validate(code.config)) ?? none };
+}
+
+/** Runs in the process that `descriptionOf` starts. */
+export async function describe(code: HostedCode): Promise<Description | { readonly failure: string }> {
+  try {
+    const { plugin, result } = await configured(code);
+    const { sdk, name, version, runtimes } = plugin;
+    const identity = { sdk, name, runtimes, ...(version !== undefined && { version }) };
+    if (result.issues !== undefined) {
+      const issues = result.issues.map(({ message, path }) => ({
+        message,
+        path: path?.map((step) => (typeof step === "object" ? step.key : step)),
+      }));
+      return { ...identity, issues, hosted: [], hasOthers: false };
+    }
+    const all = providedBy(plugin, result.value);
+    const hosted = hostedAmong(all);
+    const isOther = ({ token }: Provided, at: number): boolean =>
+      isOfSystole(token) && !hosted.some(({ index }) => index === at);
+    return { ...identity, hosted, hasOthers: hosted.length === 0 || all.some(isOther) };
+  } catch (error) {
+    return { failure: errorText(error) };
+  }
+}
+
+function hostedAmong(all: readonly Provided[]): readonly HostedProvider[] {
+  const [lone, made] = [loneServices(), new Map<Provided, object>()];
+  const standIn = ({ id }: Token<unknown>): unknown =>
+    lone.flatMap((one) => (one.token.id === id && "value" in one ? [one.value] : []))[0] ?? {};
+  return all.flatMap((provided, index) => {
+    const { token, name } = provided;
+    if (!isHosted(token)) return [];
+    const borrows = borrowedBy(provided, all);
+    const instance = create(provided, all, borrows.map(standIn), made);
+    // The daemon reads the mailbox of a fence device to feed its watchdog.
+    if (Reflect.get(instance, "mailbox") !== undefined) return [];
+    const fields = Object.fromEntries(
+      FIELDS.map((field) => [field, Reflect.get(instance, field) as unknown]),
+    );
+    return { index, token, name, borrows, methods: methodsOf(instance), fields };
+  });
+}

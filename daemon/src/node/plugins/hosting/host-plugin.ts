@@ -1,0 +1,97 @@
+// The process of a packed plugin: creates and starts its providers when the daemon asks for them. It reads the daemon's calls from standard input, and
+// makes its own over descriptor 3.
+import { readSync, writeFileSync } from "node:fs";
+import { NodeClock, NodeProcesses } from "@systole/core/node";
+import { Clock, Processes, ResourceAgent, type Startable, timeLimit } from "@systole/core/ports";
+import { watchByPidfd } from "../../../kit/pidfd.js";
+import { orUndefined } from "../../../kit/or-undefined.js";
+import { configured, type HostedCode } from "./description.js";
+import { borrowedBy, create, type Provided, providedBy, withNeeded } from "./providers.js";
+import { type Callable, frameOf, type Message, messagesFrom, RemoteCalls } from "./remote-calls.js";
+
+const TO_DAEMON = 3;
+const START_MS = 10_000;
+
+/** What the process offers. */
+export interface Host {
+  ping(): Promise<void>;
+  /** Resolves to a function that calls a method of the provider. `services`: one for each port that it borrows. */
+  open(
+    index: number,
+    services: readonly unknown[],
+  ): Promise<{ readonly call: (method: string, args: readonly unknown[]) => Promise<unknown> }>;
+  stop(signal: AbortSignal): Promise<void>;
+}
+
+/** The daemon's answer to that offer. */
+export interface Welcome {
+  readonly code: HostedCode;
+  uncaught(error: unknown): void;
+}
+
+/** Never resolves. The process ends when the daemon does. */
+export function hostPlugin(): Promise<never> {
+  const answers = messagesFrom(readFromDaemon);
+  const calls = new RemoteCalls({
+    send: (message) => writeFileSync(TO_DAEMON, frameOf(message)),
+    awaitAnswer: () => answers.next().value as Message,
+  });
+  const messages = messagesFrom((bytes) => process.stdin.read(bytes) as Buffer | null);
+  process.stdin
+    .on("end", () => process.exit())
+    .on("readable", () => {
+      for (let next = messages.next().value; next !== undefined; next = messages.next().value)
+        calls.receive(next);
+    });
+  // The kernel must not spare a plugin, as it does the daemon.
+  orUndefined(() => writeFileSync("/proc/self/oom_score_adj", "0"));
+  const welcome = calls.remote(0)(hostOf(() => welcome.code)) as Welcome;
+  process.on("uncaughtException", (error) => orUndefined(() => welcome.uncaught(error)));
+  return new Promise(() => undefined);
+}
+
+function readFromDaemon(bytes: number): Buffer {
+  const buffer = Buffer.alloc(bytes);
+  for (let at = 0; at < bytes;) at += readSync(TO_DAEMON, buffer, at, bytes - at, null) || process.exit();
+  return buffer;
+}
+
+function hostOf(code: () => HostedCode): Host {
+  let loading: Promise<readonly Provided[]> | undefined;
+  const made = new Map<Provided, object>();
+  const starts = new Map<Startable, Promise<void>>();
+  const local = new Map<symbol, unknown>([
+    [Clock.id, new NodeClock()],
+    [Processes.id, new NodeProcesses(undefined, watchByPidfd)],
+  ]);
+  const start = (part: Startable): Promise<void> => {
+    const started = starts.get(part) ?? (async () => part.start(timeLimit(START_MS)))();
+    starts.set(part, started);
+    started.catch(() => starts.delete(part));
+    return started;
+  };
+  return {
+    ping: async () => undefined,
+    async open(index, services) {
+      const all = await (loading ??= load(code()));
+      const provided = all[index];
+      if (provided === undefined) throw new Error("it no longer declares this provider");
+      const given = borrowedBy(provided, all).map(({ id }, at) => local.get(id) ?? services[at]);
+      const instance = create(provided, all, given, made) as Readonly<Record<string, Callable>>;
+      for (const one of withNeeded(provided, all)) {
+        const part = made.get(one) as Partial<Startable>;
+        if (one.token.id !== ResourceAgent.id && part.start && part.stop) await start(part as Startable);
+      }
+      return { call: async (method, args) => instance[method]?.(...args) };
+    },
+    async stop(signal) {
+      for (const part of [...starts.keys()].toReversed()) await part.stop(signal);
+    },
+  };
+}
+
+async function load(code: HostedCode): Promise<readonly Provided[]> {
+  const { plugin, result } = await configured(code);
+  if (result.issues === undefined) return providedBy(plugin, result.value);
+  throw new Error(`its configuration is refused: ${result.issues.map(({ message }) => message).join("; ")}`);
+}

@@ -1,0 +1,114 @@
+// One process of a packed plugin, as the daemon sees it. It is killed when it is stuck, grows too large, or sends what is no message.
+import { type ChildProcess, spawn } from "node:child_process";
+import { readFileSync } from "node:fs";
+import type { Socket } from "node:net";
+import { errorText } from "@systole/core/errors";
+import { orUndefined } from "../../../kit/or-undefined.js";
+import { systoleCommand } from "../../../kit/run-systole.js";
+import type { Host, Welcome } from "./host-plugin.js";
+import { frameOf, messagesFrom, RemoteCalls } from "./remote-calls.js";
+
+const LOOK_EVERY_MS = 1000;
+/** @limit Resources: Seconds for which the code of a packed plugin may block its process. That process is restarted. */
+const STUCK_LOOKS = 10;
+/** @limit Resources: Memory of the process of a packed plugin. That process is restarted. */
+const MAX_MEMORY_BYTES = 512 * 1024 * 1024;
+/** After so much work for the plugin, the daemon lets it wait for `restMs`. */
+const SHARE = { workMs: 5, restMs: 45 } as const;
+
+/** Runs the program, and kills it when the daemon has closed descriptor 4. A process in an endless loop would not notice that the daemon is gone. */
+const WITH_LIFELINE = '(read -r line; kill -9 $$) <&4 >&- 2>&- 3>&- & exec "$@" 4<&-';
+
+export class ProcessEnded extends Error {}
+
+export class HostProcess {
+  /** Rejects when the process has ended before its offer. */
+  readonly host: Promise<Host>;
+  /** Resolves to the reason, as in "has ended with code 1", when the process is gone. */
+  readonly ended: Promise<string>;
+  private readonly child: ChildProcess;
+  private readonly calls: RemoteCalls;
+  private verdict: string | undefined;
+  private missedLooks = 0;
+
+  constructor(welcome: Welcome) {
+    const words = ["-c", WITH_LIFELINE, "sh", ...systoleCommand(["host-plugin"])];
+    // In a session of its own, Ctrl-C does not end it before the daemon has stopped its resources.
+    this.child = spawn("/bin/sh", words, { stdio: ["pipe", 2, 2, "pipe", "pipe"], detached: true });
+    const [input, , , channel, lifeline] = this.child.stdio as unknown as readonly Socket[] as [
+      Socket,
+      null,
+      null,
+      Socket,
+      Socket,
+    ];
+    for (const pipe of [input, channel, lifeline]) pipe.on("error", () => undefined).unref();
+    let offered: (host: Host) => void;
+    this.calls = new RemoteCalls(
+      {
+        send: (message) => input.write(frameOf(message)),
+        answer: (message) => channel.write(frameOf(message)),
+      },
+      (host) => (offered(host as Host), welcome),
+    );
+    this.listen(channel);
+    const looks = setInterval(() => this.look(), LOOK_EVERY_MS).unref();
+    this.ended = new Promise<string>((resolve) => {
+      this.child.on("error", (error) => resolve(`could not be started: ${error.message}`));
+      this.child.on("exit", (code, signal) =>
+        resolve(this.verdict ?? `has ended with ${signal ?? `code ${code}`}`),
+      );
+    }).then((reason) => {
+      clearInterval(looks);
+      for (const pipe of [input, channel, lifeline]) pipe.destroy();
+      this.calls.close(new ProcessEnded(`its process ${reason}`));
+      return reason;
+    });
+    this.host = new Promise((resolve, reject) => {
+      offered = resolve;
+      void this.ended.then((reason) => reject(new ProcessEnded(`its process ${reason}`)));
+    });
+    this.host.catch(() => undefined);
+    this.child.unref();
+  }
+
+  kill(reason: string): void {
+    this.verdict ??= reason;
+    this.child.kill("SIGKILL");
+  }
+
+  private listen(channel: Socket): void {
+    const messages = messagesFrom((bytes) => channel.read(bytes) as Buffer | null);
+    let workedMs = 0;
+    const read = (): void => {
+      try {
+        while (workedMs < SHARE.workMs) {
+          const beganMs = performance.now();
+          const message = messages.next().value;
+          if (message === undefined) return;
+          this.calls.receive(message);
+          workedMs += performance.now() - beganMs;
+          if (workedMs >= SHARE.workMs) setTimeout(() => ((workedMs = 0), read()), SHARE.restMs).unref();
+        }
+      } catch (error) {
+        this.kill(`was killed: ${errorText(error)}`);
+      }
+    };
+    channel.on("readable", read);
+  }
+
+  /** Counts looks instead of time, so that a pause of the whole machine is not held against the plugin. */
+  private look(): void {
+    this.host
+      .then((host) => host.ping())
+      .then(
+        () => (this.missedLooks = 0),
+        () => undefined,
+      );
+    if ((this.missedLooks += 1) > STUCK_LOOKS)
+      this.kill(`was killed, because it was stuck for ${STUCK_LOOKS} s`);
+    const status = orUndefined(() => readFileSync(`/proc/${this.child.pid}/status`, "latin1")) ?? "";
+    if (1024 * Number(/^RssAnon:\s*(\d+)/m.exec(status)?.[1]) > MAX_MEMORY_BYTES)
+      this.kill(`was killed, because it had more than ${MAX_MEMORY_BYTES / 1024 / 1024} MiB`);
+  }
+}

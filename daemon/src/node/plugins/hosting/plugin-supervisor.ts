@@ -1,0 +1,111 @@
+// Keeps the process of a packed plugin running from its first use on, and makes calls to its providers. A new process gets the providers of the last.
+import { setTimeout as sleep } from "node:timers/promises";
+import { timeLimit, waitFor } from "@systole/core/ports";
+import type { HostedCode } from "./description.js";
+import type { Host } from "./host-plugin.js";
+import { HostProcess } from "./host-process.js";
+
+/** Exponential backoff between two processes, and how long one must last to reset it. */
+const RESTART_MS = { first: 100, longest: 5000, calm: 60_000 } as const;
+/** How long a call may go on after its signal has aborted, and a plugin may take to stop. */
+const RELEASE_MS = 3000;
+/** For a call without a signal. */
+const CALL_MS = 60_000;
+
+/** A provider, with the services that the daemon lends to it. */
+export interface Instance {
+  readonly index: number;
+  readonly services: readonly unknown[];
+}
+
+type Opened = Awaited<ReturnType<Host["open"]>>;
+
+export class PluginSupervisor {
+  /** Called with each error that the plugin has not caught, a failed start, and the end of a process. */
+  onFault: (error: unknown) => void = () => undefined;
+  private process: Promise<HostProcess> | undefined;
+  private readonly opened = new Map<Instance, Promise<Opened>>();
+  private readonly inUse = new Set<Instance>();
+  private pauseMs = 0;
+
+  constructor(private readonly code: HostedCode) {}
+
+  /** Starts the provider in the background, and again until that succeeds. */
+  use(instance: Instance): void {
+    this.inUse.add(instance);
+    this.open(instance).catch(async () => {
+      await sleep(RESTART_MS.longest, undefined, { ref: false });
+      if (this.inUse.has(instance)) this.use(instance);
+    });
+  }
+
+  /** A call that outlasts its signal ends with its process. So no operation is still at work when the next one begins. */
+  async call(instance: Instance, method: string, args: readonly unknown[]): Promise<unknown> {
+    const signal = args.find((one) => one instanceof AbortSignal) ?? timeLimit(CALL_MS);
+    if (!this.inUse.has(instance)) this.use(instance);
+    // Nothing else keeps a command from ending meanwhile.
+    const alive = setInterval(() => undefined, CALL_MS);
+    try {
+      const [opened, process] = [await waitFor(this.open(instance), { signal }), await this.process];
+      if (opened === undefined) throw new Error("it has not started in time");
+      const called = opened.call(method, args).then((result) => ({ result }));
+      const ended = (await waitFor(called, { signal })) ?? (await waitFor(called, { limitMs: RELEASE_MS }));
+      if (ended === undefined) process?.kill(`was killed, because ${method} did not end when it was aborted`);
+      return (await called).result;
+    } finally {
+      clearInterval(alive);
+    }
+  }
+
+  /** Stops the providers and ends the process. A later call starts another. Never rejects. */
+  async close({ atOnce = false } = {}): Promise<void> {
+    const running = this.process;
+    this.process = undefined;
+    this.opened.clear();
+    this.inUse.clear();
+    const process = await running?.catch(() => undefined);
+    if (process === undefined) return;
+    const stopped = atOnce ? undefined : process.host.then((host) => host.stop(timeLimit(RELEASE_MS)));
+    if (stopped !== undefined) await waitFor(stopped, { limitMs: RELEASE_MS }).catch(() => undefined);
+    process.kill("was stopped");
+    await waitFor(process.ended, { limitMs: RELEASE_MS });
+  }
+
+  private open(instance: Instance): Promise<Opened> {
+    const known = this.opened.get(instance);
+    if (known !== undefined) return known;
+    const opening = (this.process ??= this.start(0)).then(async ({ host }) =>
+      (await host).open(instance.index, instance.services),
+    );
+    this.opened.set(instance, opening);
+    opening.catch((error: unknown) => {
+      if (this.opened.get(instance) !== opening) return;
+      this.opened.delete(instance);
+      this.onFault(error);
+    });
+    return opening;
+  }
+
+  private start(pauseMs: number): Promise<HostProcess> {
+    const starting = sleep(pauseMs, undefined, { ref: false }).then(() => {
+      if (this.process !== starting) throw new Error("it was stopped");
+      const process = new HostProcess({ code: this.code, uncaught: (error) => this.onFault(error) });
+      const beganMs = performance.now();
+      void process.ended.then(
+        (reason) => this.process === starting && this.restart(reason, performance.now() - beganMs),
+      );
+      return process;
+    });
+    starting.catch(() => undefined);
+    return starting;
+  }
+
+  private restart(reason: string, livedMs: number): void {
+    const doubled = Math.min(RESTART_MS.longest, Math.max(RESTART_MS.first, 2 * this.pauseMs));
+    this.pauseMs = livedMs > RESTART_MS.calm ? RESTART_MS.first : doubled;
+    this.process = this.start(this.pauseMs);
+    this.opened.clear();
+    this.onFault(`its process ${reason}, and is restarted`);
+    for (const instance of this.inUse) void this.open(instance);
+  }
+}

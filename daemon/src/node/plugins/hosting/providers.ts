@@ -1,0 +1,73 @@
+// The providers of a packed plugin, and where each runs. Both the daemon and the plugin's process decide by this file.
+//
+//   a provider of                                  runs
+//   an agent, fence device, notifier or check      in the plugin's process
+//   another port of Systole, such as a transport   in the daemon, which lends it to that process like its own services
+//   a port that the plugin has made up             wherever it is injected
+import * as ports from "@systole/core/ports";
+import type { Plugin, PluginHost, Token } from "@systole/core/ports";
+
+const { AgentCatalogue, Check, FenceDevice, Notifier, ResourceAgent } = ports;
+const HOSTED: readonly Token<unknown>[] = [ResourceAgent, AgentCatalogue, FenceDevice, Notifier, Check];
+
+export interface Provided {
+  readonly token: Token<unknown>;
+  readonly name: string;
+  readonly inject: readonly Token<unknown>[];
+  readonly create: (...services: readonly unknown[]) => object;
+}
+
+export const isHosted = ({ id }: Token<unknown>): boolean => HOSTED.some((one) => one.id === id);
+
+export const isOfSystole = ({ id }: Token<unknown>): boolean =>
+  Object.values(ports).some((one) => typeof one === "object" && "id" in one && one.id === id);
+
+export function providedBy({ register }: Plugin, config: unknown): readonly Provided[] {
+  const provided: Provided[] = [];
+  const host: PluginHost = {
+    provide: (token, name, provider) => void provided.push({ token, name, ...provider } as Provided),
+  };
+  register(host, config as never);
+  return provided;
+}
+
+/** The provider of the plugin that its process creates for `token`. Undefined: the service comes from elsewhere. */
+export function ownProvider(token: Token<unknown>, all: readonly Provided[]): Provided | undefined {
+  if (isOfSystole(token) && !isHosted(token)) return undefined;
+  return all.find((one) => one.token.id === token.id && one.name === (token.provider ?? one.name));
+}
+
+/** The provider with those of the plugin that it needs, each after its own needs. */
+export function withNeeded(
+  provided: Provided,
+  all: readonly Provided[],
+  above: readonly Provided[] = [],
+): readonly Provided[] {
+  if (above.includes(provided))
+    throw new Error(`${provided.token.port} "${provided.name}" depends on itself`);
+  const needed = provided.inject.flatMap((token) => ownProvider(token, all) ?? []);
+  return [...new Set([...needed.flatMap((one) => withNeeded(one, all, [...above, provided])), provided])];
+}
+
+/** The services that the provider, or one that it needs, gets from elsewhere. */
+export function borrowedBy(provided: Provided, all: readonly Provided[]): readonly Token<unknown>[] {
+  const tokens = withNeeded(provided, all).flatMap(({ inject }) => inject);
+  return [...new Set(tokens.filter((token) => ownProvider(token, all) === undefined))];
+}
+
+/** Creates the provider and those that it needs, unless `made` has them, and adds them there. `services`: one for each token of `borrowedBy`. */
+export function create(
+  provided: Provided,
+  all: readonly Provided[],
+  services: readonly unknown[],
+  made: Map<Provided, object>,
+): object {
+  const borrowed = borrowedBy(provided, all);
+  const serviceFor = (token: Token<unknown>): unknown => {
+    const own = ownProvider(token, all);
+    return own === undefined ? services[borrowed.indexOf(token)] : made.get(own);
+  };
+  for (const one of withNeeded(provided, all))
+    if (!made.has(one)) made.set(one, one.create(...one.inject.map(serviceFor)));
+  return made.get(provided) as object;
+}

@@ -1,0 +1,214 @@
+// A packed plugin is added, upgraded and removed on three real daemons, and throws, hangs, spins, leaks and exits, while a client asks all the time. The
+// service stands behind the plugin's resource in its group, so a restart of that resource would lose requests.
+import { afterAll, beforeAll, expect, it } from "vitest";
+import type { Attempt } from "../lab-kit/answer-log.js";
+import { resultOf } from "../lab-kit/cluster-commands.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { editConfiguration, joinCluster } from "../lab-kit/init-and-join.js";
+import { Lab } from "../lab-kit/lab.js";
+import { THREE, WEB, YAML_FILE } from "../lab-kit/machine-files.js";
+import { pause } from "../lab-kit/wait.js";
+
+const LONG = { timeout: 300_000 };
+const SOON = { timeout: 70_000, interval: 500 };
+const SOURCE = "/etc/ha.d/source";
+
+/** The file /run/fault makes the agent's check and the notifier misbehave. */
+const lamp = (version: string, start = ""): string => `
+import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { ClusterAccess, definePlugin, Notifier, ResourceAgent, Store } from "@systole/sdk";
+import colour from "colour";
+const kept = [];
+const FAULTS = {
+  throws: () => { void fetch("http://127.0.0.1:9/"); },
+  hangs: () => new Promise(() => {}),
+  spins: () => { for (;;); },
+  leaks: () => { for (let count = 0; count < 12; count += 1) kept.push(Buffer.alloc(50e6, 1)); },
+  exits: () => process.exit(7),
+};
+const misbehave = () => existsSync("/run/fault") && FAULTS[readFileSync("/run/fault", "utf8")]();
+const state = async () => ({ ok: true, state: existsSync("/run/lamp") ? "running" : "stopped" });
+const agent = (cluster, store) => ({
+  supports: { announce: false },
+  validate: async () => [],
+  start: async () => (appendFileSync("/run/lamp", "started\\n"), state()),
+  stop: async () => (rmSync("/run/lamp", { force: true }), state()),
+  async status(_resource, _signal, { node }) {
+    await misbehave();
+    await store.write("lamp", Buffer.from(colour));
+    writeFileSync("/run/checked", ["${version}", Buffer.from(await store.read("lamp")), node, cluster.view().node].join(" "));
+    return state();
+  },
+});
+const notifier = () => ({ async start() { ${start} }, async stop() {}, notify: async () => void (await misbehave()) });
+export default definePlugin({
+  name: "lamp",
+  runtimes: ["node"],
+  register(host) {
+    host.provide(ResourceAgent, "lamp", { inject: [ClusterAccess, Store], create: agent });
+    host.provide(Notifier, "lamp", { inject: [], create: notifier });
+  },
+});`;
+
+const manifest = (fields: object): string =>
+  JSON.stringify({ type: "module", peerDependencies: { "@systole/sdk": "^1.0.0" }, ...fields });
+
+/** In the daemon: a notifier that never catches, and a medium that starts only when /run/broker exists. */
+const FOLDER = `
+import { existsSync } from "node:fs";
+import { definePlugin, Notifier, Transport } from "@systole/sdk";
+const notify = async () => { if (existsSync("/run/chat-is-down")) for (let count = 0; count < 20; count += 1) void fetch("http://127.0.0.1:9/"); };
+const start = async () => { while (!existsSync("/run/broker")) await new Promise((go) => setTimeout(go, 100)); };
+const transport = { medium: "broker", supports: { maxFrameBytes: 65000 }, attach() {}, async send() {}, start, async stop() {} };
+export default definePlugin({
+  name: "chat",
+  runtimes: ["node"],
+  register(host) {
+    host.provide(Notifier, "chat", { inject: [], create: () => ({ notify }) });
+    host.provide(Transport, "broker", { inject: [], create: () => transport });
+  },
+});`;
+
+describeInLab("a packed plugin", () => {
+  let lab: Lab;
+  let attempts: readonly Attempt[];
+
+  const run = (name: string, ...words: readonly string[]) => resultOf(lab.node(name), words);
+  const faults = async (name: string): Promise<string> =>
+    ((await lab.status(name))?.alerts ?? [])
+      .flatMap((one) => (one.name === "plugin-fails" ? one.text : []))
+      .join();
+  const checked = (name: string): string =>
+    lab.node(name).has("/run/checked") ? lab.node(name).read("/run/checked") : "";
+  async function pack(name: string, version: string, start?: string): Promise<string> {
+    lab.node(name).write([
+      {
+        path: `${SOURCE}/package.json`,
+        text: manifest({ name: "systole-lamp", version, dependencies: { colour: "1" } }),
+      },
+      { path: `${SOURCE}/index.js`, text: lamp(version, start) },
+      { path: `${SOURCE}/node_modules/colour/package.json`, text: "{}" },
+      { path: `${SOURCE}/node_modules/colour/index.js`, text: 'module.exports = "green";' },
+    ]);
+    await lab.systole(name, "plugin", "pack", SOURCE, "--output", `/run/lamp-${version}.tgz`);
+    lab.node(name).remove(SOURCE);
+    return `/run/lamp-${version}.tgz`;
+  }
+
+  beforeAll(async () => {
+    lab = await Lab.open({ members: ["alpha", "bravo"], init: ["--address", WEB, "--service", "nginx"] });
+  }, 240_000);
+  afterAll(() => lab.close());
+
+  it(
+    "runs on every node after one command, with its dependency and the daemon's services",
+    LONG,
+    async () => {
+      const file = await pack("bravo", "1.0.0");
+      expect(await run("bravo", "plugin", "add", file)).toMatchObject({ code: 0, changed: true });
+      expect(await run("bravo", "plugin", "add", file)).toMatchObject({ code: 0, changed: false });
+      editConfiguration(
+        lab.node("alpha"),
+        `groups: { web: { resources: [${WEB}/24, lamp, nginx] } }
+resources: { lamp: { agent: lamp, monitor: { every: 1s, grace: 5s }, timeouts: { monitor: 4s } } }`,
+      );
+      await lab.systole("alpha", "apply");
+      await expect.poll(() => checked("alpha"), SOON).toBe("1.0.0 green alpha alpha");
+      await lab.settled("web alpha", ["alpha", "bravo"]);
+      attempts = lab.askAlways(WEB);
+    },
+  );
+
+  it("goes no further than the first node on which it fails", LONG, async () => {
+    const before = lab.node("alpha").read(YAML_FILE);
+    const result = await run(
+      "alpha",
+      "plugin",
+      "add",
+      await pack("alpha", "1.0.1", 'throw new Error("no bulb");'),
+    );
+    expect(result).toMatchObject({
+      code: 1,
+      changed: false,
+      reason: expect.stringMatching(/on bravo, .*no bulb.*undone/),
+    });
+    expect(["alpha", "bravo"].map((name) => lab.node(name).read(YAML_FILE))).toEqual([before, before]);
+    expect(checked("alpha")).toMatch(/^1.0.0/);
+  });
+
+  it("comes with `join`, as does a plugin in a folder that one node had", LONG, async () => {
+    for (const node of lab.nodes) node.write([{ path: "/run/broker", text: "" }]);
+    lab.node("alpha").write([
+      { path: "/etc/ha.d/chat/package.json", text: manifest({}) },
+      { path: "/etc/ha.d/chat/index.js", text: FOLDER },
+    ]);
+    const text = lab
+      .node("alpha")
+      .read(YAML_FILE)
+      .replace("plugins:\n", "plugins:\n  - use: ./chat\n")
+      .replace(/^notifiers:.*/m, "notifiers: [lamp, chat]\ntransports: [broker]");
+    lab.node("alpha").write([{ path: YAML_FILE, text }]);
+    await lab.systole("alpha", "apply");
+    await joinCluster(lab, "charlie", "bravo");
+    expect(await lab.systole("charlie", "plugin", "list")).toMatch(/notifier:chat.*resource-agent:lamp/s);
+  });
+
+  it("is upgraded, also on a node that was off", LONG, async () => {
+    await lab.node("charlie").stop();
+    expect(await run("bravo", "plugin", "add", await pack("bravo", "2.0.0"))).toMatchObject({ code: 0 });
+    await expect.poll(() => checked("alpha"), SOON).toMatch(/^2.0.0/);
+    await lab.node("charlie").start();
+    await expect
+      .poll(() => lab.node("charlie").read(YAML_FILE), SOON)
+      .toBe(lab.node("alpha").read(YAML_FILE));
+    expect(await lab.systole("charlie", "plugin", "list")).toMatch(/lamp +2.0.0/);
+  });
+
+  it.each([
+    ["throws", "fetch failed"],
+    ["hangs", "did not end when it was aborted"],
+    ["exits", "has ended with code 7"],
+    ["spins", "was killed"],
+    ["leaks", "more than 512 MiB"],
+  ])("that %s is named in the status, and works again afterwards", LONG, async (fault, words) => {
+    const alpha = lab.node("alpha");
+    alpha.write([{ path: "/run/fault", text: fault }]);
+    await expect.poll(() => faults("alpha"), SOON).toContain(words);
+    // Longer than the grace of the resource.
+    await pause(8000);
+    alpha.remove("/run/fault");
+    alpha.remove("/run/checked");
+    await expect.poll(() => checked("alpha"), SOON).toMatch(/^2.0.0/);
+    expect(alpha.read("/run/lamp")).toBe("started\n");
+  });
+
+  it(
+    "in a folder ends no daemon by its errors, and a medium that does not start delays none",
+    LONG,
+    async () => {
+      const alpha = lab.node("alpha");
+      alpha.remove("/run/broker");
+      await lab.systole("alpha", "restart-daemon");
+      await expect.poll(() => faults("alpha"), SOON).toContain("its medium broker has not started");
+      alpha.write([{ path: "/run/broker", text: "" }]);
+      await expect.poll(() => faults("alpha"), SOON).toBe("");
+      alpha.write([{ path: "/run/chat-is-down", text: "" }]);
+      await lab.node("charlie").stop();
+      await expect.poll(() => faults("alpha"), SOON).toContain("the plugin chat has failed: fetch failed");
+      alpha.remove("/run/chat-is-down");
+      await lab.node("charlie").start();
+    },
+  );
+
+  it("is removed only when no resource needs it, and leaves no process", LONG, async () => {
+    expect(await run("bravo", "plugin", "remove", "lamp")).toMatchObject({ code: 1, changed: false });
+    expect(attempts.length).toBeGreaterThan(10);
+    expect(attempts.filter(({ answeredBy }) => answeredBy !== "alpha")).toEqual([]);
+    await lab.systole("bravo", "remove", "lamp");
+    expect(await run("bravo", "plugin", "remove", "lamp")).toMatchObject({ code: 0, changed: true });
+    for (const name of THREE) {
+      expect(lab.node(name).read(YAML_FILE)).not.toContain("lamp");
+      expect(await lab.node(name).shell("ps -e -o stat,args")).not.toMatch(/host-plugin|^Z/m);
+    }
+  });
+});
