@@ -115,7 +115,7 @@ export async function composeCluster(model: ClusterModel, options: ComposeOption
     };
     const handle = handleOf(cluster, companions, watcher, checks, { status, reconfigure }, closePlugins);
     handle.problemSources.add(() => options.guard?.alerts() ?? []);
-    return handle;
+    return { ...handle, arePluginsStarting: () => loaded.some(({ supervisor }) => supervisor?.isStarting) };
   } catch (error) {
     await closePlugins();
     companions.abandon();

@@ -23,6 +23,8 @@ export type { Answer };
 
 /** A cluster that runs in this process. */
 export interface ClusterHandle {
+  /** Whether a part in the process of a packed plugin has neither started nor failed yet. */
+  arePluginsStarting?(): boolean;
   /** Returns the present state without waiting. */
   status(): ClusterStatus;
   /** Who has served each group when, as this node has seen it. */

@@ -250,6 +250,7 @@ function stateOf(edit: NamedEdit, context: DaemonContext): EditState {
     // A new daemon takes its peers for heard, until they are late.
     isChecked:
       performance.now() - knownSinceMs > context.model().timings.warnMs &&
+      context.handle.arePluginsStarting?.() !== true &&
       running.every(({ resources }) => resources.every(({ state }) => state !== "unknown")),
     hears: peersOf(context),
     failing: Object.fromEntries(

@@ -2,7 +2,7 @@
 // makes its own over descriptor 3.
 import { readSync, writeFileSync } from "node:fs";
 import { NodeClock, NodeProcesses } from "@systole/core/node";
-import { Clock, Processes, ResourceAgent, type Startable, timeLimit } from "@systole/core/ports";
+import { Clock, Processes, ResourceAgent, type Startable, timeLimit, waitFor } from "@systole/core/ports";
 import { watchByPidfd } from "../../../kit/pidfd.js";
 import { orUndefined } from "../../../kit/or-undefined.js";
 import { configured, type HostedCode } from "./description.js";
@@ -56,6 +56,12 @@ function readFromDaemon(bytes: number): Buffer {
   return buffer;
 }
 
+async function startInTime(part: Startable): Promise<void> {
+  const signal = timeLimit(START_MS);
+  const started = Promise.resolve(part.start(signal)).then(() => true);
+  if (!(await waitFor(started, { signal }))) throw new Error(`its start took longer than ${START_MS} ms`);
+}
+
 function hostOf(code: () => HostedCode): Host {
   let loading: Promise<readonly Provided[]> | undefined;
   const made = new Map<Provided, object>();
@@ -65,7 +71,7 @@ function hostOf(code: () => HostedCode): Host {
     [Processes.id, new NodeProcesses(undefined, watchByPidfd)],
   ]);
   const start = (part: Startable): Promise<void> => {
-    const started = starts.get(part) ?? (async () => part.start(timeLimit(START_MS)))();
+    const started = starts.get(part) ?? startInTime(part);
     starts.set(part, started);
     started.catch(() => starts.delete(part));
     return started;

@@ -27,8 +27,14 @@ export class PluginSupervisor {
   private readonly opened = new Map<Instance, Promise<Opened>>();
   private readonly inUse = new Set<Instance>();
   private pauseMs = 0;
+  private openings = 0;
 
   constructor(private readonly code: HostedCode) {}
+
+  /** It is not yet known whether its providers start. */
+  get isStarting(): boolean {
+    return this.openings > 0;
+  }
 
   /** Starts the provider in the background, and again until that succeeds. */
   use(instance: Instance): void {
@@ -78,11 +84,13 @@ export class PluginSupervisor {
       (await host).open(instance.index, instance.services),
     );
     this.opened.set(instance, opening);
-    opening.catch((error: unknown) => {
+    this.openings += 1;
+    const failed = (error: unknown): void => {
       if (this.opened.get(instance) !== opening) return;
       this.opened.delete(instance);
       this.onFault(error);
-    });
+    };
+    void opening.catch(failed).finally(() => (this.openings -= 1));
     return opening;
   }
 
