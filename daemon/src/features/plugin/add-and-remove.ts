@@ -60,11 +60,8 @@ async function add(digest: string, options: AddOptions, change: FileChange): Pro
       ? []
       : ((await contentsOf(before, change).catch(() => undefined))?.provides ?? provides);
   const text = withSettings(change.text, (document) => {
-    const at = before === undefined ? entries.length : entries.indexOf(before);
-    if (entries.length === 0) setIn(document, ["plugins"], []);
-    for (const [key, value] of before === undefined ? [] : Object.entries(entry))
-      setIn(document, ["plugins", at, key], value);
-    if (before === undefined) document.addIn(["plugins"], document.createNode(entry));
+    const all = before === undefined ? [...entries, entry] : entries.map((one) => (one === before ? entry : one));
+    setIn(document, ["plugins"], all);
     exchangeNotifiers(document, had, provides);
   });
   if (text === change.text)

@@ -1,6 +1,6 @@
 // Changes single settings in the text of a systole.yaml, and leaves the lines of all other keys as their author wrote them.
 import { isSameData } from "@systole/core";
-import { isCollection, isMap, isNode, parseDocument, type Document } from "yaml";
+import { isCollection, isMap, isNode, isSeq, parseDocument, type Document } from "yaml";
 
 /** `change` may set and delete keys. Returns `text` itself if its meaning stays. Throws if it is not YAML. */
 export function withSettings(text: string, change: (document: Document) => void): string {
@@ -17,11 +17,20 @@ export function withSettings(text: string, change: (document: Document) => void)
   return parsed.errors.length === 0 && !text.includes("&") && isSameData(parsed.toJS(), is) ? spliced : whole;
 }
 
-/** Sets a value, on one line, and makes the mappings above it where they are missing or empty. */
+/** Sets a value, on one line, and makes the mappings above it where they are missing or empty. Entries that stay in a list keep their comments. */
 export function setIn(document: Document, path: readonly (string | number)[], value: unknown): void {
   const above = path.slice(0, -1);
   if (above.length > 0 && !isCollection(document.getIn(above)))
     return setIn(document, above, { [String(path.at(-1))]: value });
+  const list = document.getIn(path);
+  if (isSeq(list) && Array.isArray(value)) {
+    const kept = [...list.items];
+    list.items = value.map((item: unknown) => {
+      const at = kept.findIndex((one) => isNode(one) && isSameData(one.toJS(document), item));
+      return at < 0 ? document.createNode(item, { flow: true }) : kept.splice(at, 1)[0];
+    });
+    return;
+  }
   document.setIn(path, typeof value === "object" ? document.createNode(value, { flow: true }) : value);
 }
 
