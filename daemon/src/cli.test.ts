@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi, onTestFinished } from "vitest";
@@ -41,6 +41,18 @@ describe("the command line", () => {
     });
   });
 
+  it("lists in its help the programs systole-NAME that it would run", async () => {
+    mkdirSync(join(directory, "systole-later"));
+    for (const name of ["hello", "status", "1.0.0.tgz", "later/systole-hello"])
+      writeFileSync(join(directory, `systole-${name}`), "", { mode: 0o755 });
+    vi.stubEnv("PATH", `/nonexistent:${directory}:${directory}/systole-later`);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    for (const words of [["help"], ["help", "--all"]]) {
+      const added = /\nAdded:\n((?: .*\n)*)/.exec((await line(...words)).out)?.[1];
+      expect(added?.trim().split(/\s+/)).toEqual(["hello", `${directory}/systole-hello`]);
+    }
+  });
+
   it("shows help for a command, and refuses help for an unknown command", async () => {
     expect(await line("help", "node", "add")).toEqual(await line("node", "add", "--help"));
     expect((await line("help")).exitCode).toBe(0);
@@ -60,6 +72,8 @@ describe("the command line", () => {
   });
 
   it("shows the everyday commands on one screen, with room for the prompt", async () => {
+    vi.stubEnv("PATH", directory);
+    onTestFinished(() => void vi.unstubAllEnvs());
     const { exitCode, out } = await line("--help");
     const lines = out.split("\n");
     expect(exitCode).toBe(0);

@@ -1,8 +1,9 @@
 // The command line of `systole`: the commands of the node itself, those of the features, and programs named `systole-COMMAND`.
 import { Command, CommanderError } from "commander";
 import "./features.js";
-import { adviceFor, shortHelp } from "./help.js";
+import { addedHelp, adviceFor, shortHelp } from "./help.js";
 import { EXIT_CODES, exitCodeOf } from "./kit/exit-codes.js";
+import { runExternalCommand } from "./kit/external-command.js";
 import { type Commands, haDir, insecure, ownName, runDir, stateDir } from "./kit/options.js";
 import type { Terminal } from "./kit/terminal.js";
 import { daemonVersion } from "./kit/version.js";
@@ -100,12 +101,13 @@ export async function runCommandLine(args: readonly string[], terminal: Terminal
     terminal[args.length === 0 ? "err" : "out"].write(shortHelp(program.description(), names));
     return args.length === 0 ? EXIT_CODES.usage : EXIT_CODES.ok;
   }
+  program.addHelpText("after", () => addedHelp(names).trimEnd());
   try {
     // `help --all` becomes commander's own help, which ignores other options.
     const words = args[0] === "help" ? [...args.slice(1), "--help"] : args;
     const [name = "", ...rest] = words;
     if (!name.startsWith("-") && !names.includes(name)) {
-      const external = await (await import("./kit/external-command.js")).runExternalCommand(name, rest);
+      const external = await runExternalCommand(name, rest);
       if (external !== undefined) return external;
       const advice = adviceFor(name);
       if (advice !== undefined) program.error(`error: unknown command '${name}'; ${advice}`);

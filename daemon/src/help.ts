@@ -1,4 +1,5 @@
 // The help for a newcomer: the everyday commands on one screen of 80 by 24, and ours for the words of other cluster managers.
+import { externalCommands } from "./kit/external-command.js";
 
 /** By heading: a command line, and what it does. */
 const EVERYDAY: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -27,15 +28,25 @@ const LINE_COLUMNS = 20;
 export function shortHelp(description: string, names: readonly string[]): string {
   const parts = Object.entries(EVERYDAY).map(([heading, commands]) => {
     const known = Object.entries(commands).filter(([line]) => names.includes(line.replace(/ .*/, "")));
-    return `${heading}:\n${known.map(([line, what]) => `  ${line.padEnd(LINE_COLUMNS)} ${what}\n`).join("")}`;
+    return section(heading, known);
   });
   return `Usage: systole COMMAND [options]
 ${description}
 
-${parts.join("\n")}
+${parts.join("\n")}${addedHelp(names)}
 "systole help COMMAND" describes a command.
 "systole help --all" lists all commands, with examples and exit codes.
 `;
+}
+
+/** Lists the programs `systole-NAME` in PATH, except those that one of `names` hides. Empty if there are none. */
+export function addedHelp(names: readonly string[]): string {
+  const added = [...externalCommands()].filter(([name]) => !names.includes(name));
+  return added.length === 0 ? "" : `\n${section("Added", added)}`;
+}
+
+function section(heading: string, rows: readonly (readonly [string, string])[]): string {
+  return `${heading}:\n${rows.map(([line, what]) => `  ${line.padEnd(LINE_COLUMNS)} ${what}\n`).join("")}`;
 }
 
 /** Commands of pcs, crm, patronictl and their relatives, and what to run instead. */

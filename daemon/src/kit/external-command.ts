@@ -1,7 +1,7 @@
-// Runs the program `systole-NAME` for a command that Systole does not have, as git does.
+// Finds and runs the program `systole-NAME` for a command that Systole does not have, as git does.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { statSync } from "node:fs";
+import { readdirSync, statSync } from "node:fs";
 import { constants } from "node:os";
 import { delimiter, isAbsolute } from "node:path";
 import { errnoOf } from "@systole/core/errors";
@@ -9,13 +9,23 @@ import { orUndefined } from "./or-undefined.js";
 
 const PASSED_ON = ["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM"] as const;
 
-/** Returns its exit code, as a shell would. Undefined: no directory of PATH has it. Relative directories are not searched, because root runs this. */
+/** The paths of the programs, by command. The first in PATH counts. Relative directories are not searched, because root runs these programs. */
+export function externalCommands(): ReadonlyMap<string, string> {
+  const found = new Map<string, string>();
+  for (const directory of (process.env["PATH"] ?? "").split(delimiter).filter(isAbsolute))
+    for (const file of orUndefined(() => readdirSync(directory)) ?? []) {
+      const name = /^systole-(\w[\w-]*)$/.exec(file)?.[1];
+      const path = `${directory}/${file}`;
+      if (name !== undefined && !found.has(name) && orUndefined(() => statSync(path).isFile()))
+        found.set(name, path);
+    }
+  return found;
+}
+
+/** Returns its exit code, as a shell would. Undefined: no directory of PATH has it. */
 export async function runExternalCommand(name: string, args: readonly string[]): Promise<number | undefined> {
-  const directories = (process.env["PATH"] ?? "").split(delimiter).filter(isAbsolute);
-  const found = directories
-    .map((directory) => `${directory}/systole-${name}`)
-    .find((path) => orUndefined(() => statSync(path).isFile()));
-  if (found === undefined || !/^\w[\w-]*$/.test(name)) return undefined;
+  const found = externalCommands().get(name);
+  if (found === undefined) return undefined;
   const child = spawn(found, args, { stdio: "inherit" });
   // A terminal sends Ctrl-C to the program itself.
   const passOn = (signal: NodeJS.Signals): void =>
