@@ -3,6 +3,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
 import ts from "typescript";
+import { TOPICS } from "./api-topics.mjs";
 import { root } from "./package-tools.mjs";
 
 const page = `${root}sdk/api.md`;
@@ -49,36 +50,63 @@ function textOf(statement) {
   return [...documentation.slice(-1), code].join("\n");
 }
 
-/** Returns the exported declarations of an entry point, grouped by source file. Files and names are in alphabetical order. */
+/** Returns the exported declarations of an entry point, in the alphabetical order of their files and names. */
 function exportsOf(entry) {
   const checker = program.getTypeChecker();
   const module = checker.getSymbolAtLocation(program.getSourceFile(entry.file));
-  const files = new Map();
-  for (const symbol of checker.getExportsOfModule(module)) {
+  const declarations = checker.getExportsOfModule(module).map((symbol) => {
     const target = symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
-    const file = target.declarations[0].getSourceFile().fileName;
-    const statements = statementsOf(program.getSourceFile(file)).get(target.name) ?? [];
-    files.set(file, [...(files.get(file) ?? []), { name: symbol.name, text: statements.join("\n\n") }]);
-  }
-  return [...files]
-    .map(([file, names]) => ({ title: basename(file, ".d.ts"), names: names.toSorted(byName) }))
-    .toSorted((one, other) => (one.title < other.title ? -1 : 1));
+    const source = target.declarations[0].getSourceFile();
+    const text = (statementsOf(source).get(target.name) ?? []).join("\n\n");
+    return { entry: entry.name, file: basename(source.fileName, ".d.ts"), name: symbol.name, text };
+  });
+  return declarations.toSorted((one, other) =>
+    `${one.file} ${one.name}` < `${other.file} ${other.name}` ? -1 : 1,
+  );
 }
 
-function byName(one, other) {
-  return one.name < other.name ? -1 : 1;
+/** Returns a block of code for each entry point that has some of the declarations. */
+function blocksOf(declarations) {
+  return entries.flatMap(({ name }) => {
+    const texts = declarations.filter(({ entry }) => entry === name).map(({ text }) => text);
+    return texts.length === 0 ? [] : `From \`${name}\`:\n\n\`\`\`ts\n${texts.join("\n\n")}\n\`\`\``;
+  });
+}
+
+function topicOf({ name, file }) {
+  return TOPICS.find(({ first }) => first.includes(name)) ?? TOPICS.find(({ files }) => files.test(file));
+}
+
+function sectionOf({ title, first }, declarations) {
+  const leading = first.map((name) => {
+    const found = declarations.find((one) => one.name === name);
+    if (found === undefined)
+      throw new Error(`The SDK does not export ${name}; correct scripts/api-topics.mjs.`);
+    return found;
+  });
+  const rest = blocksOf(declarations.filter((one) => !leading.includes(one)));
+  const heading = first.length > 0 && rest.length > 0 ? [`### More for ${title.toLowerCase()}`] : [];
+  return [`## ${title}`, ...blocksOf(leading), ...heading, ...rest];
 }
 
 function pageText() {
-  const parts = entries.map((entry) => {
-    const sections = exportsOf(entry).map(
-      ({ title, names }) =>
-        `### ${title}\n\n\`\`\`ts\n${names.map(({ text }) => text).join("\n\n")}\n\`\`\`\n`,
-    );
-    return `## ${entry.name}\n\n${sections.join("\n")}`;
+  const declarations = entries.flatMap(exportsOf);
+  const rows = TOPICS.map(({ title, first }) => {
+    const link = `[${title.toLowerCase()}](#${title.toLowerCase().replaceAll(" ", "-")})`;
+    return `| ${link} | ${first.map((name) => `\`${name}\``).join(", ")} |`;
   });
-  const intro = `Written by \`${COMMAND}\`; do not edit. Each section contains the declarations of one source file.`;
-  return `# The public interface of @systole/sdk\n\n${intro}\n\n${parts.join("\n")}`;
+  const parts = [
+    "# The public interface of @systole/sdk",
+    `Written by \`${COMMAND}\`; do not edit. Read the beginning of the first section, and of the one for your kind of plugin. A subject is what the contract tests need of a plugin.`,
+    ["| to write | begin with |", "|---|---|", ...rows].join("\n"),
+    ...TOPICS.flatMap((topic) =>
+      sectionOf(
+        topic,
+        declarations.filter((one) => topicOf(one) === topic),
+      ),
+    ),
+  ];
+  return `${parts.join("\n\n")}\n`;
 }
 
 const text = pageText();
