@@ -36,3 +36,9 @@ it("tells a lost unit from a further one", () => {
   const today = ['yaml a pattern "^(1)(s|m|d)$"', 'yaml b pattern "^(1)(s|min)$"'];
   expect(lost(new Set(released), new Set(today))).toEqual(released.slice(1));
 });
+
+it("tells a lost choice from a further one", () => {
+  const released = ['cli a choices "x", "y"', 'cli b choices "x", "y"'];
+  const today = ['cli a choices "x", "y", "z"', 'cli b choices "x", "z"'];
+  expect(lost(new Set(released), new Set(today))).toEqual(released.slice(1));
+});

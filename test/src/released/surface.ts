@@ -177,11 +177,16 @@ const UPPER_BOUNDS = ["maximum", "maxLength", "maxItems"];
 const LOWER_BOUNDS = ["minimum", "minLength", "minItems"];
 
 /**
- * What the released surface has and today's lacks, and what today's asks for and the released one did not. A wider bound, pattern or type of a key is no loss.
+ * What the released surface has and today's lacks, and what today's asks for and the released one did not. A further choice, and a wider bound, pattern or type of a key, are no loss.
  */
 export function lost(released: ReadonlySet<string>, today: ReadonlySet<string>): readonly string[] {
   const lines = [...today];
   const isWider = (line: string): boolean => {
+    const [, command, choices] = /^(cli .* choices )(.*)$/.exec(line) ?? [];
+    if (command !== undefined)
+      return lines.some(
+        (one) => one.startsWith(command) && choices?.split(", ").every((choice) => one.includes(choice)),
+      );
     // A pattern whose last group has further alternatives.
     const [, head, units] = /^(yaml .* pattern .*\()([\w|]+)\)\$"$/.exec(line) ?? [];
     if (head !== undefined) {

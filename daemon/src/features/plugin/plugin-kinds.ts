@@ -21,4 +21,5 @@ export const PLUGIN_KINDS: readonly PluginKind[] = [
   { port: "quorum", prefix: "quorum", use: (name) => `quorum: [${name}]\n` },
   { port: "store", prefix: "store", use: (name) => `store: ${name}\n` },
   { port: "notifier", prefix: "notifier", use: (name) => `notifiers: [${name}]\n` },
+  { port: "check", prefix: "check", use: noSelection },
 ];
