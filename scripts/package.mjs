@@ -66,14 +66,15 @@ async function main() {
   console.log(`package: ${tarball}`);
 }
 
-/** Packs the tree as npm does a git address, but without the scripts of the checkout, about which npm would warn. */
+/** Packs the tree and the manual as npm does a git address, but without the scripts of the checkout, about which npm would warn. */
 function packTree(manifest, tarball) {
   const directory = mkdtempSync(`${root}build/manifest-`);
   try {
     const bin = { systole: "build/systole/bin/systole" };
     writeFileSync(`${directory}/package.json`, `${JSON.stringify({ ...manifest, bin }, undefined, 2)}\n`);
     const names = ["--transform=s,^,package/,", "--sort=name", "--owner=0", "--group=0", "--numeric-owner"];
-    run("tar", "-czf", tarball, ...names, "-C", directory, "package.json", "-C", root, "build/systole");
+    const { files } = JSON.parse(readFileSync(`${root}package.json`, "utf8"));
+    run("tar", "-czf", tarball, ...names, "-C", directory, "package.json", "-C", root, ...files);
   } finally {
     rmSync(directory, { recursive: true });
   }

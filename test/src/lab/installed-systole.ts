@@ -24,9 +24,13 @@ const execute = promisify(execFile);
 export class PackedSite {
   private constructor(readonly directory: string) {}
 
+  static empty(): PackedSite {
+    return new PackedSite(mkdtempSync(join(labParent(), "systole-site-")));
+  }
+
   /** Packs and installs Systole, and npm packages in the versions of the checkout. Rejects with npm's message. */
   static async open(fromRegistry: readonly string[] = []): Promise<PackedSite> {
-    const site = new PackedSite(mkdtempSync(join(labParent(), "systole-site-")));
+    const site = PackedSite.empty();
     try {
       await site.install(fromRegistry);
       return site;
@@ -98,7 +102,7 @@ export class PackedSite {
   }
 }
 
-function installedVersion(name: string): string {
+export function installedVersion(name: string): string {
   const manifest = readFileSync(join(ROOT, "node_modules", name, "package.json"), "utf8");
   return (JSON.parse(manifest) as { readonly version: string }).version;
 }

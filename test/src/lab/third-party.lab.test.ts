@@ -47,6 +47,7 @@ const KINDS = [
   "quorum",
   "store",
   "notifier",
+  "check",
 ];
 const EVENTS = "/var/log/cluster-events.jsonl";
 /** The tsconfig.json that `systole plugin new` writes into a package. */
@@ -104,6 +105,7 @@ describeInLab("a plugin outside the checkout", () => {
       expect(await systole("plugin", "new", kind, "sample", "--directory", site.path(directory))).toContain(
         "Wrote",
       );
+      await systole("plugin", "link", site.path(directory));
       await site.run(directory, site.path("node_modules/.bin/tsc"));
       expect(await site.run(directory, process.execPath, "--test", "dist/contract.test.js")).toMatch(
         /fail 0\b/,
@@ -257,8 +259,8 @@ describeInLab("a plugin outside the checkout", () => {
       site.write(step.path, step.text);
       return { said: step.text, prints: "definePlugin" };
     }
-    const { where, command, prints } = step;
-    if (command.endsWith("npm install")) return { said: prints, prints };
+    const { where, prints } = step;
+    const command = step.command.replace(/npm install$/, "systole plugin link");
     const script = `export HOME=${site.directory} PATH=${site.path("node_modules/.bin")}:$PATH\n${command}`;
     if (where !== "a node") return { said: await site.run(".", "bash", "--norc", "-c", script), prints };
     if (command.startsWith("systemctl")) {

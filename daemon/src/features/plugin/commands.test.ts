@@ -36,8 +36,8 @@ async function systole(...args: readonly string[]) {
 describe("systole plugin new", () => {
   it("has a template for every port with contract tests", () => {
     const ports = PLUGIN_KINDS.map(({ port }) => port);
-    // There is deliberately no template for encryption, and a check is one function.
-    expect([...ports, "check", "cluster-values", "sealer"].toSorted()).toEqual(CONTRACT_PORTS.toSorted());
+    // There is deliberately no template for encryption.
+    expect([...ports, "cluster-values", "sealer"].toSorted()).toEqual(CONTRACT_PORTS.toSorted());
   });
 
   it.each(PLUGIN_KINDS)("has a template for $port that passes the contract tests", async ({ port }) => {
@@ -48,13 +48,16 @@ describe("systole plugin new", () => {
     expect(reports.map((report) => `${report.port} ${report.name}`)).toEqual([`${port} template-name`]);
     const results = reports.flatMap((report) => report.results);
     expect(results.filter(({ outcome }) => outcome === "failed")).toEqual([]);
-    expect(results.filter(({ outcome }) => outcome === "passed").length).toBeGreaterThan(4);
+    expect(results.filter(({ outcome }) => outcome === "passed").length).toBeGreaterThan(
+      port === "check" ? 1 : 4,
+    );
   });
 
   it.each(PLUGIN_KINDS)("replaces all placeholders in the template for $port", (kind) => {
     const files = fillTemplate(kind, "queue-depth");
     expect(files.map(({ path }) => path)).toEqual(
       expect.arrayContaining([
+        ".gitignore",
         "README.md",
         "package.json",
         "src/contract.test.ts",
@@ -73,7 +76,7 @@ describe("systole plugin new", () => {
   it("writes a new directory, and refuses an existing one", async () => {
     const directory = join(root, "lamp");
     const made = await systole("new", "resource-agent", "lamp", "--directory", directory);
-    expect(made).toMatchObject({ exitCode: 0, out: expect.stringContaining("Wrote 7 files to") });
+    expect(made).toMatchObject({ exitCode: 0, out: expect.stringContaining("Wrote 9 files to") });
     const before = readFileSync(join(directory, "src/lamp.ts"), "utf8");
     const again = await systole("new", "notifier", "lamp", "--directory", directory);
     expect(again).toMatchObject({ exitCode: 64, err: expect.stringContaining("already exists") });

@@ -25,7 +25,7 @@ it(
   "runs the plugin, runs it again after a change, and leaves nothing behind",
   async () => {
     const directory = join(root, "lamp");
-    expect(newPlugin("resource-agent", "lamp", { directory }, recordingTerminal())).toBe(0);
+    expect(await newPlugin("resource-agent", "lamp", { directory }, recordingTerminal())).toBe(0);
     const path = [join(ROOT, "bin"), join(ROOT, "node_modules/.bin"), process.env["PATH"]].join(":");
     const program = spawn(join(ROOT, "bin/systole"), ["plugin", "dev", directory], {
       env: { ...process.env, PATH: path },

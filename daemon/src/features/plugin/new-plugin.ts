@@ -6,7 +6,8 @@ import { HOST_SDK_VERSION } from "@systole/core";
 import { SystoleError } from "@systole/core/ports";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { Terminal } from "../../kit/terminal.js";
-import { linkSdk } from "../../node/plugins/own-sdk.js";
+import { SDK_PACKAGE } from "../../node/plugins/locate-plugin.js";
+import { libraryTarball } from "./library-tarball.js";
 import { PLUGIN_KINDS, type PluginKind } from "./plugin-kinds.js";
 
 export interface NewPluginOptions {
@@ -19,7 +20,12 @@ const NAME = /^[a-z][a-z0-9]*(-[a-z0-9]+)*$/;
 const MAX_NAME_CHARACTERS = 40;
 
 /** Returns the exit code. Throws `CONFIG_INVALID`, and writes nothing, if the name is invalid or the directory exists. */
-export function newPlugin(port: string, name: string, options: NewPluginOptions, terminal: Terminal): number {
+export async function newPlugin(
+  port: string,
+  name: string,
+  options: NewPluginOptions,
+  terminal: Terminal,
+): Promise<number> {
   const kind = PLUGIN_KINDS.find((candidate) => candidate.port === port);
   if (kind === undefined)
     throw refusal(
@@ -32,13 +38,13 @@ export function newPlugin(port: string, name: string, options: NewPluginOptions,
   const directory = resolve(options.directory ?? packageName(kind, name));
   if (existsSync(directory))
     throw refusal(`${directory} already exists; choose another directory with --directory`);
-  const files = fillTemplate(kind, name);
+  const sdk = await libraryTarball(SDK_PACKAGE);
+  const files = [...fillTemplate(kind, name), { path: `vendor/${sdk.fileName}`, text: sdk.bytes }];
   for (const { path, text } of files) {
     const target = join(directory, path);
     mkdirSync(dirname(target), { recursive: true });
     writeFileSync(target, text, { flag: "wx" });
   }
-  linkSdk(directory);
   const shown = relative(process.cwd(), directory);
   terminal.out.write(
     `Wrote ${files.length} files to ${directory}.\nNext: cd ${shown === "" ? "." : shown} && npm install && npm test\n`,

@@ -25,16 +25,22 @@ export function packageAt(path: string): string {
   );
 }
 
+/** Returns the directory of one of the packages of this program. */
+export function ownPackage(name: string): string {
+  const found = locatePlugin({ specifier: name, directory: programDirectory() });
+  if (found.ok) return found.directory;
+  throw new SystoleError("PLUGIN_MISSING", `This Systole has no ${name}: ${found.reason}.`);
+}
+
 /** Returns whether a link was made. A copy of the SDK that is installed in the package is kept. npm removes the link when it installs others. */
 export function linkSdk(directory: string): boolean {
-  const sdk = locatePlugin({ specifier: SDK_PACKAGE, directory: programDirectory() });
-  if (!sdk.ok) throw new SystoleError("PLUGIN_MISSING", `This Systole has no ${SDK_PACKAGE}: ${sdk.reason}.`);
+  const sdk = ownPackage(SDK_PACKAGE);
   const link = join(directory, "node_modules", SDK_PACKAGE);
   const there = lstatSync(link, { throwIfNoEntry: false });
-  if (there !== undefined && (!there.isSymbolicLink() || readlinkSync(link) === sdk.directory)) return false;
+  if (there !== undefined && (!there.isSymbolicLink() || readlinkSync(link) === sdk)) return false;
   if (there !== undefined) unlinkSync(link);
   mkdirSync(dirname(link), { recursive: true });
-  symlinkSync(sdk.directory, link);
+  symlinkSync(sdk, link);
   return true;
 }
 
