@@ -78,9 +78,12 @@ export interface Plugin {
 }
 
 /**
- * A part that the host starts and stops. Not needed for a part that opens nothing. `start` resolves when the part works, `stop` when everything that
+ * A part that the host starts and stops. Not needed for a part that opens nothing. `start` resolves when the part may be used, `stop` when everything that
  * it opened is closed. The host starts parts after their dependencies and stops them in the reverse order, each with a deadline: when `signal`
  * aborts, the part must give up and release what it has opened. `stop` must be harmless after a failed `start`, and without one.
+ *
+ * `start` may wait for another machine or a server for a few seconds at most, because the node cannot start meanwhile. A transport then resolves,
+ * goes on connecting in the background, and connects again whenever it has lost its server.
  */
 export interface Startable {
   start(signal: AbortSignal): Promise<void>;

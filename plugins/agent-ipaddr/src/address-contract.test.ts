@@ -28,7 +28,9 @@ test("ipaddr fulfils the contract of resource agents", async () => {
   const notPassed = results.filter(({ outcome }) => outcome !== "passed");
   expect(new Set(notPassed.map(({ outcome, reason }) => `${outcome}, ${reason}`))).toEqual(
     new Set(
-      ["warm", "handover", "promotable", "reloaded", "spoil"].map((need) => `not-applicable, needs ${need}`),
+      ["warm", "handover", "promotable", "reloaded", "spoil", "break, mend", "stall, mend"].map(
+        (need) => `not-applicable, needs ${need}`,
+      ),
     ),
   );
 });

@@ -72,7 +72,7 @@ describe.each([
         probe: () => exists("state"),
       }),
     });
-    // Scripts cannot announce, warm up, find the group on other nodes, or promote.
+    // Scripts cannot announce, warm up, find the group on other nodes, or promote, and have no backend.
     const needs = [contractCase.needs ?? []].flat();
     const isUnsupported = [
       "announce",
@@ -83,6 +83,7 @@ describe.each([
       "reloaded",
       "spoil",
       "obstruct",
+      "mend",
     ].some((need) => needs.includes(need));
     expect(result).toMatchObject({ outcome: isUnsupported ? "not-applicable" : "passed" });
   });

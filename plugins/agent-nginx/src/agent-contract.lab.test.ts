@@ -8,7 +8,7 @@ import { nginxFixture, mayUseNginx, page, stopped } from "./testing/nginx-site.j
 
 const fixture = nginxFixture(new NodeProcesses(), new NodeClock());
 const WARM = { warm: "true" };
-const cases = resourceAgentContract.filter(({ needs }) => needs !== "announce");
+const cases = resourceAgentContract.filter(({ needs }) => needs !== "announce" && !needs?.includes("mend"));
 
 /** Cases that also apply if nginx is already warm. The others expect an nginx that has never been started, or a page that is not served. */
 const CASES_WHEN_WARM = ["status-before-start", "start-again", "aborted-start", "stop-after-crash"];

@@ -14,16 +14,30 @@ export function brokerSubject(
   lines: readonly string[] = ["allow_anonymous true"],
   urlAt: (port: number) => string = (port) => `mqtt://127.0.0.1:${port}`,
 ): TransportSubject {
+  let broker: Mosquitto;
+  let isKilled = false;
   return {
     offers: ["two-ends"],
+    // After an outage, the transport may pause for 10 s before it connects again.
+    arrivesWithinMs: 15_000,
     async open() {
-      const broker = await Mosquitto.start({ lines });
+      broker = await Mosquitto.start({ lines });
       const at = { url: urlAt(broker.port), version };
       return {
         sender: nodeAt(at, "alpha").transport,
         receiver: nodeAt(at, "beta").transport,
         close: () => broker.close(),
       };
+    },
+    async break() {
+      isKilled = true;
+      await broker.kill();
+    },
+    stall: async () => broker.freeze(),
+    async mend() {
+      if (isKilled) await broker.start();
+      else broker.thaw();
+      isKilled = false;
     },
   };
 }

@@ -1,7 +1,7 @@
 // The contract of checks: they find the fault and nothing else, in words that an operator can act on.
 import type { Check, Finding } from "@systole/core/ports";
 import type { ContractCase } from "./contract.js";
-import { expectEqual, expectSettled, expectThat } from "./expectations.js";
+import { expectEqual, expectThat } from "./expectations.js";
 
 /** A check of something that is in order. */
 export interface CheckSubject {
@@ -11,7 +11,7 @@ export interface CheckSubject {
 }
 
 function examine({ check }: CheckSubject): Promise<readonly Finding[]> {
-  return expectSettled(check.examine(new AbortController().signal), "examine");
+  return check.examine(new AbortController().signal);
 }
 
 export const checkContract: readonly ContractCase<CheckSubject>[] = [

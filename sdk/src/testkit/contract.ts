@@ -1,5 +1,6 @@
 // Runs the contract of a port on an implementation. A contract is a list of cases, so that any test runner can run them.
 import { errorText } from "@systole/core/ports";
+import { CASE_TIMEOUT_MS } from "./case-limit.js";
 
 /** `Subject` is what the case tests: an implementation of the port with the means to observe and disturb it. */
 export interface ContractCase<Subject> {
@@ -9,8 +10,8 @@ export interface ContractCase<Subject> {
   readonly name: string;
   /** Names of what the subject must offer. Otherwise the case does not apply to it. */
   readonly needs?: string | readonly string[];
-  /** Rejects when the implementation breaks the contract. */
-  run(subject: Subject): Promise<void>;
+  /** Rejects when the implementation breaks the contract. `timeoutMs`: the time that the case may take. Default 60000. */
+  run(subject: Subject, timeoutMs?: number): Promise<void>;
 }
 
 /** Everything that a port promises. `contractFor` returns the contract of a port that plugins implement. */
@@ -30,7 +31,7 @@ export interface SubjectSource<Subject> {
   open(): Promise<Subject> | Subject;
   /** Releases everything that `open` has opened. Called after each case, even if the case has failed. */
   close?(subject: Subject): Promise<void> | void;
-  /** A case that takes longer has failed. Default 10000. */
+  /** A case that takes longer has failed. Only calls that must end soon, such as aborted ones, have a shorter limit. Default 60000. */
   readonly timeoutMs?: number;
   /** Returns why this machine cannot run the contract, for example `needs root`, or undefined if it can. */
   unavailable?(): string | undefined;
@@ -47,7 +48,7 @@ export interface CaseResult {
   readonly elapsedMs: number;
 }
 
-/** Time limit for `close` after a case. */
+/** The least time limit for `close` after a case. */
 const CLOSE_TIMEOUT_MS = 10_000;
 
 /** Whether the subject offers everything that the case needs. */
@@ -89,15 +90,16 @@ async function runOnSubject<Subject>(
   contractCase: ContractCase<Subject>,
   source: SubjectSource<Subject>,
 ): Promise<Pick<CaseResult, "outcome" | "reason">> {
-  const timeoutMs = source.timeoutMs ?? 10_000;
+  const timeoutMs = source.timeoutMs ?? CASE_TIMEOUT_MS;
   try {
     const subject = await within(timeoutMs, "opening a subject", async () => source.open());
     try {
       const needs = missing(contractCase, contract.offers(subject));
       if (needs.length > 0) return { outcome: "not-applicable", reason: `needs ${needs.join(", ")}` };
-      await within(timeoutMs, "the case", () => contractCase.run(subject));
+      await within(timeoutMs, "the case", () => contractCase.run(subject, timeoutMs));
     } finally {
-      await within(CLOSE_TIMEOUT_MS, "closing the subject", async () => source.close?.(subject));
+      const closeMs = Math.max(timeoutMs, CLOSE_TIMEOUT_MS);
+      await within(closeMs, "closing the subject", async () => source.close?.(subject));
     }
     return { outcome: "passed" };
   } catch (thrown) {

@@ -41,6 +41,7 @@ import {
 } from "./resource-policy-contract.js";
 import { sealerContract, sealerOffers, type SealerSubject } from "./sealer-contract.js";
 import { storeContract, storeOffers, type StoreSubject } from "./store-contract.js";
+import { transportOffers } from "./transport-bench.js";
 import { transportContract, type TransportSubject } from "./transport-contract.js";
 
 /** The type of subject that the contract of each port tests, by the name of the port. */
@@ -113,7 +114,7 @@ const CONTRACTS: { readonly [Port in ContractPort]: Contract<ContractSubjects[Po
     port: Transport.port,
     version: Transport.contract,
     cases: transportContract,
-    offers: (subject) => subject.offers,
+    offers: transportOffers,
   },
 };
 
@@ -165,19 +166,34 @@ export function defineSubjects(subjects: PluginSubjects): PluginSubjects {
   return subjects;
 }
 
-/** Runs the contract on each subject, one after the other. Never rejects: failures are results. */
-export async function runSubjects({ subjects }: PluginSubjects): Promise<readonly SubjectReport[]> {
+/** Runs the contract on each subject, one after the other. Never rejects: failures are results. `timeoutMs` replaces that of every source. */
+export async function runSubjects(
+  { subjects }: PluginSubjects,
+  timeoutMs?: number,
+): Promise<readonly SubjectReport[]> {
   const reports: SubjectReport[] = [];
-  for (const port of CONTRACT_PORTS) reports.push(...(await runPort(port, subjects[port] ?? {})));
+  for (const port of CONTRACT_PORTS) reports.push(...(await runPort(port, subjects[port] ?? {}, timeoutMs)));
   return reports;
 }
 
 async function runPort<Port extends ContractPort>(
   port: Port,
   sources: Readonly<Record<string, SubjectSource<ContractSubjects[Port]>>>,
+  timeoutMs: number | undefined,
 ): Promise<readonly SubjectReport[]> {
   const reports: SubjectReport[] = [];
-  for (const [name, source] of Object.entries(sources))
-    reports.push({ port, name, results: await runContract(contractFor(port), source) });
+  for (const [name, source] of Object.entries(sources)) {
+    const limited = timeoutMs === undefined ? source : withTimeout(source, timeoutMs);
+    reports.push({ port, name, results: await runContract(contractFor(port), limited) });
+  }
   return reports;
+}
+
+function withTimeout<Subject>(source: SubjectSource<Subject>, timeoutMs: number): SubjectSource<Subject> {
+  return {
+    open: () => source.open(),
+    close: (subject) => source.close?.(subject),
+    unavailable: () => source.unavailable?.(),
+    timeoutMs,
+  };
 }

@@ -28,12 +28,13 @@ export async function expectCode(attempt: Promise<unknown>, code: string, when: 
 /** Long enough for a busy machine, on which a call of milliseconds may take seconds. */
 const LONGEST_MS = 6000;
 
-/** Expects that the call ends within `withinMs`. Returns its result, or rejects with its error. */
+/** Expects that the call ends within `withinMs`, which may be `Infinity`. Returns its result, or rejects with its error. */
 export async function expectSettled<Result>(
   call: Promise<Result>,
   what: string,
   withinMs = LONGEST_MS,
 ): Promise<Result> {
+  if (withinMs === Infinity) return call;
   let timer: ReturnType<typeof setTimeout> | undefined;
   const late = new Promise<never>((_, reject) => {
     timer = setTimeout(
@@ -49,7 +50,11 @@ export async function expectSettled<Result>(
 }
 
 /** Expects that the call returns a result and throws nothing. For ports that report failures as results. */
-export function expectAnswer<Result>(call: () => Promise<Result>, what: string): Promise<Result> {
+export function expectAnswer<Result>(
+  call: () => Promise<Result>,
+  what: string,
+  withinMs = LONGEST_MS,
+): Promise<Result> {
   const answer = async (): Promise<Result> => {
     try {
       return await call();
@@ -57,7 +62,7 @@ export function expectAnswer<Result>(call: () => Promise<Result>, what: string):
       throw new ContractBroken(`${what} must answer; it threw ${String(thrown)}`);
     }
   };
-  return expectSettled(answer(), what);
+  return expectSettled(answer(), what, withinMs);
 }
 
 function codeOf(thrown: unknown): string | undefined {

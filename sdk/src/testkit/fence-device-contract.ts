@@ -35,20 +35,32 @@ export function fenceDeviceOffers(subject: FenceDeviceSubject): readonly string[
 
 const ACTIONS: readonly FenceAction[] = ["off", "on", "reset"];
 const UNKNOWN_NODES = ["nobody-of-that-name", "", "-o reboot", "../x", "*", "nobody; off", "nobody\noff"];
-const live = (): AbortSignal => new AbortController().signal;
 
 function textOf(result: FenceResult): string {
   return result.ok ? "ok" : `${result.kind}: ${result.reason}`;
 }
 
-/** A device must neither throw nor hang. */
+/** A call that is aborted must end soon. Any other may take as long as its case, for example to try again. */
+function answerOf<Result>(
+  call: (signal: AbortSignal) => Promise<Result>,
+  what: string,
+  aborting?: AbortSignal,
+): Promise<Result> {
+  if (aborting !== undefined) return expectAnswer(() => call(aborting), what);
+  return expectAnswer(() => call(new AbortController().signal), what, Infinity);
+}
+
 function execute(
   { device }: FenceDeviceSubject,
   action: FenceAction,
   node: string,
-  signal = live(),
+  aborting?: AbortSignal,
 ): Promise<FenceResult> {
-  return expectAnswer(() => device.execute(action, node, signal), `${action} of ${JSON.stringify(node)}`);
+  return answerOf(
+    (signal) => device.execute(action, node, signal),
+    `${action} of ${JSON.stringify(node)}`,
+    aborting,
+  );
 }
 
 async function succeed(subject: FenceDeviceSubject, action: FenceAction, node = subject.node): Promise<void> {
@@ -62,8 +74,8 @@ function expectFailure(result: FenceResult, kind: string, when: string): void {
   expectThat(!result.ok && result.reason.trim() !== "", `${when} must give a reason`);
 }
 
-function status({ device }: FenceDeviceSubject, node: string, signal = live()): Promise<string> {
-  return expectAnswer(() => device.status(node, signal), `status of ${JSON.stringify(node)}`);
+function status({ device }: FenceDeviceSubject, node: string, aborting?: AbortSignal): Promise<string> {
+  return answerOf((signal) => device.status(node, signal), `status of ${JSON.stringify(node)}`, aborting);
 }
 
 async function expectPower(subject: FenceDeviceSubject, node: string, power: "on" | "off", when: string) {
@@ -90,7 +102,7 @@ export const fenceDeviceContract: readonly ContractCase<FenceDeviceSubject>[] = 
     id: "lists-its-nodes",
     name: "lists the nodes that it can fence, each once",
     async run(subject) {
-      const listed = await expectAnswer(() => subject.device.list(live()), "list");
+      const listed = await answerOf((signal) => subject.device.list(signal), "list");
       for (const name of nodesOf(subject))
         expectEqual(listed.filter((one) => one === name).length, 1, `${name} in the list`);
       expectEqual(new Set(listed).size, listed.length, "names in the list");

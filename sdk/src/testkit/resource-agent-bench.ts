@@ -12,6 +12,8 @@ export interface ResourceAgentSubject {
   readonly agent: ResourceAgent;
   /** A resource that can be started on this node. */
   readonly resource: ResourceSpec;
+  /** The name of this node, which operations get as `options.node`. Default `alpha`. */
+  readonly node?: string;
   /** A resource that cannot be started on this node, for example because its program is missing or its configuration is invalid. */
   readonly broken?: ResourceSpec;
   /** A resource that can be started and promoted on this node. Its field `promotable` is set. */
@@ -28,6 +30,12 @@ export interface ResourceAgentSubject {
   readonly obstruct?: (isObstructed: boolean) => Promise<void>;
   /** Finds out without the agent whether the service of `resource` works. */
   readonly probe?: () => Promise<boolean>;
+  /** From now on, the agent's backend refuses all requests. A backend is what the agent asks about its resource, such as the API of a cloud. */
+  readonly break?: () => Promise<void>;
+  /** From now on, the backend accepts requests but never answers. */
+  readonly stall?: () => Promise<void>;
+  /** Ends `break` or `stall`. The resource has not been affected. */
+  readonly mend?: () => Promise<void>;
 }
 
 export type ResourceAgentNeed =
@@ -41,31 +49,29 @@ export type ResourceAgentNeed =
   | "spoil"
   | "crash"
   | "obstruct"
-  | "probe";
+  | "probe"
+  | "break"
+  | "stall"
+  | "mend";
 
 /** `announce`, `warm`, `handover` and `elsewhere` come from `supports` of the agent, the other names from the fields of the subject. */
-export function resourceAgentOffers({
-  agent,
-  broken,
-  promotable,
-  reloaded,
-  spoil,
-  crash,
-  obstruct,
-  probe,
-}: ResourceAgentSubject): readonly ResourceAgentNeed[] {
+export function resourceAgentOffers(subject: ResourceAgentSubject): readonly ResourceAgentNeed[] {
+  const supported = ["announce", "warm", "handover", "elsewhere"] as const;
+  const fields = [
+    "broken",
+    "promotable",
+    "reloaded",
+    "spoil",
+    "crash",
+    "obstruct",
+    "probe",
+    "break",
+    "stall",
+    "mend",
+  ] as const;
   return [
-    ...(agent.supports.announce ? ["announce" as const] : []),
-    ...(agent.supports.warm === true ? ["warm" as const] : []),
-    ...(agent.supports.handover === true ? ["handover" as const] : []),
-    ...(agent.supports.elsewhere === true ? ["elsewhere" as const] : []),
-    ...(broken === undefined ? [] : ["broken" as const]),
-    ...(promotable === undefined ? [] : ["promotable" as const]),
-    ...(reloaded === undefined ? [] : ["reloaded" as const]),
-    ...(spoil === undefined ? [] : ["spoil" as const]),
-    ...(crash === undefined ? [] : ["crash" as const]),
-    ...(obstruct === undefined ? [] : ["obstruct" as const]),
-    ...(probe === undefined ? [] : ["probe" as const]),
+    ...supported.filter((name) => subject.agent.supports[name] === true),
+    ...fields.filter((name) => subject[name] !== undefined),
   ];
 }
 

@@ -1,6 +1,8 @@
 // The contract of resource agents: repeated operations succeed, aborted ones return timeout, and `status` is true.
-import { type OperationResult, timeLimit } from "@systole/core/ports";
+import type { OperationResult } from "@systole/core/ports";
 import type { ContractCase } from "./contract.js";
+import { withDaemonOptions } from "./daemon-options.js";
+import { outageContract } from "./outage-contract.js";
 import { promotionContract } from "./promotion-contract.js";
 import {
   demand,
@@ -25,8 +27,7 @@ export {
 /** A drain may wait until it is aborted. */
 const DRAIN_MS = 100;
 
-/** Every agent must pass all cases that apply to it. */
-export const resourceAgentContract: readonly ContractCase<ResourceAgentSubject>[] = [
+const basicCases: readonly ContractCase<ResourceAgentSubject>[] = [
   {
     id: "status-before-start",
     name: "returns the status stopped before the first start",
@@ -226,7 +227,7 @@ export const resourceAgentContract: readonly ContractCase<ResourceAgentSubject>[
       const adopted = await agent.adopt?.(resource, live());
       demand(adopted?.ok !== false, "adopt must succeed for a running resource");
       await status(subject, "running", "status after adopt");
-      await agent.drain?.(resource, timeLimit(DRAIN_MS));
+      await agent.drain?.(resource, live(), { withinMs: DRAIN_MS });
       await status(subject, "running", "status after drain");
     },
   },
@@ -287,7 +288,12 @@ export const resourceAgentContract: readonly ContractCase<ResourceAgentSubject>[
     needs: "broken",
     async run({ agent, broken }) {
       if (broken === undefined) return;
-      demandFailure(await agent.start(broken, live()), ["not-here", "error"], "start of a broken resource");
+      // Of `start`, `unknown` means the same as `error`.
+      demandFailure(
+        await agent.start(broken, live()),
+        ["not-here", "error", "unknown"],
+        "start of a broken resource",
+      );
       const after = await agent.status(broken, live());
       demand(!after.ok || after.state !== "running", "status of a broken resource must not be running");
     },
@@ -373,6 +379,12 @@ export const resourceAgentContract: readonly ContractCase<ResourceAgentSubject>[
       await status(subject, "running", "status after reload");
     },
   },
+];
+
+/** Every agent must pass all cases that apply to it. */
+export const resourceAgentContract: readonly ContractCase<ResourceAgentSubject>[] = [
+  ...basicCases,
   ...watchContract,
   ...promotionContract,
-];
+  ...outageContract,
+].map(withDaemonOptions);

@@ -1,16 +1,25 @@
 // The contract of transports: frames arrive complete and unchanged, and nothing arrives before `start` or after `stop`.
-import {
-  type ErrorCode,
-  type FrameReceiver,
-  SystoleError,
-  type Transport,
-  sameBytes,
-} from "@systole/core/ports";
+import { type ErrorCode, SystoleError } from "@systole/core/ports";
 import { caseApplies, type ContractCase } from "./contract.js";
+import { during } from "./outage.js";
+import { expectSettled } from "./expectations.js";
+import {
+  check,
+  never,
+  onBench,
+  onStartedBench,
+  transportOffers,
+  type TransportSubject,
+} from "./transport-bench.js";
+
+export type { TransportFeature, TransportLink, TransportSubject } from "./transport-bench.js";
+
+/** The daemon gives up after 10 s, so a start that waits for as long would fail there. */
+const START_MS = 8000;
 
 /** Returns the cases that apply to a subject. */
 export function transportCasesFor(subject: TransportSubject): readonly ContractCase<TransportSubject>[] {
-  return transportContract.filter((one) => caseApplies(one, subject.offers));
+  return transportContract.filter((one) => caseApplies(one, transportOffers(subject)));
 }
 
 /** Returns a frame that differs for each seed and, from 256 bytes on, contains every byte value. */
@@ -182,131 +191,63 @@ export const transportContract: readonly ContractCase<TransportSubject>[] = [
         await settled(receiver.stop(never), "stop after an aborted start");
       }),
   },
+  {
+    id: "start-without-backend",
+    name: "does not wait in start for a backend that is down, and works once it is back",
+    needs: ["break", "mend"],
+    run: (subject) => startDuring(subject, subject.break, "start while the backend is down"),
+  },
+  {
+    id: "start-with-stalled-backend",
+    name: "does not wait in start for a backend that does not answer, and works once it does",
+    needs: ["stall", "mend"],
+    run: (subject) => startDuring(subject, subject.stall, "start while the backend does not answer"),
+  },
+  {
+    id: "backend-returns",
+    name: "does not wait in send for a backend that has gone, and works again once it is back",
+    needs: ["break", "mend"],
+    run: (subject) =>
+      onStartedBench(async (bench) => {
+        const frame = patterned(50, 1);
+        await bench.deliver([frame]);
+        await during(subject, subject.break, () =>
+          expectSettled(errorOf(bench.sender.send(frame)), "send while the backend is down"),
+        );
+        bench.recorder.received.length = 0;
+        await bench.deliver([frame]);
+      })(subject),
+  },
+  {
+    id: "stop-with-stalled-backend",
+    name: "does not wait in stop for a backend that does not answer",
+    needs: ["stall", "mend"],
+    run: (subject) =>
+      onStartedBench(async (bench) => {
+        await bench.deliver([patterned(50, 1)]);
+        await during(subject, subject.stall, () => {
+          void errorOf(bench.sender.send(patterned(50, 2)));
+          const stops = bench.ends.map((end) => end.stop(never));
+          return expectSettled(Promise.all(stops), "stop while the backend does not answer");
+        });
+      })(subject),
+  },
 ];
 
-/** `two-ends`: sender and receiver are different transports. Absent for a medium on which a transport receives its own frames. */
-export type TransportFeature = "two-ends";
-
-/** Two transports on one medium: frames from `sender` arrive at `receiver`. Neither is attached or started. */
-export interface TransportLink {
-  readonly sender: Transport;
-  readonly receiver: Transport;
-  /** Releases everything that `open` has opened. Both transports are stopped before. */
-  close(): Promise<void>;
-}
-
-/** The medium under test. */
-export interface TransportSubject {
-  readonly offers: readonly TransportFeature[];
-  open(): Promise<TransportLink>;
-  /** Time in which a frame must arrive. Lost frames are sent again during this time. Default 5000. */
-  readonly arrivesWithinMs?: number;
-  /** Time to wait before a case concludes that no frame arrives. Default 60. */
-  readonly silenceMs?: number;
-}
-
-const never = new AbortController().signal;
-const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
-
-function check(condition: boolean, complaint: string): asserts condition {
-  if (!condition) throw new Error(complaint);
-}
-
-/** Keeps copies of the received frames. `onFrame` may throw, to test how a transport reacts to that. */
-class Recorder implements FrameReceiver {
-  readonly received: Uint8Array[] = [];
-  onFrame: () => void = () => undefined;
-
-  frame(bytes: Uint8Array): void {
-    this.received.push(Uint8Array.from(bytes));
-    this.onFrame();
-  }
-
-  failed(): void {
-    // A transport may report failures of its medium. The contract only checks the frames.
-  }
-
-  has(frame: Uint8Array): boolean {
-    return this.received.some((one) => sameBytes(one, frame));
-  }
-}
-
-class Bench {
-  readonly recorder = new Recorder();
-  readonly sender: Transport;
-  readonly receiver: Transport;
-
-  constructor(
-    link: TransportLink,
-    private readonly subject: TransportSubject,
-  ) {
-    this.sender = link.sender;
-    this.receiver = link.receiver;
-    this.receiver.attach(this.recorder);
-    if (this.sender !== this.receiver) this.sender.attach(new Recorder());
-  }
-
-  async start(): Promise<void> {
-    await this.receiver.start(never);
-    if (this.sender !== this.receiver) await this.sender.start(never);
-  }
-
-  async stop(): Promise<void> {
-    await this.sender.stop(never);
-    await this.receiver.stop(never);
-  }
-
-  async silence(): Promise<void> {
-    await pause(this.subject.silenceMs ?? 60);
-    // On a busy machine the timer may fire before frames that have already arrived are delivered. One more turn of the loop delivers them.
-    await pause(1);
-  }
-
-  /** Sends the frames until all have arrived. A medium may lose frames, but not the same frame each time. */
-  async deliver(frames: readonly Uint8Array[]): Promise<void> {
-    const endAtMs = Date.now() + (this.subject.arrivesWithinMs ?? 5000);
-    let missing = frames;
-    for (let round = 0; missing.length > 0; round += 1) {
-      const first = missing[0];
-      check(
-        round === 0 || Date.now() < endAtMs,
-        `${missing.length} of ${frames.length} frames did not arrive, the first has ${first?.byteLength} bytes`,
-      );
-      for (const frame of missing) await this.send(frame);
-      for (let waits = 0; waits < 20 && missing.length > 0; waits += 1) {
-        await pause(waits === 0 ? 0 : 5);
-        missing = missing.filter((frame) => !this.recorder.has(frame));
-      }
+/** A transport whose start has rejected is stopped, and started again when the backend is back. */
+function startDuring(
+  subject: TransportSubject,
+  begin: TransportSubject["break"],
+  what: string,
+): Promise<void> {
+  return onBench(subject, async (bench) => {
+    const errors = await during(subject, begin, () =>
+      expectSettled(Promise.all(bench.ends.map((end) => errorOf(end.start(never)))), what, START_MS),
+    );
+    for (const end of bench.ends.filter((_, index) => errors[index] !== undefined)) {
+      await end.stop(never);
+      await end.start(never);
     }
-    const unexpected = this.recorder.received.find((one) => !frames.some((frame) => sameBytes(one, frame)));
-    check(unexpected === undefined, `a frame of ${unexpected?.byteLength} bytes arrived that was not sent`);
-  }
-
-  /** Ignores retryable errors, which occur for example until the receiver is reachable. */
-  private async send(frame: Uint8Array): Promise<void> {
-    try {
-      await this.sender.send(frame);
-    } catch (error) {
-      if (!(error instanceof SystoleError && error.retryable)) throw error;
-    }
-  }
-}
-
-async function onBench(subject: TransportSubject, body: (bench: Bench) => Promise<void>): Promise<void> {
-  const link = await subject.open();
-  const bench = new Bench(link, subject);
-  try {
-    await body(bench);
-  } finally {
-    await bench.stop();
-    await link.close();
-  }
-}
-
-function onStartedBench(body: (bench: Bench) => Promise<void>): (subject: TransportSubject) => Promise<void> {
-  return (subject) =>
-    onBench(subject, async (bench) => {
-      await bench.start();
-      await body(bench);
-    });
+    await bench.deliver([patterned(50, 1)]);
+  });
 }

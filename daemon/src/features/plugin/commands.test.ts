@@ -155,6 +155,17 @@ describe("systole plugin test", () => {
     expect(report.providers[0].results.some(({ outcome }) => outcome === "failed")).toBe(true);
   });
 
+  it("limits each case as --timeout says, whatever the subject says", async () => {
+    const directory = writeStore("map", "map", false);
+    const source = "{ open: () => new Promise(() => undefined), timeoutMs: 3_600_000 }";
+    writeFileSync(
+      join(directory, "contract.js"),
+      `export default { subjects: { store: { map: ${source} } } };`,
+    );
+    const { exitCode, out } = await systole("test", directory, "--timeout", "0.01");
+    expect([exitCode, out]).toEqual([1, expect.stringContaining("did not end within 10 ms")]);
+  });
+
   it("exits with 1 if a provider has no subject, or a subject no provider", async () => {
     const { exitCode, out } = await systole("test", writeStore("map", "other", false));
     expect(exitCode).toBe(1);

@@ -1,6 +1,6 @@
 // Declares `systole plugin` and its subcommands.
 import { Argument } from "commander";
-import { type Commands, haDir, ownName } from "../../kit/options.js";
+import { type Commands, haDir, ownName, parseSeconds } from "../../kit/options.js";
 import { untilInterrupted } from "../../kit/until-interrupted.js";
 import type { ListPluginsOptions } from "./list-plugins.js";
 import type { NewPluginOptions } from "./new-plugin.js";
@@ -51,6 +51,11 @@ const addCommandsForPackages: Commands = (plugin, terminal) => {
     .command("test")
     .description("run the contract tests of every port that a built package provides")
     .argument("<path>", "directory of the package")
+    .option(
+      "--timeout <seconds>",
+      "time limit of each case; default: `timeoutMs` of the subject, or 60",
+      (text) => parseSeconds(text, 3600),
+    )
     .option("--json", "print JSON")
     .action(async (path: string, options: TestPluginOptions) =>
       (await import("./test-plugin.js")).testPlugin(path, options, terminal),

@@ -10,6 +10,8 @@ import { entryOf, isPath, readManifest } from "../../node/plugins/locate-plugin.
 
 export interface TestPluginOptions {
   readonly json?: boolean;
+  /** Time limit of each case, in seconds. */
+  readonly timeout?: number;
 }
 
 /** The entry point of a package that returns the subjects of the contract tests. */
@@ -33,20 +35,20 @@ export async function testPlugin(
   options: TestPluginOptions,
   terminal: Terminal,
 ): Promise<number> {
-  const report = await reportOn(path);
+  const report = await reportOn(path, options);
   const { out } = terminal;
   out.write(options.json === true ? jsonText(report) : table(report, out));
   return report.ok ? EXIT_CODES.ok : EXIT_CODES.error;
 }
 
-async function reportOn(path: string): Promise<PluginReport> {
+async function reportOn(path: string, { timeout }: TestPluginOptions): Promise<PluginReport> {
   const specifier = isPath(path) ? path : `./${path}`;
   const loaded = await loadPlugin({ use: path, from: { specifier, directory: process.cwd() } });
   if ("problem" in loaded) throw new SystoleError("PLUGIN_MISSING", loaded.problem);
   const { plugin, directory, packageName, version } = loaded;
   const subjects = await subjectsOf(directory);
   const { problems, provided } = await providersOf(plugin, subjects.config);
-  const providers = await runSubjects(subjects);
+  const providers = await runSubjects(subjects, timeout === undefined ? undefined : timeout * 1000);
   const untested = provided
     .filter(
       ({ port, name }) =>

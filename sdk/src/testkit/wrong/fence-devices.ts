@@ -1,4 +1,4 @@
-// Intentionally wrong fence devices, for the tests of the contract.
+// A correct fence device and intentionally wrong ones, for the tests of the contract.
 import type { FenceAction, FenceResult } from "@systole/core/ports";
 import type { SubjectSource } from "../contract.js";
 import type { FenceDeviceSubject } from "../fence-device-contract.js";
@@ -6,6 +6,14 @@ import { aborted, MemoryFenceDevice, type MemoryMachine } from "../memory-provid
 import type { ContractTrial, WrongSubject } from "./contract-trial.js";
 
 const OK: FenceResult = { ok: true };
+
+/** A correct device, which tries for 8 s before it gives up. */
+class PatientDevice extends MemoryFenceDevice {
+  override async execute(action: FenceAction, node: string, signal: AbortSignal): Promise<FenceResult> {
+    if (this.mode === "broken") await new Promise((resolve) => setTimeout(resolve, 8000));
+    return super.execute(action, node, signal);
+  }
+}
 
 class SucceedsWithoutFencing extends MemoryFenceDevice {
   protected override perform(): void {}
@@ -136,7 +144,7 @@ function wrong(
 }
 
 export const fenceDevices: ContractTrial<FenceDeviceSubject> = {
-  right: source(MemoryFenceDevice),
+  right: source(PatientDevice),
   wrong: [
     wrong(
       "reports success without fencing",

@@ -1,5 +1,12 @@
 // A correct resource agent and intentionally wrong ones, for the tests of the contract.
-import type { OperationOptions, OperationResult, ResourceAgent, ResourceSpec } from "@systole/core/ports";
+import {
+  type OperationOptions,
+  type OperationResult,
+  type ResourceAgent,
+  type ResourceSpec,
+  timeLimit,
+} from "@systole/core/ports";
+import { aborted } from "../memory-providers.js";
 import type { SubjectSource } from "../contract.js";
 import type { ResourceAgentSubject } from "../resource-agent-contract.js";
 import type { ContractTrial, WrongSubject } from "./contract-trial.js";
@@ -18,6 +25,14 @@ class RightAgent implements ResourceAgent {
   };
   service = { running: false, promoted: false };
   pid = 100;
+  backend: "works" | "refuses" | "stalls" = "works";
+
+  /** The result of an operation that does not reach the backend. */
+  protected async outage(signal: AbortSignal): Promise<OperationResult> {
+    if (this.backend === "refuses") return { ok: false, kind: "unknown", reason: "HTTP 503" };
+    await aborted(signal);
+    return timeout;
+  }
 
   async start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     if (signal.aborted) return timeout;
@@ -28,11 +43,13 @@ class RightAgent implements ResourceAgent {
   }
   async stop(_resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     if (signal.aborted) return timeout;
+    if (this.backend !== "works") return this.outage(signal);
     this.service = { running: false, promoted: false };
     return { ok: true, state: "stopped" };
   }
   async status(_resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     if (signal.aborted) return timeout;
+    if (this.backend !== "works") return this.outage(signal);
     const { running, promoted } = this.service;
     if (!running) return { ok: true, state: "stopped" };
     return { ok: true, state: "running", pid: this.pid, ...(promoted && { role: "promoted" }) };
@@ -75,6 +92,37 @@ class RightAgent implements ResourceAgent {
   async validate(resource: ResourceSpec, _signal: AbortSignal): Promise<readonly string[]> {
     return resource.name === "broken" ? ["no such program"] : [];
   }
+}
+
+/** Correct as well. It needs the options of the daemon, and tries for 8 s before it gives up. */
+class RemoteAgent extends RightAgent {
+  override async start(
+    resource: ResourceSpec,
+    signal: AbortSignal,
+    options?: OperationOptions,
+  ): Promise<OperationResult> {
+    if (options?.node === "bravo" && options.withinMs !== undefined) return super.start(resource, signal);
+    return { ok: false, kind: "not-here", reason: `no server for ${JSON.stringify(options)}` };
+  }
+  protected override async outage(signal: AbortSignal): Promise<OperationResult> {
+    await aborted(timeLimit(8000, signal));
+    return signal.aborted ? timeout : super.outage(signal);
+  }
+}
+
+class TakesOutageForStop extends RightAgent {
+  protected override outage = async (): Promise<OperationResult> => ({ ok: true, state: "stopped" });
+}
+
+class GivesUpWithError extends RightAgent {
+  protected override async outage(signal: AbortSignal): Promise<OperationResult> {
+    await aborted(timeLimit(8000, signal));
+    return signal.aborted ? timeout : { ok: false, kind: "error", reason: "HTTP 503" };
+  }
+}
+
+class WaitsForBackend extends RightAgent {
+  protected override outage = (): Promise<OperationResult> => new Promise(() => undefined);
 }
 
 class DrainStops extends RightAgent {
@@ -315,6 +363,7 @@ function source(Made: new () => RightAgent): SubjectSource<ResourceAgentSubject>
       const agent = new Made();
       return {
         agent,
+        node: "bravo",
         resource: spec("good"),
         broken: spec("broken"),
         promotable: { ...spec("good"), promotable: { copies: 2, promoted: 1 } },
@@ -326,6 +375,9 @@ function source(Made: new () => RightAgent): SubjectSource<ResourceAgentSubject>
           for (const changed of agent.listeners) changed();
         },
         probe: async () => agent.service.running,
+        break: async () => void (agent.backend = "refuses"),
+        stall: async () => void (agent.backend = "stalls"),
+        mend: async () => void (agent.backend = "works"),
       };
     },
   };
@@ -340,8 +392,17 @@ function wrong(
 }
 
 export const resourceAgents: ContractTrial<ResourceAgentSubject> = {
-  right: source(RightAgent),
+  right: source(RemoteAgent),
   wrong: [
+    wrong(
+      "takes an outage of its backend for a stop",
+      TakesOutageForStop,
+      "broken-backend",
+      "stalled-backend",
+      "stop-without-backend",
+    ),
+    wrong("returns error when it has tried its backend in vain", GivesUpWithError, "broken-backend"),
+    wrong("waits for its backend after the signal has aborted", WaitsForBackend, "stalled-backend"),
     wrong(
       "reports success for stop without stopping",
       StopDoesNothing,

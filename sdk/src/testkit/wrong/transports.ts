@@ -6,7 +6,14 @@ import type { ContractTrial, WrongSubject } from "./contract-trial.js";
 
 const MAX_FRAME_BYTES = 65507;
 
-type Hub = Set<CorrectTransport>;
+/** The backend, with the transports that are connected to it. */
+class Hub extends Set<CorrectTransport> {
+  state: "works" | "down" | "stalled" = "works";
+
+  async works(): Promise<void> {
+    while (this.state !== "works") await new Promise((resolve) => setTimeout(resolve, 100));
+  }
+}
 
 /** A correct transport within one process. Each wrong one overrides a method. */
 class CorrectTransport implements Transport {
@@ -36,6 +43,8 @@ class CorrectTransport implements Transport {
     if (!this.started) throw new SystoleError("TRANSPORT_SEND_FAILED", "The medium is not started.");
     if (frame.byteLength > MAX_FRAME_BYTES)
       throw new SystoleError("FRAME_TOO_LARGE", "The frame is too large.");
+    if (this.hub.state !== "works")
+      throw new SystoleError("TRANSPORT_SEND_FAILED", "The hub does not answer.", { retryable: true });
     for (const sentFrame of this.sentFrames(frame)) {
       for (const other of this.hub) if (other !== this) setImmediate(() => other.receive(sentFrame));
     }
@@ -52,6 +61,32 @@ class CorrectTransport implements Transport {
 
   protected sentFrames(frame: Uint8Array): readonly Uint8Array[] {
     return [Uint8Array.from(frame)];
+  }
+}
+
+/** Correct as well: its start rejects while the hub is down. */
+class RefusesToStart extends CorrectTransport {
+  override async start(signal: AbortSignal): Promise<void> {
+    if (this.hub.state === "down") throw new SystoleError("TRANSPORT_START_FAILED", "The hub is down.");
+    await super.start(signal);
+  }
+}
+
+class WaitsForHub extends CorrectTransport {
+  override start = (signal: AbortSignal): Promise<void> => this.hub.works().then(() => super.start(signal));
+  override stop = (): Promise<void> => this.hub.works().then(() => super.stop());
+  override send = (frame: Uint8Array): Promise<void> => this.hub.works().then(() => super.send(frame));
+}
+
+class ConnectsOnce extends CorrectTransport {
+  override async start(signal: AbortSignal): Promise<void> {
+    await super.start(signal);
+    if (this.hub.state !== "works") this.hub.delete(this);
+  }
+
+  override send(frame: Uint8Array): Promise<void> {
+    if (this.hub.state === "down") this.hub.clear();
+    return super.send(frame);
   }
 }
 
@@ -147,11 +182,21 @@ function source(
   make: (hub: Hub) => CorrectTransport,
   waitTimes: Pick<TransportSubject, "arrivesWithinMs" | "silenceMs"> = {},
 ): SubjectSource<TransportSubject> {
+  let hub: Hub;
   const open = async (): Promise<TransportLink> => {
-    const hub: Hub = new Set();
+    hub = new Hub();
     return { sender: make(hub), receiver: make(hub), close: async () => hub.clear() };
   };
-  return { open: () => ({ offers: ["two-ends"], open, ...waitTimes }) };
+  return {
+    open: () => ({
+      offers: ["two-ends"],
+      open,
+      ...waitTimes,
+      break: async () => void (hub.state = "down"),
+      stall: async () => void (hub.state = "stalled"),
+      mend: async () => void (hub.state = "works"),
+    }),
+  };
 }
 
 function wrong(
@@ -163,8 +208,23 @@ function wrong(
 }
 
 export const transports: ContractTrial<TransportSubject> = {
-  right: source((hub) => new CorrectTransport(hub)),
+  right: source((hub) => new RefusesToStart(hub)),
   wrong: [
+    wrong(
+      "waits for its backend",
+      WaitsForHub,
+      "start-without-backend",
+      "start-with-stalled-backend",
+      "backend-returns",
+      "stop-with-stalled-backend",
+    ),
+    wrong(
+      "does not connect again",
+      ConnectsOnce,
+      "start-without-backend",
+      "start-with-stalled-backend",
+      "backend-returns",
+    ),
     wrong("has no name", HasNoName, "describes-itself"),
     wrong("splits frames", SplitsFrames, "largest-frame"),
     wrong(
