@@ -1,6 +1,8 @@
 /**
- * The witness as a function from `Request` to `Response`, with exchangeable storage for its leases. Uses nothing of Node.js. @packageDocumentation
+ * The witness as a function from `Request` to `Response`, with exchangeable storage for its leases; and `lead`, with which one of several
+ * processes does a job. Uses nothing of Node.js. @packageDocumentation
  */
+export { lead, type LeadOptions } from "./lead.js";
 export {
   decide,
   LeasesInMemory,
