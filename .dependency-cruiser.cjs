@@ -231,8 +231,14 @@ module.exports = {
     {
       name: "examples-use-entry-points",
       severity: "error",
-      from: { path: "^examples" },
+      from: { path: "^examples", pathNot: "^examples/own-daemon/" },
       to: { path: "^(core|plugins)/" },
+    },
+    {
+      name: "an-own-daemon-uses-entry-points",
+      severity: "error",
+      from: { path: "^examples/own-daemon/" },
+      to: { path: "^(core|plugins)/", pathNot: "^core/(src|dist)/(index|host/node)\\." },
     },
   ],
   options: {
