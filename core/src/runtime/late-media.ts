@@ -73,6 +73,7 @@ async function keepStarting(
       `its medium ${(part as Transport).medium} has not started: ${ended?.failure ?? "it is still waiting"}`,
     );
     if (ended === undefined) continue;
+    await (async () => part.stop(signal))().catch(() => undefined);
     await pause(clock, RETRY_MS, signal);
     if (signal.aborted) return;
     attempt = (async () => part.start(signal))();

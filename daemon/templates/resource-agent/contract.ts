@@ -1,4 +1,5 @@
 // Creates the resource agent for the contract tests, with a new directory for each test.
+// If it depends on a server or an API, also return `break`, `stall` and `mend` from `open`. Without them no outage is tested.
 import { access, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,5 @@
 // Creates two connected transports on the loopback interface for the contract tests.
+// If it depends on a server or an API, also return `break`, `stall` and `mend` from `open`. Without them no outage is tested.
 import { createSocket } from "node:dgram";
 import { defineSubjects } from "@systole/sdk/testkit";
 import { TemplateNameTransport } from "./template-name.js";

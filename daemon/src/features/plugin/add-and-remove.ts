@@ -60,7 +60,8 @@ async function add(digest: string, options: AddOptions, change: FileChange): Pro
       ? []
       : ((await contentsOf(before, change).catch(() => undefined))?.provides ?? provides);
   const text = withSettings(change.text, (document) => {
-    const all = before === undefined ? [...entries, entry] : entries.map((one) => (one === before ? entry : one));
+    const all =
+      before === undefined ? [...entries, entry] : entries.map((one) => (one === before ? entry : one));
     setIn(document, ["plugins"], all);
     exchangeNotifiers(document, had, provides);
   });

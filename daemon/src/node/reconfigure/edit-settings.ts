@@ -27,7 +27,7 @@ export function setIn(document: Document, path: readonly (string | number)[], va
     const kept = [...list.items];
     list.items = value.map((item: unknown) => {
       const at = kept.findIndex((one) => isNode(one) && isSameData(one.toJS(document), item));
-      return at < 0 ? document.createNode(item, { flow: true }) : kept.splice(at, 1)[0];
+      return at < 0 ? document.createNode(item, { flow: list.flow === true }) : kept.splice(at, 1)[0];
     });
     return;
   }
