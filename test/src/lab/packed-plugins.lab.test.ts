@@ -142,15 +142,15 @@ resources: { lamp: { agent: lamp, monitor: { every: 1s, grace: 5s }, timeouts: {
       { path: "/etc/ha.d/chat/package.json", text: manifest({}) },
       { path: "/etc/ha.d/chat/index.js", text: FOLDER },
     ]);
-    const text = lab
-      .node("alpha")
-      .read(YAML_FILE)
-      .replace("plugins:\n", "plugins:\n  - use: ./chat\n")
-      .replace(/^notifiers:.*/m, "notifiers: [lamp, chat]\ntransports: [broker]");
-    lab.node("alpha").write([{ path: YAML_FILE, text }]);
+    const settings = {
+      plugins: [{ use: "./chat" }],
+      notifiers: ["lamp", "chat"],
+      transports: ["broker"],
+    };
+    editConfiguration(lab.node("alpha"), JSON.stringify(settings));
     await lab.systole("alpha", "apply");
     await joinCluster(lab, "charlie", "bravo");
-    expect(await lab.systole("charlie", "plugin", "list")).toMatch(/notifier:chat.*resource-agent:lamp/s);
+    expect(await lab.systole("charlie", "plugin", "list")).toMatch(/resource-agent:lamp.*notifier:chat/s);
   });
 
   it("is upgraded, also on a node that was off", LONG, async () => {
