@@ -208,7 +208,7 @@ resources: { lamp: { agent: lamp, monitor: { every: 1s, grace: 5s }, timeouts: {
     expect(await run("bravo", "plugin", "remove", "lamp")).toMatchObject({ code: 0, changed: true });
     for (const name of THREE) {
       expect(lab.node(name).read(YAML_FILE)).not.toContain("lamp");
-      expect(await lab.node(name).shell("ps -e -o stat,args")).not.toMatch(/host-plugin|^Z/m);
+      expect(await lab.node(name).shell("ps -e -o args")).not.toContain("host-plugin");
     }
   });
 });

@@ -30,13 +30,16 @@ describe("the published code", () => {
       "daemon/src/features/jobs/linux-machine.ts",
       "daemon/src/features/jobs/worker-process.ts",
       "daemon/src/features/nodes/new-node.ts",
+      "daemon/src/features/plugin/archive.ts",
       "daemon/src/features/plugin/develop-plugin.ts",
+      "daemon/src/features/plugin/pack-plugin.ts",
       "daemon/src/features/wire/sniff.ts",
       "daemon/src/kit/external-command.ts",
       "daemon/src/node/config/local-machine.ts",
       "daemon/src/node/heartbeat/client-programs.ts",
       "daemon/src/node/host/log.ts",
       "daemon/src/node/host/systemd.ts",
+      "daemon/src/node/plugins/hosting/host-process.ts",
       "plugins/fence-agents/src/agents-config.ts",
       "plugins/fence-sbd/src/direct-io.ts",
       "plugins/fence-stonith/src/stonith-config.ts",
@@ -49,8 +52,9 @@ describe("the published code", () => {
   it("writes no files to directories that all users may write to, and evaluates no text but its own program", () => {
     // Contract files are tests of plugins that were created from a template.
     const written = files(/["'`]\/(var\/)?tmp\b|\btmpdir\(/);
-    // This one makes a private directory with a random name.
+    // These make a private directory with a random name.
     expect(written.filter((path) => !path.endsWith("/contract.ts"))).toEqual([
+      "daemon/src/features/plugin/pack-plugin.ts",
       "plugins/api-pacemaker/src/pacemaker-programs.ts",
     ]);
     expect(files(/\beval\(|new Function\(/)).toEqual([]);

@@ -28,6 +28,7 @@ export class PluginSupervisor {
   private readonly inUse = new Set<Instance>();
   private pauseMs = 0;
   private openings = 0;
+  private isAbandoned = false;
 
   constructor(private readonly code: HostedCode) {}
 
@@ -63,9 +64,10 @@ export class PluginSupervisor {
     }
   }
 
-  /** Stops the providers and ends the process. A later call starts another. Never rejects. */
+  /** Stops the providers and ends the process. A later call starts another, except after `atOnce`. Never rejects. */
   async close({ atOnce = false } = {}): Promise<void> {
     const running = this.process;
+    this.isAbandoned ||= atOnce;
     this.process = undefined;
     this.opened.clear();
     this.inUse.clear();
@@ -86,7 +88,7 @@ export class PluginSupervisor {
     this.opened.set(instance, opening);
     this.openings += 1;
     const failed = (error: unknown): void => {
-      if (this.opened.get(instance) !== opening) return;
+      if (this.opened.get(instance) !== opening || this.isAbandoned) return;
       this.opened.delete(instance);
       this.onFault(error);
     };
@@ -96,7 +98,7 @@ export class PluginSupervisor {
 
   private start(pauseMs: number): Promise<HostProcess> {
     const starting = sleep(pauseMs, undefined, { ref: false }).then(() => {
-      if (this.process !== starting) throw new Error("it was stopped");
+      if (this.process !== starting || this.isAbandoned) throw new Error("it was stopped");
       const process = new HostProcess({ code: this.code, uncaught: (error) => this.onFault(error) });
       const beganMs = performance.now();
       void process.ended.then(
