@@ -11,6 +11,8 @@ import { pause } from "../lab-kit/wait.js";
 
 const LONG = { timeout: 300_000 };
 const SOON = { timeout: 70_000, interval: 500 };
+const WEB_GROUP = `web: { resources: [${WEB}/24, lamp, nginx] }`;
+const LAMP = "lamp: { agent: lamp, monitor: { every: 1s, grace: 5s }, timeouts: { monitor: 4s } }";
 const SOURCE = "/etc/ha.d/source";
 
 /** The file /run/fault makes the agent's check and the notifier misbehave. */
@@ -18,6 +20,7 @@ const lamp = (version: string, start = ""): string => `
 import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { ClusterAccess, definePlugin, Notifier, ResourceAgent, Store } from "@systole/sdk";
 import colour from "colour";
+if (existsSync("/run/no-import")) throw new Error("no socket");
 const kept = [];
 const FAULTS = {
   throws: () => { void fetch("http://127.0.0.1:9/"); },
@@ -27,17 +30,17 @@ const FAULTS = {
   exits: () => process.exit(7),
 };
 const misbehave = () => existsSync("/run/fault") && FAULTS[readFileSync("/run/fault", "utf8")]();
-const state = async () => ({ ok: true, state: existsSync("/run/lamp") ? "running" : "stopped" });
+const state = async (name) => ({ ok: true, state: existsSync("/run/" + name) ? "running" : "stopped" });
 const agent = (cluster, store) => ({
   supports: { announce: false },
   validate: async () => [],
-  start: async () => (appendFileSync("/run/lamp", "started\\n"), state()),
-  stop: async () => (rmSync("/run/lamp", { force: true }), state()),
-  async status(_resource, _signal, { node }) {
+  start: async ({ name }) => (appendFileSync("/run/" + name, "started\\n"), state(name)),
+  stop: async ({ name }) => (rmSync("/run/" + name, { force: true }), state(name)),
+  async status({ name }, _signal, { node }) {
     await misbehave();
     await store.write("lamp", Buffer.from(colour));
     writeFileSync("/run/checked", ["${version}", Buffer.from(await store.read("lamp")), node, cluster.view().node].join(" "));
-    return state();
+    return state(name);
   },
 });
 const notifier = () => ({ async start() { ${start} }, async stop() {}, notify: async () => void (await misbehave()) });
@@ -46,6 +49,7 @@ export default definePlugin({
   runtimes: ["node"],
   register(host) {
     host.provide(ResourceAgent, "lamp", { inject: [ClusterAccess, Store], create: agent });
+    host.provide(ResourceAgent, "lamp${version}", { inject: [ClusterAccess, Store], create: agent });
     host.provide(Notifier, "lamp", { inject: [], create: notifier });
   },
 });`;
@@ -107,11 +111,7 @@ describeInLab("a packed plugin", () => {
       const file = await pack("bravo", "1.0.0");
       expect(await run("bravo", "plugin", "add", file)).toMatchObject({ code: 0, changed: true });
       expect(await run("bravo", "plugin", "add", file)).toMatchObject({ code: 0, changed: false });
-      editConfiguration(
-        lab.node("alpha"),
-        `groups: { web: { resources: [${WEB}/24, lamp, nginx] } }
-resources: { lamp: { agent: lamp, monitor: { every: 1s, grace: 5s }, timeouts: { monitor: 4s } } }`,
-      );
+      editConfiguration(lab.node("alpha"), `groups: { ${WEB_GROUP} }\nresources: { ${LAMP} }`);
       await lab.systole("alpha", "apply");
       await expect.poll(() => checked("alpha"), SOON).toBe("1.0.0 green alpha alpha");
       await lab.settled("web alpha", ["alpha", "bravo"]);
@@ -153,15 +153,37 @@ resources: { lamp: { agent: lamp, monitor: { every: 1s, grace: 5s }, timeouts: {
     expect(await lab.systole("charlie", "plugin", "list")).toMatch(/resource-agent:lamp.*notifier:chat/s);
   });
 
-  it("is upgraded, also on a node that was off", LONG, async () => {
-    await lab.node("charlie").stop();
-    expect(await run("bravo", "plugin", "add", await pack("bravo", "2.0.0"))).toMatchObject({ code: 0 });
-    await expect.poll(() => checked("alpha"), SOON).toMatch(/^2.0.0/);
-    await lab.node("charlie").start();
-    await expect
-      .poll(() => lab.node("charlie").read(YAML_FILE), SOON)
-      .toBe(lab.node("alpha").read(YAML_FILE));
-    expect(await lab.systole("charlie", "plugin", "list")).toMatch(/lamp +2.0.0/);
+  it(
+    "is upgraded, also on a node that was off while a group began to need the new version",
+    LONG,
+    async () => {
+      await lab.node("charlie").stop();
+      expect(await run("bravo", "plugin", "add", await pack("bravo", "2.0.0"))).toMatchObject({ code: 0 });
+      await expect.poll(() => checked("alpha"), SOON).toMatch(/^2.0.0/);
+      editConfiguration(
+        lab.node("bravo"),
+        `groups: { ${WEB_GROUP}, hall: { resources: [spot] } }
+resources: { ${LAMP}, spot: { agent: lamp2.0.0 } }`,
+      );
+      await lab.systole("bravo", "apply");
+      await lab.node("charlie").start();
+      await expect
+        .poll(() => lab.node("charlie").read(YAML_FILE), SOON)
+        .toBe(lab.node("alpha").read(YAML_FILE));
+      expect(await lab.systole("charlie", "plugin", "list")).toMatch(/lamp +2.0.0/);
+      await lab.systole("charlie", "remove", "hall");
+    },
+  );
+
+  it("that cannot be loaded on a standby keeps groups away from there, until it can", LONG, async () => {
+    const status = () =>
+      lab.run("alpha", "status", "--json").then(({ stdout }) => JSON.stringify(JSON.parse(stdout).groups));
+    lab.node("bravo").write([{ path: "/run/no-import", text: "" }]);
+    await lab.systole("bravo", "restart-daemon");
+    await expect.poll(status, SOON).toContain("no socket");
+    expect((await run("alpha", "move", "web", "bravo")).code).toBe(1);
+    lab.node("bravo").remove("/run/no-import");
+    await expect.poll(status, SOON).not.toContain("no socket");
   });
 
   it.each([

@@ -42,10 +42,10 @@ export const edits: Feature = {
     plugins: async () => (await import("./edits/plugin-service.js")).pluginService,
     settings: async () => (await import("./edits/settings-service.js")).settingsService,
   },
-  prepare: (text, context) =>
-    mayNameFiles(text)
-      ? import("./edits/secret-files.js").then(({ fetchMissing }) => fetchMissing(text, context))
-      : undefined,
+  async prepare(text, context) {
+    if (mayNameFiles(text)) await (await import("./edits/secret-files.js")).fetchMissing(text, context);
+    await (await import("./edits/settings-watch.js")).catchUpWithPlugins(text, context);
+  },
   task(context) {
     if (has(context, STORED.madeEdit))
       void import("./edits/edit-service.js")

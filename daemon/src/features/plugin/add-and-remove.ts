@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { readFile, rm, stat } from "node:fs/promises";
 import { inspectComposition, type PluginUse } from "@systole/core";
 import { errorText } from "@systole/core/errors";
-import { Notifier } from "@systole/core/ports";
+import { Notifier, ResourceAgent } from "@systole/core/ports";
 import { type Document, isSeq, parse } from "yaml";
 import type { Terminal } from "../../kit/terminal.js";
 import type { Result } from "../../node/control/operate.js";
@@ -27,6 +27,7 @@ interface Contents {
 
 export async function addPlugin(file: string, options: AddOptions, terminal: Terminal): Promise<number> {
   return (await loadFileChange()).changeFile("plugin add", options, terminal, async (change) => {
+    if (!existsSync(file)) throw new Error(`there is no file ${file}`);
     if ((await stat(file)).isDirectory())
       throw new Error(`${file} is a directory; \`systole plugin pack ${file}\` makes the file`);
     if ((await stat(file)).size > MAX_ARCHIVE_BYTES)
@@ -52,7 +53,8 @@ async function add(digest: string, options: AddOptions, change: FileChange): Pro
   const { name: use, version } = read.manifest;
   const entries = entriesIn(change.text);
   const before = entries.find((one) => one.use === use);
-  const config: unknown = options.with === undefined ? before?.with : parse(options.with);
+  const config: unknown =
+    options.with === undefined ? before?.with : parse(options.with, { prettyErrors: false });
   const entry = { use, digest, ...(config !== undefined && { with: config }) };
   const { provides } = await contentsOf(entry, change);
   const had =
@@ -92,6 +94,13 @@ export async function removePlugin(
         changed: false,
         reason: `\`plugins\` has no ${name}; it has ${entries.map(({ use }) => use).join(", ") || "none"}`,
       };
+    const users = ((await change.modelOf(change.text))?.groups ?? []).flatMap(({ resources }) =>
+      resources.flatMap((one) =>
+        all[at]?.provides.includes(`${ResourceAgent.port}:${one.agent}`) ? one.name : [],
+      ),
+    );
+    if (users.length > 0)
+      throw new Error(`resources need ${name}; run \`systole remove ${users.join(" ")}\` first`);
     const text = withSettings(change.text, (document) => {
       document.deleteIn(entries.length === 1 ? ["plugins"] : ["plugins", at]);
       exchangeNotifiers(document, all[at]?.provides ?? [], []);

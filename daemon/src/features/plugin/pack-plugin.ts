@@ -49,8 +49,11 @@ async function expectToLoad(bytes: Buffer, use: string): Promise<void> {
   try {
     await unpack(bytes, packedPlace(directory, digest));
     const loaded = await loadPlugin({ use, from: { specifier: use, directory, digest } });
-    if ("problem" in loaded)
-      throw refusal(`${loaded.problem} Nodes get only \`files\` and \`dependencies\` of package.json.`);
+    if (!("problem" in loaded)) return;
+    const advice = loaded.problem.includes("Cannot find")
+      ? " Nodes get only `files` and `dependencies` of package.json."
+      : "";
+    throw refusal(loaded.problem + advice);
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }

@@ -2,12 +2,14 @@
 // and names any other difference that matters in the status.
 import { isSameData } from "@systole/core";
 import { errorText } from "@systole/core/errors";
+import { Mutex } from "@systole/core/ports";
 import { pause } from "../../../kit/until-interrupted.js";
 import { mayNameFiles } from "../../../node/config/named-files.js";
 import { checked } from "../../../node/control/call-answers.js";
 import type { DaemonContext, DaemonTask } from "../../../node/peers/service.js";
 import { newAlert } from "../../../node/problems/problems.js";
 import { keyOf, logChanges, readChanges } from "../../../node/reconfigure/change-log.js";
+import { settingsOf } from "../../../node/reconfigure/edit-systole-yaml.js";
 import type { Alert } from "../../../node/status/status-schema.js";
 import { hasOpenJob } from "../stored-names.js";
 import { livingPeers } from "./living-peers.js";
@@ -15,6 +17,8 @@ import { Comparison, mustBeAlike, runningText } from "./settings-service.js";
 
 const FIRST_PAUSE_MS = 3000;
 const EVERY_MS = 10_000;
+
+const comparisons = new Mutex();
 
 export function watchSettings(context: DaemonContext): DaemonTask {
   const stopping = new AbortController();
@@ -28,7 +32,7 @@ export function watchSettings(context: DaemonContext): DaemonTask {
   const logFailure = (error: unknown): void =>
     context.log.error("daemon.service.failed", { service: "settings", reason: errorText(error) });
   const look = async (peer: string): Promise<void> => {
-    const alert = await compare(peer, context);
+    const alert = await comparisons.run(() => compare(peer, context));
     if (alert === undefined) found.delete(peer);
     else found.set(peer, alert);
   };
@@ -49,6 +53,15 @@ export function watchSettings(context: DaemonContext): DaemonTask {
   };
   void watch();
   return { stop: () => stopping.abort() };
+}
+
+/** The groups of an agreed `text` may need a plugin that was added while this node was away. Then the daemon is replaced before it judges them. */
+export async function catchUpWithPlugins(text: string, context: DaemonContext): Promise<void> {
+  const pluginsIn = (one: string): unknown => settingsOf(one)?.["plugins"];
+  if (isSameData(pluginsIn(text), pluginsIn(runningText(context)))) return;
+  const [peer] = livingPeers(context.handle.status());
+  if (peer !== undefined && !hasOpenJob(context.directories.state))
+    await comparisons.run(() => compare(peer, context));
 }
 
 /** Those that `join` has brought, or that were copied by hand. */

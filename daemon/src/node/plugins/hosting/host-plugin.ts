@@ -1,9 +1,8 @@
 // The process of a packed plugin: creates and starts its providers when the daemon asks for them. It reads the daemon's calls from standard input, and
 // makes its own over descriptor 3.
 import { readSync, writeFileSync } from "node:fs";
-import { NodeClock, NodeProcesses } from "@systole/core/node";
-import { Clock, Processes, ResourceAgent, type Startable, timeLimit, waitFor } from "@systole/core/ports";
-import { watchByPidfd } from "../../../kit/pidfd.js";
+import { NodeClock } from "@systole/core/node";
+import { Clock, ResourceAgent, type Startable, timeLimit, waitFor } from "@systole/core/ports";
 import { orUndefined } from "../../../kit/or-undefined.js";
 import { configured, type HostedCode } from "./description.js";
 import { borrowedBy, create, type Provided, providedBy, withNeeded } from "./providers.js";
@@ -15,6 +14,8 @@ const START_MS = 10_000;
 /** What the process offers. */
 export interface Host {
   ping(): Promise<void>;
+  /** Comes before `open`. Node.js remembers a failed import, so only a new process can try again. */
+  load(): Promise<void>;
   /** Resolves to a function that calls a method of the provider. `services`: one for each port that it borrows. */
   open(
     index: number,
@@ -63,13 +64,10 @@ async function startInTime(part: Startable): Promise<void> {
 }
 
 function hostOf(code: () => HostedCode): Host {
-  let loading: Promise<readonly Provided[]> | undefined;
+  let all: readonly Provided[] = [];
   const made = new Map<Provided, object>();
   const starts = new Map<Startable, Promise<void>>();
-  const local = new Map<symbol, unknown>([
-    [Clock.id, new NodeClock()],
-    [Processes.id, new NodeProcesses(undefined, watchByPidfd)],
-  ]);
+  const clock = new NodeClock();
   const start = (part: Startable): Promise<void> => {
     const started = starts.get(part) ?? startInTime(part);
     starts.set(part, started);
@@ -78,11 +76,11 @@ function hostOf(code: () => HostedCode): Host {
   };
   return {
     ping: async () => undefined,
+    load: async () => void (all = await load(code())),
     async open(index, services) {
-      const all = await (loading ??= load(code()));
       const provided = all[index];
       if (provided === undefined) throw new Error("it no longer declares this provider");
-      const given = borrowedBy(provided, all).map(({ id }, at) => local.get(id) ?? services[at]);
+      const given = borrowedBy(provided, all).map(({ id }, at) => (id === Clock.id ? clock : services[at]));
       const instance = create(provided, all, given, made) as Readonly<Record<string, Callable>>;
       for (const one of withNeeded(provided, all)) {
         const part = made.get(one) as Partial<Startable>;

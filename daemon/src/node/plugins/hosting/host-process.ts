@@ -22,12 +22,13 @@ const WITH_LIFELINE = '(read -r line; kill -9 $$) <&4 >&- 2>&- 3>&- & exec "$@" 
 export class ProcessEnded extends Error {}
 
 export class HostProcess {
-  /** Rejects when the process has ended before its offer. */
+  /** Rejects when the process has ended before it has loaded the plugin. */
   readonly host: Promise<Host>;
   /** Resolves to the reason, as in "has ended with code 1", when the process is gone. */
   readonly ended: Promise<string>;
   private readonly child: ChildProcess;
   private readonly calls: RemoteCalls;
+  private offer: Host | undefined;
   private verdict: string | undefined;
   private missedLooks = 0;
 
@@ -65,15 +66,31 @@ export class HostProcess {
       return reason;
     });
     this.host = new Promise((resolve, reject) => {
-      offered = resolve;
+      offered = (host) => {
+        this.offer = host;
+        // The process still waits for the answer to its offer, and reads this call after it.
+        host.load().then(
+          () => resolve(host),
+          (error: unknown) => this.kill(`could not load it (${errorText(error)})`),
+        );
+      };
       void this.ended.then((reason) => reject(new ProcessEnded(`its process ${reason}`)));
     });
     this.host.catch(() => undefined);
     this.child.unref();
   }
 
+  /** The programs that it has started without detaching them end too, because it may be waiting for one. */
   kill(reason: string): void {
+    const { pid, exitCode, signalCode } = this.child;
+    if (pid === undefined || exitCode !== null || signalCode !== null) return;
     this.verdict ??= reason;
+    orUndefined(() => process.kill(-pid, "SIGKILL"));
+  }
+
+  /** Ends only this process. */
+  end(): void {
+    this.verdict ??= "was stopped";
     this.child.kill("SIGKILL");
   }
 
@@ -99,12 +116,10 @@ export class HostProcess {
 
   /** Counts looks instead of time, so that a pause of the whole machine is not held against the plugin. */
   private look(): void {
-    this.host
-      .then((host) => host.ping())
-      .then(
-        () => (this.missedLooks = 0),
-        () => undefined,
-      );
+    this.offer?.ping().then(
+      () => (this.missedLooks = 0),
+      () => undefined,
+    );
     if ((this.missedLooks += 1) > STUCK_LOOKS)
       this.kill(`was killed, because it was stuck for ${STUCK_LOOKS} s`);
     const status = orUndefined(() => readFileSync(`/proc/${this.child.pid}/status`, "latin1")) ?? "";

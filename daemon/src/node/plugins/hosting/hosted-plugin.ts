@@ -2,11 +2,11 @@
 import { errorText } from "@systole/core/errors";
 import {
   Clock,
+  ClusterAccess,
   type OperationOptions,
   type OperationResult,
   type Plugin,
   type PluginHost,
-  Processes,
   ResourceAgent,
   type ResourceSpec,
   timeLimit,
@@ -40,15 +40,24 @@ export async function hostedPlugin(
     };
     inDaemon?.register({ provide }, config);
     for (const provider of hosted) {
-      const inject = provider.borrows.map(tokenOf);
-      const create = (...all: readonly unknown[]): object => {
-        // The process has these two itself.
-        const services = all.map((one, at) =>
-          [Clock.id, Processes.id].some((id) => id === inject[at]?.id) ? undefined : one,
-        );
-        return standIn(provider, { index: provider.index, services }, supervisor, identity.name);
-      };
-      host.provide(tokenOf(provider.token), provider.name, { inject, create });
+      const { index, name, borrows } = provider;
+      const [token, inject] = [tokenOf(provider.token), borrows.map(tokenOf)];
+      // The process has a clock of its own.
+      const lent = (all: readonly unknown[]): Instance => ({
+        index,
+        services: inject.map(({ id }, at) => (id === Clock.id ? undefined : all[at])),
+      });
+      if (token.id === ResourceAgent.id)
+        host.provide(token, name, {
+          inject: [ClusterAccess, ...inject],
+          create: (cluster, ...all) =>
+            agentStandIn(provider, lent(all), { supervisor, cluster, plugin: identity.name }),
+        });
+      else
+        host.provide(token, name, {
+          inject,
+          create: (...all) => partStandIn(provider, lent(all), supervisor),
+        });
     }
   };
   const config = { "~standard": { version: 1, vendor: "systole", validate } } as const;
@@ -59,50 +68,88 @@ function tokenOf(name: PortName): Token<unknown> {
   return { ...name, id: Symbol.for(`systole.port.${name.port}@${name.contract}`) };
 }
 
-function standIn(
-  { token, methods, fields }: HostedProvider,
+/** Without `watch`, which must answer at once, the daemon asks an agent for its obstacles from time to time. */
+function passedOn(
+  { methods, fields }: HostedProvider,
   instance: Instance,
   supervisor: PluginSupervisor,
-  plugin: string,
+): object {
+  const passed = methods.filter((method) => method !== "watch");
+  const calls = passed.map(
+    (method) => [method, (...args: readonly unknown[]) => supervisor.call(instance, method, args)] as const,
+  );
+  return { ...fields, ...Object.fromEntries(calls) };
+}
+
+function partStandIn(provider: HostedProvider, instance: Instance, supervisor: PluginSupervisor): object {
+  return {
+    ...passedOn(provider, instance, supervisor),
+    start: async () => supervisor.use(instance),
+    stop: () => supervisor.close(),
+  };
+}
+
+interface AgentInit {
+  readonly supervisor: PluginSupervisor;
+  readonly cluster: ClusterAccess;
+  readonly plugin: string;
+}
+
+type Operation = (
+  resource: ResourceSpec,
+  signal: AbortSignal,
+  options?: OperationOptions,
+) => Promise<unknown>;
+
+function agentStandIn(
+  provider: HostedProvider,
+  instance: Instance,
+  { supervisor, cluster, plugin }: AgentInit,
 ): object {
   const call = (method: string, ...args: readonly unknown[]): Promise<unknown> =>
     supervisor.call(instance, method, args);
-  // Without `watch`, which must answer at once, the daemon asks an agent for its obstacles from time to time.
-  const passed = methods.filter((method) => method !== "watch");
-  const all = {
-    ...fields,
-    ...Object.fromEntries(passed.map((method) => [method, call.bind(undefined, method)])),
-  };
-  if (token.port !== ResourceAgent.port)
-    return { ...all, start: async () => supervisor.use(instance), stop: () => supervisor.close() };
+  const failed = (reason: unknown): string => `the plugin ${plugin} has failed: ${errorText(reason)}`;
+  const unknown = (reason: unknown): OperationResult => ({
+    ok: false,
+    kind: "unknown",
+    reason: failed(reason),
+  });
   /** The fault of an agent says nothing about its service, so the answer is `unknown`, and must come before the engine's time limit. */
   const check =
-    (method: string) => async (resource: ResourceSpec, signal: AbortSignal, options?: OperationOptions) => {
+    (method: string): Operation =>
+    async (resource, signal, options) => {
       const withinMs = options?.withinMs;
       const limited = withinMs === undefined ? signal : timeLimit(CHECK.abort * withinMs, signal);
-      const unknown = (reason: string): OperationResult => ({
-        ok: false,
-        kind: "unknown",
-        reason: `the plugin ${plugin} has failed: ${reason}`,
+      const called = call(method, resource, limited, options).catch((error: unknown) => {
+        if (!(error instanceof ProcessEnded) && !limited.aborted) supervisor.onFault(error);
+        return unknown(error);
       });
-      const called = call(method, resource, limited, options).catch((error: unknown) =>
-        unknown(errorText(error)),
-      );
-      return withinMs === undefined
-        ? called
-        : ((await waitFor(called, { limitMs: CHECK.answer * withinMs })) ?? unknown("it does not answer"));
+      if (withinMs === undefined) return called;
+      return (await waitFor(called, { limitMs: CHECK.answer * withinMs })) ?? unknown("it does not answer");
     };
   /** These operations are idempotent, and the process may have ended for another resource's sake. */
   const twice =
-    (method: string) => (resource: ResourceSpec, signal: AbortSignal, options?: OperationOptions) =>
+    (method: string): Operation =>
+    (resource, signal, options) =>
       call(method, resource, signal, options).catch((error: unknown) =>
         error instanceof ProcessEnded && !signal.aborted
           ? call(method, resource, signal, options)
           : Promise.reject(error),
       );
+  /** No group comes to a node whose agent cannot run. One that is here stays, because its stop would fail too. */
+  const obstacle: Operation = async (resource, signal) => {
+    supervisor.use(instance);
+    const { node, groups } = cluster.view();
+    const isHere = groups.some(
+      ({ owner, resources }) => owner === node && resources.some(({ name }) => name === resource.name),
+    );
+    if (!isHere && supervisor.failure !== undefined) return failed(supervisor.failure);
+    return provider.methods.includes("obstacle") ? call("obstacle", resource, signal) : undefined;
+  };
   const own = [
     ...["status", "adopt"].map((method) => [method, check(method)] as const),
     ...["start", "stop", "promote", "demote"].map((method) => [method, twice(method)] as const),
   ];
-  return { ...all, ...Object.fromEntries(own.filter(([method]) => methods.includes(method))) };
+  const present = own.filter(([method]) => provider.methods.includes(method));
+  return { ...passedOn(provider, instance, supervisor), ...Object.fromEntries(present), obstacle };
 }

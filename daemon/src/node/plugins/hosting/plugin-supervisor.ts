@@ -23,6 +23,8 @@ type Opened = Awaited<ReturnType<Host["open"]>>;
 export class PluginSupervisor {
   /** Called with each error that the plugin has not caught, a failed start, and the end of a process. */
   onFault: (error: unknown) => void = () => undefined;
+  /** Why the last process has ended, until a new one has loaded the plugin. */
+  failure: string | undefined;
   private process: Promise<HostProcess> | undefined;
   private readonly opened = new Map<Instance, Promise<Opened>>();
   private readonly inUse = new Set<Instance>();
@@ -39,17 +41,20 @@ export class PluginSupervisor {
 
   /** Starts the provider in the background, and again until that succeeds. */
   use(instance: Instance): void {
+    if (this.inUse.has(instance)) return;
     this.inUse.add(instance);
-    this.open(instance).catch(async () => {
-      await sleep(RESTART_MS.longest, undefined, { ref: false });
-      if (this.inUse.has(instance)) this.use(instance);
-    });
+    const attempt = (): void =>
+      void this.open(instance).catch(async () => {
+        await sleep(RESTART_MS.longest, undefined, { ref: false });
+        if (this.inUse.has(instance)) attempt();
+      });
+    attempt();
   }
 
   /** A call that outlasts its signal ends with its process. So no operation is still at work when the next one begins. */
   async call(instance: Instance, method: string, args: readonly unknown[]): Promise<unknown> {
     const signal = args.find((one) => one instanceof AbortSignal) ?? timeLimit(CALL_MS);
-    if (!this.inUse.has(instance)) this.use(instance);
+    this.use(instance);
     // Nothing else keeps a command from ending meanwhile.
     const alive = setInterval(() => undefined, CALL_MS);
     try {
@@ -75,7 +80,7 @@ export class PluginSupervisor {
     if (process === undefined) return;
     const stopped = atOnce ? undefined : process.host.then((host) => host.stop(timeLimit(RELEASE_MS)));
     if (stopped !== undefined) await waitFor(stopped, { limitMs: RELEASE_MS }).catch(() => undefined);
-    process.kill("was stopped");
+    process.end();
     await waitFor(process.ended, { limitMs: RELEASE_MS });
   }
 
@@ -101,6 +106,10 @@ export class PluginSupervisor {
       if (this.process !== starting || this.isAbandoned) throw new Error("it was stopped");
       const process = new HostProcess({ code: this.code, uncaught: (error) => this.onFault(error) });
       const beganMs = performance.now();
+      process.host.then(
+        () => (this.failure = undefined),
+        () => undefined,
+      );
       void process.ended.then(
         (reason) => this.process === starting && this.restart(reason, performance.now() - beganMs),
       );
@@ -115,7 +124,8 @@ export class PluginSupervisor {
     this.pauseMs = livedMs > RESTART_MS.calm ? RESTART_MS.first : doubled;
     this.process = this.start(this.pauseMs);
     this.opened.clear();
-    this.onFault(`its process ${reason}, and is restarted`);
+    this.failure = `its process ${reason}`;
+    this.onFault(`${this.failure}, and is restarted`);
     for (const instance of this.inUse) void this.open(instance);
   }
 }
