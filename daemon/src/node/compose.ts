@@ -38,7 +38,12 @@ import { Watchdog } from "./host/watchdog.js";
 import type { Journal } from "./journal/journal.js";
 import { JournalWatcher } from "./journal/journal-watcher.js";
 import { journalDirectory } from "./journal/read-journal.js";
-import { loadPlugins, type KnownPlugins, type LoadedPlugins } from "./plugins/load-plugins.js";
+import {
+  loadPlugins,
+  type KnownPlugins,
+  type LoadedPlugin,
+  type LoadedPlugins,
+} from "./plugins/load-plugins.js";
 import type { PluginGuard } from "./plugins/plugin-guard.js";
 import { AskedChecks, type KeptPlace } from "./status/asked-checks.js";
 import type { ClusterStatus } from "./status/status-document.js";
@@ -70,8 +75,6 @@ export async function composeCluster(model: ClusterModel, options: ComposeOption
   const known: KnownPlugins = new Map();
   const { loaded, model: named } = await pluginsOf(model, known);
   options.guard?.watch(loaded);
-  const closePlugins = (how?: { atOnce: boolean }): Promise<unknown> =>
-    Promise.all(loaded.map(async ({ supervisor }) => supervisor?.close(how)));
   const plugins = loaded.map(({ plugin }) => plugin);
   const clock = new NodeClock();
   const succession =
@@ -113,11 +116,10 @@ export async function composeCluster(model: ClusterModel, options: ComposeOption
       succession?.configured(next);
       name = next.cluster;
     };
-    const handle = handleOf(cluster, companions, watcher, checks, { status, reconfigure }, closePlugins);
-    handle.problemSources.add(() => options.guard?.alerts() ?? []);
-    return { ...handle, arePluginsStarting: () => loaded.some(({ supervisor }) => supervisor?.isStarting) };
+    const handle = handleOf(cluster, companions, watcher, checks, { status, reconfigure });
+    return withPlugins(handle, loaded, options.guard);
   } catch (error) {
-    await closePlugins();
+    await closePlugins(loaded);
     companions.abandon();
     throw error;
   }
@@ -212,10 +214,9 @@ function handleOf(
   watcher: JournalWatcher,
   checks: AskedChecks,
   { status, reconfigure }: Pick<ClusterHandle, "status" | "reconfigure">,
-  closePlugins: (how?: { atOnce: boolean }) => Promise<unknown>,
 ): ClusterHandle {
   let leaving: Promise<unknown> | undefined;
-  const done = endOf(cluster, companions).finally(closePlugins);
+  const done = endOf(cluster, companions);
   const problemSources: ClusterHandle["problemSources"] = new Set();
   const beforeMoves: ClusterHandle["beforeMoves"] = new Set();
   return {
@@ -255,12 +256,7 @@ function handleOf(
     renewTransports: (renewal) => cluster.renewTransports(renewal),
     sendAlsoTo: (node, address) => cluster.media.sendAlsoTo(node, address),
     changeKeys: (request) => cluster.changeKeys(request),
-    depart: async (how) => {
-      const answer = await cluster.depart(how);
-      // The next daemon has the same process id, and would not collect these children.
-      if (answer.ok) await closePlugins({ atOnce: true });
-      return answer;
-    },
+    depart: (how) => cluster.depart(how),
     stop: async () => {
       companions.leaving();
       leaving ??= cluster.request({ kind: "stop" });
@@ -268,6 +264,31 @@ function handleOf(
       await done;
     },
     done,
+  };
+}
+
+function closePlugins(loaded: readonly LoadedPlugin[], how?: { atOnce: boolean }): Promise<unknown> {
+  return Promise.all(loaded.map(async ({ supervisor }) => supervisor?.close(how)));
+}
+
+/** Shows the faults of plugins, and ends their processes with the daemon. */
+function withPlugins(
+  handle: ClusterHandle,
+  loaded: readonly LoadedPlugin[],
+  guard: PluginGuard | undefined,
+): ClusterHandle {
+  handle.problemSources.add(() => guard?.alerts() ?? []);
+  const done = handle.done.finally(() => closePlugins(loaded));
+  return {
+    ...handle,
+    done,
+    arePluginsStarting: () => loaded.some(({ supervisor }) => supervisor?.isStarting),
+    async depart(how) {
+      const answer = await handle.depart(how);
+      // The next daemon has the same process id, and would not collect these children.
+      if (answer.ok) await closePlugins(loaded, { atOnce: true });
+      return answer;
+    },
   };
 }
 

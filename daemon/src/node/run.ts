@@ -249,7 +249,7 @@ function attach(
   );
   const directories = { ha: resolve(haDir), state: resolve(stateDir), run: resolve(runDir) };
   const model = () => reloads.configuration.model;
-  const prepare = (text: string): Promise<void> => services.prepare(text);
+  const prepare: DaemonServices["prepare"] = (...what) => services.prepare(...what);
   const { reload, ...others } = reloads.requests(handle, new NewcomerFile(stateDir), stateDir, prepare);
   const requests: DaemonRequests = {
     ...others,

@@ -42,9 +42,9 @@ export const edits: Feature = {
     plugins: async () => (await import("./edits/plugin-service.js")).pluginService,
     settings: async () => (await import("./edits/settings-service.js")).settingsService,
   },
-  async prepare(text, context) {
-    if (mayNameFiles(text)) await (await import("./edits/secret-files.js")).fetchMissing(text, context);
-    await (await import("./edits/settings-watch.js")).catchUpWithPlugins(text, context);
+  async prepare(text, context, isRefused) {
+    if (isRefused) await (await import("./edits/settings-watch.js")).catchUpWithPlugins(text, context);
+    else if (mayNameFiles(text)) await (await import("./edits/secret-files.js")).fetchMissing(text, context);
   },
   task(context) {
     if (has(context, STORED.madeEdit))

@@ -20,7 +20,7 @@ import { newAuthor } from "../../node/control/author.js";
 import { checked, unansweredAmong, unansweredSentences } from "../../node/control/call-answers.js";
 import type { Answer, NodeEdit } from "../../node/control/cluster-handle.js";
 import type { DaemonContext } from "../../node/peers/service.js";
-import { answerCopy, outsideEntriesIn } from "../../node/plugins/copies.js";
+import { answerCopy, outsideEntriesIn } from "../../node/reconfigure/plugin-copies.js";
 import { logChanges, type SettingChange } from "../../node/reconfigure/change-log.js";
 import { checkOwnFiles, ownFile } from "../../node/reconfigure/check-own-files.js";
 import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";

@@ -9,7 +9,7 @@
 //   machine  started    its daemon hears all nodes
 //   node     joined     it has the files of the services, and may serve
 import * as v from "valibot";
-import { CopyQuestion } from "../../node/plugins/copies.js";
+import { CopyQuestion } from "../../node/reconfigure/plugin-copies.js";
 
 const Name = v.pipe(v.string(), v.maxLength(255));
 const Key = v.pipe(v.string(), v.base64());

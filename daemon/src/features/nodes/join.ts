@@ -22,7 +22,7 @@ import { keyDirectory } from "../../node/config/security.js";
 import { NewcomerFile } from "../../node/host/newcomer-file.js";
 import { askNodes } from "../../node/peers/ask-nodes.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
-import { fetchPlugin, missingAmong, outsideEntriesIn } from "../../node/plugins/copies.js";
+import { fetchPlugin, missingAmong, outsideEntriesIn } from "../../node/reconfigure/plugin-copies.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
 import { keyIn, keyText } from "../../node/reconfigure/member-keys.js";

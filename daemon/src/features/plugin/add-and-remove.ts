@@ -7,7 +7,7 @@ import { Notifier, ResourceAgent } from "@systole/core/ports";
 import { type Document, isSeq, parse } from "yaml";
 import type { Terminal } from "../../kit/terminal.js";
 import type { Result } from "../../node/control/operate.js";
-import { type Entry, entriesIn } from "../../node/plugins/copies.js";
+import { type Entry, entriesIn } from "../../node/reconfigure/plugin-copies.js";
 import { loadPlugin } from "../../node/plugins/load-plugins.js";
 import { packedPlace, readManifest } from "../../node/plugins/locate-plugin.js";
 import { setIn, withSettings } from "../../node/reconfigure/edit-settings.js";

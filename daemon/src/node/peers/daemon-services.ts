@@ -61,9 +61,9 @@ export class DaemonServices implements PeerAccess {
   }
 
   /** Never rejects. */
-  async prepare(text: string): Promise<void> {
+  async prepare(text: string, isRefused: boolean): Promise<void> {
     for (const { name, prepare } of this.parts)
-      await prepare?.(text, this.context)?.catch(this.logFailure(name));
+      await prepare?.(text, this.context, isRefused)?.catch(this.logFailure(name));
   }
 
   async withPeers(own: () => Promise<StatusDocument>): Promise<StatusDocument> {

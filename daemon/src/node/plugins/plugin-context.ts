@@ -52,7 +52,7 @@ function crossing(owner: Owner, method: Method, self: unknown, user: Owner): Met
     const given = args.map((one) => (hasCallbacks(one) ? ownedBy(user, one, owner) : one));
     const result = owners.run(owner, () => method.apply(self, given));
     // A new promise, so that a rejection which the caller ignores is the caller's.
-    return result instanceof Promise ? result.then() : result;
+    return result instanceof Promise ? result.then((value: unknown) => value) : result;
   };
 }
 

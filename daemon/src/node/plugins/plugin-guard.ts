@@ -4,7 +4,6 @@ import { fileURLToPath } from "node:url";
 import { errorText } from "@systole/core/errors";
 import { type Logger, withoutSecrets } from "@systole/core/ports";
 import { newAlert } from "../problems/problems.js";
-import type { Alert } from "../status/status-schema.js";
 import type { LoadedPlugin } from "./load-plugins.js";
 import { locatePlugin, programDirectory } from "./locate-plugin.js";
 import { runningPlugin } from "./plugin-context.js";
@@ -74,7 +73,7 @@ export class PluginGuard {
     this.faults.delete(name);
   }
 
-  alerts(): readonly Alert[] {
+  alerts(): readonly ReturnType<typeof newAlert>[] {
     return this.recent().map(([plugin, { reason }]) =>
       newAlert("plugin-fails", [plugin], { plugin, reason }),
     );

@@ -23,6 +23,8 @@ interface AgreementInit {
   readonly log: Logger;
   /** Gives this node the keys that the record has, and what else that text needs. Never rejects. */
   readonly beforeFollowing: (text: string) => Promise<void>;
+  /** May replace this daemon by one that can run with that text. Never rejects. */
+  readonly beforeLeaving?: (text: string) => Promise<void>;
 }
 
 const BY_HAND = "copy the files to every node, and run `systole reload` on each";
@@ -235,10 +237,17 @@ export class Agreement {
     }
     if (recorded !== this.followed) return;
     if (answer.united?.hasConflicts === false) this.united = answer.united.text;
-    if (answer.ok) return;
+    // Not awaited, because the checks of a repair wait until this node has followed, or failed to.
+    if (!answer.ok) void this.leaveUnlessRepaired(recorded, answer.reason);
+  }
+
+  private async leaveUnlessRepaired(recorded: Recorded, reason: string): Promise<void> {
+    const { handle, log, beforeLeaving } = this.init;
+    await beforeLeaving?.(recorded.text);
+    if (recorded !== this.followed) return;
     const advice =
       "this node leaves the cluster; correct the problem on this machine, or run `systole apply` with another file on another node, and start the daemon again";
-    log.error("daemon.configuration.unusable", { reason: answer.reason, advice });
+    log.error("daemon.configuration.unusable", { reason, advice });
     await handle.stop();
   }
 }

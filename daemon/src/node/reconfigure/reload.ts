@@ -85,15 +85,16 @@ export class Reloads {
     handle: ClusterHandle,
     newcomer: { exists(): boolean; write(): Promise<void> },
     stateDirectory: string,
-    prepare?: (text: string) => Promise<void>,
+    prepare?: (text: string, isRefused: boolean) => Promise<void>,
   ): Omit<DaemonRequests, "restart"> {
     const { configuration, log } = this;
     const keys = new MemberKeys({ handle, model: () => configuration.model, stateDirectory, log });
     const beforeFollowing = async (text: string): Promise<void> => {
       await keys.follow();
-      if (text !== configuration.agreed) await prepare?.(text);
+      if (text !== configuration.agreed) await prepare?.(text, false);
     };
-    const agreement = new Agreement({ handle, configuration, log, beforeFollowing });
+    const beforeLeaving = async (text: string): Promise<void> => prepare?.(text, true);
+    const agreement = new Agreement({ handle, configuration, log, beforeFollowing, beforeLeaving });
     const nodes = new NodeEdits({ handle, configuration, agreement, log, newcomer });
     this.agreement = agreement;
     if (agreement.isPossible) void this.upkeep(handle, agreement, nodes, keys);

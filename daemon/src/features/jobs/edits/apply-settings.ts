@@ -12,7 +12,7 @@ import { askDaemon, ownStatus } from "../../../node/control/control-client.js";
 import { controlSocketPath } from "../../../node/control/run-directory.js";
 import { askNode, askNodes } from "../../../node/peers/ask-nodes.js";
 import { inSteps, StepFailure } from "../../../node/peers/every-node.js";
-import { outsideEntriesIn } from "../../../node/plugins/copies.js";
+import { outsideEntriesIn } from "../../../node/reconfigure/plugin-copies.js";
 import type { SettingChange } from "../../../node/reconfigure/change-log.js";
 import { agreedFile, isAgreedAlike, settingsOf } from "../../../node/reconfigure/edit-systole-yaml.js";
 import type { StatusDocument } from "../../../node/status/status-schema.js";

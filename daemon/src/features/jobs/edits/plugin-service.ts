@@ -10,7 +10,7 @@ import {
   missingAmong,
   outsideEntriesIn,
   pruneArchives,
-} from "../../../node/plugins/copies.js";
+} from "../../../node/reconfigure/plugin-copies.js";
 import { livingPeers } from "./living-peers.js";
 import { runningText } from "./settings-service.js";
 

@@ -55,7 +55,7 @@ export function watchSettings(context: DaemonContext): DaemonTask {
   return { stop: () => stopping.abort() };
 }
 
-/** The groups of an agreed `text` may need a plugin that was added while this node was away. Then the daemon is replaced before it judges them. */
+/** The groups of an agreed `text` may need a plugin that was added while this node was away. Then the daemon is replaced. */
 export async function catchUpWithPlugins(text: string, context: DaemonContext): Promise<void> {
   const pluginsIn = (one: string): unknown => settingsOf(one)?.["plugins"];
   if (isSameData(pluginsIn(text), pluginsIn(runningText(context)))) return;

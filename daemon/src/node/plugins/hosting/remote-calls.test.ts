@@ -65,7 +65,7 @@ it("ends the subscriptions of a process that is gone, and fails the calls to it"
   const listeners = new Set<Callable>();
   const watch = (listener: Callable) => (listeners.add(listener), () => listeners.delete(listener));
   const { standIn, daemon } = lent({ watch });
-  const heard = vi.fn();
+  const heard = vi.fn<Callable>();
   standIn.watch(heard);
   const [listener] = listeners;
   await listener?.("news");

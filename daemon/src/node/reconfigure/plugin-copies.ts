@@ -8,9 +8,9 @@ import { replaceFile } from "@systole/core/files";
 import * as v from "valibot";
 import { runSystole } from "../../kit/run-systole.js";
 import { boxFor, SecretBox, SecretInbox } from "../peers/secret-box.js";
-import { settingsOf } from "../reconfigure/edit-systole-yaml.js";
-import { builtInPlugin } from "./load-plugins.js";
-import { DIGEST, isPath, locatePlugin, packedPlace } from "./locate-plugin.js";
+import { settingsOf } from "./edit-systole-yaml.js";
+import { builtInPlugin } from "../plugins/load-plugins.js";
+import { DIGEST, isPath, locatePlugin, packedPlace } from "../plugins/locate-plugin.js";
 
 const PIECE_BYTES = 192 * 1024;
 const WORK_MS = 120_000;
