@@ -9,6 +9,8 @@ import { HostProcess } from "./host-process.js";
 const RESTART_MS = { first: 100, longest: 5000, calm: 60_000 } as const;
 /** How long a call may go on after its signal has aborted, and a plugin may take to stop. */
 const RELEASE_MS = 3000;
+/** A daemon that is being replaced sends no heartbeats meanwhile. */
+const AT_ONCE_MS = 50;
 /** For a call without a signal. */
 const CALL_MS = 60_000;
 
@@ -25,7 +27,9 @@ export class PluginSupervisor {
   onFault: (error: unknown) => void = () => undefined;
   /** Why the last process has ended, until a new one has loaded the plugin. */
   failure: string | undefined;
+  /** Pending during the pause before a restart. */
   private process: Promise<HostProcess> | undefined;
+  private latest: HostProcess | undefined;
   private readonly opened = new Map<Instance, Promise<Opened>>();
   private readonly inUse = new Set<Instance>();
   private pauseMs = 0;
@@ -71,17 +75,16 @@ export class PluginSupervisor {
 
   /** Stops the providers and ends the process. A later call starts another, except after `atOnce`. Never rejects. */
   async close({ atOnce = false } = {}): Promise<void> {
-    const running = this.process;
     this.isAbandoned ||= atOnce;
     this.process = undefined;
     this.opened.clear();
     this.inUse.clear();
-    const process = await running?.catch(() => undefined);
+    const process = this.latest;
     if (process === undefined) return;
     const stopped = atOnce ? undefined : process.host.then((host) => host.stop(timeLimit(RELEASE_MS)));
     if (stopped !== undefined) await waitFor(stopped, { limitMs: RELEASE_MS }).catch(() => undefined);
     process.end();
-    await waitFor(process.ended, { limitMs: RELEASE_MS });
+    await waitFor(process.ended, { limitMs: atOnce ? AT_ONCE_MS : RELEASE_MS });
   }
 
   private open(instance: Instance): Promise<Opened> {
@@ -106,6 +109,7 @@ export class PluginSupervisor {
       if (this.process !== starting || this.isAbandoned) throw new Error("it was stopped");
       const process = new HostProcess({ code: this.code, uncaught: (error) => this.onFault(error) });
       const beganMs = performance.now();
+      this.latest = process;
       process.host.then(
         () => (this.failure = undefined),
         () => undefined,
