@@ -177,7 +177,7 @@ export class EtcdQuorum implements Quorum, Startable {
 
   /**
    * Makes a request, and detects a loss of data. Another etcd cluster, or one that was restored from a backup, may not know the owner of the key.
-   * Answers can overtake each other, so only what was known before the request is certainly older than its answer.
+   * Answers can arrive out of order, so each is compared with the state that was known before its request.
    */
   async #observe(request: () => Promise<KeyState>): Promise<KeyState> {
     const { clock, config, log } = this.#init;

@@ -1,4 +1,5 @@
 // The two kinds of systole.yaml that `systole init` writes.
+import { hasSystemd } from "@systole/core/systemd";
 import { inline, keyText } from "../../kit/yaml-text.js";
 import { thisMachine } from "../../node/config/local-machine.js";
 import { isProxy } from "../../node/config/handover.js";
@@ -103,7 +104,7 @@ export function resourceLines(services: readonly string[], units: readonly strin
 export function unitsAmong(services: readonly string[], haDirectory: string): readonly string[] {
   const lookup = lookupOn(thisMachine(), haDirectory);
   return services.filter((text) => {
-    if (text.includes(":") || !lookup.namesIn("/run/systemd").includes("system")) return false;
+    if (text.includes(":") || !hasSystemd()) return false;
     const meaning = resolveResource(text, lookup);
     return (!meaning.ok || meaning.agent === "lsb") && resolveResource(`systemd:${text}`, lookup).ok;
   });

@@ -8,6 +8,7 @@ import { runSystole } from "../../kit/run-systole.js";
 import { pause } from "../../kit/until-interrupted.js";
 import { DEFAULT_UDP_PORT } from "../../node/config/cluster-settings.js";
 import { SUBPROCESS_TIMEOUT_MS } from "../../node/peers/node-subprocess.js";
+import { oncePerDaemon } from "../../node/peers/once-per-daemon.js";
 import type { DaemonContext, Service, ServiceContext } from "../../node/peers/service.js";
 import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
 import { Admission, type Members } from "./admission.js";
@@ -74,13 +75,9 @@ async function deleteCaller(timeout: number, { from, directories }: ServiceConte
   return document ?? { ok: false, reason: stderr.trim() };
 }
 
-const receptions = new WeakMap<object, Reception>();
-
-export function receptionOf(context: DaemonContext): Reception {
-  const reception = receptions.get(context.handle) ?? new Reception(context);
-  receptions.set(context.handle, reception);
-  return reception;
-}
+export const receptionOf: (context: DaemonContext) => Reception = oncePerDaemon(
+  (context) => new Reception(context),
+);
 
 class Reception {
   readonly invitations: Invitations;

@@ -10,6 +10,7 @@ import { posixSpawn } from "../../kit/posix-spawn.js";
 import { isInNetworkOf } from "../../kit/subnets.js";
 import { DISK, typeOf } from "../../node/config/resource-risks.js";
 import { checked } from "../../node/control/call-answers.js";
+import { livingPeers } from "../../node/peers/living-peers.js";
 import type { DaemonContext } from "../../node/peers/service.js";
 import { Listeners, plainAddress, type Service } from "./listeners.js";
 import { isProbed } from "./settings.js";
@@ -42,13 +43,15 @@ export async function observe(
   context: DaemonContext,
   first?: string,
 ): Promise<Omit<Observation, "former">> {
-  const { self, nodes } = context.handle.status();
+  const status = context.handle.status();
   const addresses = addressesOf(group, context.model());
-  const seen = { node: self, addresses, listeners: await listeners.of(await servicesOf(group, context)) };
+  const seen = {
+    node: status.self,
+    addresses,
+    listeners: await listeners.of(await servicesOf(group, context)),
+  };
   // A peer that could not serve the group may have lost its link to the clients.
-  const fit = nodes
-    .filter(({ name, kind, state }) => name !== self && kind === "normal" && state === "active")
-    .map(({ name }) => name)
+  const fit = livingPeers(status)
     .filter((name) => !obstacles.some(({ node }) => node === name))
     .toSorted((one, other) => Number(other === first) - Number(one === first));
   const question = { ask: "probe", group, targets: targetsOf(seen) };

@@ -5,6 +5,8 @@ import { typed } from "@systole/core/events";
 import { errorText, type GroupView } from "@systole/core/ports";
 import * as v from "valibot";
 import { pause } from "../../kit/until-interrupted.js";
+import { livingPeers } from "../../node/peers/living-peers.js";
+import { oncePerDaemon } from "../../node/peers/once-per-daemon.js";
 import type { DaemonContext, DaemonTask, Service } from "../../node/peers/service.js";
 import { newAlert } from "../../node/problems/problems.js";
 import type { Alert } from "../../node/status/status-schema.js";
@@ -50,13 +52,7 @@ export const reachabilityService: Service<ReachabilityQuestion> = {
   },
 };
 
-const watches = new WeakMap<object, Watch>();
-
-export function watchOf(context: DaemonContext): Watch {
-  const watch = watches.get(context.handle) ?? new Watch(context);
-  watches.set(context.handle, watch);
-  return watch;
-}
+export const watchOf: (context: DaemonContext) => Watch = oncePerDaemon((context) => new Watch(context));
 
 interface Finding {
   readonly verdict: Verdict;
@@ -156,7 +152,6 @@ class Watch implements DaemonTask {
 
   /** The ports of a group with a fault are no measure for the next node. */
   private async tellPeers(): Promise<void> {
-    const { self, nodes } = this.context.handle.status();
     const ports = Object.fromEntries(
       [...this.findings].flatMap(([group, { verdict, fault }]) =>
         verdict.ports.length > 0 && fault === undefined ? [[group, verdict.ports]] : [],
@@ -165,12 +160,8 @@ class Watch implements DaemonTask {
     const isNews = Object.keys(ports).length > 0 && !isSameData(ports, this.told);
     this.told = ports;
     if (!isNews) return;
-    const peers = nodes.filter(
-      ({ name, kind, state }) => name !== self && kind === "normal" && state === "active",
-    );
-    await Promise.all(
-      peers.map(({ name }) => this.context.call(name, "reachability", { ask: "note", ports })),
-    );
+    const peers = livingPeers(this.context.handle.status());
+    await Promise.all(peers.map((name) => this.context.call(name, "reachability", { ask: "note", ports })));
   }
 
   private async run(): Promise<void> {

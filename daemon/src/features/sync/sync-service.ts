@@ -8,6 +8,7 @@ import { errorText } from "@systole/core/errors";
 import { logEvent, newEvent } from "@systole/core/events";
 import { NodeProcesses } from "@systole/core/node";
 import { posixSpawn } from "../../kit/posix-spawn.js";
+import { oncePerDaemon } from "../../node/peers/once-per-daemon.js";
 import type { DaemonContext, DaemonTask, Service as DaemonService } from "../../node/peers/service.js";
 import { distrustOfPeers } from "../../node/peers/weak-key.js";
 import { newAlert } from "../../node/problems/problems.js";
@@ -43,14 +44,10 @@ const RETRY_MS = 60_000;
 /** The pause between two comparisons of the nodes. One that has found a lasting difference is repeated sooner, so that the problem ends with it. */
 const COMPARE_MS = { usual: 30_000, different: 5000 } as const;
 
-const tasks = new WeakMap<DaemonContext["handle"], SyncTask>();
-
 /** The one task of a daemon. */
-export function syncTaskOf(context: DaemonContext): SyncTask {
-  const task = tasks.get(context.handle) ?? new SyncTask(context);
-  tasks.set(context.handle, task);
-  return task;
-}
+export const syncTaskOf: (context: DaemonContext) => SyncTask = oncePerDaemon(
+  (context) => new SyncTask(context),
+);
 
 export const syncService: DaemonService<Question> = {
   input: Question,

@@ -15,7 +15,7 @@ import { agreedFile } from "../../../node/reconfigure/edit-systole-yaml.js";
 import type { ClusterStatus } from "../../../node/status/status-document.js";
 import { readStored, writeStored } from "../job.js";
 import { STORED } from "../stored-names.js";
-import { livingPeers } from "./living-peers.js";
+import { livingPeers } from "../../../node/peers/living-peers.js";
 import { edited, NamedEdit } from "./named-edits.js";
 import { runningText } from "./settings-service.js";
 import {

@@ -11,7 +11,7 @@ import {
   outsideEntriesIn,
   pruneArchives,
 } from "../../../node/reconfigure/plugin-copies.js";
-import { livingPeers } from "./living-peers.js";
+import { livingPeers } from "../../../node/peers/living-peers.js";
 import { runningText } from "./settings-service.js";
 
 /** Packing a large folder takes a while. */
@@ -56,7 +56,7 @@ function fetchFrom(
   });
 }
 
-/** For a node that was away: gets the plugins that `text` names from the first peer that has them. The check of the configuration reports what is left. */
+/** Fetches the plugins of `text` that this node lacks, from the first peer that has them. A failure shows when the configuration is checked. */
 export async function fetchMissingPlugins(text: string, context: DaemonContext): Promise<void> {
   for (const peer of livingPeers(context.handle.status()))
     if (await fetchFrom(peer, outsideEntriesIn(text), context).catch(() => undefined)) return;

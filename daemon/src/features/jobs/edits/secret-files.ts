@@ -20,7 +20,7 @@ import { settingsOf } from "../../../node/reconfigure/edit-systole-yaml.js";
 import { keyDirectoryOf } from "../../../node/reconfigure/member-keys.js";
 import { readStored, writeStored } from "../job.js";
 import { STORED } from "../stored-names.js";
-import { livingPeers } from "./living-peers.js";
+import { livingPeers } from "../../../node/peers/living-peers.js";
 
 const Files = v.array(v.tuple([v.string(), SecretBox]));
 const Texts = v.array(v.string());

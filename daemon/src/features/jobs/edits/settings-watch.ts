@@ -12,7 +12,7 @@ import { keyOf, logChanges, readChanges } from "../../../node/reconfigure/change
 import { settingsOf } from "../../../node/reconfigure/edit-systole-yaml.js";
 import type { Alert } from "../../../node/status/status-schema.js";
 import { hasOpenJob } from "../stored-names.js";
-import { livingPeers } from "./living-peers.js";
+import { livingPeers } from "../../../node/peers/living-peers.js";
 import { Comparison, mustBeAlike, runningText } from "./settings-service.js";
 
 const FIRST_PAUSE_MS = 3000;

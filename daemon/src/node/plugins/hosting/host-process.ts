@@ -1,4 +1,4 @@
-// One process of a packed plugin, as the daemon sees it. It is killed when it is stuck, grows too large, or sends what is no message.
+// Starts and watches one process of a packed plugin. Kills it if it hangs, uses too much memory, or sends an invalid message.
 import { type ChildProcess, spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import type { Socket } from "node:net";

@@ -1,5 +1,5 @@
-// The nodes with which this one compares its settings, and from which it gets files.
-import type { ClusterStatus } from "../../../node/status/status-document.js";
+// The other nodes of the cluster that are active.
+import type { ClusterStatus } from "../status/status-document.js";
 
 export function livingPeers({ self, nodes }: ClusterStatus): readonly string[] {
   return nodes.flatMap(({ name, kind, state }) =>
