@@ -13,7 +13,7 @@ const SHORT = ["--max-optimized-bytecode-size=300", "--no-turbo-inlining"];
 /** The time to start a program grows with the memory of the process that starts it. */
 const SPAWNING = ["--max-semi-space-size=8", "--single-threaded-gc"];
 
-const setupFiles = ["test/src/end-with-runner.ts"];
+const setupFiles = ["test/src/end-with-runner.ts", "test/src/no-stray-signals.ts"];
 
 function kind(
   suffix: string,

@@ -13,7 +13,7 @@ import { NodeClock, NodeProcesses } from "@systole/core/node";
 import type { ResourceSpec } from "@systole/sdk";
 import { everyProcess } from "@systole/sdk/node";
 import { contractFor, RecordingLogger, runCase } from "@systole/sdk/testkit";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { HaproxyAgent } from "./haproxy-agent.js";
 
 const BINARY = "/usr/sbin/haproxy";
@@ -52,7 +52,9 @@ function page(path = "/", kept: Agent | false = false): Promise<string> {
 }
 
 const processes = () => everyProcess((args) => args[0] === BINARY && args.includes(config));
-const pid = async (): Promise<number> => Number(await readFile(pidFile, "utf8"));
+/** HAProxy empties the file at each reload, and writes the number later. */
+const pid = (): Promise<number> =>
+  vi.waitUntil(async () => Number(await readFile(pidFile, "utf8").catch(() => "")), { timeout: 30_000 });
 const asInitScript = (...more: string[]) =>
   promisify(execFile)(BINARY, ["-f", config, "-D", "-p", pidFile, ...more]);
 
