@@ -30,6 +30,7 @@ const ENGINE_ROOMS = [
   "order",
   "settings",
   "replicas",
+  "replication",
   "placement",
   "home",
   "scores",

@@ -30,7 +30,10 @@ export {
 export * from "./runtime/cluster-model.js";
 export { DELIVERY_LIMITS, DeliveryQueue, type Delivered, type Recipient } from "./runtime/delivery-queue.js";
 export type { NotifierQueue, QueuedEvent } from "./runtime/notifications.js";
-export { createCluster, type Cluster } from "./runtime/cluster.js";
+export { createCluster } from "./runtime/cluster.js";
+export type { Cluster } from "./runtime/cluster-api.js";
+export { REPORT_PREFIX } from "./runtime/replication/cluster-facts.js";
+export { permitCopy } from "./runtime/replication/saved-note.js";
 export type { TransportRenewal } from "./runtime/running-transports.js";
 export { agentsAlone, checkCluster, composeAlone, composePlugins } from "./runtime/compose-node.js";
 export type { ComposedPlugins } from "./runtime/compose-plugins.js";

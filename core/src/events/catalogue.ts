@@ -17,6 +17,7 @@ import { GROUP_EVENTS } from "./groups.js";
 import { HEARTBEAT_EVENTS } from "./heartbeat.js";
 import { MACHINE_EVENTS, NODE_EVENTS } from "./nodes.js";
 import { FILE_EVENTS, RECORD_EVENTS } from "./record.js";
+import { REPLICA_EVENTS } from "./replicas.js";
 import { RESOURCE_EVENTS, RESOURCE_FAILURES } from "./resources.js";
 
 const EVENTS = {
@@ -26,6 +27,7 @@ const EVENTS = {
   ...MACHINE_EVENTS,
   ...GROUP_EVENTS,
   ...RESOURCE_EVENTS,
+  ...REPLICA_EVENTS,
   ...FENCE_EVENTS,
   ...RECORD_EVENTS,
   ...FILE_EVENTS,

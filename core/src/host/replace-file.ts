@@ -8,6 +8,8 @@ import { errnoOf } from "../ports/errors.js";
 export interface ReplaceOptions {
   /** The mode of the new file, whatever the umask. */
   readonly mode: number;
+  /** Absent: this process owns it. */
+  readonly owner?: { readonly uid: number; readonly gid: number };
   /** False: the file need not survive a power failure, and the disk is not waited for. */
   readonly durable?: boolean;
 }
@@ -39,13 +41,14 @@ export function replaceFileSync(path: string, content: Uint8Array, mode: number)
 export async function writeNewFile(
   path: string,
   content: string | Uint8Array,
-  { mode, durable }: ReplaceOptions,
+  { mode, owner, durable }: ReplaceOptions,
 ): Promise<void> {
   await unlink(path).catch((cause: unknown) =>
     errnoOf(cause) === "ENOENT" ? undefined : Promise.reject(cause),
   );
   const file = await open(path, "wx", mode);
   try {
+    if (owner !== undefined) await file.chown(owner.uid, owner.gid);
     await file.chmod(mode);
     await file.writeFile(content);
     if (durable !== false) await file.sync();

@@ -21,6 +21,7 @@ export * from "./placement-rules.js";
 export * from "./plugin.js";
 export * from "./problems.js";
 export * from "./quorum.js";
+export * from "./replication.js";
 export * from "./resource-agent.js";
 export * from "./resource-policy.js";
 export * from "./transport.js";

@@ -139,6 +139,27 @@ export interface ServiceNeeds {
   readonly data: readonly string[];
 }
 
+export interface ServiceProposal {
+  readonly parameters: Readonly<Record<string, string>>;
+  /** Further parameters. Each gets a file with a random secret, which all nodes share. */
+  readonly secrets: readonly string[];
+  /** What will happen to the service, as sentences. They are shown before anything is changed. */
+  readonly notes: readonly string[];
+}
+
+export interface Admission {
+  /** Names data that users have stored on this machine, and that a copy would replace. The operator must agree. Absent: there is none. */
+  readonly usedData?: string;
+  readonly warnings: readonly string[];
+}
+
+export interface Release {
+  /** No other node has newer data or goes on serving, so the service may accept writes here. */
+  readonly hasLatestData: boolean;
+  /** With `hasLatestData`: it is started too. */
+  readonly starts: boolean;
+}
+
 /**
  * Manages one kind of resource. All operations are idempotent: a start of a running resource and a stop of a stopped one succeed. There is at most
  * one operation at a time for a resource, except for `drain`. When `signal` aborts, end the operation with all its processes, and return `timeout`.
@@ -152,6 +173,8 @@ export interface ResourceAgent {
     readonly handover?: boolean;
     readonly elsewhere?: boolean;
     readonly promote?: boolean;
+    /** It is a `ReplicatingAgent`: the engine elects the primary among its copies, which then need no fencing. */
+    readonly replication?: boolean;
     /** `status` may never return `running`, as with some old init scripts. Its `stopped` counts only after it has returned `running` once. */
     readonly silentStatus?: boolean;
   };
@@ -256,6 +279,21 @@ export interface ResourceAgent {
   obstacle?(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined>;
   /** Calls `changed` when an answer of `obstacle` may have changed. Returns a function that ends this. Absent: `obstacle` is asked every 10 s. */
   watch?(changed: () => void): () => void;
+  /**
+   * For `systole init --service NAME` and `add`: finds the service on this machine. `instance` is what follows an `@` in the name. Changes nothing, and
+   * rejects with a sentence if there is none that this agent can run. Absent: the resource has no parameters.
+   */
+  propose?(instance: string | undefined, signal: AbortSignal): Promise<ServiceProposal>;
+  /**
+   * For `systole join`, before the machine becomes a node. `nodes`: the addresses of the others. Changes no data, and rejects with a sentence if the
+   * service could not run here beside theirs.
+   */
+  admit?(resource: ResourceSpec, nodes: readonly string[], signal: AbortSignal): Promise<Admission>;
+  /**
+   * Gives a stopped service back to its machine: for `systole leave`, when `init` is undone, and when a replicated resource is removed. Returns
+   * sentences about what the operator finds there now.
+   */
+  release?(resource: ResourceSpec, how: Release, signal: AbortSignal): Promise<readonly string[]>;
   /** Problems with the parameters that can be found without starting anything. Empty: none. */
   validate(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]>;
   /** What works less well on this node than it could, such as for lack of a program, as sentences. `systole check` shows them as warnings. */

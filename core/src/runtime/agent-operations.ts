@@ -26,6 +26,15 @@ export interface Target {
   readonly agent: ResourceAgent;
 }
 
+/** The agent, with some of its members replaced. */
+export function withOperations(agent: ResourceAgent, own: Partial<ResourceAgent>): ResourceAgent {
+  const get = (_: object, key: string): unknown => {
+    const value: unknown = Reflect.get(Object.hasOwn(own, key) ? own : agent, key);
+    return typeof value === "function" ? value.bind(agent) : value;
+  };
+  return new Proxy<ResourceAgent>(agent, { get });
+}
+
 export interface OperationsInit {
   readonly clock: Clock;
   /** The name of this node. */

@@ -81,6 +81,8 @@ export interface ClusterModel {
   readonly self: string;
   /** All normal nodes in the order of the configuration. */
   readonly nodes: readonly string[];
+  /** By node: its address in each network of the nodes. Absent: the configuration has none. */
+  readonly nodeAddresses?: Readonly<Record<string, readonly string[]>>;
   readonly pingNodes: readonly { readonly name: string; readonly group: boolean }[];
   readonly timings: MembershipTimings;
   readonly hopFudge: number;

@@ -13,14 +13,13 @@ import {
   type NodeRequest,
   type OperatorRequest,
   type PlacementRules,
-  type PlannedAction,
   type RequestPlan,
   type Plugin,
-  type QuorumCheck,
   type Sealer,
   ResourceAgent,
 } from "../ports/index.js";
-import { Operations, stopAllResources, type OperationView } from "./agent-operations.js";
+import { Operations, stopAllResources } from "./agent-operations.js";
+import type { Cluster } from "./cluster-api.js";
 import { type ClusterEnd, leftCleanly, leftStuck } from "./cluster-end.js";
 import type { ClusterModel, PluginUse } from "./cluster-model.js";
 import { composeNode, renewedAuthenticator } from "./compose-node.js";
@@ -31,7 +30,7 @@ import { EventLog } from "./event-log.js";
 import { fencingBy } from "./fencing/fencing-config.js";
 import { NodeFencing, type FenceDesk } from "./fencing/node-fencing.js";
 import { WatchdogDriver } from "./fencing/watchdog-driver.js";
-import type { Counters, Media } from "./media.js";
+import type { Media } from "./media.js";
 import {
   composeEngine,
   fenceDevicesOf,
@@ -50,69 +49,15 @@ import type { ClusterHost, NodeServices } from "./node-services.js";
 import { QueueInMemory, recipientOf, type NotifierQueue, type QueuedEvent } from "./notifications.js";
 import { Obstacles } from "./obstacles.js";
 import { Quorums } from "./quorums.js";
+import { attributesOf, valuesOf } from "./record-services.js";
+import { Replicas } from "./replication/replicas.js";
 import { ResultBatches } from "./result-batches.js";
 import { RunningAgents, RunningConfiguration } from "./running-configuration.js";
-import { RunningTransports, type TransportRenewal } from "./running-transports.js";
+import { RunningTransports } from "./running-transports.js";
 import { nextIdentity, StateWriter, type Identity } from "./saved-state.js";
 import { SelfWatch } from "./self-watch.js";
 import { CANNOT_DEPART, type Departure, predecessorOf, Successor, type Predecessor } from "./succession.js";
 import { UnwelcomeSenders } from "./unwelcome-senders.js";
-
-/** A running node, as the program that created it uses it. */
-export interface Cluster {
-  /** Opens the media and starts the engine. Throws `SystoleError`, and then has released everything. */
-  start(signal: AbortSignal): Promise<void>;
-  /** `operations`: running operations of agents, the oldest first. */
-  view(): ClusterView & { readonly counters: Counters; readonly operations: readonly OperationView[] };
-  /** Resolves when the request was completed or refused. */
-  request(request: OperatorRequest): Promise<Answer>;
-  /** Changes the list of nodes, or the weight or site of a node, on all nodes. Resolves when that was completed or refused. */
-  editNodes(request: NodeRequest): Promise<Answer>;
-  /** The agent of that name, which a group must use. */
-  agent(name: string): ResourceAgent;
-  /** Why this node cannot serve some resources, by their names, as far as the host has found that out. Replaces the last call. */
-  setObstacles(reasons: ReadonlyMap<string, string>): void;
-  /** Information about fence devices and past fences. */
-  readonly fencing: FenceDesk;
-  /** A fence can end in the watchdog, so the engine feeds it, and nothing else may. */
-  readonly feedsWatchdog: boolean;
-  /** The actions that would follow from these rules. Changes nothing. Undefined: the groups are not placed by rules. */
-  preview(placement: PlacementRules): readonly PlannedAction[] | undefined;
-  /** As `PolicyMachine.plan`. */
-  plan(request: OperatorRequest): RequestPlan | undefined;
-  /**
-   * Applies a configuration with other groups, resources or rules of placement. Unchanged resources keep running. Throws a `SystoleError` with
-   * `details.obstacles` when the change requires a restart of the node; then nothing has changed. `agreed`: the text in the cluster record that is
-   * applied.
-   */
-  reconfigure(model: ClusterModel, plugins: readonly Plugin[], agreed?: string): Promise<void>;
-  /** Calls `listener` whenever the cluster record may have changed. Returns a function that ends that. */
-  onRecord(listener: () => void): () => void;
-  /** Access to the cluster as for a companion. */
-  readonly access: ClusterAccess;
-  /**
-   * Replaces the authenticator by one with the configuration in `use`. Throws a `SystoleError` when that is not possible; then nothing has changed.
-   */
-  renewAuthenticator(use: PluginUse): Promise<void>;
-  /** Replaces the transports of one plugin. Throws a `SystoleError` when that is not possible; then nothing has changed. */
-  renewTransports(renewal: TransportRenewal): Promise<void>;
-  readonly media: Pick<Media, "otherAddresses" | "sendAlsoTo">;
-  /** The state of the address guard. Undefined: there is none. */
-  addressGuard(): AddressGuardView | undefined;
-  /** Asks every quorum whether it would answer, even if no node needs it now. Never rejects. */
-  checkQuorums(): Promise<readonly QuorumCheck[]>;
-  /** The keys that seal frames. Undefined: frames are only signed. */
-  keys(): KeyReport | undefined;
-  /** Resolves when the change was completed, begun or refused. */
-  changeKeys(request: KeyRequest): Promise<Answer>;
-  /**
-   * Ends the work of this daemon without stopping its groups, which the next one adopts. After an answer that is ok the process must end at once.
-   * Otherwise nothing has changed.
-   */
-  depart(how?: Departure): Promise<Answer>;
-  /** Resolves when the node has left the cluster and closed everything, after a `stop` request or a violated invariant. */
-  readonly ended: Promise<ClusterEnd>;
-}
 
 /** Composes a node. Throws a `SystoleError` with all problems in `details.problems`. Opens nothing yet. */
 export async function createCluster(
@@ -146,6 +91,7 @@ class RunningCluster implements Cluster {
   private readonly driver: Driver;
   private readonly successor: Successor;
   readonly media: Media;
+  readonly replicas: Replicas;
   private readonly transports: RunningTransports;
   private readonly sealer: Sealer | undefined;
   private readonly agents: RunningAgents;
@@ -195,7 +141,8 @@ class RunningCluster implements Cluster {
     this.successor = this.composeSuccessor(identity);
     this.nodeNames = namesOf(this.engine.view());
     this.agents = new RunningAgents(composed, host, services);
-    this.configuration = new RunningConfiguration(model, this.agents, host);
+    this.replicas = this.composeReplicas();
+    this.configuration = new RunningConfiguration(model, this.agents, host, this.replicas);
     this.operations = this.composeOperations();
     this.fencingOthers = this.composeFencing(restored.fencing);
     this.watchdog = this.composeWatchdog();
@@ -341,6 +288,20 @@ class RunningCluster implements Cluster {
     });
   }
 
+  private composeReplicas(): Replicas {
+    const { model, composed, host, services } = this;
+    return new Replicas({
+      clock: host.clock,
+      processes: host.processes,
+      store: storeOf(model, composed),
+      attributes: attributesOf(services.access),
+      values: valuesOf(services.access),
+      model: () => this.configuration.model,
+      view: () => this.engine.view(),
+      event: (event) => this.emit(event),
+    });
+  }
+
   private composeWatchdog(): WatchdogDriver | undefined {
     const { model, composed, host } = this;
     return WatchdogDriver.of(model, fenceDevicesOf(model, composed), host, (input) =>
@@ -393,10 +354,12 @@ class RunningCluster implements Cluster {
         if (isOwnStart(event, this.model.self)) this.host.observer?.active?.();
         if (event.name.startsWith("message.")) this.media.countRefused(event.name.slice("message.".length));
         this.fencingOthers.hear(event);
+        this.replicas.hear(event);
         this.sift(event, (sifted) => this.emit(sifted));
       },
       happened: (happening) => this.services.access.publish(happening),
       left: (clean) => void this.close(clean ? leftCleanly : leftStuck(this.engine.view().groups)),
+      stepped: () => this.replicas.look(),
       halt: (violations) => void this.halt(violations),
     });
   }
@@ -463,6 +426,7 @@ class RunningCluster implements Cluster {
     this.selfWatch.close();
     this.obstacles.close();
     this.operations.close();
+    await this.replicas.close();
     // The media must stay open until the goodbye was sent.
     await new Promise<void>(
       (resolve) => void this.host.clock.wakeAt(this.host.clock.nowMs() + LINGER_MS, resolve),

@@ -32,6 +32,8 @@ export interface EffectHandlers {
   persistNodes(state: unknown): void;
   event(event: EngineEvent): void;
   happened(happening: ClusterHappening): void;
+  /** The engine has taken inputs. */
+  stepped?(): void;
   left(clean: boolean): void;
   halt(violations: readonly string[]): void;
 }
@@ -95,6 +97,7 @@ export class Driver {
       this.stepping = false;
     }
     this.arm();
+    this.handlers.stepped?.();
   }
 
   /** Resolves when the request was completed or refused. The engine limits how long that takes. */

@@ -223,7 +223,7 @@ function knowingAbilities(composed: Agents): (member: GroupMember) => GroupMembe
   return (member) => {
     const { supports } = composed.get(ResourceAgent, member.agent);
     const { warm = false, handover = false, elsewhere = false, promote = false } = supports;
-    const { silentStatus = false } = supports;
+    const { silentStatus = false, replication = false } = supports;
     return {
       ...member,
       canWarm: warm,
@@ -231,7 +231,7 @@ function knowingAbilities(composed: Agents): (member: GroupMember) => GroupMembe
       canHandOver: (member.canHandOver ?? handover) && (handover || !supports.announce),
       isAddress: supports.announce,
       tellsElsewhere: elsewhere,
-      canPromote: promote,
+      canPromote: promote || replication,
       silentStatus,
     };
   };

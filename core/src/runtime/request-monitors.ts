@@ -1,6 +1,6 @@
 // Monitors resources of any class by an HTTP or TCP request, in addition to what their agents say.
 import { type Clock, type OperationResult, type ResourceAgent, type ServiceRequest } from "../ports/index.js";
-import type { Target } from "./agent-operations.js";
+import { type Target, withOperations } from "./agent-operations.js";
 import type { ClusterModel } from "./cluster-model.js";
 import { isOperationResult } from "./plugin-call.js";
 
@@ -38,12 +38,7 @@ export class RequestMonitors {
   /** The target with an agent that also makes the request of the resource, if it has one. */
   monitored({ spec, agent }: Target): Target {
     if (!this.requests.has(spec.name)) return { spec, agent };
-    const own: object = this.operations(agent);
-    const get = (_: object, key: string): unknown => {
-      const value: unknown = Reflect.get(Object.hasOwn(own, key) ? own : agent, key);
-      return typeof value === "function" ? value.bind(agent) : value;
-    };
-    return { spec, agent: new Proxy<ResourceAgent>(agent, { get }) };
+    return { spec, agent: withOperations(agent, this.operations(agent)) };
   }
 
   private operations(agent: ResourceAgent): Partial<ResourceAgent> {

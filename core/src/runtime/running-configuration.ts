@@ -22,6 +22,7 @@ import { throwProblems } from "./composition.js";
 import type { Answer } from "./engine-driver.js";
 import { compositionOf, groupsOf, networkService, resourcesOf } from "./node-parts.js";
 import { type ClusterHost, type NodeServices, pluginServices } from "./node-services.js";
+import type { Replicas } from "./replication/replicas.js";
 import { RequestMonitors } from "./request-monitors.js";
 import { restartRefusal } from "./restart-refusal.js";
 
@@ -29,11 +30,12 @@ export class RunningConfiguration {
   private readonly resources: RunningResources;
 
   constructor(
-    private model: ClusterModel,
+    public model: ClusterModel,
     private readonly agents: RunningAgents,
     { clock, requestProblem }: ClusterHost,
+    replicas: Pick<Replicas, "kept">,
   ) {
-    this.resources = new RunningResources(new RequestMonitors(clock, requestProblem));
+    this.resources = new RunningResources(new RequestMonitors(clock, requestProblem), replicas);
     this.resources.replace(resourcesOf(model, agents), model);
   }
 
@@ -115,7 +117,10 @@ class RunningResources {
   private readonly plain = new Map<string, Target>();
   private changes = -1;
 
-  constructor(private readonly monitors: RequestMonitors) {}
+  constructor(
+    private readonly monitors: RequestMonitors,
+    private readonly replicas: Pick<Replicas, "kept">,
+  ) {}
 
   /** The resources whose parameters change in a way that their agent can apply while they run. */
   async reloadable(next: ReadonlyMap<string, Target>): Promise<readonly string[]> {
@@ -160,7 +165,8 @@ class RunningResources {
     }
     this.targets.clear();
     this.monitors.configure(model);
-    for (const [name, target] of this.plain) this.targets.set(name, this.monitors.monitored(target));
+    for (const [name, target] of this.plain)
+      this.targets.set(name, this.monitors.monitored(this.replicas.kept(target)));
     return Object.fromEntries(former);
   }
 }
@@ -233,6 +239,7 @@ export type Obstacle =
 const CHANGEABLE: ReadonlySet<string> = new Set([
   "cluster",
   "nodes",
+  "nodeAddresses",
   "failback",
   "groups",
   "resources",

@@ -25,6 +25,7 @@ import { requestOf } from "./systole-yaml/monitor-request.js";
 import { HARESOURCES, placementRulesOf, policyOf, recoveryRules } from "./systole-yaml/placement.js";
 import type { ResourceYaml } from "./systole-yaml/resource-schema.js";
 import type { SystoleYaml } from "./systole-yaml/schema.js";
+import { addressesOf } from "./systole-yaml/settings-from-yaml.js";
 
 export interface ModelParts {
   readonly self: string;
@@ -207,7 +208,11 @@ function optionalParts(parts: ModelParts): Partial<ClusterModel> {
     const request = requestOf(resource.monitor);
     return request === undefined ? [] : [[name, request] as const];
   });
+  const addresses = Object.entries(yaml.nodes ?? {}).map(
+    ([name, node]) => [name.toLowerCase(), addressesOf(node)] as const,
+  );
   return {
+    ...(addresses.some(([, own]) => own.length > 0) && { nodeAddresses: Object.fromEntries(addresses) }),
     ...(cluster.clusterName !== undefined && { cluster: cluster.clusterName.value }),
     ...(requests.length > 0 && { requests: Object.fromEntries(requests) }),
     clientAccess: clientAccess(cluster),

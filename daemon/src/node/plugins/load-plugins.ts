@@ -22,6 +22,7 @@ const BUILT_IN_PLUGINS: Readonly<Record<string, () => Promise<unknown>>> = {
   "agent-haproxy": () => import("@systole/agent-haproxy"),
   "agent-nginx": () => import("@systole/agent-nginx"),
   "agent-ocf": () => import("@systole/agent-ocf"),
+  "agent-postgresql": () => import("@systole/agent-postgresql"),
   "agent-command": () => import("@systole/agent-command"),
   "agent-systemd": () => import("@systole/agent-systemd"),
   "api-heartbeat": () => import("@systole/api-heartbeat"),

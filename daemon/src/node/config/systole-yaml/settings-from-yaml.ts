@@ -241,7 +241,7 @@ function reportRepeatedAddresses(network: number, { nodes, place, problems }: Me
   }
 }
 
-function addressesOf({ address, addresses = [] }: NodesYaml[string]): readonly string[] {
+export function addressesOf({ address, addresses = [] }: NodesYaml[string]): readonly string[] {
   return address === undefined ? addresses : [address, ...addresses];
 }
 

@@ -1,0 +1,72 @@
+// When a ballot or a sync set counts. With consensus that is when the cluster record has it. Without, every node must have it on its disk, which is a
+// quorum that meets any other, so nodes need not agree on which of the two applies. Of two nodes with fencing, one that is fenced is excused.
+import { type Facts, heardPeers, type Peer, type ReplicaStep, save, wait } from "./facts.js";
+import { isSameBallot, isSameLedger, type Ledger, latestOf } from "./sync-set.js";
+
+/** The step that saves what the record or a peer knows better. Undefined: they know nothing new. */
+export function learnStep(facts: Facts): ReplicaStep | undefined {
+  const { note } = facts;
+  const latest = latestKnown(facts);
+  if (isSameLedger(note, latest)) return undefined;
+  const isSameSet = isSameLedger({ ...note, ballot: latest.ballot }, latest);
+  return save(facts, { ...latest, isCommitted: isSameSet ? note.isCommitted : undefined });
+}
+
+export function latestKnown(facts: Facts): Ledger {
+  const { note, recorded = note } = facts;
+  return latestOf([recorded, ...heardPeers(facts).map(({ report }) => report), note]);
+}
+
+type Surroundings = Pick<Facts, "peers" | "hasConsensus" | "hasFencing">;
+
+/** Whether the nodes can agree while one is missing. Otherwise a standby never takes over by itself. */
+export function canAgreeWithoutOne({ hasConsensus, hasFencing, peers }: Surroundings): boolean {
+  return hasConsensus || (hasFencing && peers.length === 1);
+}
+
+/**
+ * A fenced node has lost its memory of this one, so it cannot excuse this one in turn before it has heard all that was decided without it.
+ */
+function isExcused({ report, isFenced }: Peer, { hasFencing, peers }: Surroundings): boolean {
+  return report === undefined && isFenced && hasFencing && peers.length === 1;
+}
+
+/** Why this node cannot begin an election now. Undefined: it can. */
+export function whyNoElection(facts: Surroundings): string | undefined {
+  const missing = facts.peers.filter((peer) => peer.report === undefined && !isExcused(peer, facts));
+  if (facts.hasConsensus || missing.length === 0) return undefined;
+  const names = missing.map(({ name }) => name).join(", ");
+  return canAgreeWithoutOne(facts)
+    ? `${names} is not heard, and may have gone on alone`
+    : `${names} is not heard, and may have gone on alone: without a third vote or fencing nothing rules that out`;
+}
+
+/** Begins an election above every known one. */
+export function openStep(facts: Facts): ReplicaStep {
+  const { self, note, hasConsensus } = facts;
+  const ballot = { term: note.ballot.term + 1, leader: self };
+  if (hasConsensus) return { kind: "record", ledger: { ballot, syncSet: note.syncSet } };
+  const why = whyNoElection(facts);
+  return why === undefined ? save(facts, { ballot }) : wait("waiting", why);
+}
+
+/** The step that makes this node's ballot count. Undefined: no lower one can commit any more, and this node knows what they have committed. */
+export function prepareStep(facts: Facts): ReplicaStep | undefined {
+  return agreeStep(facts, (other) => isSameBallot(facts.note.ballot, other?.ballot));
+}
+
+/** The step that commits this node's sync set. Undefined: every later election will know it. */
+export function commitStep(facts: Facts): ReplicaStep | undefined {
+  const { note, recorded } = facts;
+  if (note.isCommitted === true || isSameLedger(note, recorded)) return undefined;
+  return agreeStep(facts, (other) => isSameLedger(note, other)) ?? save(facts, { isCommitted: true });
+}
+
+function agreeStep(facts: Facts, agrees: (other: Ledger | undefined) => boolean): ReplicaStep | undefined {
+  const { note, recorded, peers, hasConsensus } = facts;
+  if (agrees(recorded)) return undefined;
+  if (hasConsensus) return { kind: "record", ledger: { ballot: note.ballot, syncSet: note.syncSet } };
+  const missing = peers.filter((peer) => !agrees(peer.report) && !isExcused(peer, facts));
+  if (missing.length === 0) return undefined;
+  return wait("promoting", `${missing.map(({ name }) => name).join(", ")} has not agreed yet`);
+}

@@ -1,0 +1,175 @@
+// What a copy knows when it decides, what it tells the others, and the steps that it can take.
+import type { Confirmers, CopySource, CopyState, ReplicaState } from "../../ports/index.js";
+import { type Ballot, isSameBallot, type Ledger, type SyncSet } from "./sync-set.js";
+
+export const REPLICATION_LIMITS = {
+  /** @limit Databases: Terms that a copy may miss. It is copied anew instead of rewound. */
+  history: 16,
+  /** @limit Databases: Wait of a new primary for standbys that are about to catch up. It begins without them, and adds them later. */
+  gatherMs: 2000,
+  /** @limit Databases: Time for which commits wait for a standby whose stream has ended. The primary goes on without it. */
+  reconnectMs: 2000,
+  /** @limit Databases: Log that a standby has yet to apply. It is not promoted while another copy is ahead by more. */
+  nearBytes: 64 * 1024 * 1024,
+  /** A primary that has lost its role waits so long before it stands again, because the cluster is about to name another node. */
+  standBackMs: 3000,
+  /** The pause before a failed step is repeated doubles from the least to the most. */
+  retryMs: { least: 250, most: 10_000 },
+  /** A failure counts against a copy for so long after its pause, and is forgotten after `forgetMs` without another. */
+  lingerMs: 5000,
+  forgetMs: 60_000,
+} as const;
+
+/** What a node keeps on its disk. It is saved before it is told or acted on. */
+export interface Note extends Ledger {
+  /** `syncSet` was committed without the cluster record. */
+  readonly isCommitted?: boolean | undefined;
+  /** The log of this copy is a prefix of the log of that primary. Absent: the data is not known to be the cluster's. */
+  readonly lineage?: Ballot | undefined;
+  /** It is also a prefix of the log of this candidate, and so of its log as primary if it becomes that. */
+  readonly follows?: Ballot | undefined;
+  /** The data is being replaced, and counts for nothing. */
+  readonly replacing?: "rewind" | "copy" | undefined;
+}
+
+/** `current`: a prefix of the latest primary's log. `earlier`: of an earlier one's. `foreign`: users have stored it, and it is not known to be the cluster's. */
+export type Data = "none" | "unused" | "foreign" | "incomplete" | "earlier" | "current";
+
+/** What a node tells the others. Its ledger is that of its note. */
+export interface Report extends Ledger {
+  readonly state: ReplicaState;
+  readonly why?: string | undefined;
+  readonly progress?: number | undefined;
+  readonly data: Data;
+  readonly position?: number | undefined;
+  /** Since its promise it has been drained: it confirms nothing for a lower ballot, and `position` includes all that it ever did. */
+  readonly isSealed: boolean;
+  /** Its data is current, and its server runs or is about to. */
+  readonly isAvailable: boolean;
+  /** It is about to stop. */
+  readonly isLeaving: boolean;
+  readonly mayLead: boolean;
+  readonly followers?: CopyState["followers"] | undefined;
+  readonly confirmers?: Confirmers | undefined;
+  readonly obstacle?: string | undefined;
+  readonly restartFor?: string | undefined;
+}
+
+export interface Peer {
+  readonly name: string;
+  readonly addresses: readonly string[];
+  readonly isAlive: boolean;
+  /** Undefined: it is not heard. A report may be of any age. */
+  readonly report: Report | undefined;
+  /** This daemon has had its reports until it went silent, and it has been fenced since. */
+  readonly isFenced: boolean;
+}
+
+export interface Facts {
+  readonly self: string;
+  /** All other nodes of the cluster. */
+  readonly peers: readonly Peer[];
+  readonly hasConsensus: boolean;
+  readonly hasFencing: boolean;
+  /** The value in the cluster record, as far as this node has learnt it. */
+  readonly recorded: Ledger | undefined;
+  readonly note: Note;
+  /** Observed after the last step has ended. */
+  readonly copy: CopyState;
+  /** What placement wants of this copy. Any number of nodes may believe at once that they should be the primary. */
+  readonly wish: "stopped" | "leaving" | "standby" | "primary";
+  /** Another node may be promoted already, so a stop waits for nothing. */
+  readonly isUrgent: boolean;
+  readonly isMaintained: boolean;
+  readonly nowMs: number;
+  readonly wallMs: number;
+}
+
+export type ReplicaStep =
+  | { readonly kind: "save"; readonly note: Note }
+  /** Compare-and-set against `Facts.recorded`. */
+  | { readonly kind: "record"; readonly ledger: Ledger }
+  | { readonly kind: "start" | "found" }
+  | { readonly kind: "stop"; readonly urgent: boolean }
+  | { readonly kind: "follow"; readonly source: CopySource | undefined }
+  | { readonly kind: "lead" | "confirm"; readonly confirmers: Confirmers }
+  | { readonly kind: "rewind" | "copy"; readonly source: CopySource; readonly ballot: Ballot }
+  | { readonly kind: "wait"; readonly state: ReplicaState; readonly why?: string | undefined };
+
+/** What a daemon remembers between steps. Losing it costs only time. */
+export interface Memory {
+  /** As it was last set. `unknown`: an earlier daemon has set it, or an attempt has failed. */
+  source: CopySource | undefined | "unknown";
+  /** See `Report.isSealed`. */
+  sealedFor: Ballot | undefined;
+  /** Since when this candidate has had every acknowledged write. */
+  completeSinceMs: number | undefined;
+  /** Those for which `confirm` has last succeeded. */
+  confirmed: Confirmers | undefined;
+  /** By standby: when the primary last saw it stream, or began to expect that. */
+  readonly streamedAtMs: Map<string, number>;
+  standsBackUntilMs: number;
+  /** The data was prepared by `found`. */
+  isFounded: boolean;
+  /** What an operator has asked for, until it has begun. */
+  order: "promote" | "copy" | undefined;
+  /** How a rewind or copy has ended, until the note says so. */
+  replaced: Ballot | "impossible" | undefined;
+}
+
+export function wait(state: ReplicaState, why?: string): ReplicaStep {
+  return { kind: "wait", state, why };
+}
+
+export function save({ note }: Facts, change: Partial<Note>): ReplicaStep {
+  return { kind: "save", note: { ...note, ...change } };
+}
+
+export function dataOf({ self, note: { syncSet, lineage, replacing }, copy }: Facts): Data {
+  if (replacing !== undefined) return "incomplete";
+  if (copy.identity === undefined) return "none";
+  // A copy that was promoted by hand has a log of its own.
+  const isKnown =
+    copy.identity === syncSet?.identity && (copy.isPrimary !== true || lineage?.leader === self);
+  if (lineage === undefined || !isKnown) return copy.isUsed === false ? "unused" : "foreign";
+  return isSameBallot(lineage, syncSet) ? "current" : "earlier";
+}
+
+export function hasWholeData({ note, copy }: Facts): boolean {
+  return note.replacing === undefined && copy.identity !== undefined;
+}
+
+export type HeardPeer = Peer & { readonly report: Report };
+
+export function heardPeers({ peers }: Pick<Facts, "peers">): readonly HeardPeer[] {
+  return peers.filter((peer): peer is HeardPeer => peer.report !== undefined);
+}
+
+/** The other node that serves as the primary of this node's ballot. */
+export function livePrimary(facts: Pick<Facts, "peers" | "note">): HeardPeer | undefined {
+  const { ballot } = facts.note;
+  return heardPeers(facts).find(
+    ({ name, report }) =>
+      name === ballot.leader && report.state === "primary" && isSameBallot(report.ballot, ballot),
+  );
+}
+
+export function sourceOf({ name, addresses }: Peer, { self, note }: Facts): CopySource {
+  return { node: name, addresses: addresses.length > 0 ? addresses : [name], self, term: note.ballot.term };
+}
+
+/** The step that sets the source of the standby. Undefined: it has that one. */
+export function followStep(source: CopySource | undefined, memory: Memory): ReplicaStep | undefined {
+  return JSON.stringify(source) === JSON.stringify(memory.source) ? undefined : { kind: "follow", source };
+}
+
+/** The step towards a standby that receives nothing and has applied everything. Undefined: it is one. */
+export function drainStep({ copy }: Facts, memory: Memory): ReplicaStep | undefined {
+  const applies = copy.isDrained === true ? undefined : wait("recovering", "it applies the log that it has");
+  return followStep(undefined, memory) ?? applies;
+}
+
+/** Whether the sync set has no newer ballot above it. */
+export function isEstablished(note: Note): note is Note & { readonly syncSet: SyncSet } {
+  return isSameBallot(note.syncSet, note.ballot);
+}

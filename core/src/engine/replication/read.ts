@@ -1,0 +1,68 @@
+// Reads notes, reports and the value in the cluster record, which are JSON.
+import { type Confirmers, parsedJson, type ReplicaState } from "../../ports/index.js";
+import {
+  count,
+  fields,
+  flag,
+  ifValid,
+  listOf,
+  mapOf,
+  maybe,
+  name,
+  oneOf,
+  type Read,
+  text,
+  time,
+} from "../read-json.js";
+import type { Note, Report } from "./facts.js";
+import type { Ballot, Ledger, SyncSet } from "./sync-set.js";
+
+const BALLOT = { term: count, leader: text };
+const CONFIRMERS = { nodes: listOf(name), count };
+const ballot = fields<Ballot>(BALLOT);
+const history = listOf(fields<SyncSet["history"][number]>({ ...BALLOT, start: count }));
+const syncSet = fields<SyncSet>({
+  ...BALLOT,
+  ...CONFIRMERS,
+  revision: count,
+  identity: text,
+  history,
+  wallMs: time,
+});
+const LEDGER = { ballot, syncSet: maybe(syncSet) };
+
+function fromJson<Value>(read: Read<Value>): (written: string | undefined) => Value | undefined {
+  return (written) => (written === undefined ? undefined : ifValid(read, parsedJson(written)));
+}
+
+export const readLedger = fromJson(fields<Ledger>(LEDGER));
+
+export const readNote = fromJson(
+  fields<Note>({
+    ...LEDGER,
+    isCommitted: flag,
+    lineage: maybe(ballot),
+    follows: maybe(ballot),
+    replacing: maybe(oneOf("rewind", "copy")),
+  }),
+);
+
+export const readReport = fromJson(
+  fields<Report>({
+    ...LEDGER,
+    // A later version may know further states.
+    state: text as Read<ReplicaState>,
+    why: maybe(text),
+    progress: maybe(time),
+    data: oneOf("none", "unused", "foreign", "incomplete", "earlier", "current"),
+    position: maybe(count),
+    isSealed: flag,
+    isAvailable: flag,
+    isLeaving: flag,
+    mayLead: flag,
+    followers: maybe(mapOf(count)),
+    confirmers: maybe(fields<Confirmers>(CONFIRMERS)),
+    obstacle: maybe(text),
+    restartFor: maybe(text),
+  }),
+);

@@ -1,0 +1,292 @@
+// Decides what one copy of a replicated service does next. It is primary-backup replication as in Vertical Paxos (Lamport, Malkhi and Zhou, 2009): the
+// service replicates its log itself, and the nodes agree only on who is the primary and which standbys it waits for.
+//
+// | data         | server  | next                                                          | in          |
+// |--------------|---------|---------------------------------------------------------------|-------------|
+// | any          | any     | while no database is chosen, one node founds it               | election.ts |
+// | none, unused | none    | is copied from the primary                                    | standby.ts  |
+// | foreign      | none    | waits for an operator                                         | standby.ts  |
+// | earlier      | standby | becomes current if it has not diverged, else rewound or copied | standby.ts  |
+// | current      | standby | seals itself for each ballot, and follows its leader          | standby.ts  |
+// | current      | standby | if placement wants it, stands for election                    | election.ts |
+// | current      | primary | keeps the sync set true; stops for a higher ballot            | primary.ts  |
+//
+// Invariants, which hold under any timing:
+// 1. Every acknowledged write is on the leader of the latest committed sync set, and on `count` of its `nodes`.
+// 2. A server is promoted only under a committed sync set of its own, and every start is a start as a standby.
+// 3. A copy that is sealed for a ballot never confirms a write of a lower one.
+// 4. A copy that counts is a prefix of the log of its `lineage`. Data is replaced only while the sync set does not count on it.
+import type { ReplicaState } from "../../ports/index.js";
+import { LIMITS } from "../limits.js";
+import { latestKnown, learnStep } from "./agreement.js";
+import {
+  electionStep,
+  forcedStep,
+  foundingStep,
+  hasOpenBallot,
+  isSealed,
+  whyNotElectable,
+} from "./election.js";
+import {
+  dataOf,
+  type Facts,
+  hasWholeData,
+  heardPeers,
+  isEstablished,
+  livePrimary,
+  type Memory,
+  type Note,
+  REPLICATION_LIMITS,
+  type ReplicaStep,
+  type Report,
+  wait,
+} from "./facts.js";
+import { Failures } from "./failures.js";
+import { noteFollowers, primaryStep } from "./primary.js";
+import { catchUpStep, replaceStep, standbyStep } from "./standby.js";
+import { type Ballot, isSameBallot, type SyncSet } from "./sync-set.js";
+
+/** What a copy is doing during each step. Other steps are short, and change nothing that is shown. */
+const STATES: Partial<Record<ReplicaStep["kind"], ReplicaState>> = {
+  start: "recovering",
+  found: "recovering",
+  stop: "stopping",
+  lead: "promoting",
+  rewind: "rewinding",
+  copy: "copying",
+};
+
+export class Replica {
+  private readonly memory: Memory = {
+    source: "unknown",
+    sealedFor: undefined,
+    completeSinceMs: undefined,
+    confirmed: undefined,
+    streamedAtMs: new Map(),
+    standsBackUntilMs: -Infinity,
+    isFounded: false,
+    order: undefined,
+    replaced: undefined,
+  };
+  private readonly failures = new Failures();
+  private shown: { readonly state: ReplicaState; readonly why?: string | undefined } = { state: "stopped" };
+  /** The server, or a rewind or copy, was started and not stopped. */
+  private mayRun = false;
+  private expectsServer = false;
+  private silentSinceMs: number | undefined;
+  /** The ballot in which a write was confirmed since the promotion. */
+  private serves: Ballot | undefined;
+
+  /** `promote`: see `forcedStep`. `copy`: the data is replaced, whatever it is. */
+  order(order: Memory["order"]): void {
+    this.memory.order = order;
+  }
+
+  hasOrder(): boolean {
+    return this.memory.order !== undefined;
+  }
+
+  /** Processes an observation that was made while no step ran. Returns why the server has ended, if nobody has stopped it. */
+  observe(facts: Facts): string | undefined {
+    const { copy, note, nowMs } = facts;
+    const { memory } = this;
+    const hasEnded = this.expectsServer && copy.server === "stopped" && !facts.isMaintained;
+    this.expectsServer = copy.server !== "stopped" && copy.server !== "unmanaged";
+    this.silentSinceMs = copy.server === "silent" ? (this.silentSinceMs ?? nowMs) : undefined;
+    if (!this.expectsServer) this.forgetServer(nowMs);
+    if (copy.server === "running") this.failures.succeeded("start");
+    if (copy.isDrained === true && memory.source === undefined) memory.sealedFor = note.ballot;
+    if (!hasEnded) return undefined;
+    const reason = copy.reason ?? "it is not running any more";
+    this.failures.note("start", `its server has ended: ${reason}`, nowMs);
+    return reason;
+  }
+
+  /** A daemon goes on with the primary that an earlier one has promoted. */
+  adopt({ note }: Facts): void {
+    this.serves = note.lineage;
+  }
+
+  next(facts: Facts): ReplicaStep {
+    noteFollowers(facts, this.memory);
+    if (facts.wish !== "primary") this.memory.standsBackUntilMs = -Infinity;
+    const step = this.decide(facts);
+    const state = step.kind === "wait" ? step.state : STATES[step.kind];
+    if (state !== undefined) this.shown = { state, why: step.kind === "wait" ? step.why : undefined };
+    return this.failures.isHeld(step.kind, facts.nowMs) ? wait("failed") : step;
+  }
+
+  /** Whether a step under way must be aborted, because `next` has returned another. */
+  static supersedes(next: ReplicaStep, running: ReplicaStep): boolean {
+    if (running.kind === "lead") return next.kind === "stop";
+    if (running.kind === "stop") return next.kind === "stop" && next.urgent && !running.urgent;
+    const waits = ["record", "confirm", "rewind", "copy"].includes(running.kind);
+    return waits && JSON.stringify(next) !== JSON.stringify(running);
+  }
+
+  /** Called before a step. Its effect is unknown until `done`. */
+  begins(step: ReplicaStep, nowMs: number): void {
+    const { memory } = this;
+    if (step.kind === "follow") memory.source = "unknown";
+    if (step.kind === "confirm") memory.confirmed = undefined;
+    if (["start", "stop", "rewind", "copy"].includes(step.kind)) {
+      this.forgetServer(nowMs);
+      [this.mayRun, this.expectsServer] = [true, false];
+    }
+  }
+
+  /** `isPossible`: what `rewind` has returned. */
+  done(step: ReplicaStep, { note, nowMs }: Facts, isPossible = true): void {
+    const { memory } = this;
+    if (step.kind !== "start") this.failures.succeeded(step.kind);
+    switch (step.kind) {
+      case "save":
+        return this.saved(note, step.note);
+      case "start":
+        [memory.source, memory.isFounded, this.expectsServer] = [undefined, false, true];
+        return;
+      case "stop":
+        this.mayRun = false;
+        return;
+      case "found":
+        memory.isFounded = true;
+        return;
+      case "follow":
+        memory.source = step.source;
+        return;
+      case "lead":
+        memory.streamedAtMs.clear();
+        for (const node of step.confirmers.nodes) memory.streamedAtMs.set(node, nowMs);
+        return;
+      case "confirm":
+        [memory.confirmed, this.serves] = [step.confirmers, note.ballot];
+        return;
+      case "rewind":
+      case "copy":
+        memory.replaced = isPossible ? step.ballot : "impossible";
+    }
+  }
+
+  private saved(before: Note, note: Note): void {
+    const { memory } = this;
+    if (note.replacing !== before.replacing) memory.replaced = undefined;
+    if (!isSameBallot(note.ballot, before.ballot)) memory.completeSinceMs = undefined;
+    const isFounded = memory.isFounded && note.lineage !== before.lineage;
+    if (memory.order === "copy" ? note.replacing === "copy" : isFounded) memory.order = undefined;
+    if (isFounded) memory.isFounded = false;
+  }
+
+  failed({ kind }: ReplicaStep, reason: string, nowMs: number): void {
+    this.failures.note(kind, reason, nowMs);
+  }
+
+  report(facts: Facts): Report {
+    const { note, copy, wish, nowMs } = facts;
+    const [data, failure] = [dataOf(facts), this.failures.reason(nowMs)];
+    const isPrimary = this.isServing(facts);
+    const shown = isPrimary
+      ? { state: "primary" as const }
+      : failure === undefined
+        ? this.shown
+        : { state: "failed" as const, why: failure };
+    const { position, progress, obstacle, restartFor, followers, confirmers } = copy;
+    const isAvailable = data === "current" && wish !== "stopped" && (isPrimary || failure === undefined);
+    return {
+      ballot: note.ballot,
+      syncSet: note.syncSet,
+      ...shown,
+      data,
+      isSealed: isSealed(facts, this.memory) && copy.server === "running",
+      isAvailable,
+      isLeaving: wish === "leaving" || wish === "stopped",
+      mayLead: isAvailable && wish !== "leaving" && (isPrimary || this.isFit(facts)) && !givesWay(facts),
+      ...{ position, progress, obstacle, restartFor },
+      ...(isPrimary && { followers, confirmers }),
+    };
+  }
+
+  /** The server is the primary, and a write has been confirmed since. */
+  isServing({ note }: Facts): boolean {
+    return isSameBallot(this.serves, note.ballot);
+  }
+
+  private decide(facts: Facts): ReplicaStep {
+    const { self, note, wish } = facts;
+    const { memory } = this;
+    const step = (facts.isMaintained ? undefined : this.stopStep(facts)) ?? learnStep(facts);
+    if (step !== undefined) return step;
+    if (facts.isMaintained && !this.isServing(facts)) return wait("waiting", "it is in maintenance");
+    if (memory.order === "promote" && hasWholeData(facts)) return forcedStep(facts, memory);
+    if (wish === "stopped") return wait("stopped");
+    const { syncSet } = note;
+    if (syncSet === undefined) return foundingStep(facts, memory);
+    const before = replaceStep(facts, syncSet, memory) ?? serverStep(facts);
+    if (before !== undefined) return before;
+    if (dataOf(facts) === "earlier") return catchUpStep(facts, syncSet, memory);
+    const isOpen = facts.copy.server === "running";
+    const isLeader = isEstablished(note) && syncSet.leader === self;
+    if (isLeader && facts.copy.isPrimary === true)
+      return isOpen ? primaryStep(facts, syncSet, memory) : wait("recovering", facts.copy.reason);
+    if (!isOpen || wish !== "primary" || facts.nowMs < memory.standsBackUntilMs)
+      return standbyStep(facts, memory);
+    return isLeader && this.mayResume(facts, syncSet)
+      ? primaryStep(facts, syncSet, memory)
+      : electionStep(facts, syncSet, memory);
+  }
+
+  private stopStep(facts: Facts): ReplicaStep | undefined {
+    const { self, copy, note, wish, isUrgent, nowMs } = facts;
+    const runs = copy.server !== "stopped" && copy.server !== "unmanaged";
+    const isDeposed = !isSameBallot(latestKnown(facts).ballot, note.lineage) || note.lineage?.leader !== self;
+    const hangs = nowMs - (this.silentSinceMs ?? nowMs) >= LIMITS.graceMs;
+    if (wish === "stopped" && (runs || this.mayRun || copy.progress !== undefined))
+      return { kind: "stop", urgent: isUrgent };
+    if (!runs || note.replacing !== undefined) return undefined;
+    if (hangs || (copy.isPrimary === true && isDeposed)) return { kind: "stop", urgent: true };
+    return copy.isPrimary === true && wish !== "primary" ? { kind: "stop", urgent: isUrgent } : undefined;
+  }
+
+  /** The leader of a ballot is promoted once. Only where no other copy can have been elected does it go on with the same one after a restart. */
+  private mayResume({ note, hasConsensus }: Facts, syncSet: SyncSet): boolean {
+    const isFresh =
+      isSameBallot(this.memory.sealedFor, note.ballot) && this.memory.completeSinceMs !== undefined;
+    return isFresh || (!hasConsensus && syncSet.count === 0 && note.isCommitted === true);
+  }
+
+  /** Whether this standby could be promoted soon. */
+  private isFit(facts: Facts): boolean {
+    const { self, note, copy, wish } = facts;
+    if (note.syncSet === undefined || copy.server !== "running" || this.shown.state === "stopping")
+      return false;
+    const primary = livePrimary(facts);
+    if (primary !== undefined)
+      return (primary.report.followers?.[self] ?? Infinity) <= REPLICATION_LIMITS.nearBytes;
+    const isLeader = isEstablished(note) && note.ballot.leader === self;
+    if (isLeader && (copy.isPrimary === true || this.mayResume(facts, note.syncSet))) return true;
+    const best = Math.max(
+      ...heardPeers(facts).map(({ report }) => (report.isAvailable ? (report.position ?? 0) : 0)),
+    );
+    const isNear =
+      (copy.position ?? 0) + REPLICATION_LIMITS.nearBytes >= best ||
+      (wish === "primary" && hasOpenBallot(facts));
+    return isNear && whyNotElectable(facts, note.syncSet) === undefined;
+  }
+
+  private forgetServer(nowMs: number): void {
+    const { memory } = this;
+    if (this.serves !== undefined) memory.standsBackUntilMs = nowMs + REPLICATION_LIMITS.standBackMs;
+    this.serves = memory.sealedFor = memory.completeSinceMs = memory.confirmed = undefined;
+    memory.source = "unknown";
+  }
+}
+
+/** The step towards a server of this agent. Undefined: there is one. */
+function serverStep({ copy }: Facts): ReplicaStep | undefined {
+  if (copy.server === "unmanaged") return { kind: "stop", urgent: false };
+  return copy.server === "stopped" ? { kind: "start" } : undefined;
+}
+
+function givesWay(facts: Facts): boolean {
+  const isBetter = ({ mayLead, obstacle }: Report): boolean => mayLead && obstacle === undefined;
+  return facts.copy.obstacle !== undefined && heardPeers(facts).some(({ report }) => isBetter(report));
+}

@@ -1,0 +1,86 @@
+// What a copy does that is not to be the primary: it finds out whether its log is part of the present one, is rewound or copied if not, seals itself
+// for each new ballot, and follows.
+import { isSealed } from "./election.js";
+import {
+  dataOf,
+  drainStep,
+  type Facts,
+  followStep,
+  heardPeers,
+  isEstablished,
+  livePrimary,
+  type Memory,
+  type ReplicaStep,
+  save,
+  sourceOf,
+  wait,
+} from "./facts.js";
+import { ballotOf, forkOf, isSameBallot, type SyncSet } from "./sync-set.js";
+
+const NO_PRIMARY = "it gets its data when there is a primary";
+
+/** The step for data with which no server may be started. Undefined: it may be. */
+export function replaceStep(facts: Facts, syncSet: SyncSet, memory: Memory): ReplicaStep | undefined {
+  const { self, note } = facts;
+  const [data, primary] = [dataOf(facts), livePrimary(facts)];
+  if (note.replacing === undefined) {
+    const isOrdered = memory.order === "copy" && primary !== undefined;
+    if (!isOrdered && (data === "current" || data === "earlier")) return undefined;
+    if (!isOrdered && data === "foreign")
+      return wait("blocked", "it has data that is not known to be a copy of the cluster's");
+    return replace(facts, "copy");
+  }
+  if (memory.replaced === "impossible") return save(facts, { replacing: "copy" });
+  if (memory.replaced !== undefined) return save(facts, { replacing: undefined, lineage: memory.replaced });
+  if (primary === undefined) return wait("waiting", NO_PRIMARY);
+  // The new data may lack the last writes that this copy has confirmed.
+  if (syncSet.nodes.includes(self)) return wait("waiting", `${primary.name} still counts on it`);
+  return { kind: note.replacing, source: sourceOf(primary, facts), ballot: ballotOf(syncSet) };
+}
+
+function replace(facts: Facts, replacing: "rewind" | "copy"): ReplicaStep {
+  if (livePrimary(facts) === undefined) return wait("waiting", NO_PRIMARY);
+  return save(facts, { replacing, lineage: undefined, follows: undefined });
+}
+
+/** For a standby whose data is of an earlier term. */
+export function catchUpStep(facts: Facts, syncSet: SyncSet, memory: Memory): ReplicaStep {
+  const { note, copy } = facts;
+  if (note.follows !== undefined && forkOf(note.follows, syncSet) !== undefined)
+    return save(facts, { lineage: note.follows, follows: undefined });
+  const fork = note.lineage && forkOf(note.lineage, syncSet);
+  if (fork === undefined) return replace(facts, "copy");
+  const draining = drainStep(facts, memory);
+  if (draining !== undefined) return draining;
+  if ((copy.position ?? Infinity) <= fork.position)
+    return save(facts, { lineage: ballotOf(syncSet), follows: undefined });
+  return replace(facts, fork.isAmbiguous ? "copy" : "rewind");
+}
+
+/** For a standby whose data is current. */
+export function standbyStep(facts: Facts, memory: Memory): ReplicaStep {
+  const { note, copy } = facts;
+  const leader = heardPeers(facts).find(({ name }) => name === note.ballot.leader);
+  const source = leader && sourceOf(leader, facts);
+  if (isEstablished(note)) {
+    if (source === undefined) return wait("waiting", "there is no primary");
+    if (copy.cannotFollow !== undefined && livePrimary(facts) !== undefined) return replace(facts, "copy");
+    const streams = leader?.report.followers?.[facts.self] !== undefined;
+    const why =
+      livePrimary(facts) === undefined ? "there is no primary" : `it catches up with ${source.node}`;
+    return (
+      followStep(source, memory) ?? (streams ? wait("following") : wait("recovering", copy.reason ?? why))
+    );
+  }
+  if (!isSealed(facts, memory)) return drainStep(facts, memory) ?? wait("recovering");
+  // Attached before the promotion, it can confirm the first write at once.
+  if (isSameBallot(note.follows, note.ballot) && source !== undefined)
+    return followStep(source, memory) ?? wait("sealed");
+  const { report } = leader ?? {};
+  const isComparable =
+    report?.data === "current" &&
+    isSameBallot(report.ballot, note.ballot) &&
+    isSameBallot(report.syncSet, note.syncSet);
+  const isBehind = isComparable && report.isSealed && (copy.position ?? Infinity) <= (report.position ?? 0);
+  return isBehind ? save(facts, { follows: note.ballot }) : wait("sealed");
+}

@@ -1,0 +1,51 @@
+// Events about the copies of a replicated service. The node of the copy reports them.
+import { defineEvent as event } from "../ports/events.js";
+import { REASON } from "./parts.js";
+
+const COPY = { resource: "text" } as const;
+const REPLACED = { ...COPY, from: "text", "tookMs?": "number" } as const;
+const SAME_COPY = { same: { resource: "resource" } } as const;
+
+export const REPLICA_EVENTS = {
+  "replica.ended": event(
+    "error",
+    { ...COPY, ...REASON },
+    "has found that the server of {resource} has ended: {reason}",
+    {
+      meaning: "It is started again as a standby. If it was the primary, another copy is promoted.",
+    },
+  ),
+  "replica.step-failed": event(
+    "warn",
+    { ...COPY, step: "text", ...REASON },
+    "could not {step} {resource}, and tries again: {reason}",
+  ),
+  "replica.elected": event(
+    "info",
+    { ...COPY, term: "number", position: "number" },
+    "has every acknowledged write of {resource}, and begins term {term}",
+  ),
+  "replica.forced": event(
+    "warn",
+    { ...COPY, term: "number" },
+    "has made its copy of {resource} the only one that counts, because an operator has accepted a loss",
+  ),
+  "replica.synchronous": event(
+    "info",
+    { ...COPY, nodes: "list", count: "number" },
+    "acknowledges a write to {resource} when it is on {count} of {nodes}",
+  ),
+  "replica.alone": event("warn", COPY, "acknowledges writes to {resource} without a standby", {
+    advice: "bring a standby back: until then these writes are on one disk, and no other node takes over",
+  }),
+  "replica.rewound": event(
+    "warn",
+    REPLACED,
+    "has rewound its copy of {resource} to follow {from}[ ({tookMs})]",
+    {
+      meaning: "The copy had writes that were never acknowledged.",
+      causes: { "replica.ended": SAME_COPY },
+    },
+  ),
+  "replica.copied": event("info", REPLACED, "has copied {resource} from {from}[ ({tookMs})]"),
+};

@@ -1,0 +1,131 @@
+// Services that replicate a log, such as databases. The agent acts on the copy of its node; the engine decides what each copy does, and in which order.
+import type { ResourceAgent, ResourceSpec } from "./resource-agent.js";
+
+/** The copy from which another one gets its log. */
+export interface CopySource {
+  readonly node: string;
+  /** One for each network of the nodes. The name of the node, if the configuration has none. */
+  readonly addresses: readonly string[];
+  /** The name of this node, by which a primary must know its standby. */
+  readonly self: string;
+  /** Changes with each promotion. */
+  readonly term: number;
+}
+
+/** The primary acknowledges a write only when `count` of `nodes` have it on disk. Both are 0 if it waits for none. */
+export interface Confirmers {
+  readonly nodes: readonly string[];
+  readonly count: number;
+}
+
+export interface CopyState {
+  /** `starting`: it is not open yet. `silent`: it does not answer. `unmanaged`: something other than this agent has started it. */
+  readonly server: "stopped" | "starting" | "running" | "silent" | "unmanaged";
+  /** The id of its main process, unless `stopped`. */
+  readonly pid?: number;
+  /** With `stopped`: why it has ended. With `starting` or `silent`: what it says or does. */
+  readonly reason?: string;
+  /** The same in all copies of one database. Absent: there is no data. */
+  readonly identity?: string;
+  /** Users have stored something. Needed only while the server is `stopped` or `unmanaged`. */
+  readonly isUsed?: boolean;
+  /** The server accepts writes, or would if it were started by hand. */
+  readonly isPrimary?: boolean;
+  /** With `running`: up to where it has written or applied the log. Copies with the same log have the same number. */
+  readonly position?: number;
+  /** Of a standby without a source: it receives and confirms nothing any more, and has applied all that it has received. */
+  readonly isDrained?: boolean;
+  /** Of a standby: why only a new copy helps, although its source answers. */
+  readonly cannotFollow?: string;
+  /** Of a primary: the standbys that have caught up and stream, each with the bytes that it has not applied yet. */
+  readonly followers?: Readonly<Record<string, number>>;
+  /** Of a primary: those in force. */
+  readonly confirmers?: Confirmers;
+  /** Of a recovery, rewind or copy, from 0 to 1. */
+  readonly progress?: number;
+  /** Why another copy would be a better primary, such as a disk that is nearly full. */
+  readonly obstacle?: string;
+  /** What takes effect only when the server is restarted, such as a setting or a new version. */
+  readonly restartFor?: string;
+}
+
+/**
+ * An agent with `supports.replication`. Its `start` starts a standby without a source, whatever the copy was before, and need not wait until it is open.
+ * Its `stop` also ends an unmanaged server, a rewind and a copy. `promote` and `demote` are not called.
+ *
+ * The methods below are idempotent, and reject with a sentence for operators when they fail; they are then repeated. One runs at a time, beside `inspect`.
+ */
+export interface ReplicatingAgent extends ResourceAgent {
+  /** Asked at least every second, so it must be cheap. Returns within a few seconds. */
+  inspect(resource: ResourceSpec, signal: AbortSignal): Promise<CopyState>;
+  /** Prepares the data of a stopped server to be the first copy, or the only one that counts from now on. */
+  found(resource: ResourceSpec, signal: AbortSignal): Promise<void>;
+  /** Makes a standby stream from `source`, which may be a standby too, or from none. */
+  follow(resource: ResourceSpec, source: CopySource | undefined, signal: AbortSignal): Promise<void>;
+  /** Makes a drained standby the primary. `confirmers` are in force before its first write. */
+  lead(resource: ResourceSpec, confirmers: Confirmers, signal: AbortSignal): Promise<void>;
+  /** Puts other confirmers in force on the primary. Resolves when they have all that was acknowledged before. */
+  confirm(resource: ResourceSpec, confirmers: Confirmers, signal: AbortSignal): Promise<void>;
+  /**
+   * Removes the end of the log that the primary `source` does not have. False: only a copy helps. An abort ends only the wait: the work goes on, also
+   * without the daemon, and the next call with the same source continues to wait for it.
+   */
+  rewind(resource: ResourceSpec, source: CopySource, signal: AbortSignal): Promise<boolean>;
+  /** Replaces the data with that of the primary `source`, and keeps used data if there is room. An abort is as for `rewind`. */
+  copy(resource: ResourceSpec, source: CopySource, signal: AbortSignal): Promise<void>;
+  /** Called every few seconds while the server runs, for work such as keeping the log that the other nodes still need. */
+  upkeep?(resource: ResourceSpec, others: readonly string[], signal: AbortSignal): Promise<void>;
+}
+
+/**
+ * `unknown`: its node is not heard. `waiting`: it does nothing until the reason has gone. `blocked`: it needs an operator. `failed`: its server or a step has
+ * failed, and is tried again. `sealed`: it has promised a new primary to confirm nothing for the former one.
+ */
+export type ReplicaState =
+  | "unknown"
+  | "stopped"
+  | "waiting"
+  | "blocked"
+  | "failed"
+  | "copying"
+  | "rewinding"
+  | "recovering"
+  | "sealed"
+  | "following"
+  | "promoting"
+  | "primary"
+  | "stopping";
+
+export interface ReplicaView {
+  readonly node: string;
+  readonly state: ReplicaState;
+  /** A sentence. Absent: the state says all. */
+  readonly why?: string;
+  /** From 0 to 1. */
+  readonly progress?: number;
+  readonly position?: number;
+  /** Of a standby that streams: how much it has not applied yet. */
+  readonly lagBytes?: number;
+  /** Commits wait for it, or for another such copy. */
+  readonly isSynchronous: boolean;
+  /** It could be promoted now without a loss. */
+  readonly mayLead: boolean;
+  readonly obstacle?: string;
+  readonly restartFor?: string;
+}
+
+/** All copies of a replicated resource, as this node knows them. */
+export interface ReplicationView {
+  readonly resource: string;
+  /** Grows with each promotion. 0: there was none. */
+  readonly term: number;
+  /** The node whose copy accepts writes. Absent: none. */
+  readonly primary?: string;
+  /** Whether a standby would take over by itself and lose nothing, if the primary's machine failed now. */
+  readonly isFailoverSafe: boolean;
+  /** Why not, or why there is no primary, as a sentence. Absent with `isFailoverSafe`. */
+  readonly why?: string;
+  /** What a promotion by force may lose now, as a sentence. Absent: there is a primary, or none has been. */
+  readonly mayLose?: string;
+  readonly copies: readonly ReplicaView[];
+}

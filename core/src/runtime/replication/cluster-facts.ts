@@ -1,0 +1,129 @@
+// How the copy of a replicated resource talks to the rest of the cluster: reports travel as attributes that last until a reboot, and the ledger is a
+// value in the cluster record.
+import type { ClusterView } from "../../engine/index.js";
+import type { Facts, Peer, Report } from "../../engine/replication/facts.js";
+import { readLedger, readReport } from "../../engine/replication/read.js";
+import type { Ledger } from "../../engine/replication/sync-set.js";
+import { type Attributes, type ClusterValues, timeLimit } from "../../ports/index.js";
+import type { ClusterModel } from "../cluster-model.js";
+
+export interface ClusterFactsInit {
+  readonly model: () => ClusterModel;
+  readonly view: () => ClusterView;
+  readonly attributes: Attributes;
+  readonly values: ClusterValues;
+}
+
+export type OfCluster = Pick<
+  Facts,
+  "self" | "peers" | "hasConsensus" | "hasFencing" | "recorded" | "isMaintained"
+> & {
+  readonly recordedVersion: number;
+  /** This node has lost the quorum. */
+  readonly isIsolated: boolean;
+};
+
+/** Attributes that begin with this are not for operators. */
+export const REPORT_PREFIX = "replica-report.";
+const RECORD_MS = 15_000;
+const LONGEST_SENTENCE = 400;
+
+export class ClusterFacts {
+  /** The attribute with the promotion score: 2 for the primary, 1 for a standby that may be promoted, else -1. */
+  readonly scoreName: string;
+  private readonly reportName: string;
+  private readonly key: string;
+  /** The peers whose reports this daemon has had: whether each was fenced since the last one began to arrive. */
+  private readonly heard = new Map<string, { isPresent: boolean; isFenced: boolean }>();
+  private readonly written = new Map<string, string | undefined>();
+
+  constructor(
+    private readonly resource: string,
+    private readonly init: ClusterFactsInit,
+  ) {
+    this.scoreName = `replica.${resource}`;
+    this.reportName = REPORT_PREFIX + resource;
+    this.key = `replication/${resource}`;
+  }
+
+  now(): OfCluster {
+    const [model, view] = [this.init.model(), this.init.view()];
+    const { self, groups, providers } = model;
+    const { values = {}, maintenance = [], modes = {} } = view.record ?? {};
+    const group =
+      groups.find(({ resources }) => resources.some(({ name }) => name === this.resource))?.key ?? "";
+    return {
+      self,
+      peers: model.nodes.filter((name) => name !== self).map((name) => this.peerOf(name, model, view)),
+      hasConsensus: view.agreement?.by === "consensus",
+      hasFencing: (providers.fenceDevices ?? []).length > 0,
+      recorded: readLedger(values[this.key]?.value),
+      recordedVersion: values[this.key]?.version ?? 0,
+      isMaintained: maintenance === "cluster" || maintenance.includes(group) || modes[self] === "maintenance",
+      isIsolated: view.isolation?.serves === false,
+    };
+  }
+
+  /** Changes when a peer says something new, or the ledger in the record changes. Cheaper than `now`. */
+  digest({ node: self, attributes, record, nodes }: ClusterView): string {
+    const reports = nodes.map(({ name, state }) =>
+      name === self ? "" : state + attributes?.reboot[name]?.[this.reportName],
+    );
+    return `${record?.version} ${reports.join()}`;
+  }
+
+  fenced(node: string): void {
+    const known = this.heard.get(node);
+    if (known !== undefined) known.isFenced = true;
+  }
+
+  /** Undefined: this node has nothing to say any more. */
+  publish(report: Report | undefined): void {
+    const score = report && (report.mayLead ? (report.state === "primary" ? 2 : 1) : -1);
+    this.write(
+      this.reportName,
+      report && JSON.stringify({ ...report, why: report.why?.slice(0, LONGEST_SENTENCE) }),
+    );
+    this.write(this.scoreName, score?.toString());
+  }
+
+  /** Rejects unless it is done. */
+  async record(ledger: Ledger, version: number, signal: AbortSignal): Promise<void> {
+    const written = await this.init.values.compareAndSet(
+      this.key,
+      version,
+      JSON.stringify(ledger),
+      timeLimit(RECORD_MS, signal),
+    );
+    if (written.outcome !== "done") throw new Error(written.reason);
+  }
+
+  private peerOf(name: string, model: ClusterModel, view: ClusterView): Peer {
+    const report = readReport(view.attributes?.reboot[name]?.[this.reportName]);
+    const known = this.heard.get(name);
+    if (report !== undefined && known?.isPresent !== true)
+      this.heard.set(name, { isPresent: true, isFenced: false });
+    if (report === undefined && known !== undefined) known.isPresent = false;
+    return {
+      name,
+      addresses: model.nodeAddresses?.[name] ?? [],
+      isAlive: view.nodes.some((one) => one.name === name && one.state !== "dead"),
+      report,
+      isFenced: this.heard.get(name)?.isFenced === true,
+    };
+  }
+
+  private write(name: string, value: string | undefined): void {
+    if (this.written.has(name) && this.written.get(name) === value) return;
+    this.written.set(name, value);
+    const change = {
+      node: this.init.model().self,
+      lifetime: "reboot",
+      name,
+      ...(value !== undefined && { value }),
+    } as const;
+    void this.init.attributes
+      .write(change, new AbortController().signal)
+      .then(({ ok }) => ok || this.written.delete(name));
+  }
+}

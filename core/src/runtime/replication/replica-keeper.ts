@@ -1,0 +1,280 @@
+// Drives one copy of a replicated resource: observes it, asks the engine's `Replica` for the next step, and has the agent, the disk or the cluster
+// record carry that out. Makes no decisions.
+import type { Facts, Note, ReplicaStep, Report } from "../../engine/replication/facts.js";
+import { Replica } from "../../engine/replication/replica.js";
+import { newEvent } from "../../events/index.js";
+import {
+  type Clock,
+  type CopyState,
+  type EngineEvent,
+  errorText,
+  pause,
+  type Processes,
+  type ReplicatingAgent,
+  type ResourceSpec,
+  type Store,
+  timeLimit,
+  waitFor,
+} from "../../ports/index.js";
+import type { ClusterFacts, OfCluster } from "./cluster-facts.js";
+import { savedNote, saveNote } from "./saved-note.js";
+import { eventOfStep } from "./step-events.js";
+
+export interface KeeperInit {
+  readonly clock: Clock;
+  readonly store: Store;
+  readonly processes: Pick<Processes, "watch">;
+  readonly event: (event: EngineEvent) => void;
+}
+
+export type KnownFacts = Facts & OfCluster;
+
+/** The pause between two observations is a twentieth of the time since something happened, within these bounds. */
+const OBSERVE_MS = { least: 10, most: 1000 } as const;
+const INSPECT_MS = 10_000;
+const REPEAT_MS = 100;
+const UPKEEP_MS = 5000;
+/** Steps that wait for another machine. They have no time limit, and the copy is observed meanwhile. */
+const LONG_STEPS: readonly ReplicaStep["kind"][] = ["confirm", "rewind", "copy"];
+const STEP_MS = 600_000;
+
+export class ReplicaKeeper {
+  readonly replica = new Replica();
+  /** Both are undefined until the first observation. */
+  facts: KnownFacts | undefined;
+  report: Report | undefined;
+  private wish: Facts["wish"] | undefined;
+  private isUrgent = false;
+  private note: Note | undefined;
+  private copy: CopyState = { server: "silent" };
+  private running: Promise<void> | undefined;
+  private readonly closing = new AbortController();
+  private readonly listeners = new Set<(isIdle: boolean) => void>();
+  private wakeUp = (): void => undefined;
+  private isWoken = false;
+  private happenedAtMs = 0;
+  private upkeepAtMs = 0;
+  private watched: { readonly pid: number | undefined; readonly end: (() => void) | undefined } | undefined;
+  private lastStep = "";
+  private lastFailure: string | undefined;
+
+  constructor(
+    /** A changed configuration replaces it. */
+    public target: { readonly spec: ResourceSpec; readonly agent: ReplicatingAgent },
+    readonly cluster: ClusterFacts,
+    private readonly init: KeeperInit,
+  ) {}
+
+  /** Until the first wish, a server that runs keeps its role. */
+  want(wish: Facts["wish"], isUrgent = false): void {
+    [this.wish, this.isUrgent] = [wish, isUrgent];
+    this.happenedAtMs = this.init.clock.nowMs();
+    this.wake();
+  }
+
+  /** No decision has been made under the present wish. */
+  isBehind(): boolean {
+    return this.facts?.wish !== this.wish;
+  }
+
+  wake(): void {
+    this.isWoken = true;
+    this.wakeUp();
+  }
+
+  /** Resolves to true when a decision under the present wish meets the condition; to false when the signal aborts first. */
+  async until(
+    holds: (facts: KnownFacts, report: Report, isIdle: boolean) => boolean,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    let listener = (_isIdle: boolean): void => undefined;
+    const met = new Promise<true>((resolve) => {
+      listener = (isIdle) => {
+        const { facts, report } = this;
+        if (
+          facts !== undefined &&
+          report !== undefined &&
+          facts.wish === this.wish &&
+          holds(facts, report, isIdle)
+        )
+          resolve(true);
+      };
+    });
+    this.listeners.add(listener);
+    this.running ??= this.run();
+    this.wake();
+    return (await waitFor(met, { signal }).finally(() => this.listeners.delete(listener))) ?? false;
+  }
+
+  /** Leaves the server as it is. */
+  async close(): Promise<void> {
+    this.closing.abort();
+    this.watched?.end?.();
+    this.wakeUp();
+    await this.running;
+  }
+
+  private async run(): Promise<void> {
+    while (!this.closing.signal.aborted) {
+      try {
+        await this.turn();
+      } catch (error) {
+        this.failed("read the state of", errorText(error));
+        await this.rest(OBSERVE_MS.most);
+      }
+    }
+  }
+
+  private async turn(): Promise<void> {
+    const { spec } = this.target;
+    this.note ??= await savedNote(this.init.store, spec.name);
+    await this.inspect();
+    const isFirst = this.wish === undefined;
+    this.wish ??= wishFor(this.copy);
+    const facts = this.factsNow(this.note, this.wish);
+    const reason = this.replica.observe(facts);
+    if (isFirst && this.wish === "primary") this.replica.adopt(facts);
+    if (reason !== undefined) this.init.event(newEvent("replica.ended", { resource: spec.name, reason }));
+    const step = this.decide(facts, true);
+    if (this.closing.signal.aborted) return;
+    const before = this.lastStep;
+    this.lastStep = JSON.stringify(step);
+    if (step.kind === "wait") return this.upkeep(facts).then(() => this.rest());
+    await this.carryOut(step, facts);
+    // A step that succeeds without effect must not keep the processor busy.
+    if (before === this.lastStep) await pause(this.init.clock, REPEAT_MS, this.closing.signal);
+  }
+
+  private factsNow(note: Note, wish: Facts["wish"]): KnownFacts {
+    const { clock } = this.init;
+    const ofCluster = this.cluster.now();
+    const isUrgent = this.isUrgent || ofCluster.isIsolated;
+    return {
+      ...ofCluster,
+      note,
+      copy: this.copy,
+      wish,
+      isUrgent,
+      nowMs: clock.nowMs(),
+      wallMs: clock.wallMs(),
+    };
+  }
+
+  private decide(facts: KnownFacts, mayBegin: boolean): ReplicaStep {
+    const step = this.replica.next(facts);
+    if (mayBegin) this.replica.begins(step, facts.nowMs);
+    const states = ({ peers }: Facts): string => peers.map(({ report }) => report?.state).join();
+    if ((mayBegin && step.kind !== "wait") || states(facts) !== states(this.facts ?? facts))
+      this.happenedAtMs = facts.nowMs;
+    [this.facts, this.report] = [facts, this.replica.report(facts)];
+    this.cluster.publish(this.report);
+    for (const listener of this.listeners) listener(mayBegin && step.kind === "wait");
+    return step;
+  }
+
+  private async carryOut(step: ReplicaStep, facts: KnownFacts): Promise<void> {
+    const { clock } = this.init;
+    const [superseded, isLong] = [new AbortController(), LONG_STEPS.includes(step.kind)];
+    const outer = [superseded.signal, this.closing.signal];
+    let hasEnded = false;
+    const ended = this.perform(step, facts, isLong ? AbortSignal.any(outer) : timeLimit(STEP_MS, ...outer))
+      .then((isPossible) => {
+        this.replica.done(step, facts, isPossible);
+        const event = isPossible ? eventOfStep(this.target.spec.name, step, facts, clock.nowMs()) : undefined;
+        if (event !== undefined) this.init.event(event);
+      })
+      .catch((error: unknown) => {
+        // A write to the record that has met another one is decided anew.
+        const isOvertaken =
+          step.kind === "record" && this.cluster.now().recordedVersion !== facts.recordedVersion;
+        if (isOvertaken || outer.some(({ aborted }) => aborted)) return;
+        this.replica.failed(step, errorText(error), clock.nowMs());
+        this.failed(step.kind, errorText(error));
+      })
+      .finally(() => ((hasEnded = true), this.wake()));
+    for (await this.rest(); !hasEnded && !this.closing.signal.aborted; await this.rest()) {
+      if (isLong) await this.inspect();
+      if (hasEnded) break;
+      const next = this.decide(this.factsNow(facts.note, this.wish ?? facts.wish), false);
+      if (Replica.supersedes(next, step)) superseded.abort();
+    }
+    await ended;
+  }
+
+  private async perform(step: ReplicaStep, facts: KnownFacts, signal: AbortSignal): Promise<boolean> {
+    const { agent, spec } = this.target;
+    if (step.kind === "rewind") return agent.rewind(spec, step.source, signal);
+    if (step.kind === "save") {
+      await saveNote(this.init.store, spec.name, step.note);
+      this.note = step.note;
+    } else if (step.kind === "start" || step.kind === "stop") {
+      const result = await agent[step.kind](spec, signal, {
+        node: facts.self,
+        ...("urgent" in step && { urgent: step.urgent }),
+      });
+      if (!result.ok) throw new Error(result.reason);
+    } else if (step.kind === "record") await this.cluster.record(step.ledger, facts.recordedVersion, signal);
+    else if (step.kind === "found") await agent.found(spec, signal);
+    else if (step.kind === "follow") await agent.follow(spec, step.source, signal);
+    else if (step.kind === "copy") await agent.copy(spec, step.source, signal);
+    else if ("confirmers" in step) await agent[step.kind](spec, step.confirmers, signal);
+    return true;
+  }
+
+  private async inspect(): Promise<void> {
+    const { agent, spec } = this.target;
+    const signal = timeLimit(INSPECT_MS, this.closing.signal);
+    const silent = (reason: string): CopyState => ({
+      ...this.copy,
+      server: "silent",
+      isDrained: false,
+      reason,
+    });
+    const asked = agent.inspect(spec, signal).catch((error: unknown) => silent(errorText(error)));
+    this.copy = (await waitFor(asked, { signal })) ?? silent("its agent does not answer");
+    const { pid } = this.copy;
+    if (pid === this.watched?.pid) return;
+    this.watched?.end?.();
+    this.watched = {
+      pid,
+      end: pid === undefined ? undefined : this.init.processes.watch?.(pid, () => this.wake()),
+    };
+  }
+
+  private async upkeep({ copy, peers, nowMs, isMaintained }: KnownFacts): Promise<void> {
+    if (copy.server !== "running" || isMaintained || nowMs < this.upkeepAtMs || this.isWoken) return;
+    this.upkeepAtMs = nowMs + UPKEEP_MS;
+    const { agent, spec } = this.target;
+    await agent
+      .upkeep?.(
+        spec,
+        peers.map(({ name }) => name),
+        timeLimit(OBSERVE_MS.most, this.closing.signal),
+      )
+      .catch((error: unknown) => this.failed("maintain", errorText(error)));
+  }
+
+  /** Ends early when `wake` is called, or was since the last rest. */
+  private async rest(forMs?: number): Promise<void> {
+    const { clock } = this.init;
+    const usualMs = Math.min(
+      Math.max((clock.nowMs() - this.happenedAtMs) / 20, OBSERVE_MS.least),
+      OBSERVE_MS.most,
+    );
+    const woken = new Promise<void>((resolve) => (this.wakeUp = resolve));
+    if (!this.isWoken)
+      await waitFor(woken, { clock, limitMs: forMs ?? usualMs, signal: this.closing.signal });
+    this.isWoken = false;
+  }
+
+  private failed(step: string, reason: string): void {
+    if (this.lastFailure !== step + reason)
+      this.init.event(newEvent("replica.step-failed", { resource: this.target.spec.name, step, reason }));
+    this.lastFailure = step + reason;
+  }
+}
+
+function wishFor({ server, isPrimary, progress }: CopyState): Facts["wish"] {
+  if (server === "stopped" || server === "unmanaged") return progress === undefined ? "stopped" : "standby";
+  return isPrimary === true ? "primary" : "standby";
+}

@@ -1,0 +1,88 @@
+// The operations that placement orders for a replicated resource. Each only sets the wish of its keeper, and waits. The copy counts as running from its
+// start to its stop, whatever its server does meanwhile: the keeper repairs it, and its promotion score tells placement whether it can be the primary.
+import { type Facts, heardPeers, livePrimary } from "../../engine/replication/facts.js";
+import { type OperationResult, type ResourceAgent, timeLimit } from "../../ports/index.js";
+import type { ReplicaKeeper } from "./replica-keeper.js";
+
+/** @limit Databases: Wait of a start for its server, and of a stop for the other copies to go on without this one. The operation goes on. */
+const SETTLE_MS = 10_000;
+/** A standby may have much to apply, and a primary much to write. */
+const ROLE_CHANGE_MS = 3_600_000;
+
+/** `use` returns the keeper, and tells it which definition of the resource is meant. */
+export function operationsOf(use: () => ReplicaKeeper): Partial<ResourceAgent> {
+  const status: ResourceAgent["status"] = async (_, signal) => {
+    const keeper = use();
+    return keeper.facts !== undefined && !keeper.isBehind()
+      ? resultOf(keeper, true)
+      : resultOf(keeper, await keeper.until(() => true, signal));
+  };
+  return {
+    status,
+    adopt: status,
+    timeLimitMs: (_, action) =>
+      Promise.resolve(["promote", "demote", "stop"].includes(action) ? ROLE_CHANGE_MS : undefined),
+    start: async (_, signal) => {
+      const keeper = use();
+      if (keeper.facts?.wish !== "primary") keeper.want("standby");
+      // The first election should not pass over a copy that is about to open.
+      await keeper.until(
+        ({ copy }, { state }) => copy.server === "running" || state !== "recovering",
+        timeLimit(SETTLE_MS, signal),
+      );
+      return resultOf(keeper, !signal.aborted);
+    },
+    promote: async (_, signal) => {
+      const keeper = use();
+      keeper.want("primary");
+      return resultOf(keeper, await keeper.until((facts) => keeper.replica.isServing(facts), signal));
+    },
+    demote: async (_, signal) => {
+      const keeper = use();
+      keeper.want("standby");
+      return resultOf(
+        keeper,
+        await keeper.until(
+          ({ copy }) => copy.isPrimary !== true || copy.server === "stopped" || copy.server === "unmanaged",
+          signal,
+        ),
+      );
+    },
+    stop: async (_, signal, { urgent = false } = {}) => {
+      const keeper = use();
+      if (!urgent && keeper.facts?.wish !== "stopped") {
+        keeper.want("leaving");
+        await keeper.until((facts) => facts.isUrgent || isDispensable(facts), timeLimit(SETTLE_MS, signal));
+      }
+      keeper.want("stopped", urgent);
+      return resultOf(
+        keeper,
+        await keeper.until((_facts, { state }, isIdle) => isIdle && state === "stopped", signal),
+      );
+    },
+  };
+}
+
+function resultOf({ facts, report, cluster }: ReplicaKeeper, isDone: boolean): OperationResult {
+  if (!isDone || facts === undefined)
+    return {
+      ok: false,
+      kind: "timeout",
+      reason: report?.why ?? `it is still ${report?.state ?? "being inspected"}`,
+    };
+  const state = facts.wish === "stopped" ? "stopped" : "running";
+  return {
+    ok: true,
+    state,
+    promotionAttribute: cluster.scoreName,
+    ...(facts.wish === "primary" && { role: "promoted" }),
+  };
+}
+
+/** No commit waits for this copy, and no election. */
+function isDispensable(facts: Facts): boolean {
+  const primary = livePrimary(facts)?.report;
+  if (primary !== undefined)
+    return [primary.confirmers, primary.syncSet].every((one) => one?.nodes.includes(facts.self) !== true);
+  return heardPeers(facts).every(({ report }) => !report.isAvailable || report.isLeaving);
+}

@@ -1,0 +1,25 @@
+// The note of a copy in the store of its node.
+import type { Note } from "../../engine/replication/facts.js";
+import { readNote } from "../../engine/replication/read.js";
+import { NO_BALLOT } from "../../engine/replication/sync-set.js";
+import type { Store } from "../../ports/index.js";
+
+/** Without a note the data counts as foreign, which is safe. So one that is damaged or may be old is dropped. */
+export async function savedNote(store: Store, resource: string): Promise<Note> {
+  const bytes = await store.read(nameOf(resource));
+  const note = readNote(bytes && new TextDecoder().decode(bytes));
+  return note === undefined || store.isOutdated?.(nameOf(resource)) === true ? { ballot: NO_BALLOT } : note;
+}
+
+export function saveNote(store: Store, resource: string, note: Note): Promise<void> {
+  return store.write(nameOf(resource), new TextEncoder().encode(JSON.stringify(note)));
+}
+
+/** For a node whose daemon has not started yet: an operator agrees that its data is replaced with the primary's. */
+export function permitCopy(store: Store, resource: string): Promise<void> {
+  return saveNote(store, resource, { ballot: NO_BALLOT, replacing: "copy" });
+}
+
+function nameOf(resource: string): string {
+  return `replica-${resource.replaceAll(/[^a-z0-9]/g, (one) => `-${one.charCodeAt(0).toString(16)}-`)}`;
+}

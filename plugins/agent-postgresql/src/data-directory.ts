@@ -1,0 +1,153 @@
+// What the files of a data directory tell without a server, and how they make room for a copy.
+import { existsSync } from "node:fs";
+import {
+  lchown,
+  lstat,
+  mkdir,
+  open,
+  readdir,
+  readlink,
+  realpath,
+  rename,
+  rm,
+  stat,
+  statfs,
+} from "node:fs/promises";
+import { dirname, join, resolve } from "node:path";
+import type { Installation, Paths } from "./installation.js";
+
+/** Objects that users create have numbers from here on. */
+const FIRST_USER_OID = 16_384;
+/** Old data is kept only if this share of the disk is free after the copy. */
+const SPARE_SHARE = 0.1;
+const DELETE_MS = 3_600_000;
+
+/** Exists while the data is being overwritten. */
+export const incompleteMark = ({ work }: Paths): string => join(work, "incomplete");
+
+/** The system identifier, with which the control file begins. Undefined: there is no complete data. */
+export async function identityOf(paths: Paths): Promise<string | undefined> {
+  const file = existsSync(incompleteMark(paths))
+    ? undefined
+    : await open(join(paths.data, "global/pg_control")).catch(() => undefined);
+  try {
+    return (await file?.read(Buffer.alloc(8), 0, 8, 0))?.buffer.toString("hex");
+  } finally {
+    await file?.close();
+  }
+}
+
+export function isStandby({ data }: Paths): boolean {
+  return existsSync(join(data, "standby.signal"));
+}
+
+/** The lines of pg_controldata, by their labels. */
+export async function controlData(
+  here: Installation,
+  signal: AbortSignal,
+): Promise<Readonly<Record<string, string>>> {
+  const lines = await here.program(["pg_controldata", here.paths.data], signal);
+  return Object.fromEntries(
+    [...lines.matchAll(/^(.+?): *(.*)$/gm)].map(([, label, value]) => [label, value]),
+  );
+}
+
+/** Whether users have created anything. Files show a table at once, the control file also a role after the next checkpoint. */
+export async function isUsed(here: Installation, signal: AbortSignal): Promise<boolean> {
+  const base = join(here.paths.data, "base");
+  const databases = await readdir(base);
+  const files = await Promise.all(databases.map((name) => readdir(join(base, name)).catch(() => [])));
+  if ([...databases, ...files.flat()].some((name) => Number.parseInt(name) >= FIRST_USER_OID)) return true;
+  return !(Number((await controlData(here, signal))["Latest checkpoint's NextOID"]) <= FIRST_USER_OID);
+}
+
+/** Of the file system on which `path` is or would be. */
+export async function spaceAt(
+  path: string,
+): Promise<{ readonly freeBytes: number; readonly totalBytes: number }> {
+  if (!existsSync(path)) return spaceAt(dirname(path));
+  const { bavail, blocks, bsize } = await statfs(path);
+  return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
+}
+
+export async function isMountPoint(path: string): Promise<boolean> {
+  const real = await realpath(path).catch(() => undefined);
+  return real !== undefined && (await stat(real)).dev !== (await stat(dirname(real))).dev;
+}
+
+/** The directory of the log, if it is outside the data. */
+export async function walDirectory({ data }: Paths): Promise<string | undefined> {
+  const target = await readlink(join(data, "pg_wal")).catch(() => undefined);
+  return target && resolve(data, target);
+}
+
+export async function bytesOf(here: Installation, signal: AbortSignal): Promise<number> {
+  return Number.parseInt(await here.asRoot(["du", "-sB1", `${here.paths.data}/`], signal).catch(() => "0"));
+}
+
+/** Empties the directories of the data for a copy of `neededBytes`. Returns where their contents are kept, if users had stored any and there is room. */
+export async function makeRoom(
+  here: Installation,
+  neededBytes: number,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const { paths } = here;
+  const { freeBytes, totalBytes } = await spaceAt(paths.data);
+  const isWorthKeeping =
+    (await identityOf(paths)) !== undefined && (await isUsed(here, signal).catch(() => true));
+  const keeps = isWorthKeeping && freeBytes - neededBytes > SPARE_SHARE * totalBytes;
+  const suffix = `.kept-${timeStamp(here)}`;
+  const directories = await directoriesOf(paths);
+  const { uid, gid } = await here.owner(signal);
+  await here.write(incompleteMark(paths), "", signal);
+  for (const directory of directories) {
+    // The links were made by the owner of the data, so root follows them only to what that account owns.
+    if (keeps && (await lstat(directory)).uid === uid && !(await isMountPoint(directory))) {
+      await rename(directory, directory + suffix);
+      await mkdir(directory, 0o700);
+      await lchown(directory, uid, gid);
+    } else
+      await here.asOwner(["find", directory, "-mindepth", "1", "-delete"], signal, { timeoutMs: DELETE_MS });
+  }
+  await mkdir(paths.data, { recursive: true, mode: 0o700 });
+  await lchown(paths.data, uid, gid);
+  return keeps ? directories.at(-1) + suffix : undefined;
+}
+
+/** Tablespaces, the log, and last the data directory, which names them. */
+async function directoriesOf({ data }: Paths): Promise<readonly string[]> {
+  const tablespaces = (await readdir(join(data, "pg_tblspc")).catch(() => [])).map((name) =>
+    join(data, "pg_tblspc", name),
+  );
+  const links = await Promise.all(
+    [...tablespaces, join(data, "pg_wal")].map((path) =>
+      readlink(path).then(
+        () => path,
+        () => undefined,
+      ),
+    ),
+  );
+  const real = await Promise.all(
+    [...links, data].map((path) => path && realpath(path).catch(() => undefined)),
+  );
+  return real.filter((path) => path !== undefined);
+}
+
+/** The directories that `makeRoom` and rewinds have kept. */
+export async function keptData({ data, work }: Paths): Promise<readonly string[]> {
+  const real = await realpath(data).catch(() => data);
+  const below = async (directory: string): Promise<readonly string[]> =>
+    (await readdir(directory).catch(() => [])).map((name) => join(directory, name));
+  const all = [...(await below(dirname(real))), ...(await below(work))];
+  return all
+    .filter((path) => path.startsWith(`${real}.kept-`) || path.startsWith(join(work, "kept-wal-")))
+    .toSorted();
+}
+
+export function timeStamp({ host }: Installation): string {
+  return new Date(host.clock.wallMs()).toISOString().replaceAll(/[-:]|\..*/g, "");
+}
+
+export function markComplete(paths: Paths): Promise<void> {
+  return rm(incompleteMark(paths), { force: true });
+}

@@ -1,0 +1,187 @@
+// Finds, starts and ends the processes of a server.
+import { readlinkSync } from "node:fs";
+import { open, rm } from "node:fs/promises";
+import { basename, join } from "node:path";
+import {
+  everyProcess,
+  isAlive,
+  processAt,
+  type ProcessIdentity,
+  type RunningProcess,
+  samePath,
+} from "@systole/sdk/node";
+import { controlData } from "./data-directory.js";
+import { environmentOf } from "./debian.js";
+import { type Installation, type Paths, textOf } from "./installation.js";
+import { configured, serverFile } from "./settings.js";
+
+/** Settings that must not be lower on a standby than in its control file, by their labels there. */
+const AT_LEAST: Readonly<Record<string, string>> = {
+  max_connections: "max_connections setting",
+  max_worker_processes: "max_worker_processes setting",
+  max_wal_senders: "max_wal_senders setting",
+  max_prepared_transactions: "max_prepared_xacts setting",
+  max_locks_per_transaction: "max_locks_per_xact setting",
+};
+
+/** How long a fast and an immediate shutdown may take before the next stronger one follows. */
+const FAST_MS = 20_000;
+const IMMEDIATE_MS = 1000;
+/** After so long a fast shutdown may be waiting only for the archiver. */
+const ARCHIVER_MS = 1000;
+const LOG_END_BYTES = 4096;
+
+/** The kernel should end a backend rather than the postmaster when memory runs out. */
+const LAUNCH = 'echo -900 2>/dev/null >/proc/self/oom_score_adj; exec "$@"';
+const DETACH = 'log=$1; shift; setsid "$@" </dev/null >>"$log" 2>&1 & echo $!';
+
+export interface Postmaster extends RunningProcess {
+  /** The agent has started it. */
+  readonly isOwn: boolean;
+  readonly port: number;
+  readonly socketDirectory: string;
+  /** It accepts connections. */
+  readonly isOpen: boolean;
+}
+
+export async function findPostmaster(paths: Paths): Promise<Postmaster | undefined> {
+  const [pid = "", , , port, socketDirectory = "", , , status = ""] =
+    (await textOf(join(paths.data, "postmaster.pid")))?.split("\n") ?? [];
+  const found = processAt(Number(pid), isPostgres);
+  if (found === undefined || !worksIn(found, paths)) return undefined;
+  const isOwn = found.args.includes(`--config_file=${serverFile(paths)}`);
+  return { ...found, isOwn, port: Number(port), socketDirectory, isOpen: status.trim() === "ready" };
+}
+
+/** The settings with which the server was started above the configured ones. */
+export function raisedSettings({ args }: Postmaster): readonly string[] {
+  return Object.keys(AT_LEAST).filter((name) => args.some((word) => word.startsWith(`--${name}=`)));
+}
+
+/** The settings whose value in the control file differs from `valueOf` in the direction of `sign`, each with that value. */
+export async function besideControlFile(
+  here: Installation,
+  sign: 1 | -1,
+  valueOf: (name: string) => Promise<string | undefined>,
+  signal: AbortSignal,
+): Promise<readonly (readonly [string, number])[]> {
+  const entries = Object.entries(AT_LEAST);
+  const [control, ...values] = await Promise.all([
+    controlData(here, signal),
+    ...entries.map(([name]) => valueOf(name)),
+  ]);
+  return entries.flatMap(([name, label], index) =>
+    Math.sign(Number(control[label]) - Number(values[index])) === sign
+      ? [[name, Number(control[label])] as const]
+      : [],
+  );
+}
+
+/** Resolves when the postmaster has taken the data directory. It opens later. */
+export async function launch(
+  here: Installation,
+  isStandby: boolean,
+  scope: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const { paths } = here;
+  await endLeftovers(here, signal);
+  const file = serverFile(paths);
+  const raised = isStandby
+    ? await besideControlFile(here, 1, (name) => configured(here, name, signal, file), signal)
+    : [];
+  const options = [["config_file", file], ["data_directory", paths.data], ...raised].map(
+    ([name, value]) => `--${name}=${value}`,
+  );
+  const server = await here.wordsOf(
+    ["sh", "-c", DETACH, "sh", paths.log, join(paths.programs, "postgres"), "-D", paths.config, ...options],
+    signal,
+  );
+  const env = { ...(await environmentOf(here, signal)), PG_OOM_ADJUST_FILE: "/proc/self/oom_score_adj" };
+  const pid = Number(await here.asRoot(["sh", "-c", LAUNCH, "sh", ...server], signal, { env, scope }));
+  const hasEnded = (): boolean => processAt(pid, () => true) === undefined;
+  await here.until(async () => (await findPostmaster(paths))?.pid === pid || hasEnded(), signal);
+  if (hasEnded()) throw new Error(`PostgreSQL does not start: ${await lastComplaint(paths)}`);
+}
+
+/** A fast shutdown lets the standbys receive the whole log. An urgent one leaves the data as after a crash. */
+export async function shutDown(here: Installation, urgent: boolean, signal: AbortSignal): Promise<void> {
+  const postmaster = await findPostmaster(here.paths);
+  const hasEnded = (): boolean => postmaster === undefined || !isAlive(postmaster);
+  if (postmaster !== undefined && !urgent && !postmaster.frozen) {
+    send(postmaster, "SIGINT");
+    const isClean = async (): Promise<boolean> =>
+      hasEnded() ||
+      (await controlData(here, signal))["Database cluster state"]?.startsWith("shut down") === true;
+    if (!(await here.until(hasEnded, signal, ARCHIVER_MS)) && (await here.until(isClean, signal, FAST_MS)))
+      await here.until(hasEnded, signal, ARCHIVER_MS);
+  }
+  if (postmaster !== undefined) send(postmaster, "SIGQUIT");
+  if (postmaster?.frozen === false) await here.until(hasEnded, signal, IMMEDIATE_MS);
+  await endLeftovers(here, signal);
+}
+
+/** Backends can outlive their postmaster. After a reboot, another process may have the number in the pid file. */
+async function endLeftovers(here: Installation, signal: AbortSignal): Promise<void> {
+  const { paths } = here;
+  // A postmaster removes this file last, unless it is killed.
+  if ((await textOf(join(paths.data, "postmaster.pid"))) === undefined) return;
+  await here.until(async () => {
+    const left = await processesOf(paths);
+    for (const one of left) send(one, "SIGKILL");
+    return left.length === 0;
+  }, signal);
+  await rm(join(paths.data, "postmaster.pid"), { force: true });
+}
+
+export async function processesOf(paths: Paths): Promise<readonly RunningProcess[]> {
+  return (await everyProcess(isPostgres)).filter((one) => worksIn(one, paths));
+}
+
+export function send(target: ProcessIdentity, signal: NodeJS.Signals): void {
+  try {
+    if (isAlive(target)) process.kill(target.pid, signal);
+  } catch {
+    // It has just ended.
+  }
+}
+
+/** A new version was installed since it started. */
+export function isReplaced({ pid }: ProcessIdentity): boolean {
+  return linkOf(`/proc/${pid}/exe`).endsWith(" (deleted)");
+}
+
+/** Why the server has ended, as far as the end of its log tells. */
+export async function lastComplaint({ log }: Paths): Promise<string> {
+  const file = await open(log).catch(() => undefined);
+  const start = Math.max(0, ((await file?.stat())?.size ?? 0) - LOG_END_BYTES);
+  const end = await file
+    ?.read(Buffer.alloc(LOG_END_BYTES), 0, LOG_END_BYTES, start)
+    .finally(() => file.close());
+  const lines =
+    end?.buffer
+      .toString("utf8", 0, end.bytesRead)
+      .split(/starting PostgreSQL/)
+      .at(-1) ?? "";
+  const found =
+    /PANIC: +(.*)/.exec(lines) ??
+    /LOG: +(.* was terminated by signal.*)/.exec(lines) ??
+    [...lines.matchAll(/FATAL: +(?!the database system is)(.*)/g)].at(-1);
+  return found === undefined ? `${log} names no cause` : `${found[1]} (see ${log})`;
+}
+
+function isPostgres([program = ""]: readonly string[]): boolean {
+  return program.startsWith("postgres: ") || /^(?:postgres|postmaster)$/.test(basename(program));
+}
+
+function worksIn({ pid }: ProcessIdentity, { data }: Paths): boolean {
+  return samePath(linkOf(`/proc/${pid}/cwd`), data);
+}
+
+function linkOf(path: string): string {
+  try {
+    return readlinkSync(path);
+  } catch {
+    return "";
+  }
+}

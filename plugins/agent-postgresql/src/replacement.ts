@@ -1,0 +1,173 @@
+// Makes a copy that cannot follow one that can: with pg_rewind, or with pg_basebackup.
+import { existsSync } from "node:fs";
+import { readdir } from "node:fs/promises";
+import { basename, join } from "node:path";
+import { type CopySource, defineEvent, eventReporter, lastWords } from "@systole/sdk";
+import type { Archive } from "./archive.js";
+import { BackgroundJob } from "./background-job.js";
+import {
+  controlData,
+  incompleteMark,
+  keptData,
+  makeRoom,
+  markComplete,
+  spaceAt,
+  timeStamp,
+  walDirectory,
+} from "./data-directory.js";
+import { setStartedAtBoot } from "./debian.js";
+import { textOf } from "./installation.js";
+import { findPostmaster } from "./postmaster.js";
+import { askPrimary, compare, factsOfPrimary, routeTo, toPrimary } from "./primary-facts.js";
+import type { Server } from "./server.js";
+import { type Route, serverFile } from "./settings.js";
+
+const CHECKPOINT_MS = 3_600_000;
+/** @limit Databases: Rewinds whose removed log is kept. The oldest is deleted. */
+const KEPT_REWINDS = 5;
+
+const EVENTS = {
+  "postgresql.data-kept": defineEvent("warn", { path: "text" }, "has kept what only its copy had in {path}", {
+    advice: "delete {path} when you no longer need it",
+  }),
+  "postgresql.rewind-failed": defineEvent(
+    "warn",
+    { reason: "text" },
+    "cannot rewind its copy, and copies it anew: {reason}",
+  ),
+};
+
+export class Replacement {
+  readonly job: BackgroundJob;
+
+  constructor(
+    private readonly server: Server,
+    private readonly archive: Archive,
+  ) {
+    this.job = new BackgroundJob(server.here);
+  }
+
+  async copy(source: CopySource, signal: AbortSignal): Promise<void> {
+    const { server, job } = this;
+    const { here } = server;
+    const { data, work } = here.paths;
+    const key = `copy ${source.node} ${source.term}`;
+    if (!(await job.is(key))) {
+      const route = await routeTo(here, source.addresses, signal);
+      const primary = await factsOfPrimary(here, route, signal);
+      await compare(here, primary, signal);
+      await job.clear(signal);
+      await this.archive.flush(signal);
+      await server.stop(false, signal);
+      await setStartedAtBoot(here, false, signal);
+      // An attempt that has failed may have lost the link.
+      const wal = (await walDirectory(here.paths)) ?? (await textOf(join(work, "wal-directory")));
+      if (wal !== undefined) await here.write(join(work, "wal-directory"), wal, signal);
+      const kept = await makeRoom(here, primary.bytes, signal);
+      if (kept !== undefined) this.report("postgresql.data-kept", { path: kept });
+      const options = [
+        "--checkpoint=fast",
+        "--progress",
+        "--no-manifest",
+        "--no-password",
+        ...(wal === undefined ? [] : [`--waldir=${wal}`]),
+      ];
+      await job.start(key, ["pg_basebackup", "-D", data, "-d", toPrimary(here, route), ...options], signal);
+    }
+    if (!(await job.ended(signal))) throw new Error(await this.failure("pg_basebackup", signal));
+    await here.write(join(data, "standby.signal"), "", signal);
+    await markComplete(here.paths);
+  }
+
+  async rewind(source: CopySource, signal: AbortSignal): Promise<boolean> {
+    const { server, job } = this;
+    const { here } = server;
+    const { paths } = here;
+    const key = `rewind ${source.node} ${source.term}`;
+    if (!(await job.is(key))) {
+      if (existsSync(incompleteMark(paths))) return this.giveUp("an earlier rewind was interrupted");
+      const route = await routeTo(here, source.addresses, signal);
+      // pg_rewind reads the timeline of the source from its last checkpoint, and the end of its own log from the last restartpoint.
+      await askPrimary(here, route, "checkpoint", signal, CHECKPOINT_MS);
+      await job.clear(signal);
+      await this.archive.flush(signal);
+      await server.stop(false, signal, true);
+      await this.keepLog(route, signal).catch(() => signal.throwIfAborted());
+      await here.write(incompleteMark(paths), "", signal);
+      const options = [
+        `--source-server=${toPrimary(here, route)}`,
+        `--config-file=${serverFile(paths)}`,
+        "--progress",
+        "--no-ensure-shutdown",
+      ];
+      await job.start(key, ["pg_rewind", "-D", paths.data, ...options], signal);
+    }
+    if (!(await job.ended(signal))) {
+      // Until it says how much it copies, it has changed nothing.
+      if (/^pg_rewind: error/m.test(await job.output()) && !/need to copy|%\)/.test(await job.output()))
+        await markComplete(paths);
+      return this.giveUp(await this.failure("pg_rewind", signal));
+    }
+    // It is consistent only when it has applied the log up to the end of the rewind.
+    await server.start(source, signal).catch(() => signal.throwIfAborted());
+    await here.until(async () => (await findPostmaster(paths))?.isOpen !== false, signal);
+    if ((await findPostmaster(paths)) === undefined)
+      return this.giveUp("the server does not start afterwards");
+    await markComplete(paths);
+    return true;
+  }
+
+  /** Copies the segments from the fork on, in which pg_waldump shows what the rewind removes. */
+  private async keepLog(route: Route, signal: AbortSignal): Promise<void> {
+    const { here } = this.server;
+    const { data, work } = here.paths;
+    const control = await controlData(here, signal);
+    const timeline = Number(control["Min recovery ending loc's timeline"]);
+    const file = "'pg_wal/' || left(pg_walfile_name(pg_current_wal_lsn()), 8) || '.history'";
+    const history = await askPrimary(
+      here,
+      route,
+      `select encode(pg_read_binary_file(${file}), 'escape')`,
+      signal,
+    );
+    const fork =
+      [...history.matchAll(/^(\d+)\t(\S+)/gm)].findLast(([, one]) => Number(one) <= timeline)?.[2] ?? "0/0";
+    const segmentBytes = Number(control["Bytes per WAL segment"]);
+    const segmentOf = (lsn = ""): string => {
+      const [high = 0, low = 0] = lsn.split("/").map((part) => Number.parseInt(part, 16));
+      return [high, Math.floor(low / segmentBytes)]
+        .map((part) => part.toString(16).toUpperCase().padStart(8, "0"))
+        .join("");
+    };
+    const [first, last] = [segmentOf(fork), segmentOf(control["Minimum recovery ending location"])];
+    const names = (await readdir(join(data, "pg_wal"))).filter(
+      (name) => name.length === 24 && name.slice(8) >= first && name.slice(8) <= last,
+    );
+    const older = (await keptData(here.paths))
+      .filter((path) => basename(path).startsWith("kept-wal-"))
+      .slice(0, 1 - KEPT_REWINDS);
+    await here.asOwner(["rm", "-rf", ...older], signal);
+    const { freeBytes, totalBytes } = await spaceAt(work);
+    if (names.length === 0 || freeBytes - names.length * segmentBytes < totalBytes / 5) return;
+    const path = join(work, `kept-wal-${timeStamp(here)}`);
+    await here.asOwner(
+      ["install", "-m", "600", "-D", "-t", path, ...names.map((name) => join(data, "pg_wal", name))],
+      signal,
+    );
+    this.report("postgresql.data-kept", { path });
+  }
+
+  private async failure(program: string, signal: AbortSignal): Promise<string> {
+    const output = (await this.job.output()).split(/[\r\n]/).filter((line) => !/%\)/.test(line));
+    await this.job.clear(signal);
+    return lastWords({ stdout: "", stderr: output.join("\n") }) || `${program} was interrupted`;
+  }
+
+  private giveUp(reason: string): false {
+    this.report("postgresql.rewind-failed", { reason });
+    return false;
+  }
+
+  private readonly report: ReturnType<typeof eventReporter<typeof EVENTS>> = (name, fields) =>
+    eventReporter(EVENTS, this.server.here.host.log)(name, fields);
+}

@@ -1,0 +1,56 @@
+// The two roles that the agent needs in the database.
+import { createHash, createHmac, pbkdf2 } from "node:crypto";
+import { promisify } from "node:util";
+import type { Installation } from "./installation.js";
+import { AGENT_ROLE, passwordOf, REPLICATION_ROLE, serverFile } from "./settings.js";
+
+const ITERATIONS = 4096;
+/** A crash recovery may come first. */
+const SINGLE_USER_MS = 3_600_000;
+const FOR_REWIND = [
+  "pg_ls_dir(text, boolean, boolean)",
+  "pg_stat_file(text, boolean)",
+  "pg_read_binary_file(text)",
+  "pg_read_binary_file(text, bigint, bigint, boolean)",
+];
+
+/** Without a server, because the operator's pg_hba.conf may admit no account that the agent has. */
+export async function createRoles(here: Installation, signal: AbortSignal): Promise<void> {
+  const { config, data } = here.paths;
+  const statements = [
+    ...[AGENT_ROLE, REPLICATION_ROLE].map(
+      (role) => `do $$ begin create role ${role}; exception when duplicate_object then null; end $$`,
+    ),
+    `alter role ${AGENT_ROLE} login superuser`,
+    `alter role ${REPLICATION_ROLE} login replication password '${await verifierOf(here)}'`,
+    `grant pg_checkpoint, pg_read_all_settings, pg_read_all_stats to ${REPLICATION_ROLE}`,
+    `grant connect on database postgres to ${REPLICATION_ROLE}`,
+    `grant execute on function ${FOR_REWIND.join(", ")} to ${REPLICATION_ROLE}`,
+  ];
+  const settings = {
+    config_file: serverFile(here.paths),
+    data_directory: data,
+    exit_on_error: "on",
+    synchronous_commit: "local",
+    default_transaction_read_only: "off",
+  };
+  const options = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);
+  await here.program(["postgres", "--single", "-D", config, ...options, "postgres"], signal, {
+    input: `${statements.join("\n")}\n`,
+    timeoutMs: SINGLE_USER_MS,
+  });
+}
+
+/** The password as PostgreSQL stores it (RFC 5803), so that no log can show it. The same password gives the same text. */
+export async function verifierOf({ paths }: Installation): Promise<string> {
+  const password = await passwordOf(paths);
+  const hmac = (key: string | Buffer, text: string): Buffer =>
+    createHmac("sha256", key).update(text).digest();
+  const salt = createHash("sha256")
+    .update(await promisify(pbkdf2)(password, REPLICATION_ROLE, ITERATIONS, 32, "sha256"))
+    .digest()
+    .subarray(0, 16);
+  const salted = await promisify(pbkdf2)(password, salt, ITERATIONS, 32, "sha256");
+  const stored = createHash("sha256").update(hmac(salted, "Client Key")).digest("base64");
+  return `SCRAM-SHA-256$${ITERATIONS}:${salt.toString("base64")}$${stored}:${hmac(salted, "Server Key").toString("base64")}`;
+}
