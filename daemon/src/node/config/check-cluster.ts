@@ -195,10 +195,14 @@ export function checkParameterFiles(
 ): void {
   for (const [name, { parameters = {} }] of Object.entries(resources))
     for (const [key, value] of Object.entries(parameters)) {
-      if (typeof value === "string" || (meanings.get(name)?.agent ?? "ocf") === "ocf") continue;
-      const message = `only OCF agents take a parameter from a file; write the value of ${key} here`;
+      if (typeof value === "string" || readsFiles(meanings.get(name))) continue;
+      const message = `only OCF agents and those of plugins take a parameter from a file; write the value of ${key} here`;
       problems.error(place("resources", name, "parameters", key), "yaml.contradiction", message);
     }
+}
+
+function readsFiles({ agent = "ocf", resolvesTo = "" }: Partial<ResourceMeaning> = {}): boolean {
+  return agent === "ocf" || (resolvesTo.startsWith("plugin:") && agent !== "command" && agent !== "track");
 }
 
 export interface ResolvedResource {

@@ -123,7 +123,7 @@ export const Resource = mapping({
   ),
   parameters: optional(
     table(ParameterOrFile),
-    "Named parameters for the agent, e.g. `{ drain: 5s }`. The agent receives each value as it is written here. For an OCF agent, `{ file: db.password }` keeps a secret value out of this file. See docs/ocf-agents.md#parameters-from-files.",
+    "Named parameters for the agent, e.g. `{ drain: 5s }`. The agent receives each value as it is written here. For an OCF agent, and for that of a plugin which says so, `{ file: db.password }` keeps a secret value out of this file. See docs/ocf-agents.md#parameters-from-files.",
   ),
   handover: optional(
     Flag,
