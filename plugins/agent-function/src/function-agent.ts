@@ -117,6 +117,8 @@ export class FunctionAgent implements ResourceAgent {
   /** Reports a function that cannot be called as a problem. */
   async validate(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
     if (signal.aborted) return [];
+    if (resource.parameterFiles !== undefined)
+      return ["a function gets no parameter from a file; write its value"];
     const call = { port: "resource-agent", operation: "validate", resource, ...this.#name() } as const;
     const asked = await this.client.ask(call, this.settings.withinMs, asProblems, signal);
     return asked.ok ? asked.answer.problems : [`the function cannot be called: ${asked.reason}`];

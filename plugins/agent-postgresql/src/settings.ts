@@ -63,6 +63,7 @@ export async function prepareFiles(here: Installation, signal: AbortSignal): Pro
     listen_addresses: "*",
     hot_standby: "on",
     wal_log_hints: "on",
+    recovery_target_timeline: "latest",
     // It would show commits that no standby has.
     restart_after_crash: "off",
     ...(walLevel === "minimal" && { wal_level: "replica", max_wal_senders: "10" }),
@@ -148,7 +149,6 @@ export function standbySettings(source: (CopySource & Route) | undefined, paths:
   const always = {
     synchronous_standby_names: standbyNames(NOBODY),
     restore_command: "",
-    recovery_target_timeline: "latest",
     recovery_min_apply_delay: "0",
     primary_slot_name: "",
   };
