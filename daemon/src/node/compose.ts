@@ -282,7 +282,11 @@ function withPlugins(
   return {
     ...handle,
     done,
-    arePluginsStarting: () => loaded.some(({ supervisor }) => supervisor?.isStarting),
+    plugins: loaded.map(({ plugin: { name }, configuredAs, supervisor }) => ({
+      name,
+      configuredAs,
+      supervisor,
+    })),
     async depart(how) {
       const answer = await handle.depart(how);
       // The next daemon has the same process id, and would not collect these children.

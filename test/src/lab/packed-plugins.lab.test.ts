@@ -184,6 +184,18 @@ resources: { ${LAMP}, spot: { agent: lamp2.0.0 } }`,
     await expect.poll(status, SOON).not.toContain("no socket");
   });
 
+  it("that cannot be loaded does not undo a change of another setting", LONG, async () => {
+    const alpha = lab.node("alpha");
+    alpha.write([{ path: "/run/no-import", text: "" }]);
+    lab.node("bravo").write([{ path: "/run/no-import", text: "" }]);
+    editConfiguration(alpha, "timings: { deadtime: 6s }");
+    expect(await run("alpha", "apply")).toMatchObject({ code: 0, changed: true });
+    for (const name of ["alpha", "bravo"]) await expect.poll(() => faults(name), SOON).toContain("no socket");
+    for (const name of ["alpha", "bravo"]) lab.node(name).remove("/run/no-import");
+    alpha.remove("/run/checked");
+    await expect.poll(() => checked("alpha"), SOON).toMatch(/^2.0.0/);
+  });
+
   it.each([
     ["throws", "fetch failed"],
     ["hangs", "did not end when it was aborted"],

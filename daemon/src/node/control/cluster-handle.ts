@@ -12,6 +12,7 @@ import type {
   ResourceAgent,
 } from "@systole/core/ports";
 import { type SpanRecorder } from "@systole/core/spans";
+import type { PluginSupervisor } from "../plugins/hosting/plugin-supervisor.js";
 import type { ClusterStatus } from "../status/status-document.js";
 import type { Alert, StatusDocument } from "../status/status-schema.js";
 import type { PlanDocument } from "./answer-schema.js";
@@ -21,10 +22,18 @@ import type { PlanQuestion, CallQuestion, Operation, RoutedOperation } from "./p
 
 export type { Answer };
 
+export interface RunningPlugin {
+  readonly name: string;
+  /** Its name or path in the configuration. */
+  readonly configuredAs: string;
+  /** Of a packed plugin. */
+  readonly supervisor?: Pick<PluginSupervisor, "isStarting" | "agents"> | undefined;
+}
+
 /** A cluster that runs in this process. */
 export interface ClusterHandle {
-  /** Whether a part in the process of a packed plugin has neither started nor failed yet. */
-  arePluginsStarting?(): boolean;
+  /** The plugins with which the daemon has started. */
+  readonly plugins?: readonly RunningPlugin[];
   /** Returns the present state without waiting. */
   status(): ClusterStatus;
   /** Who has served each group when, as this node has seen it. */

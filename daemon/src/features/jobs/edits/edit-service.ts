@@ -9,7 +9,6 @@ import * as v from "valibot";
 import { readConfigFile } from "../../../node/config/config-file.js";
 import { thisMachine } from "../../../node/config/local-machine.js";
 import type { DaemonContext, Service } from "../../../node/peers/service.js";
-import { isProblem } from "../../../node/problems/problems.js";
 import { checkOwnFiles, checkWritable, ownFile } from "../../../node/reconfigure/check-own-files.js";
 import { agreedFile } from "../../../node/reconfigure/edit-systole-yaml.js";
 import type { ClusterStatus } from "../../../node/status/status-document.js";
@@ -17,6 +16,7 @@ import { readStored, writeStored } from "../job.js";
 import { STORED } from "../stored-names.js";
 import { livingPeers } from "../../../node/peers/living-peers.js";
 import { edited, NamedEdit } from "./named-edits.js";
+import { pluginTrial } from "./plugin-trial.js";
 import { runningText } from "./settings-service.js";
 import {
   changesBetween,
@@ -51,9 +51,9 @@ export const EditState = v.object({
   isChecked: v.boolean(),
   /** The peers that it has just heard, and that hear it. Absent: the daemon is of release 1.0. */
   hears: v.optional(v.array(v.string())),
-  /** The groups that it could not serve. */
+  /** The groups that it could not serve, except those whose agent belongs to a failing plugin that the edit leaves alone. */
   hindered: v.optional(v.array(v.string())),
-  /** The plugins that have failed, each with the problem's text. */
+  /** The plugins that the edit adds or changes and that have failed, each with the problem's text. */
   failing: v.optional(v.record(v.string(), v.string())),
 });
 export type EditState = v.InferOutput<typeof EditState>;
@@ -239,6 +239,7 @@ function stateOf(edit: NamedEdit, context: DaemonContext): EditState {
   const { self, nodes, policy, alerts = [] } = context.handle.status();
   const running = policy.groups.filter(({ owner, state }) => owner === self && state === "started");
   const { text } = ownFile(context);
+  const { isPending, failing, excused } = pluginTrial(edit, context.handle.plugins ?? [], alerts);
   return {
     isWritten: edited(text, edit, context.directories.ha) === text,
     isInEffect: isInEffect(edit, context),
@@ -250,14 +251,14 @@ function stateOf(edit: NamedEdit, context: DaemonContext): EditState {
     // A new daemon takes its peers for heard, until they are late.
     isChecked:
       performance.now() - knownSinceMs > context.model().timings.warnMs &&
-      context.handle.arePluginsStarting?.() !== true &&
+      !isPending &&
       running.every(({ resources }) => resources.every(({ state }) => state !== "unknown")),
     hears: peersOf(context),
-    failing: Object.fromEntries(
-      alerts.flatMap((one) => (isProblem(one, "plugin-fails") ? [[one.about.join(), one.text]] : [])),
-    ),
-    hindered: policy.groups.flatMap(({ key, obstacles = [] }) =>
-      obstacles.some(({ node }) => node === self) ? key : [],
+    failing,
+    hindered: policy.groups.flatMap(({ key, resources, obstacles = [] }) =>
+      obstacles.some(({ node }) => node === self) && !resources.some(({ agent }) => excused.includes(agent))
+        ? key
+        : [],
     ),
   };
 }

@@ -51,7 +51,11 @@ export async function hostedPlugin(
         host.provide(token, name, {
           inject: [ClusterAccess, ...inject],
           create: (cluster, ...all) =>
-            agentStandIn(provider, lent(all), { supervisor, cluster, plugin: identity.name }),
+            agentStandIn(
+              provider,
+              { ...lent(all), agent: name },
+              { supervisor, cluster, plugin: identity.name },
+            ),
         });
       else
         host.provide(token, name, {

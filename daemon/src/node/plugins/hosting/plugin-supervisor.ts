@@ -18,6 +18,8 @@ const CALL_MS = 60_000;
 export interface Instance {
   readonly index: number;
   readonly services: readonly unknown[];
+  /** Its name, if it is an agent. */
+  readonly agent?: string;
 }
 
 type Opened = Awaited<ReturnType<Host["open"]>>;
@@ -38,9 +40,14 @@ export class PluginSupervisor {
 
   constructor(private readonly code: HostedCode) {}
 
-  /** It is not yet known whether its providers start. */
+  /** It is not yet known whether its providers start. After a failure that is known, although the next process is starting. */
   get isStarting(): boolean {
-    return this.openings > 0;
+    return this.openings > 0 && this.failure === undefined;
+  }
+
+  /** The names of its agents that are in use. */
+  get agents(): readonly string[] {
+    return [...this.inUse].flatMap(({ agent }) => agent ?? []);
   }
 
   /** Starts the provider in the background, and again until that succeeds. */
