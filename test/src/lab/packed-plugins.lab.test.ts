@@ -196,6 +196,33 @@ resources: { ${LAMP}, spot: { agent: lamp2.0.0 } }`,
     await expect.poll(() => checked("alpha"), SOON).toMatch(/^2.0.0/);
   });
 
+  it("that cannot be loaded where its group runs keeps the group there, until it can", LONG, async () => {
+    const alpha = lab.node("alpha");
+    alpha.write([{ path: "/run/no-import", text: "" }]);
+    await lab.systole("alpha", "restart-daemon");
+    editConfiguration(
+      alpha,
+      `groups: { web: { resources: [${WEB}/24, nginx] } }\nresources: {}`,
+      "/run/next.yaml",
+    );
+    const commands = [
+      ["bravo", "move", "web", "charlie"],
+      ["charlie", "ban", "web"],
+      ["alpha", "node", "standby"],
+      ["alpha", "apply", "/run/next.yaml"],
+      ["alpha", "stop"],
+    ] as const;
+    for (const [name, ...words] of commands)
+      expect(await run(name, ...words)).toMatchObject({
+        code: 1,
+        reason: expect.stringMatching(/web cannot be stopped on alpha, because the plugin lamp .*no socket/),
+      });
+    for (const verb of ["ban", "unban"]) await lab.systole("bravo", verb, "web", "charlie");
+    alpha.remove("/run/no-import");
+    alpha.remove("/run/checked");
+    await expect.poll(() => checked("alpha"), SOON).toMatch(/^2.0.0/);
+  });
+
   it.each([
     ["throws", "fetch failed"],
     ["hangs", "did not end when it was aborted"],

@@ -27,7 +27,7 @@ export interface RunningPlugin {
   /** Its name or path in the configuration. */
   readonly configuredAs: string;
   /** Of a packed plugin. */
-  readonly supervisor?: Pick<PluginSupervisor, "isStarting" | "agents"> | undefined;
+  readonly supervisor?: Pick<PluginSupervisor, "isStarting" | "agents" | "whyUnusable"> | undefined;
 }
 
 /** A cluster that runs in this process. */

@@ -8,7 +8,7 @@ const [LAMP, CHAT] = [{ use: "systole-lamp", digest: "sha256:1" }, { use: "./cha
 const lamp: RunningPlugin = {
   name: "lamp",
   configuredAs: LAMP.use,
-  supervisor: { isStarting: true, agents: ["bulb"] },
+  supervisor: { isStarting: true, agents: ["bulb"], whyUnusable: async () => undefined },
 };
 
 function trialOf(change: SettingChange): PluginTrial {

@@ -1,6 +1,6 @@
 // Keeps the process of a packed plugin running from its first use on, and makes calls to its providers. A new process gets the providers of the last.
 import { setTimeout as sleep } from "node:timers/promises";
-import { timeLimit, waitFor } from "@systole/core/ports";
+import { errorText, timeLimit, waitFor } from "@systole/core/ports";
 import type { HostedCode } from "./description.js";
 import type { Host } from "./host-plugin.js";
 import { HostProcess } from "./host-process.js";
@@ -11,6 +11,8 @@ const RESTART_MS = { first: 100, longest: 5000, calm: 60_000 } as const;
 const RELEASE_MS = 3000;
 /** A daemon that is being replaced sends no heartbeats meanwhile. */
 const AT_ONCE_MS = 50;
+/** How long a question about an agent waits for its process. */
+const LOAD_MS = 3000;
 /** For a call without a signal. */
 const CALL_MS = 60_000;
 
@@ -48,6 +50,14 @@ export class PluginSupervisor {
   /** The names of its agents that are in use. */
   get agents(): readonly string[] {
     return [...this.inUse].flatMap(({ agent }) => agent ?? []);
+  }
+
+  /** Why a call of that agent would fail now, before it reaches the agent. Undefined: it would not. */
+  async whyUnusable(agent: string): Promise<string | undefined> {
+    const instance = [...this.inUse].find((one) => one.agent === agent);
+    if (instance === undefined || this.failure !== undefined) return this.failure;
+    const opened = waitFor(this.open(instance), { limitMs: LOAD_MS });
+    return opened.then((one) => (one === undefined ? "it has not started in time" : undefined), errorText);
   }
 
   /** Starts the provider in the background, and again until that succeeds. */
