@@ -84,6 +84,9 @@ describeInLab("a packed plugin", () => {
       .join();
   const checked = (name: string): string =>
     lab.node(name).has("/run/checked") ? lab.node(name).read("/run/checked") : "";
+  const digestIn = (text: string): string => /sha256:[\da-f]{64}/.exec(text)?.[0] ?? "none";
+  const recorded = async (name: string): Promise<string> =>
+    digestIn(await lab.systole(name, "record", "--json"));
   async function pack(name: string, version: string, start?: string): Promise<string> {
     lab.node(name).write([
       {
@@ -110,6 +113,7 @@ describeInLab("a packed plugin", () => {
     async () => {
       const file = await pack("bravo", "1.0.0");
       expect(await run("bravo", "plugin", "add", file)).toMatchObject({ code: 0, changed: true });
+      expect(lab.node("alpha").read(YAML_FILE)).toContain(`digest: ${await recorded("alpha")}`);
       expect(await run("bravo", "plugin", "add", file)).toMatchObject({ code: 0, changed: false });
       editConfiguration(lab.node("alpha"), `groups: { ${WEB_GROUP} }\nresources: { ${LAMP} }`);
       await lab.systole("alpha", "apply");
@@ -133,6 +137,7 @@ describeInLab("a packed plugin", () => {
       reason: expect.stringMatching(/on bravo, .*no bulb.*undone/),
     });
     expect(["alpha", "bravo"].map((name) => lab.node(name).read(YAML_FILE))).toEqual([before, before]);
+    expect(await recorded("bravo")).toBe(digestIn(before));
     expect(checked("alpha")).toMatch(/^1.0.0/);
   });
 
@@ -159,6 +164,7 @@ describeInLab("a packed plugin", () => {
     async () => {
       await lab.node("charlie").stop();
       expect(await run("bravo", "plugin", "add", await pack("bravo", "2.0.0"))).toMatchObject({ code: 0 });
+      expect(await recorded("alpha")).toBe(digestIn(lab.node("alpha").read(YAML_FILE)));
       await expect.poll(() => checked("alpha"), SOON).toMatch(/^2.0.0/);
       editConfiguration(
         lab.node("bravo"),
@@ -265,6 +271,7 @@ resources: { ${LAMP}, spot: { agent: lamp2.0.0 } }`,
     expect(attempts.filter(({ answeredBy }) => answeredBy !== "alpha")).toEqual([]);
     await lab.systole("bravo", "remove", "lamp");
     expect(await run("bravo", "plugin", "remove", "lamp")).toMatchObject({ code: 0, changed: true });
+    expect(await recorded("charlie")).toBe("none");
     for (const name of THREE) {
       expect(lab.node(name).read(YAML_FILE)).not.toContain("lamp");
       expect(await lab.node(name).shell("ps -e -o args")).not.toContain("host-plugin");

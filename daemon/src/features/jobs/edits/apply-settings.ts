@@ -136,12 +136,15 @@ async function copyFiles(
   return remarks;
 }
 
+const changesPlugins = (changes: readonly SettingChange[]): boolean =>
+  changes.some(({ path }) => path[0] === "plugins");
+
 /** Nodes keep a folder of that name if they have one. */
 async function copyPlugins(
   { file, changes, status }: SettingsPlan,
   { runDir, timeout, show }: ApplyOptions,
 ): Promise<void> {
-  const entries = changes.some(({ path }) => path[0] === "plugins") ? outsideEntriesIn(file.text) : [];
+  const entries = changesPlugins(changes) ? outsideEntriesIn(file.text) : [];
   const nodes = livingIn(status).filter((name) => name !== status.node);
   if (entries.length === 0 || nodes.length === 0) return;
   const question = { ask: "fetch", from: status.node, entries };
@@ -190,20 +193,33 @@ async function applySettings(
       ? { ...answer, reason: `${everyNodeBut(absent)} uses the new ${namesOf(changes)}` }
       : answer;
   };
-  if (isAgreedAlike(running.text, file.text)) return roll();
+  if (isAgreedAlike(running.text, file.text)) return inTurn([roll, ...recording(plan, applyShared)]);
   await checkEdit(edit, options, file.text);
   return inTurn(await stepsAround(roll, plan, given.runDir, applyShared));
 }
 
 type Step = () => Promise<Answer>;
 
+/** Puts the text with the digests of new plugins into the cluster record. That comes last, so the record never has a plugin that was undone. */
+function recording({ file, changes, status }: SettingsPlan, applyShared: ApplyShared): readonly Step[] {
+  const record: Step = async () => {
+    const answer = await applyShared(file);
+    const reason = answer.ok
+      ? "the cluster record has the change"
+      : `the cluster record may lack the change (${answer.reason}); run \`systole apply\``;
+    return { ...answer, reason };
+  };
+  return changesPlugins(changes) && status.record !== undefined ? [record] : [];
+}
+
 /** A second network needs the addresses of the nodes first, and a group may need its plugin first. */
 async function stepsAround(
   roll: Step,
-  { file, running }: SettingsPlan,
+  plan: SettingsPlan,
   runDir: string,
   applyShared: ApplyShared,
 ): Promise<readonly Step[]> {
+  const { file, running } = plan;
   const between = withAddressesBetween(running.text, file.text);
   const early = { path: file.path, text: agreedFile({ own: running.text, agreed: between ?? file.text }) };
   const rollOrUndo = async (): Promise<Answer> => {
@@ -217,7 +233,9 @@ async function stepsAround(
   const question = { command: "plan", systoleYaml: early } as const;
   const answer = await askDaemon(controlSocketPath(runDir), question, { timeoutMs: PLAN_MS });
   const isGood = answer.ok && answer.plan?.problems.every(({ severity }) => severity !== "error") === true;
-  return isGood ? [() => applyShared(early), roll] : [roll, () => applyShared(file)];
+  return isGood
+    ? [() => applyShared(early), roll, ...recording(plan, applyShared)]
+    : [roll, () => applyShared(file)];
 }
 
 async function timingsOf(
