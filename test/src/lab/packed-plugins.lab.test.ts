@@ -163,7 +163,10 @@ describeInLab("a packed plugin", () => {
     LONG,
     async () => {
       await lab.node("charlie").stop();
-      expect(await run("bravo", "plugin", "add", await pack("bravo", "2.0.0"))).toMatchObject({ code: 0 });
+      expect(await run("bravo", "plugin", "add", await pack("bravo", "2.0.0"))).toMatchObject({
+        code: 0,
+        reason: expect.stringMatching(/^every node .*charlie.* has systole-lamp 2.0.0$/),
+      });
       expect(await recorded("alpha")).toBe(digestIn(lab.node("alpha").read(YAML_FILE)));
       await expect.poll(() => checked("alpha"), SOON).toMatch(/^2.0.0/);
       editConfiguration(
@@ -270,7 +273,14 @@ resources: { ${LAMP}, spot: { agent: lamp2.0.0 } }`,
     expect(attempts.length).toBeGreaterThan(10);
     expect(attempts.filter(({ answeredBy }) => answeredBy !== "alpha")).toEqual([]);
     await lab.systole("bravo", "remove", "lamp");
-    expect(await run("bravo", "plugin", "remove", "lamp")).toMatchObject({ code: 0, changed: true });
+    expect(await run("bravo", "plugin", "remove", "lamp")).toMatchObject({
+      code: 0,
+      changed: true,
+      reason: "every node runs without lamp",
+    });
+    expect(await lab.systole("alpha", "config", "history")).toMatch(
+      /lamp added.*lamp upgraded.*lamp removed/s,
+    );
     expect(await recorded("charlie")).toBe("none");
     for (const name of THREE) {
       expect(lab.node(name).read(YAML_FILE)).not.toContain("lamp");

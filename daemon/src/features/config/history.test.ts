@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { mergedChanges, type LoggedChange } from "../../node/reconfigure/change-log.js";
-import { byCommand, since, withoutSecrets } from "./history.js";
+import { byCommand, since, summaryOf, withoutSecrets } from "./history.js";
 
 const entry = (id: string, atMs: number, before: unknown, after: unknown): LoggedChange => {
   return {
@@ -20,6 +20,18 @@ it("shows each command once with its net effect, whichever nodes know its steps"
   expect(changes).toMatchObject([{ id: "a", settings: [{ before: 1, after: 3 }] }, { id: "b" }]);
   expect([since("A", changes).length, since(undefined, changes)[0].id]).toEqual([2, "b"]);
   expect(() => since("d", changes)).toThrow("there is no change d");
+});
+
+const [QUORUM, LAMP] = [{ use: "quorum-majority" }, { use: "lamp", digest: "sha256:1" }];
+
+it.each([
+  ["plugin lamp added", undefined, [LAMP]],
+  ["plugin lamp upgraded", [QUORUM, LAMP], [QUORUM, { ...LAMP, digest: "sha256:2" }]],
+  ["plugin lamp reconfigured", [LAMP], [{ ...LAMP, with: { watts: 40 } }]],
+  ["plugin lamp removed, plugin ./wall added", [LAMP, QUORUM], [QUORUM, { use: "./wall" }]],
+  ["plugins changed", [LAMP, QUORUM], [QUORUM, LAMP]],
+])("says %s", (summary, before, after) => {
+  expect(summaryOf({ settings: [{ path: ["plugins"], before, after }] })).toBe(summary);
 });
 
 it.each([

@@ -15,6 +15,7 @@ import {
 import { checked } from "../../node/control/call-answers.js";
 import { askNodes } from "../../node/peers/ask-nodes.js";
 import { type LoggedChange, mergedChanges, type SettingChange } from "../../node/reconfigure/change-log.js";
+import { pluginChanges } from "../../node/reconfigure/plugin-changes.js";
 import { loadSettingsService } from "../jobs/index.js";
 
 export interface HistoryOptions {
@@ -84,8 +85,10 @@ export async function diff(
 const timeOf = ({ atMs }: Change): string => `${dayText(atMs)} ${clockText(atMs).slice(0, 8)}`;
 const authorOf = ({ user, node }: Change): string => `${user ?? "the daemon"} on ${node}`;
 
-function summaryOf({ settings }: Change): string {
-  const words = settings.map(({ path, before, after }) => {
+export function summaryOf({ settings }: Pick<Change, "settings">): string {
+  const words = settings.flatMap(({ path, before, after }) => {
+    const plugins = pluginChanges({ path, before, after });
+    if (plugins.length > 0) return plugins.map(({ use, kind }) => `plugin ${use} ${kind}`);
     const verb = before === undefined ? "added" : after === undefined ? "removed" : "changed";
     return `${path.join(".")} ${verb}`;
   });

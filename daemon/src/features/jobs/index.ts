@@ -59,7 +59,7 @@ export const edits: Feature = {
   },
 };
 
-export type { SettingsPlan } from "./edits/apply-settings.js";
+export type { Applied, SettingsPlan } from "./edits/apply-settings.js";
 export { hasOpenJob } from "./stored-names.js";
 export const loadProcedures = () => import("./procedures.js");
 export const loadNamedEdits = () => import("./edits/named-edits.js");

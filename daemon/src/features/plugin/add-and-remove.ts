@@ -1,7 +1,7 @@
 // `systole plugin add` and `plugin remove`: change `plugins` of systole.yaml, and apply that. The nodes fetch a new plugin, and replace their daemons in turn.
 import { existsSync } from "node:fs";
 import { readFile, rm, stat } from "node:fs/promises";
-import { inspectComposition, type PluginUse } from "@systole/core";
+import { everyNodeBut, inspectComposition, type PluginUse } from "@systole/core";
 import { errorText } from "@systole/core/errors";
 import { Notifier, ResourceAgent } from "@systole/core/ports";
 import { type Document, isSeq, parse } from "yaml";
@@ -11,6 +11,7 @@ import { type Entry, entriesIn } from "../../node/reconfigure/plugin-copies.js";
 import { loadPlugin } from "../../node/plugins/load-plugins.js";
 import { packedPlace, readManifest } from "../../node/plugins/locate-plugin.js";
 import { setIn, withSettings } from "../../node/reconfigure/edit-settings.js";
+import type { Applied } from "../jobs/index.js";
 import { type ChangeOptions, type FileChange, loadFileChange } from "../resources/index.js";
 import { digestOf, keep, MAX_ARCHIVE_BYTES, unpack } from "./archive.js";
 
@@ -74,9 +75,13 @@ async function add(digest: string, options: AddOptions, change: FileChange): Pro
     [`${use} ${version} provides ${provides.join(", ")}; it runs as root on every node`],
     true,
   );
-  return answer.ok
-    ? { ...answer, reason: answer.reason.replace(/uses the new .*?(?=;|$)/, `has ${use} ${version}`) }
-    : answer;
+  return resultOf(answer, `has ${use} ${version}`);
+}
+
+/** `state`: of each node that has taken part, as in "runs without lamp". */
+function resultOf({ absent, caveat, ...answer }: Applied, state: string): Result {
+  if (absent === undefined) return answer;
+  return { ...answer, reason: [`${everyNodeBut(absent)} ${state}`, caveat ?? []].flat().join("; ") };
 }
 
 export async function removePlugin(
@@ -105,10 +110,7 @@ export async function removePlugin(
       document.deleteIn(entries.length === 1 ? ["plugins"] : ["plugins", at]);
       exchangeNotifiers(document, all[at]?.provides ?? [], []);
     });
-    const answer = await change.apply(text, [], true);
-    return answer.ok
-      ? { ...answer, reason: answer.reason.replace(/uses the new .*?(?=;|$)/, `runs without ${name}`) }
-      : answer;
+    return resultOf(await change.apply(text, [], true), `runs without ${name}`);
   });
 }
 

@@ -24,7 +24,7 @@ import { controlSocketPath } from "../../node/control/run-directory.js";
 import { isProblem } from "../../node/problems/problems.js";
 import { NEEDS_RESTART } from "../../node/reconfigure/configuration-change.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import { loadApplySettings } from "../jobs/index.js";
+import { type Applied, loadApplySettings } from "../jobs/index.js";
 import { loadNeeds, type Needs } from "../sync/index.js";
 
 export interface ChangeOptions extends OperateOptions {
@@ -103,7 +103,7 @@ export class FileChange {
   }
 
   /** Shows the changed lines, the plan and `notes`, asks, and applies the text. Throws if it has not begun to. */
-  async apply(text: string, notes: readonly string[], isUsualAnswer: boolean): Promise<Answer> {
+  async apply(text: string, notes: readonly string[], isUsualAnswer: boolean): Promise<Applied> {
     const { runDir } = this.options;
     const first = await planOf(runDir, this.fileWith(text));
     // The text is made from the latest version, so it means to take back what it lacks of that.

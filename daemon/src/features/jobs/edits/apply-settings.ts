@@ -39,6 +39,14 @@ export interface ApplyOptions extends RollingEditOptions {
   readonly overwrite?: boolean | undefined;
 }
 
+/** The further fields have parts of `reason`, for a command that says in its own words what has changed. */
+export interface Applied extends Answer {
+  /** The nodes that were away, and get the start settings later. Absent: none were changed. */
+  readonly absent?: readonly string[];
+  /** In what nodes still differ, and how to end that. */
+  readonly caveat?: string;
+}
+
 /** Applies the nodes and groups of a text through the cluster record. Without a text, those of the operator's file. */
 type ApplyShared = (file?: GivenFile, winsConflicts?: boolean) => Promise<Answer>;
 
@@ -86,12 +94,17 @@ function livingIn({ nodes }: StatusDocument): readonly string[] {
   );
 }
 
+function absentIn(status: StatusDocument): readonly string[] {
+  const living = livingIn(status);
+  return status.nodes.flatMap(({ name, kind }) => (kind === "normal" && !living.includes(name) ? name : []));
+}
+
 /** Brings the file, and the secret files that it names, to all nodes. */
 export async function applyWhole(
   plan: SettingsPlan,
   options: ApplyOptions,
   applyShared: ApplyShared,
-): Promise<Answer> {
+): Promise<Applied> {
   const remarks = [...plan.remarks];
   const answer = await inSteps(async () => {
     if (plan.refusal !== undefined) throw new StepFailure(plan.refusal);
@@ -99,8 +112,11 @@ export async function applyWhole(
     await copyPlugins(plan, options);
     return plan.changes.length === 0 ? applyShared() : applySettings(plan, options, applyShared);
   });
-  if (!answer.ok || remarks.length === 0) return answer;
-  return { ...answer, reason: `${answer.reason}; but ${firstOnes(remarks).join("; ")}: ${OVERWRITE}` };
+  if (!answer.ok) return answer;
+  const applied = { ...answer, ...(plan.changes.length > 0 && { absent: absentIn(plan.status) }) };
+  if (remarks.length === 0) return applied;
+  const caveat = `but ${firstOnes(remarks).join("; ")}: ${OVERWRITE}`;
+  return { ...applied, caveat, reason: `${answer.reason}; ${caveat}` };
 }
 
 /** Returns a sentence for each node that keeps other files. A node of an earlier release must have the files itself. */
@@ -186,11 +202,8 @@ async function applySettings(
   };
   const roll = async (): Promise<Answer> => {
     const answer = await editAllNodes(edit, options);
-    const absent = status.nodes.flatMap(({ name, kind }) =>
-      kind === "normal" && !livingIn(status).includes(name) ? name : [],
-    );
     return answer.ok
-      ? { ...answer, reason: `${everyNodeBut(absent)} uses the new ${namesOf(changes)}` }
+      ? { ...answer, reason: `${everyNodeBut(absentIn(status))} uses the new ${namesOf(changes)}` }
       : answer;
   };
   if (isAgreedAlike(running.text, file.text)) return inTurn([roll, ...recording(plan, applyShared)]);
