@@ -18,7 +18,7 @@ const SOURCE = "/etc/ha.d/source";
 /** The file /run/fault makes the agent's check and the notifier misbehave. */
 const lamp = (version: string, start = ""): string => `
 import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { ClusterAccess, definePlugin, Notifier, ResourceAgent, Store } from "@systole/sdk";
+import { Check, ClusterAccess, definePlugin, Notifier, ResourceAgent, Store } from "@systole/sdk";
 import colour from "colour";
 if (existsSync("/run/no-import")) throw new Error("no socket");
 const kept = [];
@@ -50,6 +50,7 @@ export default definePlugin({
   register(host) {
     host.provide(ResourceAgent, "lamp", { inject: [ClusterAccess, Store], create: agent });
     host.provide(ResourceAgent, "lamp${version}", { inject: [ClusterAccess, Store], create: agent });
+    host.provide(Check, "bulb", { inject: [], create: () => ({ examine: async () => (await misbehave(), []) }) });
     host.provide(Notifier, "lamp", { inject: [], create: notifier });
   },
 });`;
@@ -248,6 +249,15 @@ resources: { ${LAMP}, spot: { agent: lamp2.0.0 } }`,
     alpha.remove("/run/checked");
     await expect.poll(() => checked("alpha"), SOON).toMatch(/^2.0.0/);
     expect(alpha.read("/run/lamp")).toBe("started\n");
+  });
+
+  it("whose check hangs is named by `doctor` after a few seconds", LONG, async () => {
+    lab.node("bravo").write([{ path: "/run/fault", text: "hangs" }]);
+    const beganMs = performance.now();
+    const { stdout } = await lab.run("alpha", "doctor", "--json");
+    lab.node("bravo").remove("/run/fault");
+    expect(stdout).toContain("the check bulb of the plugin lamp has failed: it did not answer within 5 s");
+    expect(performance.now() - beganMs).toBeLessThan(20_000);
   });
 
   it(

@@ -129,6 +129,7 @@ describe("systole doctor", () => {
       queue: JSON.stringify([found]),
       throws: 'Promise.reject(new Error("no socket"))',
       odd: "[1]",
+      hangs: "new Promise(() => {})",
     };
     const provides = Object.entries(answers).map(
       ([name, answer]) =>
@@ -150,10 +151,14 @@ export default { kind: "systole.plugin", sdk: "1.0.0", name: "checks", runtimes:
       findings.filter(({ name }) => name !== "resource-unfit" && name !== "node-unexamined"),
     ).toMatchObject([
       found,
-      { name: "check-failed", text: "the check throws has failed: no socket" },
+      { name: "check-failed", text: "the check throws of the plugin checks has failed: no socket" },
       { name: "check-failed", about: ["odd"] },
+      {
+        name: "check-failed",
+        text: "the check hangs of the plugin checks has failed: it did not answer within 5 s",
+      },
     ]);
-  });
+  }, 15_000);
 
   it("includes the alerts of the status, and their exit code", async () => {
     const sample = sampleStatus();

@@ -1,6 +1,6 @@
 // Examines the node of this machine for `systole doctor`: asks its daemon, reads its configuration, and asks agents and the package manager.
 import { NodeProcesses } from "@systole/core/node";
-import { type Check, timeLimit, errorText, waitFor } from "@systole/core/ports";
+import { timeLimit, errorText, waitFor } from "@systole/core/ports";
 import * as v from "valibot";
 import { whyOutdated, type RunningProgram } from "../../kit/version.js";
 import type { Machine } from "../../node/config/local-machine.js";
@@ -10,7 +10,7 @@ import { ownStatus } from "../../node/control/control-client.js";
 import { features } from "../../node/feature.js";
 import { PeerAlert } from "../../node/peers/cluster-status.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
-import { checksOf } from "../../node/plugins/lone-providers.js";
+import { checksOf, type NamedCheck } from "../../node/plugins/lone-providers.js";
 import { isProblem, newFinding } from "../../node/problems/problems.js";
 import { alertsIn } from "../../node/status/alerts.js";
 import { findingOf, type Finding } from "./daemon-findings.js";
@@ -58,6 +58,8 @@ export const PARTS: DoctorParts = {
 
 /** A little longer than a check is given, so that one that has a time limit of its own reports it itself. */
 const CHECK_MS = 31_000;
+/** @limit Commands: Time for the check of a plugin in `systole doctor`. The check is aborted, and counts as failed. */
+const PLUGIN_CHECK_MS = 5000;
 const PACKAGES_MS = 10_000;
 
 /** Throws as `ownStatus` does. */
@@ -76,7 +78,7 @@ export async function examineNode(
   const { isRoot } = parts;
   const node = { haDir, stateDir, runDir, config: loaded, status, version, isRoot };
   const checks = [
-    ...features().flatMap(({ name, checks: of }) => of?.(node).map((check) => [name, check] as const) ?? []),
+    ...features().flatMap(({ name, checks: of }) => of?.(node).map((check) => ({ name, check })) ?? []),
     ...(isRoot && loaded.model !== undefined ? await checksOf(loaded.model) : []),
   ];
   const findings = [
@@ -84,7 +86,7 @@ export async function examineNode(
     ...alertsIn(status)
       .filter((one) => !isProblem(one, "files-not-copied", "files-differ"))
       .map(findingOf),
-    ...(await Promise.all(checks.map(([name, check]) => findingsOf(name, check)))).flat(),
+    ...(await Promise.all(checks.map(findingsOf))).flat(),
     // Agents of other users refuse what root may do.
     ...(isRoot ? await resourceFindings(loaded, haDir, status) : []),
     ...(await riskFindings(loaded, isRoot)),
@@ -101,16 +103,18 @@ export async function examineNode(
   };
 }
 
-async function findingsOf(name: string, check: Check): Promise<readonly Finding[]> {
+async function findingsOf({ name, plugin, check }: NamedCheck): Promise<readonly Finding[]> {
+  const limitMs = plugin === undefined ? CHECK_MS : PLUGIN_CHECK_MS;
   try {
     const answer = await waitFor(
-      check.examine(timeLimit(CHECK_MS)).then((found) => ({ found })),
-      { limitMs: CHECK_MS },
+      check.examine(timeLimit(limitMs)).then((found) => ({ found })),
+      { limitMs },
     );
-    if (answer === undefined) throw new Error("it did not answer in time");
+    if (answer === undefined) throw new Error(`it did not answer within ${limitMs / 1000} s`);
     return v.parse(Examination.entries.findings, answer.found);
   } catch (error) {
-    return [newFinding("check-failed", [name], { check: name, reason: errorText(error) })];
+    const called = plugin === undefined ? name : `${name} of the plugin ${plugin}`;
+    return [newFinding("check-failed", [name], { check: called, reason: errorText(error) })];
   }
 }
 

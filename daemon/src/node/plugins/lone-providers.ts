@@ -4,9 +4,10 @@ import {
   composeAlone,
   type ComposedPlugins,
   agentsAlone,
+  inspectComposition,
   type PluginEntry,
 } from "@systole/core";
-import { Check, errorText, Quorum, type ResourceAgent, type Token } from "@systole/core/ports";
+import { Check, errorText, Quorum, type ResourceAgent } from "@systole/core/ports";
 import { loadPlugins } from "./load-plugins.js";
 import { loneServices } from "./lone-services.js";
 
@@ -26,15 +27,25 @@ export async function agentsOf(
   return agentsAlone(names, await pluginsOf(model), "node", loneServices(model));
 }
 
-/** By name. Each is started for its examination, and stopped afterwards. */
-export async function checksOf(model: ClusterModel): Promise<readonly (readonly [string, Check])[]> {
-  return [...(await providersOf(Check, model))].map(([name, compose]) => [
+export interface NamedCheck {
+  readonly name: string;
+  /** The plugin that provides it. */
+  readonly plugin?: string | undefined;
+  readonly check: Check;
+}
+
+/** Each is started for its examination, and stopped afterwards. */
+export async function checksOf(model: ClusterModel): Promise<readonly NamedCheck[]> {
+  const whole = await compositionOf(model);
+  const { declarations } = await inspectComposition({ ...whole, services: {}, required: [] });
+  return [...(await composeAlone(Check, whole))].map(([name, compose]) => ({
     name,
-    {
+    plugin: declarations.find((one) => one.token.id === Check.id && one.name === name)?.owner,
+    check: {
       examine: (signal) =>
         whileStarted(compose, signal, (composed) => composed.get(Check, name).examine(signal)),
     },
-  ]);
+  }));
 }
 
 /** Why the quorum would not answer. Undefined: it would, or the model has none of that name. */
@@ -43,7 +54,7 @@ export async function quorumProblem(
   name: string,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  const compose = (await providersOf(Quorum, model)).get(name);
+  const compose = (await composeAlone(Quorum, await compositionOf(model))).get(name);
   return (
     compose &&
     whileStarted(compose, signal, async (composed) => composed.get(Quorum, name).check?.(signal)).catch(
@@ -52,12 +63,8 @@ export async function quorumProblem(
   );
 }
 
-async function providersOf(port: Token<unknown>, model: ClusterModel): ReturnType<typeof composeAlone> {
-  return composeAlone(port, {
-    plugins: await pluginsOf(model),
-    runtime: "node",
-    hostServices: loneServices(model),
-  });
+async function compositionOf(model: ClusterModel): Promise<Parameters<typeof composeAlone>[1]> {
+  return { plugins: await pluginsOf(model), runtime: "node", hostServices: loneServices(model) };
 }
 
 async function whileStarted<Value>(
