@@ -16,6 +16,7 @@ async function main(): Promise<void> {
       (await import("./node/host/replace-daemon.js")).loadExecute()?.(process.env);
     raisePriority();
     prepareV8();
+    (await import("./node/host/inherited-children.js")).reapInheritedChildren();
   }
   process.exitCode = await runCommandLine(args, processTerminal());
   setTimeout(() => process.exit(), LINGER_MS).unref();

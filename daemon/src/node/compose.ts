@@ -289,7 +289,7 @@ function withPlugins(
     })),
     async depart(how) {
       const answer = await handle.depart(how);
-      // The next daemon has the same process id, and would not collect these children.
+      // The next daemon starts processes of its own, which must not work beside these.
       if (answer.ok) await closePlugins(loaded, { atOnce: true });
       return answer;
     },

@@ -24,8 +24,6 @@ export interface Libc {
   close(fd: number): number;
   /** Runs this thread before all ordinary ones (SCHED_RR). Processes that it starts do not inherit this. */
   becomeRealTime(priority: number): number;
-  /** Takes note of the end of a child process that Node.js does not know. Returns 0 while it runs. */
-  reap(child: number): number;
   /** Calls `callback` whenever `fd` may be readable. The returned function ends this, without closing `fd`. */
   whenReadable(fd: number, callback: () => void): () => void;
 }
@@ -85,7 +83,6 @@ function bindLibc(koffi: Koffi): Libc {
   );
   const close = declare("int close(int fd)");
   const setScheduler = declare("int sched_setscheduler(int thread, int policy, const uint8_t *parameters)");
-  const waitpid = declare("int waitpid(int process, int *status, int options)");
   const fromLength = Buffer.alloc(4);
   return {
     socket,
@@ -108,7 +105,6 @@ function bindLibc(koffi: Koffi): Libc {
     },
     close,
     becomeRealTime: (priority) => setScheduler(0, SCHED_RR | SCHED_RESET_ON_FORK, wordOf(priority)),
-    reap: (child) => waitpid(child, null, WNOHANG),
     whenReadable: (fd, callback) =>
       isInMainThread() ? pollByLoop(koffi, fd, callback) : pollByTimer(callback),
   };
@@ -125,7 +121,6 @@ function wordOf(value: number): Buffer {
   return bytes;
 }
 
-const WNOHANG = 1;
 const SCHED_RR = 2;
 const SCHED_RESET_ON_FORK = 0x40000000;
 export const SOL_SOCKET = 1;

@@ -295,6 +295,8 @@ resources: { ${LAMP}, spot: { agent: lamp2.0.0 } }`,
     for (const name of THREE) {
       expect(lab.node(name).read(YAML_FILE)).not.toContain("lamp");
       expect(await lab.node(name).shell("ps -e -o args")).not.toContain("host-plugin");
+      // Each daemon was replaced many times, and has inherited address guards and workers.
+      await expect.poll(() => lab.node(name).shell("ps -e -o ppid,args"), SOON).not.toContain("<defunct>");
     }
   });
 });

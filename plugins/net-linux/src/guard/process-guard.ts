@@ -11,7 +11,6 @@ import {
   scopedAddress,
 } from "@systole/sdk";
 import { serviceOf } from "@systole/sdk/node";
-import { loadLibc } from "../libc.js";
 import type { NetLinuxConfig } from "../linux-network.js";
 import {
   GUARD_LIMITS,
@@ -236,10 +235,8 @@ function guardsHere(): readonly number[] {
     .map(Number);
 }
 
-/** Returns false if the process has ended. After `systole restart-daemon` the guard of the former daemon is a child of this process. */
+/** Returns false if the process has ended. */
 function signalled(pid: number, signal: NodeJS.Signals): boolean {
-  const loaded = loadLibc();
-  if (loaded.ok && loaded.libc.reap(pid) > 0) return false;
   try {
     return process.kill(pid, signal);
   } catch {
