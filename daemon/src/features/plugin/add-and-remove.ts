@@ -1,11 +1,12 @@
 // `systole plugin add` and `plugin remove`: change `plugins` of systole.yaml, and apply that. The nodes fetch a new plugin, and replace their daemons in turn.
 import { existsSync } from "node:fs";
 import { readFile, rm, stat } from "node:fs/promises";
-import { everyNodeBut, inspectComposition, type PluginUse } from "@systole/core";
+import { everyNodeBut, inspectComposition } from "@systole/core";
 import { errorText } from "@systole/core/errors";
 import { Notifier, ResourceAgent } from "@systole/core/ports";
 import { type Document, isSeq, parse } from "yaml";
 import type { Terminal } from "../../kit/terminal.js";
+import { originOf } from "../../node/config/plugin-entry.js";
 import type { Result } from "../../node/control/operate.js";
 import { type Entry, entriesIn } from "../../node/reconfigure/plugin-copies.js";
 import { loadPlugin } from "../../node/plugins/load-plugins.js";
@@ -115,16 +116,9 @@ export async function removePlugin(
 }
 
 /** Throws if the plugin cannot be loaded, or refuses its configuration. */
-async function contentsOf(
-  { use, digest, with: config }: Entry,
-  { haDirectory: directory }: FileChange,
-): Promise<Contents> {
-  const wanted: PluginUse = {
-    use,
-    with: config,
-    from: { specifier: use, directory, ...(digest !== undefined && { digest }) },
-  };
-  const loaded = await loadPlugin(wanted);
+async function contentsOf(entry: Entry, { haDirectory }: FileChange): Promise<Contents> {
+  const { use, with: config } = entry;
+  const loaded = await loadPlugin({ use, with: config, from: originOf(entry, haDirectory) });
   if ("problem" in loaded) throw new Error(loaded.problem);
   const { plugin } = loaded;
   const { declarations, problems } = await inspectComposition({

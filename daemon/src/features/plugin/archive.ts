@@ -16,7 +16,7 @@ import { dirname, join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { errorText } from "@systole/core/errors";
 import { replaceFile } from "@systole/core/files";
-import { packTar, unpackTar } from "modern-tar";
+import { packTar, type TarEntry, unpackTar } from "modern-tar";
 import { packedPlace } from "../../node/plugins/locate-plugin.js";
 import { packageFiles } from "./package-files.js";
 
@@ -35,17 +35,16 @@ export async function archiveOf(
     const { mode, size } = statSync(path);
     if ((total += size) > MAX_UNPACKED_BYTES) throw new Error(TOO_LARGE);
     const usual = mode & 0o100 ? 0o755 : 0o644;
-    const header = {
-      name: `package/${name}`,
-      size,
-      mode: isWhole ? mode & 0o755 : usual,
-      mtime: new Date(0),
-    };
-    return { header, body: readFileSync(path) };
+    return tarEntry(`package/${name}`, readFileSync(path), isWhole ? mode & 0o755 : usual);
   });
   const bytes = gzipSync(await packTar(entries));
   if (bytes.length > MAX_ARCHIVE_BYTES) throw new Error(TOO_LARGE);
   return { bytes, files: entries.length };
+}
+
+/** The time is fixed, so that the same files give the same digest, and the same checksum in a lock file. */
+export function tarEntry(name: string, body: Uint8Array, mode = 0o644): TarEntry {
+  return { header: { name, size: body.length, mode: mode & 0o777, mtime: new Date(0) }, body };
 }
 
 export const digestOf = (bytes: Uint8Array): string =>

@@ -5,6 +5,7 @@ import { gzipSync } from "node:zlib";
 import { packTar, type TarEntry } from "modern-tar";
 import { withParents } from "../../node/plugins/locate-plugin.js";
 import { ownPackage } from "../../node/plugins/own-sdk.js";
+import { tarEntry } from "./archive.js";
 
 type Versions = Readonly<Record<string, string>>;
 
@@ -53,7 +54,7 @@ export async function libraryTarball(name: string, peers: readonly string[] = []
       .map((parent) => join(parent, "LICENSE"))
       .filter((path) => existsSync(path))
       .slice(0, 1)
-      .map((path) => entry("package/LICENSE", readFileSync(path))),
+      .map((path) => tarEntry("package/LICENSE", readFileSync(path))),
   ];
   const fileName = `${name.slice(1).replace("/", "-")}-${main.version}.tgz`;
   return { fileName, bytes: gzipSync(await packTar(entries)) };
@@ -72,14 +73,9 @@ function entriesOf(place: string, manifest: Manifest, changes: object): readonly
     .flatMap((path) => {
       const status = statSync(join(directory, path));
       return status.isFile()
-        ? entry(`${place}/${path}`, readFileSync(join(directory, path)), status.mode)
+        ? tarEntry(`${place}/${path}`, readFileSync(join(directory, path)), status.mode)
         : [];
     });
   const text = `${JSON.stringify({ ...manifest, ...changes }, undefined, 2)}\n`;
-  return [entry(`${place}/package.json`, Buffer.from(text)), ...files];
-}
-
-/** The time is fixed, so that the same files give the same checksum in a lock file. */
-function entry(name: string, body: Uint8Array, mode = 0o644): TarEntry {
-  return { header: { name, size: body.length, mode: mode & 0o777, mtime: new Date(0) }, body };
+  return [tarEntry(`${place}/package.json`, Buffer.from(text)), ...files];
 }

@@ -6,6 +6,7 @@ import type { ModelParts } from "./build-model.js";
 import { DEFAULT_UDP_PORT, mediumTarget, type ClusterSettings, type Medium } from "./cluster-settings.js";
 import { hasFencing, ownFenceDevices, stonithPlugin } from "./fencing-config.js";
 import { SERVICE_AGENTS } from "./resolve-resource.js";
+import { originOf } from "./plugin-entry.js";
 import type { SystoleYaml } from "./systole-yaml/schema.js";
 
 /** The plugin to which heartbeat's client programs connect. */
@@ -237,8 +238,7 @@ export function countsVotes({ use }: PluginEntry): boolean {
 }
 
 function pluginUse({ use, digest, with: config }: PluginEntry, directory: string): PluginUse {
-  const from = { specifier: use, directory, ...(digest !== undefined && { digest }) };
-  return { use, from, ...(config !== undefined && { with: config }) };
+  return { use, from: originOf({ use, digest }, directory), ...(config !== undefined && { with: config }) };
 }
 
 /**

@@ -9,7 +9,6 @@ import { readConfigFile } from "../config/config-file.js";
 /** The directory for plugins of this machine. The environment variable `SYSTOLE_PLUGINS` replaces it. */
 const DEFAULT_PLUGIN_DIRECTORY = "/usr/lib/systole/plugins";
 
-export const DIGEST: RegExp = /^sha256:[\da-f]{64}$/;
 const PACKAGE_NAME = /^(@[a-z0-9~-][a-z0-9._~-]*\/)?[a-z0-9~-][a-z0-9._~-]*$/;
 
 type Located =

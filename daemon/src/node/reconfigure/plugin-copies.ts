@@ -7,10 +7,11 @@ import { errorText } from "@systole/core/errors";
 import { replaceFile } from "@systole/core/files";
 import * as v from "valibot";
 import { runSystole } from "../../kit/run-systole.js";
+import { DIGEST, originOf } from "../config/plugin-entry.js";
 import { boxFor, SecretBox, SecretInbox } from "../peers/secret-box.js";
 import { settingsOf } from "./edit-systole-yaml.js";
 import { builtInPlugin } from "../plugins/load-plugins.js";
-import { DIGEST, isPath, locatePlugin, packedPlace } from "../plugins/locate-plugin.js";
+import { isPath, locatePlugin, packedPlace } from "../plugins/locate-plugin.js";
 
 const PIECE_BYTES = 192 * 1024;
 const WORK_MS = 120_000;
@@ -35,9 +36,6 @@ export function entriesIn(text: string): readonly Entry[] {
   return v.parse(v.fallback(v.array(Entry), []), settingsOf(text)?.["plugins"]);
 }
 
-const located = ({ use, digest }: Entry, directory: string) =>
-  locatePlugin({ specifier: use, directory, ...(digest !== undefined && { digest }) });
-
 /** Those that are not part of Systole, without their settings. */
 export function outsideEntriesIn(text: string): readonly Entry[] {
   return entriesIn(text).flatMap(({ use, digest }) =>
@@ -48,12 +46,12 @@ export function outsideEntriesIn(text: string): readonly Entry[] {
 }
 
 export function missingAmong(entries: readonly Entry[], haDirectory: string): readonly Entry[] {
-  return entries.filter((entry) => !located(entry, haDirectory).ok);
+  return entries.filter((entry) => !locatePlugin(originOf(entry, haDirectory)).ok);
 }
 
 export async function answerCopy(question: CopyQuestion, haDirectory: string): Promise<unknown> {
   if (question.ask === "archive") {
-    const found = located(question.entry, haDirectory);
+    const found = locatePlugin(originOf(question.entry, haDirectory));
     if (!found.ok) throw new Error(found.reason);
     const digest = question.entry.digest ?? (await inSubprocess({ folder: found.directory, haDirectory }));
     return { digest, bytes: (await stat(`${packedPlace(haDirectory, digest)}.tgz`)).size };

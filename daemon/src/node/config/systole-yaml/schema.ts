@@ -2,6 +2,7 @@
 import * as v from "valibot";
 import type { SchemaOf } from "../../../kit/schemas.js";
 import { featureSettings } from "../feature-settings.js";
+import { DIGEST } from "../plugin-entry.js";
 import { Authentication, clusterKeys, Heartbeat, Media } from "./cluster-schema.js";
 import { Fencing } from "./fencing-schema.js";
 import { Failback, Health, placementKeys } from "./group-schema.js";
@@ -97,7 +98,7 @@ const PluginEntry = mapping({
     "Name of the plugin's package, e.g. `quorum-majority`, or path of its directory, which begins with `./`, `../` or `/`. Relative paths start at this file. Plugins that come with Systole have short names, and take precedence. Other packages are searched for in node_modules of the configuration's directory and those above it, then of $SYSTOLE_PLUGINS (or /usr/lib/systole/plugins), then of the daemon. `systole plugin list` shows what was found, and where.",
   ),
   digest: optional(
-    text("write `sha256:` and 64 hexadecimal digits, or use `systole plugin add`", /^sha256:[\da-f]{64}$/),
+    text("write `sha256:` and 64 hexadecimal digits, or use `systole plugin add`", DIGEST),
     "Digest of a packed plugin, which `systole plugin add` writes. Nodes fetch the plugin from each other by it, and `use` is only its name.",
   ),
   with: optional(v.unknown(), "Configuration of the plugin, which checks it with its own schema."),

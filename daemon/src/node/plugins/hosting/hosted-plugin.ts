@@ -10,6 +10,7 @@ import {
   ResourceAgent,
   type ResourceSpec,
   timeLimit,
+  token as portToken,
   type Token,
   waitFor,
 } from "@systole/core/ports";
@@ -69,7 +70,7 @@ export async function hostedPlugin(
 }
 
 function tokenOf(name: PortName): Token<unknown> {
-  return { ...name, id: Symbol.for(`systole.port.${name.port}@${name.contract}`) };
+  return { ...name, ...portToken(name.port, name.contract) };
 }
 
 /** Without `watch`, which must answer at once, the daemon asks an agent for its obstacles from time to time. */
