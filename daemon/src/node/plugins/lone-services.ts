@@ -11,6 +11,7 @@ import {
   NodeProblems,
   Processes,
   Pulse,
+  Store,
   type NodeView,
 } from "@systole/core/ports";
 import { MemoryAttributes, MemoryClusterValues } from "@systole/sdk";
@@ -51,7 +52,18 @@ export function loneServices(model?: ClusterModel): readonly HostService[] {
     hostService(NodeProblems, { report: () => undefined }),
     hostService(Processes, new NodeProcesses()),
     hostService(Pulse, NO_PULSE),
+    hostService(Store, scratchStore()),
   ];
+}
+
+/** Begins empty, as on a new node. The real one belongs to the daemon. */
+function scratchStore(): Store {
+  const values = new Map<string, Uint8Array>();
+  return {
+    read: async (name) => values.get(name),
+    write: async (name, bytes) => void values.set(name, bytes),
+    remove: async (name) => void values.delete(name),
+  };
 }
 
 function nodeView(name: string, state: NodeView["state"]): NodeView {
