@@ -23,7 +23,10 @@ describeInLab("start settings in a cluster made by init and join", () => {
   const lost = () => attempts.filter(({ answeredBy }) => answeredBy === undefined);
   const problemsOn = async (name: string) =>
     (await lab.status(name, { peers: true }))?.alerts?.map(({ name: one }) => one);
+  const hasJob = (name: string) => lab.node(name).has("/var/lib/systole/job");
   async function expectAtRest(): Promise<void> {
+    // A node that catches up has the new file before its job ends, and a job is no problem in the status.
+    await expect.poll(() => THREE.filter(hasJob), SOON).toEqual([]);
     for (const name of THREE) {
       await expect.poll(() => problemsOn(name), SOON).toEqual([]);
       expect(await lab.run(name, "plan")).toMatchObject({ code: 0 });
@@ -124,7 +127,7 @@ describeInLab("start settings in a cluster made by init and join", () => {
     await expect.poll(() => others.map((name) => fileOf(name).timings.deadtime), SOON).toContain("7s");
     await lab.node(idle).killAll();
     await expect.poll(() => others.map((name) => fileOf(name).timings.deadtime), SOON).toEqual(["7s", "7s"]);
-    await expect.poll(() => lab.node(others[0] ?? "").has("/var/lib/systole/job"), SOON).toBe(false);
+    await expect.poll(() => hasJob(others[0] ?? ""), SOON).toBe(false);
     await lab.node(idle).start();
     await expectAtRest();
   });
