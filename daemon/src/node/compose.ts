@@ -282,10 +282,14 @@ function withPlugins(
   return {
     ...handle,
     done,
-    arePluginsStarting: () => loaded.some(({ supervisor }) => supervisor?.isStarting),
+    plugins: loaded.map(({ plugin: { name }, configuredAs, supervisor }) => ({
+      name,
+      configuredAs,
+      supervisor,
+    })),
     async depart(how) {
       const answer = await handle.depart(how);
-      // The next daemon has the same process id, and would not collect these children.
+      // The next daemon starts processes of its own, which must not work beside these.
       if (answer.ok) await closePlugins(loaded, { atOnce: true });
       return answer;
     },

@@ -18,7 +18,7 @@ const SOURCE = "/etc/ha.d/source";
 /** The file /run/fault makes the agent's check and the notifier misbehave. */
 const lamp = (version: string, start = ""): string => `
 import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { ClusterAccess, definePlugin, Notifier, ResourceAgent, Store } from "@systole/sdk";
+import { Check, ClusterAccess, definePlugin, Notifier, ResourceAgent, Store } from "@systole/sdk";
 import colour from "colour";
 if (existsSync("/run/no-import")) throw new Error("no socket");
 const kept = [];
@@ -50,6 +50,7 @@ export default definePlugin({
   register(host) {
     host.provide(ResourceAgent, "lamp", { inject: [ClusterAccess, Store], create: agent });
     host.provide(ResourceAgent, "lamp${version}", { inject: [ClusterAccess, Store], create: agent });
+    host.provide(Check, "bulb", { inject: [], create: () => ({ examine: async () => (await misbehave(), []) }) });
     host.provide(Notifier, "lamp", { inject: [], create: notifier });
   },
 });`;
@@ -84,6 +85,9 @@ describeInLab("a packed plugin", () => {
       .join();
   const checked = (name: string): string =>
     lab.node(name).has("/run/checked") ? lab.node(name).read("/run/checked") : "";
+  const digestIn = (text: string): string => /sha256:[\da-f]{64}/.exec(text)?.[0] ?? "none";
+  const recorded = async (name: string): Promise<string> =>
+    digestIn(await lab.systole(name, "record", "--json"));
   async function pack(name: string, version: string, start?: string): Promise<string> {
     lab.node(name).write([
       {
@@ -110,6 +114,7 @@ describeInLab("a packed plugin", () => {
     async () => {
       const file = await pack("bravo", "1.0.0");
       expect(await run("bravo", "plugin", "add", file)).toMatchObject({ code: 0, changed: true });
+      expect(lab.node("alpha").read(YAML_FILE)).toContain(`digest: ${await recorded("alpha")}`);
       expect(await run("bravo", "plugin", "add", file)).toMatchObject({ code: 0, changed: false });
       editConfiguration(lab.node("alpha"), `groups: { ${WEB_GROUP} }\nresources: { ${LAMP} }`);
       await lab.systole("alpha", "apply");
@@ -133,6 +138,7 @@ describeInLab("a packed plugin", () => {
       reason: expect.stringMatching(/on bravo, .*no bulb.*undone/),
     });
     expect(["alpha", "bravo"].map((name) => lab.node(name).read(YAML_FILE))).toEqual([before, before]);
+    expect(await recorded("bravo")).toBe(digestIn(before));
     expect(checked("alpha")).toMatch(/^1.0.0/);
   });
 
@@ -158,7 +164,11 @@ describeInLab("a packed plugin", () => {
     LONG,
     async () => {
       await lab.node("charlie").stop();
-      expect(await run("bravo", "plugin", "add", await pack("bravo", "2.0.0"))).toMatchObject({ code: 0 });
+      expect(await run("bravo", "plugin", "add", await pack("bravo", "2.0.0"))).toMatchObject({
+        code: 0,
+        reason: expect.stringMatching(/^every node .*charlie.* has systole-lamp 2.0.0$/),
+      });
+      expect(await recorded("alpha")).toBe(digestIn(lab.node("alpha").read(YAML_FILE)));
       await expect.poll(() => checked("alpha"), SOON).toMatch(/^2.0.0/);
       editConfiguration(
         lab.node("bravo"),
@@ -184,6 +194,45 @@ resources: { ${LAMP}, spot: { agent: lamp2.0.0 } }`,
     await expect.poll(status, SOON).not.toContain("no socket");
   });
 
+  it("that cannot be loaded does not undo a change of another setting", LONG, async () => {
+    const alpha = lab.node("alpha");
+    alpha.write([{ path: "/run/no-import", text: "" }]);
+    lab.node("bravo").write([{ path: "/run/no-import", text: "" }]);
+    editConfiguration(alpha, "timings: { deadtime: 6s }");
+    expect(await run("alpha", "apply")).toMatchObject({ code: 0, changed: true });
+    for (const name of ["alpha", "bravo"]) await expect.poll(() => faults(name), SOON).toContain("no socket");
+    for (const name of ["alpha", "bravo"]) lab.node(name).remove("/run/no-import");
+    alpha.remove("/run/checked");
+    await expect.poll(() => checked("alpha"), SOON).toMatch(/^2.0.0/);
+  });
+
+  it("that cannot be loaded where its group runs keeps the group there, until it can", LONG, async () => {
+    const alpha = lab.node("alpha");
+    alpha.write([{ path: "/run/no-import", text: "" }]);
+    await lab.systole("alpha", "restart-daemon");
+    editConfiguration(
+      alpha,
+      `groups: { web: { resources: [${WEB}/24, nginx] } }\nresources: {}`,
+      "/run/next.yaml",
+    );
+    const commands = [
+      ["bravo", "move", "web", "charlie"],
+      ["charlie", "ban", "web"],
+      ["alpha", "node", "standby"],
+      ["alpha", "apply", "/run/next.yaml"],
+      ["alpha", "stop"],
+    ] as const;
+    for (const [name, ...words] of commands)
+      expect(await run(name, ...words)).toMatchObject({
+        code: 1,
+        reason: expect.stringMatching(/web cannot be stopped on alpha, because the plugin lamp .*no socket/),
+      });
+    for (const verb of ["ban", "unban"]) await lab.systole("bravo", verb, "web", "charlie");
+    alpha.remove("/run/no-import");
+    alpha.remove("/run/checked");
+    await expect.poll(() => checked("alpha"), SOON).toMatch(/^2.0.0/);
+  });
+
   it.each([
     ["throws", "fetch failed"],
     ["hangs", "did not end when it was aborted"],
@@ -200,6 +249,15 @@ resources: { ${LAMP}, spot: { agent: lamp2.0.0 } }`,
     alpha.remove("/run/checked");
     await expect.poll(() => checked("alpha"), SOON).toMatch(/^2.0.0/);
     expect(alpha.read("/run/lamp")).toBe("started\n");
+  });
+
+  it("whose check hangs is named by `doctor` after a few seconds", LONG, async () => {
+    lab.node("bravo").write([{ path: "/run/fault", text: "hangs" }]);
+    const beganMs = performance.now();
+    const { stdout } = await lab.run("alpha", "doctor", "--json");
+    lab.node("bravo").remove("/run/fault");
+    expect(stdout).toContain("the check bulb of the plugin lamp has failed: it did not answer within 5 s");
+    expect(performance.now() - beganMs).toBeLessThan(20_000);
   });
 
   it(
@@ -225,10 +283,20 @@ resources: { ${LAMP}, spot: { agent: lamp2.0.0 } }`,
     expect(attempts.length).toBeGreaterThan(10);
     expect(attempts.filter(({ answeredBy }) => answeredBy !== "alpha")).toEqual([]);
     await lab.systole("bravo", "remove", "lamp");
-    expect(await run("bravo", "plugin", "remove", "lamp")).toMatchObject({ code: 0, changed: true });
+    expect(await run("bravo", "plugin", "remove", "lamp")).toMatchObject({
+      code: 0,
+      changed: true,
+      reason: "every node runs without lamp",
+    });
+    expect(await lab.systole("alpha", "config", "history")).toMatch(
+      /lamp added.*lamp upgraded.*lamp removed/s,
+    );
+    expect(await recorded("charlie")).toBe("none");
     for (const name of THREE) {
       expect(lab.node(name).read(YAML_FILE)).not.toContain("lamp");
       expect(await lab.node(name).shell("ps -e -o args")).not.toContain("host-plugin");
+      // Each daemon was replaced many times, and has inherited address guards and workers.
+      await expect.poll(() => lab.node(name).shell("ps -e -o ppid,args"), SOON).not.toContain("<defunct>");
     }
   });
 });

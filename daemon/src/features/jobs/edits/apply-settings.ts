@@ -39,6 +39,14 @@ export interface ApplyOptions extends RollingEditOptions {
   readonly overwrite?: boolean | undefined;
 }
 
+/** The further fields have parts of `reason`, for a command that says in its own words what has changed. */
+export interface Applied extends Answer {
+  /** The nodes that were away, and get the start settings later. Absent: none were changed. */
+  readonly absent?: readonly string[];
+  /** In what nodes still differ, and how to end that. */
+  readonly caveat?: string;
+}
+
 /** Applies the nodes and groups of a text through the cluster record. Without a text, those of the operator's file. */
 type ApplyShared = (file?: GivenFile, winsConflicts?: boolean) => Promise<Answer>;
 
@@ -86,12 +94,17 @@ function livingIn({ nodes }: StatusDocument): readonly string[] {
   );
 }
 
+function absentIn(status: StatusDocument): readonly string[] {
+  const living = livingIn(status);
+  return status.nodes.flatMap(({ name, kind }) => (kind === "normal" && !living.includes(name) ? name : []));
+}
+
 /** Brings the file, and the secret files that it names, to all nodes. */
 export async function applyWhole(
   plan: SettingsPlan,
   options: ApplyOptions,
   applyShared: ApplyShared,
-): Promise<Answer> {
+): Promise<Applied> {
   const remarks = [...plan.remarks];
   const answer = await inSteps(async () => {
     if (plan.refusal !== undefined) throw new StepFailure(plan.refusal);
@@ -99,8 +112,11 @@ export async function applyWhole(
     await copyPlugins(plan, options);
     return plan.changes.length === 0 ? applyShared() : applySettings(plan, options, applyShared);
   });
-  if (!answer.ok || remarks.length === 0) return answer;
-  return { ...answer, reason: `${answer.reason}; but ${firstOnes(remarks).join("; ")}: ${OVERWRITE}` };
+  if (!answer.ok) return answer;
+  const applied = { ...answer, ...(plan.changes.length > 0 && { absent: absentIn(plan.status) }) };
+  if (remarks.length === 0) return applied;
+  const caveat = `but ${firstOnes(remarks).join("; ")}: ${OVERWRITE}`;
+  return { ...applied, caveat, reason: `${answer.reason}; ${caveat}` };
 }
 
 /** Returns a sentence for each node that keeps other files. A node of an earlier release must have the files itself. */
@@ -136,12 +152,15 @@ async function copyFiles(
   return remarks;
 }
 
+const changesPlugins = (changes: readonly SettingChange[]): boolean =>
+  changes.some(({ path }) => path[0] === "plugins");
+
 /** Nodes keep a folder of that name if they have one. */
 async function copyPlugins(
   { file, changes, status }: SettingsPlan,
   { runDir, timeout, show }: ApplyOptions,
 ): Promise<void> {
-  const entries = changes.some(({ path }) => path[0] === "plugins") ? outsideEntriesIn(file.text) : [];
+  const entries = changesPlugins(changes) ? outsideEntriesIn(file.text) : [];
   const nodes = livingIn(status).filter((name) => name !== status.node);
   if (entries.length === 0 || nodes.length === 0) return;
   const question = { ask: "fetch", from: status.node, entries };
@@ -183,27 +202,37 @@ async function applySettings(
   };
   const roll = async (): Promise<Answer> => {
     const answer = await editAllNodes(edit, options);
-    const absent = status.nodes.flatMap(({ name, kind }) =>
-      kind === "normal" && !livingIn(status).includes(name) ? name : [],
-    );
     return answer.ok
-      ? { ...answer, reason: `${everyNodeBut(absent)} uses the new ${namesOf(changes)}` }
+      ? { ...answer, reason: `${everyNodeBut(absentIn(status))} uses the new ${namesOf(changes)}` }
       : answer;
   };
-  if (isAgreedAlike(running.text, file.text)) return roll();
+  if (isAgreedAlike(running.text, file.text)) return inTurn([roll, ...recording(plan, applyShared)]);
   await checkEdit(edit, options, file.text);
   return inTurn(await stepsAround(roll, plan, given.runDir, applyShared));
 }
 
 type Step = () => Promise<Answer>;
 
+/** Puts the text with the digests of new plugins into the cluster record. That comes last, so the record never has a plugin that was undone. */
+function recording({ file, changes, status }: SettingsPlan, applyShared: ApplyShared): readonly Step[] {
+  const record: Step = async () => {
+    const answer = await applyShared(file);
+    const reason = answer.ok
+      ? "the cluster record has the change"
+      : `the cluster record may lack the change (${answer.reason}); run \`systole apply\``;
+    return { ...answer, reason };
+  };
+  return changesPlugins(changes) && status.record !== undefined ? [record] : [];
+}
+
 /** A second network needs the addresses of the nodes first, and a group may need its plugin first. */
 async function stepsAround(
   roll: Step,
-  { file, running }: SettingsPlan,
+  plan: SettingsPlan,
   runDir: string,
   applyShared: ApplyShared,
 ): Promise<readonly Step[]> {
+  const { file, running } = plan;
   const between = withAddressesBetween(running.text, file.text);
   const early = { path: file.path, text: agreedFile({ own: running.text, agreed: between ?? file.text }) };
   const rollOrUndo = async (): Promise<Answer> => {
@@ -217,7 +246,9 @@ async function stepsAround(
   const question = { command: "plan", systoleYaml: early } as const;
   const answer = await askDaemon(controlSocketPath(runDir), question, { timeoutMs: PLAN_MS });
   const isGood = answer.ok && answer.plan?.problems.every(({ severity }) => severity !== "error") === true;
-  return isGood ? [() => applyShared(early), roll] : [roll, () => applyShared(file)];
+  return isGood
+    ? [() => applyShared(early), roll, ...recording(plan, applyShared)]
+    : [roll, () => applyShared(file)];
 }
 
 async function timingsOf(

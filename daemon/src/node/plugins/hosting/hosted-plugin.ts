@@ -10,6 +10,7 @@ import {
   ResourceAgent,
   type ResourceSpec,
   timeLimit,
+  token as portToken,
   type Token,
   waitFor,
 } from "@systole/core/ports";
@@ -51,7 +52,11 @@ export async function hostedPlugin(
         host.provide(token, name, {
           inject: [ClusterAccess, ...inject],
           create: (cluster, ...all) =>
-            agentStandIn(provider, lent(all), { supervisor, cluster, plugin: identity.name }),
+            agentStandIn(
+              provider,
+              { ...lent(all), agent: name },
+              { supervisor, cluster, plugin: identity.name },
+            ),
         });
       else
         host.provide(token, name, {
@@ -65,7 +70,7 @@ export async function hostedPlugin(
 }
 
 function tokenOf(name: PortName): Token<unknown> {
-  return { ...name, id: Symbol.for(`systole.port.${name.port}@${name.contract}`) };
+  return { ...name, ...portToken(name.port, name.contract) };
 }
 
 /** Without `watch`, which must answer at once, the daemon asks an agent for its obstacles from time to time. */
