@@ -4,7 +4,7 @@ import type { ClusterView } from "../../engine/index.js";
 import type { Facts, Peer, Report } from "../../engine/replication/facts.js";
 import { readLedger, readReport } from "../../engine/replication/read.js";
 import type { Ledger } from "../../engine/replication/sync-set.js";
-import { type Attributes, type ClusterValues, timeLimit } from "../../ports/index.js";
+import { type Attributes, type ClusterValues } from "../../ports/index.js";
 import type { ClusterModel } from "../cluster-model.js";
 
 export interface ClusterFactsInit {
@@ -25,7 +25,6 @@ export type OfCluster = Pick<
 
 /** Attributes that begin with this are not for operators. */
 export const REPORT_PREFIX = "replica-report.";
-const RECORD_MS = 15_000;
 const LONGEST_SENTENCE = 400;
 
 export class ClusterFacts {
@@ -35,6 +34,10 @@ export class ClusterFacts {
   private readonly key: string;
   /** The peers whose reports this daemon has had: whether each was fenced since the last one began to arrive. */
   private readonly heard = new Map<string, { isPresent: boolean; isFenced: boolean }>();
+  private readonly lastRead = new Map<
+    string,
+    { readonly text: string | undefined; readonly value: unknown }
+  >();
   private readonly written = new Map<string, string | undefined>();
 
   constructor(
@@ -57,7 +60,7 @@ export class ClusterFacts {
       peers: model.nodes.filter((name) => name !== self).map((name) => this.peerOf(name, model, view)),
       hasConsensus: view.agreement?.by === "consensus",
       hasFencing: (providers.fenceDevices ?? []).length > 0,
-      recorded: readLedger(values[this.key]?.value),
+      recorded: this.parsed("", values[this.key]?.value, readLedger),
       recordedVersion: values[this.key]?.version ?? 0,
       isMaintained: maintenance === "cluster" || maintenance.includes(group) || modes[self] === "maintenance",
       isIsolated: view.isolation?.serves === false,
@@ -89,17 +92,12 @@ export class ClusterFacts {
 
   /** Rejects unless it is done. */
   async record(ledger: Ledger, version: number, signal: AbortSignal): Promise<void> {
-    const written = await this.init.values.compareAndSet(
-      this.key,
-      version,
-      JSON.stringify(ledger),
-      timeLimit(RECORD_MS, signal),
-    );
+    const written = await this.init.values.compareAndSet(this.key, version, JSON.stringify(ledger), signal);
     if (written.outcome !== "done") throw new Error(written.reason);
   }
 
   private peerOf(name: string, model: ClusterModel, view: ClusterView): Peer {
-    const report = readReport(view.attributes?.reboot[name]?.[this.reportName]);
+    const report = this.parsed(name, view.attributes?.reboot[name]?.[this.reportName], readReport);
     const known = this.heard.get(name);
     if (report !== undefined && known?.isPresent !== true)
       this.heard.set(name, { isPresent: true, isFenced: false });
@@ -111,6 +109,16 @@ export class ClusterFacts {
       report,
       isFenced: this.heard.get(name)?.isFenced === true,
     };
+  }
+
+  /** Texts change far less often than they are read. */
+  private parsed<Value>(
+    key: string,
+    text: string | undefined,
+    read: (text: string | undefined) => Value,
+  ): Value {
+    if (this.lastRead.get(key)?.text !== text) this.lastRead.set(key, { text, value: read(text) });
+    return this.lastRead.get(key)?.value as Value;
   }
 
   private write(name: string, value: string | undefined): void {

@@ -13,7 +13,6 @@ import {
   type ReplicatingAgent,
   type ResourceSpec,
   type Store,
-  timeLimit,
   waitFor,
 } from "../../ports/index.js";
 import type { ClusterFacts, OfCluster } from "./cluster-facts.js";
@@ -29,7 +28,7 @@ export interface KeeperInit {
 
 export type KnownFacts = Facts & OfCluster;
 
-/** The pause between two observations is a twentieth of the time since something happened, within these bounds. */
+/** The pause between two observations is a sixth of the time since something happened, within these bounds. */
 const OBSERVE_MS = { least: 10, most: 1000 } as const;
 const INSPECT_MS = 10_000;
 const REPEAT_MS = 100;
@@ -82,10 +81,11 @@ export class ReplicaKeeper {
     this.wakeUp();
   }
 
-  /** Resolves to true when a decision under the present wish meets the condition; to false when the signal aborts first. */
+  /** Resolves to true when a decision under the present wish meets the condition; to false when the signal aborts first, or after `limitMs`. */
   async until(
     holds: (facts: KnownFacts, report: Report, isIdle: boolean) => boolean,
-    signal: AbortSignal,
+    signal: AbortSignal | undefined,
+    limitMs?: number,
   ): Promise<boolean> {
     let listener = (_isIdle: boolean): void => undefined;
     const met = new Promise<true>((resolve) => {
@@ -103,7 +103,13 @@ export class ReplicaKeeper {
     this.listeners.add(listener);
     this.running ??= this.run();
     this.wake();
-    return (await waitFor(met, { signal }).finally(() => this.listeners.delete(listener))) ?? false;
+    return (
+      (await waitFor(met, {
+        signal,
+        clock: this.init.clock,
+        ...(limitMs !== undefined && { limitMs }),
+      }).finally(() => this.listeners.delete(listener))) ?? false
+    );
   }
 
   /** Leaves the server as it is. */
@@ -174,10 +180,13 @@ export class ReplicaKeeper {
 
   private async carryOut(step: ReplicaStep, facts: KnownFacts): Promise<void> {
     const { clock } = this.init;
-    const [superseded, isLong] = [new AbortController(), LONG_STEPS.includes(step.kind)];
-    const outer = [superseded.signal, this.closing.signal];
-    let hasEnded = false;
-    const ended = this.perform(step, facts, isLong ? AbortSignal.any(outer) : timeLimit(STEP_MS, ...outer))
+    const [controller, isLong] = [new AbortController(), LONG_STEPS.includes(step.kind)];
+    let [hasEnded, isSuperseded] = [false, false];
+    const ended = this.within(
+      isLong ? undefined : STEP_MS,
+      (signal) => this.perform(step, facts, signal),
+      controller,
+    )
       .then((isPossible) => {
         this.replica.done(step, facts, isPossible);
         const event = isPossible ? eventOfStep(this.target.spec.name, step, facts, clock.nowMs()) : undefined;
@@ -187,7 +196,9 @@ export class ReplicaKeeper {
         // A write to the record that has met another one is decided anew.
         const isOvertaken =
           step.kind === "record" && this.cluster.now().recordedVersion !== facts.recordedVersion;
-        if (isOvertaken || outer.some(({ aborted }) => aborted)) return;
+        // A write that has failed may be on the disk all the same.
+        if (step.kind === "save") this.note = undefined;
+        if (isOvertaken || isSuperseded || this.closing.signal.aborted) return;
         this.replica.failed(step, errorText(error), clock.nowMs());
         this.failed(step.kind, errorText(error));
       })
@@ -196,7 +207,8 @@ export class ReplicaKeeper {
       if (isLong) await this.inspect();
       if (hasEnded) break;
       const next = this.decide(this.factsNow(facts.note, this.wish ?? facts.wish), false);
-      if (Replica.supersedes(next, step)) superseded.abort();
+      isSuperseded ||= Replica.supersedes(next, step);
+      if (isSuperseded) controller.abort();
     }
     await ended;
   }
@@ -223,15 +235,16 @@ export class ReplicaKeeper {
 
   private async inspect(): Promise<void> {
     const { agent, spec } = this.target;
-    const signal = timeLimit(INSPECT_MS, this.closing.signal);
     const silent = (reason: string): CopyState => ({
       ...this.copy,
       server: "silent",
       isDrained: false,
       reason,
     });
-    const asked = agent.inspect(spec, signal).catch((error: unknown) => silent(errorText(error)));
-    this.copy = (await waitFor(asked, { signal })) ?? silent("its agent does not answer");
+    const answer = await this.within(INSPECT_MS, (signal) =>
+      waitFor(agent.inspect(spec, signal), { signal }),
+    ).catch((error: unknown) => silent(errorText(error)));
+    this.copy = answer ?? silent("its agent does not answer");
     const { pid } = this.copy;
     if (pid === this.watched?.pid) return;
     this.watched?.end?.();
@@ -245,20 +258,35 @@ export class ReplicaKeeper {
     if (copy.server !== "running" || isMaintained || nowMs < this.upkeepAtMs || this.isWoken) return;
     this.upkeepAtMs = nowMs + UPKEEP_MS;
     const { agent, spec } = this.target;
-    await agent
-      .upkeep?.(
-        spec,
-        peers.map(({ name }) => name),
-        timeLimit(OBSERVE_MS.most, this.closing.signal),
-      )
-      .catch((error: unknown) => this.failed("maintain", errorText(error)));
+    const others = peers.map(({ name }) => name);
+    await this.within(UPKEEP_MS, async (signal) => agent.upkeep?.(spec, others, signal)).catch(
+      (error: unknown) => this.failed("maintain", errorText(error)),
+    );
+  }
+
+  /** The signal of `work` aborts after `limitMs`, and when the keeper is closed. */
+  private async within<Value>(
+    limitMs: number | undefined,
+    work: (signal: AbortSignal) => Promise<Value>,
+    controller = new AbortController(),
+  ): Promise<Value> {
+    const { clock } = this.init;
+    const abort = (): void => controller.abort(new Error("it has not ended in time"));
+    const cancel = limitMs === undefined ? undefined : clock.wakeAt(clock.nowMs() + limitMs, abort);
+    this.closing.signal.addEventListener("abort", abort);
+    try {
+      return await work(controller.signal);
+    } finally {
+      cancel?.();
+      this.closing.signal.removeEventListener("abort", abort);
+    }
   }
 
   /** Ends early when `wake` is called, or was since the last rest. */
   private async rest(forMs?: number): Promise<void> {
     const { clock } = this.init;
     const usualMs = Math.min(
-      Math.max((clock.nowMs() - this.happenedAtMs) / 20, OBSERVE_MS.least),
+      Math.max((clock.nowMs() - this.happenedAtMs) / 6, OBSERVE_MS.least),
       OBSERVE_MS.most,
     );
     const woken = new Promise<void>((resolve) => (this.wakeUp = resolve));

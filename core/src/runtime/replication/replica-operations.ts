@@ -1,7 +1,7 @@
 // The operations that placement orders for a replicated resource. Each only sets the wish of its keeper, and waits. The copy counts as running from its
 // start to its stop, whatever its server does meanwhile: the keeper repairs it, and its promotion score tells placement whether it can be the primary.
 import { type Facts, heardPeers, livePrimary } from "../../engine/replication/facts.js";
-import { type OperationResult, type ResourceAgent, timeLimit } from "../../ports/index.js";
+import { type OperationResult, type ResourceAgent } from "../../ports/index.js";
 import type { ReplicaKeeper } from "./replica-keeper.js";
 
 /** @limit Databases: Wait of a start for its server, and of a stop for the other copies to go on without this one. The operation goes on. */
@@ -28,7 +28,8 @@ export function operationsOf(use: () => ReplicaKeeper): Partial<ResourceAgent> {
       // The first election should not pass over a copy that is about to open.
       await keeper.until(
         ({ copy }, { state }) => copy.server === "running" || state !== "recovering",
-        timeLimit(SETTLE_MS, signal),
+        signal,
+        SETTLE_MS,
       );
       return resultOf(keeper, !signal.aborted);
     },
@@ -52,8 +53,9 @@ export function operationsOf(use: () => ReplicaKeeper): Partial<ResourceAgent> {
       const keeper = use();
       if (!urgent && keeper.facts?.wish !== "stopped") {
         keeper.want("leaving");
-        await keeper.until((facts) => facts.isUrgent || isDispensable(facts), timeLimit(SETTLE_MS, signal));
+        await keeper.until((facts) => facts.isUrgent || isDispensable(facts), signal, SETTLE_MS);
       }
+      if (signal.aborted) return resultOf(keeper, false);
       keeper.want("stopped", urgent);
       return resultOf(
         keeper,

@@ -86,7 +86,7 @@ export class Replicas implements ReplicaDesk {
       keeper === undefined ? `${resource} is not a replicated resource` : refusalOf(keeper, order);
     if (keeper === undefined || reason !== undefined) return { ok: false, reason: reason ?? "" };
     keeper.replica.order(order);
-    const hasBegun = await keeper.until(() => !keeper.replica.hasOrder(), timeLimit(ORDER_MS));
+    const hasBegun = await keeper.until(() => !keeper.replica.hasOrder(), undefined, ORDER_MS);
     keeper.replica.order(undefined);
     if (hasBegun) return { ok: true, reason: "it has begun" };
     return { ok: false, reason: keeper.report?.why ?? "it has not begun in time", mayStillHappen: true };

@@ -1,0 +1,240 @@
+// Nodes with the real keeper of a replicated resource, around models of their servers, disks, network and cluster record.
+import type { ClusterView } from "../../../engine/index.js";
+import { newEvent } from "../../../events/index.js";
+import type {
+  AttributeValues,
+  ClusterValues,
+  ResourceAgent,
+  ResourceSpec,
+  VersionedValue,
+} from "../../../ports/index.js";
+import type { ClusterModel } from "../../cluster-model.js";
+import { Replicas } from "../replicas.js";
+import { ModelServer, type Surroundings } from "./model-server.js";
+import type { Timeline } from "./timeline.js";
+
+export const SPEC: ResourceSpec = { name: "db", args: [], parameters: {} };
+const KEY = "replication/db";
+
+export interface Daemon {
+  readonly replicas: Replicas;
+  readonly agent: ResourceAgent;
+  /** By node, as far as they have arrived. A peer without an entry counts as dead. */
+  readonly attributes: Record<string, AttributeValues>;
+  recorded: VersionedValue;
+  /** Ends the operation that placement has ordered last. */
+  operation: AbortController;
+}
+
+export interface ModelNode {
+  readonly name: string;
+  readonly server: ModelServer;
+  readonly disk: Map<string, Uint8Array>;
+  daemon: Daemon | undefined;
+  /** What this node believes. */
+  hasConsensus: boolean;
+}
+
+export class ModelCluster {
+  readonly nodes: readonly ModelNode[];
+  /** `from to`: messages of daemons, or connections of servers, do not get through. */
+  readonly cuts = { daemons: new Set<string>(), servers: new Set<string>() };
+  /** The longest time that anything takes now and then, and the share of steps that fail. */
+  slowestMs = 20;
+  failures = 0;
+  acknowledged: readonly number[] = [];
+  readonly complaints: string[] = [];
+  readonly events: string[] = [];
+  private record: VersionedValue = { value: undefined, version: 0 };
+  private entries = 0;
+  /** By link: messages do not overtake each other. */
+  private readonly arrivals = new Map<string, number>();
+
+  constructor(
+    private readonly time: Timeline,
+    names: readonly string[],
+    hasConsensus: boolean,
+    readonly hasFencing: boolean,
+  ) {
+    const around: Surroundings = {
+      work: (signal) => this.work(signal),
+      sleep: (signal) => time.sleep(20, signal),
+      reach: (from, to) =>
+        this.cuts.servers.has(`${from} ${to}`) || this.cuts.servers.has(`${to} ${from}`)
+          ? undefined
+          : this.node(to).server,
+      newEntry: () => (this.entries += 1),
+      acknowledge: (node, log) => this.acknowledge(node, log),
+    };
+    this.nodes = names.map((name, index) => ({
+      name,
+      hasConsensus,
+      server: new ModelServer(name, index === 1, around),
+      disk: new Map(),
+      daemon: undefined,
+    }));
+  }
+
+  node(name: string): ModelNode {
+    return this.nodes.find((one) => one.name === name) as ModelNode;
+  }
+
+  /** Servers work, clients write to every one that takes writes, and daemons tell each other what they know. */
+  tick(): void {
+    for (const from of this.nodes) {
+      if (this.time.chance(0.7)) from.server.write();
+      if (this.time.chance(0.8)) from.server.advance(this.time.pick([0.5, 1, 1]));
+    }
+  }
+
+  /** Repeats what may have been lost, and declares dead what is not heard. */
+  repeat(): void {
+    for (const from of this.nodes) {
+      for (const to of this.nodes) if (to !== from) this.tell(from, to);
+      this.learnRecord(from);
+    }
+  }
+
+  startDaemon(node: ModelNode): void {
+    if (node.daemon !== undefined) return;
+    const { time } = this;
+    const { name: self, disk } = node;
+    const model = {
+      self,
+      nodes: this.nodes.map(({ name }) => name),
+      groups: [],
+      resources: [SPEC],
+      providers: { fenceDevices: this.hasFencing ? ["power"] : [] },
+    };
+    const ifAlive = async (effect: () => void): Promise<void> => {
+      await this.work();
+      if (node.daemon === daemon) effect();
+      await this.work();
+    };
+    const replicas = new Replicas({
+      clock: time,
+      processes: {},
+      store: {
+        read: async (name) => disk.get(name),
+        write: (name, bytes) => ifAlive(() => disk.set(name, bytes)),
+        remove: async () => undefined,
+      },
+      attributes: {
+        view: () => ({ reboot: daemon.attributes, forever: {}, cluster: {} }),
+        write: async ({ name, value = "" }) => {
+          daemon.attributes[self] = { ...daemon.attributes[self], [name]: value };
+          for (const to of this.nodes) if (to !== node && node.daemon === daemon) this.tell(node, to);
+          return { ok: true, reason: "" };
+        },
+      },
+      values: {
+        compareAndSet: (...[, version, value, signal]) => this.compareAndSet(node, version, value, signal),
+      } as ClusterValues,
+      model: () => model as unknown as ClusterModel,
+      view: () => this.viewOf(node, daemon),
+      event: ({ name, fields }) =>
+        void this.events.push(`${Math.round(time.nowMs())} ${self} ${name} ${JSON.stringify(fields)}`),
+    });
+    const { agent } = replicas.kept({ spec: SPEC, agent: node.server.agent() });
+    const daemon: Daemon = {
+      replicas,
+      agent,
+      attributes: { [self]: {} },
+      recorded: { value: undefined, version: 0 },
+      operation: new AbortController(),
+    };
+    node.daemon = daemon;
+    void agent.status(SPEC, daemon.operation.signal);
+  }
+
+  killDaemon(node: ModelNode): void {
+    node.daemon?.operation.abort();
+    void node.daemon?.replicas.close();
+    node.daemon = undefined;
+  }
+
+  /** As a fence device does it for `by`. */
+  fence(node: ModelNode, by: ModelNode): void {
+    this.killDaemon(node);
+    node.server.crash();
+    by.daemon?.replicas.hear(
+      newEvent("fence.done", { node: node.name, by: by.name, how: "", why: "", tookMs: 0 }),
+    );
+  }
+
+  private viewOf({ name: self, hasConsensus }: ModelNode, { attributes, recorded }: Daemon): ClusterView {
+    const nodes = this.nodes.map(({ name }) => ({ name, state: name in attributes ? "active" : "dead" }));
+    const record = {
+      version: recorded.version,
+      values: recorded.value === undefined ? {} : { [KEY]: recorded },
+    };
+    const view = {
+      node: self,
+      nodes,
+      record,
+      attributes: { reboot: attributes },
+      agreement: { by: hasConsensus ? "consensus" : "merge" },
+    };
+    return view as unknown as ClusterView;
+  }
+
+  private tell(from: ModelNode, to: ModelNode): void {
+    const [link, { daemon }] = [`${from.name} ${to.name}`, to];
+    const said = this.cuts.daemons.has(link) ? undefined : from.daemon?.attributes[from.name];
+    // What was heard last may stay for long.
+    if (daemon === undefined || (said === undefined && this.time.chance(0.7))) return;
+    const atMs = Math.max(this.time.nowMs() + this.delayMs(), this.arrivals.get(link) ?? 0);
+    this.arrivals.set(link, atMs);
+    this.time.wakeAt(atMs, () => {
+      if (said === undefined) delete daemon.attributes[from.name];
+      else daemon.attributes[from.name] = said;
+      daemon.replicas.look();
+    });
+  }
+
+  /** The record is linearizable, and needs no more: any node may write it at any time, and a write may take effect long after it was given up. */
+  private async compareAndSet(
+    node: ModelNode,
+    version: number,
+    value: string | undefined,
+    signal: AbortSignal,
+  ): ReturnType<ClusterValues["compareAndSet"]> {
+    let outcome: "done" | "not-done" | "unknown" = "unknown";
+    this.time.after(this.delayMs(), () => {
+      outcome = this.record.version === version ? "done" : "not-done";
+      if (outcome === "done") this.record = { value, version: version + 1 };
+      for (const one of this.nodes) this.learnRecord(one);
+    });
+    await this.time.sleep(2 * this.delayMs(), signal).catch(() => undefined);
+    if (node.daemon !== undefined && outcome !== "unknown") node.daemon.recorded = this.record;
+    return { outcome, reason: outcome };
+  }
+
+  private learnRecord({ daemon }: ModelNode): void {
+    const { record } = this;
+    if (daemon === undefined || daemon.recorded.version >= record.version) return;
+    this.time.after(this.delayMs(), () => {
+      if (daemon.recorded.version < record.version) daemon.recorded = record;
+      daemon.replicas.look();
+    });
+  }
+
+  private async work(signal?: AbortSignal): Promise<void> {
+    await this.time.sleep(this.delayMs(), signal);
+    if (this.time.chance(this.failures)) throw new Error("it has failed at random");
+  }
+
+  private delayMs(): number {
+    return this.time.between(0, this.time.chance(0.05) ? this.slowestMs : 20);
+  }
+
+  /** Entries are unique, so a log that has the last acknowledged one at its place has all before it. */
+  private acknowledge(node: string, log: readonly number[]): void {
+    const common = Math.min(log.length, this.acknowledged.length);
+    if (log[common - 1] !== this.acknowledged[common - 1])
+      this.complaints.push(
+        `at ${Math.round(this.time.nowMs())} ms ${node} has acknowledged a write on a log that lacks an acknowledged one`,
+      );
+    if (log.length > common) this.acknowledged = log;
+  }
+}

@@ -1,0 +1,188 @@
+// A model of a server that replicates a log, and its agent. It knows nothing of terms: it streams from whom it is told to, and acknowledges a write when
+// its confirmers have it.
+import type {
+  Confirmers,
+  CopySource,
+  CopyState,
+  OperationResult,
+  ReplicatingAgent,
+  ResourceSpec,
+} from "../../../ports/index.js";
+
+export interface Surroundings {
+  /** Takes a random time, and now and then fails. */
+  work(signal: AbortSignal): Promise<void>;
+  sleep(signal: AbortSignal): Promise<void>;
+  /** Undefined: there is no connection to its server. */
+  reach(from: string, to: string): ModelServer | undefined;
+  newEntry(): number;
+  /** `log` ends with a write that a client takes for done. */
+  acknowledge(node: string, log: readonly number[]): void;
+}
+
+export class ModelServer {
+  /** On the disk. */
+  identity: string | undefined;
+  log: number[] = [];
+  isPrimary = true;
+  confirmers: Confirmers = { nodes: [], count: 0 };
+  /** In memory. */
+  state: "stopped" | "starting" | "running" = "stopped";
+  isFrozen = false;
+  private applied = 0;
+  private source: string | undefined;
+  /** By standby: how much it has confirmed. */
+  private flushed = new Map<string, number>();
+  private streaming = new Set<string>();
+  /** Positions of the writes whose clients wait. */
+  private waiting: number[] = [];
+
+  constructor(
+    readonly name: string,
+    readonly isUsed: boolean,
+    private readonly around: Surroundings,
+  ) {
+    this.identity = name;
+  }
+
+  crash(): void {
+    [this.state, this.isFrozen, this.waiting, this.source] = ["stopped", false, [], undefined];
+    [this.flushed, this.streaming] = [new Map(), new Set()];
+  }
+
+  write(): void {
+    if (this.isPrimary && this.answers()) this.waiting.push(this.log.push(this.around.newEntry()));
+  }
+
+  /** `share`: of what it lacks, and of what it has not applied. */
+  advance(share: number): void {
+    if (this.state === "stopped" || this.isFrozen) return;
+    this.state = "running";
+    if (this.isPrimary) return this.release();
+    this.applied += Math.ceil((this.log.length - this.applied) * share);
+    const source = this.source === undefined ? undefined : this.around.reach(this.name, this.source);
+    // As in PostgreSQL, a standby that has diverged gets nothing.
+    if (
+      source?.answers() !== true ||
+      source.identity !== this.identity ||
+      source.log[this.log.length - 1] !== this.log.at(-1)
+    )
+      return;
+    this.log.push(
+      ...source.log.slice(
+        this.log.length,
+        this.log.length + Math.ceil((source.log.length - this.log.length) * share),
+      ),
+    );
+    if (source.isPrimary) source.flushed.set(this.name, this.log.length);
+    if (source.isPrimary && this.log.length === source.log.length) source.streaming.add(this.name);
+  }
+
+  /** Each step takes time before its effect and after it, so a daemon can end in between. */
+  agent(): ReplicatingAgent {
+    const { around } = this;
+    const step = async <Value>(signal: AbortSignal, effect: () => Value): Promise<Value> => {
+      await around.work(signal);
+      const value = effect();
+      await around.work(signal);
+      return value;
+    };
+    const operation =
+      (effect: () => void) =>
+      (_: ResourceSpec, signal: AbortSignal): Promise<OperationResult> =>
+        step(signal, effect).then(() => ({ ok: true, state: "running" }));
+    const onServer = (signal: AbortSignal, effect: () => void): Promise<void> =>
+      step(signal, () =>
+        this.state === "stopped" || this.isFrozen ? refuse("the server does not answer") : effect(),
+      );
+    return {
+      supports: { announce: false, replication: true },
+      validate: async () => [],
+      status: operation(() => undefined),
+      start: operation(() => {
+        if (this.state === "stopped")
+          [this.state, this.isPrimary, this.applied] = ["starting", false, Math.max(0, this.log.length - 5)];
+        this.source = undefined;
+      }),
+      stop: operation(() => this.crash()),
+      inspect: async () => this.inspect(),
+      found: (_, signal) => step(signal, () => undefined),
+      follow: (_, source, signal) => onServer(signal, () => void (this.source = source?.node)),
+      lead: (_, confirmers, signal) =>
+        onServer(signal, () => {
+          [this.isPrimary, this.confirmers, this.source] = [true, confirmers, undefined];
+          this.log.push(around.newEntry());
+        }),
+      confirm: async (_, confirmers, signal) => {
+        await onServer(signal, () => void (this.confirmers = confirmers));
+        for (const { length } = this.log; !this.isConfirmed(length); await around.sleep(signal))
+          if (this.state === "stopped") refuse("the server has ended");
+      },
+      rewind: (_, source, signal) => this.replace(source, signal, true),
+      copy: async (_, source, signal) => void (await this.replace(source, signal, false)),
+    };
+  }
+
+  /** The result may lack the last writes, as a copy that was made a moment ago. */
+  private async replace(source: CopySource, signal: AbortSignal, isRewind: boolean): Promise<boolean> {
+    const primary = (): ModelServer => {
+      const found = this.around.reach(this.name, source.node);
+      return found?.answers() === true && found.isPrimary ? found : refuse("no primary answers");
+    };
+    await this.around.work(signal);
+    const { log, identity } = primary();
+    const { length } = log;
+    if (isRewind && this.identity === undefined) return false;
+    this.crash();
+    [this.identity, this.log] = [undefined, []];
+    for (let count = 0; count < 5; count += 1) await this.around.work(signal);
+    primary();
+    [this.identity, this.log, this.isPrimary] = [identity, log.slice(0, length), false];
+    await this.around.work(signal);
+    return true;
+  }
+
+  private inspect(): CopyState {
+    const { identity, isPrimary, isUsed, state, confirmers, log } = this;
+    const ofData = identity === undefined ? {} : { identity, isPrimary, isUsed };
+    if (this.isFrozen || state !== "running") return { ...ofData, server: this.isFrozen ? "silent" : state };
+    if (!isPrimary)
+      return {
+        ...ofData,
+        server: state,
+        position: this.applied,
+        isDrained: this.source === undefined && this.applied === log.length,
+      };
+    for (const node of this.streaming)
+      if (this.around.reach(this.name, node)?.source !== this.name) this.streaming.delete(node);
+    return {
+      ...ofData,
+      server: state,
+      position: log.length,
+      confirmers,
+      followers: Object.fromEntries([...this.streaming].map((node) => [node, 0])),
+    };
+  }
+
+  private answers(): boolean {
+    return this.state === "running" && !this.isFrozen;
+  }
+
+  private isConfirmed(position: number): boolean {
+    return (
+      this.confirmers.nodes.filter((node) => (this.flushed.get(node) ?? -1) >= position).length >=
+      this.confirmers.count
+    );
+  }
+
+  private release(): void {
+    const last = this.waiting.findLast((position) => this.isConfirmed(position));
+    if (last === undefined) return;
+    this.waiting = this.waiting.filter((position) => position > last);
+    this.around.acknowledge(this.name, this.log.slice(0, last));
+  }
+}
+
+function refuse(reason: string): never {
+  throw new Error(reason);
+}
