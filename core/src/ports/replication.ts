@@ -121,6 +121,8 @@ export interface ReplicationView {
   readonly term: number;
   /** The node whose copy accepts writes. Absent: none. */
   readonly primary?: string;
+  /** False: for lack of a third vote or of fencing, a standby takes over only in a planned move. */
+  readonly hasAutomaticFailover: boolean;
   /** Whether a standby would take over by itself and lose nothing, if the primary's machine failed now. */
   readonly isFailoverSafe: boolean;
   /** Why not, or why there is no primary, as a sentence. Absent with `isFailoverSafe`. */

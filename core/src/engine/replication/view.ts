@@ -22,6 +22,7 @@ export function replicationView(resource: string, known: Known, own: Report | un
   const view = {
     resource,
     term: syncSet?.term ?? 0,
+    hasAutomaticFailover: canAgreeWithoutOne(known),
     copies: copies.toSorted((one, other) => (one.node < other.node ? -1 : 1)),
   };
   if (syncSet === undefined)

@@ -18,6 +18,8 @@ import { operationsOf } from "./replica-operations.js";
 /** What operators can see and order. */
 export interface ReplicaDesk {
   views(): readonly ReplicationView[];
+  /** The main process of this node's server. Undefined: none runs. */
+  pidOf(resource: string): number | undefined;
   /**
    * `promote`: this node's copy becomes the only one that counts, whatever is lost. `copy`: its data is replaced with the primary's. Resolves when that has
    * begun, or was refused.
@@ -78,6 +80,10 @@ export class Replicas implements ReplicaDesk {
     return [...this.keepers]
       .filter(([name]) => this.isConfigured(name))
       .map(([name, { keeper }]) => replicationView(name, keeper.cluster.now(), keeper.report));
+  }
+
+  pidOf(resource: string): number | undefined {
+    return this.keepers.get(resource)?.keeper.facts?.copy.pid;
   }
 
   async order(resource: string, order: "promote" | "copy"): Promise<Answer> {
