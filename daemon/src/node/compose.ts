@@ -46,6 +46,7 @@ import {
 } from "./plugins/load-plugins.js";
 import type { PluginGuard } from "./plugins/plugin-guard.js";
 import { AskedChecks, type KeptPlace } from "./status/asked-checks.js";
+import { ReplicationWatch } from "./status/replication-watch.js";
 import type { ClusterStatus } from "./status/status-document.js";
 
 export interface ComposeOptions {
@@ -100,10 +101,11 @@ export async function composeCluster(model: ClusterModel, options: ComposeOption
       places: placesOf(options),
       checkQuorums: () => cluster.checkQuorums(),
     });
-    let { cluster: name } = model;
+    const replication = new ReplicationWatch(cluster.replicas, clock);
+    let current = model;
     const status = (): ClusterStatus => ({
-      ...statusOf(cluster, watcher, checks),
-      ...(name !== undefined && { cluster: name }),
+      ...replication.addedTo(statusOf(cluster, watcher, checks), current),
+      ...(current.cluster !== undefined && { cluster: current.cluster }),
       silences: silencesOf(cluster, model, clock.nowMs()),
     });
     const reconfigure: ClusterHandle["reconfigure"] = async (next, agreed) => {
@@ -114,7 +116,7 @@ export async function composeCluster(model: ClusterModel, options: ComposeOption
         agreed,
       );
       succession?.configured(next);
-      name = next.cluster;
+      current = next;
     };
     const handle = handleOf(cluster, companions, watcher, checks, { status, reconfigure });
     return withPlugins(handle, loaded, options.guard);
@@ -236,6 +238,7 @@ function handleOf(
       return cluster.request(request);
     },
     fencing: cluster.fencing,
+    replicas: cluster.replicas,
     agent: (name) => cluster.agent(name),
     editNodes: (request) => cluster.editNodes(request),
     preview: (placement) => cluster.preview(placement),

@@ -13,6 +13,8 @@ import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
 import { checksOf, type NamedCheck } from "../../node/plugins/lone-providers.js";
 import { isProblem, newFinding } from "../../node/problems/problems.js";
 import { alertsIn } from "../../node/status/alerts.js";
+import { replicationOf } from "../../node/status/replication.js";
+import type { StatusDocument } from "../../node/status/status-schema.js";
 import { findingOf, type Finding } from "./daemon-findings.js";
 import {
   clockFindings,
@@ -89,7 +91,11 @@ export async function examineNode(
     ...(await Promise.all(checks.map(findingsOf))).flat(),
     // Agents of other users refuse what root may do.
     ...(isRoot ? await resourceFindings(loaded, haDir, status) : []),
-    ...(await riskFindings(loaded, isRoot)),
+    // The copies of a replicated resource need no fencing.
+    ...(await riskFindings(loaded, isRoot)).filter(
+      (one) => !isProblem(one, "resource-unfenced") || replicationOf(one.about.join(), status) === undefined,
+    ),
+    ...manualFailovers(status),
     ...(await spaceFindings(stateDir, loaded, parts.spaceOf)),
     ...clockFindings(parts.isClockSynchronised()),
     ...ofProgram({ version, build }),
@@ -116,6 +122,12 @@ async function findingsOf({ name, plugin, check }: NamedCheck): Promise<readonly
     const called = plugin === undefined ? name : `${name} of the plugin ${plugin}`;
     return [newFinding("check-failed", [name], { check: called, reason: errorText(error) })];
   }
+}
+
+function manualFailovers({ replication = [] }: StatusDocument): readonly Finding[] {
+  return replication
+    .filter(({ hasAutomaticFailover, copies }) => !hasAutomaticFailover && copies.length > 1)
+    .map(({ group }) => newFinding("failover-manual", [group], { group }));
 }
 
 function ofProgram(running: RunningProgram): readonly Finding[] {

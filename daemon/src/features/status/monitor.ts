@@ -15,7 +15,10 @@ import {
 } from "../../kit/terminal.js";
 import { pause } from "../../kit/until-interrupted.js";
 import { askReading } from "../../node/control/control-client.js";
+import { replicationOf } from "../../node/status/replication.js";
+import type { Replication } from "../../node/status/replication-schema.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
+import { detailsOf, failoverText } from "./copy-words.js";
 import { alertLines, headlineLines, times, withCopiesTogether, type CopiedGroup } from "./status.js";
 
 export interface MonitorOptions {
@@ -117,7 +120,7 @@ export function monitorLines(status: StatusDocument, view: MonitorView): readonl
     heading(row(["  GROUP", "STATE", "WHERE"], width)),
     ...withCopiesTogether(status.groups).flatMap((group) =>
       "copies" in group
-        ? copiedLines(group, view)
+        ? [...copiedLines(group, view), ...replicaLines(replicationOf(group.key, status), view)]
         : groupLines(group, status.coordinator === undefined, view),
     ),
     ...(status.groups.length === 0 ? ["  none"] : []),
@@ -173,6 +176,20 @@ function copiedLines(group: CopiedGroup, view: MonitorView): readonly string[] {
       row([`    on ${copy.home}`, copy.state], width, output),
       ...wrapped(sanitize(copy.why), "      ", "      ", width),
     ]),
+  ];
+}
+
+/** Into a pipe without lag and progress, which change all the time. */
+function replicaLines(
+  replication: Replication | undefined,
+  { width, output, isStill }: MonitorView,
+): readonly string[] {
+  if (replication === undefined) return [];
+  return [
+    ...replication.copies.map((copy) =>
+      row([`    on ${copy.node}`, copy.state, isStill ? "" : detailsOf(copy)], width, output),
+    ),
+    ...wrapped(sanitize(failoverText(replication)), "    ", "    ", width),
   ];
 }
 

@@ -23,7 +23,10 @@ import { unansweredSentences } from "../../node/control/call-answers.js";
 import { askReading } from "../../node/control/control-client.js";
 import { askNode } from "../../node/peers/ask-nodes.js";
 import { alertsIn, checkCode } from "../../node/status/alerts.js";
+import { replicationOf } from "../../node/status/replication.js";
+import type { Replication } from "../../node/status/replication-schema.js";
 import type { Alert, StatusDocument } from "../../node/status/status-schema.js";
+import { detailsOf, failoverText } from "./copy-words.js";
 
 export interface StatusOptions extends OneNode {
   readonly runDir: string;
@@ -85,15 +88,24 @@ type Group = StatusDocument["groups"][number];
 
 const STATE_STYLES: Readonly<Record<string, Style>> = {
   active: "green",
+  blocked: "red",
+  copying: "yellow",
   dead: "red",
   failed: "red",
+  following: "green",
   init: "yellow",
   ping: "green",
+  primary: "green",
+  promoting: "yellow",
+  recovering: "yellow",
+  rewinding: "yellow",
+  sealed: "yellow",
   started: "green",
   starting: "yellow",
   stopping: "yellow",
   unknown: "yellow",
   up: "yellow",
+  waiting: "yellow",
 };
 
 /** A row with a coloured state in its second cell. */
@@ -193,8 +205,10 @@ function groupRows(group: Group, hasHome: boolean): readonly (Row | Sentence)[] 
 }
 
 /** One row for all copies of a group, and one for each resource that has a problem. */
-function copiedRows(group: CopiedGroup): readonly (Row | Sentence)[] {
-  const { key, state, copies, where, promoted, whys } = group;
+function copiedRows(group: CopiedGroup, replication: Replication | undefined): readonly (Row | Sentence)[] {
+  const { key, state, copies, where, promoted } = group;
+  const whys = replication === undefined ? group.whys : whysOf(copies.filter(({ owner }) => owner === null));
+  const roles = promoted === undefined ? [] : [{ text: promoted, indent: "    " }];
   const troubled = copies.map(({ resources, ...copy }) => ({
     ...copy,
     resources: resources
@@ -203,10 +217,20 @@ function copiedRows(group: CopiedGroup): readonly (Row | Sentence)[] {
   }));
   return [
     stateRow(`  ${key}`, state, where),
-    ...(promoted === undefined ? [] : [{ text: promoted, indent: "    " }]),
+    ...(replication === undefined ? roles : replicaRows(replication)),
     ...troubled.filter(({ owner }) => owner !== null).flatMap(resourceRows),
     ...whys.map((text) => ({ text, indent: "    " })),
     ...copies.flatMap(rememberedRows),
+  ];
+}
+
+function replicaRows(replication: Replication): readonly (Row | Sentence)[] {
+  return [
+    ...replication.copies.flatMap((copy) => [
+      stateRow(`    ${replication.resource} on ${copy.node}`, copy.state, detailsOf(copy) || "-"),
+      ...(copy.why === undefined ? [] : [{ text: copy.why, indent: "      " }]),
+    ]),
+    { text: failoverText(replication), indent: "    " },
   ];
 }
 
@@ -320,7 +344,9 @@ export function formatStatus(status: StatusDocument, output: Output): string {
   const groups = [
     heading("  GROUP", "STATE", "WHERE"),
     ...withCopiesTogether(status.groups).flatMap((group) =>
-      "copies" in group ? copiedRows(group) : groupRows(group, status.coordinator === undefined),
+      "copies" in group
+        ? copiedRows(group, replicationOf(group.key, status))
+        : groupRows(group, status.coordinator === undefined),
     ),
   ];
   return [

@@ -53,6 +53,8 @@ export interface ClusterHandle {
   request(request: OperatorRequest, signal: AbortSignal): Promise<Answer>;
   /** The agent of that name, which a group must use. */
   agent?(name: string): ResourceAgent;
+  /** For the copies of replicated resources on this node. Their views are in the status. */
+  readonly replicas?: Omit<Cluster["replicas"], "views">;
   /** The fence devices and the history of fencing. */
   readonly fencing: FenceDesk;
   /** Adds or deletes nodes, or changes weight or site of one, on all nodes. Resolves when it is done or refused. */

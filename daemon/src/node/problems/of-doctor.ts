@@ -26,6 +26,14 @@ export const DOCTOR_PROBLEMS = {
     advice: "add a fence device, or fence by watchdog, as docs/fencing.md describes",
     permitsUpdate: true,
   },
+  "failover-manual": {
+    text: "no standby takes over {group} by itself, because the cluster has neither a third vote nor fencing",
+    matters:
+      "if the primary's machine fails, nothing can be written until it is back, or an operator accepts a loss",
+    advice: "add a witness with `systole witness add`, a third node, or a fence device",
+    ofCluster: true,
+    permitsUpdate: true,
+  },
   "data-stays-behind": {
     text: "{resource} keeps data in {paths}, which stays behind when its group moves",
     matters: "the next node serves without it, or with an old state",

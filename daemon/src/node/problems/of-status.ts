@@ -1,4 +1,5 @@
 // The problems that `systole status` shows. `DeclaredProblem` explains the fields.
+import { REPLICATION_PROBLEMS } from "./of-replication.js";
 
 const OF_A_GROUP = { ofCluster: true, subject: "group" } as const;
 const PLANNED = { ofCluster: true, isPlanned: true } as const;
@@ -75,6 +76,7 @@ export const STATUS_PROBLEMS = {
     meaning: "No other node would take a group over: it is banned there, or no standby may be promoted.",
     ofCluster: true,
   },
+  ...REPLICATION_PROBLEMS,
   "certificate-expired": {
     text: "the certificate in {path} expired on {day}",
     matters: "clients refuse the service when this node serves it",

@@ -2,6 +2,8 @@
 import { groupBy } from "../../kit/group-by.js";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { declarationOf, isProblem, newAlert } from "../problems/problems.js";
+import { replicationBehind, replicationOf } from "./replication.js";
+import { replicationAlerts } from "./replication-alerts.js";
 import type { Alert, StatusDocument } from "./status-schema.js";
 
 /** The alerts in a document of any version; the first daemons sent none. */
@@ -18,6 +20,7 @@ export function alertsOf(status: Situation, reported: readonly Alert[] = []): Al
     ...groupAlerts(status),
     ...obstacleAlerts(status),
     ...spareAlerts(status),
+    ...replicationAlerts(status),
     ...ownAlerts(status),
     ...diskAlerts(status),
     ...fenceAlerts(status),
@@ -210,6 +213,8 @@ interface Outage {
   readonly failed: boolean;
   /** It is handed over or changed without a gap. */
   readonly isServed: boolean;
+  /** The replicated group that has no primary: this one, or one that it needs. */
+  readonly lacksPrimary?: string;
 }
 
 /** Why a group is not served; undefined: it is served, or disabled. One running copy is enough; a promotable group also needs a promoted copy. */
@@ -231,6 +236,15 @@ function outageOf(key: string, copies: readonly Group[], status: Situation): Out
   // A group that failed may try to start for ever, so it does not count as moving.
   const isMoving = isServed || (!stable && !failed && unservedMsOf(copies) < MOVE_MS);
   const kind = isLeftAlone ? "left-alone" : isMoving ? "moving" : runs ? "unpromoted" : "unserved";
+  const replication = replicationBehind(key, status);
+  if (replication !== undefined && replication.primary === undefined && !isLeftAlone && !isMoving)
+    return {
+      kind: "unpromoted",
+      why: replication.why ?? "",
+      failed: false,
+      isServed,
+      lacksPrimary: replication.group,
+    };
   const explained = copies.find(({ state }) => state === "failed") ?? copies[0];
   return { kind, why: explained?.why ?? "", failed, isServed };
 }
@@ -253,11 +267,15 @@ function groupAlerts(status: Situation): readonly Alert[] {
 }
 
 function groupAlert(
-  { kind, why, failed, isServed }: Outage,
+  { kind, why, failed, isServed, lacksPrimary }: Outage,
   keys: readonly string[],
   forMs: number,
   status: Situation,
 ): Alert {
+  if (lacksPrimary !== undefined) {
+    const bound = namesText(keys.filter((key) => key !== lacksPrimary)) || undefined;
+    return { ...newAlert("no-primary", keys, { group: lacksPrimary, bound, why }), forMs };
+  }
   const [group] = keys;
   const fields = { groups: namesText(keys), why, group, failed: failed ? group : undefined };
   const observer = silentNodes(status).length > 0 ? status.node : undefined;
@@ -286,9 +304,10 @@ function obstacleAlerts({ groups }: Situation): readonly Alert[] {
 }
 
 /** Promoted groups whose other copies run, but may not be promoted. */
-function spareAlerts({ groups }: Situation): readonly Alert[] {
+function spareAlerts(status: Situation): readonly Alert[] {
+  const { groups } = status;
   return groups.flatMap(({ key, copyOf: name, role }) => {
-    if (role === undefined || name === undefined) return [];
+    if (role === undefined || name === undefined || replicationOf(name, status) !== undefined) return [];
     const standbys = groups.filter(
       (one) => one.copyOf === name && one.key !== key && one.state === "started",
     );

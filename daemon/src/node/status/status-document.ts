@@ -16,19 +16,23 @@ import { declared } from "../../kit/schemas.js";
 import type { LateBeats } from "../journal/journal-watcher.js";
 import { alertsOf } from "./alerts.js";
 import type { FullDisk } from "./asked-checks.js";
+import { whyUnsettled, withRealRoles } from "./replication.js";
+import type { Replication } from "./replication-schema.js";
 import { type Alert, StatusDocument } from "./status-schema.js";
 
 /** Returns the document for the present state. */
 export function statusDocument(status: ClusterStatus): StatusDocument {
   const { policy, keys, operations } = status;
-  const situation = declared(StatusDocument, {
+  const unsettled = policy.stable ? whyUnsettled(status) : undefined;
+  const seen = declared(StatusDocument, {
     schemaVersion: 1,
     node: status.self,
     cluster: status.cluster,
-    stable: policy.stable,
-    why: policy.why,
+    stable: policy.stable && unsettled === undefined,
+    why: unsettled ?? policy.why,
     nodes: status.nodes.map((node) => nodeFields(node, status)),
     groups: policy.groups.map((group) => groupFields(group, status)),
+    replication: status.replication,
     unheardBy: policy.unheardBy,
     coordinator: coordinatorOf(policy),
     operations: operations?.length === 0 ? undefined : operations,
@@ -44,6 +48,7 @@ export function statusDocument(status: ClusterStatus): StatusDocument {
     problems: [...(status.problems ?? []), ...suspendedRequests(policy)],
     counters: status.counters,
   });
+  const situation = { ...seen, groups: withRealRoles(seen) };
   const { schemaVersion, node, stable, why, ...rest } = situation;
   return { schemaVersion, node, stable, why, alerts: alertsOf(situation, status.alerts), ...rest };
 }
@@ -126,6 +131,8 @@ export interface ClusterStatus {
   readonly self: string;
   readonly nodes: readonly NodeView[];
   readonly policy: PolicyView;
+  /** Absent: no resource replicates. */
+  readonly replication?: readonly Replication[];
   /** Problems among the nodes that an operator has to solve, as sentences. Absent: none. */
   readonly problems?: readonly string[];
   /** What the features of this node report. Absent: nothing. */

@@ -1,6 +1,7 @@
 // Schema of what `systole status --json` prints; the source of daemon/status.schema.json.
 import * as v from "valibot";
 import { byName, Count, described, optional } from "../../kit/schemas.js";
+import { Replication } from "./replication-schema.js";
 
 export const FenceCase = v.object({
   node: v.string(),
@@ -265,7 +266,7 @@ const Status = v.object({
   schemaVersion: described(v.literal(1), "raised when a field changes its meaning or is removed"),
   node: described(v.string(), "the node that answers"),
   cluster: optional(v.string(), "the name of the cluster; absent: it has none"),
-  stable: described(v.boolean(), "true when no group is moving or about to move"),
+  stable: described(v.boolean(), "true when no group is moving or about to move, and no standby catches up"),
   why: described(v.string(), "what the cluster waits for, or why it is stable, as a sentence"),
   alerts: optional(
     v.array(Alert),
@@ -273,6 +274,10 @@ const Status = v.object({
   ),
   nodes: described(v.array(Node), "the answering node first, ping nodes last"),
   groups: v.array(Group),
+  replication: optional(
+    v.array(Replication),
+    "the resources that replicate, such as databases; absent: none",
+  ),
   unanswered: optional(
     v.array(
       v.object({

@@ -1,0 +1,70 @@
+// The problems of replicated resources that `systole status` shows. `DeclaredProblem` explains the fields.
+
+const ONE_LESS = "there is one copy less that can take over";
+
+export const REPLICATION_PROBLEMS = {
+  "no-primary": {
+    text: "{group} has no primary[, so no node serves {bound}]: {why}",
+    matters: "nothing can be written",
+    advice:
+      "bring the missing nodes back, or remove the cause; if they are lost for good, `systole promote {group} NODE` shows what going on without them may lose",
+    level: "outage",
+    ofCluster: true,
+    subject: "group",
+  },
+  "failover-unsafe": {
+    text: "no standby would take over {group} if {primary} failed now: {why}",
+    matters: "if the primary's machine fails, nothing can be written until it is back",
+    advice: "bring a standby back, or wait until it has caught up",
+    meaning: "An update waits by itself until a failover is as safe as before.",
+    ofCluster: true,
+    permitsUpdate: true,
+  },
+  "replica-catching-up": {
+    text: "{what}",
+    matters: ONE_LESS,
+    advice: "wait until it follows",
+    meaning:
+      "A standby is copied or rewound, or recovers. After a minute without progress it becomes `replica-not-following`.",
+    ofCluster: true,
+    isPlanned: true,
+  },
+  "replica-not-following": {
+    text: "{what}",
+    matters: ONE_LESS,
+    advice:
+      "check the log of its server, and that {node} reaches the primary's port; `systole recopy {group} {node}` replaces its data",
+    meaning: "A standby has not followed the primary for a minute.",
+    ofCluster: true,
+  },
+  "replica-failed": {
+    text: "{what}",
+    matters: ONE_LESS,
+    advice:
+      "remove the cause on {node}, which tries again by itself; `systole recopy {group} {node}` replaces damaged data",
+    meaning: "The server of a copy has ended, or a step such as a rewind has failed.",
+    ofCluster: true,
+  },
+  "replica-blocked": {
+    text: "{what}",
+    matters: ONE_LESS,
+    advice:
+      "`systole recopy {group} {node}` replaces its data with the primary's; while there is none, `systole promote {group} NODE` chooses the data that counts",
+    meaning: "Only an operator can decide what becomes of the data of a copy.",
+    ofCluster: true,
+  },
+  "replica-hindered": {
+    text: "the copy of {group} on {node} is at risk: {obstacle}",
+    matters: "its server may stop, and other copies are preferred as the primary",
+    advice: "remove the cause on {node}",
+    meaning: "For example, its disk is nearly full.",
+    ofCluster: true,
+  },
+  "restart-needed": {
+    text: "{group} needs a restart on {nodes} for {what}",
+    matters: "the change is not in effect, and would first be tried after a failure",
+    advice: "`systole restart {group}` restarts one copy after the other",
+    ofCluster: true,
+    permitsUpdate: true,
+  },
+} as const;

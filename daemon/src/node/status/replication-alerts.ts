@@ -1,0 +1,42 @@
+// The problems of replicated resources. That there is no primary is among the outages of groups, in alerts.ts.
+import { groupBy } from "../../kit/group-by.js";
+import { newAlert } from "../problems/problems.js";
+import { copyText, isCatchingUp } from "./replication.js";
+import type { Copy, Replication } from "./replication-schema.js";
+import type { Alert, StatusDocument } from "./status-schema.js";
+
+export function replicationAlerts({
+  replication = [],
+}: Pick<StatusDocument, "replication">): readonly Alert[] {
+  return replication.flatMap((one) => [
+    ...one.copies.flatMap((copy) => copyAlerts(one.group, copy)),
+    ...failoverAlerts(one),
+    ...restartAlerts(one),
+  ]);
+}
+
+function copyAlerts(group: string, copy: Copy): readonly Alert[] {
+  const { node, state, obstacle, notFollowingMs: forMs } = copy;
+  const [about, fields] = [[`${group}@${node}`], { group, node, what: copyText(group, copy) }];
+  if (state === "blocked") return [newAlert("replica-blocked", about, fields)];
+  if (state === "failed") return [newAlert("replica-failed", about, fields)];
+  const name = isCatchingUp(copy) ? "replica-catching-up" : "replica-not-following";
+  return [
+    ...(forMs === undefined ? [] : [{ ...newAlert(name, about, fields), forMs }]),
+    ...(obstacle === undefined ? [] : [newAlert("replica-hindered", about, { group, node, obstacle })]),
+  ];
+}
+
+/** Where no standby ever takes over by itself, `systole doctor` says so. */
+function failoverAlerts(replication: Replication): readonly Alert[] {
+  const { group, primary, hasAutomaticFailover, isFailoverSafe, why = "", copies } = replication;
+  if (primary === undefined || isFailoverSafe || !hasAutomaticFailover || copies.length < 2) return [];
+  return [newAlert("failover-unsafe", [group], { group, primary, why })];
+}
+
+function restartAlerts({ group, copies }: Replication): readonly Alert[] {
+  return [...groupBy(copies, ({ restartFor }) => restartFor)].flatMap(([what, those]) => {
+    const nodes = those.map(({ node }) => node).join(", ");
+    return what === undefined ? [] : newAlert("restart-needed", [group], { group, nodes, what });
+  });
+}
