@@ -41,7 +41,10 @@ export const commands: Commands = (program, terminal) => {
     );
   addRecordCommands(program, terminal);
   operation("restart", "restart a resource where it runs, and the resources that start after it")
-    .argument("<resource-or-group>", "as `systole status` shows it; a group restarts all its resources")
+    .argument(
+      "<resource-or-group>",
+      "as `systole status` shows it; a group restarts all its resources, a replicated one on each node in turn",
+    )
     .addOption(oneNode("restart it on this node; for a group with copies"))
     .action((name: string, options: OperateOptions & OneNode) =>
       operate({ command: "restart", name, node: options.node }, options, terminal),
@@ -63,7 +66,7 @@ export const commands: Commands = (program, terminal) => {
   addAttributeCommands(program, terminal);
 };
 
-type BanOptions = OperateOptions & { readonly promotion?: boolean };
+type BanOptions = CostOptions & { readonly promotion?: boolean };
 
 const SWITCHES = {
   disable: "stop a group and the groups that need it, and keep them stopped",
@@ -75,10 +78,11 @@ const addRecordCommands: Commands = (program, terminal) => {
     .argument("<group-or-resource>", "as `systole status` shows it, or one of its resources")
     .argument("[node]", "the node that must not run it")
     .option("--promotion", "let the copy on the node run, but never promote it")
+    .option(...YES)
     .addOption(lasting())
     .action(async (group: string, node: string | undefined, options: BanOptions & Lasting) => {
       const command = options.promotion === true ? "ban-promotion" : "ban";
-      return operate({ command, group, node, forMs: options.for }, options, terminal);
+      return takeOut({ command, group, node, forMs: options.for }, options, terminal);
     });
   addOperation(program, "unban", "end one ban, and keep the other moves and bans of the group")
     .argument("<group-or-resource>", "as `systole status` shows it, or one of its resources")

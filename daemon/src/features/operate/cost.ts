@@ -1,28 +1,27 @@
-// Says what the cluster loses with a node that an operator takes out: its quorum, or its last spare.
+// Says what the cluster loses with a node that an operator takes out: its quorum, its last spare, or the last standby of a database.
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { sanitize, type Terminal } from "../../kit/terminal.js";
 import { askReading } from "../../node/control/control-client.js";
 import { operate, type OperateOptions } from "../../node/control/operate.js";
 import type { Operation } from "../../node/control/protocol.js";
+import { replicationBehind, successorsOf } from "../../node/status/replication.js";
+import type { Replication } from "../../node/status/replication-schema.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 
 export type CostOptions = OperateOptions & { readonly yes?: boolean };
 
+type Removal = Extract<Operation, { readonly command: "stop" | "node-mode" | "ban" | "ban-promotion" }>;
+
 const STATUS_MS = 2000;
 
-/** Stops this node's daemon, or puts a node in standby. Only a person at a terminal is asked, so scripts go on after the warning. */
-export async function takeOut(
-  request: Extract<Operation, { readonly command: "stop" | "node-mode" }>,
-  options: CostOptions,
-  terminal: Terminal,
-): Promise<number> {
+/** Stops this node's daemon, puts a node in standby, or bans a group from it. Only a person at a terminal is asked, so scripts go on after the warning. */
+export async function takeOut(request: Removal, options: CostOptions, terminal: Terminal): Promise<number> {
   // If the daemon does not answer, the operation itself says so.
   const answer = await askReading(options.runDir, { command: "status" }, { timeoutMs: STATUS_MS }).catch(
     () => undefined,
   );
   const status = answer?.ok === true ? answer.status : undefined;
-  const node = request.command === "stop" ? undefined : request.node?.toLowerCase();
-  const cost = status && costOf(request.command === "stop" ? "stop" : "standby", node ?? status.node, status);
+  const cost = status && costOf(request, status);
   if (cost !== undefined) {
     terminal.err.write(`warning: ${sanitize(cost)}\n`);
     const { confirmation } = await import("../../kit/questions.js");
@@ -31,8 +30,41 @@ export async function takeOut(
   return operate(request, options, terminal);
 }
 
-/** `stop` is for the node that answers. A node in standby keeps its vote. Undefined: nothing worth a question. */
-function costOf(action: "stop" | "standby", node: string, status: StatusDocument): string | undefined {
+/** Undefined: nothing worth a question. */
+function costOf(request: Removal, status: StatusDocument): string | undefined {
+  const named = request.command === "stop" ? undefined : request.node?.toLowerCase();
+  if ("group" in request) {
+    const replication = replicationBehind(request.group, status);
+    return replication && costOfCopy(replication, named ?? replication.primary, false, status);
+  }
+  const [node, stops] = [named ?? status.node, request.command === "stop"];
+  const ofCopies = (status.replication ?? []).flatMap((one) => costOfCopy(one, node, stops, status) ?? []);
+  return (
+    [costOfNode(stops ? "stop" : "standby", node, status) ?? [], ofCopies].flat().join("; ") || undefined
+  );
+}
+
+/** The daemon refuses to give up a primary that has no successor, unless it `stops`. */
+function costOfCopy(
+  replication: Replication,
+  node: string | undefined,
+  stops: boolean,
+  { record }: StatusDocument,
+): string | undefined {
+  const { group, primary, copies } = replication;
+  if (primary === undefined || copies.length < 2) return undefined;
+  const successors = successorsOf(replication, record);
+  if (node === primary && successors.length === 0)
+    return stops
+      ? `no standby can take ${group} over now, so nothing can be written until ${node} is back`
+      : undefined;
+  if (successors.length !== 1 || (node !== primary && node !== successors[0])) return undefined;
+  const last = node === primary ? successors[0] : primary;
+  return `${group} then has no standby that can take over from ${last}`;
+}
+
+/** `stop` is for the node that answers. A node in standby keeps its vote. */
+function costOfNode(action: "stop" | "standby", node: string, status: StatusDocument): string | undefined {
   if (!status.groups.some(({ owner }) => owner !== null)) return undefined;
   const living = status.nodes.filter(({ kind, state }) => kind === "normal" && state === "active");
   if (action === "stop" && status.agreement?.needsThisNode === true && living.length > 1)

@@ -13,6 +13,7 @@ import {
 import type { Answer } from "../../node/control/cluster-handle.js";
 import type { Operation } from "../../node/control/protocol.js";
 import type { DaemonContext } from "../../node/peers/service.js";
+import { replicationBehind, replicationOf } from "../../node/status/replication.js";
 import { hasOpenJob } from "../jobs/index.js";
 import { type Placed, probedAmong, verdictOn } from "./ask-owners.js";
 import type { Verdict } from "./verdict.js";
@@ -34,8 +35,12 @@ export async function moveOnTrial(
   context: DaemonContext,
   proceed: () => Promise<Answer>,
 ): Promise<Answer> {
-  const { groups, record } = context.handle.status().policy;
-  const meant = groups.filter((group) => isMeant(group, operation, context.model().self));
+  const status = context.handle.status();
+  const { groups, record } = status.policy;
+  const { boundGroups = [] } = ("group" in operation && replicationOf(operation.group ?? "", status)) || {};
+  const meant = groups.filter(
+    (group) => boundGroups.includes(group.key) || isMeant(group, operation, context.model().self),
+  );
   for (const { key } of meant) requests.set(key, operation);
   const isOver = (group: string): boolean => requests.get(group) !== operation;
   const reached = await Promise.all(
@@ -125,7 +130,8 @@ async function goBack(
   const wishesNow = (): readonly RecordedWish[] => handle.status().policy.record?.wishes ?? [];
   const lacks = (all: readonly RecordedWish[] = [], { kind, group, node }: RecordedWish): boolean =>
     !all.some((one) => one.kind === kind && one.group === group && one.node === node);
-  for (const { group, owner } of losses) {
+  for (const { group: lost, owner } of losses) {
+    const group = replicationBehind(lost, handle.status())?.group ?? lost;
     if (handle.status().policy.record?.modes[owner] === "standby")
       await record({ kind: "mode", node: owner, mode: "online" });
     await request({ kind: "move", group, to: owner });

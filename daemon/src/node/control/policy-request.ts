@@ -3,6 +3,7 @@ import type { GroupView, OperatorRequest, RecordChange } from "@systole/core/por
 import { definedFields } from "../../kit/defined-fields.js";
 import type { ClusterStatus } from "../status/status-document.js";
 import { type RecordOperation, type RoutineOperation, RoutedOperation } from "./protocol.js";
+import { withSwitchovers } from "./switchover.js";
 
 interface Refusal {
   readonly refused: string;
@@ -10,6 +11,14 @@ interface Refusal {
 
 /** The request to the policy for an operation, or a message that says why it is refused. */
 export function policyRequest(
+  operation: RecordOperation | RoutineOperation,
+  status: Pick<ClusterStatus, "self" | "policy" | "replication">,
+): OperatorRequest | Refusal {
+  const request = requestOf(operation, status);
+  return "refused" in request ? request : withSwitchovers(request, status);
+}
+
+function requestOf(
   operation: RecordOperation | RoutineOperation,
   { self, policy }: Pick<ClusterStatus, "self" | "policy">,
 ): OperatorRequest | Refusal {
