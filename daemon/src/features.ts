@@ -20,6 +20,7 @@ import { plugin } from "./features/plugin/index.js";
 import { reachability } from "./features/reachability/index.js";
 import { readiness } from "./features/readiness/index.js";
 import { record } from "./features/record/index.js";
+import { replicas } from "./features/replicas/index.js";
 import { report } from "./features/report/index.js";
 import { resources } from "./features/resources/index.js";
 import { simulate } from "./features/simulate/index.js";
@@ -34,6 +35,6 @@ import { registerFeatures } from "./node/feature.js";
 
 // prettier-ignore
 registerFeatures([
-  init, convert, check, config, simulate, status, doctor, explain, history, report, resources, apply, operate, record, nodes, sync,
+  init, convert, check, config, simulate, status, doctor, explain, history, report, resources, apply, operate, replicas, record, nodes, sync,
   jobs, fence, keys, alerts, web, witness, agents, plugin, wire, compat, completion, readiness, reachability, tickle, units, edits,
 ]);

@@ -51,7 +51,7 @@ function section(heading: string, rows: readonly (readonly [string, string])[]):
 
 /** Commands of pcs, crm, patronictl and their relatives, and what to run instead. */
 export const FOREIGN_WORDS: Readonly<Record<string, string>> = {
-  "failover switchover migrate relocate promote":
+  "failover switchover migrate relocate":
     "`systole move GROUP [NODE]` moves a group, and `systole drill` tries a failover",
   "unmigrate unmove": "`systole clear GROUP` ends a move or ban",
   "list topology show info members crm_mon":
@@ -60,7 +60,7 @@ export const FOREIGN_WORDS: Readonly<Record<string, string>> = {
   "resume manage unfreeze": "`systole maintenance off [GROUP]` ends a maintenance",
   "online unstandby": "`systole node online [NODE]` ends a node's standby",
   "reinit reinitialize":
-    "copy the data with the database's own tools (docs/databases.md), then run `systole cleanup GROUP`",
+    "`systole recopy GROUP NODE` copies a replicated database anew; for others, see docs/databases.md",
   "refresh reprobe failcount": "`systole cleanup [GROUP]` forgets failures",
   start: "`systemctl start systole` starts the daemon, and `systole enable GROUP` a disabled group",
   "edit-config configure constraint property cibadmin":

@@ -70,6 +70,7 @@ const REQUEST = {
   "group?": "text",
   "node?": "text",
   "name?": "text",
+  "user?": "text",
 } as const;
 const ANSWERED = { causes: { "operator.requested": { same: { kind: "kind" } } } } as const;
 const DELIVERY = { event: "text", receiver: "text" } as const;
@@ -105,8 +106,8 @@ export const JOURNAL_EVENTS = {
   "operator.requested": event(
     "info",
     REQUEST,
-    ({ from, ...request }) =>
-      `receives an operator's command${from === undefined ? "" : ` from ${from}`}: ${wordsIn(request)}`,
+    ({ from, user, ...request }) =>
+      `receives an operator's command${from === undefined ? "" : ` from ${from}`}${user === undefined ? "" : ` (${user})`}: ${wordsIn(request)}`,
     { meaning: "A command has arrived. Its arguments are further fields." },
   ),
   "operator.done": event("info", { ...REQUEST, ...REASON }, "has finished {kind}: {reason}", ANSWERED),

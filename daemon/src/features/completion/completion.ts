@@ -57,7 +57,7 @@ async function namesOf(kinds: readonly NameKind[], runDirectory: string): Promis
 }
 
 const NAMES: Readonly<Record<NameKind, (status: StatusDocument) => readonly string[]>> = {
-  group: ({ groups }) => groups.map(({ key }) => key),
+  group: ({ groups }) => groups.flatMap(({ key, copyOf = [] }) => [copyOf, key].flat()),
   node: ({ nodes }) => nodes.filter(({ kind }) => kind === "normal").map(({ name }) => name),
   resource: ({ groups }) => groups.flatMap(({ resources }) => resources.map(({ name }) => name)),
 };

@@ -14,6 +14,7 @@ import { Connection, followEvents } from "./connection.js";
 import { fenceDocument } from "./fence-document.js";
 import { policyRequest } from "./policy-request.js";
 import {
+  DEFAULT_TIMEOUT_MS,
   endsDaemon,
   isFenceQuestion,
   isRecordOperation,
@@ -34,7 +35,6 @@ import {
 } from "./run-directory.js";
 import { claimSocket, type Release } from "./socket-claim.js";
 
-const DEFAULT_TIMEOUT_MS = 180_000;
 const NO_ATTRIBUTES = "the policy of this cluster has no attributes";
 const NOT_SEALED =
   "this node does not seal its messages, it only signs them; to seal them, run `systole keys seal`";

@@ -18,6 +18,7 @@ export const MAX_EVENTS_WAITING = 500;
 /** How long a connection may stay without a complete request. */
 export const IDLE_MS = 10_000;
 const MAX_PATH = 4096;
+export const DEFAULT_TIMEOUT_MS = 180_000;
 /** Longest time that a request may ask for. */
 export const MAX_TIMEOUT_MS = 3_600_000;
 /** Names in one change of the list of nodes, and characters of a site. At least the engine's own limits. */

@@ -8,7 +8,7 @@ import { MAX_TIMEOUT_MS, RoutedOperation } from "../control/protocol.js";
 import type { ClusterStatus } from "../status/status-document.js";
 import type { DaemonContext, Service } from "./service.js";
 
-const PeerAnswer = v.object({
+export const PeerAnswer = v.object({
   ok: v.boolean(),
   reason: v.string(),
   mayStillHappen: v.optional(v.boolean(), false),

@@ -103,3 +103,24 @@ export function whyUnfit(group: string, copy: Copy): string {
   if (state !== "following") return copyText(group, copy);
   return `${copyText(group, copy)}, but ${obstacle ?? `is ${bytesText(lagBytes)} behind`}`;
 }
+
+/** In what the copies are worse off than `before`, as a sentence. Undefined: all that followed do so again, and a failover is as safe. */
+export function shortfallOf(before: readonly Replication[], status: WithReplication): string | undefined {
+  return before.flatMap((earlier) => {
+    const now = replicationOf(earlier.resource, status);
+    if (now === undefined || earlier.primary === undefined) return [];
+    const { group, primary, why, copies } = now;
+    if (primary === undefined) return `${group} has no primary: ${why}`;
+    const wasFit = ({ node }: Copy, isFit: (copy: Copy) => boolean): boolean =>
+      earlier.copies.some((one) => one.node === node && isFit(one));
+    const behind = copies.find(
+      (copy) =>
+        (wasFit(copy, isInStep) && !isInStep(copy)) ||
+        (wasFit(copy, ({ mayLead }) => mayLead) && !copy.mayLead && copy.obstacle === undefined),
+    );
+    if (behind !== undefined) return whyUnfit(group, behind);
+    return earlier.isFailoverSafe && !now.isFailoverSafe
+      ? `a failover of ${group} is not safe yet: ${why}`
+      : [];
+  })[0];
+}

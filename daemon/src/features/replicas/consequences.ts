@@ -1,0 +1,78 @@
+// Whether an order for a copy is possible, and what it costs. The node of the copy checks once more. Pure.
+import { bytesText, copyText, replicationOf } from "../../node/status/replication.js";
+import type { Copy, Replication } from "../../node/status/replication-schema.js";
+import type { StatusDocument } from "../../node/status/status-schema.js";
+
+export interface Target {
+  readonly replication: Replication;
+  readonly copy: Copy;
+  readonly isDisabled: boolean;
+}
+
+type Known = Pick<StatusDocument, "groups" | "replication" | "record">;
+
+/** A string is the reason why there is no such copy. */
+export function targetOf(name: string, node: string, status: Known): Target | string {
+  const replication = replicationOf(name, status);
+  if (replication === undefined) {
+    const known = status.replication?.map(({ group }) => group).join(", ");
+    return `${name} is not a replicated group or resource; ${known === undefined ? "the cluster has none, and `systole move` moves other groups" : `those are: ${known}`}`;
+  }
+  const { group, copies } = replication;
+  const copy = copies.find((one) => one.node === node);
+  if (copy === undefined)
+    return `there is no node ${node}; the nodes are ${copies.map((one) => one.node).join(", ")}`;
+  if (copy.state === "unknown") return copyText(group, copy);
+  const isDisabled = status.groups.some(
+    ({ copyOf, disabledBy }) => copyOf === group && disabledBy !== undefined,
+  );
+  return { replication, copy, isDisabled };
+}
+
+export function whyNotPromoted(
+  { replication, copy, isDisabled }: Target,
+  { record }: Known,
+): string | undefined {
+  const [{ group, primary, boundGroups }, { node }] = [replication, copy];
+  if (primary === node) return `${node} has the primary of ${group} already`;
+  if (primary !== undefined)
+    return `${primary} has the primary of ${group}; \`systole move ${group} ${node}\` switches over without a loss`;
+  if (isDisabled) return undefined;
+  const mode = record?.modes[node];
+  if (mode !== undefined) return `${node} is in ${mode}; \`systole node online ${node}\` ends that`;
+  const ban = record?.wishes.find(
+    (wish) => wish.kind === "ban" && wish.node === node && [group, ...boundGroups].includes(wish.group),
+  );
+  return ban && `${ban.group} is banned from ${node}; \`systole clear ${ban.group}\` ends that`;
+}
+
+/** As sentences. */
+export function lossesOf({ replication, copy }: Target): readonly string[] {
+  const [{ group, mayLose, copies }, { node, position }] = [replication, copy];
+  const missing = copies.flatMap((one) => (one.state === "unknown" ? one.node : []));
+  const [best] = copies
+    .filter((one) => one.position !== undefined)
+    .toSorted((one, other) => (other.position ?? 0) - (one.position ?? 0));
+  const aheadBytes = (best?.position ?? 0) - (position ?? 0);
+  const furthest =
+    aheadBytes > 0
+      ? `${best?.node} is furthest ahead${position === undefined ? "" : `, by ${bytesText(aheadBytes)}`}; promote that one to lose less`
+      : `${node} is furthest ahead`;
+  return [
+    `Promoting ${group} on ${node} may lose ${mayLose ?? "the data of all other nodes"}.`,
+    ...(best === undefined ? [] : [`Of the copies that answer, ${furthest}.`]),
+    ...(missing.length === 0
+      ? []
+      : [
+          `Make sure that ${missing.join(" and ")} ${missing.length > 1 ? "are" : "is"} off: a primary that still runs there accepts writes that are lost too.`,
+        ]),
+    `All other copies are replaced with that of ${node}.`,
+  ];
+}
+
+export function whyNotCopied({ replication: { group, primary, why }, copy }: Target): string | undefined {
+  if (primary === undefined) return `${group} has no primary to copy from: ${why}`;
+  if (primary === copy.node)
+    return `${primary} has the primary of ${group}; \`systole move ${group}\` makes it a standby`;
+  return copy.state === "stopped" ? `${copyText(group, copy)}; \`systole status\` says why` : undefined;
+}

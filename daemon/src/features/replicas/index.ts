@@ -1,0 +1,19 @@
+// What operators do with the copies of a replicated resource: promote one by force, replace the data of one, and restart all in turn.
+import type { Feature } from "../../node/feature.js";
+import { commands } from "./commands.js";
+
+export const replicas: Feature = {
+  name: "replicas",
+  commands,
+  examples: { "recopy db bravo": "replace the data of a standby with the primary's" },
+  calls: { replicas: async () => (await import("./replica-service.js")).replicaService },
+  async wraps(operation, context, proceed) {
+    const mayRoll =
+      operation.command === "restart" &&
+      operation.node === undefined &&
+      context.handle.status().replication !== undefined;
+    return mayRoll
+      ? (await import("./rolling-restart.js")).restartInTurn(operation, context, proceed)
+      : proceed();
+  },
+};

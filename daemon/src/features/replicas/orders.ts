@@ -1,0 +1,159 @@
+// `systole promote` and `recopy`: say what is lost, ask, give the order to the node of the copy, and wait for the result.
+import { setTimeout as sleep } from "node:timers/promises";
+import { confirmation, hasTerminal } from "../../kit/questions.js";
+import { sanitize, type Terminal, wrappedText } from "../../kit/terminal.js";
+import { newAuthor } from "../../node/control/author.js";
+import { checked } from "../../node/control/call-answers.js";
+import { ownStatus } from "../../node/control/control-client.js";
+import { type OperateOptions, printResult, type Result } from "../../node/control/operate.js";
+import { askNode } from "../../node/peers/ask-nodes.js";
+import { PeerAnswer } from "../../node/peers/routed-operations.js";
+import { copyText } from "../../node/status/replication.js";
+import type { StatusDocument } from "../../node/status/status-schema.js";
+import { lossesOf, type Target, targetOf, whyNotCopied, whyNotPromoted } from "./consequences.js";
+import type { Order } from "./replica-service.js";
+
+export type OrderOptions = OperateOptions & { readonly acceptLoss?: boolean; readonly yes?: boolean };
+
+/** Longer than the node waits for its copy to begin. */
+const ORDER_MS = 70_000;
+const LOOK_EVERY_MS = 200;
+const TELL_EVERY_MS = 2000;
+
+export function promote(
+  name: string,
+  node: string,
+  options: OrderOptions,
+  terminal: Terminal,
+): Promise<number> {
+  const work = async (target: Target, status: StatusDocument): Promise<Result> => {
+    const refusal = whyNotPromoted(target, status);
+    if (refusal !== undefined) return unchanged(refusal);
+    const [{ group, mayLose, term }, to] = [target.replication, target.copy.node];
+    terminal.err.write(wrappedText(lossesOf(target).join("\n"), ""));
+    const isAccepted =
+      options.acceptLoss === true || (canAsk(options) && (await agrees("Accept that loss?")));
+    if (!isAccepted) return { ...unchanged("to go on, add --accept-loss"), details: { mayLose } };
+    const answer = await order("promote", target, options);
+    if (!answer.ok) return answer;
+    const result = target.isDisabled
+      ? done(`the copy on ${to} is the one that counts; \`systole enable ${group}\` starts it`)
+      : await follow(
+          target,
+          (now, all) => isServing(now, all, term),
+          `${group} is promoted on ${to}`,
+          options,
+          terminal,
+        );
+    return { ...result, details: { mayLose } };
+  };
+  return printResult("promote", () => withTarget(name, node, options, work), options, terminal);
+}
+
+export function recopy(
+  name: string,
+  node: string,
+  options: OrderOptions,
+  terminal: Terminal,
+): Promise<number> {
+  const work = async (target: Target): Promise<Result> => {
+    const refusal = whyNotCopied(target);
+    if (refusal !== undefined) return unchanged(refusal);
+    const [{ group, primary }, { copy }] = [target.replication, target];
+    if (options.yes !== true && canAsk(options)) {
+      const question = `${copyText(group, copy)}. Replace its data with that of ${primary}?`;
+      if (!(await agrees(sanitize(question)))) return unchanged("you have not agreed");
+    } else if (options.yes !== true && copy.state === "blocked")
+      return unchanged(`${copyText(group, copy)}; to replace that data, add --yes`);
+    const answer = await order("recopy", target, options);
+    if (!answer.ok) return answer;
+    // This node may hear of the order later than it has its answer.
+    let hasBegun = false;
+    const follows = ({ copy: { state } }: Target): boolean =>
+      (hasBegun ||= state !== "following") && state === "following";
+    return follow(target, follows, `${copy.node} has a new copy of ${group}, and follows`, options, terminal);
+  };
+  return printResult("recopy", () => withTarget(name, node, options, work), options, terminal);
+}
+
+async function withTarget(
+  name: string,
+  node: string,
+  { runDir }: OrderOptions,
+  work: (target: Target, status: StatusDocument) => Promise<Result>,
+): Promise<Result> {
+  const { status } = await ownStatus(runDir);
+  const target = targetOf(name, node.toLowerCase(), status);
+  return typeof target === "string" ? unchanged(target) : work(target, status);
+}
+
+function unchanged(why: string): Result {
+  return { ok: false, reason: `nothing was changed: ${why}`, changed: false };
+}
+
+function done(reason: string): Result {
+  return { ok: true, reason, changed: true };
+}
+
+function canAsk({ json }: OrderOptions): boolean {
+  return json !== true && hasTerminal();
+}
+
+async function agrees(question: string): Promise<boolean> {
+  return (await confirmation({}, false)(question)) === true;
+}
+
+async function order(
+  kind: Order["kind"],
+  { replication, copy }: Target,
+  { runDir }: OrderOptions,
+): Promise<Result> {
+  const input: Order = { kind, resource: replication.resource, author: newAuthor() };
+  const answer = checked(await askNode(runDir, copy.node, "replicas", input, ORDER_MS), PeerAnswer);
+  if (answer.ok)
+    return answer.value.ok || answer.value.mayStillHappen ? answer.value : unchanged(answer.value.reason);
+  const reason = `no answer from ${copy.node}: ${answer.reason}`;
+  const isUnknown = answer.code === "lost" || answer.code === "timeout";
+  return isUnknown
+    ? { ok: false, reason: `${reason}; \`systole status\` shows the result`, mayStillHappen: true }
+    : unchanged(reason);
+}
+
+function isServing(
+  { replication, copy }: Target,
+  { groups, stable }: StatusDocument,
+  formerTerm: number,
+): boolean {
+  const { primary, term, group } = replication;
+  const isPromoted = groups.some(({ copyOf, role }) => copyOf === group && role === "promoted");
+  const isMoving =
+    groups.some(({ key, state }) => replication.boundGroups.includes(key) && state !== "started") && !stable;
+  return primary === copy.node && term > formerTerm && isPromoted && !isMoving;
+}
+
+/** Shows what the copy does until it `isDone`, or the time is over. */
+async function follow(
+  { replication: { group }, copy: { node } }: Target,
+  isDone: (now: Target, status: StatusDocument) => boolean,
+  success: string,
+  { runDir, timeout, json }: OrderOptions,
+  { err }: Terminal,
+): Promise<Result> {
+  const untilMs = performance.now() + timeout * 1000;
+  for (let told = { text: "", atMs: -Infinity }; ; await sleep(LOOK_EVERY_MS)) {
+    const { status } = await ownStatus(runDir);
+    const [now, atMs] = [targetOf(group, node, status), performance.now()];
+    if (typeof now !== "string" && isDone(now, status)) return done(success);
+    const text = typeof now === "string" ? now : copyText(group, now.copy);
+    if (atMs >= untilMs)
+      return {
+        ok: false,
+        reason: `${text}; it goes on, and \`systole status\` shows it`,
+        changed: true,
+        mayStillHappen: true,
+      };
+    if (json === true || text === told.text || atMs - told.atMs < TELL_EVERY_MS) continue;
+    err.write(`${sanitize(text)}\n`);
+    told = { text, atMs };
+  }
+}

@@ -1,0 +1,26 @@
+// The service `replicas`: gives an operator's order to the copy on this node, and writes to the journal who has given it.
+import { logEvent, newEvent } from "@systole/core/events";
+import * as v from "valibot";
+import { Author } from "../../node/control/author.js";
+import type { Answer } from "../../node/control/cluster-handle.js";
+import type { Service } from "../../node/peers/service.js";
+
+const Order = v.object({ kind: v.picklist(["promote", "recopy"]), resource: v.string(), author: Author });
+export type Order = v.InferOutput<typeof Order>;
+
+export const replicaService: Service<Order> = {
+  input: Order,
+  forReaders: () => false,
+  async answer({ kind, resource, author: { user } }, { handle, model, log, from }): Promise<Answer> {
+    const fields = { kind, name: resource, node: model().self, from, ...(user !== undefined && { user }) };
+    logEvent(log, newEvent("operator.requested", fields));
+    const answer = (await handle.replicas?.order(resource, kind === "recopy" ? "copy" : kind)) ?? {
+      ok: false,
+      reason: `${resource} is not a replicated resource`,
+    };
+    const { reason } = answer;
+    if (answer.ok) logEvent(log, newEvent("operator.done", { ...fields, reason }));
+    else logEvent(log, newEvent("operator.refused", { ...fields, code: "refused", reason }));
+    return answer;
+  },
+};

@@ -1,0 +1,147 @@
+// `systole restart` of a replicated group, with one switchover instead of an outage.
+//
+// 1. The standbys are restarted, one at a time.
+// 2. One of them becomes the primary, and the former primary is restarted.
+// 3. Copies that still need a restart get one more: a standby can lower some limits only after its primary has.
+//
+// Invariant: a step begins only when all copies follow, and a failover is as safe as at the beginning.
+import { setTimeout as sleep } from "node:timers/promises";
+import { type OperatorRequest, type RecordChange, timeLimit } from "@systole/core/ports";
+import type { Answer } from "../../node/control/cluster-handle.js";
+import { DEFAULT_TIMEOUT_MS, type RoutedOperation } from "../../node/control/protocol.js";
+import { inSteps, StepFailure } from "../../node/peers/every-node.js";
+import { route } from "../../node/peers/routed-operations.js";
+import type { DaemonContext } from "../../node/peers/service.js";
+import {
+  copyText,
+  isInStep,
+  replicationOf,
+  shortfallOf,
+  successorsOf,
+} from "../../node/status/replication.js";
+import type { Replication } from "../../node/status/replication-schema.js";
+import { hasOpenJob, whyLocked } from "../jobs/index.js";
+
+type Restart = Extract<RoutedOperation, { readonly command: "restart" }>;
+
+const LOOK_EVERY_MS = 100;
+/** Reports of a copy that has just been restarted may still be on their way. */
+const CALM_MS = 500;
+/** A copy finds out within this time after its start whether it needs another one. */
+const UPKEEP_MS = 6000;
+/** For undoing the moves, also after the operator's time is over. */
+const UNDO_MS = 60_000;
+
+const underWay = new Set<string>();
+
+export async function restartInTurn(
+  operation: Restart,
+  context: DaemonContext,
+  proceed: () => Promise<Answer>,
+): Promise<Answer> {
+  const before = replicationOf(operation.name, context.handle.status());
+  const running = before?.copies.filter(({ state }) => state !== "stopped" && state !== "unknown") ?? [];
+  if (before?.primary === undefined || running.length < 2) return proceed();
+  const { group } = before;
+  return inSteps(async (begin) => {
+    const { directories } = context;
+    const busy = hasOpenJob(directories.state)
+      ? await whyLocked(directories.run, { mends: true })
+      : undefined;
+    if (busy !== undefined || underWay.has(group))
+      throw new StepFailure(busy ?? `a restart of ${group} is under way`);
+    const behind = running.find((copy) => !isInStep(copy));
+    if (behind !== undefined)
+      throw new StepFailure(
+        `${copyText(group, behind)}; \`systole restart ${group} --node NODE\` restarts one copy`,
+      );
+    begin();
+    underWay.add(group);
+    return new RollingRestart(operation, before, context).run().finally(() => underWay.delete(group));
+  });
+}
+
+class RollingRestart {
+  private readonly timeoutMs: number;
+  private readonly signal: AbortSignal;
+
+  constructor(
+    private readonly operation: Restart,
+    private readonly before: Replication,
+    private readonly context: DaemonContext,
+  ) {
+    this.timeoutMs = operation.timeoutMs ?? DEFAULT_TIMEOUT_MS;
+    this.signal = timeLimit(this.timeoutMs);
+  }
+
+  async run(): Promise<Answer> {
+    const { group, copies } = this.before;
+    const nodes = copies.filter(isInStep).map(({ node }) => node);
+    const pending = (): readonly string[] =>
+      this.now().copies.flatMap(({ node, restartFor }) => (restartFor === undefined ? [] : node));
+    await this.round(nodes);
+    if (copies.some(({ restartFor }) => restartFor !== undefined)) {
+      await sleep(UPKEEP_MS);
+      await this.round(pending().filter((node) => nodes.includes(node)));
+    }
+    return {
+      ok: true,
+      reason: `${group} was restarted on ${nodes.join(", ")}; ${this.now().primary} has the primary`,
+    };
+  }
+
+  private async round(nodes: readonly string[]): Promise<void> {
+    const { primary = "" } = this.now();
+    for (const node of nodes) if (node !== primary) await this.restart(node);
+    if (nodes.includes(primary)) await this.restartPrimary(primary);
+  }
+
+  private async restart(node: string): Promise<void> {
+    must(await route({ ...this.operation, node }, this.context, this.signal));
+    await this.recovered();
+  }
+
+  /** An operator's move is in force again afterwards, and may bring the primary back. */
+  private async restartPrimary(node: string): Promise<void> {
+    const { group } = this.before;
+    const { record } = this.context.handle.status().policy;
+    const [to] = successorsOf(this.now(), record);
+    if (to === undefined) throw new StepFailure(`no standby can take over, so ${node} was not restarted`);
+    const earlier = record?.wishes.find((wish) => wish.kind === "move" && wish.group === group);
+    // It expires if this daemon dies.
+    const wish = { kind: "move", group, node: to, forMs: this.timeoutMs } as const;
+    const undo: RecordChange = earlier ? { kind: "wish", wish: earlier } : { kind: "revoke", wish };
+    try {
+      must(await this.request({ kind: "record", change: { kind: "wish", wish } }, this.signal));
+      await this.recovered();
+      await this.restart(node);
+    } finally {
+      // The former primary may be unable to take over again.
+      const { ok } = await this.request({ kind: "record", change: undo }, timeLimit(UNDO_MS));
+      if (!ok) await this.request({ kind: "record", change: { kind: "revoke", wish } }, timeLimit(UNDO_MS));
+    }
+    await this.recovered();
+  }
+
+  private async recovered(): Promise<void> {
+    for (let calmMs = 0; calmMs < CALM_MS; await sleep(LOOK_EVERY_MS)) {
+      const status = this.context.handle.status();
+      const problem =
+        shortfallOf([this.before], status) ?? (status.policy.stable ? undefined : status.policy.why);
+      if (this.signal.aborted) throw new StepFailure(problem ?? "its time is over");
+      calmMs = problem === undefined ? calmMs + LOOK_EVERY_MS : 0;
+    }
+  }
+
+  private request(request: OperatorRequest, signal: AbortSignal): Promise<Answer> {
+    return this.context.handle.request(request, signal);
+  }
+
+  private now(): Replication {
+    return replicationOf(this.before.group, this.context.handle.status()) ?? this.before;
+  }
+}
+
+function must({ ok, reason }: Answer): void {
+  if (!ok) throw new StepFailure(reason);
+}
