@@ -73,7 +73,13 @@ export async function whyNotListening(group: string, context: DaemonContext): Pr
 
 async function servicesOf(group: string, { model, handle }: DaemonContext): Promise<readonly Service[]> {
   const members = model().groups.find(({ key }) => key === group)?.resources ?? [];
-  const services: Service[] = [];
+  // The primary of a replicated resource answers on the addresses of the groups that run with it.
+  const services: Service[] = (handle.status().replication ?? []).flatMap(
+    ({ resource: name, boundGroups }) => {
+      const pid = boundGroups.includes(group) ? handle.replicas?.pidOf(name) : undefined;
+      return pid === undefined ? [] : { unit: undefined, name, pid };
+    },
+  );
   for (const { name, agent } of members.filter((one) => one.agent !== "ipaddr")) {
     const spec = specOf(model(), name);
     const unit = spec && (await handle.agent?.(agent).unit?.(spec, timeLimit(UNIT_MS)));

@@ -14,6 +14,8 @@ export interface Listener {
 export interface Service {
   readonly unit: string | undefined;
   readonly name: string;
+  /** The one process that listens. Absent: not known. */
+  readonly pid?: number;
   /** Of a socket unit, for which systemd listens. */
   readonly ports?: readonly string[];
 }
@@ -89,7 +91,7 @@ export function plainAddress(address: string): string {
 }
 
 async function socketsOf(
-  { unit, name, ports }: Service,
+  { unit, name, ports, pid: main }: Service,
   all: readonly Socket[],
 ): Promise<ReadonlySet<string> | undefined> {
   if (ports !== undefined) {
@@ -103,7 +105,7 @@ async function socketsOf(
     const text = await readFile(`/proc/${pid}/${unit ? "cgroup" : "comm"}`, "utf8").catch(() => "");
     // The instances of a unit count as its processes.
     const isOfUnit = text.split(/[/\n]/).some((part) => part === unit || part.startsWith(`${stem}@`));
-    if (!(unit ? isOfUnit : text.trim() === name)) continue;
+    if (!(main === undefined ? (unit ? isOfUnit : text.trim() === name) : Number(pid) === main)) continue;
     const descriptors = await readdir(`/proc/${pid}/fd`).catch(() => []);
     hasProcess ||= descriptors.length > 0;
     for (const fd of descriptors.filter((one) => Number(one) < MAX_DESCRIPTORS)) {
