@@ -6,9 +6,11 @@ import type { GroupMember, GroupSpec } from "@systole/core/ports";
 import * as v from "valibot";
 import { refusal } from "../../kit/exit-codes.js";
 import { SERVICE_AGENTS } from "../../node/config/resolve-resource.js";
+import { newAlert } from "../../node/problems/problems.js";
+import { replicationBehind, replicationOf } from "../../node/status/replication.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { Fault, type DrillOrder } from "./job.js";
-import { nodesIn, ownersIn, requireNone, type Obstacle } from "./machine.js";
+import { nodesIn, ownersIn, placedIn, requireNone, type Obstacle } from "./machine.js";
 
 export const DrillRequest = v.object({
   fault: Fault,
@@ -36,32 +38,43 @@ interface Target extends Pick<DrillOrder, "fault" | "owner"> {
   readonly watchdog: StatusDocument["nodes"][number]["watchdog"];
 }
 
-/** Throws the reason why there can be no such drill. */
-export function planDrill(request: DrillRequest, model: ClusterModel, status: StatusDocument): DrillOrder {
+/** Throws the reason why there can be no such drill. `ports`: where the services of the group listen, such as `80/tcp`, as far as that is known. */
+export function planDrill(
+  request: DrillRequest,
+  model: ClusterModel,
+  status: StatusDocument,
+  ports: readonly string[] = [],
+): DrillOrder {
   const { fault, maxGapMs } = request;
-  const group = groupOf(request.name, model);
+  const group = groupOf(request.name, model, status);
   const owner = ownersIn(status)[group.key];
   if (owner === undefined)
     throw refusal(
       `a drill needs a group that runs on exactly one node, and ${group.key} does not; see \`systole status\``,
     );
-  if (fault === "move" && status.record?.wishes.some((wish) => wish.group === group.key) === true)
+  const placed = fault === "move" ? placedIn(status, group.key) : undefined;
+  if (placed !== undefined)
     throw refusal(
-      `the drill would end an operator's move or ban of ${group.key}; run \`systole clear ${group.key}\` first`,
+      `the drill would end an operator's move or ban of ${placed}; run \`systole clear ${placed}\` first`,
     );
-  const service = fault === "stop-service" ? serviceOf(group, request.name) : undefined;
+  const replicated = replicationBehind(group.key, status)?.resource;
+  const server = model.groups.flatMap(({ resources }) => resources).filter(({ name }) => name === replicated);
+  const service =
+    fault === "stop-service"
+      ? serviceOf({ ...group, resources: [...server, ...group.resources] }, request.name)
+      : undefined;
   const watchdog = silences(fault) ? status.nodes.find(({ name }) => name === owner)?.watchdog : undefined;
   const target = { fault, owner, service, watchdog };
   const faultMs = request.faultMs ?? durationMs(target, model);
   checkWatchdog(target, faultMs, model);
-  requireNone(dangersOf(target, model, status), request.ignore);
+  requireNone([...dangersOf(target, model, status), ...unsafeFailovers(target, status)], request.ignore);
   return {
     kind: "drill",
     fault,
     group: group.key,
     owner,
     observer: observerOf(request, owner, group.home, status),
-    urls: request.url === undefined ? urlsOf(group, model) : [request.url],
+    urls: request.url === undefined ? urlsOf(group, model, ports) : [request.url],
     faultMs,
     resource: service?.name,
     maxGapMs,
@@ -73,9 +86,17 @@ export function planDrill(request: DrillRequest, model: ClusterModel, status: St
   };
 }
 
-function groupOf(name: string | undefined, { groups }: ClusterModel): GroupSpec {
+/** Clients reach a replicated resource through the group that runs with its primary. */
+function groupOf(name: string | undefined, { groups }: ClusterModel, status: StatusDocument): GroupSpec {
+  const [only, second] = groups.filter(({ key }) => replicationOf(key, status) === undefined);
+  const meant =
+    name === undefined
+      ? second === undefined
+        ? only?.key
+        : undefined
+      : (replicationOf(name, status)?.boundGroups[0] ?? name);
   const found =
-    groups.find(({ key }) => key === name || (name === undefined && groups.length === 1)) ??
+    groups.find(({ key }) => key === meant) ??
     groups.find(({ resources }) => resources.some((one) => one.name === name));
   if (found !== undefined) return found;
   const known = groups.map(({ key }) => key).join(", ") || "none";
@@ -149,7 +170,7 @@ function dangersOfFence(target: Target, model: ClusterModel): readonly Obstacle[
   return [fenced, { name: "peers-fenced", text }];
 }
 
-function dangersOf(target: Target, model: ClusterModel, { groups }: StatusDocument): readonly Obstacle[] {
+function dangersOf(target: Target, model: ClusterModel, status: StatusDocument): readonly Obstacle[] {
   const { fault, owner, service } = target;
   const hasFencing = devicesOf(model).length > 0 || model.fencing?.byWatchdog === true;
   if (hasFencing && (silences(fault) || service?.rules?.onFail === "fence"))
@@ -159,17 +180,26 @@ function dangersOf(target: Target, model: ClusterModel, { groups }: StatusDocume
   if (fault === "kill-daemon" && model.watchdog !== undefined)
     dangers.push({ name: "node-fenced", text: `the watchdog of ${owner} will reset its machine` });
   // A node that is cut off may also start the groups of its peers.
-  const stateful = groups
+  const stateful = status.groups
     .filter(({ copyOf, role }) => copyOf === undefined || role === "promoted")
     .filter((group) => fault === "cut-link" || group.owner === owner)
     .flatMap(({ resources }) => resources.filter(({ agent }) => !STATELESS.has(agent)))
-    .map(({ name }) => name);
+    .flatMap(({ name }) => (replicationOf(name, status) === undefined ? name : []));
   if (stateful.length > 0)
     dangers.push({
       name: "runs-twice",
       text: `without fencing, ${stateful.join(", ")} may run on two nodes at once, which damages shared data`,
     });
   return dangers;
+}
+
+function unsafeFailovers(
+  { fault, owner }: Target,
+  { replication = [] }: StatusDocument,
+): readonly Obstacle[] {
+  return replication
+    .filter(({ primary, isFailoverSafe }) => silences(fault) && primary === owner && !isFailoverSafe)
+    .map(({ group, why = "" }) => newAlert("failover-unsafe", [group], { group, primary: owner, why }));
 }
 
 /** The node that is least likely to take over, because only there the client's requests cross the network all the time. */
@@ -188,12 +218,20 @@ function observerOf({ from }: DrillRequest, owner: string, home: string, status:
   );
 }
 
-function urlsOf({ key, resources }: GroupSpec, model: ClusterModel): readonly string[] {
+function urlsOf(
+  { key, resources }: GroupSpec,
+  model: ClusterModel,
+  ports: readonly string[],
+): readonly string[] {
   const member = resources.find(({ agent }) => agent === "ipaddr");
   const spec = model.resources.find(({ name }) => name === member?.name);
   const address = (spec?.args[0] ?? spec?.parameters["ip"])?.split("/")[0];
   if (address === undefined) throw refusal(`${key} has no address; say with --url how users reach it`);
-  return ["http", "https"].map((scheme) => `${scheme}://${isIPv6(address) ? `[${address}]` : address}/`);
+  const host = isIPv6(address) ? `[${address}]` : address;
+  const tcp = ports.flatMap((port) => /^(\d+)\/tcp$/.exec(port)?.[1] ?? []);
+  return tcp.length === 0 || tcp.includes("80") || tcp.includes("443")
+    ? [`http://${host}/`, `https://${host}/`]
+    : tcp.map((port) => `tcp://${host}:${port}`);
 }
 
 function durationMs({ fault, service, watchdog }: Target, model: ClusterModel): number {

@@ -5,6 +5,7 @@ import type { Store } from "@systole/core/ports";
 import * as v from "valibot";
 import { refusal } from "../../kit/exit-codes.js";
 import { momentText } from "../../kit/terminal.js";
+import { checked } from "../../node/control/call-answers.js";
 import type { DaemonContext } from "../../node/peers/service.js";
 import { statusDocument } from "../../node/status/status-document.js";
 import { DrillRequest, planDrill } from "./drill-plan.js";
@@ -81,12 +82,20 @@ export class DrillScheduler {
     }
   }
 
-  private orderOf(request: DrillRequest): DrillOrder {
-    return planDrill(request, this.context.model(), statusDocument(this.context.handle.status()));
+  private orderOf(request: DrillRequest, ports?: readonly string[]): DrillOrder {
+    return planDrill(request, this.context.model(), statusDocument(this.context.handle.status()), ports);
+  }
+
+  /** Where the services of the group listen, as its node has found out for the probes of its address. */
+  private async portsOf({ owner, group }: DrillOrder): Promise<readonly string[]> {
+    const answer = await this.context.call(owner, "reachability", { ask: "verdict", group });
+    const verdict = checked(answer, v.object({ ports: v.array(v.string()) }));
+    return verdict.ok ? verdict.value.ports : [];
   }
 
   private async begin(request: DrillRequest): Promise<Job> {
-    const order = this.orderOf(request);
+    const ports = request.url === undefined ? await this.portsOf(this.orderOf(request)) : [];
+    const order = this.orderOf(request, ports);
     const start = { order, by: this.context.model().self, node: order.observer, ignore: request.ignore };
     const begun = await new JobClient(askThrough(this.context.directories.run)).begin(start);
     if (typeof begun === "string") throw refusal(begun);

@@ -8,6 +8,7 @@
 import { durationText } from "@systole/core/durations";
 import { errorText } from "@systole/core/errors";
 import { refusal } from "../../kit/exit-codes.js";
+import { replicationOf } from "../../node/status/replication.js";
 import { STEP_MS, type DrillOrder } from "./job.js";
 import { ownersIn, SETTLE_MS } from "./machine.js";
 import { ResetWatch } from "./reset-watch.js";
@@ -21,6 +22,9 @@ interface Fault {
   /** Idempotent. Also called without `cause`, by the successor of a worker that was killed or fenced. */
   readonly undo: () => Promise<void>;
 }
+
+/** Time for a standby to be promoted, and for the client to see its answers. */
+const TAKEOVER_MS = 5000;
 
 const FAULTS = {
   move,
@@ -130,6 +134,9 @@ function signalDaemon(
 
 function stopService({ group, owner, resource = "", faultMs }: DrillOrder, worker: Worker): Fault {
   const { machine } = worker;
+  // The end of its server counts as no failure, and is noticed at once.
+  const isReplicated = async (): Promise<boolean> =>
+    replicationOf(resource, await worker.status()) !== undefined;
   const health = async (): Promise<{ failures: number; isServed: boolean }> => {
     const { groups, stable } = await worker.status();
     const found = groups.find(({ key }) => key === group);
@@ -141,6 +148,7 @@ function stopService({ group, owner, resource = "", faultMs }: DrillOrder, worke
     async cause() {
       const before = await health();
       await machine.stopResource(resource);
+      if (await isReplicated()) return worker.jobs.pause(TAKEOVER_MS);
       const late = `the cluster did not start ${resource} again within ${durationText(faultMs)}`;
       await worker.retry(async () => {
         const { failures, isServed } = await health();
@@ -150,6 +158,7 @@ function stopService({ group, owner, resource = "", faultMs }: DrillOrder, worke
       await worker.jobs.pause(1000);
     },
     async undo() {
+      if (await isReplicated()) return;
       const isUnnoticed =
         ownersIn(await worker.settled())[group] === owner && (await health()).failures === 0;
       if (isUnnoticed) await machine.operate({ command: "restart", name: resource });

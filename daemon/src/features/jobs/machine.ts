@@ -3,6 +3,7 @@ import type { Store } from "@systole/core/ports";
 import { refusal } from "../../kit/exit-codes.js";
 import type { Operation } from "../../node/control/protocol.js";
 import type { WatchdogDrill } from "../../node/host/watchdog-drill.js";
+import { replicationBehind } from "../../node/status/replication.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import type { DrillClient } from "./drill-client.js";
 import { type UpdateOrder } from "./job.js";
@@ -80,6 +81,12 @@ export function ownersIn({ groups }: StatusDocument): Owners {
       owner !== null && copyOf === undefined && state === "started" ? [[key, owner]] : [],
     ),
   );
+}
+
+/** The group for which an operator's move or ban decides where this one runs: itself, or the replicated one that it runs with. */
+export function placedIn(status: StatusDocument, group: string): string | undefined {
+  const leader = replicationBehind(group, status)?.group;
+  return status.record?.wishes.find((wish) => wish.group === group || wish.group === leader)?.group;
 }
 
 export function nodesIn({ nodes }: StatusDocument): readonly string[] {

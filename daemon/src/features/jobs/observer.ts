@@ -8,10 +8,11 @@
 import { durationText } from "@systole/core/durations";
 import { errorText } from "@systole/core/errors";
 import { refusal } from "../../kit/exit-codes.js";
+import type { StatusDocument } from "../../node/status/status-schema.js";
 import { measure, type Serving } from "./drill-client.js";
 import { gapText } from "./drill-report.js";
 import { type DrillOrder, type Measured } from "./job.js";
-import { ownersIn, requireNone, type Owners } from "./machine.js";
+import { ownersIn, requireNone } from "./machine.js";
 import type { Steps, Transition, Worker } from "./worker.js";
 
 /** How long the client asks before the fault and after the return. */
@@ -28,20 +29,21 @@ export function observerSteps(worker: Worker, order: DrillOrder): Steps {
   };
 }
 
-/** Returns where the groups run. */
-async function check(worker: Worker, { fault, group, owner, observer }: DrillOrder): Promise<Owners> {
+/** Returns the status before the fault. */
+async function check(worker: Worker, { fault, group, owner, observer }: DrillOrder): Promise<StatusDocument> {
   const { machine, job } = worker;
   await worker.publish({ line: `${observer} checks that the cluster can do without ${owner}` });
   requireNone(await machine.doctor("cluster"), job.ignore);
-  const owners = ownersIn(await worker.settled());
+  const status = await worker.settled();
+  const owners = ownersIn(status);
   if (owners[group] !== owner) throw refusal(`${group} has just left ${owner}; try again`);
   const how = fault === "move" || fault === "stop-service" ? "standby" : "power-off";
   const groups = how === "standby" ? [group] : Object.keys(owners);
   requireNone(await machine.simulate({ node: owner, how, groups }), job.ignore);
-  return owners;
+  return status;
 }
 
-async function observe(worker: Worker, order: DrillOrder, owners: Owners): Promise<Transition> {
+async function observe(worker: Worker, order: DrillOrder, before: StatusDocument): Promise<Transition> {
   const client = await worker.machine.startClient(order.urls);
   const { target: url, attempts } = client;
   const watching = new AbortController();
@@ -54,7 +56,7 @@ async function observe(worker: Worker, order: DrillOrder, owners: Owners): Promi
       throw refusal(`${url} fails some requests even without a fault; choose another page with --url`);
     const line = `${order.observer} asks ${url} 50 times a second`;
     await worker.publish({ node: order.owner, step: "prepare", line });
-    problem = await awaitReturn(worker, order, owners).catch(errorText);
+    problem = await awaitReturn(worker, order, before).catch(errorText);
   } finally {
     await client.stop();
     watching.abort();
@@ -100,7 +102,11 @@ async function timeTakeover(
 }
 
 /** Waits until the owner has undone the fault, and moves the groups back. Returns the problem that the owner reports. */
-async function awaitReturn(worker: Worker, order: DrillOrder, owners: Owners): Promise<string | undefined> {
+async function awaitReturn(
+  worker: Worker,
+  order: DrillOrder,
+  before: StatusDocument,
+): Promise<string | undefined> {
   const { owner, observer, faultMs } = order;
   await worker.retry(async () => {
     const copy = await worker.jobs.copyOn(observer, worker.job.id);
@@ -109,7 +115,9 @@ async function awaitReturn(worker: Worker, order: DrillOrder, owners: Owners): P
     return isOver ? undefined : `${owner} has not come back; check its machine and its daemon`;
   }, faultMs + RETURN_MS);
   await worker.replicate();
-  await worker.restore(owners);
+  await worker.replicated(before.replication);
+  await worker.restore(ownersIn(before));
+  await worker.replicated(before.replication);
   await worker.jobs.pause(BASELINE_MS);
   return worker.job.problem;
 }

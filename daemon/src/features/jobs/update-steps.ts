@@ -11,9 +11,11 @@
 //
 // Invariants:
 // - At most one node is out of service, and it runs no group when its command or its reboot begins.
+// - The next node begins only when the standbys of replicated resources follow again, and a failover is as safe as before.
 // - The command and the reboot run at most once in a round: each is recorded on disk before it begins.
 import * as v from "valibot";
 import { refusal } from "../../kit/exit-codes.js";
+import { Replication } from "../../node/status/replication-schema.js";
 import { readStored, STEP_MS, writeStored, type UpdateOrder } from "./job.js";
 import { ownersIn, requireNone, type Machine } from "./machine.js";
 import type { Steps, Transition, Worker } from "./worker.js";
@@ -26,6 +28,8 @@ const RETRY_MS = 3000;
 const Notes = v.object({
   owners: v.record(v.string(), v.string()),
   wasInStandby: v.boolean(),
+  /** As it was before the hand-over. */
+  replication: v.optional(v.array(Replication)),
   /** The boot in which the command ran. */
   bootId: v.optional(v.string()),
   /** The command or reboot that was begun last, as its step and round. */
@@ -64,7 +68,11 @@ class Turn {
     const { worker, machine } = this;
     const { node } = machine;
     await worker.publish({ line: `${node} checks that the cluster can do without it` });
-    requireNone(await machine.doctor("cluster"), [...worker.job.ignore, "group-moving"]);
+    requireNone(await machine.doctor("cluster"), [
+      ...worker.job.ignore,
+      "group-moving",
+      "replica-catching-up",
+    ]);
     const status = await worker.settled();
     const mode = status.record?.modes[node];
     if (mode === "maintenance")
@@ -73,7 +81,7 @@ class Turn {
     const groups = Object.keys(owners).filter((group) => owners[group] === node);
     const absence = { node, how: "standby", groups } as const;
     if (groups.length > 0) requireNone(await machine.simulate(absence), worker.job.ignore);
-    await this.save({ owners, wasInStandby: mode === "standby" });
+    await this.save({ owners, wasInStandby: mode === "standby", replication: status.replication });
     const line = `${node} hands over ${groups.join(", ")}, and lets open connections finish`;
     return { step: "hand-over", line: groups.length > 0 ? line : undefined };
   }
@@ -137,7 +145,9 @@ class Turn {
     const { worker, order, notes } = this;
     const { node } = this.machine;
     await this.endStandby();
+    await worker.replicated(notes.replication);
     const { groups } = await worker.restore(notes.owners);
+    await worker.replicated(notes.replication);
     // Only now does it show whether the updated services start.
     await this.awaitHealth();
     const own = groups.filter(({ owner }) => owner === node).map(({ key }) => key);

@@ -96,7 +96,7 @@ async function showChange(
   return problem === undefined ? EXIT_CODES.ok : EXIT_CODES.error;
 }
 
-/** Nodes with the fewest groups come first, so that a bad update shows where it costs least. */
+/** Nodes with the fewest groups come first, so that a bad update shows where it costs least. Primaries come last, because a standby must not be older. */
 function startOf(command: readonly string[], options: UpdateOptions, status: StatusDocument): JobStart {
   if (JSON.stringify(command).length > JOB_LIMITS.commandLength)
     throw refusal(
@@ -110,8 +110,12 @@ function startOf(command: readonly string[], options: UpdateOptions, status: Sta
     );
   const all = nodesIn(status);
   const load = (node: string): number => status.groups.filter(({ owner }) => owner === node).length;
+  const leads = (node: string): number =>
+    Number(status.replication?.some(({ primary }) => primary === node) === true);
   // Among equal nodes this one is last, so that its terminal stays for as long as possible.
-  const byLoad = [...all.slice(1), status.node].toSorted((one, other) => load(one) - load(other));
+  const byLoad = [...all.slice(1), status.node].toSorted(
+    (one, other) => leads(one) - leads(other) || load(one) - load(other),
+  );
   const nodes = options.local === true ? [status.node] : [...new Set(options.nodes ?? byLoad)];
   const unknown = nodes.find((node) => !all.includes(node));
   if (unknown !== undefined) throw refusal(`there is no node ${unknown}; the nodes are ${all.join(", ")}`);

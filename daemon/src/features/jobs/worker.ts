@@ -7,6 +7,7 @@
 import { errorText } from "@systole/core/errors";
 import { type Clock, withoutSecrets } from "@systole/core/ports";
 import { refusal } from "../../kit/exit-codes.js";
+import { shortfallOf } from "../../node/status/replication.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { editSteps } from "./edits/edit-steps.js";
 import { faultSteps } from "./faults.js";
@@ -22,13 +23,15 @@ import {
   type JobChange,
 } from "./job.js";
 import { JobClient } from "./job-client.js";
-import { ownersIn, SETTLE_MS, type Machine, type Owners } from "./machine.js";
+import { ownersIn, placedIn, SETTLE_MS, type Machine, type Owners } from "./machine.js";
 import { observerSteps } from "./observer.js";
 import { procedureSteps } from "./procedures.js";
 import { updateSteps } from "./update-steps.js";
 
 /** Time for a daemon that was killed to start again. */
 const RESTART_MS = 30_000;
+/** @limit Databases: Wait of an update, a drill or a change of the settings for a standby to follow again. The job stops. */
+const CATCH_UP_MS = 10 * 60_000;
 const RETRY_MS = 250;
 const UNRECORDED = "the daemon has not recorded this worker";
 
@@ -127,6 +130,12 @@ export class Worker {
     return (await this.machine.daemon()).status;
   }
 
+  /** Waits until the copies of replicated resources that followed `before` do so again, and a failover is as safe. */
+  async replicated(before: StatusDocument["replication"]): Promise<void> {
+    if (before !== undefined)
+      await this.retry(async () => shortfallOf(before, await this.status()), CATCH_UP_MS);
+  }
+
   /** Waits until all nodes are active, no group moves, and the connections of groups that have left this node have ended. */
   async settled(): Promise<StatusDocument> {
     const unrest = async (): Promise<string | undefined> => unrestIn(await this.status());
@@ -140,8 +149,7 @@ export class Worker {
     let status = await this.settled();
     for (const [group, to] of Object.entries(owners)) {
       const { record } = status;
-      const isPlaced =
-        record?.wishes.some((wish) => wish.group === group) === true || record?.modes[to] !== undefined;
+      const isPlaced = placedIn(status, group) !== undefined || record?.modes[to] !== undefined;
       if (isPlaced || (ownersIn(status)[group] ?? to) === to) continue;
       // Under the home rule a move leaves nothing behind, and clearing one would cause a failback.
       const lasts = status.coordinator !== undefined;

@@ -7,13 +7,15 @@
 //
 // Timings that change much take a second edit, with the steps make-next and undo-next.
 //
-// Invariant: one daemon is replaced at a time, and the next only when that one has its groups and hears the peers that it heard before.
+// Invariant: one daemon is replaced at a time, and the next only when that one has its groups and hears the peers that it heard before,
+// and the standbys of replicated resources follow.
 import { errorText } from "@systole/core/errors";
 import * as v from "valibot";
 import { refusal } from "../../../kit/exit-codes.js";
 import { askNodes } from "../../../node/peers/ask-nodes.js";
 import { askEveryNode } from "../../../node/peers/every-node.js";
 import { LoggedChange } from "../../../node/reconfigure/change-log.js";
+import type { StatusDocument } from "../../../node/status/status-schema.js";
 import { type EditOrder } from "../job.js";
 import type { Steps, Transition, Worker } from "../worker.js";
 import { EditState, type EditQuestion } from "./edit-service.js";
@@ -59,7 +61,10 @@ async function make(worker: Worker, order: EditOrder, edit: NamedEdit): Promise<
   for (const node of order.turns) {
     // Such a node catches up when it is back.
     if (!order.needsAll && (await isLost(worker, node))) continue;
+    let replication: StatusDocument["replication"];
+    await worker.retry(async () => void ({ replication } = await worker.status()), START_MS);
     await change(worker, order, node, { ask: "make", edit });
+    if (!order.force) await worker.replicated(replication);
     await worker.publish({ line: `${node} uses the new settings` });
   }
 }
