@@ -108,6 +108,16 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot use the fence device {{ $labels.device }}."
           description: "Groups of a silent node are not taken over before it is fenced. Run `systole fence test NODE`."
+      - alert: SystoleStandbyLags
+        expr: |
+          max by (job, cluster, systole_cluster, group, node) (
+            systole_replica_lag_bytes * on (job, cluster, instance) group_left (systole_cluster) systole:target:info
+          ) > 64 * 1024 * 1024
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The copy of {{ $labels.group }} on {{ $labels.node }} is {{ $value | humanize1024 }}B behind."
+          description: "It is not promoted before it has caught up. Check its disk, the network, and long queries on it."
       - alert: SystoleHeartbeatsLate
         expr: |
           (increase(systole_heartbeats_late_total[10m]) > 3)

@@ -2,6 +2,7 @@
 import type { StatusDocument } from "@systole/daemon";
 import type { VNode } from "preact";
 import { ActionButton } from "./actions.js";
+import { CopyState, Failover } from "./copies.js";
 import { Badge, counted, linkTo, Section, Table, Words } from "./elements.js";
 import { Problems } from "./now.js";
 import {
@@ -32,6 +33,7 @@ export function GroupView({ name, status }: { name: string; status: StatusDocume
           state={group.isServed ? [`served by ${group.servers.join(", ")}`, "good"] : unservedState(group)}
         />{" "}
         <Words text={group.why} />
+        {group.replication !== undefined && !group.isDisabled && <Failover replication={group.replication} />}
       </p>
       <GroupActions group={group} status={status} />
       <Problems alerts={alertsAbout(group, status)} status={status} />
@@ -68,8 +70,9 @@ export function GroupView({ name, status }: { name: string; status: StatusDocume
   );
 }
 
-function hasCopies({ copies }: Group): boolean {
-  return copies.some(({ copyOf }) => copyOf !== undefined);
+/** It is moved and restarted as a whole. */
+function isOne({ copies, replication }: Group): boolean {
+  return replication !== undefined || copies.every(({ copyOf }) => copyOf === undefined);
 }
 
 function GroupActions({ group, status: { record } }: { group: Group; status: StatusDocument }): VNode {
@@ -77,7 +80,7 @@ function GroupActions({ group, status: { record } }: { group: Group; status: Sta
   const isMaintained = record?.maintenance === "cluster" || record?.maintenance.includes(name) === true;
   return (
     <div class="row">
-      {group.isServed && !hasCopies(group) && !isMaintained && (
+      {group.isServed && isOne(group) && !isMaintained && (
         <ActionButton label="Restart" action={{ command: "restart", name }} />
       )}
       <ActionButton label="Clear failures" action={{ command: "cleanup", name }} />
@@ -97,6 +100,7 @@ function GroupActions({ group, status: { record } }: { group: Group; status: Sta
 function NodeRow({ node, group, status }: { node: Node; group: Group; status: StatusDocument }): VNode {
   const { name } = node;
   const state = stateOn(group, name, status);
+  const copy = group.replication?.copies.find((one) => one.node === name);
   const failed = group.copies.flatMap(({ failures = [] }) => failures).find((one) => one.node === name);
   const wish = status.record?.wishes.find(
     (one) => one.group === group.name && one.node === name && one.role === undefined,
@@ -108,7 +112,8 @@ function NodeRow({ node, group, status }: { node: Node; group: Group; status: St
         <small>{nodeState(node, status)[0]}</small>
       </th>
       <td>
-        {state === undefined ? "–" : <Badge state={state} />}
+        {copy === undefined ? state === undefined ? "–" : <Badge state={state} /> : <CopyState copy={copy} />}
+        {copy?.why !== undefined && <small>{copy.why}</small>}
         {failed !== undefined && (
           <small>
             {counted(failed.count, "failure")}
@@ -119,7 +124,7 @@ function NodeRow({ node, group, status }: { node: Node; group: Group; status: St
       </td>
       <td>
         <div class="row">
-          {!hasCopies(group) && !group.servers.includes(name) && (
+          {isOne(group) && !group.servers.includes(name) && (
             <ActionButton label="Move here" action={{ command: "move", group: group.name, to: name }} />
           )}
           {status.record !== undefined && wish !== "ban" && (

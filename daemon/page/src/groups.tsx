@@ -2,6 +2,7 @@
 import type { HistoryDocument, StatusDocument } from "@systole/daemon";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import { Copies } from "./copies.js";
 import { Badge, durationText, linkTo, Section, timeText, useFirst, Words } from "./elements.js";
 import { PERIODS, Strip } from "./history.js";
 import { alertsAbout, membersOf, unservedState, type Group } from "./states.js";
@@ -107,6 +108,7 @@ function GroupItem({
       ) : (
         <Strip group={past} history={history} nodes={members.map((node) => node.name)} />
       )}
+      {group.replication !== undefined && !group.isDisabled && <Copies replication={group.replication} />}
       <small class="detail">
         <Words text={why} />
       </small>

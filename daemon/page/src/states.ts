@@ -3,6 +3,8 @@ import type { StatusDocument } from "@systole/daemon";
 
 export type Copy = StatusDocument["groups"][number];
 export type Node = StatusDocument["nodes"][number];
+export type Replication = NonNullable<StatusDocument["replication"]>[number];
+export type Replica = Replication["copies"][number];
 export type Tone = "good" | "warn" | "bad" | "quiet";
 export type State = readonly [word: string, tone: Tone];
 
@@ -13,12 +15,14 @@ export interface Group {
   readonly isServed: boolean;
   /** An operator has disabled it, or a group that it needs. */
   readonly isDisabled: boolean;
-  /** The nodes on which it runs. */
+  /** Undefined: no resource of it replicates. */
+  readonly replication: Replication | undefined;
+  /** The nodes on which it runs; of a replicated group, that of the primary. */
   readonly servers: readonly string[];
   readonly why: string;
 }
 
-export function groupsOf({ groups }: StatusDocument): readonly Group[] {
+export function groupsOf({ groups, replication: all }: StatusDocument): readonly Group[] {
   const byName = new Map<string, Copy[]>();
   for (const copy of groups) {
     const name = copy.copyOf ?? copy.key;
@@ -27,15 +31,23 @@ export function groupsOf({ groups }: StatusDocument): readonly Group[] {
   return [...byName].map(([name, copies]) => {
     const started = copies.filter(({ state, servedBy }) => state === "started" || servedBy !== undefined);
     const serving = started.find(({ promotable, role }) => promotable === undefined || role === "promoted");
-    const servers = [...new Set(started.flatMap(({ owner, servedBy }) => servedBy ?? owner ?? []))];
+    const replication = all?.find(({ group }) => group === name);
+    const servers = [
+      ...new Set(
+        started
+          .filter((copy) => replication === undefined || copy === serving)
+          .flatMap(({ owner, servedBy }) => servedBy ?? owner ?? []),
+      ),
+    ];
     const isDisabled = copies.some(({ disabledBy }) => disabledBy !== undefined);
     return {
       name,
       copies,
       isServed: serving !== undefined,
       isDisabled,
+      replication,
       servers,
-      why: (serving ?? copies[0])?.why ?? "",
+      why: replication === undefined || isDisabled ? ((serving ?? copies[0])?.why ?? "") : "",
     };
   });
 }

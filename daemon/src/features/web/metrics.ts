@@ -2,8 +2,9 @@
 import { nameOfCluster } from "../../node/status/status-document.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import type { Seen } from "./cluster-watch.js";
-import { flag, type Family, type Sample } from "./exposition.js";
+import { flag, gauge, type Family, type Sample } from "./exposition.js";
 import type { Settings } from "./page-questions.js";
+import { replicationMetrics } from "./replication-metrics.js";
 
 type Node = StatusDocument["nodes"][number];
 type Group = StatusDocument["groups"][number];
@@ -46,6 +47,7 @@ export function nodeMetrics({ status, version, pid }: Seen, settings?: Settings)
     ),
     gauge("systole_daemon_pid", "The process id of the daemon.", [{ value: pid }]),
     ...groupMetrics(status),
+    ...replicationMetrics(status.replication),
     ...peerMetrics(status),
     gauge("systole_quorate", "1 if this node may run groups.", [
       { value: flag(isolation?.serves !== false) },
@@ -132,10 +134,6 @@ function peerMetrics(status: StatusDocument): readonly Family[] {
       peers.map(({ name, late }) => ({ labels: { node: name }, value: (late?.longestMs ?? 0) / 1000 })),
     ),
   ];
-}
-
-function gauge(name: string, help: string, samples: readonly Sample[]): Family {
-  return { name, type: "gauge", help, samples };
 }
 
 function stateSamples({ name, state }: Node, { record }: StatusDocument): readonly Sample[] {

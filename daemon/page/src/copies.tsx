@@ -1,0 +1,62 @@
+// The copies of a replicated resource: the role, lag and progress of each, and whether a failover would be safe.
+import type { VNode } from "preact";
+import { Badge, Words } from "./elements.js";
+import type { Replica, Replication, Tone } from "./states.js";
+
+const TONES: Partial<Record<Replica["state"], Tone>> = {
+  primary: "good",
+  following: "good",
+  stopped: "quiet",
+  unknown: "bad",
+  blocked: "bad",
+  failed: "bad",
+};
+
+function bytesText(bytes: number): string {
+  const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), 4);
+  return `${Math.round(bytes / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
+}
+
+export function CopyState({ copy }: { copy: Replica }): VNode {
+  const { state, isSynchronous, lagBytes, progress } = copy;
+  const details = [
+    ...(state === "following" ? [isSynchronous ? "synchronous" : "asynchronous"] : []),
+    ...(lagBytes === undefined ? [] : [`lag ${bytesText(lagBytes)}`]),
+    ...(progress === undefined ? [] : [`${Math.floor(progress * 100)} %`]),
+  ];
+  return (
+    <>
+      <Badge state={[state === "unknown" ? "not heard" : state, TONES[state] ?? "warn"]} />{" "}
+      {progress !== undefined && <progress value={progress} aria-label="Progress" />}{" "}
+      <span class="quiet">{details.join(", ")}</span>
+    </>
+  );
+}
+
+export function Failover({ replication }: { replication: Replication }): VNode {
+  const { primary, isFailoverSafe, why = "" } = replication;
+  if (isFailoverSafe) return <Badge state={["a failover is safe", "good"]} />;
+  return (
+    <>
+      <Badge state={primary === undefined ? ["no primary", "bad"] : ["a failover is not safe", "warn"]} />{" "}
+      <Words text={why} />
+    </>
+  );
+}
+
+export function Copies({ replication }: { replication: Replication }): VNode {
+  return (
+    <div class="row detail">
+      <span>
+        <Failover replication={replication} />
+      </span>
+      {replication.copies
+        .filter(({ state }) => state !== "primary")
+        .map((copy) => (
+          <span key={copy.node}>
+            {copy.node} <CopyState copy={copy} />
+          </span>
+        ))}
+    </div>
+  );
+}
