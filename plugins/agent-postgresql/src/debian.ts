@@ -6,6 +6,10 @@ import { hasSystemd } from "@systole/sdk/node";
 import { type Installation, textOf } from "./installation.js";
 
 const UNIT_MS = 600_000;
+/** Replaces `auto` in start.conf. A `manual` of the operator stays when the database is given back. */
+const TAKEN = "manual # Systole starts this server";
+/** The clusters that postgresql.service starts. */
+const WANTED = "/run/systemd/generator/postgresql.service.wants";
 
 /** Such as `15/main`. */
 export async function debianClusters(): Promise<readonly string[]> {
@@ -42,8 +46,12 @@ export async function setStartedAtBoot(
 ): Promise<void> {
   const path = join(here.paths.config, "start.conf");
   const text = here.paths.cluster === undefined ? undefined : await textOf(path);
-  const changed = isStarted ? text?.replace(/^manual\b/m, "auto") : text?.replace(/^auto\b/m, "manual");
-  if (changed !== undefined && (await here.write(path, changed, signal, 0o644)) && hasSystemd())
+  if (text === undefined) return;
+  const changed = isStarted ? text.replace(TAKEN, "auto") : text.replace(/^[ \t]*auto\b/m, TAKEN);
+  const hasChanged = await here.write(path, changed, signal, 0o644);
+  // The file may have come from another node since systemd has read it.
+  const isWanted = existsSync(`${WANTED}/postgresql@${here.paths.cluster?.replace("/", "-")}.service`);
+  if (hasSystemd() && (hasChanged || (isWanted && !isStarted)))
     await here.asRoot(["systemctl", "daemon-reload"], signal);
 }
 

@@ -9,7 +9,7 @@ import { debianClusters, setStartedAtBoot, startCommand, unitOf } from "./debian
 import { type Host, Installation, pathsOf, textOf } from "./installation.js";
 import { findPostmaster } from "./postmaster.js";
 import { compare, factsOfPrimary, majorVersion, routeTo } from "./primary-facts.js";
-import { AGENT_ROLE, configured, REPLICATION_ROLE, setAccess, writeRole } from "./settings.js";
+import { AGENT_ROLE, configured, REPLICATION_ROLE, serverFile, setAccess, writeRole } from "./settings.js";
 
 const OLDEST_VERSION = 15;
 const START_MS = 600_000;
@@ -43,6 +43,10 @@ export async function propose(
       `${data} is a standby; run this on the machine with the primary, or remove its standby.signal if there is none any more`,
     );
   const postmaster = await findPostmaster(here.paths);
+  if (postmaster !== undefined && String(postmaster.port) !== (await configured(here, "port", signal)))
+    throw new Error(
+      `PostgreSQL uses the port ${postmaster.port}, which is not that of its configuration; write all its settings into ${join(config, "postgresql.conf")}`,
+    );
   const unit =
     parameters["cluster"] === undefined && postmaster !== undefined
       ? await unitOf(here, postmaster.pid, signal)
@@ -161,23 +165,24 @@ export async function release(
   { hasLatestData, starts }: Release,
   signal: AbortSignal,
 ): Promise<readonly string[]> {
-  const { data, work } = here.paths;
+  const { data, config, work } = here.paths;
   if (!existsSync(work) || (await findPostmaster(here.paths)) !== undefined) return [];
   await rm(join(work, "pgpass"), { force: true });
   if ((await identityOf(here.paths)) === undefined) return [`${data} has no complete database.`];
+  const [signalFile, command] = [join(data, "standby.signal"), startCommand(here)];
+  const lastStart = (await textOf(join(data, "postmaster.opts"))) ?? "";
+  // Otherwise the data is still the machine's own.
+  const isCopy = isStandby(here.paths) || lastStart.includes(serverFile(here.paths));
+  const isBehind = isCopy && !hasLatestData;
+  if (isCopy) await writeRole(here, {}, signal);
+  await (isBehind ? here.write(signalFile, "", signal) : rm(signalFile, { force: true }));
+  const kept = `${data} keeps a copy of the database, which is stopped and no longer follows.`;
+  // A machine that had no cluster of Debian before it joined has none again.
+  if (!existsSync(join(config, "postgresql.conf"))) return [`${kept} It has no configuration.`];
+  await setStartedAtBoot(here, !isBehind, signal);
   await setAccess(here, false, signal);
-  await writeRole(here, {}, signal);
-  await setStartedAtBoot(here, hasLatestData, signal);
-  const command = startCommand(here);
-  if (!hasLatestData)
-    return [
-      `${data} keeps a copy of the database, which is stopped and no longer follows. \`${command.join(" ")}\` opens it for reading.`,
-    ];
-  await rm(join(data, "standby.signal"), { force: true });
-  if (starts) await here.asRoot(command, signal, { timeoutMs: START_MS });
-  return [
-    starts
-      ? `PostgreSQL runs with the data in ${data}, without Systole.`
-      : `\`${command.join(" ")}\` starts PostgreSQL without Systole.`,
-  ];
+  if (isBehind) return [`${kept} \`${command.join(" ")}\` opens it for reading.`];
+  if (!starts) return [`\`${command.join(" ")}\` starts PostgreSQL without Systole.`];
+  await here.asRoot(command, signal, { timeoutMs: START_MS });
+  return [`PostgreSQL runs with the data in ${data}, without Systole.`];
 }
