@@ -3,6 +3,7 @@ import { isIP } from "node:net";
 import { INTERFACE_NAME, NODE_NAME } from "../../node/config/cluster-settings.js";
 import { parseAddressResource } from "../../node/config/resolve-resource.js";
 import { PRESET_NAMES, type PresetName } from "../../node/config/timings.js";
+import type { Proposal } from "../../node/plugins/lone-setup.js";
 
 export interface NodeAnswer {
   readonly name: string;
@@ -18,6 +19,10 @@ export interface Answers {
   readonly addresses: readonly string[];
   /** Services, in the order in which they start after the addresses. */
   readonly services: readonly string[];
+  /** Those of the services whose agents have said how to run them. */
+  readonly proposals: readonly Proposal[];
+  /** As `addresses`, for a standby of the replicated service. */
+  readonly standbyAddresses: readonly string[];
   /** Undefined: the times for a physical machine on which a new daemon can adopt the groups. */
   readonly preset: PresetName | undefined;
   /** The cluster's addresses are in a network of this machine, so each node finds their interface itself. */
@@ -32,6 +37,9 @@ export interface Answers {
 export function hasMajority(nodes: readonly NodeAnswer[]): boolean {
   return nodes.length > 2;
 }
+
+/** The name of the group of a replicated service, unless the operator gives one. */
+export const DATABASE_GROUP = "db";
 
 const WEB_SERVER = /^(?:nginx|haproxy|apache2?|httpd|caddy|lighttpd)$/;
 
@@ -80,8 +88,13 @@ export function nodeOf(text: string): NodeAnswer {
   return { name: name.toLowerCase(), address };
 }
 
+export const NO_STANDBY = "--standby-address needs a --service that replicates its data, such as a database";
+
 /** Checks answers against each other. */
-export function judgeTogether({ nodes, addresses: held, watchdog }: Answers): string | undefined {
+export function judgeTogether(answers: Answers): string | undefined {
+  const { nodes, standbyAddresses, proposals, watchdog } = answers;
+  const held = [...answers.addresses, ...standbyAddresses];
+  if (standbyAddresses.length > 0 && !proposals.some(({ isReplicated }) => isReplicated)) return NO_STANDBY;
   const names = nodes.map(({ name }) => name);
   const addresses = nodes.map((node) => node.address);
   if (new Set(names).size < names.length) return "two nodes have the same name; give each its own";

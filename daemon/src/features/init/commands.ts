@@ -21,7 +21,7 @@ export const commands: Commands = (program, terminal) => {
     .addOption(runDir())
     .option(
       "--cluster <name>",
-      "name of the cluster and its group; otherwise web, or on a terminal that of the service",
+      "name of the cluster and its group; otherwise web, db for a database, or on a terminal that of the service",
     )
     .option(
       "--node <name=address>",
@@ -35,6 +35,11 @@ export const commands: Commands = (program, terminal) => {
       collect,
     )
     .option("--service <name>", "service that runs with the address, such as nginx; repeatable", collect)
+    .option(
+      "--standby-address <address/prefix>",
+      "with a database: address that leads to a standby, for reading; repeatable",
+      collect,
+    )
     .option(
       "--preset <name>",
       "how soon a silent node counts as dead: lan, vm, cloud, wan; otherwise chosen for this machine",

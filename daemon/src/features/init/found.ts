@@ -5,17 +5,24 @@ import { SecretKey } from "@systole/auth-sealed/keys";
 import type { ClusterModel } from "@systole/core";
 import { errorText, timeLimit } from "@systole/core/ports";
 import { confirmation } from "../../kit/questions.js";
-import type { Terminal } from "../../kit/terminal.js";
+import { type Terminal, wrappedText } from "../../kit/terminal.js";
 import { STOP_OR_HANGUP, untilInterrupted } from "../../kit/until-interrupted.js";
 import { thisMachine } from "../../node/config/local-machine.js";
 import { isGood, readConfig } from "../../node/config/read-config.js";
 import { NewcomerFile } from "../../node/host/newcomer-file.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
 import { quorumProblem } from "../../node/plugins/lone-providers.js";
+import {
+  agentAndInstance,
+  managedIn,
+  type ManagedResource,
+  type Proposal,
+} from "../../node/plugins/lone-setup.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import { loadFounding, type Outcome } from "../nodes/index.js";
+import { loadCopies, loadFounding, type NewNode, type Outcome } from "../nodes/index.js";
 import { loadNeeds } from "../sync/index.js";
 import type { Answers } from "./answers.js";
+import { newSecret, secretFilesOf } from "./proposed-lines.js";
 import { firstNodeFile, unitsAmong } from "./written-files.js";
 
 export interface FoundOptions extends NodeDirectories {
@@ -35,17 +42,21 @@ const READERS = "systole-readers";
 
 export function found(answers: Answers, options: FoundOptions, terminal: Terminal): Promise<Outcome> {
   return untilInterrupted(async (signal) => {
-    const { NewNode, givenTokens, invitation, quorumSentence } = await loadFounding();
-    const node = new NewNode(options, terminal, signal);
+    const founding = await loadFounding();
+    const { givenTokens, invitation, quorumSentence, failoverSentence } = founding;
+    const node = new founding.NewNode(options, terminal, signal);
     const tokens = await givenTokens(options, terminal);
     // A file that is only written, into a new directory, does not concern the node that this machine may be.
     const replaces = options.start !== false || existsSync(join(options.haDir, "systole.yaml"));
     if (replaces && (await node.hasDaemon()))
       throw new Error("a daemon runs on this machine; stop it with `systole stop` first");
     const [{ name } = { name: "" }] = answers.nodes;
-    const text = await suitedFile(answers, name, options, terminal);
-    const model = await node.check(text, name);
+    await announce(answers.proposals, options, terminal);
     try {
+      for (const file of answers.proposals.flatMap((one) => Object.values(secretFilesOf(one))))
+        await node.write(file, newSecret(), 0o600);
+      const text = await suitedFile(answers, name, options, terminal);
+      const model = await node.check(text, name);
       if (options.start !== false) await node.takeUnits(model, confirmation(options), false);
       if (replaces) await node.setAsideFormerCluster();
       const [directory, key] = [await node.keyDirectory(model), SecretKey.generate()];
@@ -61,15 +72,13 @@ export function found(answers: Answers, options: FoundOptions, terminal: Termina
             "When the daemon runs, `systole invite` lets the next machine join.",
           ],
         };
-      await node.start();
-      let status: StatusDocument;
-      do status = await node.statusWhen((now) => isServing(now) || hasFailed(now), SERVE_MS);
-      while (!hasFailed(status) && status.operations?.some(({ action }) => action === "start") === true);
-      expectServing(status);
-      const serves = `${name} serves ${[...answers.addresses, ...answers.services].join(", ")}.`;
+      await serve(node, answers.proposals.length > 0 ? await managedIn(model) : [], model, options, signal);
+      const serves = `${name} serves ${[...answers.addresses, ...answers.standbyAddresses, ...answers.services].join(", ")}.`;
+      const isReplicated = answers.proposals.some((one) => one.isReplicated);
+      const promise = isReplicated ? failoverSentence(model, false) : quorumSentence(model);
       return {
         changed: true,
-        sentences: [serves, ...(await filesSentences(model)), quorumSentence(model)],
+        sentences: [serves, ...(await filesSentences(model)), promise],
         invitation: await invitation(options, tokens),
       };
     } catch (error) {
@@ -79,9 +88,47 @@ export function found(answers: Answers, options: FoundOptions, terminal: Termina
   }, STOP_OR_HANGUP);
 }
 
+/** Says what will happen to the services, and throws unless the operator agrees. */
+async function announce(
+  proposals: readonly Proposal[],
+  options: FoundOptions,
+  { out }: Terminal,
+): Promise<void> {
+  const notes = proposals.flatMap((one) => one.notes);
+  for (const note of notes) out.write(wrappedText(note, ""));
+  if (notes.length > 0 && (await confirmation(options)("Go on?")) !== true)
+    throw new Error("cancelled; nothing was written");
+}
+
+/** Starts the daemon, and throws unless it comes to serve. An undo then gives the resources back as they are now. */
+async function serve(
+  node: NewNode,
+  resources: readonly ManagedResource[],
+  { self }: ClusterModel,
+  { runDir }: FoundOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  for (const one of resources.filter(({ agent }) => agent.release !== undefined)) {
+    const before = await one.agent.status(one.spec, timeLimit(ASK_MS, signal));
+    const starts = before.ok && before.state === "running";
+    node.atUndo(() => node.release([one], { hasLatestData: true, starts }));
+  }
+  await node.start();
+  for (const { spec } of resources.filter(({ agent }) => agent.supports.replication === true)) {
+    await node.statusWhen(() => true, SERVE_MS);
+    const why = await (await loadCopies()).awaitPrimary({ runDir, resource: spec.name, node: self }, signal);
+    if (why !== undefined) throw new Error(`${spec.name} does not start: ${why}`);
+  }
+  let status: StatusDocument;
+  do status = await node.statusWhen((now) => isServing(now) || hasFailed(now), SERVE_MS);
+  while (!hasFailed(status) && status.operations?.some(({ action }) => action === "start") === true);
+  expectServing(status);
+}
+
 interface Wanted {
   readonly cluster?: string;
   readonly address?: readonly string[];
+  readonly standbyAddress?: readonly string[];
   readonly service?: readonly string[];
 }
 
@@ -90,22 +137,26 @@ export async function foundAlready(
   options: FoundOptions & Wanted,
   terminal: Terminal,
 ): Promise<Outcome | undefined> {
-  const { haDir, cluster, address = [], service = [] } = options;
+  const { haDir, cluster, address = [], standbyAddress = [], service = [] } = options;
   const loaded = await readConfig({ haDirectory: haDir });
   if (!isGood(loaded) || address.length === 0) return undefined;
   const { model, effective = [] } = loaded;
   const written = model.resources.flatMap(({ name, args }) => [name, (args[0] ?? "").split("/")[0]]);
   const isNamed =
     cluster === undefined || effective.some(({ key, value }) => key === "cluster" && value === cluster);
-  const wanted = [...address.map((one) => one.split("/")[0]), ...service];
+  const agents = model.groups.flatMap(({ resources }) => resources.map(({ agent }) => agent));
+  const wanted = [
+    ...[...address, ...standbyAddress].map((one) => one.split("/")[0]),
+    ...service.filter((text) => !agents.includes(agentAndInstance(text)[0] ?? "")),
+  ];
   if (!isNamed || !wanted.every((one) => written.includes(one))) return undefined;
   if (new NewcomerFile(options.stateDir).exists())
     throw new Error(
       `${model.self} was deleted from this cluster, or has not finished joining it; run \`systole join\`, or make a new cluster with --force`,
     );
-  const { NewNode } = await loadFounding();
+  const founding = await loadFounding();
   const changed =
-    options.start !== false && (await new NewNode(options, terminal, timeLimit(SERVE_MS)).start());
+    options.start !== false && (await new founding.NewNode(options, terminal, timeLimit(SERVE_MS)).start());
   return {
     changed,
     sentences: [
@@ -124,7 +175,7 @@ async function suitedFile(
   const units = unitsAmong(answers.services, options.haDir);
   const systoleYaml = {
     path: join(options.haDir, "systole.yaml"),
-    text: firstNodeFile(answers, { paths: [], units }),
+    text: firstNodeFile(answers, { paths: {}, units }),
   };
   const { model } = await readConfig({ haDirectory: options.haDir, node, systoleYaml, isElsewhere: true });
   if (model === undefined) return systoleYaml.text;
@@ -138,10 +189,12 @@ async function suitedFile(
   const { needsOnMachine, outermost } = await loadNeeds();
   // The check of the configuration says why an agent cannot be loaded.
   const needs = await needsOnMachine(model).catch(() => []);
+  const pathsOf = ({ resources }: ClusterModel["groups"][number]): readonly string[] =>
+    outermost(needs.flatMap((one) => (resources.some(({ name }) => name === one.resource) ? one.paths : [])));
   return firstNodeFile(
     { ...answers, ...(silent !== undefined && { ping: undefined }) },
     {
-      paths: outermost(needs.flatMap(({ paths }) => paths)),
+      paths: Object.fromEntries(model.groups.map((group) => [group.key, pathsOf(group)])),
       units,
       readers: thisMachine().groupId(READERS) === undefined ? undefined : READERS,
     },
@@ -172,7 +225,7 @@ function hasFailed({ groups }: StatusDocument): boolean {
 
 function expectServing(status: StatusDocument): void {
   if (isServing(status)) return;
-  const [group] = status.groups;
+  const group = status.groups.find(({ state }) => state !== "started");
   const failed = group?.resources.find(({ reason }) => reason !== undefined);
   throw new Error(
     `${failed === undefined ? group?.why : `${failed.name} does not start: ${failed.reason}`}; this machine is as it was`,

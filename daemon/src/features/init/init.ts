@@ -11,9 +11,11 @@ import { selfName } from "../../node/config/read-config.js";
 import { SERVICE_AGENTS } from "../../node/config/resolve-resource.js";
 import type { PresetName } from "../../node/config/timings.js";
 import { DEFAULT_WATCHDOG } from "../../node/config/watchdog-config.js";
+import { agentAndInstance, agentCalled, proposalsFor } from "../../node/plugins/lone-setup.js";
 import { loadFounding, type Outcome } from "../nodes/index.js";
 import {
   clusterNameFor,
+  DATABASE_GROUP,
   hasMajority,
   judgeAddress,
   judgeCluster,
@@ -39,6 +41,7 @@ export interface InitOptions extends FoundOptions {
   readonly interface?: string;
   /** With the length of the prefix, or without it if the address is in a network of this machine. */
   readonly address?: readonly string[];
+  readonly standbyAddress?: readonly string[];
   readonly service?: readonly string[];
   readonly preset?: string;
   /** Fence by watchdog. Undefined: ask where that is possible. */
@@ -93,20 +96,35 @@ export async function init(
 
 async function answersOf(options: InitOptions, isFirst: boolean, parts: InitParts): Promise<Answers> {
   const asked = await askFor(options, isFirst, parts);
+  if (!isFirst) await expectCopyable(asked.services);
+  const proposals = await proposalsFor(asked.services);
+  const standbyAddresses = options.standbyAddress ?? [];
   const watchdog = options.watchdog ?? (await offerWatchdog(asked, options, parts));
   const usual = isFirst && isGuest() ? "vm" : undefined;
   const answers: Answers = {
     ...asked,
+    ...(proposals.some(({ isReplicated }) => isReplicated) && { cluster: options.cluster ?? DATABASE_GROUP }),
+    proposals,
+    standbyAddresses,
     watchdog,
     preset: (options.preset as PresetName | undefined) ?? usual,
     ping: options.ping ?? (hasMajority(asked.nodes) ? undefined : parts.gateway),
     isLocal:
       options.interface === undefined &&
-      asked.addresses.every((one) => networkOf([one], parts) !== undefined),
+      [...asked.addresses, ...standbyAddresses].every((one) => networkOf([one], parts) !== undefined),
   };
   const problem = judgeTogether(answers);
   if (problem !== undefined) throw new Error(problem);
   return answers;
+}
+
+/** A service that its agent sets up needs `join` on the other machines. */
+async function expectCopyable(services: readonly string[]): Promise<void> {
+  for (const service of services)
+    if ((await agentCalled(agentAndInstance(service)[0] ?? ""))?.agent.propose !== undefined)
+      throw new Error(
+        `${service} cannot be set up with files for copying; leave out --node, and run \`systole join\` on the other machines`,
+      );
 }
 
 function ownName({ haDir }: InitOptions, { machine }: InitParts): string {
@@ -115,7 +133,7 @@ function ownName({ haDir }: InitOptions, { machine }: InitParts): string {
 
 /** Adds to the options what this machine knows. */
 function completed(options: InitOptions, parts: InitParts): InitOptions {
-  const { node, address } = options;
+  const { node, address, standbyAddress } = options;
   const nodes = node?.map((text) => withAddress(text, parts));
   const own = ownNode(options, parts, [
     ...(nodes ?? []).map((text) => nodeOf(text).address),
@@ -126,6 +144,7 @@ function completed(options: InitOptions, parts: InitParts): InitOptions {
     ...options,
     ...(nodes !== undefined && { node: isAnother ? [`${own.name}=${own.address}`, ...nodes] : nodes }),
     ...(address !== undefined && { address: address.map((text) => withPrefix(text, parts)) }),
+    ...(standbyAddress && { standbyAddress: standbyAddress.map((text) => withPrefix(text, parts)) }),
   };
 }
 
@@ -163,6 +182,7 @@ function expectValid(options: InitOptions): void {
     ["--ping", options.ping, judgePing],
     ...(options.node ?? []).map((text) => ["--node", text, judgeNode] as const),
     ...(options.address ?? []).map((text) => ["--address", text, judgeAddress] as const),
+    ...(options.standbyAddress ?? []).map((text) => ["--standby-address", text, judgeAddress] as const),
   ];
   for (const [flag, value, judge] of judged) {
     const problem = value === undefined ? undefined : judge(value);

@@ -5,13 +5,23 @@ import { thisMachine } from "../../node/config/local-machine.js";
 import { isProxy } from "../../node/config/handover.js";
 import { lookupOn, nativeAgent, resolveResource } from "../../node/config/resolve-resource.js";
 import { type Answers, hasMajority } from "./answers.js";
+import {
+  copiesEntries,
+  type Entries,
+  linesOf,
+  membersFor,
+  primaryEntries,
+  proposedEntries,
+  sectionOf,
+  standbyEntries,
+} from "./proposed-lines.js";
 
 export const KEY_FILE = "cluster.key";
 
 /** What `init` has found out about the machine. */
 interface Found {
-  /** The files of the services. */
-  readonly paths: readonly string[];
+  /** By group: the files of its services. */
+  readonly paths: Readonly<Record<string, readonly string[]>>;
   /** See `unitsAmong`. */
   readonly units: readonly string[];
   /** The group under which `systole web` reads the state. */
@@ -20,14 +30,9 @@ interface Found {
 
 /** The text of systole.yaml for a cluster that other machines join. It needs no change for any number of them. */
 export function firstNodeFile(answers: Answers, { paths, units, readers }: Found): string {
-  const { cluster, nodes, interface: device, addresses, isLocal, services, preset, watchdog } = answers;
-  const resources = [
-    ...addresses.map((address) => (isLocal ? address : onInterface(address, device))),
-    ...services,
-  ];
-  const sync = `sync: # change these on the serving node; the others get them once they are tested
-  ${keyText(cluster)}: { paths: ${inline(paths)}, copy: auto, follow: true }
-`;
+  const { cluster, nodes, interface: device, proposals, preset, watchdog } = answers;
+  const entries = [proposedEntries(proposals), ...groupEntries(answers)];
+  const services = answers.services.filter((text) => !proposals.some(({ service }) => service === text));
   return `# Written by \`systole init\`. Change it on any node, and run \`systole apply\`. \`systole config explain KEY\` shows what a key means.
 cluster: ${inline(cluster)}
 preset: ${preset ?? "lan"} # how soon a silent node counts as dead
@@ -37,11 +42,34 @@ nodes: # \`systole join\` and \`systole node delete\` change this list
 ${nodes.map(({ name, address }) => `  ${keyText(name)}: { address: ${inline(address)} }\n`).join("")}media:
   - unicast: { interface: ${inline(device)} } # to the addresses above
 plugins:
-${quorumLines(answers)}quorum: [majority] # of three nodes or more, only a majority serves
+${quorumLines(answers)}${linesOf("plugins", entries)}quorum: [majority] # of three nodes or more, only a majority serves
 ${watchdog ? WATCHDOG_LINE : ""}groups:
-  ${keyText(cluster)}:
-    resources: ${inline(resources)} # started in this order; they stay on their node until it fails
-${resourceLines(services, units)}${paths.length === 0 ? "" : sync}`;
+${linesOf("groups", entries)}${sectionOf("constraints", entries)}${resourceLines(services, units, entries)}${syncLines(paths)}`;
+}
+
+function groupEntries(answers: Answers): readonly Entries[] {
+  const { cluster, interface: device, isLocal, services, proposals } = answers;
+  const placed = (addresses: readonly string[]): readonly string[] =>
+    addresses.map((address) => (isLocal ? address : onInterface(address, device)));
+  const resources = [...placed(answers.addresses), ...membersFor(services, proposals)];
+  const replicated = proposals.find(({ isReplicated }) => isReplicated)?.name;
+  const remark = "started in this order; they stay on their node until it fails";
+  if (replicated === undefined)
+    return [{ groups: [`${keyText(cluster)}:`, `  resources: ${inline(resources)} # ${remark}`] }];
+  return [
+    copiesEntries(cluster, replicated),
+    primaryEntries(cluster, resources),
+    standbyEntries(cluster, replicated, placed(answers.standbyAddresses)),
+  ];
+}
+
+function syncLines(paths: Found["paths"]): string {
+  const lines = Object.entries(paths)
+    .filter(([, own]) => own.length > 0)
+    .map(([group, own]) => `  ${keyText(group)}: { paths: ${inline(own)}, copy: auto, follow: true }\n`);
+  return lines.length === 0
+    ? ""
+    : `sync: # change these on the serving node; the others get them once they are tested\n${lines.join("")}`;
 }
 
 /** The operator may have named another one. */
@@ -83,7 +111,11 @@ ${resourceLines(services)}`;
 }
 
 /** The key `resources` with the settings of these services; empty if they need none. */
-export function resourceLines(services: readonly string[], units: readonly string[] = []): string {
+export function resourceLines(
+  services: readonly string[],
+  units: readonly string[] = [],
+  more: readonly Entries[] = [],
+): string {
   const others = [...new Set(services)].filter(
     (text) => nativeAgent(text.split("::")[0] ?? "") === undefined,
   );
@@ -97,7 +129,7 @@ export function resourceLines(services: readonly string[], units: readonly strin
       return `${keyText(text)}: { ${agent}handover: ${isProxy(text)} }`;
     }),
   ];
-  return lines.length === 0 ? "" : `resources:\n${lines.map((line) => `  ${line}\n`).join("")}`;
+  return sectionOf("resources", [...more, { resources: lines }]);
 }
 
 /** The bare names that stand for a unit on this machine. In a file such a name means the init script, whose agent does not know the unit's files. */

@@ -69,6 +69,7 @@ export const commands: Commands = (program, terminal) => {
       collect,
     )
     .option("--keep-files", "do not replace the files that `sync` names by those of the cluster")
+    .option("--replace-data", "let the cluster's database replace one that has been used on this machine")
     .option("--yes", "ask no questions")
     .option("--force", "move the configuration of another cluster aside")
     .option("--json", "print ok, changed and reason as JSON")

@@ -11,6 +11,7 @@ import { features } from "../../node/feature.js";
 import { NewcomerFile } from "../../node/host/newcomer-file.js";
 import { replaceTakenUnits, takenUnits } from "../../node/host/taken-units.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
+import { managedIn } from "../../node/plugins/lone-setup.js";
 import { loadFoundFiles } from "../sync/index.js";
 import type { NewNode } from "./new-node.js";
 import { filesOf } from "./offer.js";
@@ -27,11 +28,13 @@ export async function giveBack(node: NewNode, options: GiveBackOptions): Promise
   for (const feature of features()) await feature.giveBack?.(options);
   await node.disableOwnUnits();
   const units = await enableUnits(node, stateDir, isLast || (model !== undefined && !hasDisk(model)));
+  const services = model === undefined ? [] : [...(await managedIn(model))];
   // The restored files may be those of a cluster that had deleted this machine before it joined again.
   do {
     // The last node has the only copy of the service's files.
     if (!keepFiles && !isLast)
       for (const line of await (await loadFoundFiles()).restoreFoundFiles(stateDir)) node.say(line);
+    await node.release(services.splice(0), { hasLatestData: isLast, starts: isLast });
     await deleteConfiguration(resolve(haDir));
     await node.clearState();
     await restoreFormer(node, [stateDir, haDir]);

@@ -18,6 +18,7 @@ export const nodes: Feature = {
       : undefined,
 };
 
+export type { NewNode } from "./new-node.js";
 export type { Outcome } from "./outcome.js";
 
 /** What `init` needs to make a running cluster. */
@@ -27,3 +28,5 @@ export const loadFounding = async () => ({
   ...(await import("./edit-members.js")),
   ...(await import("./quorum-sentence.js")),
 });
+
+export const loadCopies = () => import("./copies.js");

@@ -13,7 +13,7 @@ import { unknownOutcome } from "../../kit/exit-codes.js";
 import { PATIENT } from "../../kit/patient-connect.js";
 import { orUndefined } from "../../kit/or-undefined.js";
 import { askSecret, confirmation } from "../../kit/questions.js";
-import type { Terminal } from "../../kit/terminal.js";
+import { type Terminal, wrappedText } from "../../kit/terminal.js";
 import { pause, STOP_OR_HANGUP, untilInterrupted } from "../../kit/until-interrupted.js";
 import { DEFAULT_UDP_PORT } from "../../node/config/cluster-settings.js";
 import { thisMachine } from "../../node/config/local-machine.js";
@@ -21,34 +21,34 @@ import { selfName } from "../../node/config/read-config.js";
 import { keyDirectory } from "../../node/config/security.js";
 import { NewcomerFile } from "../../node/host/newcomer-file.js";
 import { askNodes } from "../../node/peers/ask-nodes.js";
-import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
 import { fetchPlugin, missingAmong, outsideEntriesIn } from "../../node/reconfigure/plugin-copies.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
 import { keyIn, keyText } from "../../node/reconfigure/member-keys.js";
 import { KEEPS_FILES } from "../sync/index.js";
+import { askOwnDaemon } from "./edit-members.js";
 import { type JoinChannel, openChannel } from "./join-channel.js";
 import { type Admitted, expected, type FromMachine, FromNode, type OwnAddress } from "./join-messages.js";
+import { type DataOptions, JoiningServices } from "./joining-services.js";
 import { NewNode } from "./new-node.js";
 import { firstMedium } from "./offer.js";
 import { type Outcome, report } from "./outcome.js";
 import { quorumSentence } from "./quorum-sentence.js";
 import { checkedToken, tokensIn } from "./tokens.js";
 
-export interface JoinOptions extends NodeDirectories {
+export interface JoinOptions extends DataOptions {
   readonly node?: string;
   readonly address?: readonly string[];
   readonly tokenFile?: string;
   /** Milliseconds. */
   readonly wait?: number;
   readonly keepFiles?: boolean;
-  readonly yes?: boolean;
   readonly force?: boolean;
-  readonly json?: boolean;
 }
 
 const CONNECT_MS = 10_000;
 const RETRY_MS = 2000;
+const MINUTE_MS = 60_000;
 /** How long the new daemon has to hear all nodes. */
 const HEARD_MS = 20_000;
 /** How long a daemon with old files has to reach a peer. After the shortest `initdead` of the presets it could serve alone. */
@@ -92,8 +92,11 @@ export function joinCluster(
         waitMs,
         signal,
       );
-      const init = { name, node, channel, options, invitesNext: typed !== undefined, onOffer, signal };
-      return await new Join(init).run().finally(() => socket.destroy());
+      const services = new JoiningServices(node, options, signal);
+      const init = { name, node, services, channel, options, onOffer, signal };
+      const joining = new Join({ ...init, invitesNext: typed !== undefined });
+      const joined = await joining.run().finally(() => socket.destroy());
+      return services.replicated.length === 0 ? joined : await withCopies(joined, init);
     } catch (error) {
       if (!mayBeMember || signal.aborted) throw error;
       const changed = await node.start();
@@ -108,6 +111,24 @@ export function joinCluster(
   return report("join", options, shown, (terminal) =>
     untilInterrupted((signal) => work(terminal, signal), STOP_OR_HANGUP),
   );
+}
+
+/** Says that the machine has joined, and waits for its copies of the data. */
+async function withCopies(
+  { sentences, invitation }: Outcome,
+  { name, node, services, options }: Pick<JoinInit, "name" | "node" | "services" | "options">,
+): Promise<Outcome> {
+  // The last one is about the quorum, which promises less for a replicated service.
+  const [joined, beganMs] = [sentences.slice(0, -1), performance.now()];
+  if (options.json !== true) for (const sentence of joined) node.say(wrappedText(sentence, "").trimEnd());
+  const copied = await services.follow(name);
+  const promise = await askOwnDaemon<string>(options.runDir, { ask: "quorum" }).catch(() => []);
+  const forMs = (invitation?.forMs ?? 0) - Math.floor((performance.now() - beganMs) / MINUTE_MS) * MINUTE_MS;
+  return {
+    changed: true,
+    sentences: [options.json === true ? joined : [], copied, promise].flat(),
+    invitation: invitation && forMs > 0 ? { ...invitation, forMs } : undefined,
+  };
 }
 
 /** `HOST`, `HOST:PORT`, or `[ADDRESS]:PORT`. */
@@ -213,6 +234,7 @@ async function reach(
 interface JoinInit {
   readonly name: string;
   readonly node: NewNode;
+  readonly services: JoiningServices;
   readonly channel: JoinChannel<FromMachine>;
   readonly options: JoinOptions;
   /** The operator has pasted a line or a token, and gets the next one. */
@@ -251,7 +273,7 @@ class Join {
   }
 
   private async steps(): Promise<Outcome> {
-    const { name, node, channel, options, invitesNext, signal } = this.init;
+    const { name, node, services, channel, options, invitesNext, signal } = this.init;
     const own = {
       name,
       key: keyText(this.key.public),
@@ -273,6 +295,7 @@ class Join {
       await node.write(path, Buffer.from(content, "base64"), 0o600);
     if (givesPlugins === true) await this.fetchPlugins(systoleYaml);
     const model = await node.check(systoleYaml, name);
+    await services.admit(model);
     await node.takeUnits(model, confirmation(options), true);
     channel.send({ say: "ready" });
     this.isPending = true;
@@ -280,6 +303,7 @@ class Join {
     const admitted = expected("admitted", await this.receive(signal));
     await this.install(model, admitted);
     await node.write("systole.yaml", systoleYaml, secretsIn(systoleYaml).length > 0 ? 0o600 : 0o644);
+    await services.prepare();
     await node.start();
     // A daemon waits for initdead if a ping node does not answer.
     const activeMs = HEARD_MS + (model.pingNodes.length > 0 ? model.timings.initialDeadMs : 0);

@@ -13,6 +13,7 @@ import { NewcomerFile } from "../../node/host/newcomer-file.js";
 import { takenUnits } from "../../node/host/taken-units.js";
 import { askNode } from "../../node/peers/ask-nodes.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
+import { copiesOf, isIndispensable } from "./copies.js";
 import { statusOf } from "./edit-members.js";
 import { giveBack, type GiveBackOptions } from "./give-back.js";
 import { NewNode } from "./new-node.js";
@@ -41,7 +42,7 @@ export function leave(options: LeaveOptions, shown: Terminal): Promise<number> {
     if (!hasDaemon && !hasLeft && !existsSync(join(haDir, "systole.yaml")))
       return { changed: false, sentences: ["This machine is not a node of a cluster."] };
     const status = hasDaemon && !hasLeft ? await statusOf(runDir) : undefined;
-    const obstacle = hasLeft ? undefined : whyToStay(status);
+    const obstacle = hasLeft ? undefined : (whyToStay(status) ?? (await whyDataStays(status, runDir)));
     if (obstacle !== undefined && !force) throw new Error(`nothing was changed: ${obstacle}`);
     const question = questionFor(status, await takenUnits(stateDir));
     if ((await confirmation(options, false)(question)) !== true)
@@ -76,6 +77,15 @@ function whyToStay(status: StatusDocument | undefined): string | undefined {
     if (peers.every((peer) => unable.has(peer)))
       return `no other node can take ${copyOf} over; \`systole status\` shows why. With --force it stops`;
   }
+  return undefined;
+}
+
+async function whyDataStays(status: StatusDocument | undefined, runDir: string): Promise<string | undefined> {
+  const { node = "", groups = [] } = status ?? {};
+  const own = groups.filter(({ copyOf, home }) => copyOf !== undefined && home === node);
+  for (const { name } of own.flatMap(({ resources }) => resources))
+    if (isIndispensable(node, await copiesOf(runDir, name)))
+      return `${node} may have the only current copy of ${name}; wait until \`systole status\` shows another that can be the primary. With --force the cluster may lose data`;
   return undefined;
 }
 

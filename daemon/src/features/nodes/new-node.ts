@@ -8,11 +8,11 @@ import { KeyDirectory } from "@systole/auth-sealed/keys";
 import { type ClusterModel, specOf } from "@systole/core";
 import { replaceFile } from "@systole/core/files";
 import { NodeClock, NodeProcesses } from "@systole/core/node";
-import { errorText, SystoleError, timeLimit } from "@systole/core/ports";
+import { errorText, type Release, SystoleError, timeLimit } from "@systole/core/ports";
 import { hasSystemd, SystemdUnits } from "@systole/sdk/node";
 import { DEFAULT_HA_DIRECTORY, DEFAULT_RUN_DIRECTORY, DEFAULT_STATE_DIRECTORY } from "../../kit/options.js";
 import { silent } from "../../kit/logger.js";
-import type { Terminal } from "../../kit/terminal.js";
+import { sanitize, type Terminal } from "../../kit/terminal.js";
 import { pause } from "../../kit/until-interrupted.js";
 import { formatProblem } from "../../node/config/problem-text.js";
 import { errorsAmong, type Problem } from "../../node/config/problem.js";
@@ -22,6 +22,7 @@ import { controlSocketPath } from "../../node/control/run-directory.js";
 import { noteTakenUnits, replaceTakenUnits, takenUnits } from "../../node/host/taken-units.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
 import { agentsOf } from "../../node/plugins/lone-providers.js";
+import { HOOK_MS, type ManagedResource } from "../../node/plugins/lone-setup.js";
 import { missingSecrets, refusals, unfitResources } from "../../node/plugins/plugin-problems.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { keyDirectoryOf } from "../../node/reconfigure/member-keys.js";
@@ -97,6 +98,19 @@ export class NewNode {
 
   removeAtUndo(paths: readonly string[]): void {
     for (const path of paths) this.undoing.push(() => rm(path, { recursive: true, force: true }));
+  }
+
+  atUndo(step: () => Promise<unknown>): void {
+    this.undoing.push(step);
+  }
+
+  /** Gives stopped services back to this machine, and prints what their agents say. Never rejects. */
+  async release(resources: readonly ManagedResource[], how: Release): Promise<void> {
+    for (const { agent, spec } of resources)
+      await agent.release?.(spec, how, timeLimit(HOOK_MS)).then(
+        (sentences) => sentences.forEach((sentence) => this.say(sentence)),
+        (error: unknown) => this.warn(`${spec.name} was not given back completely: ${errorText(error)}`),
+      );
   }
 
   /** The empty directory for the keys of this configuration. */
@@ -290,6 +304,10 @@ export class NewNode {
 
   say(line: string): void {
     this.terminal.out.write(`${line}\n`);
+  }
+
+  warn(line: string): void {
+    this.terminal.err.write(`warning: ${sanitize(line)}\n`);
   }
 }
 

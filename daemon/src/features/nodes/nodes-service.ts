@@ -15,7 +15,7 @@ import { Admission, type Members } from "./admission.js";
 import { type Guest, Invitations, newToken } from "./invitations.js";
 import type { Invitation } from "./join-messages.js";
 import { firstMedium } from "./offer.js";
-import { hasQuorum, quorumSentence } from "./quorum-sentence.js";
+import { failoverSentence, hasQuorum, quorumSentence } from "./quorum-sentence.js";
 import { TOKEN_MS } from "./tokens.js";
 
 const WITHDRAWAL = { attempts: 30, pauseMs: 5000 } as const;
@@ -52,7 +52,7 @@ export const nodesService: Service<NodesQuestion> = {
         .then(() => hasQuorum(context.model()));
     if (question.ask === "has-joined") return receptionOf(context).admission.hasJoined(question.node);
     if (question.ask === "revoke") return receptionOf(context).invitations.revoke();
-    if (question.ask === "quorum") return quorumSentence(context.model());
+    if (question.ask === "quorum") return promiseOf(context);
     if (question.ask === "leave") return deleteCaller(question.timeout, context);
     if (question.ask === "vacate") {
       const change = { kind: "members", members: { keys: { [question.node]: [] } } } as const;
@@ -65,6 +65,13 @@ export const nodesService: Service<NodesQuestion> = {
     return { configured: [...context.model().nodes], active, followsRecord: true } satisfies Members;
   },
 };
+
+function promiseOf({ model, handle }: ServiceContext): string {
+  const members = model().groups.flatMap(({ resources }) => resources);
+  return members.some(({ agent }) => handle.agent?.(agent)?.supports.replication === true)
+    ? failoverSentence(model(), handle.status().policy.agreement?.by === "consensus")
+    : quorumSentence(model());
+}
 
 /** It ignores the signal of the call, because the caller's daemon ends halfway. */
 async function deleteCaller(timeout: number, { from, directories }: ServiceContext): Promise<unknown> {

@@ -13,6 +13,24 @@ export function hasQuorum({ providers }: ClusterModel): boolean {
   return (providers.quorums ?? []).length > 0;
 }
 
+const NO_FAILOVER =
+  "switch over, but do not fail over by themselves: add a witness (`systole witness add`) or a third node";
+
+/** For a cluster with a replicated service, which is never promoted in doubt. `hasConsensus`: as the status says now. */
+export function failoverSentence(model: ClusterModel, hasConsensus: boolean): string {
+  const { nodes, providers } = model;
+  const isFenced = (providers.fenceDevices ?? []).length > 0;
+  if (nodes.length === 1)
+    return `With one node nothing can take over.${isFenced || hasConsensus ? "" : ` Two nodes ${NO_FAILOVER}.`}`;
+  // Consensus begins a moment after the third node has joined.
+  const failsOver = hasConsensus || (nodes.length === 2 ? isFenced : providers.quorums?.includes("majority"));
+  if (failsOver === true)
+    return `If the primary fails, a standby takes over by itself. ${quorumSentence(model)}`;
+  return nodes.length === 2
+    ? `Two nodes ${NO_FAILOVER}.`
+    : `Without a majority as their quorum, the ${nodes.length} nodes switch over, but do not fail over by themselves; docs/partitions.md shows how to add one.`;
+}
+
 export function quorumSentence({ nodes, providers, plugins }: ClusterModel): string {
   const { quorums = [], fenceDevices = [] } = providers;
   const {

@@ -232,9 +232,12 @@ export class GroupSync {
     if (cause === "auto" && unknown.length === 0) await this.expectIntended(service, files);
     this.unproven = cause === "auto" && service.follow ? await this.whyUnproven(service, files) : undefined;
     if (this.unproven !== undefined) return this.unproven;
+    // The copies of a promotable group must not run with different settings, so the source loads them too.
+    const isShared = service.follow === true && service.servers.some(({ spec }) => spec.promotable);
+    const mustLoad = isShared && this.files.isEdited(service, files);
     await this.files.publish(service, files, all);
     this.wasInStep = this.init.serves();
-    if (this.files.needsReload) await this.files.reload(service);
+    if (mustLoad || this.files.needsReload) await this.files.reload(service);
     return "its files are the source";
   }
 

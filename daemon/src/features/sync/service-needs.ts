@@ -51,6 +51,8 @@ export async function needsOf(
       const [spec, signal] = [specOf(model, resource), timeLimit(ASK_MS)];
       const needs = spec && (await ask(agentOf(agent), agent, spec, signal));
       if (spec === undefined || needs === undefined) continue;
+      // Its configuration is among the data, which it copies itself.
+      if (agentOf(agent)?.supports.replication === true && needs.configuration.length === 0) continue;
       // Each copy of a clone has its own data.
       const data = spec.clone === undefined ? await stayingBehind(needs.data, model, key) : [];
       found.push({ resource, ...(await copyable(needs.configuration, signal)), data });

@@ -8,7 +8,7 @@ import {
   type PluginEntry,
 } from "@systole/core";
 import { Check, errorText, Quorum, type ResourceAgent } from "@systole/core/ports";
-import { loadPlugins } from "./load-plugins.js";
+import { loadPlugin, loadPlugins } from "./load-plugins.js";
 import { loneServices } from "./lone-services.js";
 
 async function pluginsOf(model: ClusterModel): Promise<readonly PluginEntry[]> {
@@ -25,6 +25,13 @@ export async function agentsOf(
   names: readonly string[],
 ): Promise<ReadonlyMap<string, ResourceAgent>> {
   return agentsAlone(names, await pluginsOf(model), "node", loneServices(model));
+}
+
+/** An agent of a built-in plugin that no configuration names yet. */
+export async function builtInAgent(use: string, name: string): Promise<ResourceAgent | undefined> {
+  const loaded = await loadPlugin({ use });
+  if ("problem" in loaded) throw new Error(loaded.problem);
+  return (await agentsAlone([name], [{ plugin: loaded.plugin }], "node", loneServices())).get(name);
 }
 
 export interface NamedCheck {

@@ -1,0 +1,89 @@
+// What the commands that set a cluster up need to know of the copies of a replicated resource.
+import { REPORT_PREFIX } from "@systole/core";
+import { parsedJson } from "@systole/core/ports";
+import * as v from "valibot";
+import { pause } from "../../kit/until-interrupted.js";
+import { askDaemon } from "../../node/control/control-client.js";
+import { controlSocketPath } from "../../node/control/run-directory.js";
+
+const ANSWER_MS = 10_000;
+const LOOK_EVERY_MS = 200;
+/** In these states a copy makes progress, for however long. */
+const AT_WORK = ["copying", "rewinding", "recovering", "promoting", "stopping"];
+const SHOWN_PERCENT = 5;
+
+const Copy = v.object({
+  state: v.string(),
+  why: v.optional(v.string()),
+  progress: v.optional(v.number()),
+  /** `current`: it is a copy of the latest primary. */
+  data: v.string(),
+  mayLead: v.optional(v.boolean()),
+});
+export type Copy = v.InferOutput<typeof Copy>;
+/** By node. One that is not heard is missing. */
+export type Copies = ReadonlyMap<string, Copy>;
+
+/** Asks the daemon of this machine. Empty if it does not answer. */
+export async function copiesOf(runDir: string, resource: string): Promise<Copies> {
+  const asked = askDaemon(controlSocketPath(runDir), { command: "attributes" }, { timeoutMs: ANSWER_MS });
+  const answer = await asked.catch(() => undefined);
+  const byNode = Object.entries((answer?.ok === true && answer.attributes?.reboot) || {});
+  return new Map(
+    byNode.flatMap(([node, attributes]) => {
+      const report = parsedJson(attributes[REPORT_PREFIX + resource] ?? "");
+      return v.is(Copy, report) ? [[node, report] as const] : [];
+    }),
+  );
+}
+
+export function primaryAmong(copies: Copies): string | undefined {
+  return [...copies].find(([, { state }]) => state === "primary")?.[0];
+}
+
+/** Whether the cluster may lose writes when this node's copy goes. */
+export function isIndispensable(node: string, copies: Copies): boolean {
+  const primary = primaryAmong(copies);
+  if (primary === node) return ![...copies].some(([other, { mayLead }]) => other !== node && mayLead);
+  return primary === undefined && copies.get(node)?.data === "current";
+}
+
+export interface CopyWait {
+  readonly runDir: string;
+  readonly resource: string;
+  readonly node: string;
+  readonly isReached: (copies: Copies) => boolean;
+  /** For how long in all the copy may be `failed` or `blocked`, and for how long it may do nothing. */
+  readonly patienceMs: { readonly failed: number; readonly idle: number };
+  /** Gets a line when the state or the progress has changed. */
+  readonly show?: (line: string) => void;
+  readonly signal: AbortSignal;
+}
+
+/** Resolves to why the copy of the node does not get there, or to undefined when it has, or the signal aborts. */
+export async function awaitCopy(wait: CopyWait): Promise<string | undefined> {
+  const { runDir, resource, node, isReached, patienceMs, show, signal } = wait;
+  const spentMs = { failed: 0, idle: 0 };
+  for (let shown = ""; !signal.aborted; await pause(LOOK_EVERY_MS, signal)) {
+    const copies = await copiesOf(runDir, resource);
+    if (isReached(copies)) break;
+    const { state = "unknown", why, progress } = copies.get(node) ?? {};
+    const percent = progress && Math.floor((progress * 100) / SHOWN_PERCENT) * SHOWN_PERCENT;
+    const line = `${resource}: ${state}${percent ? `, ${percent}%` : ""}${why === undefined ? "" : ` (${why})`}`;
+    if (line !== shown && state !== "unknown" && state !== "stopped") show?.((shown = line));
+    if (AT_WORK.includes(state)) continue;
+    const kind = state === "failed" || state === "blocked" ? "failed" : "idle";
+    spentMs[kind] += LOOK_EVERY_MS;
+    if (spentMs[kind] > patienceMs[kind]) return why ?? `it is ${state}`;
+  }
+  return undefined;
+}
+
+/** Resolves to why no copy becomes the first primary, or to undefined when one has. */
+export function awaitPrimary(
+  place: Pick<CopyWait, "runDir" | "resource" | "node">,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const isReached = (copies: Copies): boolean => primaryAmong(copies) !== undefined;
+  return awaitCopy({ ...place, isReached, patienceMs: { failed: 0, idle: 60_000 }, signal });
+}

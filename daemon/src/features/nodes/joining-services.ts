@@ -1,0 +1,101 @@
+// The part of `systole join` for services that keep data: their agents judge the machine first, and a replicated one copies its data afterwards.
+import { type ClusterModel, mayRun, permitCopy } from "@systole/core";
+import { FileStore } from "@systole/core/node";
+import { errorText, timeLimit } from "@systole/core/ports";
+import { unknownOutcome } from "../../kit/exit-codes.js";
+import { confirmation, hasTerminal } from "../../kit/questions.js";
+import { sanitize } from "../../kit/terminal.js";
+import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
+import { HOOK_MS, managedIn, type ManagedResource } from "../../node/plugins/lone-setup.js";
+import { loadFoundFiles } from "../sync/index.js";
+import { awaitCopy } from "./copies.js";
+import { statusOf } from "./edit-members.js";
+import type { NewNode } from "./new-node.js";
+
+export interface DataOptions extends NodeDirectories {
+  readonly replaceData?: boolean;
+  readonly yes?: boolean;
+  readonly json?: boolean;
+}
+
+const PATIENCE_MS = { failed: 20_000, idle: 60_000 } as const;
+const KEPT = "It is kept beside the new data if there is room";
+
+export class JoiningServices {
+  replicated: readonly ManagedResource[] = [];
+  /** The resources whose data on this machine the operator has given up. */
+  private readonly replaced: string[] = [];
+
+  constructor(
+    private readonly node: NewNode,
+    private readonly options: DataOptions,
+    private readonly signal: AbortSignal,
+  ) {}
+
+  /** Throws if an agent refuses this machine, or the operator wants to keep its data. */
+  async admit(model: ClusterModel): Promise<void> {
+    const { self, nodes, nodeAddresses = {} } = model;
+    const others = nodes.flatMap((name) => (name === self ? [] : (nodeAddresses[name] ?? name)));
+    const own = (await managedIn(model)).filter(({ group }) => mayRun(model, group, self));
+    this.replicated = own.filter(({ agent }) => agent.supports.replication === true);
+    for (const { agent, spec } of own) {
+      const admission = await agent.admit?.(spec, others, timeLimit(HOOK_MS, this.signal));
+      for (const warning of admission?.warnings ?? []) this.node.warn(`${spec.name}: ${warning}`);
+      if (admission?.usedData === undefined) continue;
+      await this.expectConsent(admission.usedData);
+      this.replaced.push(spec.name);
+    }
+  }
+
+  /** Called before the daemon starts. No copy begins until the inviting node has accepted that daemon, but the configuration files arrive earlier. */
+  async prepare(): Promise<void> {
+    const { node, options, replicated } = this;
+    if (replicated.length === 0) return;
+    node.atUndo(async () => {
+      await (await loadFoundFiles()).restoreFoundFiles(options.stateDir);
+      await node.release(replicated, { hasLatestData: false, starts: false });
+    });
+    for (const resource of this.replaced) await permitCopy(new FileStore(options.stateDir), resource);
+  }
+
+  /** Shows the progress until each copy follows, and returns a sentence for each. Neither a failure nor an interruption undoes the join. */
+  async follow(self: string): Promise<readonly string[]> {
+    const { node, signal } = this;
+    const { runDir } = this.options;
+    // A machine that replaces another has its mode.
+    if ((await statusOf(runDir)).record?.modes[self] !== undefined) return [];
+    const sentences: string[] = [];
+    for (const { name: resource } of this.replicated.map(({ spec }) => spec)) {
+      const why = await awaitCopy({
+        runDir,
+        resource,
+        node: self,
+        isReached: (copies) => ["following", "primary"].includes(copies.get(self)?.state ?? ""),
+        patienceMs: PATIENCE_MS,
+        show: (line) => node.say(sanitize(line)),
+        signal,
+      }).catch(errorText);
+      if (why !== undefined)
+        throw unknownOutcome(
+          `${self} has joined, but has no copy of ${resource} yet: ${why}. The daemon keeps trying; see \`systole status\``,
+        );
+      sentences.push(
+        signal.aborted
+          ? `The daemon goes on copying ${resource}; \`systole status\` shows the progress.`
+          : `${self} has a copy of ${resource}, and follows the primary.`,
+      );
+    }
+    return sentences;
+  }
+
+  private async expectConsent(data: string): Promise<void> {
+    const { replaceData, yes, json } = this.options;
+    if (replaceData === true) return this.node.say(`${data} will be replaced. ${KEPT}.`);
+    if (yes === true || json === true || !hasTerminal())
+      throw new Error(
+        `${data} has been used, and the cluster's would replace it; if you want that, add --replace-data. ${KEPT}`,
+      );
+    const question = `Replace ${data}, which has been used, with the cluster's? ${KEPT}.`;
+    if ((await confirmation({}, false)(question)) !== true) throw new Error("cancelled");
+  }
+}
