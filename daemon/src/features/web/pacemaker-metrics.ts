@@ -3,7 +3,7 @@
 import type { ClusterModel } from "@systole/core";
 import { writtenName } from "@systole/core/ports";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import { flag, gauge, type Family, type Sample } from "./exposition.js";
+import { flag, type Family, type Sample } from "./exposition.js";
 import type { Settings } from "./page-questions.js";
 
 type Group = StatusDocument["groups"][number];
@@ -83,6 +83,10 @@ export function pacemakerMetrics(
       { value: ringErrors(status) },
     ]),
   ];
+}
+
+function gauge(name: string, help: string, samples: readonly Sample[]): Family {
+  return { name: `ha_cluster_${name}`, type: "gauge", help, samples };
 }
 
 function nodeSamples(status: StatusDocument): readonly Sample[] {
