@@ -108,6 +108,8 @@ export interface ReplicaView {
   readonly lagBytes?: number;
   /** Commits wait for it, or for another such copy. */
   readonly isSynchronous: boolean;
+  /** Its data is a copy of the latest primary's, although it may be behind. */
+  readonly isCurrent: boolean;
   /** It could be promoted now without a loss. */
   readonly mayLead: boolean;
   readonly obstacle?: string;

@@ -60,6 +60,7 @@ function copyView(node: string, report: Report | undefined, primary: Report | un
     node,
     state,
     isSynchronous,
+    isCurrent: report?.data === "current",
     mayLead,
     ...Object.fromEntries(details.filter(([, value]) => value !== undefined)),
   };
