@@ -1,10 +1,9 @@
 // What the commands that set a cluster up need to know of the copies of a replicated resource.
-import { REPORT_PREFIX } from "@systole/core";
-import { parsedJson } from "@systole/core/ports";
-import * as v from "valibot";
 import { pause } from "../../kit/until-interrupted.js";
 import { askDaemon } from "../../node/control/control-client.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
+import { replicationOf } from "../../node/status/replication.js";
+import type { Copy } from "../../node/status/replication-schema.js";
 
 const ANSWER_MS = 10_000;
 const LOOK_EVERY_MS = 200;
@@ -12,29 +11,15 @@ const LOOK_EVERY_MS = 200;
 const AT_WORK = ["copying", "rewinding", "recovering", "promoting", "stopping"];
 const SHOWN_PERCENT = 5;
 
-const Copy = v.object({
-  state: v.string(),
-  why: v.optional(v.string()),
-  progress: v.optional(v.number()),
-  /** `current`: it is a copy of the latest primary. */
-  data: v.string(),
-  mayLead: v.optional(v.boolean()),
-});
-export type Copy = v.InferOutput<typeof Copy>;
 /** By node. One that is not heard is missing. */
 export type Copies = ReadonlyMap<string, Copy>;
 
 /** Asks the daemon of this machine. Empty if it does not answer. */
 export async function copiesOf(runDir: string, resource: string): Promise<Copies> {
-  const asked = askDaemon(controlSocketPath(runDir), { command: "attributes" }, { timeoutMs: ANSWER_MS });
+  const asked = askDaemon(controlSocketPath(runDir), { command: "status" }, { timeoutMs: ANSWER_MS });
   const answer = await asked.catch(() => undefined);
-  const byNode = Object.entries((answer?.ok === true && answer.attributes?.reboot) || {});
-  return new Map(
-    byNode.flatMap(([node, attributes]) => {
-      const report = parsedJson(attributes[REPORT_PREFIX + resource] ?? "");
-      return v.is(Copy, report) ? [[node, report] as const] : [];
-    }),
-  );
+  const { copies = [] } = replicationOf(resource, (answer?.ok === true && answer.status) || {}) ?? {};
+  return new Map(copies.flatMap((copy) => (copy.state === "unknown" ? [] : [[copy.node, copy] as const])));
 }
 
 export function primaryAmong(copies: Copies): string | undefined {
@@ -45,7 +30,7 @@ export function primaryAmong(copies: Copies): string | undefined {
 export function isIndispensable(node: string, copies: Copies): boolean {
   const primary = primaryAmong(copies);
   if (primary === node) return ![...copies].some(([other, { mayLead }]) => other !== node && mayLead);
-  return primary === undefined && copies.get(node)?.data === "current";
+  return primary === undefined && copies.get(node)?.isCurrent === true;
 }
 
 export interface CopyWait {
