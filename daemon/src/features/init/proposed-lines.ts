@@ -1,22 +1,22 @@
 // The lines of systole.yaml for services that their agents have proposed. `init` and `add` write the same. Pure, but for the secrets.
 import { randomBytes } from "node:crypto";
+import { join } from "node:path";
 import { inline, keyText } from "../../kit/yaml-text.js";
 import type { Proposal } from "../../node/plugins/lone-setup.js";
 
 const SECRET_BYTES = 32;
+const KEYS = ["plugins", "groups", "constraints", "resources"] as const;
 
 /** The entries of keys of the top level, each on a line of its own. */
-export type Entries = Readonly<
-  Partial<Record<"plugins" | "groups" | "constraints" | "resources", readonly string[]>>
->;
+export type Entries = Readonly<Partial<Record<(typeof KEYS)[number], readonly string[]>>>;
 
 export function newSecret(): string {
   return `${randomBytes(SECRET_BYTES).toString("hex")}\n`;
 }
 
-/** By parameter: the name of its file, beside systole.yaml. */
-export function secretFilesOf({ name, secrets }: Proposal): Readonly<Record<string, string>> {
-  return Object.fromEntries(secrets.map((parameter) => [parameter, `${name}.${parameter}`]));
+/** By parameter: its file, which lies beside systole.yaml. */
+export function secretFilesOf({ name, secrets }: Proposal, directory = ""): Readonly<Record<string, string>> {
+  return Object.fromEntries(secrets.map((parameter) => [parameter, join(directory, `${name}.${parameter}`)]));
 }
 
 /** The services of the command line as a group names them. A replicated one has its own group. */
@@ -48,12 +48,9 @@ export function copiesEntries(group: string, resource: string): Entries {
   return { groups: [`${keyText(group)}: ${settings} # a copy on each node; one is the primary`] };
 }
 
-/** The group that follows the primary of `group`. */
-export function primaryEntries(group: string, resources: readonly string[]): Entries {
-  if (resources.length === 0) return {};
-  const name = primaryGroupOf(group);
+/** Makes the group `name` follow the primary of `group`. */
+export function followerEntries(group: string, name: string): Entries {
   return {
-    groups: [`${keyText(name)}: ${inline({ resources })}`],
     constraints: [
       `- ${inline({ together: [group, name], role: "promoted" })} # the address is on the primary`,
       `- ${inline({ start: name, after: group, role: "promoted" })} # once that accepts writes`,
@@ -86,4 +83,8 @@ export function linesOf(key: keyof Entries, all: readonly Entries[]): string {
 export function sectionOf(key: keyof Entries, all: readonly Entries[]): string {
   const lines = linesOf(key, all);
   return lines && `${key}:\n${lines}`;
+}
+
+export function sectionsOf(all: readonly Entries[]): string {
+  return KEYS.map((key) => sectionOf(key, all)).join("");
 }

@@ -1,3 +1,4 @@
-export { judgeAddress } from "./answers.js";
+export { DATABASE_GROUP, judgeAddress, NO_STANDBY } from "./answers.js";
 export { networkOf, ownNetworks, withPrefix } from "./own-networks.js";
+export * from "./proposed-lines.js";
 export { onInterface, resourceLines, unitsAmong } from "./written-files.js";

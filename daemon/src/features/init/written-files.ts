@@ -8,9 +8,10 @@ import { type Answers, hasMajority } from "./answers.js";
 import {
   copiesEntries,
   type Entries,
+  followerEntries,
   linesOf,
   membersFor,
-  primaryEntries,
+  primaryGroupOf,
   proposedEntries,
   sectionOf,
   standbyEntries,
@@ -58,7 +59,8 @@ function groupEntries(answers: Answers): readonly Entries[] {
     return [{ groups: [`${keyText(cluster)}:`, `  resources: ${inline(resources)} # ${remark}`] }];
   return [
     copiesEntries(cluster, replicated),
-    primaryEntries(cluster, resources),
+    { groups: [`${keyText(primaryGroupOf(cluster))}: ${inline({ resources })}`] },
+    followerEntries(cluster, primaryGroupOf(cluster)),
     standbyEntries(cluster, replicated, placed(answers.standbyAddresses)),
   ];
 }

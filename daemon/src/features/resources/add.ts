@@ -1,88 +1,148 @@
 // `systole add`: does for a running cluster what `init` does with `--address` and `--service`.
+import { existsSync } from "node:fs";
+import { rm } from "node:fs/promises";
+import { replaceFile } from "@systole/core/files";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { Output, Terminal } from "../../kit/terminal.js";
 import type { Answer } from "../../node/control/cluster-handle.js";
 import { ownStatus } from "../../node/control/control-client.js";
 import { requestOperation } from "../../node/control/operate.js";
-import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
 import { loadResourceRules } from "../init/index.js";
+import { loadCopies } from "../nodes/index.js";
 import { loadNeeds, loadSync } from "../sync/index.js";
-import {
-  isCalled,
-  meaningOf,
-  type Member,
-  membersIn,
-  withAutoCopy,
-  withPaths,
-  withResources,
-} from "./edit-groups.js";
+import { type Addition, additionOf, type Database, type Wanted } from "./addition.js";
+import { membersIn, withAutoCopy, withPaths } from "./edit-groups.js";
 import { changeFile, type ChangeOptions, type FileChange } from "./file-change.js";
+import { expectOneDatabase } from "./used-data.js";
 
 const NOWHERE: Output = { write: () => undefined, hasColours: false };
 const SILENT: Terminal = { out: NOWHERE, err: NOWHERE };
 
-interface Wanted {
-  readonly address?: readonly string[];
-  readonly service?: readonly string[];
-  readonly group?: string;
-}
-
 export interface AddOptions extends ChangeOptions, Wanted {
-  readonly interface?: string;
   readonly keepFiles?: boolean;
 }
 
 export function add(options: AddOptions, terminal: Terminal): Promise<number> {
   return changeFile("add", options, terminal, async (change): Promise<Answer> => {
-    const { address = [], service = [] } = options;
-    const members = membersIn(change.text);
-    const group = groupFor(options, members);
-    const isNew = (text: string): boolean =>
-      !members.some((one) => one.group === group && isCalled(one, text));
-    const [addresses, services] = [
-      await completed(address.filter(isNew), options, change.text),
-      service.filter(isNew),
-    ];
-    const added = [...addresses, ...services].join(", ");
-    if (added === "")
-      return {
-        ok: true,
-        changed: false,
-        reason: `${group} has ${[...address, ...service].join(", ")} already`,
-      };
-    const { resourceLines, unitsAmong } = await loadResourceRules();
-    const unknown = services.filter((text) => !members.some((one) => isCalled(one, text)));
-    const draft = withResources(change.text, {
-      group,
-      addresses,
-      services,
-      settings: resourceLines(unknown, unitsAmong(unknown, change.haDirectory)),
-    });
-    const copy = await copyFor(group, draft, change, options);
-    const text = withPaths(draft, group, copy.paths);
-    const notes = [...(unknown.length > 0 ? [unitNote(unknown)] : []), ...copy.notes];
-    const answer = await change.apply(text, notes, true);
+    const addition = await additionOf(options, change);
+    const { group, addresses, services, database } = addition;
+    const { address = [], standbyAddress = [], service = [] } = options;
+    if (addition.text === change.text) {
+      const reason = `${database?.group ?? group} has ${[...address, ...standbyAddress, ...service].join(", ")} already`;
+      return { ok: true, changed: false, reason };
+    }
+    const { text, copies, answer } = await withSecrets(addition, change, () =>
+      applied(addition, change, options),
+    );
     if (!answer.ok && answer.mayStillHappen !== true) return answer;
     const { groups } = (await ownStatus(options.runDir)).status;
     const { state, why, failures = [] } = groups.find(({ key }) => key === group) ?? {};
-    if (!answer.ok && state !== "started" && failures.length > 0 && (await change.replace(text, change.text)))
+    // A database may have been taken over by now, and an undo would leave it stopped.
+    const isUndone =
+      !answer.ok && state !== "started" && failures.length > 0 && database?.proposal === undefined;
+    if (isUndone && (await change.replace(text, change.text)))
       return {
         ok: false,
         changed: false,
         reason: `the change was undone, because ${group} did not start: ${why}`,
       };
     const problem =
-      answer.ok && copy.isDue ? await copyFirst({ group, services }, text, copy, change, options) : undefined;
+      (await whyNoPrimary(database, change, options)) ??
+      (answer.ok ? await copyAll(copies, services, text, change, options) : undefined);
     if (problem === undefined) return answer;
-    return { ok: false, changed: true, reason: `${group} has ${added} now, but ${problem}` };
+    const added = [
+      ...addresses,
+      ...services,
+      ...(database?.proposal === undefined ? [] : [database.resource]),
+    ];
+    return {
+      ok: false,
+      changed: true,
+      reason: `${database?.group ?? group} has ${added.join(", ")} now, but ${problem}`,
+    };
   });
+}
+
+/** Writes the secret files that are missing, and deletes them if `work` throws. `apply` brings them to the other nodes. */
+async function withSecrets<Value>(
+  { proposals }: Addition,
+  { haDirectory }: FileChange,
+  work: () => Promise<Value>,
+): Promise<Value> {
+  const { newSecret, secretFilesOf } = await loadResourceRules();
+  const paths = proposals
+    .flatMap((one) => Object.values(secretFilesOf(one, haDirectory)))
+    .filter((path) => !existsSync(path));
+  try {
+    for (const path of paths) await replaceFile(path, newSecret(), { mode: 0o600 });
+    return await work();
+  } catch (error) {
+    for (const path of paths) await rm(path, { force: true });
+    throw error;
+  }
+}
+
+/** Adds `sync` to the text, and applies it. Throws if that has not begun. */
+async function applied(
+  { text: draft, group, unknown, proposals, database }: Addition,
+  change: FileChange,
+  options: AddOptions,
+): Promise<{ readonly text: string; readonly copies: readonly Copy[]; readonly answer: Answer }> {
+  const copies = [await copyFor(group, draft, change, options)];
+  if (database?.proposal !== undefined) {
+    const files = (await loadResourceRules()).secretFilesOf(database.proposal, change.haDirectory);
+    await expectOneDatabase(database.proposal, files, { runDir: options.runDir, self: change.status.node });
+    copies.unshift(await copyFor(database.group, draft, change, options));
+  }
+  const text = copies.reduce((edited, copy) => withPaths(edited, copy.group, copy.paths), draft);
+  const notes = [
+    ...(unknown.length > 0 ? [unitNote(unknown)] : []),
+    ...[...proposals, ...copies].flatMap((one) => one.notes),
+    ...(database?.proposal === undefined ? [] : [`the other nodes get a copy of ${database.resource}`]),
+  ];
+  return { text, copies, answer: await change.apply(text, notes, true) };
+}
+
+async function whyNoPrimary(
+  database: Database | undefined,
+  { status: { node } }: FileChange,
+  { runDir }: AddOptions,
+): Promise<string | undefined> {
+  if (database?.proposal === undefined) return undefined;
+  const { awaitPrimary } = await loadCopies();
+  const why = await awaitPrimary({ runDir, resource: database.resource, node }, new AbortController().signal);
+  return why && `it has no primary: ${why}; correct that, or run \`systole remove ${database.group}\``;
+}
+
+/** Returns what is left to do. */
+async function copyAll(
+  copies: readonly Copy[],
+  services: readonly string[],
+  appliedText: string,
+  change: FileChange,
+  options: AddOptions,
+): Promise<string | undefined> {
+  let text = appliedText;
+  for (const copy of copies.filter(({ isDue }) => isDue)) {
+    const own = membersIn(text).filter(({ group, name }) => group === copy.group && services.includes(name));
+    const problem = await copyFirst(
+      own.map(({ name }) => name),
+      text,
+      copy,
+      change,
+      options,
+    );
+    if (problem !== undefined) return problem;
+    if (copy.isFirst) text = withAutoCopy(text, copy.group);
+  }
+  return undefined;
 }
 
 /** Returns what is left to do. Copies become automatic only afterwards, or the serving node would spread the files that its package has brought. */
 async function copyFirst(
-  { group, services }: { readonly group: string; readonly services: readonly string[] },
+  services: readonly string[],
   text: string,
-  { isFirst }: Copy,
+  { group, isFirst }: Copy,
   change: FileChange,
   options: AddOptions,
 ): Promise<string | undefined> {
@@ -101,49 +161,8 @@ async function copyFirst(
   return `later changes of its files are not copied; ${auto}, and run \`systole apply\``;
 }
 
-/** The group that is named, that has one of the resources, that an address and a service make, or the only one. */
-export function groupFor({ address = [], service = [], group }: Wanted, members: readonly Member[]): string {
-  if (address.length + service.length === 0)
-    throw new Error("name an --address, a --service or both; `systole add --help` has examples");
-  if (group !== undefined) return group;
-  const groupsOf = (some: readonly Member[]): string[] => [...new Set(some.map((one) => one.group))];
-  const having = (texts: readonly string[]): string[] =>
-    groupsOf(members.filter((one) => texts.some((text) => isCalled(one, text))));
-  const [all, related = []] = [
-    groupsOf(members),
-    [having(address), having(service)].find(({ length }) => length > 0),
-  ];
-  const [first] = service;
-  if (related.length === 0 && first !== undefined && (address.length > 0 || all.length === 0)) {
-    // Of `systemd:shop`, or `ocf:heartbeat:apache::port=80`.
-    const name = meaningOf(first).replace(/::.*/, "").replace(/^.*:/, "");
-    if (!all.includes(name)) return name;
-    throw new Error(`there is a group ${name} already; name it, or a new one, with --group`);
-  }
-  const [only = "web", ...others] = related.length > 0 ? related : all;
-  if (others.length === 0) return only;
-  throw new Error(`name the group with --group: ${[only, ...others].join(", ")}, or a new one`);
-}
-
-/** Gives each address its prefix. One outside the networks of this machine also gets an interface: that of the nodes, unless another is named. */
-async function completed(
-  given: readonly string[],
-  options: AddOptions,
-  text: string,
-): Promise<readonly string[]> {
-  const { judgeAddress, networkOf, onInterface, ownNetworks, withPrefix } = await loadResourceRules();
-  const machine = { networks: ownNetworks() };
-  const ofNodes = networkOf([...addressesIn(text).values()].flat(), machine)?.interface;
-  return given.map((one) => {
-    const address = withPrefix(one, machine);
-    const problem = judgeAddress(address);
-    if (problem !== undefined) throw new Error(`--address ${one}: ${problem}`);
-    const device = options.interface ?? (networkOf([address], machine) === undefined ? ofNodes : undefined);
-    return device === undefined ? address : onInterface(address, device);
-  });
-}
-
 interface Copy {
+  readonly group: string;
   /** New under `sync`. */
   readonly paths: readonly string[];
   /** They are copied from this node at once. */
@@ -160,7 +179,10 @@ async function copyFor(group: string, draft: string, change: FileChange, options
   const listed = rules.flatMap((rule) => rule.paths);
   const rule = rules.find((one) => one.group === group);
   const [isFirst, isAuto] = [rule === undefined, rule?.copy === "auto"];
-  const needs = await change.needsOnlyOf(draft, change.text);
+  const members = membersIn(draft).flatMap((one) => (one.group === group ? one.name : []));
+  const needs = (await change.needsOnlyOf(draft, change.text)).filter((one) =>
+    members.includes(one.resource),
+  );
   const { needsSentences, outermost } = await loadNeeds();
   const found = outermost(needs.flatMap((one) => one.paths)).filter(
     (path) => !listed.some((one) => `${path}/`.startsWith(`${one}/`) || one.startsWith(`${path}/`)),
@@ -179,6 +201,7 @@ async function copyFor(group: string, draft: string, change: FileChange, options
     return `${names} is not copied now; \`systole sync ${group} --from NODE\` copies all files of ${group}`;
   };
   return {
+    group,
     paths,
     isDue,
     isFirst,

@@ -14,6 +14,7 @@ Examples:
 
 const REMOVE_HELP = `
 Their settings, their paths under \`sync\` and the constraints of a group go too. Files stay, and units stay disabled.
+A database takes the addresses along that lead to it, and keeps its data.
 The command changes nothing if the cluster does not have them.
 
 Examples:
@@ -24,6 +25,11 @@ Examples:
 export const commands: Commands = (program, terminal) => {
   addOperation(program, "add", "add an address or a service to the cluster, on every node")
     .option("--address <address/prefix>", "address, as for `init`; repeatable", collect)
+    .option(
+      "--standby-address <address/prefix>",
+      "with a database: address that leads to a standby, for reading; repeatable",
+      collect,
+    )
     .option("--service <name>", "service, such as nginx or systemd:UNIT; repeatable", collect)
     .option("--group <name>", "group that gets them; it is made if it does not exist")
     .option("--interface <name>", "interface of the addresses, if it is not that of their network")

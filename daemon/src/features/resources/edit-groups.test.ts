@@ -1,6 +1,6 @@
 // The edits of `systole add` and `systole remove`, and the choice of the group.
 import { expect, it } from "vitest";
-import { groupFor } from "./add.js";
+import { groupFor } from "./addition.js";
 import {
   isCalled,
   membersIn,

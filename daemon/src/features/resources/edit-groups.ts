@@ -1,12 +1,18 @@
 // Adds resources to the text of a systole.yaml, and removes them with all that names them. Comments stay. Pure.
+import { isSameData } from "@systole/core";
 import { type Document, isMap, isNode, isScalar, isSeq, parseDocument, type YAMLSeq } from "yaml";
 import { looksLikeAddress } from "../../node/config/resolve-resource.js";
 import { setIn, withSettings } from "../../node/reconfigure/edit-settings.js";
 import { settingsOf } from "../../node/reconfigure/edit-systole-yaml.js";
 
+interface WrittenGroup {
+  readonly resources: readonly string[];
+  readonly rules?: readonly { readonly never?: string }[];
+}
+
 /** The parts of a valid systole.yaml that name resources and groups. */
 interface Written {
-  readonly groups?: Readonly<Record<string, { readonly resources: readonly string[] }>>;
+  readonly groups?: Readonly<Record<string, WrittenGroup>>;
   readonly resources?: Readonly<Record<string, { readonly agent?: string; readonly arguments?: unknown[] }>>;
   readonly constraints?: readonly Readonly<Record<string, unknown>>[];
 }
@@ -61,11 +67,36 @@ export function withResources(text: string, { group, addresses, services, settin
       list.items.splice(afterAddresses, 0, ...addresses);
       list.items.push(...services);
     } else setIn(document, ["groups", group], { resources: [...addresses, ...services] });
-    const [given, present] = [parseDocument(settings).get("resources"), document.get("resources")];
-    if (!isMap(given)) return;
-    if (isMap(present)) present.items.push(...given.items.filter(({ key }) => !present.has(key)));
-    else document.set("resources", given);
+    merge(document, settings);
   });
+}
+
+/** Adds the entries of the lists and mappings at the top level of `yaml`, with their comments. Keys that are there keep their values. */
+export function withEntries(text: string, yaml: string): string {
+  return withSettings(text, (document) => merge(document, yaml));
+}
+
+function merge(document: Document, yaml: string): void {
+  const { contents } = parseDocument(yaml);
+  for (const { key, value: given } of isMap(contents) ? contents.items : []) {
+    const present = document.get(String(key));
+    if (isMap(present) && isMap(given))
+      present.items.push(...given.items.filter((one) => !present.has(one.key)));
+    else if (isSeq(present) && isSeq(given)) present.items.push(...given.items);
+    else document.set(String(key), given);
+  }
+}
+
+/** The groups that have only addresses, and that follow the primary or a standby of a replicated resource. */
+export function addressGroupsOf(text: string, { group, name }: Omit<Member, "meaning">): readonly string[] {
+  const { groups = {}, constraints = [] } = (settingsOf(text) ?? {}) as Written;
+  const members = membersIn(text);
+  const follows = (key: string): boolean =>
+    constraints.some(({ together }) => isSameData(together, [group, key])) ||
+    groups[key]?.rules?.some(({ never = "" }) => never.split(/\s+/).includes(`replica.${name}`)) === true;
+  return Object.keys(groups).filter(
+    (key) => follows(key) && members.every((one) => one.group !== key || looksLikeAddress(one.meaning)),
+  );
 }
 
 /** Adds paths to `sync` of a group. */

@@ -2,7 +2,11 @@
 import type { Feature } from "../../node/feature.js";
 import { commands } from "./commands.js";
 
-export const resources: Feature = { name: "resources", commands };
+export const resources: Feature = {
+  name: "resources",
+  commands,
+  calls: { "used-data": async () => (await import("./used-data.js")).usedDataService },
+};
 
 export type { ChangeOptions, FileChange } from "./file-change.js";
 export const loadFileChange = () => import("./file-change.js");

@@ -2,8 +2,17 @@
 import type { Terminal } from "../../kit/terminal.js";
 import { looksLikeAddress } from "../../node/config/resolve-resource.js";
 import type { Answer } from "../../node/control/cluster-handle.js";
-import { isCalled, type Member, membersIn, withoutPaths, withoutResources } from "./edit-groups.js";
-import { changeFile, type ChangeOptions } from "./file-change.js";
+import { replicatedIn } from "../../node/plugins/lone-setup.js";
+import { loadCopies } from "../nodes/index.js";
+import {
+  addressGroupsOf,
+  isCalled,
+  type Member,
+  membersIn,
+  withoutPaths,
+  withoutResources,
+} from "./edit-groups.js";
+import { changeFile, type ChangeOptions, type FileChange } from "./file-change.js";
 
 export interface RemoveOptions extends ChangeOptions {
   readonly address?: readonly string[];
@@ -23,8 +32,11 @@ export function remove(
     const node = missing.find((name) => change.status.nodes.some((one) => one.name === name));
     if (node !== undefined) throw new Error(`${node} is a node; \`systole node delete ${node}\` removes it`);
     const absent = `there is no ${missing.join(", ")} to remove; \`systole status\` lists the groups and their resources`;
-    const gone = [...named.values()].flat();
-    if (gone.length === 0) return { ok: true, changed: false, reason: absent };
+    const meant = [...named.values()].flat();
+    if (meant.length === 0) return { ok: true, changed: false, reason: absent };
+    const databases = await replicatedAmong(meant, change);
+    const following = databases.flatMap((one) => addressGroupsOf(change.text, one));
+    const gone = [...meant, ...members.filter(({ group }) => following.includes(group))];
     const draft = withoutResources(change.text, gone);
     const needs = await change.needsOnlyOf(change.text, draft);
     const text = withoutPaths(
@@ -32,13 +44,26 @@ export function remove(
       needs.flatMap(({ paths }) => paths),
     );
     const staying = membersIn(text).map(({ name }) => name);
-    const services = gone.flatMap(({ name, meaning }) =>
-      looksLikeAddress(meaning) || staying.includes(name) ? [] : name,
-    );
+    const services = gone
+      .filter((one) => !databases.includes(one))
+      .flatMap(({ name, meaning }) => (looksLikeAddress(meaning) || staying.includes(name) ? [] : name));
     const stopped = `no node starts ${services.join(", ")} from now on, also not at boot; \`systemctl enable --now\` gives a unit back to systemd`;
     const notes = [...(missing.length > 0 ? [absent] : []), ...(services.length > 0 ? [stopped] : [])];
+    for (const { name } of databases) notes.push(await dataNote(name, options));
     return change.apply(text, notes, false);
   });
+}
+
+async function replicatedAmong(members: readonly Member[], change: FileChange): Promise<readonly Member[]> {
+  const model = await change.modelOf(change.text);
+  const replicated = model === undefined ? [] : await replicatedIn(model);
+  return members.filter(({ name }) => replicated.some(({ spec }) => spec.name === name));
+}
+
+async function dataNote(resource: string, { runDir }: RemoveOptions): Promise<string> {
+  const { copiesOf, primaryAmong } = await loadCopies();
+  const primary = primaryAmong(await copiesOf(runDir, resource)) ?? "the node of the last primary";
+  return `${resource} stops, and every node keeps its data; to go on without the cluster, start it on ${primary}`;
 }
 
 /** By each name of the command line: the resources that it means. A group hides a resource of its name, except after an option. */

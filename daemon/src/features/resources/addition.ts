@@ -1,0 +1,155 @@
+// Decides what `systole add` writes into systole.yaml, apart from `sync`.
+import { type ClusterModel, isSameData } from "@systole/core";
+import { type Proposal, proposalsFor, replicatedIn } from "../../node/plugins/lone-setup.js";
+import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
+import { loadResourceRules } from "../init/index.js";
+import { isCalled, meaningOf, type Member, membersIn, withEntries, withResources } from "./edit-groups.js";
+import type { FileChange } from "./file-change.js";
+
+export interface Wanted {
+  readonly address?: readonly string[];
+  readonly standbyAddress?: readonly string[];
+  readonly service?: readonly string[];
+  readonly group?: string;
+  readonly interface?: string;
+}
+
+/** A replicated resource. */
+export interface Database {
+  readonly group: string;
+  readonly resource: string;
+  /** Absent: the cluster has it already. */
+  readonly proposal?: Proposal;
+}
+
+export interface Addition {
+  /** The same as before if the cluster has everything. */
+  readonly text: string;
+  /** The group of the addresses, and of the services other than the database. */
+  readonly group: string;
+  readonly addresses: readonly string[];
+  /** The names of the resources that are new in that group, and of those that are new in the cluster. */
+  readonly services: readonly string[];
+  readonly unknown: readonly string[];
+  readonly proposals: readonly Proposal[];
+  readonly database: Database | undefined;
+}
+
+export async function additionOf(wanted: Wanted, change: FileChange): Promise<Addition> {
+  const rules = await loadResourceRules();
+  const { address = [], standbyAddress = [] } = wanted;
+  const members = membersIn(change.text);
+  const { database, proposals, others } = await servicesOf(
+    wanted,
+    members,
+    await change.modelOf(change.text),
+  );
+  if (database === undefined && standbyAddress.length > 0) throw new Error(rules.NO_STANDBY);
+  const group =
+    database === undefined
+      ? groupFor({ ...wanted, service: others }, members)
+      : (members.find((one) => address.some((text) => isCalled(one, text)))?.group ??
+        rules.primaryGroupOf(database.group));
+  const isNewIn = (key: string) => (text: string) =>
+    !members.some((one) => one.group === key && isCalled(one, text));
+  const addresses = await completed(address.filter(isNewIn(group)), wanted, change.text);
+  const services = others.filter(isNewIn(group));
+  const unknown = services.filter((text) => !members.some((one) => isCalled(one, text)));
+  const plain = unknown.filter((text) => !proposals.some(({ name }) => name === text));
+  const settings = rules.resourceLines(plain, rules.unitsAmong(plain, change.haDirectory));
+  const entries = [rules.proposedEntries(proposals)];
+  if (database?.proposal !== undefined) entries.push(rules.copiesEntries(database.group, database.resource));
+  const hasGroup = members.some((one) => one.group === group);
+  const isGrowing = addresses.length + services.length > 0;
+  if (database !== undefined && (hasGroup ? database.proposal !== undefined : isGrowing))
+    entries.push(rules.followerEntries(database.group, group));
+  let text = withEntries(change.text, rules.sectionsOf(entries));
+  if (isGrowing) text = withResources(text, { group, addresses, services, settings });
+  const addition = { text, group, addresses, services, unknown, proposals, database };
+  if (database === undefined) return addition;
+  const standby = rules.standbyGroupOf(database.group);
+  const reading = await completed(standbyAddress.filter(isNewIn(standby)), wanted, change.text);
+  text = members.some((one) => one.group === standby)
+    ? withResources(text, { group: standby, addresses: reading, services: [], settings: "" })
+    : withEntries(text, rules.sectionsOf([rules.standbyEntries(database.group, database.resource, reading)]));
+  return { ...addition, text, addresses: [...addresses, ...reading] };
+}
+
+/** Tells the database that is meant from the `others`, which are named as a group names them. */
+async function servicesOf(
+  { service = [], standbyAddress = [], group }: Wanted,
+  members: readonly Member[],
+  model: ClusterModel | undefined,
+): Promise<Pick<Addition, "database" | "proposals"> & { readonly others: readonly string[] }> {
+  const { DATABASE_GROUP, membersFor } = await loadResourceRules();
+  const present = model === undefined ? [] : await replicatedIn(model);
+  const unknown = service.filter((text) => !members.some((one) => isCalled(one, text)));
+  const proposals = await proposalsFor(unknown, model);
+  const proposal = proposals.find(({ isReplicated }) => isReplicated);
+  const candidates = present.filter((one) => (group ?? one.group) === one.group);
+  const isIt = (name: string) => (text: string) =>
+    members.some((one) => one.name === name && isCalled(one, text));
+  const meant =
+    present.find(({ spec }) => isSameData(spec.parameters, proposal?.parameters)) ??
+    candidates.find(({ spec }) => service.some(isIt(spec.name))) ??
+    (standbyAddress.length > 0 && !proposal && candidates.length === 1 ? candidates[0] : undefined);
+  const rest = proposals.filter((one) => one !== proposal);
+  const others = membersFor(service, proposals).filter((text) => !isIt(meant?.spec.name ?? "")(text));
+  if (meant !== undefined)
+    return { database: { group: meant.group, resource: meant.spec.name }, proposals: rest, others };
+  if (proposal === undefined) return { database: undefined, proposals, others };
+  const key = group ?? DATABASE_GROUP;
+  if (members.some((one) => one.group === key))
+    throw new Error(
+      `there is a group ${key} already; ${proposal.agent} needs a new one, so name it with --group`,
+    );
+  const isTaken = members.some(({ name }) => name === proposal.name);
+  const named = { ...proposal, name: isTaken ? `${proposal.name}-${key}` : proposal.name };
+  return {
+    database: { group: key, resource: named.name, proposal: named },
+    proposals: [named, ...rest],
+    others,
+  };
+}
+
+/** The group that is named, that has one of the resources, that an address and a service make, or the only one. */
+export function groupFor({ address = [], service = [], group }: Wanted, members: readonly Member[]): string {
+  if (address.length + service.length === 0)
+    throw new Error("name an --address, a --service or both; `systole add --help` has examples");
+  if (group !== undefined) return group;
+  const groupsOf = (some: readonly Member[]): string[] => [...new Set(some.map((one) => one.group))];
+  const having = (texts: readonly string[]): string[] =>
+    groupsOf(members.filter((one) => texts.some((text) => isCalled(one, text))));
+  const [all, related = []] = [
+    groupsOf(members),
+    [having(address), having(service)].find(({ length }) => length > 0),
+  ];
+  const [first] = service;
+  if (related.length === 0 && first !== undefined && (address.length > 0 || all.length === 0)) {
+    // Of `systemd:shop`, or `ocf:heartbeat:apache::port=80`.
+    const name = meaningOf(first).replace(/::.*/, "").replace(/^.*:/, "");
+    if (!all.includes(name)) return name;
+    throw new Error(`there is a group ${name} already; name it, or a new one, with --group`);
+  }
+  const [only = "web", ...others] = related.length > 0 ? related : all;
+  if (others.length === 0) return only;
+  throw new Error(`name the group with --group: ${[only, ...others].join(", ")}, or a new one`);
+}
+
+/** Gives each address its prefix. One outside the networks of this machine also gets an interface: that of the nodes, unless another is named. */
+async function completed(
+  given: readonly string[],
+  options: Wanted,
+  text: string,
+): Promise<readonly string[]> {
+  const { judgeAddress, networkOf, onInterface, ownNetworks, withPrefix } = await loadResourceRules();
+  const machine = { networks: ownNetworks() };
+  const ofNodes = networkOf([...addressesIn(text).values()].flat(), machine)?.interface;
+  return given.map((one) => {
+    const address = withPrefix(one, machine);
+    const problem = judgeAddress(address);
+    if (problem !== undefined) throw new Error(`--address ${one}: ${problem}`);
+    const device = options.interface ?? (networkOf([address], machine) === undefined ? ofNodes : undefined);
+    return device === undefined ? address : onInterface(address, device);
+  });
+}
