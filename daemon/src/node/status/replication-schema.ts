@@ -27,7 +27,10 @@ const Copy = v.object({
   position: optional(Count, "up to where it has written or applied the log"),
   lagBytes: optional(Count, "of a standby that streams: the log that it has not applied yet"),
   isSynchronous: described(v.boolean(), "true: commits wait for it, or for another such copy"),
-  isCurrent: described(v.boolean(), "true: its data is a copy of the latest primary's, although it may be behind"),
+  isCurrent: described(
+    v.boolean(),
+    "true: its data is a copy of the latest primary's, although it may be behind",
+  ),
   mayLead: described(v.boolean(), "true: it could be promoted now without a loss"),
   obstacle: optional(v.string(), "why another copy would be a better primary"),
   restartFor: optional(v.string(), "what takes effect only when its server is restarted"),
