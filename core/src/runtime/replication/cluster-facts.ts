@@ -3,7 +3,7 @@
 import type { ClusterView } from "../../engine/index.js";
 import type { Facts, Peer, Report } from "../../engine/replication/facts.js";
 import { readLedger, readReport } from "../../engine/replication/read.js";
-import type { Ledger } from "../../engine/replication/sync-set.js";
+import { isSameBallot, type Ledger } from "../../engine/replication/sync-set.js";
 import { type Attributes, type ClusterValues } from "../../ports/index.js";
 import type { ClusterModel } from "../cluster-model.js";
 
@@ -25,6 +25,7 @@ export type OfCluster = Pick<
 
 /** Attributes that begin with this are not for operators. */
 export const REPORT_PREFIX = "replica-report.";
+const FIGURES_MS = 2000;
 const LONGEST_SENTENCE = 400;
 
 export class ClusterFacts {
@@ -38,6 +39,7 @@ export class ClusterFacts {
     string,
     { readonly text: string | undefined; readonly value: unknown }
   >();
+  private last: { readonly inWords?: unknown; readonly atMs: number } = { atMs: 0 };
   private readonly written = new Map<string, string | undefined>();
 
   constructor(
@@ -81,7 +83,15 @@ export class ClusterFacts {
   }
 
   /** Undefined: this node has nothing to say any more. */
-  publish(report: Report | undefined): void {
+  publish(report: Report | undefined, nowMs = 0): void {
+    // Each report wakes the peers, whose positions have changed too. So outside an election, mere figures wait.
+    const inWords =
+      report &&
+      isSameBallot(report.syncSet, report.ballot) &&
+      JSON.stringify({ ...report, position: 0, progress: 0, followers: Object.keys(report.followers ?? {}) });
+    if (typeof inWords === "string" && inWords === this.last.inWords && nowMs - this.last.atMs < FIGURES_MS)
+      return;
+    this.last = { inWords, atMs: nowMs };
     const score = report && (report.mayLead ? (report.state === "primary" ? 2 : 1) : -1);
     this.write(
       this.reportName,

@@ -173,7 +173,7 @@ export class ReplicaKeeper {
     if ((mayBegin && step.kind !== "wait") || states(facts) !== states(this.facts ?? facts))
       this.happenedAtMs = facts.nowMs;
     [this.facts, this.report] = [facts, this.replica.report(facts)];
-    this.cluster.publish(this.report);
+    this.cluster.publish(this.report, facts.nowMs);
     for (const listener of this.listeners) listener(mayBegin && step.kind === "wait");
     return step;
   }
