@@ -57,12 +57,14 @@ const RECEIVER_PACKAGES = {
   "prometheus-alertmanager": "prometheus-alertmanager",
   sendmail: "exim4-daemon-light",
 };
-/** Replicated databases with their agents, and the cluster manager that they are compared under. */
+/** Replicated databases with their agents, and the cluster managers that they are compared under. */
 const DATABASE_PACKAGES = {
   corosync: "corosync",
   pacemakerd: "pacemaker",
   pg_createcluster: "postgresql-15",
   "/usr/lib/ocf/resource.d/heartbeat/pgsqlms": "resource-agents-paf",
+  patroni: "patroni",
+  "/usr/lib/python3/dist-packages/etcd": "python3-etcd",
   "redis-server": "redis-server",
   mariadbd: "mariadb-server",
   bc: "bc",

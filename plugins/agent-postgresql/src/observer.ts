@@ -4,12 +4,19 @@ import { join } from "node:path";
 import { type CopyState, errorText, timeLimit } from "@systole/sdk";
 import { identityOf, isStandby, isUsed, spaceAt } from "./data-directory.js";
 import type { Installation } from "./installation.js";
-import { findPostmaster, isReplaced, lastComplaint, type Postmaster, processesOf } from "./postmaster.js";
+import {
+  findPostmaster,
+  isReplaced,
+  lastComplaint,
+  type Postmaster,
+  processesOf,
+  send,
+} from "./postmaster.js";
 import { NoAnswer, Session } from "./session.js";
 import { confirmersIn, REPLICATION_ROLE } from "./settings.js";
 
 const ANSWER_MS = 2000;
-/** Part of a record may remain that is never applied. The standby has tried it again after this time. */
+/** Part of a record may remain that is never applied. A signal makes the standby try again, which it has done after this time. */
 const RETRIED_MS = 300;
 /** @limit Databases: Free space below which a primary gives way to a standby that has more. On a small disk it is a twentieth of its size. */
 const LOW_SPACE_BYTES = 256 * 1024 * 1024;
@@ -78,7 +85,7 @@ export class Observer {
       const state = await this.ask(postmaster, timeLimit(ANSWER_MS, signal));
       const confirmers = confirmersIn(state.names);
       const ofRole = state.isStandby
-        ? { isDrained: this.isDrained(state) }
+        ? { isDrained: this.isDrained(state, postmaster) }
         : { followers: state.followers ?? {}, ...(confirmers && { confirmers }) };
       const restartFor = [...(isReplaced(postmaster) ? ["a new version"] : []), ...this.pendingSettings].join(
         ", ",
@@ -97,11 +104,17 @@ export class Observer {
     }
   }
 
-  private isDrained({ connection, receiver, isIdle, position, received }: ServerState): boolean {
+  private isDrained(
+    { connection, receiver, isIdle, position, received }: ServerState,
+    postmaster: Postmaster,
+  ): boolean {
     const nowMs = this.here.host.clock.nowMs();
     const isDetached = connection === "" && receiver === null;
     if (!isDetached || this.idle?.position !== position) this.idle = undefined;
-    if (isDetached && isIdle) this.idle ??= { position, sinceMs: nowMs };
+    if (isDetached && isIdle && this.idle === undefined) {
+      this.idle = { position, sinceMs: nowMs };
+      if (position < (received ?? 0)) send(postmaster, "SIGHUP");
+    }
     return (
       this.idle !== undefined && (position >= (received ?? 0) || nowMs - this.idle.sinceMs >= RETRIED_MS)
     );

@@ -155,7 +155,8 @@ export function standbySettings(source: (CopySource & Route) | undefined, paths:
   // No query may delay a failover.
   const drained = {
     primary_conninfo: "",
-    wal_retrieve_retry_interval: "100ms",
+    // The server logs each attempt. A reload or a promotion ends the pause.
+    wal_retrieve_retry_interval: "1min",
     max_standby_streaming_delay: "0",
     max_standby_archive_delay: "0",
   };
@@ -166,7 +167,7 @@ export function standbySettings(source: (CopySource & Route) | undefined, paths:
   return {
     ...always,
     primary_conninfo: connection,
-    wal_retrieve_retry_interval: "250ms",
+    wal_retrieve_retry_interval: "500ms",
     wal_receiver_timeout: SILENCE,
   };
 }

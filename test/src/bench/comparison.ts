@@ -121,3 +121,9 @@ function namesIn(list: string, allowed: readonly Implementation[]): Implementati
       return found;
     });
 }
+
+export function secondsCell(figures: Figures | undefined): string {
+  return figures === undefined
+    ? "-"
+    : `${figures.median.toFixed(1)} (${figures.min.toFixed(1)}-${figures.max.toFixed(1)})`;
+}

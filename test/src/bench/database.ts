@@ -1,6 +1,6 @@
 // `npm run bench:database`: a replicated database through four acts, under Systole and under Pacemaker in turns, with the same agent and the same time
 // until a silent node counts as dead. Prints how long the client could not write. Not a test: nothing here passes or fails.
-// Usage: node database.js [--agent pgsqlms|pgsql|redis|mariadb|galera] [--nodes 2|3] [--runs N]
+// Usage: node database.js [--against pacemaker|patroni] [--agent pgsqlms|pgsql|redis|mariadb|galera] [--nodes 2|3] [--runs N]
 import { parseArgs } from "node:util";
 import { type Outcome, playActs } from "../databases/acts.js";
 import { startDatabase } from "../databases/database-lab.js";
@@ -8,21 +8,29 @@ import { GALERA, MARIADB } from "../databases/mariadb.js";
 import { PAF, PGSQL } from "../databases/postgresql.js";
 import { REDIS } from "../databases/redis.js";
 import { type Manager, PACEMAKER, SYSTOLE } from "../databases/systole-and-pacemaker.js";
-import { alignColumns, type Figures, figuresOf, ratioOf } from "./comparison.js";
+import { besidePatroni } from "./beside-patroni.js";
+import { alignColumns, type Figures, figuresOf, ratioOf, secondsCell } from "./comparison.js";
 
 const { values } = parseArgs({
   options: {
+    against: { type: "string", default: "pacemaker" },
     agent: { type: "string", default: "pgsqlms" },
     nodes: { type: "string", default: "3" },
     runs: { type: "string", default: "3" },
   },
 });
 const database = [PAF, PGSQL, REDIS, MARIADB, GALERA].find(({ agent }) => agent === values.agent);
-if (database === undefined || !/^[23]$/.test(values.nodes) || !/^[1-9]\d?$/.test(values.runs)) {
+const isKnown = ["pacemaker", "patroni"].includes(values.against);
+if (!isKnown || database === undefined || !/^[23]$/.test(values.nodes) || !/^[1-9]\d?$/.test(values.runs)) {
   console.error(
-    "Usage: npm run bench:database -- [--agent pgsqlms|pgsql|redis|mariadb|galera] [--nodes 2|3] [--runs N]",
+    "Usage: npm run bench:database -- [--against pacemaker|patroni] [--agent pgsqlms|pgsql|redis|mariadb|galera] [--nodes 2|3] [--runs N]",
   );
   process.exit(64);
+}
+
+if (values.against === "patroni") {
+  await besidePatroni(Number(values.runs));
+  process.exit(0);
 }
 
 const results = [SYSTOLE, PACEMAKER].map((manager) => ({
@@ -50,16 +58,15 @@ function timesOf(manager: Manager, act: string): Figures | undefined {
   );
 }
 
-function cell(figures: Figures | undefined): string {
-  return figures === undefined
-    ? "-"
-    : `${figures.median.toFixed(1)} (${figures.min.toFixed(1)}-${figures.max.toFixed(1)})`;
-}
-
 const acts = new Set(results.flatMap(({ outcomes }) => outcomes.map(({ act }) => act)));
 const rows = [...acts].map((act) => {
   const [own, other] = [timesOf(SYSTOLE, act), timesOf(PACEMAKER, act)];
-  return [`${act}: s without writes`, cell(own), cell(other), String(ratioOf(other, own) ?? "-")];
+  return [
+    `${act}: s without writes`,
+    secondsCell(own),
+    secondsCell(other),
+    String(ratioOf(other, own) ?? "-"),
+  ];
 });
 console.log(
   alignColumns([

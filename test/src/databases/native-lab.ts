@@ -142,11 +142,18 @@ export class NativeLab {
     await this.until("a write", () => (this.acknowledged.at(-1)?.atMs ?? 0) > sinceMs);
   }
 
-  /** Resolves when one of these nodes serves, and its commits wait for the others. */
-  async whole(names: readonly string[] = this.lab.names): Promise<void> {
-    await this.until(`${names.join(", ")} to follow one primary`, async () => {
+  /** Resolves to the primary when one of these nodes serves, and its commits wait for the others. */
+  whole(names: readonly string[] = this.lab.names): Promise<Machine> {
+    return this.until(`${names.join(", ")} to follow one primary`, async () => {
       const primary = this.primary();
-      const { copies = [], primary: said } = (primary && (await this.view(primary.name))) ?? {};
+      // This is far cheaper than the status.
+      const streaming =
+        primary &&
+        (await this.sql(primary, "select count(*) from pg_stat_replication where sync_priority > 0").catch(
+          () => 0,
+        ));
+      if (primary === undefined || Number(streaming) < names.length - 1) return false;
+      const { copies = [], primary: said } = (await this.view(primary.name)) ?? {};
       const isInPlace = ({
         node,
         state,
@@ -154,7 +161,7 @@ export class NativeLab {
         mayLead,
       }: ReplicationView["copies"][number]): boolean =>
         !names.includes(node) || node === said || (state === "following" && isSynchronous && mayLead);
-      return said !== undefined && said === primary?.name && copies.every(isInPlace);
+      return said === primary.name && copies.every(isInPlace) && primary;
     });
   }
 

@@ -1,0 +1,127 @@
+// `npm run bench:database -- --against patroni`: three nodes of PostgreSQL through three acts, under Systole as `init` makes it, and under Patroni.
+import { ADDRESS, type Machine } from "../databases/database.js";
+import { NativeLab } from "../databases/native-lab.js";
+import {
+  DEFAULT_TIMINGS,
+  LOWEST_TIMINGS,
+  PatroniCluster,
+  type PatroniTimings,
+} from "../databases/patroni.js";
+import { sendSignal } from "../lab-kit/host.js";
+import { monotonicMs, pause } from "../lab-kit/wait.js";
+import { alignColumns, figuresOf, ratioOf, secondsCell } from "./comparison.js";
+
+/** A running cluster. */
+interface Contender {
+  readonly native: NativeLab;
+  /** Where its client looks for the primary. */
+  readonly hosts: readonly string[];
+  /** Faults should come at any point of its loop. */
+  readonly loopMs: number;
+  /** Resolves to the primary when every standby follows. */
+  whole(): Promise<Machine>;
+  switchOver(primary: Machine): Promise<unknown>;
+  boot(machine: Machine): Promise<unknown>;
+}
+
+const REST_MS = 4000;
+
+async function systole(): Promise<Contender> {
+  const native = await NativeLab.open();
+  const { lab } = native;
+  return {
+    native,
+    hosts: [ADDRESS],
+    loopMs: 1000,
+    whole: () => native.whole(),
+    switchOver: async ({ name }) => {
+      await lab.systole(name, "move", "db", lab.names.find((one) => one !== name) ?? "");
+      await lab.systole(name, "clear", "db");
+    },
+    boot: (machine) => machine.start(),
+  };
+}
+
+async function patroni(timings: PatroniTimings): Promise<Contender> {
+  const cluster = await PatroniCluster.open(timings);
+  return {
+    native: cluster.native,
+    hosts: cluster.native.lab.nodes.map(({ address }) => address),
+    loopMs: timings.loop_wait * 1000,
+    whole: () => cluster.whole(),
+    switchOver: (primary) => cluster.switchOver(primary),
+    boot: (machine) => cluster.boot(machine),
+  };
+}
+
+const CONTENDERS: Readonly<Record<string, () => Promise<Contender>>> = {
+  Systole: systole,
+  "Patroni's defaults": () => patroni(DEFAULT_TIMINGS),
+  "its lowest settings": () => patroni(LOWEST_TIMINGS),
+};
+
+const ACTS: Readonly<Record<string, (contender: Contender, primary: Machine) => Promise<unknown>>> = {
+  switchover: (contender, primary) => contender.switchOver(primary),
+  "killed server": async ({ native }, primary) =>
+    native
+      .serverOf(primary)
+      .slice(0, 1)
+      .forEach((pid) => sendSignal(pid, "SIGKILL")),
+  "lost machine": ({ native }, { name }) => native.lab.power.switchOff(name),
+};
+
+/** By act: the seconds without writes in each run. Also the number of acknowledged rows that are missing in the end. */
+async function measure(
+  contender: Contender,
+  runs: number,
+): Promise<{ seconds: Map<string, number[]>; lost: number }> {
+  const { native } = contender;
+  const { lab } = native;
+  const seconds = new Map(Object.keys(ACTS).map((act): [string, number[]] => [act, []]));
+  native.write(...contender.hosts);
+  for (let run = 0; run < runs; run += 1)
+    for (const [act, perform] of Object.entries(ACTS)) {
+      const primary = await contender.whole();
+      await pause(REST_MS + Math.random() * contender.loopMs);
+      const sinceMs = monotonicMs();
+      await perform(contender, primary);
+      await pause(500);
+      await native.writesAgain();
+      await pause(1000);
+      seconds.get(act)?.push(native.longestGapMs(sinceMs) / 1000);
+      if (!lab.power.isOff(primary.name)) continue;
+      await lab.power.boot(primary.name);
+      await contender.boot(primary);
+    }
+  return { seconds, lost: (await native.lostRows((await contender.whole()).address)).length };
+}
+
+export async function besidePatroni(runs: number): Promise<void> {
+  const results = [];
+  for (const [name, open] of Object.entries(CONTENDERS)) {
+    console.error(`${name} …`);
+    const contender = await open();
+    results.push(await measure(contender, runs).finally(() => contender.native.lab.close()));
+  }
+  const rows = [];
+  for (const act of Object.keys(ACTS)) {
+    const [own, ...others] = results.map(({ seconds }) => figuresOf(seconds.get(act) ?? []));
+    rows.push([
+      `${act}: s without writes`,
+      secondsCell(own),
+      ...others.flatMap((other) => [secondsCell(other), String(ratioOf(other, own) ?? "-")]),
+    ]);
+  }
+  const [first = "", ...names] = Object.keys(CONTENDERS);
+  const lost = results.flatMap((one, index) => (index === 0 ? String(one.lost) : [String(one.lost), ""]));
+  console.log(
+    alignColumns([
+      ["PostgreSQL 15, 3 nodes", first, ...names.flatMap((name) => [name, "ratio"])],
+      ...rows,
+      ["acknowledged rows lost", ...lost],
+    ]),
+  );
+  console.log(
+    `Medians (min-max) of ${runs}. Systole has the preset vm, in which a silent node counts as dead after 5 s.`,
+  );
+}
