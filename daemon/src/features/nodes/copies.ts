@@ -69,7 +69,7 @@ export async function awaitCopy(wait: CopyWait): Promise<string | undefined> {
     if (isReached(copies)) break;
     const { state = "unknown", why, progress } = copies.get(node) ?? {};
     const percent = progress && Math.floor((progress * 100) / SHOWN_PERCENT) * SHOWN_PERCENT;
-    const line = `${resource}: ${state}${percent ? `, ${percent}%` : ""}${why === undefined ? "" : ` (${why})`}`;
+    const line = `${resource}: ${state}${percent ? `, ${percent}%` : ""}${why === undefined || AT_WORK.includes(state) ? "" : ` (${why})`}`;
     if (line !== shown && state !== "unknown" && state !== "stopped") show?.((shown = line));
     if (AT_WORK.includes(state)) continue;
     const kind = state === "failed" || state === "blocked" ? "failed" : "idle";

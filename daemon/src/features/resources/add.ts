@@ -2,8 +2,10 @@
 import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { replaceFile } from "@systole/core/files";
+import { timeLimit } from "@systole/core/ports";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { Output, Terminal } from "../../kit/terminal.js";
+import { pause } from "../../kit/until-interrupted.js";
 import type { Answer } from "../../node/control/cluster-handle.js";
 import { ownStatus } from "../../node/control/control-client.js";
 import { requestOperation } from "../../node/control/operate.js";
@@ -15,6 +17,8 @@ import { membersIn, withAutoCopy, withPaths } from "./edit-groups.js";
 import { changeFile, type ChangeOptions, type FileChange } from "./file-change.js";
 import { expectOneDatabase } from "./used-data.js";
 
+const LOOK_EVERY_MS = 200;
+const COPY_ATTEMPTS = 5;
 const NOWHERE: Output = { write: () => undefined, hasColours: false };
 const SILENT: Terminal = { out: NOWHERE, err: NOWHERE };
 
@@ -31,24 +35,17 @@ export function add(options: AddOptions, terminal: Terminal): Promise<number> {
       const reason = `${database?.group ?? group} has ${[...address, ...standbyAddress, ...service].join(", ")} already`;
       return { ok: true, changed: false, reason };
     }
-    const { text, copies, answer } = await withSecrets(addition, change, () =>
-      applied(addition, change, options),
-    );
-    if (!answer.ok && answer.mayStillHappen !== true) return answer;
-    const { groups } = (await ownStatus(options.runDir)).status;
-    const { state, why, failures = [] } = groups.find(({ key }) => key === group) ?? {};
-    // A database may have been taken over by now, and an undo would leave it stopped.
-    const isUndone =
-      !answer.ok && state !== "started" && failures.length > 0 && database?.proposal === undefined;
-    if (isUndone && (await change.replace(text, change.text)))
-      return {
-        ok: false,
-        changed: false,
-        reason: `the change was undone, because ${group} did not start: ${why}`,
-      };
-    const problem =
-      (await whyNoPrimary(database, change, options)) ??
-      (answer.ok ? await copyAll(copies, services, text, change, options) : undefined);
+    const {
+      text,
+      copies,
+      answer: first,
+    } = await withSecrets(addition, change, () => applied(addition, change, options));
+    if (!first.ok && first.mayStillHappen !== true) return first;
+    const answer = await (database?.proposal === undefined
+      ? undoneUnlessStarted(first, group, text, change, options)
+      : withPrimary(database, group, change, options));
+    if (!answer.ok) return answer;
+    const problem = await copyAll(copies, services, text, change, options);
     if (problem === undefined) return answer;
     const added = [
       ...addresses,
@@ -92,7 +89,7 @@ async function applied(
   if (database?.proposal !== undefined) {
     const files = (await loadResourceRules()).secretFilesOf(database.proposal, change.haDirectory);
     await expectOneDatabase(database.proposal, files, { runDir: options.runDir, self: change.status.node });
-    copies.unshift(await copyFor(database.group, draft, change, options));
+    copies.unshift({ ...(await copyFor(database.group, draft, change, options)), isOfDatabase: true });
   }
   const text = copies.reduce((edited, copy) => withPaths(edited, copy.group, copy.paths), draft);
   const notes = [
@@ -103,15 +100,48 @@ async function applied(
   return { text, copies, answer: await change.apply(text, notes, true) };
 }
 
-async function whyNoPrimary(
-  database: Database | undefined,
-  { status: { node } }: FileChange,
+async function undoneUnlessStarted(
+  answer: Answer,
+  group: string,
+  text: string,
+  change: FileChange,
   { runDir }: AddOptions,
-): Promise<string | undefined> {
-  if (database?.proposal === undefined) return undefined;
-  const { awaitPrimary } = await loadCopies();
-  const why = await awaitPrimary({ runDir, resource: database.resource, node }, new AbortController().signal);
-  return why && `it has no primary: ${why}; correct that, or run \`systole remove ${database.group}\``;
+): Promise<Answer> {
+  const { groups } = (await ownStatus(runDir)).status;
+  const { state, why, failures = [] } = groups.find(({ key }) => key === group) ?? {};
+  if (answer.ok || state === "started" || failures.length === 0 || !(await change.replace(text, change.text)))
+    return answer;
+  return {
+    ok: false,
+    changed: false,
+    reason: `the change was undone, because ${group} did not start: ${why}`,
+  };
+}
+
+/** `apply` does not wait for the first election. Nothing is undone, because that would leave the database stopped. */
+async function withPrimary(
+  { group, resource }: Database,
+  addressGroup: string,
+  { status: { node } }: FileChange,
+  { runDir, timeout }: AddOptions,
+): Promise<Answer> {
+  const { awaitPrimary, copiesOf, primaryAmong } = await loadCopies();
+  const failed = (problem: string): Answer => ({
+    ok: false,
+    changed: true,
+    reason: `${group} was added, but ${problem}; correct that and run \`systole sync ${group} --from ${node}\`, or run \`systole remove ${group}\``,
+  });
+  const why = await awaitPrimary({ runDir, resource, node }, new AbortController().signal);
+  if (why !== undefined) return failed(`${resource} has no primary: ${why}`);
+  for (const limit = timeLimit(timeout * 1000); ; await pause(LOOK_EVERY_MS, limit)) {
+    const { groups } = (await ownStatus(runDir)).status;
+    const { state = "started", why: cause } = groups.find(({ key }) => key === addressGroup) ?? {};
+    if (state === "started") break;
+    if (limit.aborted) return failed(`${addressGroup} does not run: ${cause}`);
+  }
+  const primary = primaryAmong(await copiesOf(runDir, resource));
+  const reason = `${group} added: ${primary} has the primary, and \`systole status\` shows how far the copies are`;
+  return { ok: true, changed: true, reason };
 }
 
 /** Returns what is left to do. */
@@ -142,7 +172,7 @@ async function copyAll(
 async function copyFirst(
   services: readonly string[],
   text: string,
-  { group, isFirst }: Copy,
+  { group, isFirst, isOfDatabase }: Copy,
   change: FileChange,
   options: AddOptions,
 ): Promise<string | undefined> {
@@ -151,6 +181,8 @@ async function copyFirst(
   const copies = async (terminal: Terminal): Promise<boolean> =>
     (await sync(group, { runDir: options.runDir, timeout: options.timeout, from }, terminal)) ===
     EXIT_CODES.ok;
+  // The agent of a database edits its files while its copies start, which fails a copy.
+  for (let left = isOfDatabase ? COPY_ATTEMPTS : 0; left > 0 && !(await copies(SILENT));) left -= 1;
   // On another node the new services have started with the files that they found there, and not all can reload.
   const { groups } = (await ownStatus(options.runDir)).status;
   if (groups.find(({ key }) => key === group)?.owner !== from && !(await copies(SILENT)))
@@ -169,6 +201,7 @@ interface Copy {
   readonly isDue: boolean;
   /** The group has had no files under `sync`. */
   readonly isFirst: boolean;
+  readonly isOfDatabase?: true;
   readonly notes: readonly string[];
 }
 

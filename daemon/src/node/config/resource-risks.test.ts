@@ -12,6 +12,7 @@ it.each<[string, readonly string[], Partial<ResourceSpec>, readonly string[]]>([
   ["heartbeat", ["Filesystem", "/dev/sdb1", "/srv", "ext4"], {}, ["resource-unfenced"]],
   ["systemd", ["postgresql@15-main.service"], {}, ["resource-unfenced"]],
   ["ocf", ["heartbeat", "redis"], { clone, promotable: { copies: 2, promoted: 1 } }, ["resource-unfenced"]],
+  ["postgresql", [], { clone, promotable: { copies: 2, promoted: 1 } }, []],
   ["systemd", ["redis-server"], { clone }, []],
   ["ocf", ["heartbeat", "IPaddr2"], {}, ["resource-unguarded"]],
   ["ipaddr", ["192.0.2.10/24"], {}, []],

@@ -14,7 +14,7 @@ import {
   FenceDevice,
   timeLimit,
   type GroupMember,
-  type ResourceAgent,
+  ResourceAgent,
   type ResourceSpec,
   type Plugin,
   errorText,
@@ -25,7 +25,7 @@ import { readAuthority } from "@systole/sdk/functions/node";
 import { LOCAL_SECRETS } from "@systole/sdk/node";
 import { Problems, WHOLE_FILE, type Problem } from "../config/problem.js";
 import type { LoadedConfig } from "../config/read-config.js";
-import { loadPlugins } from "./load-plugins.js";
+import { builtInPlugin, loadPlugins } from "./load-plugins.js";
 import { agentsOf } from "./lone-providers.js";
 
 /** What the plugins refuse in their part of the configuration. */
@@ -45,7 +45,9 @@ export async function refusals(
         : plugin === undefined
           ? undefined
           : pluginPlace(plugin, path ?? []);
-    if (place === undefined) ofSettings.error(WHOLE_FILE, "plugin.refused", message);
+    const entry = wanted?.port === ResourceAgent.port ? `agent-${wanted.name}` : "";
+    const advice = builtInPlugin(entry) === undefined ? "" : ` Add \`- use: ${entry}\` under \`plugins\`.`;
+    if (place === undefined) ofSettings.error(WHOLE_FILE, "plugin.refused", message + advice);
     else ofSystoleYaml.error(place, "plugin.refused", message);
   }
   return [...ofSettings.found, ...ofSystoleYaml.found];
