@@ -108,6 +108,8 @@ export interface ReplicaView {
   readonly lagBytes?: number;
   /** Commits wait for it, or for another such copy. */
   readonly isSynchronous: boolean;
+  /** Its data is a copy of the latest primary's, although it may be behind. */
+  readonly isCurrent: boolean;
   /** It could be promoted now without a loss. */
   readonly mayLead: boolean;
   readonly obstacle?: string;
@@ -121,6 +123,8 @@ export interface ReplicationView {
   readonly term: number;
   /** The node whose copy accepts writes. Absent: none. */
   readonly primary?: string;
+  /** False: for lack of a third vote or of fencing, a standby takes over only in a planned move. */
+  readonly hasAutomaticFailover: boolean;
   /** Whether a standby would take over by itself and lose nothing, if the primary's machine failed now. */
   readonly isFailoverSafe: boolean;
   /** Why not, or why there is no primary, as a sentence. Absent with `isFailoverSafe`. */

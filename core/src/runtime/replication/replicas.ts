@@ -18,6 +18,8 @@ import { operationsOf } from "./replica-operations.js";
 /** What operators can see and order. */
 export interface ReplicaDesk {
   views(): readonly ReplicationView[];
+  /** The main process of this node's server. Undefined: none runs. */
+  pidOf(resource: string): number | undefined;
   /**
    * `promote`: this node's copy becomes the only one that counts, whatever is lost. `copy`: its data is replaced with the primary's. Resolves when that has
    * begun, or was refused.
@@ -80,13 +82,17 @@ export class Replicas implements ReplicaDesk {
       .map(([name, { keeper }]) => replicationView(name, keeper.cluster.now(), keeper.report));
   }
 
+  pidOf(resource: string): number | undefined {
+    return this.keepers.get(resource)?.keeper.facts?.copy.pid;
+  }
+
   async order(resource: string, order: "promote" | "copy"): Promise<Answer> {
     const { keeper } = this.keepers.get(resource) ?? {};
     const reason =
       keeper === undefined ? `${resource} is not a replicated resource` : refusalOf(keeper, order);
     if (keeper === undefined || reason !== undefined) return { ok: false, reason: reason ?? "" };
     keeper.replica.order(order);
-    const hasBegun = await keeper.until(() => !keeper.replica.hasOrder(), timeLimit(ORDER_MS));
+    const hasBegun = await keeper.until(() => !keeper.replica.hasOrder(), undefined, ORDER_MS);
     keeper.replica.order(undefined);
     if (hasBegun) return { ok: true, reason: "it has begun" };
     return { ok: false, reason: keeper.report?.why ?? "it has not begun in time", mayStillHappen: true };
