@@ -11,6 +11,7 @@ const installed = (name: string): string => createRequire(import.meta.url).resol
 const MODULES = [
   "actions",
   "cluster",
+  "copies",
   "elements",
   "group",
   "groups",
