@@ -38,6 +38,14 @@ function costOf(request: Removal, status: StatusDocument): string | undefined {
     return replication && costOfCopy(replication, named ?? replication.primary, false, status);
   }
   const [node, stops] = [named ?? status.node, request.command === "stop"];
+  // The daemon refuses that, and says why.
+  if (
+    !stops &&
+    status.replication?.some(
+      (one) => one.primary === node && one.copies.length > 1 && successorsOf(one, status.record).length === 0,
+    )
+  )
+    return undefined;
   const ofCopies = (status.replication ?? []).flatMap((one) => costOfCopy(one, node, stops, status) ?? []);
   return (
     [costOfNode(stops ? "stop" : "standby", node, status) ?? [], ofCopies].flat().join("; ") || undefined

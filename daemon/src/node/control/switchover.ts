@@ -68,6 +68,8 @@ function whyNoSuccessor(replication: Replication, { policy }: Known): string | u
   if (copies.length < 2 || successorsOf(replication, policy.record).length > 0) return undefined;
   const reasons = copies
     .filter(({ node }) => node !== primary)
-    .map((copy) => (copy.mayLead ? `${group} is banned from ${copy.node}` : whyUnfit(group, copy)));
+    .map((copy) =>
+      copy.mayLead ? `an operator has banned the copy on ${copy.node}` : whyUnfit(group, copy),
+    );
   return `no standby can take ${group} over from ${primary} now: ${reasons.join("; ")}; to stop it all the same, run \`systole disable ${group}\``;
 }

@@ -3,6 +3,7 @@ import type { ClusterModel } from "@systole/core";
 import type { GroupView, PlannedAction } from "@systole/core/ports";
 import type { PlanDocument, PlanStep } from "../control/answer-schema.js";
 import type { ClusterHandle } from "../control/cluster-handle.js";
+import { replicationOf } from "../status/replication.js";
 import { obstaclesInCluster, type Change, type Examined } from "./configuration-change.js";
 import type { GroupChange } from "./group-changes.js";
 
@@ -33,11 +34,17 @@ export function planOf(examined: Examined, running: ClusterModel, handle: Cluste
 }
 
 function stepsOf(change: Change, running: ClusterModel, handle: ClusterHandle): PlanStep[] {
-  const { groups, record } = handle.status().policy;
+  const status = handle.status();
+  const { groups, record } = status.policy;
   const placed = placedSteps(change, running, handle);
   const restarts = change.groups
     .filter(({ kind, stops, starts }) => kind === "changed" && stops.length + starts.length > 0)
     .flatMap((one) => restartsOf(one, groups))
+    .map((step) =>
+      replicationOf(step.group ?? "", status)?.primary === step.node
+        ? { ...step, why: `${step.why}; all copies restart at once, and nothing can be written meanwhile` }
+        : step,
+    )
     // A group that moves starts on the other node with its new resources.
     .filter(({ group, node }) => placed?.some((step) => step.group === group && step.node === node) !== true);
   return [...(placed ?? homeSteps(change, groups, record?.modes)), ...restarts];

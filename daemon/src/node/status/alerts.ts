@@ -16,11 +16,13 @@ export function alertsOf(status: Situation, reported: readonly Alert[] = []): Al
   const explained = (alert: Alert): Alert =>
     reported.find(({ name, about }) => name === alert.name && about[0] === alert.about[0]) ?? alert;
   const others = reported.filter((one) => !isProblem(one, "node-standby"));
+  const lacksSpare = ({ about: [group = ""] }: Alert): boolean =>
+    reported.some((one) => isProblem(one, "no-spare") && one.about.includes(group));
   const all = [
     ...groupAlerts(status),
     ...obstacleAlerts(status),
     ...spareAlerts(status),
-    ...replicationAlerts(status),
+    ...replicationAlerts(status).filter((one) => !isProblem(one, "failover-unsafe") || !lacksSpare(one)),
     ...ownAlerts(status),
     ...diskAlerts(status),
     ...fenceAlerts(status),

@@ -1,7 +1,7 @@
 // Adds the replicated resources to the status of a running node, and hides the attributes in which their copies report to each other.
 import { type Cluster, type ClusterModel, REPORT_PREFIX } from "@systole/core";
 import type { Clock, PolicyView } from "@systole/core/ports";
-import { isInStep } from "./replication.js";
+import { isInStep, successorsOf } from "./replication.js";
 import type { Copy, Replication } from "./replication-schema.js";
 import type { ClusterStatus } from "./status-document.js";
 
@@ -26,7 +26,11 @@ export class ReplicationWatch {
         sinceMs.set(key, beganMs);
         return { ...copy, notFollowingMs: Math.round(nowMs - beganMs) };
       });
-      return { ...view, group, boundGroups: groupsBoundTo(group, model), copies };
+      const one = { ...view, group, boundGroups: groupsBoundTo(group, model), copies };
+      const isBanned = one.isFailoverSafe && successorsOf(one, status.policy.record).length === 0;
+      return isBanned
+        ? { ...one, isFailoverSafe: false, why: "an operator has banned every standby that could take over" }
+        : one;
     });
     this.sinceMs = sinceMs;
     return replication.length === 0

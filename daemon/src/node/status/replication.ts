@@ -34,11 +34,13 @@ export function replicationBehind(name: string, status: WithReplication): Replic
 
 /** The standbys that could be promoted now, the best first. */
 export function successorsOf(
-  { group, primary, copies }: Replication,
+  { group, boundGroups, primary, copies }: Replication,
   record: Pick<NonNullable<PolicyView["record"]>, "wishes"> | StatusDocument["record"],
 ): readonly string[] {
   const isBanned = (node: string): boolean =>
-    record?.wishes.some((wish) => wish.kind === "ban" && wish.group === group && wish.node === node) === true;
+    record?.wishes.some(
+      (wish) => wish.kind === "ban" && [group, ...boundGroups].includes(wish.group) && wish.node === node,
+    ) === true;
   return copies
     .filter(({ node, mayLead }) => mayLead && node !== primary && !isBanned(node))
     .toSorted((one, other) => (one.lagBytes ?? 0) - (other.lagBytes ?? 0))
@@ -61,9 +63,8 @@ export function withRealRoles(
 
 /** The cluster is not at rest while a copy catches up. Undefined: none does. */
 export function whyUnsettled({ replication = [] }: WithReplication): string | undefined {
-  return replication.flatMap(({ group, copies }) =>
-    copies.filter(isCatchingUp).map((copy) => copyText(group, copy)),
-  )[0];
+  const found = replication.find(({ copies }) => copies.some(isCatchingUp));
+  return found && `a standby of ${found.group} does not follow yet`;
 }
 
 const DOINGS: Readonly<Record<Copy["state"], string>> = {
