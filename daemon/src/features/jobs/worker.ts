@@ -30,7 +30,7 @@ import { updateSteps } from "./update-steps.js";
 
 /** Time for a daemon that was killed to start again. */
 const RESTART_MS = 30_000;
-/** @limit Databases: Wait of an update, a drill or a change of the settings for a standby to follow again. The job stops. */
+/** @limit Databases: Wait of an update or a drill for a standby to follow again. The job stops. */
 const CATCH_UP_MS = 10 * 60_000;
 const RETRY_MS = 250;
 const UNRECORDED = "the daemon has not recorded this worker";

@@ -46,9 +46,15 @@ export function whyNotPromoted(
   return ban && `${ban.group} is banned from ${node}; \`systole clear ${ban.group}\` ends that`;
 }
 
+/** The cluster knows only what a current copy lacks. While the group is disabled, an operator may have replaced the data. */
+export function mayLoseOf({ replication: { mayLose }, copy, isDisabled }: Target): string {
+  const isKnown = copy.isCurrent && !isDisabled;
+  return (isKnown ? mayLose : undefined) ?? `every write that the data on ${copy.node} lacks`;
+}
+
 /** As sentences. */
-export function lossesOf({ replication, copy }: Target): readonly string[] {
-  const [{ group, mayLose, copies }, { node, position }] = [replication, copy];
+export function lossesOf(target: Target): readonly string[] {
+  const [{ group, copies }, { node, position }] = [target.replication, target.copy];
   const missing = copies.flatMap((one) => (one.state === "unknown" ? one.node : []));
   const [best] = copies
     .filter((one) => one.position !== undefined)
@@ -59,7 +65,7 @@ export function lossesOf({ replication, copy }: Target): readonly string[] {
       ? `${best?.node} is furthest ahead${position === undefined ? "" : `, by ${bytesText(aheadBytes)}`}; promote that one to lose less`
       : `${node} is furthest ahead`;
   return [
-    `Promoting ${group} on ${node} may lose ${mayLose ?? "the data of all other nodes"}.`,
+    `Promoting ${group} on ${node} may lose ${mayLoseOf(target)}.`,
     ...(best === undefined ? [] : [`Of the copies that answer, ${furthest}.`]),
     ...(missing.length === 0
       ? []

@@ -10,7 +10,7 @@ import { askNode } from "../../node/peers/ask-nodes.js";
 import { PeerAnswer } from "../../node/peers/routed-operations.js";
 import { copyText } from "../../node/status/replication.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import { lossesOf, type Target, targetOf, whyNotCopied, whyNotPromoted } from "./consequences.js";
+import { lossesOf, mayLoseOf, type Target, targetOf, whyNotCopied, whyNotPromoted } from "./consequences.js";
 import type { Order } from "./replica-service.js";
 
 export type OrderOptions = OperateOptions & { readonly acceptLoss?: boolean; readonly yes?: boolean };
@@ -29,7 +29,7 @@ export function promote(
   const work = async (target: Target, status: StatusDocument): Promise<Result> => {
     const refusal = whyNotPromoted(target, status);
     if (refusal !== undefined) return unchanged(refusal);
-    const [{ group, mayLose, term }, to] = [target.replication, target.copy.node];
+    const [{ group, term }, to, mayLose] = [target.replication, target.copy.node, mayLoseOf(target)];
     terminal.err.write(wrappedText(lossesOf(target).join("\n"), ""));
     const isAccepted =
       options.acceptLoss === true || (canAsk(options) && (await agrees("Accept that loss?")));

@@ -120,7 +120,7 @@ export function shortfallOf(before: readonly Replication[], status: WithReplicat
         (wasFit(copy, ({ mayLead }) => mayLead) && !copy.mayLead && copy.obstacle === undefined),
     );
     if (behind !== undefined) return whyUnfit(group, behind);
-    return earlier.isFailoverSafe && !now.isFailoverSafe
+    return earlier.isFailoverSafe && now.hasAutomaticFailover && !now.isFailoverSafe
       ? `a failover of ${group} is not safe yet: ${why}`
       : [];
   })[0];

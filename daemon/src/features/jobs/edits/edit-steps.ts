@@ -15,6 +15,7 @@ import { refusal } from "../../../kit/exit-codes.js";
 import { askNodes } from "../../../node/peers/ask-nodes.js";
 import { askEveryNode } from "../../../node/peers/every-node.js";
 import { LoggedChange } from "../../../node/reconfigure/change-log.js";
+import { shortfallOf } from "../../../node/status/replication.js";
 import type { StatusDocument } from "../../../node/status/status-schema.js";
 import { type EditOrder } from "../job.js";
 import type { Steps, Transition, Worker } from "../worker.js";
@@ -64,9 +65,26 @@ async function make(worker: Worker, order: EditOrder, edit: NamedEdit): Promise<
     let replication: StatusDocument["replication"];
     await worker.retry(async () => void ({ replication } = await worker.status()), START_MS);
     await change(worker, order, node, { ask: "make", edit });
-    if (!order.force) await worker.replicated(replication);
+    if (!order.force) await awaitCopies(worker, order, replication);
     await worker.publish({ line: `${node} uses the new settings` });
   }
+}
+
+/** A node that is lost meanwhile does not hold the edit up. */
+async function awaitCopies(
+  worker: Worker,
+  { nodeMs }: EditOrder,
+  before: StatusDocument["replication"],
+): Promise<void> {
+  if (before === undefined) return;
+  const heard = before.flatMap(({ copies }) =>
+    copies.flatMap(({ node, state }) => (state === "unknown" ? [] : node)),
+  );
+  await worker.retry(async () => {
+    const status = await worker.status();
+    const isOneLost = status.nodes.some(({ name, state }) => state === "dead" && heard.includes(name));
+    return isOneLost ? undefined : shortfallOf(before, status);
+  }, nodeMs);
 }
 
 async function undo(worker: Worker, order: EditOrder, edit: NamedEdit): Promise<Transition> {
