@@ -31,7 +31,7 @@ export async function takeOut(request: Removal, options: CostOptions, terminal: 
 }
 
 /** Undefined: nothing worth a question. */
-function costOf(request: Removal, status: StatusDocument): string | undefined {
+export function costOf(request: Removal, status: StatusDocument): string | undefined {
   const named = request.command === "stop" ? undefined : request.node?.toLowerCase();
   if ("group" in request) {
     const replication = replicationBehind(request.group, status);

@@ -1,0 +1,179 @@
+// What operators do with a running PostgreSQL, while a client writes. Only a promotion by force may lose an acknowledged row.
+import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import { findingsOf, resultOf } from "../lab-kit/cluster-commands.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { joinCluster } from "../lab-kit/init-and-join.js";
+import { THREE, TWO } from "../lab-kit/machine-files.js";
+import { monotonicMs } from "../lab-kit/wait.js";
+import { ADDRESS, type Machine } from "./database.js";
+import { NativeLab, type NativeOptions } from "./native-lab.js";
+
+const LONG = { timeout: 400_000 };
+
+let native: NativeLab;
+
+/** The tests of a cluster build on each other. */
+function useCluster(options: NativeOptions): void {
+  beforeAll(async () => {
+    native = await NativeLab.open(options);
+    native.write();
+    await native.writesAgain();
+  }, LONG.timeout);
+  afterEach(async () => {
+    await native.writesAgain();
+    expect(await native.lostRows()).toEqual([]);
+  }, LONG.timeout);
+  afterAll(() => native?.lab.close());
+}
+
+const primary = (): Machine => native.primary() as Machine;
+const standby = (): string => native.lab.names.find((name) => name !== primary().name) ?? "";
+const systole = (...args: readonly string[]): Promise<string> => native.lab.systole("alpha", ...args);
+const result = (...args: readonly string[]) => resultOf(native.lab.node("alpha"), args);
+const wishes = async (): Promise<unknown> => (await native.lab.status("alpha"))?.record?.wishes;
+const passesCheck = (): Promise<unknown> =>
+  native.until("a status without problems", async () => (await result("status", "--check")).code === 0);
+
+describeInLab("operating PostgreSQL on three nodes", () => {
+  useCluster({ nodes: THREE });
+
+  it("shows every copy, and nothing of their reports", LONG, async () => {
+    await passesCheck();
+    const text = await systole("status");
+    expect(text).toMatch(/postgresql on alpha +primary/);
+    expect(text).toMatch(/postgresql on bravo +following +synchronous, lag \d+/);
+    expect(text).toContain("a failover would be safe now");
+    expect(text + (await systole("attributes", "list")) + (await systole("events"))).not.toContain(
+      "replica-report",
+    );
+  });
+
+  it("switches over for a move of either group, and for a standby", LONG, async () => {
+    for (const [group, to] of [
+      ["db", "bravo"],
+      ["db-address", "charlie"],
+    ] as const) {
+      await systole("move", group, to);
+      expect(primary().name).toBe(to);
+      await native.whole();
+    }
+    await systole("clear", "db-address");
+    expect(await wishes()).toEqual([]);
+    await systole("node", "standby", "charlie");
+    await native.whole(TWO);
+    expect((await native.lab.run("alpha", "node", "standby", standby())).stderr).toContain(
+      "db then has no standby",
+    );
+    expect((await result("node", "standby", primary().name)).reason).toContain("no standby can take db over");
+    for (const name of THREE) await systole("node", "online", name);
+    await native.whole();
+  });
+
+  it.each([150, 60])("restarts in turn for max_connections = %i", LONG, async (limit) => {
+    await primary().shell(`echo max_connections = ${limit} >> /etc/postgresql/15/main/postgresql.conf`);
+    await native.lab.systole(primary().name, "sync", "db");
+    await native.until("the advice to restart", async () =>
+      (await systole("status")).includes("db needs a restart on alpha, bravo, charlie"),
+    );
+    await systole("restart", "db");
+    for (const machine of native.lab.nodes)
+      expect(await native.sql(machine, "show max_connections")).toBe(String(limit));
+    expect(await wishes()).toEqual([]);
+    await passesCheck();
+  });
+
+  it("updates the primary last", LONG, async () => {
+    const { name } = primary();
+    const { state, updated, problem } = await resultOf(native.lab.node(standby()), ["update", "--", "true"]);
+    expect([state, problem, (updated as string[]).at(-1)]).toEqual(["done", undefined, name]);
+    expect(await native.view(name)).toMatchObject({ primary: name, isFailoverSafe: true });
+  });
+
+  it.each([[[]], [["--kill-daemon"]]])(
+    "passes a drill with %j on the port of the database",
+    LONG,
+    async (fault) => {
+      expect(await result("drill", ...fault)).toMatchObject({
+        result: "passed",
+        measured: { url: `tcp://${ADDRESS}:5432` },
+      });
+      await passesCheck();
+    },
+  );
+
+  it("replaces the daemon of the primary unnoticed", LONG, async () => {
+    const [machine, sinceMs] = [primary(), monotonicMs()];
+    const [postmaster] = native.serverOf(machine);
+    native.lastRefusal = "";
+    await native.lab.systole(machine.name, "restart-daemon");
+    await native.whole();
+    await native.writesAgain();
+    expect([primary().name, native.serverOf(machine)[0], native.lastRefusal]).toEqual([
+      machine.name,
+      postmaster,
+      "",
+    ]);
+    expect(native.longestGapMs(sinceMs)).toBeLessThan(1000);
+  });
+
+  it("copies a standby anew, and notes who has asked", LONG, async () => {
+    const name = standby();
+    expect((await result("recopy", "db", primary().name)).reason).toContain("has the primary");
+    expect(await result("recopy", "postgresql", name)).toMatchObject({ ok: true, changed: true });
+    expect(await systole("events")).toContain(`(root): recopy postgresql ${name}`);
+    await native.whole();
+  });
+});
+
+describeInLab("operating PostgreSQL on one node, and on two without a witness", () => {
+  useCluster({ nodes: TWO, members: ["alpha"] });
+
+  it("simply restarts the only copy", LONG, async () => {
+    const [before] = native.serverOf(primary());
+    await systole("restart", "db");
+    await passesCheck();
+    expect(native.serverOf(primary())[0]).not.toBe(before);
+  });
+
+  it("leaves it to doctor that no standby takes over by itself", LONG, async () => {
+    await joinCluster(native.lab, "bravo", "alpha");
+    await native.whole();
+    await passesCheck();
+    expect(await systole("status")).toContain("a failover would not be safe now");
+    expect((await findingsOf(primary())).map(({ name }) => name)).toContain("failover-manual");
+    expect((await result("drill", "--kill-daemon"))["problem"]).toContain("[failover-unsafe]");
+  });
+
+  it("updates both", LONG, async () => {
+    expect(await result("update", "--", "true")).toMatchObject({
+      state: "done",
+      updated: ["bravo", "alpha"],
+    });
+  });
+
+  it("promotes by force only when the loss is accepted", LONG, async () => {
+    await systole("move", "db", "bravo");
+    await native.whole();
+    expect((await result("promote", "db", "alpha", "--accept-loss")).reason).toContain(
+      "bravo has the primary",
+    );
+    await native.lab.inject({ kind: "power-off", node: "bravo" });
+    await native.until("the outage", async () => (await systole("status")).includes("! db has no primary"));
+    const refused = await native.lab.run("alpha", "promote", "db", "alpha");
+    expect([refused.code, native.primary()]).toEqual([1, undefined]);
+    expect(refused.stderr).toMatch(/may lose all that bravo[^]*Make sure that bravo is off/);
+    await systole("promote", "db", "alpha", "--accept-loss");
+    expect(primary().name).toBe("alpha");
+    await systole("clear");
+    await native.lab.power.switchOn("bravo");
+    await native.whole();
+  });
+
+  it("chooses the data that counts while the group is disabled", LONG, async () => {
+    await systole("disable", "db");
+    await systole("promote", "db", "bravo", "--accept-loss");
+    await systole("enable", "db");
+    await native.whole();
+    expect(primary().name).toBe("bravo");
+  });
+});
