@@ -24,6 +24,7 @@ const LIMIT =
 const SECTIONS = [
   "Configuration",
   "Resources",
+  "Databases",
   "Cluster record",
   "Addresses",
   "Commands",

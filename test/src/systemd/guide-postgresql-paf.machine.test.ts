@@ -1,4 +1,4 @@
-// docs/guides/postgresql.md. The fence agent is Debian's; the ipmitool that it runs asks the site, which cuts the power of the machine.
+// docs/guides/postgresql-paf.md. The fence agent is Debian's; the ipmitool that it runs asks the site, which cuts the power of the machine.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { makePackage } from "../lab/linux-package.js";
 import { bootThree, explainFailures, Guide, type Three } from "./guide.js";
@@ -36,7 +36,7 @@ beforeAll(async () => {
   const deb = makePackage("deb");
   site = await Site.open();
   all = await bootThree(site, deb);
-  guide = new Guide("postgresql.md", all);
+  guide = new Guide("postgresql-paf.md", all);
   site.host.spawn([process.execPath, "-e", CONTROLLERS, ...all.map(({ cgroup }) => cgroup)], "ignore");
   await guide.type("cluster");
   await guide.type("data");
