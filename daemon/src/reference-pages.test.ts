@@ -12,6 +12,7 @@ const SECTIONS = {
   "Nodes and links": ["node", "nodes", "link", "partition", "isolation", "coordinator", "protocol", "status"],
   "This machine": ["self", "obstacle", "medium"],
   "Groups and resources": ["group", "resource"],
+  Databases: ["replica"],
   Fencing: ["fence", "watchdog"],
   Files: ["sync"],
   "Cluster record and messages": ["configuration", "record", "frame", "message", "messages"],

@@ -35,6 +35,8 @@ export interface CopyState {
   readonly position?: number;
   /** Of a standby without a source: it receives and confirms nothing any more, and has applied all that it has received. */
   readonly isDrained?: boolean;
+  /** Of a standby: no other can stream from it before it is promoted. */
+  readonly isClosed?: boolean;
   /** Of a standby: why only a new copy helps, although its source answers. */
   readonly cannotFollow?: string;
   /** Of a primary: the standbys that have caught up and stream, each with the bytes that it has not applied yet. */

@@ -2,6 +2,8 @@
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { type CopyState, errorText, timeLimit } from "@systole/sdk";
+import type { RunningProcess } from "@systole/sdk/node";
+import { ClosedStandby } from "./closed-standby.js";
 import { identityOf, isStandby, isUsed, spaceAt } from "./data-directory.js";
 import type { Installation } from "./installation.js";
 import {
@@ -53,7 +55,11 @@ export class Observer {
   private used: { readonly identity: string; readonly isUsed: boolean; readonly atMs: number } | undefined;
   private recovery: { readonly pid: number; readonly first: number; readonly last: number } | undefined;
 
-  constructor(private readonly here: Installation) {}
+  private readonly closed: ClosedStandby;
+
+  constructor(private readonly here: Installation) {
+    this.closed = new ClosedStandby(here);
+  }
 
   async inspect(signal: AbortSignal): Promise<CopyState> {
     const { paths } = this.here;
@@ -79,8 +85,7 @@ export class Observer {
 
   private async ofServer(postmaster: Postmaster, signal: AbortSignal): Promise<CopyState> {
     if (postmaster.frozen) return { server: "silent", reason: "its postmaster was stopped by a signal" };
-    if (!postmaster.isOpen)
-      return { server: "starting", reason: "it recovers", ...(await this.progressOf(postmaster)) };
+    if (!postmaster.isOpen) return this.ofRecovery(postmaster, signal);
     try {
       const state = await this.ask(postmaster, timeLimit(ANSWER_MS, signal));
       const confirmers = confirmersIn(state.names);
@@ -137,13 +142,27 @@ export class Observer {
     return this.used.isUsed;
   }
 
-  /** The title of the startup process names the segment that it applies. The one that was written last is the end. */
-  private async progressOf({ pid }: Postmaster): Promise<Pick<CopyState, "progress">> {
-    const { paths } = this.here;
-    const titles = (await processesOf(paths)).map(({ args }) => args.join(" "));
-    const segment = /startup +recovering ([\dA-F]{24})/.exec(titles.join("\n"))?.[1];
-    if (segment === undefined) return {};
-    const directory = join(paths.data, "pg_wal");
+  /** The title of the startup process names the segment that it applies. */
+  private async ofRecovery(postmaster: Postmaster, signal: AbortSignal): Promise<CopyState> {
+    const all = await processesOf(this.here.paths);
+    const titled = (word: string): RunningProcess | undefined =>
+      all.find(({ args }) => args.join(" ").includes(word));
+    const startup = titled(" startup ");
+    const segment = /[\dA-F]{24}/.exec(startup?.args.join(" ") ?? "")?.[0];
+    const starting = { server: "starting", reason: "it recovers" } as const;
+    if (startup === undefined || segment === undefined) return starting;
+    const seen = { startup: startup.pid, segment, receives: titled(" walreceiver") !== undefined };
+    return (
+      (await this.closed.inspect(postmaster, seen, signal)) ?? {
+        ...starting,
+        progress: await this.progressOf(postmaster, segment),
+      }
+    );
+  }
+
+  /** The segment that was written last is the end. */
+  private async progressOf({ pid }: Postmaster, segment: string): Promise<number> {
+    const directory = join(this.here.paths.data, "pg_wal");
     const names = (await readdir(directory)).filter((name) => /^[\dA-F]{24}$/.test(name)).toSorted();
     const ordinal = (name = ""): number => names.indexOf(name);
     if (this.recovery?.pid !== pid) {
@@ -158,6 +177,6 @@ export class Observer {
       this.recovery = { pid, first: ordinal(segment), last: times.indexOf(Math.max(...times)) };
     }
     const { first, last } = this.recovery;
-    return { progress: Math.min(Math.max((ordinal(segment) - first) / (last - first + 1), 0), 1) || 0 };
+    return Math.min(Math.max((ordinal(segment) - first) / (last - first + 1), 0), 1) || 0;
   }
 }

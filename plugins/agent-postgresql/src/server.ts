@@ -2,7 +2,7 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { type Confirmers, type CopySource, timeLimit, waitFor } from "@systole/sdk";
-import { isAlive, processAt } from "@systole/sdk/node";
+import { processAt } from "@systole/sdk/node";
 import { isStandby } from "./data-directory.js";
 import { setStartedAtBoot, stopUnit, unitOf } from "./debian.js";
 import type { Installation } from "./installation.js";
@@ -112,22 +112,26 @@ export class Server {
   async lead(confirmers: Confirmers, signal: AbortSignal): Promise<void> {
     const { here } = this;
     const postmaster = await this.running();
-    // An empty list comes last, so that the standby stays bound if this fails.
-    if (confirmers.count > 0)
-      await this.setRole({ ...this.role, synchronous_standby_names: standbyNames(confirmers) }, signal);
-    await this.rows("select pg_promote(false) where pg_is_in_recovery()", signal);
-    await here.until(async () => !(await this.observer.ask(postmaster, signal)).isStandby, signal);
+    // Until the role changes, it waits for a standby that does not exist.
+    const role = standbySettings(undefined, here.paths);
+    if (
+      postmaster.isOpen &&
+      (await this.observer.ask(postmaster, signal)).names !== role["synchronous_standby_names"]
+    )
+      await this.setRole(role, signal);
+    await here.write(join(here.paths.data, "promote"), "", signal);
+    send(postmaster, "SIGUSR1");
+    await here.until(
+      async () => (await this.running()).isOpen && !(await this.observer.ask(postmaster, signal)).isStandby,
+      signal,
+    );
     this.needsCheckpoint = true;
     await this.setRole({ synchronous_standby_names: standbyNames(confirmers) }, signal);
     if (raisedSettings(postmaster).length === 0) return;
     // Only a primary can start with lower limits than its control file has.
     await this.stop(false, signal);
     await launch(here, false, this.resource, signal);
-    const restarted = await this.running();
-    await here.until(
-      async () => !isAlive(restarted) || (await findPostmaster(here.paths))?.isOpen === true,
-      signal,
-    );
+    await here.until(async () => (await this.running()).isOpen, signal);
   }
 
   async confirm(confirmers: Confirmers, signal: AbortSignal): Promise<void> {

@@ -40,6 +40,7 @@ export class Upkeep {
   async run(others: readonly string[], signal: AbortSignal): Promise<void> {
     const { server } = this;
     const postmaster = await server.running();
+    if (!postmaster.isOpen) return;
     const isStandby = server.observer.last?.isStandby !== false;
     await this.noteSettings(postmaster, signal);
     await server.rows(DROP_SLOTS, signal, [isStandby ? [] : others]);

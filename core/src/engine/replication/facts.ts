@@ -49,6 +49,7 @@ export interface Report extends Ledger {
   /** It is about to stop. */
   readonly isLeaving: boolean;
   readonly mayLead: boolean;
+  readonly isClosed?: boolean | undefined;
   readonly followers?: CopyState["followers"] | undefined;
   readonly confirmers?: Confirmers | undefined;
   readonly obstacle?: string | undefined;

@@ -60,6 +60,7 @@ export const readReport = fromJson(
     isAvailable: flag,
     isLeaving: flag,
     mayLead: flag,
+    isClosed: flag,
     followers: maybe(mapOf(count)),
     confirmers: maybe(fields<Confirmers>(CONFIRMERS)),
     obstacle: maybe(text),

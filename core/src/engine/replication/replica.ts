@@ -189,7 +189,7 @@ export class Replica {
       : failure === undefined
         ? this.shown
         : { state: "failed" as const, why: failure };
-    const { position, progress, obstacle, restartFor, followers, confirmers } = copy;
+    const { position, progress, obstacle, restartFor, isClosed, followers, confirmers } = copy;
     const isAvailable = data === "current" && wish !== "stopped" && (isPrimary || failure === undefined);
     return {
       ballot: note.ballot,
@@ -200,7 +200,7 @@ export class Replica {
       isAvailable,
       isLeaving: wish === "leaving" || wish === "stopped",
       mayLead: isAvailable && wish !== "leaving" && (isPrimary || this.isFit(facts)) && !givesWay(facts),
-      ...{ position, progress, obstacle, restartFor },
+      ...{ position, progress, obstacle, restartFor, isClosed },
       ...(isPrimary && { followers, confirmers }),
     };
   }
@@ -263,13 +263,14 @@ export class Replica {
       return (primary.report.followers?.[self] ?? Infinity) <= REPLICATION_LIMITS.nearBytes;
     const isLeader = isEstablished(note) && note.ballot.leader === self;
     if (isLeader && (copy.isPrimary === true || this.mayResume(facts, note.syncSet))) return true;
-    const best = Math.max(
-      ...heardPeers(facts).map(({ report }) => (report.isAvailable ? (report.position ?? 0) : 0)),
+    // A candidate goes on fetching however far it is behind.
+    const nearBytes = wish === "primary" && hasOpenBallot(facts) ? Infinity : REPLICATION_LIMITS.nearBytes;
+    const isOutOfReach = ({ isAvailable, isClosed, position = 0 }: Report): boolean =>
+      isAvailable && position - (copy.position ?? 0) > (isClosed === true ? 0 : nearBytes);
+    return (
+      !heardPeers(facts).some(({ report }) => isOutOfReach(report)) &&
+      whyNotElectable(facts, note.syncSet) === undefined
     );
-    const isNear =
-      (copy.position ?? 0) + REPLICATION_LIMITS.nearBytes >= best ||
-      (wish === "primary" && hasOpenBallot(facts));
-    return isNear && whyNotElectable(facts, note.syncSet) === undefined;
   }
 
   private forgetServer(nowMs: number): void {

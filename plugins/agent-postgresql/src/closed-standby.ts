@@ -1,0 +1,66 @@
+// A standby that has applied its whole log and still takes no connection. That happens after a restart during a transaction with more than 64
+// subtransactions: only a primary can tell it that this has ended. Its position must be read from its files, or after a power failure none could be elected.
+import { join } from "node:path";
+import type { CopyState } from "@systole/sdk";
+import { controlData } from "./data-directory.js";
+import { type Installation, textOf } from "./installation.js";
+import type { Postmaster } from "./postmaster.js";
+
+/** The startup process has done nothing for so long. */
+const IDLE_MS = 1000;
+
+export class ClosedStandby {
+  private idle: { readonly mark: string; readonly sinceMs: number; position?: number } | undefined;
+  private last: { readonly pid: number; readonly position: number } | undefined;
+
+  constructor(private readonly here: Installation) {}
+
+  /** `segment`: the one that the process `startup` has opened last. Undefined: the server may still open. */
+  async inspect(
+    { pid }: Postmaster,
+    {
+      startup,
+      segment,
+      receives,
+    }: { readonly startup: number; readonly segment: string; readonly receives: boolean },
+    signal: AbortSignal,
+  ): Promise<CopyState | undefined> {
+    const { paths, host } = this.here;
+    const hasSource =
+      receives ||
+      (await textOf(join(paths.data, "postgresql.auto.conf")))?.includes("primary_conninfo = ''") !== true;
+    // Its state, and the processor time that it has used.
+    const [state, ...rest] = ((await textOf(`/proc/${startup}/stat`)) ?? "").replace(/.*\) /s, "").split(" ");
+    const mark = [startup, segment, rest[10], rest[11]].join();
+    if (hasSource || state !== "S") this.idle = undefined;
+    else if (this.idle?.mark !== mark) this.idle = { mark, sinceMs: host.clock.nowMs() };
+    const { idle } = this;
+    const isDrained = idle !== undefined && host.clock.nowMs() - idle.sinceMs >= IDLE_MS;
+    if (isDrained) this.last = { pid, position: (idle.position ??= await this.endOfLog(segment, signal)) };
+    if (this.last?.pid !== pid) return undefined;
+    return { server: "running", position: this.last.position, isDrained, isClosed: true };
+  }
+
+  /** The segment may have no record of its own yet, so the one before it is tried too. */
+  private async endOfLog(segment: string, signal: AbortSignal): Promise<number> {
+    const { here } = this;
+    const bytes = Number((await controlData(here, signal))["Bytes per WAL segment"]);
+    const [timeline = 0, high = 0, low = 0] =
+      segment.match(/.{8}/g)?.map((part) => Number.parseInt(part, 16)) ?? [];
+    for (const start of [0, 1].map((back) => high * 2 ** 32 + (low - back) * bytes)) {
+      const from = [Math.floor(start / 2 ** 32), start % 2 ** 32].map((part) => part.toString(16)).join("/");
+      // It ends with an error at the end of the log.
+      const script = '"$0" --stats --path "$1" --timeline "$2" --start "$3" || true';
+      const words = [
+        join(here.paths.programs, "pg_waldump"),
+        join(here.paths.data, "pg_wal"),
+        String(timeline),
+        from,
+      ];
+      const output = await here.asOwner(["sh", "-c", script, ...words], signal, { env: { LC_ALL: "C" } });
+      const [, upper, lower = ""] = /^WAL statistics between \S+ and (\w+)\/(\w+)/.exec(output) ?? [];
+      if (upper !== undefined) return Number.parseInt(upper, 16) * 2 ** 32 + Number.parseInt(lower, 16);
+    }
+    throw new Error(`pg_waldump finds no end of the log near ${segment}`);
+  }
+}
