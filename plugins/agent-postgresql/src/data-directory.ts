@@ -18,8 +18,8 @@ import type { Installation, Paths } from "./installation.js";
 
 /** Objects that users create have numbers from here on. */
 const FIRST_USER_OID = 16_384;
-/** Old data is kept only if this share of the disk is free after the copy. */
-const SPARE_SHARE = 0.1;
+/** Old data is kept only if this share of the disk stays free, because the log for standbys that are away may take a quarter. */
+const SPARE_SHARE = 0.5;
 const DELETE_MS = 3_600_000;
 
 /** Exists while the data is being overwritten. */
@@ -85,6 +85,11 @@ export async function bytesOf(here: Installation, signal: AbortSignal): Promise<
   return Number.parseInt(await here.asRoot(["du", "-sB1", `${here.paths.data}/`], signal).catch(() => "0"));
 }
 
+export async function canSpare(path: string, bytes: number): Promise<boolean> {
+  const { freeBytes, totalBytes } = await spaceAt(path);
+  return freeBytes - bytes > SPARE_SHARE * totalBytes;
+}
+
 /** Empties the directories of the data for a copy of `neededBytes`. Returns where their contents are kept, if users had stored any and there is room. */
 export async function makeRoom(
   here: Installation,
@@ -92,10 +97,9 @@ export async function makeRoom(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const { paths } = here;
-  const { freeBytes, totalBytes } = await spaceAt(paths.data);
   const isWorthKeeping =
     (await identityOf(paths)) !== undefined && (await isUsed(here, signal).catch(() => true));
-  const keeps = isWorthKeeping && freeBytes - neededBytes > SPARE_SHARE * totalBytes;
+  const keeps = isWorthKeeping && (await canSpare(paths.data, neededBytes));
   const suffix = `.kept-${timeStamp(here)}`;
   const directories = await directoriesOf(paths);
   const { uid, gid } = await here.owner(signal);

@@ -6,12 +6,12 @@ import { type CopySource, defineEvent, eventReporter, lastWords } from "@systole
 import type { Archive } from "./archive.js";
 import { BackgroundJob } from "./background-job.js";
 import {
+  canSpare,
   controlData,
   incompleteMark,
   keptData,
   makeRoom,
   markComplete,
-  spaceAt,
   timeStamp,
   walDirectory,
 } from "./data-directory.js";
@@ -147,8 +147,7 @@ export class Replacement {
       .filter((path) => basename(path).startsWith("kept-wal-"))
       .slice(0, 1 - KEPT_REWINDS);
     await here.asOwner(["rm", "-rf", ...older], signal);
-    const { freeBytes, totalBytes } = await spaceAt(work);
-    if (names.length === 0 || freeBytes - names.length * segmentBytes < totalBytes / 5) return;
+    if (names.length === 0 || !(await canSpare(work, names.length * segmentBytes))) return;
     const path = join(work, `kept-wal-${timeStamp(here)}`);
     await here.asOwner(
       ["install", "-m", "600", "-D", "-t", path, ...names.map((name) => join(data, "pg_wal", name))],

@@ -25,7 +25,7 @@ export async function createRoles(here: Installation, signal: AbortSignal): Prom
     `alter role ${REPLICATION_ROLE} login replication password '${await verifierOf(here)}'`,
     `grant pg_checkpoint, pg_read_all_settings, pg_read_all_stats to ${REPLICATION_ROLE}`,
     `grant connect on database postgres to ${REPLICATION_ROLE}`,
-    `grant execute on function ${FOR_REWIND.join(", ")} to ${REPLICATION_ROLE}`,
+    `grant execute on function pg_switch_wal(), ${FOR_REWIND.join(", ")} to ${REPLICATION_ROLE}`,
   ];
   const settings = {
     config_file: serverFile(here.paths),

@@ -1,5 +1,5 @@
 // The regular work beside a running server.
-import { errorText, timeLimit } from "@systole/sdk";
+import { type CopySource, errorText, timeLimit } from "@systole/sdk";
 import type { Archive } from "./archive.js";
 import { besideControlFile, type Postmaster, raisedSettings } from "./postmaster.js";
 import { askPrimary, routeTo } from "./primary-facts.js";
@@ -17,6 +17,15 @@ const CREATE_SLOTS = `select pg_create_physical_replication_slot(name, true) fro
 const ADVANCE_SLOTS = `select pg_replication_slot_advance(slot_name, flush_lsn)
   from (select application_name as node, flush_lsn from pg_stat_replication where usename = '${REPLICATION_ROLE}') as standby
   join pg_replication_slots on slot_name = ${SLOT} where flush_lsn > restart_lsn`;
+const SENDERS = `select json_build_object('streaming', json_agg(application_name) filter (where state = 'streaming'),
+  'hasRoom', count(*) < current_setting('max_wal_senders')::int) from pg_stat_replication`;
+/** A standby that has the beginning of a record that its former primary never finished asks for the next segment. It learns better only when that exists. */
+const NEXT_SEGMENT = "select pg_logical_emit_message(false, 'systole', ''), pg_switch_wal()";
+
+interface Senders {
+  readonly streaming: readonly string[] | null;
+  readonly hasRoom: boolean;
+}
 
 const CHECKPOINT_MS = 3_600_000;
 const PROBE_MS = 10_000;
@@ -29,7 +38,7 @@ export class Upkeep {
   /** Why the standby does not reach its source. */
   unreachable: string | undefined;
   private stall: { readonly at: string; answers: number; isAsking: boolean } | undefined;
-  private receiver: number | undefined;
+  private receiver: number | null | undefined;
   private passwordSetIn: number | undefined;
 
   constructor(
@@ -80,34 +89,43 @@ export class Upkeep {
     this.watchForStall(postmaster);
   }
 
+  /** A standby is suspect from when its receiver changes until it gets further, or its primary says that it streams. */
   private watchForStall({ pid }: Postmaster): void {
-    const { source, observer, here } = this.server;
+    const { source, observer } = this.server;
     const { position, receiver } = observer.last ?? {};
-    const [wasReceiver, at] = [this.receiver, JSON.stringify([pid, position, source])];
-    this.receiver = receiver ?? undefined;
-    if (source === undefined || (this.receiver !== undefined && this.receiver === wasReceiver))
-      return this.forgetStall();
-    if (this.stall?.at !== at)
-      return void (this.forgetStall(), (this.stall = { at, answers: 0, isAsking: false }));
+    const keepsReceiver = receiver !== null && receiver === this.receiver;
+    const at = JSON.stringify([pid, position, source]);
+    this.receiver = receiver;
+    if (source === undefined || this.stall?.at !== at) {
+      this.forgetStall();
+      if (source !== undefined && !keepsReceiver) this.stall = { at, answers: 0, isAsking: false };
+      return;
+    }
     const { stall } = this;
     if (stall.isAsking) return;
     stall.isAsking = true;
-    const signal = timeLimit(PROBE_MS);
-    const hasRoom = "select count(*) < current_setting('max_wal_senders')::int from pg_stat_replication";
-    void routeTo(here, source.addresses, signal)
-      .then((route) => askPrimary(here, route, hasRoom, signal))
-      .then(
-        (answer) =>
-          answer === "t" ? undefined : "it has no free connection for replication; raise max_wal_senders",
-        errorText,
-      )
-      .then((problem) => {
+    void this.probe(source)
+      .catch((error: unknown) => ({ problem: errorText(error) }))
+      .then((found) => {
         if (this.stall !== stall) return;
-        [stall.isAsking, stall.answers] = [false, problem === undefined ? stall.answers + 1 : 0];
-        this.unreachable = problem && `it cannot stream from ${source.node}: ${problem}`;
+        if (found === "streams") return this.forgetStall();
+        [stall.isAsking, stall.answers] = [false, found === "stalls" ? stall.answers + 1 : 0];
+        this.unreachable =
+          found === "stalls" ? undefined : `it cannot stream from ${source.node}: ${found.problem}`;
         this.cannotFollow =
           stall.answers >= STALLED_PROBES ? `${source.node} does not have the log that it needs` : undefined;
       });
+  }
+
+  private async probe(source: CopySource): Promise<"streams" | "stalls" | { readonly problem: string }> {
+    const { here } = this.server;
+    const signal = timeLimit(PROBE_MS);
+    const route = await routeTo(here, source.addresses, signal);
+    const { streaming, hasRoom } = JSON.parse(await askPrimary(here, route, SENDERS, signal)) as Senders;
+    if (streaming?.includes(source.self)) return "streams";
+    if (!hasRoom) return { problem: "it has no free connection for replication; raise max_wal_senders" };
+    await askPrimary(here, route, NEXT_SEGMENT, signal);
+    return "stalls";
   }
 
   private async noteSettings(postmaster: Postmaster, signal: AbortSignal): Promise<void> {

@@ -60,6 +60,27 @@ describeInLab("PostgreSQL", () => {
       await expectWhole();
     });
 
+    it("follows a new primary without a new copy, although it has the beginning of a record that was never finished", async () => {
+      const primary = await expectWhole();
+      const copies = () => native.lab.nodes.map((one) => one.logTail(5000).split("replica.copied").length);
+      const before = copies();
+      const segmentOf = (machine: Machine) =>
+        native.sql(machine, "select floor((pg_last_wal_receive_lsn() - '0/0') / 2^24)");
+      const [standby] = others(primary) as [Machine];
+      await native.sql(primary, "select pg_switch_wal()");
+      await pause(500);
+      const first = await segmentOf(standby);
+      await sh(primary, "tc qdisc add dev eth0 root tbf rate 60mbit burst 64k latency 20ms");
+      void native
+        .sql(primary, "select pg_logical_emit_message(true, '', repeat('x', 30000000))")
+        .catch(String);
+      await expect.poll(() => segmentOf(standby), { timeout: 60_000, interval: 50 }).not.toBe(first);
+      await killServer(primary);
+      await sh(primary, "tc qdisc del dev eth0 root");
+      await expectWhole();
+      expect(copies()).toEqual(before);
+    });
+
     it("puts its settings back after ALTER SYSTEM", async () => {
       const primary = await expectWhole();
       await set(primary, "synchronous_standby_names = ''");
@@ -129,7 +150,8 @@ describeInLab("PostgreSQL", () => {
         await native.sql(machine, "checkpoint").then(() => pause(500));
       await Promise.all(native.lab.names.map((name) => native.lab.power.switchOff(name)));
       await Promise.all(native.lab.names.map((name) => native.lab.power.switchOn(name)));
-      await expectWhole();
+      const log = await sh(await expectWhole(), "cat /var/log/postgresql/*.log");
+      expect(log.split("starting PostgreSQL").at(-1)).not.toContain("ready to accept read-only connections");
     });
   });
 
