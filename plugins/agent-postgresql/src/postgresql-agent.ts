@@ -37,7 +37,7 @@ export class PostgresqlAgent implements ReplicatingAgent {
 
   start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     return this.operation(resource, signal, async ({ server, replacement, upkeep }) => {
-      upkeep.forgetStall();
+      upkeep.stall.forget();
       await replacement.job.clear(signal);
       await server.start(undefined, signal);
     });
@@ -59,11 +59,8 @@ export class PostgresqlAgent implements ReplicatingAgent {
   }
 
   async inspect(resource: ResourceSpec, signal: AbortSignal): Promise<CopyState> {
-    const {
-      server,
-      replacement,
-      upkeep: { cannotFollow, unreachable },
-    } = this.copyOf(resource);
+    const { server, replacement, upkeep } = this.copyOf(resource);
+    const { cannotFollow, unreachable } = upkeep.stall;
     const state = await server.observer.inspect(signal);
     const progress = state.server === "stopped" ? await replacement.job.progress() : undefined;
     const ofStall = state.server === "running" && {
@@ -79,7 +76,7 @@ export class PostgresqlAgent implements ReplicatingAgent {
 
   follow(resource: ResourceSpec, source: CopySource | undefined, signal: AbortSignal): Promise<void> {
     const { server, upkeep } = this.copyOf(resource);
-    upkeep.forgetStall();
+    upkeep.stall.forget();
     return server.follow(source, signal);
   }
 

@@ -21,8 +21,10 @@ import { findPostmaster } from "./postmaster.js";
 import { askPrimary, compare, factsOfPrimary, routeTo, toPrimary } from "./primary-facts.js";
 import type { Server } from "./server.js";
 import { type Route, serverFile } from "./settings.js";
+import { Stall } from "./stall.js";
 
 const CHECKPOINT_MS = 3_600_000;
+const WATCH_MS = 5000;
 /** @limit Databases: Rewinds whose removed log is kept. The oldest is deleted. */
 const KEPT_REWINDS = 5;
 
@@ -110,7 +112,12 @@ export class Replacement {
     }
     // It is consistent only when it has applied the log up to the end of the rewind.
     await server.start(source, signal).catch(() => signal.throwIfAborted());
-    await here.until(async () => (await findPostmaster(paths))?.isOpen !== false, signal);
+    const stall = new Stall(here);
+    const hasRecovered = async (): Promise<boolean> => (await findPostmaster(paths))?.isOpen !== false;
+    while (!(await here.until(hasRecovered, signal, WATCH_MS))) {
+      await stall.watchClosed(source);
+      if (stall.cannotFollow !== undefined) return this.giveUp(stall.cannotFollow);
+    }
     if ((await findPostmaster(paths)) === undefined)
       return this.giveUp("the server does not start afterwards");
     await markComplete(paths);

@@ -1,11 +1,11 @@
 // The regular work beside a running server.
-import { type CopySource, errorText, timeLimit } from "@systole/sdk";
+import { timeLimit } from "@systole/sdk";
 import type { Archive } from "./archive.js";
 import { besideControlFile, type Postmaster, raisedSettings } from "./postmaster.js";
-import { askPrimary, routeTo } from "./primary-facts.js";
 import { verifierOf } from "./roles.js";
 import type { Server } from "./server.js";
 import { REPLICATION_ROLE, writeRole } from "./settings.js";
+import { Stall } from "./stall.js";
 
 /** A slot only marks the log that a node still needs. No standby uses one, so none fails for lack of it. */
 const SLOT = "'systole_' || left(regexp_replace(lower(node), '[^a-z0-9]', '_', 'g'), 55)";
@@ -17,44 +17,30 @@ const CREATE_SLOTS = `select pg_create_physical_replication_slot(name, true) fro
 const ADVANCE_SLOTS = `select pg_replication_slot_advance(slot_name, flush_lsn)
   from (select application_name as node, flush_lsn from pg_stat_replication where usename = '${REPLICATION_ROLE}') as standby
   join pg_replication_slots on slot_name = ${SLOT} where flush_lsn > restart_lsn`;
-const SENDERS = `select json_build_object('streaming', json_agg(application_name) filter (where state = 'streaming'),
-  'hasRoom', count(*) < current_setting('max_wal_senders')::int) from pg_stat_replication`;
-/** A standby that has the beginning of a record that its former primary never finished asks for the next segment. It learns better only when that exists. */
-const NEXT_SEGMENT = "select pg_logical_emit_message(false, 'systole', ''), pg_switch_wal()";
-
-interface Senders {
-  readonly streaming: readonly string[] | null;
-  readonly hasRoom: boolean;
-}
 
 const CHECKPOINT_MS = 3_600_000;
-const PROBE_MS = 10_000;
-/** A standby that gets nowhere although its primary has answered so often in a row needs a new copy. */
-const STALLED_PROBES = 3;
 
 export class Upkeep {
-  /** See `CopyState.cannotFollow`. */
-  cannotFollow: string | undefined;
-  /** Why the standby does not reach its source. */
-  unreachable: string | undefined;
-  private stall: { readonly at: string; answers: number; isAsking: boolean } | undefined;
-  private receiver: number | null | undefined;
+  readonly stall: Stall;
+  private receiver: number | null = null;
   private passwordSetIn: number | undefined;
 
   constructor(
     private readonly server: Server,
     private readonly archive: Archive,
-  ) {}
+  ) {
+    this.stall = new Stall(server.here);
+  }
 
   async run(others: readonly string[], signal: AbortSignal): Promise<void> {
     const { server } = this;
     const postmaster = await server.running();
-    if (!postmaster.isOpen) return;
+    if (!postmaster.isOpen) return this.stall.watchClosed(server.source);
     const isStandby = server.observer.last?.isStandby !== false;
     await this.noteSettings(postmaster, signal);
     await server.rows(DROP_SLOTS, signal, [isStandby ? [] : others]);
     if (isStandby) return this.ofStandby(postmaster, signal);
-    this.forgetStall();
+    this.stall.forget();
     // The one that a promotion begins is spread over minutes, in which a former primary cannot be rewound.
     if (server.needsCheckpoint) void server.checkpoint(timeLimit(CHECKPOINT_MS)).catch(() => undefined);
     server.needsCheckpoint = false;
@@ -62,10 +48,6 @@ export class Upkeep {
     this.passwordSetIn = postmaster.pid;
     await server.rows(ADVANCE_SLOTS, signal);
     await server.rows(CREATE_SLOTS, signal, [others]);
-  }
-
-  forgetStall(): void {
-    this.stall = this.cannotFollow = this.unreachable = undefined;
   }
 
   private async ofStandby(postmaster: Postmaster, signal: AbortSignal): Promise<void> {
@@ -86,46 +68,13 @@ export class Upkeep {
     // It has paused because the primary has higher limits. Going on ends the server, and the next one starts with those.
     if (isPaused && (await this.besideControlFile(1, signal)).length > 0)
       await server.rows("select pg_wal_replay_resume()", signal);
-    this.watchForStall(postmaster);
-  }
-
-  /** A standby is suspect from when its receiver changes until it gets further, or its primary says that it streams. */
-  private watchForStall({ pid }: Postmaster): void {
-    const { source, observer } = this.server;
-    const { position, receiver } = observer.last ?? {};
-    const keepsReceiver = receiver !== null && receiver === this.receiver;
-    const at = JSON.stringify([pid, position, source]);
+    const { position, receiver = null } = observer.last ?? {};
+    this.stall.watch(
+      server.source,
+      [postmaster.pid, position],
+      receiver === null || receiver !== this.receiver,
+    );
     this.receiver = receiver;
-    if (source === undefined || this.stall?.at !== at) {
-      this.forgetStall();
-      if (source !== undefined && !keepsReceiver) this.stall = { at, answers: 0, isAsking: false };
-      return;
-    }
-    const { stall } = this;
-    if (stall.isAsking) return;
-    stall.isAsking = true;
-    void this.probe(source)
-      .catch((error: unknown) => ({ problem: errorText(error) }))
-      .then((found) => {
-        if (this.stall !== stall) return;
-        if (found === "streams") return this.forgetStall();
-        [stall.isAsking, stall.answers] = [false, found === "stalls" ? stall.answers + 1 : 0];
-        this.unreachable =
-          found === "stalls" ? undefined : `it cannot stream from ${source.node}: ${found.problem}`;
-        this.cannotFollow =
-          stall.answers >= STALLED_PROBES ? `${source.node} does not have the log that it needs` : undefined;
-      });
-  }
-
-  private async probe(source: CopySource): Promise<"streams" | "stalls" | { readonly problem: string }> {
-    const { here } = this.server;
-    const signal = timeLimit(PROBE_MS);
-    const route = await routeTo(here, source.addresses, signal);
-    const { streaming, hasRoom } = JSON.parse(await askPrimary(here, route, SENDERS, signal)) as Senders;
-    if (streaming?.includes(source.self)) return "streams";
-    if (!hasRoom) return { problem: "it has no free connection for replication; raise max_wal_senders" };
-    await askPrimary(here, route, NEXT_SEGMENT, signal);
-    return "stalls";
   }
 
   private async noteSettings(postmaster: Postmaster, signal: AbortSignal): Promise<void> {

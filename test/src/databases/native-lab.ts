@@ -205,7 +205,7 @@ export class NativeLab {
   async describe(): Promise<string> {
     const parts = this.lab.nodes.map(async (machine) => {
       const log = await machine.shell(
-        `tail -qn 15 /var/log/postgresql/*.log ${DISK}/*.systole/server.log 2>/dev/null; du -sm ${DISK}/* ${DISK}/*/* || true`,
+        `tail -qn 15 /var/log/postgresql/*.log ${DISK}/*.systole/server.log 2>/dev/null || true; du -sm ${DISK}/* ${DISK}/*/* || true`,
       );
       return `--- ${machine.name}: ${JSON.stringify(await this.view(machine.name))}\n${machine.logTail(25)}\n${log}`;
     });

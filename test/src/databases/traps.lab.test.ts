@@ -18,6 +18,11 @@ describeInLab("PostgreSQL", () => {
       native
         .sql(machine, `alter system set ${setting}`)
         .then(() => native.sql(machine, "select pg_reload_conf()"));
+    const writeLog = (primary: Machine, segments: number) =>
+      native.sql(
+        primary,
+        `select count(pg_logical_emit_message(false, '', repeat('x', 16000000))) from generate_series(1, ${segments}); checkpoint; checkpoint`,
+      );
 
     async function expectWhole(): Promise<Machine> {
       await native.writesAgain();
@@ -66,15 +71,15 @@ describeInLab("PostgreSQL", () => {
       const before = copies();
       const segmentOf = (machine: Machine) =>
         native.sql(machine, "select floor((pg_last_wal_receive_lsn() - '0/0') / 2^24)");
-      const [standby] = others(primary) as [Machine];
       await native.sql(primary, "select pg_switch_wal()");
       await pause(500);
-      const first = await segmentOf(standby);
+      const first = await segmentOf(others(primary)[0]!);
       await sh(primary, "tc qdisc add dev eth0 root tbf rate 60mbit burst 64k latency 20ms");
       void native
-        .sql(primary, "select pg_logical_emit_message(true, '', repeat('x', 30000000))")
+        .sql(primary, "select pg_logical_emit_message(true, '', repeat('x', 48000000))")
         .catch(String);
-      await expect.poll(() => segmentOf(standby), { timeout: 60_000, interval: 50 }).not.toBe(first);
+      for (const standby of others(primary))
+        await expect.poll(() => segmentOf(standby), { timeout: 60_000, interval: 50 }).not.toBe(first);
       await killServer(primary);
       await sh(primary, "tc qdisc del dev eth0 root");
       await expectWhole();
@@ -100,24 +105,33 @@ describeInLab("PostgreSQL", () => {
       const [away] = others(primary) as [Machine];
       await expect.poll(() => native.sql(away, "table spaced").catch(String), SOON).toBe("42");
       await native.lab.power.switchOff(away.name);
-      const write = (times: number) =>
-        native.sql(
-          primary,
-          `select count(pg_logical_emit_message(false, '', repeat('x', 16000000))) from generate_series(1, ${times}); checkpoint; checkpoint`,
-        );
       const slot = () =>
         native.sql(
           primary,
           `select wal_status from pg_replication_slots where slot_name = 'systole_${away.name}'`,
         );
-      await write(9);
+      await writeLog(primary, 9);
       expect(await slot()).toBe("extended");
-      for (let round = 0; round < 4; round += 1) await write(8);
+      for (let round = 0; round < 4; round += 1) await writeLog(primary, 8);
       expect(Number(await native.sql(primary, "select sum(size) from pg_ls_waldir()"))).toBeLessThan(480e6);
       await native.lab.power.switchOn(away.name);
       await expectWhole();
       expect(away.logTail(200)).toContain("replica.copied");
       expect(await native.sql(away, "table spaced")).toBe("42");
+    });
+
+    it("copies a former primary anew if the log that its rewind needs is gone", async () => {
+      const former = await expectWhole();
+      const cable = { kind: "isolate", node: former.name } as const;
+      await native.lab.inject(cable);
+      await native.sql(former, "set synchronous_commit = local; create table diverged (); checkpoint");
+      await native.lab.power.switchOff(former.name);
+      await native.lab.end(cable);
+      await native.writesAgain();
+      for (let round = 0; round < 4; round += 1) await writeLog(native.primary()!, 8);
+      await native.lab.power.switchOn(former.name);
+      await expectWhole();
+      expect(former.logTail(200)).toMatch(/rewind-failed .*does not have the log that it needs/);
     });
 
     it("switches over although the archiver hangs, and archives the rest afterwards", async () => {
