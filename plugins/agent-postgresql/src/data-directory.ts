@@ -6,6 +6,7 @@ import {
   mkdir,
   open,
   readdir,
+  readFile,
   readlink,
   realpath,
   rename,
@@ -18,6 +19,9 @@ import type { Installation, Paths } from "./installation.js";
 
 /** Objects that users create have numbers from here on. */
 const FIRST_USER_OID = 16_384;
+/** The files of pg_authid; and of pg_type, pg_proc, pg_namespace and pg_largeobject_metadata, which each database has. */
+const ROLES = "global/1260";
+const CATALOGS = ["1247", "1255", "2615", "2995"];
 /** Old data is kept only if this share of the disk is free after the copy. */
 const SPARE_SHARE = 0.1;
 const DELETE_MS = 3_600_000;
@@ -52,13 +56,33 @@ export async function controlData(
   );
 }
 
-/** Whether users have created anything. Files show a table at once, the control file also a role after the next checkpoint. */
+/**
+ * Whether users have created anything. Files show a table at once, the catalogs also a role or a function after the next checkpoint. The next OID in the
+ * control file does not tell, because autovacuum takes some.
+ */
 export async function isUsed(here: Installation, signal: AbortSignal): Promise<boolean> {
   const base = join(here.paths.data, "base");
   const databases = await readdir(base);
   const files = await Promise.all(databases.map((name) => readdir(join(base, name)).catch(() => [])));
   if ([...databases, ...files.flat()].some((name) => Number.parseInt(name) >= FIRST_USER_OID)) return true;
-  return !(Number((await controlData(here, signal))["Latest checkpoint's NextOID"]) <= FIRST_USER_OID);
+  const pageBytes = Number((await controlData(here, signal))["Database block size"]);
+  const catalogs = databases
+    .filter((name) => /^\d+$/.test(name))
+    .flatMap((name) => CATALOGS.map((catalog) => join(base, name, catalog)));
+  for (const path of [join(here.paths.data, ROLES), ...catalogs])
+    if (hasUserRow(await readFile(path), pageBytes)) return true;
+  return false;
+}
+
+/** Reads the pages of a catalog whose first column is the OID. See "Database Page Layout" in PostgreSQL's manual. */
+function hasUserRow(pages: Buffer, pageBytes: number): boolean {
+  for (let page = 0; page < pages.length; page += pageBytes)
+    for (let item = 24; item < pages.readUInt16LE(page + 12); item += 4) {
+      const pointer = pages.readUInt32LE(page + item);
+      const [row, isNormal] = [page + (pointer & 0x7fff), ((pointer >> 15) & 3) === 1];
+      if (isNormal && pages.readUInt32LE(row + pages.readUInt8(row + 22)) >= FIRST_USER_OID) return true;
+    }
+  return false;
 }
 
 /** Of the file system on which `path` is or would be. */
