@@ -11,8 +11,8 @@ const ASK_MS = 30_000;
 const Texts = v.record(v.string(), v.string());
 const Question = v.object({ agent: v.string(), name: v.string(), parameters: Texts, parameterFiles: Texts });
 type Question = v.InferOutput<typeof Question>;
-/** `identity`: of the data, if users have stored any. `problem`: why the node cannot run the service. */
-const Found = v.object({ identity: v.optional(v.string()), problem: v.optional(v.string()) });
+/** `isUsed`: users have stored data on the node. `problem`: why it cannot run the service. */
+const Found = v.object({ isUsed: v.optional(v.boolean()), problem: v.optional(v.string()) });
 export type Found = v.InferOutput<typeof Found>;
 
 export const usedDataService: Service<Question> = {
@@ -26,7 +26,7 @@ export const usedDataService: Service<Question> = {
     const [problem] = await agent.validate(spec, limit).catch((error: unknown) => [errorText(error)]);
     if (problem !== undefined) return { problem };
     const { identity, isUsed } = await (agent as ReplicatingAgent).inspect(spec, limit);
-    return identity === undefined || isUsed === false ? {} : { identity };
+    return { isUsed: identity !== undefined && isUsed !== false };
   },
 };
 
@@ -53,11 +53,10 @@ export function refusalOf(
 ): string | undefined {
   const unfit = found.find(([, { problem }]) => problem !== undefined);
   if (unfit !== undefined) return `${unfit[0]} cannot run ${name}: ${unfit[1].problem}`;
-  const used = found.filter(([, { identity }]) => identity !== undefined);
-  const nodes = used.map(([node]) => node);
-  // Copies of one database are left by `remove`, and the cluster still knows which is the latest.
-  if (new Set(used.map(([, { identity }]) => identity)).size > 1)
-    return `${nodes.join(" and ")} each have data of their own in ${name}; stop it on all but one of them, and move their data away`;
+  const nodes = found.flatMap(([node, { isUsed }]) => (isUsed === true ? node : []));
+  // Also copies that `remove` has left: one may have taken writes since, which an election among the others would lose.
+  if (nodes.length > 1)
+    return `${nodes.join(" and ")} each have data of ${name}; on all but the one whose data counts, stop it and move the data away`;
   if (nodes.length === 0 || nodes.includes(self)) return undefined;
   return `${nodes.join(" or ")} has the data of ${name}; run the command there, so that its configuration is copied too`;
 }
