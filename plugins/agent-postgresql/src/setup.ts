@@ -181,7 +181,10 @@ export async function release(
   if (!existsSync(join(config, "postgresql.conf"))) return [`${kept} It has no configuration.`];
   await setStartedAtBoot(here, !isBehind, signal);
   await setAccess(here, false, signal);
-  if (isBehind) return [`${kept} \`${command.join(" ")}\` opens it for reading.`];
+  if (isBehind)
+    return [
+      `${kept} \`${command.join(" ")}\` opens it for reading, and \`select pg_promote()\` then for writing.`,
+    ];
   if (!starts) return [`\`${command.join(" ")}\` starts PostgreSQL without Systole.`];
   await here.asRoot(command, signal, { timeoutMs: START_MS });
   return [`PostgreSQL runs with the data in ${data}, without Systole.`];
