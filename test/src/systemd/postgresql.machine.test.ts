@@ -79,7 +79,7 @@ it("loses no row when the machine of the primary reboots", async () => {
 
 it("gives the database back to the unit of the last node", async () => {
   await alpha.must("systole leave");
-  await expect.poll(() => bravo.must("systole status || true"), PATIENCE).not.toMatch(/^ +alpha +\w/m);
+  await expect.poll(() => bravo.must("systole status || true"), PATIENCE).toContain("on 1 of 1 nodes");
   await bravo.must("systole leave --force");
   await bravo.reboot();
   expect([await stateOfUnit(alpha), await stateOfUnit(bravo)]).toEqual(["inactive", "active"]);
