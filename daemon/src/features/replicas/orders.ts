@@ -29,7 +29,7 @@ export function promote(
   const work = async (target: Target, status: StatusDocument): Promise<Result> => {
     const refusal = whyNotPromoted(target, status);
     if (refusal !== undefined) return unchanged(refusal);
-    const [{ group, term }, to, mayLose] = [target.replication, target.copy.node, mayLoseOf(target)];
+    const [{ group }, to, mayLose] = [target.replication, target.copy.node, mayLoseOf(target)];
     terminal.err.write(wrappedText(lossesOf(target).join("\n"), ""));
     const isAccepted =
       options.acceptLoss === true || (canAsk(options) && (await agrees("Accept that loss?")));
@@ -40,7 +40,7 @@ export function promote(
       ? done(`the copy on ${to} is the one that counts; \`systole enable ${group}\` starts it`)
       : await follow(
           target,
-          (now, all) => isServing(now, all, term),
+          isServing,
           `${group} is promoted on ${to}`,
           options,
           terminal,
@@ -119,16 +119,11 @@ async function order(
     : unchanged(reason);
 }
 
-function isServing(
-  { replication, copy }: Target,
-  { groups, stable }: StatusDocument,
-  formerTerm: number,
-): boolean {
-  const { primary, term, group } = replication;
+function isServing({ replication, copy }: Target, { groups }: StatusDocument): boolean {
+  const { primary, group, boundGroups } = replication;
+  const bound = groups.filter(({ key, disabledBy }) => boundGroups.includes(key) && disabledBy === undefined);
   const isPromoted = groups.some(({ copyOf, role }) => copyOf === group && role === "promoted");
-  const isMoving =
-    groups.some(({ key, state }) => replication.boundGroups.includes(key) && state !== "started") && !stable;
-  return primary === copy.node && term > formerTerm && isPromoted && !isMoving;
+  return primary === copy.node && isPromoted && bound.every(({ state }) => state === "started");
 }
 
 /** Shows what the copy does until it `isDone`, or the time is over. */
