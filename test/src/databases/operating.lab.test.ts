@@ -2,13 +2,14 @@
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { findingsOf, resultOf } from "../lab-kit/cluster-commands.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
-import { joinCluster } from "../lab-kit/init-and-join.js";
+import { editConfiguration, joinCluster } from "../lab-kit/init-and-join.js";
 import { THREE, TWO } from "../lab-kit/machine-files.js";
 import { monotonicMs } from "../lab-kit/wait.js";
 import { ADDRESS, type Machine } from "./database.js";
 import { NativeLab, type NativeOptions } from "./native-lab.js";
 
 const LONG = { timeout: 400_000 };
+const UPDATE = ["update", "--reboot", "never", "--", "true"] as const;
 
 let native: NativeLab;
 
@@ -84,7 +85,7 @@ describeInLab("operating PostgreSQL on three nodes", () => {
 
   it("updates the primary last", LONG, async () => {
     const { name } = primary();
-    const { state, updated, problem } = await resultOf(native.lab.node(standby()), ["update", "--", "true"]);
+    const { state, updated, problem } = await resultOf(native.lab.node(standby()), UPDATE);
     expect([state, problem, (updated as string[]).at(-1)]).toEqual(["done", undefined, name]);
     expect(await native.view(name)).toMatchObject({ primary: name, isFailoverSafe: true });
   });
@@ -145,10 +146,18 @@ describeInLab("operating PostgreSQL on one node, and on two without a witness", 
   });
 
   it("updates both", LONG, async () => {
-    expect(await result("update", "--", "true")).toMatchObject({
+    expect(await result(...UPDATE)).toMatchObject({
       state: "done",
       updated: ["bravo", "alpha"],
     });
+  });
+
+  it("keeps its primary while `apply` replaces the daemons", LONG, async () => {
+    const [postmaster] = native.serverOf(primary());
+    editConfiguration(native.lab.node("alpha"), "timings: { deadtime: 6s }");
+    expect(await systole("apply")).toContain("bravo uses the new settings");
+    expect(await result("status", "--check")).toMatchObject({ code: 0 });
+    expect(native.serverOf(primary())[0]).toBe(postmaster);
   });
 
   it("promotes by force only when the loss is accepted", LONG, async () => {

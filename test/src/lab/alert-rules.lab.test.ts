@@ -216,12 +216,14 @@ it("each lesser fault has its alert", () => {
       'systole_link_up{node="bravo"}': 0,
       "systole_witness_up{}": 0,
       "systole_fence_device_up{}": 0,
+      'systole_replica_lag_bytes{group="db",node="bravo"}': 2 ** 27,
       "systole_heartbeats_late_total{}": step,
       'systole_moves_total{group="web"}': step,
       'systole_config_info{digest="other"}': 1,
       'systole_attention{code="node-silent"}': 1,
     });
-  const names = "LinkDown WitnessDown FenceDeviceDown HeartbeatsLate Flapping ConfigurationsDiffer Attention";
+  const names =
+    "LinkDown WitnessDown FenceDeviceDown StandbyLags HeartbeatsLate Flapping ConfigurationsDiffer Attention";
   expectAlerts(
     [...pair("shop", faulty), ...pair("mail")],
     ...names.split(" ").map((name) => `${name} ha shop`),

@@ -38,13 +38,7 @@ export function promote(
     if (!answer.ok) return answer;
     const result = target.isDisabled
       ? done(`the copy on ${to} is the one that counts; \`systole enable ${group}\` starts it`)
-      : await follow(
-          target,
-          isServing,
-          `${group} is promoted on ${to}`,
-          options,
-          terminal,
-        );
+      : await follow(target, isServing, `${group} is promoted on ${to}`, options, terminal);
     return { ...result, details: { mayLose } };
   };
   return printResult("promote", () => withTarget(name, node, options, work), options, terminal);
