@@ -18,6 +18,12 @@ interface Senders {
   readonly hasRoom: boolean;
 }
 
+interface Suspicion {
+  readonly at: string;
+  answers: number;
+  isAsking: boolean;
+}
+
 type Finding = "streams" | "stalls" | { readonly problem: string };
 
 export class Stall {
@@ -25,7 +31,7 @@ export class Stall {
   cannotFollow: string | undefined;
   /** Why the standby does not reach its source. */
   unreachable: string | undefined;
-  private suspicion: { readonly at: string; answers: number; isAsking: boolean } | undefined;
+  private suspicion: Suspicion | undefined;
 
   constructor(private readonly here: Installation) {}
 
@@ -42,22 +48,7 @@ export class Stall {
       if (source !== undefined && isSuspect) this.suspicion = { at, answers: 0, isAsking: false };
       return;
     }
-    if (suspicion.isAsking) return;
-    suspicion.isAsking = true;
-    void this.probe(source)
-      .catch((error: unknown): Finding => ({ problem: errorText(error) }))
-      .then((found) => {
-        if (this.suspicion !== suspicion) return;
-        if (found === "streams") return this.forget();
-        suspicion.isAsking = false;
-        suspicion.answers = found === "stalls" ? suspicion.answers + 1 : 0;
-        this.unreachable =
-          found === "stalls" ? undefined : `it cannot stream from ${source.node}: ${found.problem}`;
-        this.cannotFollow =
-          suspicion.answers >= STALLED_PROBES
-            ? `${source.node} does not have the log that it needs`
-            : undefined;
-      });
+    if (!suspicion.isAsking) void this.investigate(suspicion, source);
   }
 
   /** For a standby that takes no connection. The title of its startup process names the segment that it applies or waits for. */
@@ -65,6 +56,21 @@ export class Stall {
     const titles = (await processesOf(this.here.paths)).map(({ args }) => args.join(" "));
     const segment = / startup .*([\dA-F]{24})/.exec(titles.join("\n"))?.[1];
     this.watch(source, segment, segment !== undefined);
+  }
+
+  private async investigate(suspicion: Suspicion, source: CopySource): Promise<void> {
+    suspicion.isAsking = true;
+    const found = await this.probe(source).catch((error: unknown): Finding => ({
+      problem: errorText(error),
+    }));
+    if (this.suspicion !== suspicion) return;
+    if (found === "streams") return this.forget();
+    suspicion.isAsking = false;
+    suspicion.answers = found === "stalls" ? suspicion.answers + 1 : 0;
+    this.unreachable =
+      found === "stalls" ? undefined : `it cannot stream from ${source.node}: ${found.problem}`;
+    this.cannotFollow =
+      suspicion.answers >= STALLED_PROBES ? `${source.node} does not have the log that it needs` : undefined;
   }
 
   private async probe(source: CopySource): Promise<Finding> {

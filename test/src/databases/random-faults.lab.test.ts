@@ -7,7 +7,7 @@ import { THREE, TWO } from "../lab-kit/machine-files.js";
 import { monotonicMs, pause } from "../lab-kit/wait.js";
 import { ask } from "./database.js";
 import { DISK, NativeLab } from "./native-lab.js";
-import { faultDuringRewind, OTHERS, SURVIVABLE } from "./random-faults.js";
+import { type Fault, faultDuringRewind, OTHERS, SURVIVABLE } from "./random-faults.js";
 
 const RUN_MS = Number(process.env["DATABASE_MINUTES"] ?? 3) * 60_000;
 const FAULTS = { ...SURVIVABLE, ...OTHERS };
@@ -33,7 +33,7 @@ describeInLab("PostgreSQL under random faults", () => {
     const begin = async (kind: string) => {
       const machine = (dice.isHead() ? native.primary() : undefined) ?? dice.one(lab.nodes);
       const what = `${kind} on ${machine.name}${machine === native.primary() ? ", the primary" : ""}`;
-      return { what, mend: await FAULTS[kind]!(native, machine, dice) };
+      return { what, mend: await (FAULTS[kind] as Fault)(native, machine, dice) };
     };
     const single = async (kind: string) => {
       const fault = await begin(kind);
@@ -68,9 +68,7 @@ describeInLab("PostgreSQL under random faults", () => {
         for (const { mend } of faults.toReversed()) await mend();
         await native.whole();
         await native.writesAgain();
-        expect(await native.until("the rows", () => native.lostRows().catch(() => undefined)), what).toEqual(
-          [],
-        );
+        expect(await native.until("the rows", () => native.lostRows().catch(() => undefined))).toEqual([]);
         console.log(
           `  longest wait ${Math.round(native.longestGapMs(sinceMs))} ms, whole after ${Math.round(monotonicMs() - sinceMs)} ms`,
         );

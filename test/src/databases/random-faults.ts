@@ -7,7 +7,7 @@ import { ask, type Machine } from "./database.js";
 import { DISK, type NativeLab } from "./native-lab.js";
 
 export type Mend = () => Promise<unknown>;
-type Fault = (native: NativeLab, machine: Machine, dice: Dice) => Promise<Mend>;
+export type Fault = (native: NativeLab, machine: Machine, dice: Dice) => Promise<Mend>;
 
 const NOTHING: Mend = () => Promise.resolve();
 /** Enough to outgrow the log that a node keeps for another. */

@@ -188,6 +188,7 @@ describeInLab("PostgreSQL in two commands", () => {
       expect(await said(lab, "alpha", "add", "--standby-address", STANDBY)).toMatch(/^0: /);
       await answers(lab, STANDBY, "select pg_is_in_recovery(), * from rows", "t|bravo");
 
+      alpha.write([{ path: "/run/former.yaml", text: alpha.read(YAML_FILE) }]);
       expect(await said(lab, "alpha", "remove", "db")).toMatch(/^0: .*start it on bravo/);
       expect((await lab.status("alpha"))?.groups.map(({ key }) => key)).toEqual(["web"]);
       await lab.until("the release", () => /^auto/m.test(bravo.read(`${CONFIGURATION}/start.conf`)));
@@ -195,9 +196,11 @@ describeInLab("PostgreSQL in two commands", () => {
       expect(await local(bravo, "insert into rows values ('alone'); select count(*) from rows")).toBe("2");
 
       expect(await said(lab, "bravo", ...add)).toMatch(/^1: .*each have data/);
-      for (const machine of [alpha, lab.node("charlie")])
-        await sh(machine, "rm -r /var/lib/postgresql/15/main");
-      expect(await said(lab, "bravo", ...add)).toMatch(/^0: .*bravo has the primary/);
+      // The former standbys must not elect one of their own.
+      await said(lab, "alpha", "apply", "/run/former.yaml", "--yes");
+      await answers(lab, ADDRESS, "select count(*) from rows", "2");
+      for (const node of ["alpha", "charlie"])
+        expect(await said(lab, "bravo", "recopy", "db", node, "--yes")).toMatch(/^0: /);
       await streams(lab, "alpha charlie");
       await lab.until("the row", async () => (await local(alpha, "select count(*) from rows")) === "2");
     },

@@ -14,6 +14,7 @@ describeInLab("PostgreSQL", () => {
   describe("on three nodes", () => {
     let native: NativeLab;
     const others = (primary: Machine) => native.lab.nodes.filter((one) => one !== primary);
+    const other = (primary: Machine) => others(primary)[0] as Machine;
     const set = (machine: Machine, setting: string) =>
       native
         .sql(machine, `alter system set ${setting}`)
@@ -62,7 +63,7 @@ describeInLab("PostgreSQL", () => {
       for (const standby of others(primary)) await native.sql(standby, "select pg_wal_replay_pause()");
       await pause(1000);
       await killServer(primary);
-      await expectWhole();
+      expect(await expectWhole()).not.toBe(primary);
     });
 
     it("follows a new primary without a new copy, although it has the beginning of a record that was never finished", async () => {
@@ -73,7 +74,7 @@ describeInLab("PostgreSQL", () => {
         native.sql(machine, "select floor((pg_last_wal_receive_lsn() - '0/0') / 2^24)");
       await native.sql(primary, "select pg_switch_wal()");
       await pause(500);
-      const first = await segmentOf(others(primary)[0]!);
+      const first = await segmentOf(other(primary));
       await sh(primary, "tc qdisc add dev eth0 root tbf rate 60mbit burst 64k latency 20ms");
       void native
         .sql(primary, "select pg_logical_emit_message(true, '', repeat('x', 48000000))")
@@ -89,7 +90,7 @@ describeInLab("PostgreSQL", () => {
     it("puts its settings back after ALTER SYSTEM", async () => {
       const primary = await expectWhole();
       await set(primary, "synchronous_standby_names = ''");
-      await set(others(primary)[0]!, "primary_conninfo = ''");
+      await set(other(primary), "primary_conninfo = ''");
       await expect
         .poll(() => native.sql(primary, "show synchronous_standby_names"), SOON)
         .toMatch(/^ANY 1 \("\w+", "\w+"\)$/);
@@ -102,7 +103,7 @@ describeInLab("PostgreSQL", () => {
       for (const machine of native.lab.nodes) await sh(machine, `install -d -o postgres ${DISK}/space`);
       await native.sql(primary, `create tablespace space location '${DISK}/space'`);
       await native.sql(primary, "create table spaced tablespace space as select 42");
-      const [away] = others(primary) as [Machine];
+      const away = other(primary);
       await expect.poll(() => native.sql(away, "table spaced").catch(String), SOON).toBe("42");
       await native.lab.power.switchOff(away.name);
       const slot = () =>
@@ -128,7 +129,7 @@ describeInLab("PostgreSQL", () => {
       await native.lab.power.switchOff(former.name);
       await native.lab.end(cable);
       await native.writesAgain();
-      for (let round = 0; round < 4; round += 1) await writeLog(native.primary()!, 8);
+      for (let round = 0; round < 4; round += 1) await writeLog(native.primary() as Machine, 8);
       await native.lab.power.switchOn(former.name);
       await expectWhole();
       expect(former.logTail(200)).toMatch(/rewind-failed .*does not have the log that it needs/);
@@ -146,7 +147,7 @@ describeInLab("PostgreSQL", () => {
       const primary = await expectWhole();
       const segment = await native.sql(primary, "select pg_walfile_name(pg_switch_wal())");
       const sinceMs = monotonicMs();
-      await native.lab.systole(primary.name, "move", "db", others(primary)[0]!.name);
+      await native.lab.systole(primary.name, "move", "db", other(primary).name);
       await native.lab.systole(primary.name, "clear", "db");
       await expectWhole();
       expect(native.longestGapMs(sinceMs)).toBeLessThan(20_000);

@@ -200,7 +200,11 @@ export class Replica {
       isAvailable,
       isLeaving: wish === "leaving" || wish === "stopped",
       mayLead: isAvailable && wish !== "leaving" && (isPrimary || this.isFit(facts)) && !givesWay(facts),
-      ...{ position, progress, obstacle, restartFor, isClosed },
+      position,
+      progress,
+      obstacle,
+      restartFor,
+      isClosed,
       ...(isPrimary && { followers, confirmers }),
     };
   }

@@ -181,36 +181,38 @@ export class ReplicaKeeper {
   private async carryOut(step: ReplicaStep, facts: KnownFacts): Promise<void> {
     const { clock } = this.init;
     const [controller, isLong] = [new AbortController(), LONG_STEPS.includes(step.kind)];
-    let [hasEnded, isSuperseded] = [false, false];
+    const run = { hasEnded: false, isSuperseded: false };
     const ended = this.within(
       isLong ? undefined : STEP_MS,
       (signal) => this.perform(step, facts, signal),
       controller,
     )
-      .then((isPossible) => {
-        this.replica.done(step, facts, isPossible);
-        const event = isPossible ? eventOfStep(this.target.spec.name, step, facts, clock.nowMs()) : undefined;
-        if (event !== undefined) this.init.event(event);
-      })
+      .then((isPossible) => this.done(step, facts, isPossible))
       .catch((error: unknown) => {
         // A write to the record that has met another one is decided anew.
         const isOvertaken =
           step.kind === "record" && this.cluster.now().recordedVersion !== facts.recordedVersion;
         // A write that has failed may be on the disk all the same.
         if (step.kind === "save") this.note = undefined;
-        if (isOvertaken || isSuperseded || this.closing.signal.aborted) return;
+        if (isOvertaken || run.isSuperseded || this.closing.signal.aborted) return;
         this.replica.failed(step, errorText(error), clock.nowMs());
         this.failed(step.kind, errorText(error));
       })
-      .finally(() => ((hasEnded = true), this.wake()));
-    for (await this.rest(); !hasEnded && !this.closing.signal.aborted; await this.rest()) {
+      .finally(() => ((run.hasEnded = true), this.wake()));
+    for (await this.rest(); !run.hasEnded && !this.closing.signal.aborted; await this.rest()) {
       if (isLong) await this.inspect();
-      if (hasEnded) break;
+      if (run.hasEnded) break;
       const next = this.decide(this.factsNow(facts.note, this.wish ?? facts.wish), false);
-      isSuperseded ||= Replica.supersedes(next, step);
-      if (isSuperseded) controller.abort();
+      run.isSuperseded ||= Replica.supersedes(next, step);
+      if (run.isSuperseded) controller.abort();
     }
     await ended;
+  }
+
+  private done(step: ReplicaStep, facts: KnownFacts, isPossible: boolean): void {
+    this.replica.done(step, facts, isPossible);
+    const event = eventOfStep(this.target.spec.name, step, facts, this.init.clock.nowMs());
+    if (isPossible && event !== undefined) this.init.event(event);
   }
 
   private async perform(step: ReplicaStep, facts: KnownFacts, signal: AbortSignal): Promise<boolean> {

@@ -14,6 +14,7 @@ import type { Answer } from "../engine-driver.js";
 import { ClusterFacts, type ClusterFactsInit } from "./cluster-facts.js";
 import { type KeeperInit, ReplicaKeeper } from "./replica-keeper.js";
 import { operationsOf } from "./replica-operations.js";
+import { forgetLineage } from "./saved-note.js";
 
 /** What operators can see and order. */
 export interface ReplicaDesk {
@@ -106,7 +107,7 @@ export class Replicas implements ReplicaDesk {
     return this.init.model().resources.some(({ name }) => name === resource);
   }
 
-  /** Its note and its ledger stay, so that a resource which is added again goes on where it was. */
+  /** The ledger stays. If the resource is added again, only the last primary's data counts, because it may have been used by hand meanwhile. */
   private drop(resource: string, keeper: ReplicaKeeper): void {
     this.keepers.delete(resource);
     const {
@@ -116,6 +117,7 @@ export class Replicas implements ReplicaDesk {
     const hasLatestData = facts?.note.syncSet?.leader === facts?.self;
     void keeper
       .close()
+      .then(() => (hasLatestData ? undefined : forgetLineage(this.init.store, resource)))
       .then(() => keeper.cluster.publish(undefined))
       .then(() => agent.release?.(spec, { hasLatestData, starts: false }, timeLimit(ORDER_MS)))
       .catch((error: unknown) =>

@@ -8,7 +8,10 @@ it.each(Array.from({ length: last - first + 1 }, (_, index) => first + index))(
   "loses nothing, and recovers, in life %i",
   async (seed) => {
     const { complaints, acknowledged, events } = await live(seed);
-    expect(complaints, events.slice(-40).join("\n")).toEqual([]);
+    expect({ complaints, lastEvents: complaints.length > 0 ? events.slice(-40) : [] }).toEqual({
+      complaints: [],
+      lastEvents: [],
+    });
     expect(acknowledged).toBeGreaterThan(0);
   },
 );

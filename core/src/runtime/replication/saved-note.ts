@@ -15,6 +15,11 @@ export function saveNote(store: Store, resource: string, note: Note): Promise<vo
   return store.write(nameOf(resource), new TextEncoder().encode(JSON.stringify(note)));
 }
 
+export async function forgetLineage(store: Store, resource: string): Promise<void> {
+  const note = await savedNote(store, resource);
+  await saveNote(store, resource, { ...note, lineage: undefined, follows: undefined });
+}
+
 /** For a node whose daemon has not started yet: an operator agrees that its data is replaced with the primary's. */
 export function permitCopy(store: Store, resource: string): Promise<void> {
   return saveNote(store, resource, { ballot: NO_BALLOT, replacing: "copy" });

@@ -75,7 +75,9 @@ function inject(cluster: ModelCluster, time: Timeline, isDisputed: boolean): voi
   const mend = (): void => (cuts.daemons.clear(), cuts.servers.clear(), void (node.server.isFrozen = false));
   const start = (): void => nodes.forEach((one) => time.chance(0.7) && restart(cluster, one));
   time.pick([
-    ...[mend, mend, mend, start, start, start, isolate],
+    ...[0, 1, 2].map(() => mend),
+    ...[0, 1, 2].map(() => start),
+    isolate,
     ...[0, 1, 2].map(() => () => order(other, "promote")),
     () => order(node, time.pick(["demote", "demote", "stop"] as const)),
     () => cut(cuts.daemons),

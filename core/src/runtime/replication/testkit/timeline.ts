@@ -1,7 +1,8 @@
 // A virtual clock for asynchronous code, and the random numbers of one life.
-import { setImmediate as settled } from "node:timers/promises";
 import { SeededRandom } from "../../../engine/index.js";
 import { type Clock, pause } from "../../../ports/index.js";
+
+const settled = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
 
 const NEVER = new AbortController().signal;
 
