@@ -30,7 +30,7 @@ export async function environmentOf(
   if (!existsSync("/run/postgresql"))
     await here.asRoot(["install", "-d", "-m", "2775", "-o", user, "/run/postgresql"], signal);
   const lines = ((await textOf(join(config, "environment"))) ?? "").matchAll(
-    /^\s*(\w+)\s*=\s*(?:'(.*)'|([^\s#]*))/gm,
+    /^[ \t]*(\w+)[ \t]*=[ \t]*(?:'(.*)'|([^\s#]*))/gm,
   );
   return {
     HOME: "/var/lib/postgresql",

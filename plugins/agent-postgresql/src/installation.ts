@@ -147,7 +147,7 @@ export class Installation {
     );
     if (result.exitCode === 0) return result.stdout.trim();
     throw new Error(
-      `${name.replace(/.*\//, "")} ${result.timedOut ? "has not ended in time" : endingOf(result)}${quotedWords(result)}`,
+      `${name.replace(/^.*\//, "")} ${result.timedOut ? "has not ended in time" : endingOf(result)}${quotedWords(result)}`,
     );
   }
 

@@ -165,7 +165,7 @@ export async function lastComplaint({ log }: Paths): Promise<string> {
       .at(-1) ?? "";
   const found =
     /PANIC: +(.*)/.exec(lines) ??
-    /LOG: +(.* was terminated by signal.*)/.exec(lines) ??
+    /LOG: {2}(.{1,200} was terminated by signal.*)/.exec(lines) ??
     [...lines.matchAll(/FATAL: +(?!the database system is)(.*)/g)].at(-1);
   return found === undefined ? `${log} names no cause` : `${found[1]} (see ${log})`;
 }

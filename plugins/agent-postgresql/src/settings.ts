@@ -186,7 +186,7 @@ export function confirmersIn(names: string): Confirmers | undefined {
 }
 
 const ROLE_LINE =
-  /^\s*(?:synchronous_standby_names|primary_conninfo|primary_slot_name|restore_command|recovery_target\w*|recovery_min_apply_delay|wal_retrieve_retry_interval|wal_receiver_timeout|max_standby_\w+_delay)\b.*\n?/gim;
+  /^[ \t]*(?:synchronous_standby_names|primary_conninfo|primary_slot_name|restore_command|recovery_target\w*|recovery_min_apply_delay|wal_retrieve_retry_interval|wal_receiver_timeout|max_standby_\w+_delay)\b.*\n?/gim;
 
 /** Replaces the settings of the role in postgresql.auto.conf. Returns whether the file has changed. */
 export async function writeRole(

@@ -69,7 +69,7 @@ async function databasesHere(host: Host, signal: AbortSignal): Promise<readonly 
   for (const cluster of await debianClusters()) {
     const { paths } = installationOf({ cluster }, host);
     const written =
-      /^\s*data_directory\s*=?\s*'(.*?)'/m.exec(
+      /^[ \t]*data_directory[ \t=]*'(.*?)'/m.exec(
         (await textOf(join(paths.config, "postgresql.conf"))) ?? "",
       )?.[1] ?? paths.data;
     found.push({ cluster, ...(written !== paths.data && { data: written }) });

@@ -1,0 +1,33 @@
+// docs/guides/postgresql.md.
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { makePackage } from "../lab/linux-package.js";
+import { bootThree, explainFailures, Guide, type Three } from "./guide.js";
+import { Site } from "./site.js";
+import { healthy } from "./web-cluster.js";
+
+let site: Site;
+let all: Three;
+
+beforeAll(async () => {
+  const deb = makePackage("deb");
+  site = await Site.open();
+  all = await bootThree(site, deb);
+});
+afterAll(() => site.close());
+explainFailures(() => all);
+
+it("makes a cluster that switches over, and fails over when the primary loses its power", async () => {
+  const [alpha, bravo, charlie] = all;
+  const guide = new Guide("postgresql.md", all);
+  const sql = (statement: string) => `cd /; runuser -u postgres -- psql -XAtqc '${statement}'`;
+  await guide.type("cluster");
+  await guide.type("try");
+  await Promise.all(all.map(healthy));
+  await bravo.must(sql("create table numbers as select 42"));
+  await bravo.cutPower();
+  const written = async () =>
+    Promise.all(
+      [alpha, charlie].map(async (one) => (await one.run(sql("delete from numbers returning *"))).stdout),
+    );
+  await expect.poll(written, { timeout: 90_000, interval: 500 }).toContain("42\n");
+});
