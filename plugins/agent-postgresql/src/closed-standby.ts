@@ -30,7 +30,9 @@ export class ClosedStandby {
       receives ||
       (await textOf(join(paths.data, "postgresql.auto.conf")))?.includes("primary_conninfo = ''") !== true;
     // Its state, and the processor time that it has used.
-    const [state, ...rest] = ((await textOf(`/proc/${startup}/stat`)) ?? "").replace(/^.*\) /s, "").split(" ");
+    const [state, ...rest] = ((await textOf(`/proc/${startup}/stat`)) ?? "")
+      .replace(/^.*\) /s, "")
+      .split(" ");
     const mark = [startup, segment, rest[10], rest[11]].join();
     if (hasSource || state !== "S") this.idle = undefined;
     else if (this.idle?.mark !== mark) this.idle = { mark, sinceMs: host.clock.nowMs() };

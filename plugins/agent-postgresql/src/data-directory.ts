@@ -52,7 +52,7 @@ export async function controlData(
 ): Promise<Readonly<Record<string, string>>> {
   const lines = await here.program(["pg_controldata", here.paths.data], signal);
   return Object.fromEntries(
-    [...lines.matchAll(/^([^:\n]+): *(\S.*)$/gm)].map(([, label, value]) => [label, value]),
+    lines.split("\n").map((line) => [line.split(":", 1)[0], line.slice(line.indexOf(":") + 1).trim()]),
   );
 }
 

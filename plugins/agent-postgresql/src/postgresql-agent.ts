@@ -20,6 +20,7 @@ import { Replacement } from "./replacement.js";
 import { Server } from "./server.js";
 import { configured, setAccess } from "./settings.js";
 import { admit, problemsOf, propose, release, remarksOf } from "./setup.js";
+import { startObstacle } from "./start-obstacles.js";
 import { Upkeep } from "./upkeep.js";
 
 interface Copy {
@@ -120,10 +121,10 @@ export class PostgresqlAgent implements ReplicatingAgent {
   }
 
   async test(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {
-    const { here } = this.copyOf(resource);
+    const { here, server } = this.copyOf(resource);
     const [problem] = await this.validate(resource, signal);
     if (problem !== undefined || here.paths.config === here.paths.data) return problem;
-    return configured(here, "port", signal).then(() => undefined, errorText);
+    return configured(here, "port", signal).then(() => startObstacle(server, signal), errorText);
   }
 
   reload(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {

@@ -98,6 +98,22 @@ describeInLab("PostgreSQL", () => {
       await expectWhole();
     });
 
+    it.each([
+      ["pg_hba.conf", "host all all 10.0.0.0/8 scram-sha256", "invalid authentication method"],
+      ["postgresql.conf", "shared_preload_libraries = 'auto_explain, typo'", "typo, which is not installed"],
+      ["postgresql.conf", "ssl_ca_file = 'typo.crt'", "typo.crt, which does not exist"],
+    ])("does not copy a %s with which no server would start: %s", async (name, line, reason) => {
+      const primary = await expectWhole();
+      const path = `/etc/postgresql/15/main/${name}`;
+      await sh(primary, `echo "${line}" >> ${path}`);
+      const { stdout, stderr } = await native.lab.run(primary.name, "sync", "db");
+      const copied = other(primary).read(path);
+      await sh(primary, `sed -i '$d' ${path}`);
+      expect(stdout + stderr).toContain(reason);
+      expect(copied).not.toContain(line);
+      await native.lab.systole(primary.name, "sync", "db");
+    });
+
     it("keeps the log for a standby that is away, but only up to a bound, and then copies it with its tablespace", async () => {
       const primary = await expectWhole();
       for (const machine of native.lab.nodes) await sh(machine, `install -d -o postgres ${DISK}/space`);
