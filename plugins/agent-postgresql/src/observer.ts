@@ -49,6 +49,8 @@ export class Observer {
   readonly session = new Session();
   /** What the server has said last. */
   last: ServerState | undefined;
+  /** The last postmaster that the agent has seen as its own. */
+  postmaster: Postmaster | undefined;
   /** Found out by the upkeep. */
   pendingSettings: readonly string[] = [];
   private idle: { readonly position: number; readonly sinceMs: number } | undefined;
@@ -65,8 +67,10 @@ export class Observer {
     const { paths } = this.here;
     const [postmaster, identity] = await Promise.all([findPostmaster(paths), identityOf(paths)]);
     const ofData = identity === undefined ? {} : { identity, isPrimary: !isStandby(paths) };
-    if (postmaster?.isOwn === true)
+    if (postmaster?.isOwn === true) {
+      this.postmaster = postmaster;
       return { ...ofData, pid: postmaster.pid, ...(await this.ofServer(postmaster, signal)) };
+    }
     this.session.close();
     [this.last, this.idle, this.pendingSettings] = [undefined, undefined, []];
     const rest = {

@@ -19,7 +19,7 @@ export async function createRoles(here: Installation, signal: AbortSignal): Prom
   const { config, data } = here.paths;
   const statements = [
     ...[AGENT_ROLE, REPLICATION_ROLE].map(
-      (role) => `do $$ begin create role ${role}; exception when duplicate_object then null; end $$`,
+      (role) => `do $$ begin if to_regrole('${role}') is null then create role ${role}; end if; end $$`,
     ),
     `alter role ${AGENT_ROLE} login superuser`,
     `alter role ${REPLICATION_ROLE} login replication password '${await verifierOf(here)}'`,
@@ -31,6 +31,10 @@ export async function createRoles(here: Installation, signal: AbortSignal): Prom
     config_file: serverFile(here.paths),
     data_directory: data,
     exit_on_error: "on",
+    // So that the error is the last that it says.
+    log_checkpoints: "off",
+    log_error_verbosity: "terse",
+    log_min_error_statement: "panic",
     synchronous_commit: "local",
     default_transaction_read_only: "off",
   };

@@ -88,6 +88,8 @@ export class Server {
     if (postmaster?.isOwn === true && postmaster.isOpen && !postmaster.frozen && !urgent && checkpoints)
       await this.prepareStop(timeLimit(CHECKPOINT_MS, signal)).catch(() => signal.throwIfAborted());
     await shutDown(here, urgent, signal);
+    // One whose files were deleted is not found any more, and would hold the port for a minute.
+    if (this.observer.postmaster !== undefined) send(this.observer.postmaster, "SIGQUIT");
     this.observer.session.close();
   }
 

@@ -11,6 +11,9 @@ union all
 select format('%s names %s, which does not exist', name, setting) from written
   where name in ('ssl_cert_file', 'ssl_key_file', 'ssl_ca_file') and setting <> '' and pg_stat_file(setting, true) is null
 union all
+select 'the port cannot change while the database runs; disable its group, edit the file, and enable it' from written
+  where name = 'port' and setting <> current_setting('port')
+union all
 select format('shared_preload_libraries names %s, which is not installed', library) from libraries, pg_config
   where name = 'PKGLIBDIR' and library !~ '^$|/' and pg_stat_file(format('%s/%s.so', setting, regexp_replace(library, '\\.so$', '')), true) is null`;
 

@@ -5,8 +5,8 @@ import { describeInLab } from "../lab-kit/in-lab.js";
 import { editConfiguration, joinCluster } from "../lab-kit/init-and-join.js";
 import { THREE, TWO } from "../lab-kit/machine-files.js";
 import { monotonicMs } from "../lab-kit/wait.js";
-import { ADDRESS, type Machine } from "./database.js";
-import { NativeLab, type NativeOptions } from "./native-lab.js";
+import { ADDRESS, type Machine, sh } from "./database.js";
+import { DISK, NativeLab, type NativeOptions } from "./native-lab.js";
 
 const LONG = { timeout: 400_000 };
 const UPDATE = ["update", "--reboot", "never", "--", "true"] as const;
@@ -178,11 +178,26 @@ describeInLab("operating PostgreSQL on one node, and on two without a witness", 
     await native.whole();
   });
 
-  it("chooses the data that counts while the group is disabled", LONG, async () => {
-    await systole("disable", "db");
-    await systole("promote", "db", "bravo", "--accept-loss");
-    await systole("enable", "db");
-    await native.whole();
-    expect(primary().name).toBe("bravo");
-  });
+  it(
+    "takes the data of a standby, and of a primary that was started by hand, while the group is disabled",
+    LONG,
+    async () => {
+      const bravo = native.lab.node("bravo");
+      await systole("disable", "db");
+      await systole("promote", "db", "bravo", "--accept-loss");
+      await systole("enable", "db");
+      expect((await native.whole()).name).toBe("bravo");
+      await systole("disable", "db");
+      await sh(
+        bravo,
+        `sed -i /synchronous_standby_names/d ${DISK}/15/main/postgresql.auto.conf; pg_ctlcluster 15 main start`,
+      );
+      await native.sql(bravo, "create table restored ()");
+      await sh(bravo, "pg_ctlcluster 15 main stop");
+      await systole("promote", "db", "bravo", "--accept-loss");
+      await systole("enable", "db");
+      expect((await native.whole()).name).toBe("bravo");
+      expect(await native.sql(native.lab.node("alpha"), "select count(*) from restored")).toBe("0");
+    },
+  );
 });

@@ -187,6 +187,15 @@ describeInLab("PostgreSQL in two commands", () => {
       expect(await said(lab, "alpha", ...add, "--json")).toContain('"changed":false');
       expect(await said(lab, "alpha", "add", "--standby-address", STANDBY)).toMatch(/^0: /);
       await answers(lab, STANDBY, "select pg_is_in_recovery(), * from rows", "t|bravo");
+      await lab.systole("alpha", "disable", "db");
+      await expect
+        .poll(() => said(lab, "alpha", "status"), { timeout: 30_000 })
+        .toMatch(/db-standby.*it needs db/s);
+      expect(await said(lab, "alpha", "status")).not.toMatch(/outage|replica\./);
+      await lab.systole("alpha", "enable", "db");
+      await lab.systole("alpha", "move", "db", "bravo");
+      await lab.systole("alpha", "clear", "db");
+      await streams(lab, "alpha charlie");
 
       alpha.write([{ path: "/run/former.yaml", text: alpha.read(YAML_FILE) }]);
       expect(await said(lab, "alpha", "remove", "db")).toMatch(/^0: .*start it on bravo/);

@@ -101,6 +101,7 @@ describeInLab("PostgreSQL", () => {
     it.each([
       ["pg_hba.conf", "host all all 10.0.0.0/8 scram-sha256", "invalid authentication method"],
       ["postgresql.conf", "shared_preload_libraries = 'auto_explain, typo'", "typo, which is not installed"],
+      ["postgresql.conf", "port = 5433", "the port cannot change"],
       ["postgresql.conf", "ssl_ca_file = 'typo.crt'", "typo.crt, which does not exist"],
     ])("does not copy a %s with which no server would start: %s", async (name, line, reason) => {
       const primary = await expectWhole();
@@ -112,6 +113,14 @@ describeInLab("PostgreSQL", () => {
       expect(stdout + stderr).toContain(reason);
       expect(copied).not.toContain(line);
       await native.lab.systole(primary.name, "sync", "db");
+    });
+
+    it("ends a primary whose data directory was deleted, and copies it anew", async () => {
+      const primary = await expectWhole();
+      const [postmaster] = native.serverOf(primary);
+      await ask(primary, `rm -rf ${DISK}/15/main`);
+      await expect.poll(() => native.serverOf(primary), { timeout: 20_000 }).not.toContain(postmaster);
+      expect(await expectWhole()).not.toBe(primary);
     });
 
     it("keeps the log for a standby that is away, but only up to a bound, and then copies it with its tablespace", async () => {

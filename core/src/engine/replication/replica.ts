@@ -86,6 +86,11 @@ export class Replica {
     return this.memory.order !== undefined;
   }
 
+  /** Why the data cannot be taken over, as a forced promotion must. Undefined: that has not failed. */
+  whyNotFounded(nowMs: number): string | undefined {
+    return this.failures.isHeld("found", nowMs) ? this.failures.reason(nowMs) : undefined;
+  }
+
   /** Processes an observation that was made while no step ran. Returns why the server has ended, if nobody has stopped it. */
   observe(facts: Facts): string | undefined {
     const { copy, note, nowMs } = facts;

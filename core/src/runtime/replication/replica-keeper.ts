@@ -196,7 +196,7 @@ export class ReplicaKeeper {
         if (step.kind === "save") this.note = undefined;
         if (isOvertaken || run.isSuperseded || this.closing.signal.aborted) return;
         this.replica.failed(step, errorText(error), clock.nowMs());
-        this.failed(step.kind, errorText(error));
+        this.failed(step.kind === "found" ? "take over" : step.kind, errorText(error));
       })
       .finally(() => ((run.hasEnded = true), this.wake()));
     for (await this.rest(); !run.hasEnded && !this.closing.signal.aborted; await this.rest()) {

@@ -93,8 +93,19 @@ export class Replicas implements ReplicaDesk {
       keeper === undefined ? `${resource} is not a replicated resource` : refusalOf(keeper, order);
     if (keeper === undefined || reason !== undefined) return { ok: false, reason: reason ?? "" };
     keeper.replica.order(order);
-    const hasBegun = await keeper.until(() => !keeper.replica.hasOrder(), undefined, ORDER_MS);
+    let obstacle: string | undefined;
+    const hasBegun = await keeper.until(
+      ({ nowMs }) => {
+        if (!keeper.replica.hasOrder()) return true;
+        obstacle = refusalOf(keeper, order) ?? keeper.replica.whyNotFounded(nowMs);
+        if (obstacle !== undefined) keeper.replica.order(undefined);
+        return obstacle !== undefined;
+      },
+      undefined,
+      ORDER_MS,
+    );
     keeper.replica.order(undefined);
+    if (obstacle !== undefined) return { ok: false, reason: obstacle };
     if (hasBegun) return { ok: true, reason: "it has begun" };
     return { ok: false, reason: keeper.report?.why ?? "it has not begun in time", mayStillHappen: true };
   }

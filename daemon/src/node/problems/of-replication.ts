@@ -7,7 +7,7 @@ export const REPLICATION_PROBLEMS = {
     text: "{group} has no primary[, so no node serves {bound}]: {why}",
     matters: "nothing can be written",
     advice:
-      "bring the missing nodes back, or remove the cause; if they are lost for good, `systole promote {group} NODE` shows what going on without them may lose",
+      "remove that cause; if nodes are lost for good, `systole promote {group} NODE` shows what going on without them may lose",
     level: "outage",
     ofCluster: true,
     subject: "group",

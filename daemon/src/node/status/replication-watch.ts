@@ -1,6 +1,6 @@
 // Adds the replicated resources to the status of a running node, and hides the attributes in which their copies report to each other.
 import { type Cluster, type ClusterModel, REPORT_PREFIX } from "@systole/core";
-import type { Clock, PolicyView } from "@systole/core/ports";
+import type { Clock, GroupView, PolicyView } from "@systole/core/ports";
 import { isInStep, successorsOf } from "./replication.js";
 import type { Copy, Replication } from "./replication-schema.js";
 import type { ClusterStatus } from "./status-document.js";
@@ -33,10 +33,34 @@ export class ReplicationWatch {
         : one;
     });
     this.sinceMs = sinceMs;
-    return replication.length === 0
-      ? status
-      : { ...status, policy: withoutReports(status.policy), replication };
+    if (replication.length === 0) return status;
+    const { policy } = status;
+    const groups = policy.groups.map((view) => {
+      const read = replication.find(({ resource }) => followsStandby(view.key, resource, model));
+      return read === undefined ? view : explained(view, read, policy);
+    });
+    return { ...status, policy: { ...withoutReports(policy), groups }, replication };
   }
+}
+
+/** The group has the rule that `--standby-address` writes. */
+function followsStandby(
+  key: string,
+  resource: string,
+  { placement }: Pick<ClusterModel, "placement">,
+): boolean {
+  const rules = placement?.groups.find(({ name }) => name === key)?.rules ?? [];
+  return rules.some(
+    ({ condition }) => condition?.kind === "=" && condition.attribute === `replica.${resource}`,
+  );
+}
+
+/** Placement knows only the attribute of that rule. */
+function explained(view: GroupView, { group, resource }: Replication, { groups }: PolicyView): GroupView {
+  if (view.why?.includes(`replica.${resource}`) !== true) return view;
+  return groups.some(({ copyOf, disabledBy }) => copyOf === group && disabledBy !== undefined)
+    ? { ...view, disabledBy: group, why: `it needs ${group}, which an operator has disabled` }
+    : { ...view, why: `it runs only on a standby of ${group} that has caught up, or else on the primary` };
 }
 
 function withoutReports(policy: PolicyView): PolicyView {
