@@ -102,6 +102,7 @@ export async function besidePatroni(runs: number): Promise<void> {
     console.error(`${name} …`);
     const contender = await open();
     results.push(await measure(contender, runs).finally(() => contender.native.lab.close()));
+    console.error(Object.fromEntries(results.at(-1)?.seconds ?? []));
   }
   const rows = [];
   for (const act of Object.keys(ACTS)) {

@@ -41,7 +41,9 @@ export class PatroniCluster {
     const etcd = `etcd --name ${name} --data-dir ${DISK}/etcd ${urls("peer", 2380, "initial-advertise")} ${urls("client", 2379, "advertise")} --initial-cluster ${members}`;
     const start = (command: string): string =>
       `setsid runuser -u postgres -- ${command} >> /var/log/postgresql/patroni.log 2>&1 < /dev/null &`;
-    await sh(machine, `install -d -o postgres /run/postgresql\n${start(etcd)}\n${start(`patroni ${FILE}`)}`);
+    // Patroni may end if its etcd is not ready when it starts.
+    const patroni = `sh -c 'for attempt in $(seq 20); do patroni ${FILE}; sleep 1; done'`;
+    await sh(machine, `install -d -o postgres /run/postgresql\n${start(etcd)}\n${start(patroni)}`);
   }
 
   /** Resolves to the primary when both standbys stream, and etcd names one as synchronous. */
