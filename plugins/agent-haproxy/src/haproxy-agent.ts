@@ -138,10 +138,12 @@ export class HaproxyAgent extends ProxyAgent<Proxy, Survey> {
       const hasEnded = main !== undefined && !isAlive(main);
       const found = await survey(proxy);
       const isUnknown = found.state === "stopped" && (await readNote(proxy.notePath)) === "";
-      // A survey takes time, in which the successor may have been replaced in turn. Two that find the same processes have missed nothing.
-      const isOver = hasEnded && pidsOf(found.processes) === before;
-      if (found.state === "running" || isUnknown || isOver || looks === LOOKS) return found;
-      before = pidsOf(found.processes);
+      if (found.state === "running" || isUnknown || looks === LOOKS) return found;
+      // A survey takes time, in which the successor may have been replaced in turn. Two that find the same processes, which may be none, have missed
+      // nothing if no successor has written the pid file between them.
+      const seen = `${pidsOf(found.processes)};${await readNote(proxy.pidFile)}`;
+      if (hasEnded && seen === before) return found;
+      before = seen;
       if (!hasEnded) await pause(this.clock, LOOK_EVERY_MS, signal);
     }
   }
