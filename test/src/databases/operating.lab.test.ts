@@ -117,7 +117,7 @@ describeInLab("operating PostgreSQL on three nodes", () => {
     expect(native.longestGapMs(sinceMs)).toBeLessThan(1000);
   });
 
-  it("copies a standby anew, and notes who has asked", LONG, async () => {
+  it("copies a standby anew, and records the operator", LONG, async () => {
     const name = standby();
     expect((await result("recopy", "db", primary().name)).reason).toContain("has the primary");
     expect(await result("recopy", "postgresql", name)).toMatchObject({ ok: true, changed: true });
@@ -190,7 +190,7 @@ describeInLab("operating PostgreSQL on one node, and on two without a witness", 
       await systole("disable", "db");
       await sh(
         bravo,
-        `sed -i /synchronous_standby_names/d ${DISK}/15/main/postgresql.auto.conf; pg_ctlcluster 15 main start`,
+        `rm -f ${DISK}/15/main/standby.signal; sed -i /synchronous_standby_names/d ${DISK}/15/main/postgresql.auto.conf; pg_ctlcluster 15 main start`,
       );
       await native.sql(bravo, "create table restored ()");
       await sh(bravo, "pg_ctlcluster 15 main stop");

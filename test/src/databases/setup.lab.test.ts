@@ -206,7 +206,9 @@ describeInLab("PostgreSQL in two commands", () => {
 
       expect(await said(lab, "bravo", ...add)).toMatch(/^1: .*each have data/);
       // The former standbys must not elect one of their own.
-      await said(lab, "alpha", "apply", "/run/former.yaml", "--yes");
+      await sh(alpha, `cp /run/former.yaml ${YAML_FILE}`);
+      // It does not wait for the election.
+      expect(await said(lab, "alpha", "apply")).toContain("every node uses the new configuration");
       await answers(lab, ADDRESS, "select count(*) from rows", "2");
       for (const node of ["alpha", "charlie"])
         expect(await said(lab, "bravo", "recopy", "db", node, "--yes")).toMatch(/^0: /);
