@@ -32,13 +32,6 @@ export type {
   PromotionScore,
   RunningInstance,
 } from "./rules/situation.js";
-export {
-  type Facts as ReplicaFacts,
-  type Note as ReplicaNote,
-  type Report as ReplicaReport,
-  type ReplicaStep,
-} from "./replication/facts.js";
-export { Replica } from "./replication/replica.js";
 export { asciiJson } from "./read-json.js";
 export { everyNodeBut, firstOnes } from "./reason.js";
 export { tooLongFor } from "./record/record-size.js";

@@ -1,9 +1,9 @@
 // A program that may run for hours, and outlives the daemon. Its files in the agent's directory tell the next daemon how it is doing.
-import { open, rm } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { parsedJson } from "@systole/sdk";
 import { isAlive, processAt, type ProcessIdentity } from "@systole/sdk/node";
-import { type Installation, textOf } from "./installation.js";
+import { endOf, type Installation, textOf } from "./installation.js";
 
 /** It waits until the agent has noted it, so that no job can run unnoticed. */
 const RUN =
@@ -48,13 +48,8 @@ export class BackgroundJob {
   }
 
   /** The end of what it has printed. */
-  async output(): Promise<string> {
-    const file = await open(this.path("job.log")).catch(() => undefined);
-    const start = Math.max(0, ((await file?.stat())?.size ?? 0) - OUTPUT_END_BYTES);
-    const end = await file
-      ?.read(Buffer.alloc(OUTPUT_END_BYTES), 0, OUTPUT_END_BYTES, start)
-      .finally(() => file.close());
-    return end?.buffer.toString("utf8", 0, end.bytesRead) ?? "";
+  output(): Promise<string> {
+    return endOf(this.path("job.log"), OUTPUT_END_BYTES);
   }
 
   /** Ends it, and forgets it. */

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { CopyState } from "@systole/sdk";
 import { controlData } from "./data-directory.js";
 import { type Installation, textOf } from "./installation.js";
-import type { Postmaster } from "./postmaster.js";
+import type { Postmaster, Recovery } from "./postmaster.js";
 
 /** The startup process has done nothing for so long. */
 const IDLE_MS = 1000;
@@ -15,14 +15,10 @@ export class ClosedStandby {
 
   constructor(private readonly here: Installation) {}
 
-  /** `segment`: the one that the process `startup` has opened last. Undefined: the server may still open. */
+  /** Undefined: the server may still open. */
   async inspect(
     { pid }: Postmaster,
-    {
-      startup,
-      segment,
-      receives,
-    }: { readonly startup: number; readonly segment: string; readonly receives: boolean },
+    { startup, segment, receives }: Recovery,
     signal: AbortSignal,
   ): Promise<CopyState | undefined> {
     const { paths, host } = this.here;

@@ -1,5 +1,5 @@
 // Where one database has its files and programs on this machine, and how those programs are run.
-import { readFile } from "node:fs/promises";
+import { open, readFile } from "node:fs/promises";
 import { isAbsolute, join, resolve } from "node:path";
 import {
   type AgentParameter,
@@ -177,4 +177,17 @@ export class Installation {
 /** Undefined: the file cannot be read. */
 export function textOf(path: string): Promise<string | undefined> {
   return readFile(path, "utf8").catch(() => undefined);
+}
+
+/** The last `bytes` of a file. Empty: it cannot be opened. */
+export async function endOf(path: string, bytes: number): Promise<string> {
+  const file = await open(path).catch(() => undefined);
+  if (file === undefined) return "";
+  try {
+    const start = Math.max(0, (await file.stat()).size - bytes);
+    const { buffer, bytesRead } = await file.read(Buffer.alloc(bytes), 0, bytes, start);
+    return buffer.toString("utf8", 0, bytesRead);
+  } finally {
+    await file.close();
+  }
 }

@@ -2,7 +2,6 @@
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { type CopyState, errorText, timeLimit } from "@systole/sdk";
-import type { RunningProcess } from "@systole/sdk/node";
 import { ClosedStandby } from "./closed-standby.js";
 import { identityOf, isStandby, isUsed, spaceAt } from "./data-directory.js";
 import type { Installation } from "./installation.js";
@@ -11,7 +10,7 @@ import {
   isReplaced,
   lastComplaint,
   type Postmaster,
-  processesOf,
+  recoveryOf,
   send,
 } from "./postmaster.js";
 import { NoAnswer, Session } from "./session.js";
@@ -146,20 +145,14 @@ export class Observer {
     return this.used.isUsed;
   }
 
-  /** The title of the startup process names the segment that it applies. */
   private async ofRecovery(postmaster: Postmaster, signal: AbortSignal): Promise<CopyState> {
-    const all = await processesOf(this.here.paths);
-    const titled = (word: string): RunningProcess | undefined =>
-      all.find(({ args }) => args.join(" ").includes(word));
-    const startup = titled(" startup ");
-    const segment = /[\dA-F]{24}/.exec(startup?.args.join(" ") ?? "")?.[0];
+    const seen = await recoveryOf(this.here.paths);
     const starting = { server: "starting", reason: "it recovers" } as const;
-    if (startup === undefined || segment === undefined) return starting;
-    const seen = { startup: startup.pid, segment, receives: titled(" walreceiver") !== undefined };
+    if (seen === undefined) return starting;
     return (
       (await this.closed.inspect(postmaster, seen, signal)) ?? {
         ...starting,
-        progress: await this.progressOf(postmaster, segment),
+        progress: await this.progressOf(postmaster, seen.segment),
       }
     );
   }

@@ -1,6 +1,6 @@
 // Finds, starts and ends the processes of a server.
 import { readlinkSync } from "node:fs";
-import { open, rm } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { basename, join } from "node:path";
 import {
   everyProcess,
@@ -12,7 +12,7 @@ import {
 } from "@systole/sdk/node";
 import { controlData } from "./data-directory.js";
 import { environmentOf } from "./debian.js";
-import { type Installation, type Paths, textOf } from "./installation.js";
+import { endOf, type Installation, type Paths, textOf } from "./installation.js";
 import { configured, serverFile } from "./settings.js";
 
 /** Settings that must not be lower on a standby than in its control file, by their labels there. */
@@ -134,7 +134,27 @@ async function endLeftovers(here: Installation, signal: AbortSignal): Promise<vo
   await rm(join(paths.data, "postmaster.pid"), { force: true });
 }
 
-export async function processesOf(paths: Paths): Promise<readonly RunningProcess[]> {
+export interface Recovery {
+  /** The id of the startup process. */
+  readonly startup: number;
+  /** The segment that it applies or waits for. */
+  readonly segment: string;
+  /** A process receives the log. */
+  readonly receives: boolean;
+}
+
+/** Read from the titles of the processes, so it needs no connection. Undefined: none names a segment. */
+export async function recoveryOf(paths: Paths): Promise<Recovery | undefined> {
+  const all = await processesOf(paths);
+  const titled = (word: string): RunningProcess | undefined =>
+    all.find(({ args }) => args.join(" ").includes(word));
+  const startup = titled(" startup ");
+  const segment = /[\dA-F]{24}/.exec(startup?.args.join(" ") ?? "")?.[0];
+  if (startup === undefined || segment === undefined) return undefined;
+  return { startup: startup.pid, segment, receives: titled(" walreceiver") !== undefined };
+}
+
+async function processesOf(paths: Paths): Promise<readonly RunningProcess[]> {
   return (await everyProcess(isPostgres)).filter((one) => worksIn(one, paths));
 }
 
@@ -153,16 +173,7 @@ export function isReplaced({ pid }: ProcessIdentity): boolean {
 
 /** Why the server has ended, as far as the end of its log tells. */
 export async function lastComplaint({ log }: Paths): Promise<string> {
-  const file = await open(log).catch(() => undefined);
-  const start = Math.max(0, ((await file?.stat())?.size ?? 0) - LOG_END_BYTES);
-  const end = await file
-    ?.read(Buffer.alloc(LOG_END_BYTES), 0, LOG_END_BYTES, start)
-    .finally(() => file.close());
-  const lines =
-    end?.buffer
-      .toString("utf8", 0, end.bytesRead)
-      .split(/starting PostgreSQL/)
-      .at(-1) ?? "";
+  const lines = (await endOf(log, LOG_END_BYTES)).split(/starting PostgreSQL/).at(-1) ?? "";
   const found =
     /PANIC: +(.*)/.exec(lines) ??
     /LOG: {2}(.{1,200} was terminated by signal.*)/.exec(lines) ??

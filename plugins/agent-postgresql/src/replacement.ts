@@ -106,8 +106,8 @@ export class Replacement {
     }
     if (!(await job.ended(signal))) {
       // Until it says how much it copies, it has changed nothing.
-      if (/^pg_rewind: error/m.test(await job.output()) && !/need to copy|%\)/.test(await job.output()))
-        await markComplete(paths);
+      const output = await job.output();
+      if (/^pg_rewind: error/m.test(output) && !/need to copy|%\)/.test(output)) await markComplete(paths);
       return this.giveUp(await this.failure("pg_rewind", signal));
     }
     // It is consistent only when it has applied the log up to the end of the rewind.

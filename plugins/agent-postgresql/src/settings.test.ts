@@ -25,7 +25,7 @@ it.each([
   [{ data: "/srv/pg" }, "programs is missing"],
   [{ data: "pg", programs: "/usr/bin" }, "absolute path"],
   [{ clustr: "15/main" }, 'did you mean "cluster"'],
-])("says what is wrong with %j", (parameters, words) => {
+])("names the mistake in %j", (parameters, words) => {
   expect(() => pathsOf({ parameters, parameterFiles })).toThrow(words);
 });
 

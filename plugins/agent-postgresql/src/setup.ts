@@ -84,12 +84,10 @@ async function databasesHere(host: Host, signal: AbortSignal): Promise<readonly 
       await host.processes.run({ command: "id", args: ["-nu", uid], timeoutMs: START_MS }, signal)
     ).stdout.trim();
     const file = /config[_-]file=([^\0]+)/.exec(args.join("\0"))?.[1];
-    const config =
-      existsSync(join(data, "postgresql.conf")) && file === undefined
-        ? data
-        : file === undefined
-          ? (args[args.indexOf("-D") + 1] ?? data)
-          : dirname(file);
+    const directory = existsSync(join(data, "postgresql.conf"))
+      ? data
+      : (args[args.indexOf("-D") + 1] ?? data);
+    const config = file === undefined ? directory : dirname(file);
     const programs = dirname(await readlink(`/proc/${pid}/exe`));
     found.push({ data, ...(config !== data && { config }), programs, ...(user !== "postgres" && { user }) });
   }

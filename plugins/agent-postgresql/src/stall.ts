@@ -1,7 +1,7 @@
 // Notices a standby that gets no further, and asks its primary why. PostgreSQL itself would try again for ever.
 import { type CopySource, errorText, timeLimit } from "@systole/sdk";
 import type { Installation } from "./installation.js";
-import { processesOf } from "./postmaster.js";
+import { recoveryOf } from "./postmaster.js";
 import { askPrimary, routeTo } from "./primary-facts.js";
 
 const PROBE_MS = 10_000;
@@ -51,10 +51,9 @@ export class Stall {
     if (!suspicion.isAsking) void this.investigate(suspicion, source);
   }
 
-  /** For a standby that takes no connection. The title of its startup process names the segment that it applies or waits for. */
+  /** For a standby that takes no connection. */
   async watchClosed(source: CopySource | undefined): Promise<void> {
-    const titles = (await processesOf(this.here.paths)).map(({ args }) => args.join(" "));
-    const segment = / startup .*([\dA-F]{24})/.exec(titles.join("\n"))?.[1];
+    const segment = (await recoveryOf(this.here.paths))?.segment;
     this.watch(source, segment, segment !== undefined);
   }
 

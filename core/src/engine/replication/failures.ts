@@ -1,4 +1,4 @@
-// The last failure of a copy: of its server, or of a step. What has failed is repeated after a pause that grows.
+// Remembers the last failure of a copy's server or step, and delays each retry with exponential backoff.
 import { REPLICATION_LIMITS, type ReplicaStep } from "./facts.js";
 
 const { retryMs, lingerMs, forgetMs } = REPLICATION_LIMITS;

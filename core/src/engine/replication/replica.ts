@@ -1,5 +1,5 @@
 // Decides what one copy of a replicated service does next. It is primary-backup replication as in Vertical Paxos (Lamport, Malkhi and Zhou, 2009): the
-// service replicates its log itself, and the nodes agree only on who is the primary and which standbys it waits for.
+// service replicates its log itself, and the nodes agree only on the primary and its synchronous standbys.
 //
 // | data         | server  | next                                                          | in          |
 // |--------------|---------|---------------------------------------------------------------|-------------|

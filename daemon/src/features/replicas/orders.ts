@@ -1,4 +1,4 @@
-// `systole promote` and `recopy`: say what is lost, ask, give the order to the node of the copy, and wait for the result.
+// `systole promote` and `recopy`: each states the possible loss, asks for consent, sends the order to the copy's node, and waits for the result.
 import { setTimeout as sleep } from "node:timers/promises";
 import { confirmation, hasTerminal } from "../../kit/questions.js";
 import { sanitize, type Terminal, wrappedText } from "../../kit/terminal.js";

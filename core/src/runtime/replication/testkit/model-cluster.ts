@@ -181,7 +181,7 @@ export class ModelCluster {
   private tell(from: ModelNode, to: ModelNode): void {
     const [link, { daemon }] = [`${from.name} ${to.name}`, to];
     const said = this.cuts.daemons.has(link) ? undefined : from.daemon?.attributes[from.name];
-    // What was heard last may stay for long.
+    // A node may keep an outdated report for a long time.
     if (daemon === undefined || (said === undefined && this.time.chance(0.7))) return;
     const atMs = Math.max(this.time.nowMs() + this.delayMs(), this.arrivals.get(link) ?? 0);
     this.arrivals.set(link, atMs);

@@ -39,7 +39,7 @@ export interface ApplyOptions extends RollingEditOptions {
   readonly overwrite?: boolean | undefined;
 }
 
-/** The further fields have parts of `reason`, for a command that says in its own words what has changed. */
+/** Repeats parts of `reason` as fields, so that a command can write its own message. */
 export interface Applied extends Answer {
   /** The nodes that were away, and get the start settings later. Absent: none were changed. */
   readonly absent?: readonly string[];
