@@ -91,7 +91,7 @@ export function pathsOf({
 
 /** For programs that only read a file or ask a question. */
 const PROGRAM_MS = 60_000;
-const POLL_MS = { least: 4, most: 250 } as const;
+const POLL_MS = { least: 8, most: 250 } as const;
 
 type Options = Partial<Pick<ProcessRequest, "env" | "input" | "timeoutMs" | "scope">>;
 

@@ -5,7 +5,7 @@ import {
   DEFAULT_TIMINGS,
   LOWEST_TIMINGS,
   PatroniCluster,
-  type PatroniTimings,
+  type PatroniSettings,
 } from "../databases/patroni.js";
 import { sendSignal } from "../lab-kit/host.js";
 import { monotonicMs, pause } from "../lab-kit/wait.js";
@@ -42,7 +42,7 @@ async function systole(): Promise<Contender> {
   };
 }
 
-async function patroni(timings: PatroniTimings): Promise<Contender> {
+async function patroni(timings: PatroniSettings): Promise<Contender> {
   const cluster = await PatroniCluster.open(timings);
   return {
     native: cluster.native,
@@ -58,6 +58,7 @@ const CONTENDERS: Readonly<Record<string, () => Promise<Contender>>> = {
   Systole: systole,
   "Patroni's defaults": () => patroni(DEFAULT_TIMINGS),
   "its lowest settings": () => patroni(LOWEST_TIMINGS),
+  "the same, not strict": () => patroni({ ...LOWEST_TIMINGS, synchronous_mode_strict: false }),
 };
 
 const ACTS: Readonly<Record<string, (contender: Contender, primary: Machine) => Promise<unknown>>> = {

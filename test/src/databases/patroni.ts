@@ -2,16 +2,28 @@
 import { ask, type Machine, sh } from "./database.js";
 import { DISK, NativeLab } from "./native-lab.js";
 
-/** In seconds. */
-export interface PatroniTimings {
+/** Times are in seconds. */
+export interface PatroniSettings {
   readonly ttl: number;
   readonly loop_wait: number;
   readonly retry_timeout: number;
+  /** Without it a new primary acknowledges writes before a standby follows. Systole's does that only if no standby is left. */
+  readonly synchronous_mode_strict: boolean;
 }
 
-export const DEFAULT_TIMINGS: PatroniTimings = { ttl: 30, loop_wait: 10, retry_timeout: 10 };
+export const DEFAULT_TIMINGS: PatroniSettings = {
+  ttl: 30,
+  loop_wait: 10,
+  retry_timeout: 10,
+  synchronous_mode_strict: true,
+};
 /** The lowest that its manual permits. */
-export const LOWEST_TIMINGS: PatroniTimings = { ttl: 20, loop_wait: 1, retry_timeout: 3 };
+export const LOWEST_TIMINGS: PatroniSettings = {
+  ...DEFAULT_TIMINGS,
+  ttl: 20,
+  loop_wait: 1,
+  retry_timeout: 3,
+};
 
 const FILE = "/etc/postgresql/patroni.yml";
 const PASSWORD = "for-this-lab";
@@ -19,7 +31,7 @@ const PASSWORD = "for-this-lab";
 export class PatroniCluster {
   private constructor(readonly native: NativeLab) {}
 
-  static async open(timings: PatroniTimings): Promise<PatroniCluster> {
+  static async open(timings: PatroniSettings): Promise<PatroniCluster> {
     const cluster = new PatroniCluster(await NativeLab.withMachines());
     const { native } = cluster;
     await native.lab.prepare(async () => {
@@ -76,7 +88,7 @@ export class PatroniCluster {
     return members.find(({ role }) => role === "sync_standby")?.name;
   }
 
-  private settingsOf({ name, address }: Machine, timings: PatroniTimings): object {
+  private settingsOf({ name, address }: Machine, timings: PatroniSettings): object {
     const { lab, programs } = this.native;
     return {
       scope: "shop",

@@ -104,6 +104,14 @@ export function whyNotElectable(facts: Facts, syncSet: SyncSet): string | undefi
   return whyUncovered([...own, ...available.map(({ name }) => name)], syncSet) ?? whyNoElection(facts);
 }
 
+/** Whether the other copies have all writes, and are enough for a primary with its synchronous standbys. */
+export function canElectWithoutSelf(facts: Facts, syncSet: SyncSet): boolean {
+  const names = heardPeers(facts).flatMap(({ name, report }) =>
+    report.isAvailable && !report.isLeaving ? name : [],
+  );
+  return covers(names, syncSet) && names.length > confirmersAmong(names, facts.peers.length + 1).count;
+}
+
 /** Names the copies that are needed besides `available`. Undefined: none is. */
 export function whyUncovered(available: readonly string[], syncSet: SyncSet): string | undefined {
   if (covers(available, syncSet)) return undefined;

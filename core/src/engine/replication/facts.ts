@@ -13,6 +13,8 @@ export const REPLICATION_LIMITS = {
   nearBytes: 64 * 1024 * 1024,
   /** A primary that has lost its role waits so long before it stands again, because the cluster is about to name another node. */
   standBackMs: 3000,
+  /** A former primary waits so long with its start while the others elect, because on a shared host it would slow them down. */
+  holdStartMs: 2000,
   /** The pause before a failed step is repeated doubles from the least to the most. */
   retryMs: { least: 250, most: 10_000 },
   /** A failure counts against a copy for so long after its pause, and is forgotten after `forgetMs` without another. */
@@ -46,6 +48,8 @@ export interface Report extends Ledger {
   readonly isSealed: boolean;
   /** Its data is current, and its server runs or is about to. */
   readonly isAvailable: boolean;
+  /** Its server has ended, so nothing can be fetched from it. */
+  readonly isStopped?: boolean | undefined;
   /** It is about to stop. */
   readonly isLeaving: boolean;
   readonly mayLead: boolean;
@@ -75,7 +79,7 @@ export interface Facts {
   /** The value in the cluster record, as far as this node has learnt it. */
   readonly recorded: Ledger | undefined;
   readonly note: Note;
-  /** Observed after the last step has ended. */
+  /** Observed after the last step of the agent has ended. */
   readonly copy: CopyState;
   /** What placement wants of this copy. Any number of nodes may believe at once that they should be the primary. */
   readonly wish: "stopped" | "leaving" | "standby" | "primary";

@@ -58,6 +58,7 @@ export const readReport = fromJson(
     position: maybe(count),
     isSealed: flag,
     isAvailable: flag,
+    isStopped: flag,
     isLeaving: flag,
     mayLead: flag,
     isClosed: flag,

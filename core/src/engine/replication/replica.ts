@@ -20,6 +20,7 @@ import type { ReplicaState } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import { latestKnown, learnStep } from "./agreement.js";
 import {
+  canElectWithoutSelf,
   electionStep,
   forcedStep,
   foundingStep,
@@ -74,6 +75,7 @@ export class Replica {
   private mayRun = false;
   private expectsServer = false;
   private silentSinceMs: number | undefined;
+  private stoppedSinceMs: number | undefined;
   /** The ballot in which a write was confirmed since the promotion. */
   private serves: Ballot | undefined;
 
@@ -98,6 +100,7 @@ export class Replica {
     const hasEnded = this.expectsServer && copy.server === "stopped" && !facts.isMaintained;
     this.expectsServer = copy.server !== "stopped" && copy.server !== "unmanaged";
     this.silentSinceMs = copy.server === "silent" ? (this.silentSinceMs ?? nowMs) : undefined;
+    this.stoppedSinceMs = copy.server === "stopped" ? (this.stoppedSinceMs ?? nowMs) : undefined;
     if (!this.expectsServer) this.forgetServer(nowMs);
     if (copy.server === "running") this.failures.succeeded("start");
     if (copy.isDrained === true && memory.source === undefined) memory.sealedFor = note.ballot;
@@ -203,6 +206,7 @@ export class Replica {
       data,
       isSealed: isSealed(facts, this.memory) && copy.server === "running",
       isAvailable,
+      ...(copy.server === "stopped" && { isStopped: true }),
       isLeaving: wish === "leaving" || wish === "stopped",
       mayLead: isAvailable && wish !== "leaving" && (isPrimary || this.isFit(facts)) && !givesWay(facts),
       position,
@@ -229,7 +233,7 @@ export class Replica {
     if (wish === "stopped") return wait("stopped");
     const { syncSet } = note;
     if (syncSet === undefined) return foundingStep(facts, memory);
-    const before = replaceStep(facts, syncSet, memory) ?? serverStep(facts);
+    const before = replaceStep(facts, syncSet, memory) ?? this.serverStep(facts, syncSet);
     if (before !== undefined) return before;
     if (dataOf(facts) === "earlier") return catchUpStep(facts, syncSet, memory);
     const isOpen = facts.copy.server === "running";
@@ -253,6 +257,20 @@ export class Replica {
     if (!runs || note.replacing !== undefined) return undefined;
     if (hangs || (copy.isPrimary === true && isDeposed)) return { kind: "stop", urgent: true };
     return copy.isPrimary === true && wish !== "primary" ? { kind: "stop", urgent: isUrgent } : undefined;
+  }
+
+  /** The step towards a server of this agent. Undefined: there is one. */
+  private serverStep(facts: Facts, syncSet: SyncSet): ReplicaStep | undefined {
+    const { self, copy, note, nowMs } = facts;
+    if (copy.server === "unmanaged") return { kind: "stop", urgent: false };
+    if (copy.server !== "stopped") return undefined;
+    const hasJustLed =
+      note.lineage?.leader === self && nowMs - (this.stoppedSinceMs ?? 0) < REPLICATION_LIMITS.holdStartMs;
+    const isOthersTurn =
+      livePrimary(facts) === undefined && (syncSet.leader !== self || canElectWithoutSelf(facts, syncSet));
+    return hasJustLed && isOthersTurn
+      ? wait("recovering", "it starts when another copy has been promoted")
+      : { kind: "start" };
   }
 
   /** The leader of a ballot is promoted once. Only where no other copy can have been elected does it go on with the same one after a restart. */
@@ -288,12 +306,6 @@ export class Replica {
     this.serves = memory.sealedFor = memory.completeSinceMs = memory.confirmed = undefined;
     memory.source = "unknown";
   }
-}
-
-/** The step towards a server of this agent. Undefined: there is one. */
-function serverStep({ copy }: Facts): ReplicaStep | undefined {
-  if (copy.server === "unmanaged") return { kind: "stop", urgent: false };
-  return copy.server === "stopped" ? { kind: "start" } : undefined;
 }
 
 function givesWay(facts: Facts): boolean {

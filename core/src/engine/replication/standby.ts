@@ -64,6 +64,9 @@ export function standbyStep(facts: Facts, memory: Memory): ReplicaStep {
   const source = leader && sourceOf(leader, facts);
   if (isEstablished(note)) {
     if (source === undefined) return wait("waiting", "there is no primary");
+    // An election follows, for which it must be drained.
+    if (leader?.report.isStopped === true)
+      return drainStep(facts, memory) ?? wait("recovering", "there is no primary");
     if (copy.cannotFollow !== undefined && livePrimary(facts) !== undefined) return replace(facts, "copy");
     const streams = leader?.report.followers?.[facts.self] !== undefined;
     const why =

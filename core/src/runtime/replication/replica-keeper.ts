@@ -29,8 +29,9 @@ export interface KeeperInit {
 export type KnownFacts = Facts & OfCluster;
 
 /** The pause between two observations is a sixth of the time since something happened, within these bounds. */
-const OBSERVE_MS = { least: 10, most: 1000 } as const;
+const OBSERVE_MS = { least: 30, most: 1000 } as const;
 const INSPECT_MS = 10_000;
+const REUSE_MS = 300;
 const REPEAT_MS = 100;
 const UPKEEP_MS = 5000;
 /** Steps that wait for another machine. They have no time limit, and the copy is observed meanwhile. */
@@ -46,6 +47,8 @@ export class ReplicaKeeper {
   private isUrgent = false;
   private note: Note | undefined;
   private copy: CopyState = { server: "silent" };
+  /** Until then, `copy` serves for further steps that do not touch the server. */
+  private observationEndsMs = -Infinity;
   private running: Promise<void> | undefined;
   private readonly closing = new AbortController();
   private readonly listeners = new Set<(isIdle: boolean) => void>();
@@ -134,7 +137,10 @@ export class ReplicaKeeper {
   private async turn(): Promise<void> {
     const { spec } = this.target;
     this.note ??= await savedNote(this.init.store, spec.name);
-    await this.inspect();
+    if (this.init.clock.nowMs() >= this.observationEndsMs) {
+      await this.inspect();
+      this.observationEndsMs = this.init.clock.nowMs() + REUSE_MS;
+    }
     const isFirst = this.wish === undefined;
     this.wish ??= wishFor(this.copy);
     const facts = this.factsNow(this.note, this.wish);
@@ -143,6 +149,7 @@ export class ReplicaKeeper {
     if (reason !== undefined) this.init.event(newEvent("replica.ended", { resource: spec.name, reason }));
     const step = this.decide(facts, true);
     if (this.closing.signal.aborted) return;
+    if (step.kind !== "save" && step.kind !== "record") this.observationEndsMs = -Infinity;
     const before = this.lastStep;
     this.lastStep = JSON.stringify(step);
     if (step.kind === "wait") return this.upkeep(facts).then(() => this.rest());
