@@ -44,6 +44,7 @@ export const PARTS = [
   { name: "fuzz", needs: BUILD, commands: ["npm run -s fuzz -- --minutes 1"] },
   { name: "real", needs: PROGRAMS, files: /^(?!test\/src\/(?!agents\/)).*\.lab\.test\.ts$/, workers: 4 },
   { name: "hosts", needs: PROGRAMS, files: /^test\/src\/hosts\//, workers: 2 },
+  { name: "clouds", needs: PROGRAMS, files: /^test\/src\/clouds\//, workers: 1 },
   { name: "released", needs: PROGRAMS, files: /^test\/src\/released\//, workers: 2 },
   { name: "interop", needs: PROGRAMS, files: /^test\/src\/(interop|placement)\//, workers: 3 },
   // Each of these keeps all cores busy by itself.

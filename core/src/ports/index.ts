@@ -2,6 +2,7 @@
 export * from "./agent-programs.js";
 export * from "./attributes.js";
 export * from "./check.js";
+export * from "./cloud.js";
 export * from "./cluster-record.js";
 export * from "./cluster-values.js";
 export * from "./companion.js";

@@ -207,8 +207,8 @@ export interface ResourceAgent {
   adopt?(resource: ResourceSpec, signal: AbortSignal, options?: OperationOptions): Promise<OperationResult>;
   /**
    * Asks the network, not another node, whether another host serves this resource now: `running` with a `reason` that names the host, or `stopped`
-   * when no host answers. Must change nothing and return within seconds. Used before a node that has never heard a peer starts the resource. Only
-   * with `supports.elsewhere`.
+   * when no host answers. Must change nothing and return within seconds. Used before `systole apply` adds an address and, with
+   * `supports.elsewhere`, before a node that has never heard a peer starts the resource.
    */
   elsewhere?(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult>;
   /**

@@ -41,7 +41,9 @@ const Agent = functionSettings({
 
 export const AgentFunctionConfig = v.strictObject({
   /** The key is the agent's name, which `agent` of a resource in systole.yaml refers to. */
-  agents: v.record(name, Agent),
+  agents: v.optional(v.record(name, Agent), {}),
+  /** The key is the name that `addresses.cloud` in systole.yaml refers to. */
+  clouds: v.optional(v.record(name, functionSettings({})), {}),
 });
 
 export type AgentConfig = v.InferOutput<typeof Agent>;

@@ -18,6 +18,8 @@ export interface AddressConfig {
    * After a planned move, open TCP connections go on through the former owner for at most this long. 0: they end with the move. Default: 30 s.
    */
   readonly drainMs?: number;
+  /** The provider of the port `Cloud` that delivers the addresses. Absent: they are announced on the network. */
+  readonly cloud?: string;
 }
 
 const DEFAULT_DEAD_MS = 30_000;
@@ -27,7 +29,7 @@ const SECOND_MS = 1000;
 /** @limit Addresses: Longest `drain` of a planned move. */
 const MAX_DRAIN_MS = 50_000;
 
-/** Accepts `undefined` and `{ leaseMs?, exactLease?, guardMs?, deadMs?, probe?, tickle?, drainMs? }`. */
+/** Accepts `undefined` and `{ leaseMs?, exactLease?, guardMs?, deadMs?, probe?, tickle?, drainMs?, cloud? }`. */
 export const AddressConfig: StandardSchema<AddressConfig> = {
   "~standard": {
     version: 1,
@@ -44,10 +46,12 @@ export const AddressConfig: StandardSchema<AddressConfig> = {
         probe = true,
         tickle = true,
         drainMs,
+        cloud,
         ...others
       }: Partial<Record<string, unknown>> = { ...value };
       const issues = Object.keys(others).map((key) => ({
-        message: "is not a setting; use leaseMs, exactLease, guardMs, deadMs, probe, tickle or drainMs",
+        message:
+          "is not a setting; use leaseMs, exactLease, guardMs, deadMs, probe, tickle, drainMs or cloud",
         path: [key],
       }));
       if (!isPositive(deadMs)) issues.push({ message: "must be a positive number", path: ["deadMs"] });
@@ -59,6 +63,8 @@ export const AddressConfig: StandardSchema<AddressConfig> = {
         if (typeof flag !== "boolean") issues.push({ message: "must be true or false", path: [key] });
       if (drainMs !== undefined && !isDrain(drainMs))
         issues.push({ message: `must be a number from 0 to ${MAX_DRAIN_MS}`, path: ["drainMs"] });
+      if (cloud !== undefined && typeof cloud !== "string")
+        issues.push({ message: "must be a name", path: ["cloud"] });
       if (issues.length > 0 || !isPositive(deadMs) || typeof probe !== "boolean") return { issues };
       const lease = isPositive(leaseMs) ? { leaseMs, ...(exactLease === true && { exactLease }) } : {};
       const guard = isPositive(guardMs) ? { guardMs } : {};
@@ -69,6 +75,7 @@ export const AddressConfig: StandardSchema<AddressConfig> = {
           ...lease,
           ...guard,
           ...drain,
+          ...(typeof cloud === "string" && { cloud }),
           ...(!probe && { probe }),
           ...(tickle === false && { tickle }),
         },

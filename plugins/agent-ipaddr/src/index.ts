@@ -3,9 +3,13 @@ import {
   AgentCatalogue,
   type AgentDescription,
   Clock,
+  Cloud,
+  ClusterAccess,
   definePlugin,
   Logger,
+  named,
   Network,
+  type PluginHost,
   Pulse,
   ResourceAgent,
   type Startable,
@@ -14,6 +18,7 @@ import {
 import { AddressAgent } from "./address-agent.js";
 import { ADDRESS_LIMITS, AddressConfig } from "./address-timing.js";
 import { AddressKeeper, Keeper } from "./address-keeper.js";
+import { CloudAddressAgent } from "./cloud-address-agent.js";
 import { PlannedMoves } from "./planned-move.js";
 import { SummaryLog } from "./summary-log.js";
 import { Tickles } from "./tickles.js";
@@ -23,6 +28,8 @@ export { parseAddressText, type Parsed, type WantedAddress } from "./address-tex
 
 /** A part of its own, so that it is stopped with the daemon. It has no `moves` where addresses are not handed over. */
 const Moves = token<Startable & { readonly moves: PlannedMoves | undefined }>("ipaddr-moves", 1);
+
+const InCloud = token<Startable & { readonly agent: CloudAddressAgent }>("ipaddr-cloud", 1);
 
 const Log = token<SummaryLog>("ipaddr-log", 1);
 
@@ -46,6 +53,8 @@ const agentIpaddr = definePlugin({
         return { moves, start: () => Promise.resolve(), stop: async () => await moves?.close() };
       },
     });
+    host.provide(AgentCatalogue, "ipaddr", { inject: [], create: () => addressCatalogue });
+    if (config.cloud !== undefined) return provideForCloud(host, config.cloud, config);
     host.provide(ResourceAgent, "ipaddr", {
       inject: [Network, Keeper, Log, Clock, Moves],
       create: (network, keeper, log, clock, { moves }) => {
@@ -61,11 +70,28 @@ const agentIpaddr = definePlugin({
         );
       },
     });
-    host.provide(AgentCatalogue, "ipaddr", { inject: [], create: () => addressCatalogue });
   },
 });
 
 export default agentIpaddr;
+
+function provideForCloud(
+  host: PluginHost,
+  name: string,
+  { tickle, drainMs = ADDRESS_LIMITS.drainMs }: AddressConfig,
+): void {
+  host.provide(InCloud, "cloud", {
+    inject: [named(Cloud, name), ClusterAccess, Network, Keeper, Log, Clock],
+    create(cloud, cluster, network, keeper, log, clock) {
+      const tickles =
+        tickle === false ? undefined : new Tickles({ network, keeper, moves: undefined, clock, log });
+      const node = (): string => cluster.view().node;
+      const agent = new CloudAddressAgent({ cloud, node, network, keeper, tickles, clock, log, drainMs });
+      return { agent, start: () => Promise.resolve(), stop: async () => agent.close() };
+    },
+  });
+  host.provide(ResourceAgent, "ipaddr", { inject: [InCloud], create: ({ agent }) => agent });
+}
 
 const parameter = (name: string, title: string, required = false) => ({
   name,

@@ -1,6 +1,7 @@
 // The calls of nodes to a function and its answers, with the checks of both. Calls and answers with an unexpected structure are rejected.
 import {
   type AgentLookup,
+  type CloudFailure,
   type ClusterEvent,
   type FenceAction,
   type FenceResult,
@@ -61,7 +62,14 @@ export interface NotifyCall extends Addressed {
   readonly event: ClusterEvent;
 }
 
-export type FunctionCall = FenceCall | AgentCall | NotifyCall;
+export interface CloudCall extends Addressed {
+  readonly port: "cloud";
+  readonly operation: "holderOf" | "assign" | "test";
+  readonly address: string;
+  readonly node: string;
+}
+
+export type FunctionCall = FenceCall | AgentCall | NotifyCall | CloudCall;
 
 const text = v.string();
 const name = v.pipe(text, v.maxLength(MAX_NAME_CHARACTERS));
@@ -90,6 +98,13 @@ const Call = v.variant("port", [
   }),
   v.strictObject({
     ...addressed,
+    port: v.literal("cloud"),
+    operation: v.picklist(["holderOf", "assign", "test"]),
+    address: name,
+    node: name,
+  }),
+  v.strictObject({
+    ...addressed,
     port: v.literal("notifier"),
     operation: v.literal("notify"),
     event: v.strictObject({
@@ -112,7 +127,14 @@ export function parseFunctionCall(body: string): FunctionCall | undefined {
   return fitting(parsedJson(body), Call);
 }
 
-const READ_ONLY: ReadonlySet<string> = new Set(["status", "list", "validate", "describe"]);
+const READ_ONLY: ReadonlySet<string> = new Set([
+  "status",
+  "list",
+  "validate",
+  "describe",
+  "holderOf",
+  "test",
+]);
 
 /** Whether the call changes nothing, so that it may be carried out again whenever it is repeated. */
 export function isReadOnly({ operation }: FunctionCall): boolean {
@@ -165,6 +187,16 @@ export function asProblems(value: unknown): { readonly problems: readonly string
 /** Checks the answer to `describe`. */
 export function asLookup(value: unknown): AgentLookup | undefined {
   return fitting(value, success({ description: Description }), failure());
+}
+
+export type CloudAnswer =
+  | { readonly ok: true; readonly holder?: string }
+  | { readonly ok: false; readonly failure: CloudFailure; readonly reason: string };
+
+/** Checks the answer to all operations of a cloud. */
+export function asCloudAnswer(value: unknown): CloudAnswer | undefined {
+  const kinds = v.picklist(["refused", "unavailable", "unknown"]);
+  return fitting(value, success({ holder: v.optional(name) }), failure({ failure: kinds }));
 }
 
 /** Whether a notifier has delivered an event. */

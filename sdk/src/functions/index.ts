@@ -1,6 +1,7 @@
 /** Runs plugins as functions in a cloud with `serve`, and calls such functions from plugins of the daemon. @packageDocumentation */
 export { service, type Service } from "./plugin-hosting.js";
 export {
+  asCloudAnswer,
   asFenceResult,
   asLookup,
   asNodes,
@@ -13,6 +14,8 @@ export {
   FUNCTION_PURPOSE,
   WORKING_SHARE,
   type AgentCall,
+  type CloudAnswer,
+  type CloudCall,
   type FenceCall,
   type FunctionCall,
   type NotifyCall,

@@ -2,6 +2,8 @@
 import { RefusedCall } from "@systole/core/http";
 import {
   AgentCatalogue,
+  Cloud,
+  CloudError,
   FenceDevice,
   Notifier,
   ResourceAgent,
@@ -10,6 +12,8 @@ import {
 } from "@systole/core/ports";
 import {
   type AgentCall,
+  type CloudAnswer,
+  type CloudCall,
   type FenceCall,
   type FunctionCall,
   MAX_SENTENCE_CHARACTERS,
@@ -36,6 +40,8 @@ export async function performCall(
       return call.operation === "describe"
         ? describe(services, call, signal)
         : operate(await serviceFor(services, ResourceAgent, call), call, signal);
+    case "cloud":
+      return askCloud(await serviceFor(services, Cloud, call), call, signal);
     case "notifier":
       return notify(await serviceFor(services, Notifier, call), call, signal);
   }
@@ -106,6 +112,19 @@ async function describe(services: FunctionServices, call: AgentCall, signal: Abo
   if (catalogue !== undefined) return withShortReason(await catalogue.describe(call.resource.args, signal));
   await serviceFor(services, ResourceAgent, call);
   return { ok: true, description: { title: name, text: "", parameters: [], actions: [] } };
+}
+
+async function askCloud(
+  cloud: Cloud,
+  { operation, address, node }: CloudCall,
+  signal: AbortSignal,
+): Promise<CloudAnswer> {
+  try {
+    const holder = await cloud[operation]?.(address, node, signal);
+    return typeof holder === "string" ? { ok: true, holder } : { ok: true };
+  } catch (cause) {
+    return { ok: false, failure: CloudError.failureOf(cause), reason: sentenceOf(cause) };
+  }
 }
 
 async function notify(notifier: Notifier, { event }: NotifyCall, signal: AbortSignal): Promise<unknown> {

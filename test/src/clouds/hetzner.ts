@@ -1,4 +1,4 @@
-// A mock of Hetzner Cloud's API: floating IPs, the power of servers, and actions, as docs.hetzner.cloud describes them.
+// A mock of Hetzner Cloud's API: floating IPs, alias IPs in one network, the power of servers, and actions, as docs.hetzner.cloud describes them.
 import { openMockProvider, type MockProvider } from "./mock-provider.js";
 
 interface Action {
@@ -14,15 +14,22 @@ export interface Hetzner extends MockProvider {
 }
 
 interface HetznerState {
-  readonly servers: Map<number, { status: string; boots: number }>;
+  readonly servers: Map<number, { status: string; boots: number; aliases: readonly string[] }>;
   /** The server of each floating IP; null: it is assigned to none. */
   readonly floatingIps: Map<number, number | null>;
   /** How long an action takes. */
   slowMs: number;
   /** So many of the next actions end in an error. */
   failures: number;
+  isReadOnly: boolean;
+  /** Called when an action has taken effect. */
+  changed: () => void;
 }
 
+export const FLOATING_IP = "203.0.113.10";
+const NETWORK = { id: 7, ip_range: "10.20.0.0/16" } as const;
+/** Less than a client asks for, so that it must follow the pages. */
+const PER_PAGE = 1;
 const TOKEN = "LRK9DAWQ1ZAEFSrCNEEzLCUwhYX1U3g7wMg4dTlkkDC96fyDuyJ39nVbVjCKSDfj";
 
 interface HetznerMock {
@@ -32,10 +39,12 @@ interface HetznerMock {
 
 export async function openHetzner(): Promise<Hetzner> {
   const state: HetznerState = {
-    servers: new Map([42, 43].map((id) => [id, { status: "running", boots: 1 }])),
+    servers: new Map([42, 43, 44].map((id) => [id, { status: "running", boots: 1, aliases: [] }])),
     floatingIps: new Map([[4711, null]]),
     slowMs: 0,
     failures: 0,
+    isReadOnly: false,
+    changed: () => undefined,
   };
   const mock: HetznerMock = { state, actions: new Map() };
   const provider = await openMockProvider({
@@ -54,28 +63,58 @@ export async function openHetzner(): Promise<Hetzner> {
 }
 
 async function answer(mock: HetznerMock, request: Request): Promise<Response> {
-  const { pathname } = new URL(request.url);
+  const { pathname, searchParams } = new URL(request.url);
   if (request.headers.get("authorization") !== `Bearer ${TOKEN}`)
     return refusal(401, "unauthorized", "unable to authenticate");
-  const [, kind = "", idText = "", sub, verb = ""] = pathname.split("/");
-  const id = Number(idText);
-  if (request.method === "GET" && sub === undefined) return read(mock, kind, id);
-  const body = (await request.json().catch(() => undefined)) as { server?: unknown } | undefined;
+  if (request.method !== "GET" && mock.state.isReadOnly)
+    return refusal(403, "token_readonly", "the token is read-only");
+  const [, kind = "", idText, sub, verb = ""] = pathname.split("/");
+  const entries = entriesOf(mock, kind);
+  if (idText === undefined) {
+    const page = Number(searchParams.get("page") ?? 1);
+    const pagination = { page, next_page: page * PER_PAGE < entries.length ? page + 1 : null };
+    return Response.json({
+      [kind]: entries.slice((page - 1) * PER_PAGE, page * PER_PAGE),
+      meta: { pagination },
+    });
+  }
+  const entry = entries.find(({ id }) => id === Number(idText));
+  if (entry === undefined) return refusal(404, "not_found", `${kind} with ID '${idText}' not found`);
+  if (sub === undefined) return Response.json({ [kind.slice(0, -1)]: entry });
+  const body = (await request.json().catch(() => undefined)) as Record<string, unknown> | undefined;
   if (request.method !== "POST" || sub !== "actions" || body === undefined)
     return refusal(404, "not_found", "no such endpoint");
-  return kind === "floating_ips" ? assignAddress(mock, id, verb, body) : changePower(mock, id, verb);
+  if (kind === "floating_ips") return assignAddress(mock, entry.id, verb, body);
+  return verb === "change_alias_ips"
+    ? changeAliases(mock, entry.id, body)
+    : changePower(mock, entry.id, verb);
 }
 
-function read({ state, actions }: HetznerMock, kind: string, id: number): Response {
-  const server = state.servers.get(id);
-  const holder = state.floatingIps.get(id);
-  const action = actions.get(id);
-  if (kind === "servers" && server !== undefined)
-    return Response.json({ server: { id, name: `server-${id}`, status: server.status } });
-  if (kind === "floating_ips" && holder !== undefined)
-    return Response.json({ floating_ip: { id, ip: "131.232.99.1", type: "ipv4", server: holder } });
-  if (kind === "actions" && action !== undefined) return Response.json({ action });
-  return refusal(404, "not_found", `${kind} with ID '${id}' not found`);
+function entriesOf({ state, actions }: HetznerMock, kind: string): readonly { readonly id: number }[] {
+  const servers = [...state.servers].map(([id, { status, aliases }]) => ({
+    id,
+    status,
+    private_net: [{ network: NETWORK.id, ip: `10.20.0.${id}`, alias_ips: aliases }],
+  }));
+  const floating = [...state.floatingIps].map(([id, server]) => ({
+    id,
+    ip: FLOATING_IP,
+    type: "ipv4",
+    server,
+  }));
+  return { servers, floating_ips: floating, networks: [NETWORK], actions: [...actions.values()] }[kind] ?? [];
+}
+
+function changeAliases(mock: HetznerMock, id: number, body: Record<string, unknown>): Response {
+  const aliases = body["alias_ips"] as readonly string[];
+  const others = [...mock.state.servers].flatMap(([other, server]) => (other === id ? [] : server.aliases));
+  if (body["network"] !== NETWORK.id)
+    return refusal(422, "invalid_input", "invalid input in field 'network'");
+  if (aliases.some((one) => others.includes(one)))
+    return refusal(422, "ip_not_available", "the IP is not available");
+  return startAction(mock, "change_alias_ips", () =>
+    Object.assign(mock.state.servers.get(id) ?? {}, { aliases }),
+  );
 }
 
 function assignAddress(
@@ -85,7 +124,6 @@ function assignAddress(
   { server }: { server?: unknown },
 ): Response {
   const { servers, floatingIps } = mock.state;
-  if (!floatingIps.has(id)) return refusal(404, "not_found", "floating IP not found");
   if (verb === "unassign") return startAction(mock, "unassign_floating_ip", () => floatingIps.set(id, null));
   if (typeof server !== "number" || !servers.has(server))
     return refusal(422, "invalid_input", "invalid input in field 'server'");
@@ -114,6 +152,7 @@ function startAction({ state, actions }: HetznerMock, command: string, effect: (
       return;
     }
     effect();
+    state.changed();
     action.status = "success";
   };
   if (state.slowMs === 0) end();

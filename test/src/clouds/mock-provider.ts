@@ -11,6 +11,8 @@ export interface MockProvider {
   tooMany: number;
   /** So many of the next changes are made, but answered with an error, as if the answer was lost. */
   losses: number;
+  /** Answers as the server does. */
+  fetch(request: Request): Promise<Response>;
   close(): Promise<void>;
 }
 
@@ -44,6 +46,7 @@ export async function openMockProvider(init: MockProviderInit): Promise<MockProv
     waitMs: init.waitMs,
     tooMany: 0,
     losses: 0,
+    fetch,
     close: () => listening.close(),
   };
   return provider;

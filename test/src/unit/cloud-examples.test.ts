@@ -12,8 +12,8 @@ const shown = [...readme.matchAll(/```json\n([\s\S]*?)```/g)].map(
 );
 
 it.each([
-  ["aws", aws, {}, ["elastic-ip", "private-address", "power"]],
-  ["hetzner", hetzner, { token: "t" }, ["floating-ip", "power"]],
+  ["aws", aws, {}, ["aws", "elastic-ip", "private-address", "power"]],
+  ["hetzner", hetzner, { token: "t" }, ["hetzner", "floating-ip", "power"]],
   ["cloudflare", cloudflare, { token: "t" }, ["dns-record"]],
 ] as const)("the README shows a configuration for %s", async (_name, plugin, secrets, provided) => {
   const at = [aws, hetzner, cloudflare].indexOf(plugin);

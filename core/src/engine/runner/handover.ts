@@ -1,7 +1,7 @@
 // What the stages of a planned change mean for the resources of one group. ownership/planned-change.ts has the stages, and decides which one applies.
 // A resource is idle while it runs without serving its group: prepared on the new node, or released on the old one.
 import type { OperationResult } from "../../ports/index.js";
-import type { Member } from "./member.js";
+import type { Failure, Member } from "./member.js";
 import {
   type CurrentOperations,
   firstOf,
@@ -121,11 +121,10 @@ export class Handover {
     return services.reduce((sum, member) => sum + limitOf(member), 0);
   }
 
-  /** The resource is a service, and all before it are there, so it should have been able to start. */
-  couldStart(member: Member): boolean {
-    return (
-      !member.isAddress && this.members.slice(0, this.members.indexOf(member)).every(({ isIdle }) => isIdle)
-    );
+  /** Whether a failure of `prepare` counts as a failed start: all before the service are there, or the address cannot come to this node. */
+  callsOff(member: Member, { kind }: Failure): boolean {
+    if (member.isAddress) return kind === "not-here";
+    return this.members.slice(0, this.members.indexOf(member)).every(({ isIdle }) => isIdle);
   }
 
   /** The resource is one of the addresses at the head of the group, which stay until the primary is demoted. */

@@ -433,7 +433,7 @@ export class Runner {
       case "release":
         if (step !== "warm") this.handover.ended(operation, result);
         if (result.ok || cancelled) return;
-        if (step === "prepare" && this.handover.couldStart(member))
+        if (step === "prepare" && this.handover.callsOff(member, result))
           return this.startFailed(member, result, nowMs);
         return this.event("resource.warm-failed", member, { reason: result.reason });
       default:

@@ -4,6 +4,7 @@ import { INTERFACE_NAME, NODE_NAME } from "../../node/config/cluster-settings.js
 import { parseAddressResource } from "../../node/config/resolve-resource.js";
 import { PRESET_NAMES, type PresetName } from "../../node/config/timings.js";
 import type { Proposal } from "../../node/plugins/lone-setup.js";
+import type { CloudAnswer } from "./cloud.js";
 
 export interface NodeAnswer {
   readonly name: string;
@@ -31,6 +32,8 @@ export interface Answers {
   readonly ping: string | undefined;
   /** Nodes are fenced by their watchdogs. */
   readonly watchdog: boolean;
+  /** Undefined: addresses are announced on the network. */
+  readonly cloud: CloudAnswer | undefined;
 }
 
 /** Two nodes have no majority; more have. */

@@ -7,6 +7,9 @@ Without --node, this machine becomes a running cluster, and the command prints t
   systole init --address 192.0.2.10 --service nginx
 It changes nothing if the machine has that configuration already.
 
+In a cloud, its API moves the address (docs/guides/clouds.md):
+  systole init --cloud aws --address 203.0.113.10 --service nginx
+
 With --node for other nodes, it only writes files with a shared key, which you copy to them:
   systole init --yes --cluster web --node alpha=192.0.2.11 --node bravo=192.0.2.12 \\
     --interface eth0 --address 192.0.2.10/24 --service nginx
@@ -50,6 +53,11 @@ export const commands: Commands = (program, terminal) => {
     )
     .option("--watchdog", "fence by watchdog: a node that hangs is reset; needs three nodes")
     .option("--no-watchdog", "do not offer that")
+    .option("--cloud <name>", "the cloud whose API moves the address: aws or hetzner")
+    .option("--cloud-token-file <file>", "its API token, if it needs one; - is standard input")
+    .option("--cloud-option <key=value>", "a setting of its plugin, such as an endpoint; repeatable", collect)
+    .option("--fence", "with --cloud: a silent node is switched off before another takes over")
+    .option("--no-fence", "do not offer that")
     .option("--token-file <file>", "invite machines with these tokens, one in each line; - is standard input")
     .option("--no-start", "write the files, but do not start the daemon")
     .option("--json", "print ok, changed, reason, address and token as JSON")

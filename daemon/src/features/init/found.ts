@@ -12,12 +12,7 @@ import { isGood, readConfig } from "../../node/config/read-config.js";
 import { NewcomerFile } from "../../node/host/newcomer-file.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
 import { quorumProblem } from "../../node/plugins/lone-providers.js";
-import {
-  agentAndInstance,
-  managedIn,
-  type ManagedResource,
-  type Proposal,
-} from "../../node/plugins/lone-setup.js";
+import { agentAndInstance, managedIn, type ManagedResource } from "../../node/plugins/lone-setup.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { loadCopies, loadFounding, type NewNode, type Outcome } from "../nodes/index.js";
 import { loadNeeds } from "../sync/index.js";
@@ -51,10 +46,12 @@ export function found(answers: Answers, options: FoundOptions, terminal: Termina
     if (replaces && (await node.hasDaemon()))
       throw new Error("a daemon runs on this machine; stop it with `systole stop` first");
     const [{ name } = { name: "" }] = answers.nodes;
-    await announce(answers.proposals, options, terminal);
+    await announce(answers, options, terminal);
     try {
       for (const file of answers.proposals.flatMap((one) => Object.values(secretFilesOf(one))))
         await node.write(file, newSecret(), 0o600);
+      for (const [file, secret] of Object.entries(answers.cloud?.secrets ?? {}))
+        await node.write(file, secret, 0o600);
       const text = await suitedFile(answers, name, options, terminal);
       const model = await node.check(text, name);
       if (options.start !== false) await node.takeUnits(model, confirmation(options), false);
@@ -88,13 +85,13 @@ export function found(answers: Answers, options: FoundOptions, terminal: Termina
   }, STOP_OR_HANGUP);
 }
 
-/** Says what will happen to the services, and throws unless the operator agrees. */
+/** Says what will happen to the services and in the cloud, and throws unless the operator agrees. */
 async function announce(
-  proposals: readonly Proposal[],
+  { proposals, cloud }: Answers,
   options: FoundOptions,
   { out }: Terminal,
 ): Promise<void> {
-  const notes = proposals.flatMap((one) => one.notes);
+  const notes = [...(cloud?.notes ?? []), ...proposals.flatMap((one) => one.notes)];
   for (const note of notes) out.write(wrappedText(note, ""));
   if (notes.length > 0 && (await confirmation(options)("Go on?")) !== true)
     throw new Error("cancelled; nothing was written");

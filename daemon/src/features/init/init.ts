@@ -30,11 +30,13 @@ import {
   type Judge,
   type NodeAnswer,
 } from "./answers.js";
+import { cloudHint } from "./cloud-hints.js";
+import { type CloudOptions, examineCloud } from "./cloud.js";
 import { writeForCopying } from "./copied-files.js";
 import { found, foundAlready, type FoundOptions } from "./found.js";
-import { networkOf, type OwnNetwork, ownNetworks, withPrefix } from "./own-networks.js";
+import { networkOf, type OwnNetwork, ownNetworks, withoutPrefix, withPrefix } from "./own-networks.js";
 
-export interface InitOptions extends FoundOptions {
+export interface InitOptions extends FoundOptions, CloudOptions {
   readonly cluster?: string;
   /** `NAME=ADDRESS`, or `NAME` if this machine knows its address. A single other node is added to this one. */
   readonly node?: readonly string[];
@@ -46,7 +48,6 @@ export interface InitOptions extends FoundOptions {
   readonly preset?: string;
   /** Fence by watchdog. Undefined: ask where that is possible. */
   readonly watchdog?: boolean;
-  readonly force?: boolean;
 }
 
 /** The parts of the process that tests replace. */
@@ -59,6 +60,7 @@ interface InitParts {
   readonly isTerminal: boolean;
   readonly gateway: string | undefined;
   readonly networks: readonly OwnNetwork[];
+  readonly isCloud?: boolean;
 }
 
 const CANCELLED = "cancelled; nothing was written";
@@ -74,8 +76,9 @@ function processParts(): InitParts {
 export async function init(
   given: InitOptions,
   shown: Terminal,
-  parts: InitParts = processParts(),
+  ofProcess: InitParts = processParts(),
 ): Promise<number> {
+  const parts = { ...ofProcess, isCloud: given.cloud !== undefined };
   const { report } = await loadFounding();
   return report("init", given, shown, async (terminal): Promise<Outcome> => {
     const options = completed(given, parts);
@@ -85,6 +88,8 @@ export async function init(
     const already = isFirst && options.force !== true ? await foundAlready(options, terminal) : undefined;
     if (already !== undefined) return already;
     expectNoFile(options);
+    const inCloud = parts.isReal && !parts.isCloud ? cloudHint() : undefined;
+    if (inCloud !== undefined) terminal.err.write(`warning: ${inCloud}\n`);
     const answers = await answersOf(options, isFirst, parts);
     if (isFirst) return found(answers, options, terminal);
     const machine = parts.isReal ? undefined : parts.machine;
@@ -100,6 +105,7 @@ async function answersOf(options: InitOptions, isFirst: boolean, parts: InitPart
   const proposals = await proposalsFor(asked.services);
   const standbyAddresses = options.standbyAddress ?? [];
   const watchdog = options.watchdog ?? (await offerWatchdog(asked, options, parts));
+  const cloud = await cloudAnswer([...asked.addresses, ...standbyAddresses], options, isFirst, parts);
   const usual = isFirst && isGuest() ? "vm" : undefined;
   const answers: Answers = {
     ...asked,
@@ -107,7 +113,8 @@ async function answersOf(options: InitOptions, isFirst: boolean, parts: InitPart
     proposals,
     standbyAddresses,
     watchdog,
-    preset: (options.preset as PresetName | undefined) ?? usual,
+    cloud,
+    preset: (options.preset as PresetName | undefined) ?? (cloud === undefined ? usual : "cloud"),
     ping: options.ping ?? (hasMajority(asked.nodes) ? undefined : parts.gateway),
     isLocal:
       options.interface === undefined &&
@@ -116,6 +123,29 @@ async function answersOf(options: InitOptions, isFirst: boolean, parts: InitPart
   const problem = judgeTogether(answers);
   if (problem !== undefined) throw new Error(problem);
   return answers;
+}
+
+async function cloudAnswer(
+  addresses: readonly string[],
+  options: InitOptions,
+  isFirst: boolean,
+  parts: InitParts,
+): Promise<Answers["cloud"]> {
+  const { cloud, cloudOption, cloudTokenFile, fence } = options;
+  if (cloud === undefined) {
+    if (fence === true || (cloudOption ?? cloudTokenFile) !== undefined)
+      throw new Error("--fence, --cloud-option and --cloud-token-file need --cloud");
+    return undefined;
+  }
+  if (!isFirst)
+    throw new Error(
+      "--cloud cannot write files for copying; leave out --node, and run `systole join` on the other machines",
+    );
+  const examined = await examineCloud(cloud, options, addresses.map(withoutPrefix));
+  if (fence !== undefined || !mayAsk(options, parts)) return { ...examined, fences: fence === true };
+  const message =
+    "Fence through the cloud? A silent node is then switched off before another takes over, as shared disks need. Takeovers take longer";
+  return { ...examined, fences: await askYesOrNo(message, parts) };
 }
 
 /** A service that its agent sets up needs `join` on the other machines. */
@@ -304,13 +334,14 @@ async function askServices(ask: Ask): Promise<readonly string[]> {
 /** False where the question cannot be asked, or has only one answer. */
 async function offerWatchdog({ nodes }: Asked, options: InitOptions, parts: InitParts): Promise<boolean> {
   if (!mayAsk(options, parts) || !hasMajority(nodes) || !hasWatchdog(parts)) return false;
-  const written = await parts.ask({
-    message:
-      "Fence by watchdog? A node that hangs is then reset before another takes over, as shared disks and databases need. Takeovers take longer, and every node needs a watchdog",
-    judge: judgeYesOrNo,
-    initial: "no",
-  });
-  return /^y/i.test(answered(written));
+  return askYesOrNo(
+    "Fence by watchdog? A node that hangs is then reset before another takes over, as shared disks and databases need. Takeovers take longer, and every node needs a watchdog",
+    parts,
+  );
+}
+
+async function askYesOrNo(message: string, { ask }: InitParts): Promise<boolean> {
+  return /^y/i.test(answered(await ask({ message, judge: judgeYesOrNo, initial: "no" })));
 }
 
 function wordsOf(line: string): readonly string[] {

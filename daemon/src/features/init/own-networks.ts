@@ -12,6 +12,7 @@ export interface OwnNetwork {
 
 interface Connected {
   readonly networks: readonly OwnNetwork[];
+  readonly isCloud?: boolean;
 }
 
 export function ownNetworks(): readonly OwnNetwork[] {
@@ -22,10 +23,15 @@ export function ownNetworks(): readonly OwnNetwork[] {
   );
 }
 
-/** `ADDRESS/PREFIX` for an address in a network of this machine. */
-export function withPrefix(text: string, { networks }: Connected): string {
+/** `ADDRESS/PREFIX` for an address in a network of this machine, and for any that a cloud delivers. */
+export function withPrefix(text: string, { networks, isCloud }: Connected): string {
+  if (isCloud === true) return `${withoutPrefix(text)}/${text.includes(":") ? 128 : 32}`;
   const network = networks.find((one) => holds(one, text));
   return network === undefined ? text : `${text}/${network.prefix}`;
+}
+
+export function withoutPrefix(text: string): string {
+  return text.split("/")[0] ?? text;
 }
 
 /** The first network of this machine that has one of the addresses. */

@@ -5,6 +5,8 @@ import { thisMachine } from "../../node/config/local-machine.js";
 import { isProxy } from "../../node/config/handover.js";
 import { lookupOn, nativeAgent, resolveResource } from "../../node/config/resolve-resource.js";
 import { type Answers, hasMajority } from "./answers.js";
+import { cloudLines } from "./cloud.js";
+import { withoutPrefix } from "./own-networks.js";
 import {
   copiesEntries,
   type Entries,
@@ -32,6 +34,7 @@ interface Found {
 /** The text of systole.yaml for a cluster that other machines join. It needs no change for any number of them. */
 export function firstNodeFile(answers: Answers, { paths, units, readers }: Found): string {
   const { cluster, nodes, interface: device, proposals, preset, watchdog } = answers;
+  const cloud = answers.cloud && cloudLines(answers.cloud);
   const entries = [proposedEntries(proposals), ...groupEntries(answers)];
   const services = answers.services.filter((text) => !proposals.some(({ service }) => service === text));
   return `# Written by \`systole init\`. Change it on any node, and run \`systole apply\`. \`systole config explain KEY\` shows what a key means.
@@ -43,15 +46,18 @@ nodes: # \`systole join\` and \`systole node delete\` change this list
 ${nodes.map(({ name, address }) => `  ${keyText(name)}: { address: ${inline(address)} }\n`).join("")}media:
   - unicast: { interface: ${inline(device)} } # to the addresses above
 plugins:
-${quorumLines(answers)}${linesOf("plugins", entries)}quorum: [majority] # of three nodes or more, only a majority serves
-${watchdog ? WATCHDOG_LINE : ""}groups:
+${quorumLines(answers)}${cloud?.plugin ?? ""}${linesOf("plugins", entries)}quorum: [majority] # of three nodes or more, only a majority serves
+${cloud?.keys ?? ""}${watchdog ? WATCHDOG_LINE : ""}groups:
 ${linesOf("groups", entries)}${sectionOf("constraints", entries)}${resourceLines(services, units, entries)}${syncLines(paths)}`;
 }
 
 function groupEntries(answers: Answers): readonly Entries[] {
   const { cluster, interface: device, isLocal, services, proposals } = answers;
   const placed = (addresses: readonly string[]): readonly string[] =>
-    addresses.map((address) => (isLocal ? address : onInterface(address, device)));
+    addresses.map((address) => {
+      if (answers.cloud !== undefined) return withoutPrefix(address);
+      return isLocal ? address : onInterface(address, device);
+    });
   const resources = [...placed(answers.addresses), ...membersFor(services, proposals)];
   const replicated = proposals.find(({ isReplicated }) => isReplicated)?.name;
   const remark = "started in this order; they stay on their node until it fails";

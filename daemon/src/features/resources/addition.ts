@@ -1,4 +1,5 @@
 // Decides what `systole add` writes into systole.yaml, apart from `sync`.
+import { parseDocument } from "yaml";
 import { type ClusterModel, isSameData } from "@systole/core";
 import { type Proposal, proposalsFor, replicatedIn } from "../../node/plugins/lone-setup.js";
 import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
@@ -142,13 +143,16 @@ async function completed(
   options: Wanted,
   text: string,
 ): Promise<readonly string[]> {
-  const { judgeAddress, networkOf, onInterface, ownNetworks, withPrefix } = await loadResourceRules();
-  const machine = { networks: ownNetworks() };
+  const { judgeAddress, networkOf, onInterface, ownNetworks, withoutPrefix, withPrefix } =
+    await loadResourceRules();
+  const isCloud = parseDocument(text).hasIn(["addresses", "cloud"]);
+  const machine = { networks: ownNetworks(), isCloud };
   const ofNodes = networkOf([...addressesIn(text).values()].flat(), machine)?.interface;
   return given.map((one) => {
     const address = withPrefix(one, machine);
     const problem = judgeAddress(address);
     if (problem !== undefined) throw new Error(`--address ${one}: ${problem}`);
+    if (isCloud) return withoutPrefix(address);
     const device = options.interface ?? (networkOf([address], machine) === undefined ? ofNodes : undefined);
     return device === undefined ? address : onInterface(address, device);
   });

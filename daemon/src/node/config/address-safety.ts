@@ -52,6 +52,7 @@ export interface AddressSafety {
   readonly tickle?: false;
   /** How long connections may go on through the former node after a planned move. Undefined: the agent's default. */
   readonly drainMs: number | undefined;
+  readonly cloud?: string;
 }
 
 /** Each problem is reported in the file that causes it. */
@@ -67,6 +68,7 @@ export function addressSafety(
     probe = "on",
     tickle,
     drain,
+    cloud,
   } = systoleYaml.settings.addresses ?? {};
   const inTimeMs = guard === "off" ? undefined : guardTime(timings);
   const guardMs = guard === "off" ? undefined : (inTimeMs ?? DEADTIMES_OF_LATE_GUARD * timings.deadMs);
@@ -85,6 +87,7 @@ export function addressSafety(
     probe: probe === "on",
     ...(tickle === "off" && { tickle: false }),
     drainMs: drain,
+    ...(cloud !== undefined && { cloud }),
   };
 }
 

@@ -1,6 +1,6 @@
 // What the configuration says about planned moves: which resources may run on two nodes for a moment, and which groups therefore keep their connections.
 import type { ClusterModel } from "@systole/core";
-import { writtenName, type GroupMember, type GroupSpec } from "@systole/core/ports";
+import { isRecord, writtenName, type GroupMember, type GroupSpec } from "@systole/core/ports";
 import type { ResourceMeaning } from "./check-cluster.js";
 import type { Problems } from "./problem.js";
 import { ADDRESS, DISK, isShared, typeOf } from "./resource-risks.js";
@@ -56,10 +56,12 @@ export function plannedMoves(
   return moving.map((group): PlannedMove => {
     const cut = { group: group.key, keepsConnections: false };
     const unable = [group, ...boundTo(group, model)].flatMap(({ resources }) => resources).find(isUnable);
-    if (unable === undefined)
-      return hasNoDrain(model)
-        ? { ...cut, note: "cuts connections, because `addresses.drain` is 0s" }
-        : { ...cut, keepsConnections: true, note: "keeps connections" };
+    if (unable === undefined) {
+      const note = whyAddressesCut(model);
+      return note === undefined
+        ? { ...cut, keepsConnections: true, note: "keeps connections" }
+        : { ...cut, note };
+    }
     const resource = writtenName(unable.name);
     if (isAddressScript(model, unable.name))
       return {
@@ -107,7 +109,9 @@ function boundTo(group: GroupSpec, model: ClusterModel): readonly GroupSpec[] {
   return [...family].slice(1);
 }
 
-function hasNoDrain({ plugins }: ClusterModel): boolean {
+function whyAddressesCut({ plugins }: ClusterModel): string | undefined {
   const settings = plugins.find(({ use }) => use === "agent-ipaddr")?.with;
-  return typeof settings === "object" && settings !== null && "drainMs" in settings && settings.drainMs === 0;
+  const { cloud, drainMs } = isRecord(settings) ? settings : {};
+  if (cloud !== undefined) return "refuses no new connection, but the cloud cuts those that are open";
+  return drainMs === 0 ? "cuts connections, because `addresses.drain` is 0s" : undefined;
 }

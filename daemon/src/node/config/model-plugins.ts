@@ -82,7 +82,7 @@ function nameMedia(media: readonly Medium[]): readonly { readonly name: string; 
 
 function agentPlugins(parts: ModelParts, agents: ReadonlySet<string>): readonly PluginUse[] {
   const { timings, addresses, lookup } = parts;
-  const { leaseMs, exactLease, guardMs, probe, tickle, drainMs } = addresses;
+  const { leaseMs, exactLease, guardMs, probe, tickle, drainMs, cloud } = addresses;
   const held = {
     deadMs: timings.deadMs,
     ...(leaseMs !== undefined && { leaseMs }),
@@ -91,6 +91,7 @@ function agentPlugins(parts: ModelParts, agents: ReadonlySet<string>): readonly 
     ...(!probe && { probe }),
     ...(tickle === false && { tickle }),
     ...(drainMs !== undefined && { drainMs }),
+    ...(cloud !== undefined && { cloud }),
   };
   const { resourceDirectory, initDirectory } = lookup;
   const { start, stop, status } = OPERATION_TIMEOUT_MS;

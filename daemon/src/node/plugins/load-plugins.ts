@@ -29,6 +29,8 @@ const BUILT_IN_PLUGINS: Readonly<Record<string, () => Promise<unknown>>> = {
   "api-pacemaker": () => import("@systole/api-pacemaker"),
   "auth-classic": () => import("@systole/auth-classic"),
   "auth-sealed": () => import("@systole/auth-sealed"),
+  "cloud-aws": () => import("@systole/cloud-aws"),
+  "cloud-hetzner": () => import("@systole/cloud-hetzner"),
   "fence-agents": () => import("@systole/fence-agents"),
   "fence-function": () => import("@systole/fence-function"),
   "fence-meatware": () => import("@systole/fence-meatware"),

@@ -3,12 +3,13 @@ import {
   type ClusterModel,
   composeAlone,
   type ComposedPlugins,
+  composePlugins,
   agentsAlone,
   inspectComposition,
   type PluginEntry,
 } from "@systole/core";
-import { Check, errorText, Quorum, type ResourceAgent } from "@systole/core/ports";
-import { loadPlugin, loadPlugins } from "./load-plugins.js";
+import { Check, Cloud, errorText, Quorum, type ResourceAgent } from "@systole/core/ports";
+import { builtInPlugin, loadPlugin, loadPlugins } from "./load-plugins.js";
 import { loneServices } from "./lone-services.js";
 
 async function pluginsOf(model: ClusterModel): Promise<readonly PluginEntry[]> {
@@ -32,6 +33,23 @@ export async function builtInAgent(use: string, name: string): Promise<ResourceA
   const loaded = await loadPlugin({ use });
   if ("problem" in loaded) throw new Error(loaded.problem);
   return (await agentsAlone([name], [{ plugin: loaded.plugin }], "node", loneServices())).get(name);
+}
+
+/** The cloud of the built-in plugin `cloud-NAME`, which no configuration names yet. Undefined: there is no such plugin. */
+export async function builtInCloud(name: string, settings: unknown): Promise<Cloud | undefined> {
+  const loaded = builtInPlugin(`cloud-${name}`) && (await loadPlugin({ use: `cloud-${name}` }));
+  if (loaded === undefined) return undefined;
+  if ("problem" in loaded) throw new Error(loaded.problem);
+  const plugins = [{ plugin: loaded.plugin, with: settings }];
+  const required = [{ port: Cloud, names: [name] }];
+  const composed = await composePlugins({
+    plugins,
+    runtime: "node",
+    hostServices: loneServices(),
+    services: {},
+    required,
+  });
+  return composed.get(Cloud, name);
 }
 
 export interface NamedCheck {

@@ -17,8 +17,7 @@ export async function takenAddresses(
   const agent = known.size > 0 ? handle.agent?.("ipaddr") : undefined;
   const added = [...wanted].filter(([address]) => !known.has(address)).slice(0, MAX_ASKED);
   const asked = added.map(async ([, spec]) => {
-    const result =
-      agent?.supports.elsewhere === true ? await agent.elsewhere?.(spec, timeLimit(ASK_MS)) : undefined;
+    const result = await agent?.elsewhere?.(spec, timeLimit(ASK_MS));
     return result?.ok === true && result.state === "running"
       ? `${result.reason}; correct the address, or take it off that host first`
       : [];

@@ -1,9 +1,8 @@
 // A function that points a DNS record at Cloudflare to the node that serves. It needs only `fetch`, and runs on Workers, Lambda and Node.js.
-import { definePlugin, ResourceAgent } from "@systole/sdk";
+import { Clock, definePlugin, ResourceAgent } from "@systole/sdk";
+import { type Assignment, AssignmentAgent, Rest } from "@systole/sdk/cloud";
 import { serve } from "@systole/sdk/functions";
 import * as v from "valibot";
-import { AssignmentAgent, type Assignment } from "../assignment-agent.js";
-import { Rest } from "../rest.js";
 
 interface DnsRecord {
   readonly success: boolean;
@@ -64,25 +63,24 @@ export const plugin = definePlugin({
   runtimes: ["node", "lambda", "workers"],
   config: Config,
   register(host, { api, token, zone, nodes, records }) {
-    const rest = new Rest({
-      base: api,
-      token,
-      refusal: (body) => {
-        const { errors = [] } = (body ?? {}) as { errors?: { code: number; message: string }[] };
-        return errors.map(({ code, message }) => `${message} (${code})`).join("; ") || undefined;
-      },
-    });
+    const refusal = (body: unknown): string | undefined => {
+      const { errors = [] } = (body ?? {}) as { errors?: { code: number; message: string }[] };
+      return errors.map(({ code, message }) => `${message} (${code})`).join("; ") || undefined;
+    };
     const contents = new Map(Object.entries(nodes));
     host.provide(ResourceAgent, "dns-record", {
-      inject: [],
-      create: () =>
-        new AssignmentAgent({
-          nodes: [...contents.keys()],
+      inject: [Clock],
+      create(clock) {
+        const rest = new Rest({ base: api, token: async () => token, clock, refusal });
+        return new AssignmentAgent({
+          // The provider knows no machines, so a node's name is its id.
+          machines: new Map([...contents.keys()].map((node) => [node, node])),
           find: ({ parameters: { record = "" } }) =>
             records.includes(record)
               ? new CloudflareDnsRecord(rest, zone, record, contents)
               : "the parameter record must be one of records in the function's configuration",
-        }),
+        });
+      },
     });
   },
 });

@@ -51,6 +51,13 @@ const Addresses = mapping({
     duration({ leastMs: 1000, zero: "ending them with the move", most: LONGEST_DRAIN }),
     "How long open TCP connections may go on through the former node after a planned move, e.g. `30s` (default). `0s`: they end with the move.",
   ),
+  cloud: optional(
+    v.pipe(
+      v.string("write the name of a cloud, such as aws"),
+      v.nonEmpty("write the name of a cloud, such as aws"),
+    ),
+    "The cloud whose API moves all addresses, as a plugin names it: `aws` of `cloud-aws`, `hetzner` of `cloud-hetzner`, or one of `agent-function`. Default: none, so addresses are announced on the network.",
+  ),
 });
 
 const Security = mapping({

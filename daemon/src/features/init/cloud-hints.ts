@@ -1,0 +1,34 @@
+// Tells an operator who has not given --cloud that this machine is in one. It only reads what the firmware says (DMI).
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { orUndefined } from "../../kit/or-undefined.js";
+
+const DMI = "/sys/class/dmi/id";
+const FIELDS = ["sys_vendor", "product_name", "bios_version", "chassis_asset_tag"];
+const BALANCER = "put its load balancer in front of the nodes";
+
+/** A pattern for one of the fields, the name of the cloud, and what it needs. */
+const CLOUDS: readonly (readonly [RegExp, string, string])[] = [
+  [/^Amazon EC2$|\.amazon$/m, "AWS", "make the cluster with `systole init --cloud aws`"],
+  [/^Hetzner$[^]*^vServer$/m, "Hetzner Cloud", "make the cluster with `systole init --cloud hetzner`"],
+  [/^7783-7084-3265-9085-8269-3286-77$/m, "Azure", BALANCER],
+  [/^Google Compute Engine$/m, "Google Cloud", BALANCER],
+  [
+    /^OpenStack (?:Nova|Compute)$/m,
+    "OpenStack",
+    "add the address to `allowed_address_pairs` of the port of each node",
+  ],
+  [/^DigitalOcean$/m, "DigitalOcean", BALANCER],
+];
+
+/** Undefined: it is in none that is known. */
+export function cloudHint(directory: string = DMI): string | undefined {
+  const said = FIELDS.map((field) =>
+    orUndefined(() => readFileSync(join(directory, field), "utf8").trim()),
+  ).join("\n");
+  const [, name, remedy] = CLOUDS.find(([pattern]) => pattern.test(said)) ?? [];
+  return (
+    name &&
+    `This machine is in ${name}, whose network does not let an address move by itself. So that clients reach it, ${remedy} (docs/guides/clouds.md).`
+  );
+}

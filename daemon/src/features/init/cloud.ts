@@ -1,0 +1,100 @@
+// `systole init --cloud`: has the cloud's plugin examine this machine and the addresses, and makes the lines of systole.yaml for it.
+import { readFile } from "node:fs/promises";
+import { hostname } from "node:os";
+import { join, resolve } from "node:path";
+import { text } from "node:stream/consumers";
+import { errorText, timeLimit } from "@systole/core/ports";
+import { parse } from "yaml";
+import { inline } from "../../kit/yaml-text.js";
+import { builtInCloud } from "../../node/plugins/lone-providers.js";
+
+export interface CloudOptions {
+  readonly haDir: string;
+  readonly cloud?: string;
+  /** `KEY=VALUE` */
+  readonly cloudOption?: readonly string[];
+  readonly cloudTokenFile?: string;
+  /** The cloud switches off a silent node. Undefined: ask where that is possible. */
+  readonly fence?: boolean;
+  readonly force?: boolean;
+}
+
+export interface CloudAnswer {
+  readonly name: string;
+  /** The configuration of its plugin. */
+  readonly settings: Readonly<Record<string, unknown>>;
+  /** By the name of their file, beside systole.yaml. */
+  readonly secrets: Readonly<Record<string, string>>;
+  readonly notes: readonly string[];
+  readonly fences: boolean;
+}
+
+const ASK_MS = 60_000;
+
+/** Throws unless the cloud would deliver every address to this machine. Changes nothing. */
+export async function examineCloud(
+  name: string,
+  options: CloudOptions,
+  addresses: readonly string[],
+): Promise<Omit<CloudAnswer, "fences">> {
+  const given = Object.fromEntries((options.cloudOption ?? []).map(settingOf));
+  const token = options.cloudTokenFile === undefined ? {} : { token: await tokenIn(options.cloudTokenFile) };
+  const cloud = await builtInCloud(name, { ...given, ...token });
+  if (cloud === undefined)
+    throw new Error(
+      `--cloud ${name}: Systole has no plugin for that cloud; docs/guides/clouds.md has those that it has, and recipes for others`,
+    );
+  // Outside a daemon, plugins know the machine by this name.
+  const [node, signal] = [hostname().toLowerCase(), timeLimit(ASK_MS)];
+  const { settings = {}, secrets = {}, notes = [] } = (await cloud.propose?.(addresses, node, signal)) ?? {};
+  const proposed = (await builtInCloud(name, { ...given, ...settings, ...secrets })) ?? cloud;
+  for (const address of addresses) {
+    await proposed.test?.(address, node, signal);
+    const holder = (await proposed.holderOf(address, node, signal)) ?? node;
+    if (holder !== node && options.force !== true)
+      throw new Error(
+        `${address} is assigned to ${holder}; correct the address, or take it from there with --force`,
+      );
+  }
+  const files = Object.keys(secrets).map((key) => [
+    key,
+    { file: join(resolve(options.haDir), `${name}.${key}`) },
+  ]);
+  return {
+    name,
+    settings: { ...given, ...settings, ...Object.fromEntries(files) },
+    secrets: Object.fromEntries(
+      Object.entries(secrets).map(([key, value]) => [`${name}.${key}`, `${value}\n`]),
+    ),
+    notes,
+  };
+}
+
+/** The entry under `plugins`, and the keys of the top level. */
+export function cloudLines({ name, settings, fences }: CloudAnswer): {
+  readonly plugin: string;
+  readonly keys: string;
+} {
+  const fence = `fence: [${name}] # a silent node is switched off before another takes over\n`;
+  return {
+    plugin: `  - ${inline({ use: `cloud-${name}`, ...(Object.keys(settings).length > 0 && { with: settings }) })}\n`,
+    keys: `addresses: { cloud: ${name} } # its API moves the addresses\n${fences ? fence : ""}`,
+  };
+}
+
+function settingOf(written: string): readonly [string, unknown] {
+  const [, key, value] = /^(\w+)=(.+)$/.exec(written) ?? [];
+  if (key === undefined || value === undefined) throw new Error(`--cloud-option ${written}: write KEY=VALUE`);
+  return [key, parse(value)];
+}
+
+async function tokenIn(file: string): Promise<string> {
+  const name = file === "-" ? "standard input" : file;
+  const content = await (file === "-" ? text(process.stdin) : readFile(file, "utf8")).catch(
+    (error: unknown) => {
+      throw new Error(`${name} cannot be read: ${errorText(error)}`);
+    },
+  );
+  if (/^[!-~]+$/.test(content.trim())) return content.trim();
+  throw new Error(`${name} must have the API token, and nothing else`);
+}

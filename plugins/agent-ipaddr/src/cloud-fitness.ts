@@ -1,0 +1,37 @@
+// Whether a cloud would deliver an address to this node, which does not serve it. A missing right should be found before a failover needs it.
+import { errorText, timeLimit } from "@systole/sdk";
+import type { DeliveryInit } from "./cloud-delivery.js";
+
+const TEST_MS = 10_000;
+/** How long a result holds. Providers limit the rate of calls. */
+const HOLDS_MS = { good: 600_000, bad: 15_000 } as const;
+
+export class CloudFitness {
+  readonly #results = new Map<string, { reason: string | undefined; untilMs: number }>();
+
+  constructor(private readonly init: DeliveryInit) {}
+
+  /** Why it would not. Asks the cloud now. */
+  async test(address: string, signal?: AbortSignal): Promise<string | undefined> {
+    const { cloud, node } = this.init;
+    const limit = timeLimit(TEST_MS, ...(signal === undefined ? [] : [signal]));
+    const asked = cloud.test?.(address, node(), limit) ?? cloud.holderOf(address, node(), limit);
+    const reason = await asked.then(() => undefined, errorText);
+    if (signal?.aborted !== true) this.note(address, reason);
+    return reason;
+  }
+
+  note(address: string, reason: string | undefined): void {
+    const untilMs = this.init.clock.nowMs() + HOLDS_MS[reason === undefined ? "good" : "bad"];
+    this.#results.set(address, { reason, untilMs });
+  }
+
+  /** The last result. One that is too old is renewed in the background. */
+  last(address: string): string | undefined {
+    const { reason, untilMs = -Infinity } = this.#results.get(address) ?? {};
+    if (this.init.clock.nowMs() < untilMs) return reason;
+    this.#results.set(address, { reason, untilMs: this.init.clock.nowMs() + HOLDS_MS.good });
+    void this.test(address);
+    return reason;
+  }
+}

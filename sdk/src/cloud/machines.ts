@@ -1,0 +1,112 @@
+// Which machine at the provider each node is.
+import {
+  type Attributes,
+  type Clock,
+  CloudError,
+  type ClusterAccess,
+  errorText,
+  pause,
+  type Startable,
+  timeLimit,
+} from "@systole/core/ports";
+
+export interface Machines {
+  nodes(): readonly string[];
+  /** Rejects with a `CloudError` if it is not known. */
+  idOf(node: string, signal: AbortSignal): Promise<string>;
+  nodeOf(id: string): string | undefined;
+}
+
+/** For a function, whose configuration has the id of each node. */
+export function listedMachines(ids: ReadonlyMap<string, string>): Machines {
+  return {
+    nodes: () => [...ids.keys()],
+    idOf: async (node) =>
+      ids.get(node) ??
+      Promise.reject(new CloudError("refused", `the function does not know the node ${node}`)),
+    nodeOf: (id) => [...ids].find(([, one]) => one === id)?.[0],
+  };
+}
+
+const ATTRIBUTE = "cloud.machine";
+const PUBLISH_MS = { first: 250, longest: 30_000 } as const;
+const METADATA_MS = 3000;
+
+/**
+ * For a plugin on the nodes. Each machine asks for its own id, and keeps it in an attribute in the cluster record. A search by name or address could
+ * find a stranger's machine, and would not find one that was deleted.
+ */
+export class ClusterMachines implements Machines, Startable {
+  readonly #ended = new AbortController();
+  #ownId: string | undefined;
+
+  constructor(
+    private readonly askOwnId: (signal: AbortSignal) => Promise<string>,
+    private readonly cluster: ClusterAccess,
+    private readonly attributes: Attributes,
+    private readonly clock: Clock,
+  ) {}
+
+  async start(): Promise<void> {
+    void this.#publish(this.#ended.signal);
+  }
+
+  async stop(): Promise<void> {
+    this.#ended.abort();
+  }
+
+  nodes(): readonly string[] {
+    return this.cluster.view().nodes.flatMap(({ name, kind }) => (kind === "normal" ? name : []));
+  }
+
+  async idOf(node: string, signal: AbortSignal): Promise<string> {
+    if (node === this.cluster.view().node) return (this.#ownId ??= await this.askOwnId(signal));
+    const id = this.#recorded(node);
+    if (id !== undefined) return id;
+    throw new CloudError(
+      "refused",
+      `${node} has not said which machine it is; its daemon does that when it starts`,
+    );
+  }
+
+  nodeOf(id: string): string | undefined {
+    return this.nodes().find((node) => this.#recorded(node) === id);
+  }
+
+  #recorded(node: string): string | undefined {
+    return this.attributes.view().forever[node]?.[ATTRIBUTE];
+  }
+
+  async #publish(signal: AbortSignal): Promise<void> {
+    for (let pauseMs: number = PUBLISH_MS.first; ; pauseMs = Math.min(1.5 * pauseMs, PUBLISH_MS.longest)) {
+      await pause(this.clock, pauseMs, signal);
+      if (signal.aborted) return;
+      const { node } = this.cluster.view();
+      const value = await this.idOf(node, signal).catch(() => undefined);
+      if (value !== undefined && value !== this.#recorded(node))
+        await this.attributes.write({ node, lifetime: "forever", name: ATTRIBUTE, value }, signal);
+    }
+  }
+}
+
+/** A text of the metadata service of this machine. Undefined: it has no such entry. */
+export async function metadataAt(
+  url: string,
+  signal: AbortSignal,
+  init: RequestInit = {},
+): Promise<string | undefined> {
+  const unavailable = (why: string): CloudError =>
+    new CloudError(
+      "unavailable",
+      `the metadata service at ${new URL(url).host} ${why}; is this a machine of that cloud?`,
+    );
+  const response = await fetch(url, { ...init, signal: timeLimit(METADATA_MS, signal) }).catch(
+    (error: unknown) => {
+      throw unavailable(`does not answer (${errorText(error)})`);
+    },
+  );
+  const text = (await response.text()).trim();
+  if (response.ok) return text;
+  if (response.status === 404) return undefined;
+  throw unavailable(`answers with HTTP ${response.status}`);
+}

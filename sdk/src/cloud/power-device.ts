@@ -1,0 +1,95 @@
+// A fence device for machines of a cloud provider. It reports success only when the provider shows that the machine is off.
+import {
+  type Clock,
+  errorText,
+  type FenceAction,
+  type FenceDevice,
+  type FenceResult,
+  pause,
+} from "@systole/core/ports";
+import type { Machines } from "./machines.js";
+
+/** `changing`: the machine is starting or stopping. */
+export type Power = "on" | "off" | "changing";
+
+/** Machines are named by the provider's ids. All methods reject when it refuses. */
+export interface PowerSwitch {
+  /**
+   * Requests a state without waiting for it. `off` must end the machine at once, without a shutdown. Returns the state in the provider's answer, or
+   * undefined if there is none.
+   */
+  setPower(machine: string, power: "on" | "off", signal: AbortSignal): Promise<Power | undefined>;
+  /** Returns the state that the provider shows, which may be from before the last change. */
+  getPower(machine: string, signal: AbortSignal): Promise<Power>;
+  /** Rejects if `setPower` would. Changes nothing. */
+  testPower(machine: string, signal: AbortSignal): Promise<void>;
+}
+
+export class PowerDevice implements FenceDevice {
+  constructor(
+    private readonly machines: Machines,
+    private readonly power: PowerSwitch,
+    private readonly clock: Clock,
+    /** Pause between two requests for the state of a machine. */
+    private readonly lookEveryMs: number,
+  ) {}
+
+  async execute(action: FenceAction, node: string, signal: AbortSignal): Promise<FenceResult> {
+    let machine: string | undefined;
+    try {
+      machine = await this.machines.idOf(node, signal);
+      signal.throwIfAborted();
+      if (action !== "on") await this.switchOff(machine, signal);
+      if (action !== "off") await this.switchOn(machine, action === "reset", signal);
+      return { ok: true };
+    } catch (cause) {
+      const kind = machine === undefined ? "unknown-node" : signal.aborted ? "timeout" : "error";
+      return { ok: false, kind, reason: errorText(cause) };
+    }
+  }
+
+  /** A machine that may not be switched counts as unknown, so that `problem` is asked. */
+  async status(node: string, signal: AbortSignal): Promise<"on" | "off" | "unknown"> {
+    const power = await this.examine(node, signal).catch(() => undefined);
+    return power === "on" || power === "off" ? power : "unknown";
+  }
+
+  problem(node: string, signal: AbortSignal): Promise<string | undefined> {
+    return this.examine(node, signal).then(() => undefined, errorText);
+  }
+
+  async list(): Promise<readonly string[]> {
+    return this.machines.nodes();
+  }
+
+  private async examine(node: string, signal: AbortSignal): Promise<Power> {
+    const machine = await this.machines.idOf(node, signal);
+    await this.power.testPower(machine, signal);
+    return this.power.getPower(machine, signal);
+  }
+
+  /**
+   * Requests `off` again and again until the provider confirms it. Does not rely on the state shown before, because a machine that has just started
+   * may still be shown as off.
+   */
+  private async switchOff(machine: string, signal: AbortSignal): Promise<void> {
+    const { power } = this;
+    while (
+      ((await power.setPower(machine, "off", signal)) ?? (await power.getPower(machine, signal))) !== "off"
+    )
+      await this.rest(signal);
+  }
+
+  /** `wasSwitchedOff`: just before, so the provider may still show the machine as on. */
+  private async switchOn(machine: string, wasSwitchedOff: boolean, signal: AbortSignal): Promise<void> {
+    const { power } = this;
+    if (wasSwitchedOff || (await power.getPower(machine, signal)) !== "on")
+      await power.setPower(machine, "on", signal);
+    while ((await power.getPower(machine, signal)) !== "on") await this.rest(signal);
+  }
+
+  private async rest(signal: AbortSignal): Promise<void> {
+    await pause(this.clock, this.lookEveryMs, signal);
+    signal.throwIfAborted();
+  }
+}
