@@ -22,16 +22,22 @@ Resources:
           SYSTOLE_KEYS: { Fn::Sub: "web=${Key}" }
           SYSTOLE_CONFIG: >-
             {"region":"eu-central-1",
-             "nodes":{"alpha":{"instance":"i-0a","interface":"eni-0a"},
-                      "bravo":{"instance":"i-0b","interface":"eni-0b"}},
-             "allocations":["eipalloc-0e"],"privateAddresses":["10.0.0.100"]}
+             "nodes":{"alpha":{"instance":"i-0a"},"bravo":{"instance":"i-0b"}},
+             "addresses":["203.0.113.10"]}
       # The same rights as in aws-policy.json.
       Policies:
         - Version: "2012-10-17"
           Statement:
             - Sid: Look
               Effect: Allow
-              Action: ["ec2:DescribeAddresses", "ec2:DescribeInstances", "ec2:DescribeNetworkInterfaces"]
+              Action:
+                [
+                  "ec2:DescribeAddresses",
+                  "ec2:DescribeInstances",
+                  "ec2:DescribeNetworkInterfaces",
+                  "ec2:DescribeRouteTables",
+                  "ec2:DescribeSubnets",
+                ]
               Resource: "*"
             - Sid: Move
               Effect: Allow
@@ -40,6 +46,9 @@ Resources:
                 - ec2:DisassociateAddress
                 - ec2:AssignPrivateIpAddresses
                 - ec2:UnassignPrivateIpAddresses
+                - ec2:CreateRoute
+                - ec2:ReplaceRoute
+                - ec2:ModifyNetworkInterfaceAttribute
                 - ec2:StartInstances
                 - ec2:StopInstances
               Resource: "*"

@@ -41,7 +41,9 @@ const CLOUD_LIMITS = {
   /** @limit Addresses: Wait of a start for the cloud. The services start, and the node goes on trying. */
   startMs: 10_000,
   /** @limit Addresses: Wait of a planned move for the cloud. The group returns, unless the cloud may have begun; then both nodes serve until it answers. */
-  moveMs: 30_000,
+  moveMs: 45_000,
+  /** A failure after this time ends that wait. */
+  movePatienceMs: 10_000,
   /** The former node serves so long after the cloud has named another one, because the cloud's routers follow later. */
   lingerMs: 10_000,
   longestDrainMs: 3_600_000,
@@ -73,13 +75,13 @@ export class CloudAddressAgent implements ResourceAgent {
   start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     return operate(resource, signal, async (place) => {
       const { address } = place;
-      const { startMs, moveMs } = CLOUD_LIMITS;
+      const { startMs, moveMs, movePatienceMs } = CLOUD_LIMITS;
       const before = this.#idle.get(address);
       const delivery = await this.#serve(place);
       // The services of a group that returns have never stopped.
       if (before === "released") return (void delivery.ensure(), RUNNING);
       const limitMs = before === "prepared" ? moveMs : startMs;
-      await waitFor(delivery.ensure(), { clock: this.init.clock, limitMs, signal });
+      await waitFor(delivery.ensure(movePatienceMs), { clock: this.init.clock, limitMs, signal });
       signal.throwIfAborted();
       const { state, trouble, mayHaveMoved } = delivery;
       const isRefused = state === "elsewhere" && trouble?.failure === "refused";
@@ -194,6 +196,10 @@ export class CloudAddressAgent implements ResourceAgent {
     if (address === undefined || this.#serving.has(address) || this.#idle.has(address)) return undefined;
     const reason = this.#fitness.last(address);
     return reason && `the cloud would not deliver ${address} here: ${reason}`;
+  }
+
+  watch(changed: () => void): () => void {
+    return this.#fitness.watch(changed);
   }
 
   async admit(

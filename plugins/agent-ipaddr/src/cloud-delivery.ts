@@ -30,18 +30,22 @@ export class Delivery {
   confirmedAtMs = -Infinity;
   readonly #ended = new AbortController();
   #running: Promise<void> | undefined;
-  #refused = (): void => undefined;
+  #failed = (_failure: CloudFailure): void => undefined;
 
   constructor(
     private readonly address: string,
     private readonly init: DeliveryInit,
   ) {}
 
-  /** Tries until the cloud confirms, or until `end`. Resolves then, or when the cloud refuses. */
-  async ensure(): Promise<void> {
-    const refused = new Promise<void>((resolve) => (this.#refused = resolve));
+  /** Tries until the cloud confirms, or until `end`. Resolves then, at a refusal, or at any failure after `patienceMs`. */
+  async ensure(patienceMs = Infinity): Promise<void> {
+    const { clock } = this.init;
+    const untilMs = clock.nowMs() + patienceMs;
+    const failed = new Promise<void>((resolve) => {
+      this.#failed = (failure) => void ((failure === "refused" || clock.nowMs() >= untilMs) && resolve());
+    });
     this.#running ??= this.#run().finally(() => (this.#running = undefined));
-    await Promise.race([this.#running, refused]);
+    await Promise.race([this.#running, failed]);
   }
 
   end(): void {
@@ -61,7 +65,7 @@ export class Delivery {
         const [failure, reason] = [CloudError.failureOf(error), errorText(error)];
         if (times === 1) init.log.warn("address.cloud-failed", { address, error: reason });
         this.trouble = { failure, reason, times };
-        if (failure === "refused") this.#refused();
+        this.#failed(failure);
         const longestMs = failure === "refused" ? RETRY_MS.refused : RETRY_MS.most;
         await pause(init.clock, Math.min(RETRY_MS.least * 2 ** (times - 1), longestMs), signal);
       }

@@ -8,6 +8,7 @@ const HOLDS_MS = { good: 600_000, bad: 15_000 } as const;
 
 export class CloudFitness {
   readonly #results = new Map<string, { reason: string | undefined; untilMs: number }>();
+  readonly #watchers = new Set<() => void>();
 
   constructor(private readonly init: DeliveryInit) {}
 
@@ -23,7 +24,22 @@ export class CloudFitness {
 
   note(address: string, reason: string | undefined): void {
     const untilMs = this.init.clock.nowMs() + HOLDS_MS[reason === undefined ? "good" : "bad"];
+    const isNews = reason !== this.#results.get(address)?.reason;
     this.#results.set(address, { reason, untilMs });
+    if (isNews) for (const changed of this.#watchers) changed();
+  }
+
+  /** Calls `changed` when a result differs from the last one, and often enough for `last` to renew them. */
+  watch(changed: () => void): () => void {
+    const { clock } = this.init;
+    const remind = (): (() => void) =>
+      clock.wakeAt(clock.nowMs() + HOLDS_MS.bad, () => ((cancel = remind()), changed()));
+    let cancel = remind();
+    this.#watchers.add(changed);
+    return () => {
+      cancel();
+      this.#watchers.delete(changed);
+    };
   }
 
   /** The last result. One that is too old is renewed in the background. */

@@ -9,7 +9,7 @@ export const API_SETTINGS = {
   endpoint: v.optional(v.pipe(v.string(), v.url())),
   /** The tables in which the route to an address outside the VPC is kept. Default: those that have it. */
   routeTables: v.optional(v.array(v.pipe(v.string(), v.startsWith("rtb-")))),
-  /** Pause between two requests for the state of an instance or an address. */
+  /** Pause between two requests for the state of an instance. */
   lookEveryMs: v.optional(v.pipe(v.number(), v.minValue(10)), 1000),
 };
 

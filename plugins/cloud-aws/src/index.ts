@@ -32,6 +32,8 @@ export default definePlugin({
   runtimes: ["node"],
   config: v.optional(Config, {}),
   register(host, config) {
+    // Its advice to change the version of Node.js is not for users of a package.
+    process.env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] = "true";
     const metadata = new Metadata(config.metadata);
     let known = config.region;
     const region = async (): Promise<string> =>

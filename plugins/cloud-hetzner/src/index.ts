@@ -30,6 +30,9 @@ const Config = v.strictObject({
   metadata: v.optional(v.pipe(v.string(), v.url()), "http://169.254.169.254"),
 });
 
+/** A project may make 3600 calls in an hour. */
+const REMEMBER_MS = 600_000;
+
 const Servers = newToken<ClusterMachines>("hetzner-servers", 1);
 
 export default definePlugin({
@@ -69,7 +72,13 @@ export default definePlugin({
     host.provide(FenceDevice, "hetzner", {
       inject: [Servers, Clock],
       create: (servers, clock) =>
-        new PowerDevice(servers, new HetznerApi({ ...config, token, clock }), clock, config.lookEveryMs),
+        new PowerDevice(
+          servers,
+          new HetznerApi({ ...config, token, clock }),
+          clock,
+          config.lookEveryMs,
+          REMEMBER_MS,
+        ),
     });
   },
 });

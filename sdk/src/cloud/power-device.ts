@@ -26,12 +26,17 @@ export interface PowerSwitch {
 }
 
 export class PowerDevice implements FenceDevice {
+  /** By node: until when it counts as on. */
+  private readonly onUntilMs = new Map<string, number>();
+
   constructor(
     private readonly machines: Machines,
     private readonly power: PowerSwitch,
     private readonly clock: Clock,
     /** Pause between two requests for the state of a machine. */
     private readonly lookEveryMs: number,
+    /** `status` repeats the answer `on` for so long, or until the next action. Every node asks about every peer each minute. */
+    private readonly rememberMs: number = 0,
   ) {}
 
   async execute(action: FenceAction, node: string, signal: AbortSignal): Promise<FenceResult> {
@@ -45,12 +50,16 @@ export class PowerDevice implements FenceDevice {
     } catch (cause) {
       const kind = machine === undefined ? "unknown-node" : signal.aborted ? "timeout" : "error";
       return { ok: false, kind, reason: errorText(cause) };
+    } finally {
+      this.onUntilMs.delete(node);
     }
   }
 
   /** A machine that may not be switched counts as unknown, so that `problem` is asked. */
   async status(node: string, signal: AbortSignal): Promise<"on" | "off" | "unknown"> {
+    if (this.clock.nowMs() < (this.onUntilMs.get(node) ?? -Infinity)) return "on";
     const power = await this.examine(node, signal).catch(() => undefined);
+    if (power === "on") this.onUntilMs.set(node, this.clock.nowMs() + this.rememberMs);
     return power === "on" || power === "off" ? power : "unknown";
   }
 

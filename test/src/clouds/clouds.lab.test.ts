@@ -96,7 +96,7 @@ describeInLab("a cluster in a cloud", () => {
       const attempts = await form(FLOATING_IP);
       cloud.health = health;
       const move = await lab.run("alpha", "move", "web", "bravo");
-      expect(move).toMatchObject({ code: 1, stderr: expect.stringMatching(/HTTP 503|no answer/) });
+      expect(move).toMatchObject({ code: 124, stderr: expect.stringMatching(/HTTP 503|no answer/) });
       await lab.systole("alpha", "restart-daemon");
       await pause(10_000);
       expect(lostAmong(attempts)).toEqual([]);
@@ -118,10 +118,13 @@ describeInLab("a cluster in a cloud", () => {
     const { lab, cloud, provider, form, answeredBy, lostAmong } = await machinesIn(hetznerIn);
     const attempts = await form(FLOATING_IP);
     provider.mock.state.failures = 1000;
-    expect(await lab.run("alpha", "move", "web", "bravo")).toMatchObject({ code: 1 });
+    expect(await lab.run("alpha", "move", "web", "bravo")).toMatchObject({
+      code: 124,
+      stderr: expect.stringContaining("action_failed"),
+    });
     await lab.servedBy("alpha");
     await lab.systole("alpha", "clear", "web");
-    Object.assign(provider.mock.state, { failures: 0, slowMs: 50_000 });
+    Object.assign(provider.mock.state, { failures: 0, slowMs: 70_000 });
     await lab.until(
       "bravo to be fit",
       async () => (await lab.run("alpha", "move", "web", "bravo")).code === 0,
@@ -217,7 +220,7 @@ addresses: { cloud: mine }`;
       const { lab, cloud } = await machinesIn(hetznerIn);
       await lab.gateway.must([
         "nft",
-        "table ip seen { chain all { type filter hook prerouting priority 0; ip daddr 169.254.0.0/16 counter drop; }; }",
+        "table ip seen { chain packets_in { type filter hook prerouting priority 0; ip daddr 169.254.0.0/16 counter drop; }; }",
       ]);
       await formCluster(lab, { init: ["--address", WEB] });
       await lab.run("alpha", "doctor");

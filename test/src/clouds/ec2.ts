@@ -65,6 +65,8 @@ export async function openEc2(): Promise<Ec2> {
     const query = new URLSearchParams(body);
     const action = query.get("Action") ?? "";
     if (query.get("Version") !== "2016-11-15") return refusal(400, "InvalidParameterValue", "wrong Version");
+    if (query.get("DryRun") === "true")
+      return refusal(412, "DryRunOperation", "Request would have succeeded");
     const result = ACTIONS[action]?.(query) ?? {
       code: "InvalidAction",
       message: `The action ${action} is not valid`,

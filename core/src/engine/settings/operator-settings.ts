@@ -12,7 +12,7 @@ import type {
   RecordStamp,
 } from "../../ports/index.js";
 import { type Answer, PendingRequests } from "../operator-requests.js";
-import { everyNodeBut, firstOnes } from "../reason.js";
+import { cannotServe, everyNodeBut, firstOnes } from "../reason.js";
 import type { RecordKeeper } from "../record/record-keeper.js";
 import { place, whyNotPlaced } from "../rules/place.js";
 import { groupNames, type PlacementState } from "../rules/situation.js";
@@ -148,9 +148,11 @@ function outcomeOf(change: RecordChange, groups: readonly GroupView[], absent: r
       const owners = meant.flatMap(({ owner }) => owner ?? []);
       const where = owners.length === 0 ? "nowhere" : `on ${owners.join(", ")}`;
       const ok = kind === "ban" || meant.some(({ owner, state }) => owner === node && state === "started");
+      const obstacle = meant[0]?.obstacles?.find((one) => one.node === node);
+      const why = obstacle === undefined ? meant[0]?.why : cannotServe(node, obstacle.reason).text;
       return {
         ok,
-        reason: `${name} ${promotes ? "is promoted" : "runs"} ${where}${ok ? "" : `: ${meant[0]?.why ?? "it is not known why"}`}`,
+        reason: `${name} ${promotes ? "is promoted" : "runs"} ${where}${ok ? "" : `: ${why ?? "it is not known why"}`}`,
       };
     }
     case "clear":

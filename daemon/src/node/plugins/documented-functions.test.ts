@@ -55,14 +55,14 @@ describe("the documentation of functions", () => {
 describe("docs/functions.md", () => {
   it("shows a systole.yaml that defines the resource in haresources", () => {
     const [yaml] = examples("docs/functions.md");
-    const directory = makeHaDirectory({ "systole.yaml": yaml, haresources: "master elastic-ip\n" });
+    const directory = makeHaDirectory({ "systole.yaml": yaml, haresources: "master www\n" });
     const { model, problems } = loadConfig({ haDirectory: directory.path, machine: seedMachine() });
     directory.remove();
     expect(problems).toEqual([]);
     expect(model?.groups[0]?.resources).toMatchObject([
-      { name: "elastic-ip", agent: "function:elastic-ip", rules: { monitorEveryMs: 30_000 } },
+      { name: "www", agent: "function:dns", rules: { monitorEveryMs: 30_000 } },
     ]);
-    expect(model?.resources).toMatchObject([{ parameters: { allocation: "eipalloc-0e" } }]);
+    expect(model?.resources).toMatchObject([{ parameters: { record: "372e67954025e0ba6aaa6d586b9e0b59" } }]);
     expect(model?.providers).toMatchObject({ fenceDevices: ["power"], notifiers: ["pager"] });
   });
 
@@ -75,9 +75,8 @@ describe("docs/functions.md", () => {
     },
   );
 
-  it("shows a file, and the example exports its function", () => {
+  it("shows a file", () => {
     expect(files).toHaveLength(1);
-    expect(textOf("examples/cloud-functions/src/aws/index.ts")).toContain("export default serve(plugin);");
   });
 });
 
@@ -89,8 +88,13 @@ describe("the files for deployment", () => {
   const policy = JSON.parse(textOf(`${DEPLOY}/aws-policy.json`)) as Policy;
 
   it("permit exactly the AWS actions that the function uses", () => {
-    const code = textOf("examples/cloud-functions/src/aws/index.ts");
-    const used = [...code.matchAll(/new (\w+)Command\(/g)].map(([, name = ""]) => `ec2:${name}`);
+    const code = ["api", "addresses", "elastic-ip", "private-address", "routed-address"]
+      .map((name) => textOf(`plugins/cloud-aws/src/${name}.ts`))
+      .join();
+    const calls = code.matchAll(
+      /"((?:describe|associate|disassociate|assign|unassign|create|replace|start|stop|modify)[A-Z]\w+)"/g,
+    );
+    const used = [...calls].map(([, name = ""]) => `ec2:${name.charAt(0).toUpperCase()}${name.slice(1)}`);
     const allowed = policy.Statement.flatMap(({ Action }) => Action);
     expect(allowed.toSorted()).toEqual([...new Set(used)].toSorted());
   });
