@@ -233,7 +233,7 @@ module.exports = {
       name: "examples-use-entry-points",
       severity: "error",
       from: { path: "^examples", pathNot: "^examples/own-daemon/" },
-      to: { path: "^(core|plugins)/" },
+      to: { path: "^(core|plugins)/", pathNot: "^plugins/cloud-[^/]+/(src|dist)/function\\." },
     },
     {
       name: "an-own-daemon-uses-entry-points",

@@ -7,7 +7,6 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { EC2 } from "@aws-sdk/client-ec2";
-import { pause } from "../lab-kit/wait.js";
 import { API_URL, type LabCloud, METADATA_URL, type Provider } from "./lab-cloud.js";
 
 const INSTALL = fileURLToPath(new URL("../../../scripts/conda-moto.mjs", import.meta.url));
@@ -171,11 +170,11 @@ export class LabAws implements Provider {
       const node = nodeOf(InstanceId) ?? "";
       if (State?.Name === "stopped" && !cloud.lab.power.isOff(node)) await cloud.lab.power.switchOff(node);
     }
-    void pause(LAG_MS).then(() => {
+    setTimeout(() => {
       cloud.route(AWS_ADDRESSES.elastic, nodeOf(Addresses[0]?.InstanceId));
       cloud.route(AWS_ADDRESSES.private, nodeOf(having?.NetworkInterfaceId));
       cloud.route(AWS_ADDRESSES.routed, nodeOf(accepting?.NetworkInterfaceId));
-    });
+    }, LAG_MS);
   }
 }
 

@@ -21,5 +21,7 @@ it.each([
   const directory = mkdtempSync(join(tmpdir(), "systole-dmi-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   for (const [name, value] of Object.entries(fields)) writeFileSync(join(directory, name), `${value}\n`);
-  expect(cloudHint(directory)).toEqual(advice && expect.stringContaining(advice));
+  expect(/--cloud \w+|load balancer|allowed_address_pairs/.exec(cloudHint(directory) ?? "")?.[0]).toBe(
+    advice,
+  );
 });
