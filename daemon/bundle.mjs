@@ -56,6 +56,18 @@ const PROGRAMS = [
   },
 ];
 
+/**
+ * Functions that a command writes into a folder for a cloud, each as one module. See function-folder.ts. The files that deploy one are in
+ * daemon/functions/NAME.
+ */
+const FUNCTIONS = [{ name: "witness-workers", host: "workers", entry: "witness/dist/workers.js" }];
+
+/** What a host offers a function. The runtime of Lambda has the clients of AWS. */
+const HOSTS = {
+  workers: { platform: "browser", resolve: { conditionNames: ["workerd", "worker", "browser", "import"] } },
+  lambda: { platform: "node", external: [/^@aws-sdk\//] },
+};
+
 /** Connects the bundle of the commands to that of the daemon. */
 const linkDaemon = {
   name: "link-daemon",
@@ -138,6 +150,15 @@ async function write({ name, entry, groups, form = "esm" }, layout, inOrder) {
   return output;
 }
 
+/** Returns the file, relative to the directory of the layout. */
+async function writeFunction({ name, host, entry }, { directory, placeOf }) {
+  const { build } = await import("rolldown");
+  const file = `${placeOf("daemon")}/${OUT}/function-${name}.mjs`;
+  const output = { file: join(directory, file), format: "esm", comments: false, codeSplitting: false };
+  await build({ input: join(root, entry), cwd: root, ...HOSTS[host], output });
+  return file;
+}
+
 /** Whether files import each other in a circle, so that one would run before the code that it needs. */
 function hasImportCycle(chunks) {
   const left = new Map(chunks.map(({ fileName, imports }) => [fileName, imports]));
@@ -156,6 +177,7 @@ export async function writeBundle(layout) {
     if (hasImportCycle(chunks)) chunks = await write(program, layout, true);
     files.push(...chunks.map(({ fileName }) => fileName));
   }
+  for (const one of FUNCTIONS) files.push(await writeFunction(one, layout));
   return files;
 }
 
