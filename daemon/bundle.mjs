@@ -60,7 +60,10 @@ const PROGRAMS = [
  * Functions that a command writes into a folder for a cloud, each as one module. See function-folder.ts. The files that deploy one are in
  * daemon/functions/NAME.
  */
-const FUNCTIONS = [{ name: "witness-workers", host: "workers", entry: "witness/dist/workers.js" }];
+const FUNCTIONS = [
+  { name: "witness-workers", host: "workers", entry: "witness/dist/workers.js" },
+  { name: "witness-lambda", host: "lambda", entry: "witness/dist/lambda-function.js" },
+];
 
 /** What a host offers a function. The runtime of Lambda has the clients of AWS. */
 const HOSTS = {

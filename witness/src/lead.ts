@@ -3,12 +3,13 @@
 // A process counts its lease from before its question, and the witness from after it. So the lease ends in the process first, whatever delays the
 // question or the answer. The last quarter of it is left for the work to end, and for clocks that run at different rates.
 import { type Clock, errorText, pause, timeLimit } from "@systole/sdk";
+import { BucketClient, isBucketUrl } from "./bucket.js";
 import { type Asked, WitnessClient } from "./client.js";
 import { ATTEMPT_TIMEOUT_MS, MAX_TTL_MS } from "./question.js";
 import { isClusterName } from "./witness.js";
 
 export interface LeadOptions {
-  /** `key`: what `systole witness key JOB` prints. */
+  /** `key`: what `systole witness key JOB` prints. For a bucket, `s3://BUCKET/PATH`, it is `ID:SECRET`. */
   readonly witness: { readonly url: string; readonly key: string };
   /** How long the lease lasts without a renewal, from 1000 to 600000. The witness may grant less. Default 10000. */
   readonly leaseMs?: number;
@@ -63,7 +64,7 @@ interface Lease {
 
 class Candidate {
   readonly #job: string;
-  readonly #client: WitnessClient;
+  readonly #client: WitnessClient | BucketClient;
   readonly #leaseMs: number;
   readonly #signal: AbortSignal;
   readonly #write: (message: string) => void;
@@ -76,16 +77,18 @@ class Candidate {
       throw new RangeError(
         `${JSON.stringify(job)} is not a valid name of a job; use letters, digits, _ . and -`,
       );
-    if (!/^https?:\/\//.test(url) || !URL.canParse(url))
-      throw new TypeError("witness.url must be a URL such as http://192.0.2.9:8470/");
-    if (!key) throw new TypeError(`witness.key is missing; \`systole witness key ${job}\` prints it`);
+    if (!/^(https?|s3):\/\//.test(url) || !URL.canParse(url))
+      throw new TypeError("witness.url must be a URL such as http://192.0.2.9:8470/ or s3://BUCKET/PATH");
+    if (!key && !isBucketUrl(url))
+      throw new TypeError(`witness.key is missing; \`systole witness key ${job}\` prints it`);
     if (!Number.isInteger(leaseMs) || leaseMs < MIN_LEASE_MS || leaseMs > MAX_TTL_MS)
       throw new RangeError(
         `leaseMs must be a whole number from ${MIN_LEASE_MS} to ${MAX_TTL_MS}; it is ${leaseMs}`,
       );
     this.#job = job;
     // A key that was read from a file ends with a line break.
-    this.#client = new WitnessClient({ url, key: key.trim(), cluster: job, clock });
+    const init = { url, key: (key || "").trim(), cluster: job, clock };
+    this.#client = isBucketUrl(url) ? new BucketClient({ ...init, ttlMs: leaseMs }) : new WitnessClient(init);
     this.#leaseMs = leaseMs;
     this.#signal = signal ?? new AbortController().signal;
     this.#write = warn;

@@ -115,11 +115,11 @@ function fieldsOf(body: string): Fields | undefined {
 }
 
 /** Control characters are not allowed, because names appear in logs. */
-function isHolder(value: unknown): value is string {
+export function isHolder(value: unknown): value is string {
   return typeof value === "string" && value.length <= MAX_HOLDER_CHARACTERS && /^[^\p{Cc}]+$/u.test(value);
 }
 
-function isCount(value: unknown, least: number, most: number): value is number {
+export function isCount(value: unknown, least: number, most: number): value is number {
   return Number.isInteger(value) && (value as number) >= least && (value as number) <= most;
 }
 

@@ -1,7 +1,8 @@
 // Creates the hosts of the demo in network namespaces: two nodes, an MQTT broker as their second link, and the witness in the runtime of a cloud.
 // Each connection can be cut.
 import type { ChildProcess } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import {
@@ -22,6 +23,7 @@ import { clusterKey } from "@systole/witness";
 export type CloudKind = "workerd" | "lambda";
 
 const HOST = fileURLToPath(new URL("witness-host.js", import.meta.url));
+const SYSTOLE = fileURLToPath(new URL("../../../bin/systole", import.meta.url));
 const SECRET = "the secret of this demo's witness, and of nothing else";
 /** Port of the witness. */
 const PORT = "8470";
@@ -41,8 +43,15 @@ export class DemoCluster {
     const key = await clusterKey(SECRET, "web");
     const files = { master: filesOf("master", key), cluster1: filesOf("cluster1", key) };
     const lab = await openPair({ files, clientIntervalMs: 20 });
+    const folder = join(lab.directory, "function");
+    const host = kind === "lambda" ? "lambda" : "workers";
+    await lab.prepare(() =>
+      lab.gateway.must([process.execPath, SYSTOLE, "witness", "function", host, folder]),
+    );
+    // The nodes have their key already.
+    writeFileSync(join(folder, "witness.secret"), SECRET);
     const cloud = lab.gateway.spawn(
-      [process.execPath, HOST, kind, SECRET, GATEWAY, PORT],
+      [process.execPath, HOST, folder, GATEWAY, PORT],
       ["pipe", "pipe", "inherit"],
       // The lab removes this directory, with the temporary files of the runtimes.
       { TMPDIR: lab.directory },

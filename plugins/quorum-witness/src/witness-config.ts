@@ -1,4 +1,5 @@
 // The schema of the plugin's configuration, its defaults and its limits.
+import { isBucketUrl, parseBucketUrl } from "@systole/witness/bucket";
 import * as v from "valibot";
 
 /** @limit Fencing and quorum: Witnesses. */
@@ -25,20 +26,29 @@ const key = v.union(
   "must say where the key is: { file: /absolute/path } or { env: NAME }",
 );
 
+function usesPlainHttp(url: string): boolean {
+  const address = parseBucketUrl(url);
+  return typeof address === "string" ? url.startsWith("http://") : address.endpoint?.protocol === "http:";
+}
+
 const Witness = v.pipe(
   v.strictObject({
     url: v.pipe(
       v.string(),
       v.url("must be a URL"),
-      v.regex(/^https?:\/\//, "must begin with https:// or http://"),
+      v.regex(/^(https?|s3):\/\//, "must begin with https://, http:// or s3://"),
+      v.check(
+        (url) => !isBucketUrl(url) || typeof parseBucketUrl(url) !== "string",
+        ({ input }) => parseBucketUrl(input) as string,
+      ),
     ),
-    /** The key that `systole witness key CLUSTER` prints at the witness. */
+    /** The key that `systole witness key CLUSTER` prints at the witness. For a bucket: `ID:SECRET`. */
     key,
     /** PEM file with the authority that has signed the witness's certificate. Default: the authorities that Node.js trusts. */
     ca: v.optional(v.pipe(v.string(), v.startsWith("/", "must be an absolute path"))),
   }),
   v.check(
-    ({ ca, url }) => ca === undefined || url.startsWith("https://"),
+    ({ ca, url }) => ca === undefined || !usesPlainHttp(url),
     "ca needs a URL that begins with https://",
   ),
 );

@@ -9,6 +9,8 @@ import {
   readSecret,
   type SecretPlaces,
   type Startable,
+  SystoleError,
+  errorText,
   timeLimit,
   pause,
   type Voting,
@@ -17,6 +19,7 @@ import {
 import { fetchTrusting, readAuthority } from "@systole/sdk/functions/node";
 import type { Fetch } from "@systole/sdk/http";
 import { MAX_CALL_BYTES } from "@systole/witness";
+import { BucketClient, bucketName, isBucketUrl, parseBucketUrl } from "@systole/witness/bucket";
 import { type Asked, WitnessClient } from "@systole/witness/client";
 import {
   GREET_AGAIN_MS,
@@ -55,12 +58,12 @@ export class WitnessQuorum implements Quorum, Startable {
   /** Throws `SECRET_UNREADABLE`. Succeeds even if no witness can be reached. */
   async start(): Promise<void> {
     const { config, places, clock, log } = this.#init;
-    const { cluster } = config;
+    const { cluster, ttlMs } = config;
     this.#voters = await Promise.all(
       config.witnesses.map(async ({ url, key, ca }) => {
         if (ca !== undefined) await readAuthority(ca);
         const fetch = fetchTrusting(ca, MAX_CALL_BYTES);
-        return new Voter({ url, cluster, key: await readSecret(key, places), clock, log, fetch });
+        return new Voter({ url, cluster, ttlMs, key: await readSecret(key, places), clock, log, fetch });
       }),
     );
     for (const voter of this.#voters) void this.#greet(voter);
@@ -76,7 +79,7 @@ export class WitnessQuorum implements Quorum, Startable {
 
   async ask(question: QuorumQuestion, signal: AbortSignal): Promise<QuorumAnswer> {
     const { clock, config } = this.#init;
-    const { self, nodes, alive } = question;
+    const { nodes, alive } = question;
     const questionMs = clock.nowMs();
     // This method may be called before `start` has finished. It must answer even then, because the caller asks again only after an answer.
     if (this.#voters.length === 0) return { kind: "unreachable", reason: "this quorum has not started yet" };
@@ -89,9 +92,11 @@ export class WitnessQuorum implements Quorum, Startable {
     if (leftMs > 0) await pause(clock, leftMs, signal);
     const witnesses = this.#voters.length;
     const count = { questionMs, marginMs: config.marginMs, ours: alive, witnesses };
-    const { answer, votes } = await this.#collectVotes(self, signal, (votes) => countVotes(votes, count));
+    const { answer, votes } = await this.#collectVotes(question, signal, (votes) => countVotes(votes, count));
     if (answer.kind === "granted") this.#grantedUntilMs = questionMs + (answer.forMs ?? 0);
     else this.#returnMinority(votes);
+    // The question may have left a lease behind, which does not end in a bucket unless a node watches it.
+    for (const voter of this.#voters) if (voter.isBucket) this.#greetIn(voter, GREET_AGAIN_MS);
     return answer;
   }
 
@@ -102,14 +107,13 @@ export class WitnessQuorum implements Quorum, Startable {
   }
 
   #registerAt(url: string): WitnessRegister {
-    const client = (): WitnessClient => {
+    const client = (): Voter["client"] => {
       const voter = this.#voters.find((one) => one.client.url === url);
       if (voter === undefined) throw new Error("this quorum has not started yet");
       return voter.client;
     };
-    const { host, pathname, search } = new URL(url);
     return {
-      name: `witness ${host}${pathname === "/" ? "" : pathname}${search}`,
+      name: `witness ${nameOf(url)}`,
       read: async (signal) => client().readRegister(signal),
       write: async (text, version, signal) => client().writeRegister(text, version, signal),
     };
@@ -117,7 +121,7 @@ export class WitnessQuorum implements Quorum, Startable {
 
   /** Asks all witnesses. Resolves as soon as the votes decide, and aborts the remaining requests. */
   async #collectVotes(
-    self: string,
+    { self, alive }: QuorumQuestion,
     signal: AbortSignal,
     count: (votes: readonly Vote[]) => QuorumAnswer | undefined,
   ): Promise<{ readonly answer: QuorumAnswer; readonly votes: readonly Vote[] }> {
@@ -126,7 +130,7 @@ export class WitnessQuorum implements Quorum, Startable {
     const votes: Vote[] = [];
     const answer = await new Promise<QuorumAnswer>((resolve) => {
       const take = async (voter: Voter): Promise<void> => {
-        const vote = await voter.vote(self, this.#init.config.ttlMs, bounded);
+        const vote = await voter.vote(self, alive, this.#init.config.ttlMs, bounded);
         // This request was aborted because the other votes have decided. It is not a vote.
         if (decided.signal.aborted) return;
         voter.logVote(vote);
@@ -158,10 +162,15 @@ export class WitnessQuorum implements Quorum, Startable {
   }
 
   async #greet(voter: Voter): Promise<void> {
+    this.#greetIn(voter, await voter.greet(this.#init.config.ttlMs, this.#ended.signal));
+  }
+
+  /** Replaces the next greeting. */
+  #greetIn(voter: Voter, inMs: number): void {
     const { clock, config } = this.#init;
-    const againInMs = await voter.greet(config.ttlMs, this.#ended.signal);
     if (this.#ended.signal.aborted) return;
-    const atMs = clock.nowMs() + Math.min(againInMs, config.checkEveryMs);
+    this.#greetings.get(voter)?.();
+    const atMs = clock.nowMs() + Math.min(inMs, config.checkEveryMs);
     this.#greetings.set(
       voter,
       clock.wakeAt(atMs, () => void this.#greet(voter)),
@@ -169,10 +178,27 @@ export class WitnessQuorum implements Quorum, Startable {
   }
 }
 
+function nameOf(url: string): string {
+  const address = parseBucketUrl(url);
+  if (typeof address !== "string") return bucketName(address);
+  const { host, pathname, search } = new URL(url);
+  return `${host}${pathname === "/" ? "" : pathname}${search}`;
+}
+
+/** Throws `SECRET_UNREADABLE` if the key is not that of a bucket. */
+function bucketClient(init: Omit<VoterInit, "log">): BucketClient {
+  try {
+    return new BucketClient(init);
+  } catch (cause) {
+    throw new SystoleError("SECRET_UNREADABLE", `${init.url}: ${errorText(cause)}`);
+  }
+}
+
 interface VoterInit {
   readonly url: string;
   readonly cluster: string;
   readonly key: string;
+  readonly ttlMs: number;
   readonly clock: Clock;
   readonly log: Logger;
   readonly fetch: Fetch;
@@ -180,7 +206,8 @@ interface VoterInit {
 
 /** One witness: requests and returns its lease, greets it, and logs when its answer changes. */
 class Voter {
-  readonly client: WitnessClient;
+  readonly client: WitnessClient | BucketClient;
+  readonly isBucket: boolean;
   readonly #url: string;
   readonly #clock: Clock;
   readonly #log: Logger;
@@ -191,15 +218,16 @@ class Voter {
   #lastLogged = "";
 
   constructor({ log, ...init }: VoterInit) {
-    this.client = new WitnessClient(init);
+    this.isBucket = isBucketUrl(init.url);
+    this.client = this.isBucket ? bucketClient(init) : new WitnessClient(init);
     this.#url = init.url;
     this.#clock = init.clock;
     this.#log = log.child({ witness: init.url });
   }
 
   /** Never rejects. */
-  async vote(holder: string, ttlMs: number, signal: AbortSignal): Promise<Vote> {
-    const asked = await this.client.acquire(holder, ttlMs, signal);
+  async vote(holder: string, side: readonly string[], ttlMs: number, signal: AbortSignal): Promise<Vote> {
+    const asked = await this.client.acquire(holder, ttlMs, signal, side);
     const vote = voteOf(asked, ttlMs);
     if (asked.kind === "answered" && asked.answer.result === "granted" && vote.kind === "granted")
       this.#lease = { holder, epoch: asked.answer.epoch, untilMs: vote.untilMs };
@@ -236,6 +264,7 @@ class Voter {
       this.#log.info("witness.reached", { epoch, readyInMs });
       if (longestTtlMs < ttlMs) this.#log.warn("witness.lease-cut", { longestTtlMs, ttlMs });
     });
+    if (this.isBucket && answer.holder !== undefined) return GREET_AGAIN_MS;
     return readyInMs === 0 ? Infinity : readyInMs + 1000;
   }
 

@@ -146,17 +146,17 @@ export function fetchTrusting(ca: string | undefined, maxBodyBytes: number = MAX
   };
 }
 
-/** Posts a text over the connections of `agent`, which must fit the protocol of the URL. Rejects when the answer is longer than `maxBytes`. */
+/** Sends a text, by default with POST, over the connections of `agent`, which must fit the protocol of the URL. Rejects when the answer is longer than `maxBytes`. */
 export function postOver(
   agent: PlainAgent,
   url: URL,
-  { headers, body, signal }: RequestInit,
+  { method = "POST", headers, body, signal }: RequestInit,
   maxBytes: number,
 ): Promise<Response> {
   const text = typeof body === "string" ? body : "";
   const options = {
     agent,
-    method: "POST",
+    method,
     headers: { ...Object.fromEntries(new Headers(headers)), "content-length": Buffer.byteLength(text) },
     ...(signal && { signal }),
   };

@@ -1,6 +1,6 @@
 // An emulator of AWS Lambda: starts execution environments on demand, each with its own Runtime API, behind a function URL.
 import { spawn, type ChildProcess } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
@@ -31,6 +31,9 @@ export interface LambdaHost extends FunctionHost {
 /** Bodies that a function URL passes on as text; all others are sent as base64. */
 const TEXT = /^(text\/|application\/(json|javascript|xml)\b)/;
 
+/** The runtime of Lambda has these packages, and no others. */
+const AWS_SDK = fileURLToPath(new URL("../../../node_modules/@aws-sdk", import.meta.url));
+
 /** The program of an environment, bundled once. */
 let bootstrap: Promise<string> | undefined;
 
@@ -43,6 +46,8 @@ export async function startLambda(init: LambdaInit): Promise<LambdaHost> {
   const directory = mkdtempSync(join(tmpdir(), "systole-lambda-"));
   writeFileSync(join(directory, "bootstrap.mjs"), await bootstrap);
   writeFileSync(join(directory, "function.mjs"), init.script);
+  mkdirSync(join(directory, "node_modules"));
+  symlinkSync(AWS_SDK, join(directory, "node_modules/@aws-sdk"));
   const pool = new Environments(init, directory);
   const front = await startNodeHost(async (request) => answerOf(await settle(pool, await eventOf(request))));
   return {

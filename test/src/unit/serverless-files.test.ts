@@ -1,12 +1,13 @@
-// The files that deploy the example's witness match the names in the code.
+// The files that deploy the witness as a function match the names in the code.
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { answerTopic } from "@systole/witness/lambda";
 import * as workers from "@systole/witness/workers";
 
-const file = (name: string): string =>
-  readFileSync(new URL(`../../../examples/serverless-witness/${name}`, import.meta.url), "utf8");
+const file = (name: string): string => readFileSync(new URL(`../../../${name}`, import.meta.url), "utf8");
+
+const WRANGLER = "daemon/functions/witness-workers/wrangler.jsonc";
 
 interface Wrangler {
   readonly main: string;
@@ -18,15 +19,11 @@ interface Wrangler {
 
 describe("wrangler.jsonc", () => {
   // The YAML parser reads JSON with trailing commas, but not its comments.
-  const config = parse(file("wrangler.jsonc").replaceAll(/^\s*\/\/.*$/gm, "")) as Wrangler;
+  const config = parse(file(WRANGLER).replaceAll(/^\s*\/\/.*$/gm, "")) as Wrangler;
 
   it("uploads the worker, and declares the class of its Durable Objects", () => {
-    expect(config.main).toBe("dist/worker.js");
-    const exported = /export \{ (.*) \} from "@systole\/witness\/workers"/
-      .exec(file("src/worker.ts"))?.[1]
-      ?.split(", ");
-    expect(exported).toEqual(["default", "LeaseObject"]);
-    expect(Object.keys(workers)).toEqual(expect.arrayContaining(exported ?? []));
+    expect(config.main).toBe("code/function.mjs");
+    expect(Object.keys(workers)).toEqual(expect.arrayContaining(["default", "LeaseObject"]));
     expect(config.durable_objects.bindings).toEqual([
       { name: "SYSTOLE_WITNESS_LEASES", class_name: "LeaseObject" },
     ]);
@@ -39,7 +36,7 @@ describe("wrangler.jsonc", () => {
     const read = readFileSync(new URL("../../../witness/src/workers.ts", import.meta.url), "utf8");
     const required = [...read.matchAll(/readonly (SYSTOLE_\w+):/g)].map(([, name]) => name ?? "");
     expect(required.length).toBe(2);
-    expect(required.filter((name) => !file("wrangler.jsonc").includes(name))).toEqual([]);
+    expect(required.filter((name) => !file(WRANGLER).includes(name))).toEqual([]);
   });
 });
 
@@ -48,7 +45,7 @@ describe("template.yaml", () => {
     tag: `!${name}`,
     resolve: (text: string) => ({ [name]: text }),
   }));
-  const template = parse(file("template.yaml"), { customTags: tags }) as {
+  const template = parse(file("daemon/functions/witness-lambda/template.yaml"), { customTags: tags }) as {
     readonly Parameters: Readonly<Record<string, unknown>>;
     readonly Resources: Readonly<
       Record<"Leases" | "Witness", { readonly Properties: Readonly<Record<string, unknown>> }>
@@ -57,9 +54,9 @@ describe("template.yaml", () => {
   const { Leases, Witness } = template.Resources;
 
   it("names the handler that the function exports, and the variables that it reads", () => {
-    const code = file("src/function.ts");
+    const code = file("witness/src/lambda-function.ts");
     expect(Witness.Properties["Handler"]).toBe("function.handler");
-    expect(code).toContain("export const handler =");
+    expect(code).toContain("export const handler:");
     const { Variables } = Witness.Properties["Environment"] as {
       readonly Variables: Readonly<Record<string, unknown>>;
     };
@@ -91,11 +88,6 @@ describe("template.yaml", () => {
     const id = "0".repeat(36);
     const topic = answerTopic("web", id)?.replace(`web/${id}`, "*");
     expect(policies).toContain(`:topic/${topic}"`);
-    expect(file("src/function.ts")).toContain("new PublishCommand(");
-  });
-
-  it("uploads the file that `npm run lambda` makes", () => {
-    const { scripts } = JSON.parse(file("package.json")) as { readonly scripts: { readonly lambda: string } };
-    expect(scripts.lambda).toContain(`--file ${String(Witness.Properties["CodeUri"])}/function.mjs`);
+    expect(file("witness/src/lambda-function.ts")).toContain("new PublishCommand(");
   });
 });

@@ -5,6 +5,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { errorText } from "@systole/core/errors";
 import { readAuthority } from "@systole/sdk/functions/node";
 import { isClusterName } from "@systole/witness";
+import { bucketName, isBucketUrl, parseBucketUrl } from "@systole/witness/bucket";
 import * as v from "valibot";
 import { sanitize, type Terminal } from "../../kit/terminal.js";
 import type { Answer } from "../../node/control/cluster-handle.js";
@@ -13,10 +14,12 @@ import { askNode, fewAtOnce, unlessDaemonIsDown } from "../../node/peers/ask-nod
 import { askEveryNode, inSteps, StepFailure } from "../../node/peers/every-node.js";
 import { boxesFor } from "../../node/peers/secret-box.js";
 import { loadRollingEdit, whyLocked } from "../jobs/index.js";
+import { type BucketOptions, completedUrl, prepareBucket } from "./add-bucket.js";
+import { readKeyPair } from "./key-pair.js";
 import { Begun, type WitnessQuestion } from "./witness-service.js";
 import { usageError } from "./witness.js";
 
-export interface AddWitnessOptions extends OperateOptions {
+export interface AddWitnessOptions extends OperateOptions, BucketOptions {
   readonly cluster?: string;
   readonly keyFile?: string;
   readonly ca?: string;
@@ -26,27 +29,37 @@ export interface AddWitnessOptions extends OperateOptions {
 const KEY = /^[!-~]{32,1024}$/;
 
 export async function addWitness(
-  url: string,
+  written: string,
   options: AddWitnessOptions,
   terminal: Terminal,
 ): Promise<number> {
-  const protocols = options.ca === undefined ? ["http:", "https:"] : ["https:"];
-  const parsed = URL.canParse(url) ? new URL(url) : undefined;
-  if (
-    parsed === undefined ||
-    !protocols.includes(parsed.protocol) ||
-    parsed.username + parsed.password !== ""
-  )
-    return usageError(terminal, `write a URL that begins with ${protocols.join("// or ")}//, without a user`);
+  const url = isBucketUrl(written) ? completedUrl(written, options, process.env) : written;
+  const problem = problemOf(url, options);
+  if (problem !== undefined) return usageError(terminal, problem);
   const show = (progress: string): void =>
     void (options.json === true || terminal.out.write(`${sanitize(progress)}\n`));
   const work = async (): Promise<Answer> => {
-    const given = await readGiven(options, terminal).catch((error: unknown) => {
+    const given = await readGiven(url, options, terminal).catch((error: unknown) => {
       throw new StepFailure(errorText(error));
     });
     return add({ url, ...given }, options, show);
   };
   return printResult("witness add", () => inSteps(work), options, terminal);
+}
+
+function problemOf(url: string, { ca, endpoint, region }: AddWitnessOptions): string | undefined {
+  if (isBucketUrl(url)) {
+    const address = parseBucketUrl(url);
+    if (typeof address === "string") return address;
+    const isPlain = address.endpoint?.protocol === "http:";
+    return ca !== undefined && isPlain ? "--ca needs an endpoint that begins with https://" : undefined;
+  }
+  if ((endpoint ?? region) !== undefined) return "--endpoint and --region are for a bucket: s3://BUCKET/PATH";
+  const protocols = ca === undefined ? ["http:", "https:"] : ["https:"];
+  const parsed = URL.canParse(url) ? new URL(url) : undefined;
+  if (parsed !== undefined && protocols.includes(parsed.protocol) && parsed.username + parsed.password === "")
+    return undefined;
+  return `write a URL that begins with ${protocols.join("//, ")}// or s3://, without a user`;
 }
 
 interface Given {
@@ -57,15 +70,23 @@ interface Given {
 }
 
 async function readGiven(
+  url: string,
   { keyFile, ca }: AddWitnessOptions,
   terminal: Terminal,
 ): Promise<Omit<Given, "url">> {
+  const key = await (isBucketUrl(url)
+    ? readKeyPair(keyFile, process.env, terminal)
+    : readKey(keyFile, terminal));
+  return { key, ca: ca === undefined ? undefined : await readAuthority(ca) };
+}
+
+async function readKey(keyFile: string | undefined, terminal: Terminal): Promise<string> {
   const key = (keyFile === undefined ? await readKeyLine(terminal) : await readFile(keyFile, "utf8")).trim();
   if (!KEY.test(key))
     throw new Error(
       `${keyFile ?? "standard input"} has no key; \`systole witness key CLUSTER\` prints it on the machine of the witness`,
     );
-  return { key, ca: ca === undefined ? undefined : await readAuthority(ca) };
+  return key;
 }
 
 async function readKeyLine(terminal: Terminal): Promise<string> {
@@ -86,15 +107,25 @@ async function add(
     askEveryNode(runDir, "witness", question, schema);
   const nodes = await ask({ ask: "begin" }, Begun);
   const cluster = options.cluster ?? [...nodes.values()][0]?.cluster ?? "";
+  const isBucket = isBucketUrl(url);
+  if (isBucket) refuseOlderNodes(nodes);
   if (!isClusterName(cluster))
-    throw new StepFailure("add --cluster NAME, with the name for which the witness has made the key");
+    throw new StepFailure(
+      `add --cluster NAME, with ${isBucket ? "a name for this cluster in the bucket" : "the name for which the witness has made the key"}`,
+    );
   const secrets = { boxes: boxesFor(nodes, key), ca };
+  const isNewBucket = isBucket && ![...nodes.values()].some(({ hasWitness }) => hasWitness);
+  const freeLease = isNewBucket ? await prepareBucket({ url, cluster, key, ca: options.ca }) : undefined;
   const waits = await ask({ ask: "greet", url, cluster, ...secrets }, v.number());
-  const readyAtMs = performance.now() + Math.max(...waits.values());
+  const waitMs = (await freeLease?.()) ?? Math.max(...waits.values());
+  const readyAtMs = performance.now() + waitMs;
   // A node without the key needs the edit, so the refusal need not wait for the checks.
   if ([...nodes.values()].some(({ missing }) => missing.includes("key"))) refuseLongWait(readyAtMs, options);
   const { editAllNodes } = await loadRollingEdit();
-  const beforeChange = () => untilReady(readyAtMs, options, show);
+  const beforeChange = async (): Promise<void> => {
+    await untilReady(readyAtMs, options, show);
+    await freeLease?.();
+  };
   const busy = await whyLocked(runDir);
   if (busy !== undefined) throw new StepFailure(busy);
   let answer: Answer | undefined;
@@ -107,7 +138,7 @@ async function add(
     const names = [...nodes.keys()].toSorted().join(", ");
     return {
       ok: true,
-      reason: `the witness at ${url} breaks ties of ${names} ${changed ? "now" : "already"}`,
+      reason: `${nameOf(url)} breaks ties of ${names} ${changed ? "now" : "already"}`,
       changed,
     };
   } finally {
@@ -117,6 +148,19 @@ async function add(
         unlessDaemonIsDown(askNode(runDir, node, "witness", { ask: "discard", files })),
       );
   }
+}
+
+function nameOf(url: string): string {
+  const address = parseBucketUrl(url);
+  return typeof address === "string" ? `the witness at ${url}` : `the bucket ${bucketName(address)}`;
+}
+
+function refuseOlderNodes(nodes: ReadonlyMap<string, v.InferOutput<typeof Begun>>): void {
+  const older = [...nodes].filter(([, { hasWitness }]) => hasWitness === undefined).map(([node]) => node);
+  if (older.length > 0)
+    throw new StepFailure(
+      `the release on ${older.join(", ")} cannot use a bucket; update Systole there first`,
+    );
 }
 
 /** A node that relied on the witness before it grants would stop its groups when its peer fails. */
@@ -129,7 +173,8 @@ async function untilReady(
   const leftMs = readyAtMs - performance.now();
   if (leftMs <= 0) return;
   show(`waiting: ${notReadyText(leftMs)}`);
-  await pause(leftMs);
+  // A timer may fire a millisecond early.
+  await pause(leftMs + 5);
 }
 
 function refuseLongWait(readyAtMs: number, { timeout }: OperateOptions): void {

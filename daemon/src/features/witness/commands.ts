@@ -1,5 +1,5 @@
 // Declares `systole witness` and its subcommands.
-import { Option, type Command } from "commander";
+import { Argument, Option, type Command } from "commander";
 import { addOperation, type Commands } from "../../kit/options.js";
 import type { AddWitnessOptions } from "./add-witness.js";
 import type { WitnessKeyOptions, WitnessOptions } from "./witness.js";
@@ -10,13 +10,17 @@ Examples:
       on a third machine: start the witness, and print the command and the key for the cluster web
   systole witness add http://192.0.2.9:8470/ --cluster web --key-file web.key
       on any node: make all nodes use that witness, while the groups keep running
+  systole witness add s3://my-bucket/systole --cluster web --region eu-central-1 --key-file credentials
+      the same with a bucket, which needs no third machine
+  systole witness function workers my-witness
+      write a folder from which the witness is deployed on Cloudflare Workers
   systole witness --listen 0.0.0.0:8470 --store DIR --secret-file FILE --tls-cert cert.pem --tls-key key.pem
       run it in the foreground, here with TLS
 
 The witness derives the keys of all clusters from its secret, which is in a file that only its user can read, or in the variable
 SYSTOLE_WITNESS_SECRET. Do not copy the secret to the nodes.
 
-docs/witness.md is the guide. It also shows how to run the witness as a function in a cloud.
+docs/witness.md is the guide.
 `;
 
 const CLUSTER = "the name of the cluster at the witness: letters, digits, _ . and -";
@@ -50,13 +54,29 @@ export const commands: Commands = (program, terminal) => {
       (await import("./init-witness.js")).initWitness(cluster, command.optsWithGlobals(), terminal),
     );
   addOperation(witness, "add", "make all nodes of this cluster use a witness; the groups keep running")
-    .argument("<url>", "where the witness listens, e.g. http://192.0.2.9:8470/")
+    .argument(
+      "<url>",
+      "where the witness listens, e.g. http://192.0.2.9:8470/; or a bucket, s3://BUCKET/PATH",
+    )
     .option("--cluster <name>", `${CLUSTER}; default: \`cluster\` of systole.yaml`)
-    .option("--key-file <file>", "file with the key of the cluster; default: standard input")
+    .option(
+      "--key-file <file>",
+      "file with the key of the cluster, or the key pair of a bucket; default: standard input, and for a bucket first the AWS_* variables",
+    )
+    .option("--endpoint <url>", "server of the bucket; default: AWS_ENDPOINT_URL, or Amazon S3")
+    .option("--region <name>", "region of the bucket; default: AWS_REGION, or what the server says")
     .option("--ca <file>", "authority that has signed the certificate of the witness, in PEM")
     .option("--force", "replace the daemons even if deadtime is so short that groups may restart")
     .action(async (url: string, options: AddWitnessOptions) =>
       (await import("./add-witness.js")).addWitness(url, options, terminal),
+    );
+  witness
+    .command("function")
+    .description("write a folder from which the witness is deployed as a function in a cloud")
+    .addArgument(new Argument("<host>", "Cloudflare Workers or AWS Lambda").choices(["workers", "lambda"]))
+    .argument("<dir>", "a new or empty directory")
+    .action(async (host: "workers" | "lambda", directory: string) =>
+      (await import("./witness-function.js")).writeWitnessFunction(host, directory, terminal),
     );
   witness
     .command("key")

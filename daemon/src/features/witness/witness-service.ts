@@ -7,6 +7,7 @@ import { replaceFile } from "@systole/core/files";
 import { NodeClock } from "@systole/core/node";
 import { timeLimit } from "@systole/sdk";
 import { fetchTrusting } from "@systole/sdk/functions/node";
+import { isBucketUrl } from "@systole/witness/bucket";
 import { WitnessClient } from "@systole/witness/client";
 import * as v from "valibot";
 import { parseDocument } from "yaml";
@@ -15,6 +16,7 @@ import { SecretBox, SecretInbox } from "../../node/peers/secret-box.js";
 import type { Service } from "../../node/peers/service.js";
 import { ownFile } from "../../node/reconfigure/check-own-files.js";
 import { loadNamedEdits } from "../jobs/index.js";
+import { bucketClient, type Witness } from "./add-bucket.js";
 
 const Secrets = { boxes: v.record(v.string(), SecretBox), ca: v.optional(v.string()) };
 
@@ -23,10 +25,10 @@ const Files = v.array(v.picklist(FILES));
 
 const Question = v.variant("ask", [
   v.object({ ask: v.literal("begin") }),
-  /** Answered with the milliseconds until the witness would grant a lease. */
+  /** Answered with the milliseconds until the witness would grant a lease. A bucket is only read, and the answer is 0. */
   v.object({
     ask: v.literal("greet"),
-    url: v.pipe(v.string(), v.regex(/^https?:\/\//)),
+    url: v.pipe(v.string(), v.regex(/^(https?|s3):\/\//)),
     cluster: v.string(),
     ...Secrets,
   }),
@@ -37,8 +39,15 @@ const Question = v.variant("ask", [
 ]);
 export type WitnessQuestion = v.InferOutput<typeof Question>;
 
-/** `cluster`: the name in systole.yaml. `missing`: the files that the node does not have yet. */
-export const Begun = v.object({ address: v.string(), cluster: v.optional(v.string()), missing: Files });
+export const Begun = v.object({
+  address: v.string(),
+  /** The name in systole.yaml. */
+  cluster: v.optional(v.string()),
+  /** The files that the node does not have yet. */
+  missing: Files,
+  /** Whether systole.yaml names a witness. Absent: the node is too old for a bucket. */
+  hasWitness: v.optional(v.boolean()),
+});
 
 const GREETING_MS = 5000;
 const inbox = new SecretInbox();
@@ -48,12 +57,18 @@ export const witnessService: Service<WitnessQuestion> = {
   forReaders: () => false,
   async answer(question, context) {
     const { directories, model, signal } = context;
-    const { WITNESS_FILES } = await loadNamedEdits();
+    const { WITNESS_FILES, hasWitness } = await loadNamedEdits();
     const pathOf = (file: keyof typeof WITNESS_FILES): string => join(directories.ha, WITNESS_FILES[file]);
     const { text } = ownFile(context);
     if (question.ask === "begin") {
       const missing = FILES.filter((file) => !existsSync(pathOf(file)));
-      return { address: inbox.address, cluster: parseDocument(text).get("cluster"), missing };
+      const document = parseDocument(text);
+      return {
+        address: inbox.address,
+        cluster: document.get("cluster"),
+        missing,
+        hasWitness: hasWitness(document),
+      };
     }
     if (question.ask === "discard") {
       for (const path of question.files.map(pathOf))
@@ -63,19 +78,17 @@ export const witnessService: Service<WitnessQuestion> = {
     const key = inbox.open(question.boxes[model().self]);
     if (question.ask === "store")
       return [await store(pathOf("key"), `${key}\n`), await store(pathOf("ca"), question.ca)].includes(true);
-    if (question.ca === undefined) return greet({ ...question, key }, signal);
+    const reach = isBucketUrl(question.url) ? readBucket : greet;
+    if (question.ca === undefined) return reach({ ...question, key }, signal);
     const ca = join(directories.run, `witness-ca-${randomUUID()}.pem`);
     await replaceFile(ca, question.ca, { mode: 0o600, durable: false });
-    return greet({ ...question, key, ca }, signal).finally(() => rm(ca));
+    return reach({ ...question, key, ca }, signal).finally(() => rm(ca));
   },
 };
 
-interface Witness {
-  readonly url: string;
-  readonly cluster: string;
-  readonly key: string;
-  /** A path. */
-  readonly ca?: string | undefined;
+async function readBucket(witness: Witness, signal: AbortSignal): Promise<number> {
+  await bucketClient(witness).hasRecord(timeLimit(GREETING_MS, signal));
+  return 0;
 }
 
 /** Makes the cluster known to the witness. Resolves to the milliseconds until it would grant a lease; throws if it does not answer to this key. */

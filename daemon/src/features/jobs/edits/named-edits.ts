@@ -15,7 +15,7 @@ export const WITNESS_FILES = { key: "witness.key", ca: "witness-ca.pem" } as con
 
 export const WitnessEdit = v.object({
   name: v.literal("witness"),
-  url: v.pipe(v.string(), v.url(), v.regex(/^https?:\/\//)),
+  url: v.pipe(v.string(), v.url(), v.regex(/^(https?|s3):\/\//)),
   cluster: v.pipe(v.string(), v.check(isClusterName)),
   hasCa: v.boolean(),
 });
@@ -101,6 +101,10 @@ function refuseOtherArbiter(document: Document, { url, cluster }: v.InferOutput<
     throw new Error(
       `the cluster has a witness already, as ${String(name)} at ${urls.join(", ")}; to change it, edit systole.yaml (docs/witness.md)`,
     );
+}
+
+export function hasWitness(document: Document): boolean {
+  return positionOf(document, WITNESS) !== -1;
 }
 
 function settingsOf(document: Document): Settings {

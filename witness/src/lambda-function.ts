@@ -1,9 +1,9 @@
-// The witness on AWS Lambda, with its leases in DynamoDB. `template.yaml` deploys it behind a function URL and a rule of AWS IoT.
+// The witness on AWS Lambda, with its leases in DynamoDB. `systole witness function lambda` writes it with a template for a function URL and a rule of AWS IoT.
 import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
 import { IoTDataPlaneClient, PublishCommand } from "@aws-sdk/client-iot-data-plane";
-import { keysFrom, witness } from "@systole/witness";
-import { DynamoLeases } from "@systole/witness/dynamodb";
-import { lambdaWitness } from "@systole/witness/lambda";
+import { DynamoLeases } from "./dynamodb.js";
+import { lambdaWitness } from "./lambda.js";
+import { keysFrom, witness } from "./witness.js";
 
 const {
   SYSTOLE_WITNESS_SECRET = "",
@@ -13,7 +13,7 @@ const {
 
 const iot = new IoTDataPlaneClient({});
 
-export const handler = lambdaWitness({
+export const handler: ReturnType<typeof lambdaWitness> = lambdaWitness({
   handler: witness({
     store: new DynamoLeases({ client: new DynamoDBClient({}), table: SYSTOLE_WITNESS_TABLE }),
     keyOf: keysFrom(SYSTOLE_WITNESS_SECRET),

@@ -1,4 +1,3 @@
-# npm run lambda && sam deploy --guided
 AWSTemplateFormatVersion: "2010-09-09"
 Transform: AWS::Serverless-2016-10-31
 Description: A witness for clusters of Systole - a lease with a fencing epoch, in DynamoDB.
@@ -7,7 +6,7 @@ Parameters:
     Type: String
     NoEcho: true
     MinLength: 32
-    Description: The keys of all clusters are made from it - openssl rand -hex 32
+    Description: The keys of all clusters are made from it - the content of witness.secret
 Resources:
   Leases:
     Type: AWS::DynamoDB::Table
@@ -26,7 +25,7 @@ Resources:
     Properties:
       Runtime: nodejs22.x
       Handler: function.handler
-      CodeUri: dist-lambda
+      CodeUri: code
       Timeout: 10
       MemorySize: 256
       Environment:

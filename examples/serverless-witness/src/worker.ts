@@ -1,2 +1,0 @@
-// The witness as a Cloudflare Worker, which `wrangler.jsonc` uploads.
-export { default, LeaseObject } from "@systole/witness/workers";

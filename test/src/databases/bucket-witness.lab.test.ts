@@ -1,0 +1,66 @@
+// PostgreSQL on two machines whose third vote is a bucket.
+import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import { resultOf } from "../lab-kit/cluster-commands.js";
+import { cutsBetween } from "../lab-kit/faults.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { ENDPOINT, KEYS, startBucket } from "../lab-kit/lab-bucket.js";
+import { TWO } from "../lab-kit/machine-files.js";
+import { monotonicMs, pause } from "../lab-kit/wait.js";
+import { NativeLab } from "./native-lab.js";
+
+const LONG_MS = 400_000;
+
+describeInLab("PostgreSQL on two machines and a bucket", () => {
+  let native: NativeLab;
+  let sinceMs: number;
+
+  beforeAll(async () => {
+    native = await NativeLab.open({ nodes: TWO });
+    await startBucket(native.lab);
+    const add = ["witness", "add", "s3://votes/db", "--cluster", "shop", "--endpoint", ENDPOINT];
+    expect(await resultOf(native.lab.node("alpha"), add, KEYS.write)).toMatchObject({ code: 0 });
+    native.write();
+    await native.writesAgain();
+  }, LONG_MS);
+  afterAll(() => native.lab.close());
+
+  afterEach(async ({ task }) => {
+    await native.whole();
+    await native.writesAgain();
+    const figures = `${native.acknowledged.length} rows, no write for ${Math.round(native.longestGapMs(sinceMs))} ms`;
+    process.stdout.write(`${task.name}: ${figures}\n`);
+    expect(await native.lostRows()).toEqual([]);
+  }, LONG_MS);
+
+  it.each(["primary", "standby", "primary"])(
+    "goes on without the %s",
+    async (role) => {
+      const { power, names } = native.lab;
+      const primary = await native.whole();
+      const standby = names.find((name) => name !== primary.name) ?? "";
+      const [lost, left] = role === "primary" ? [primary.name, standby] : [standby, primary.name];
+      sinceMs = monotonicMs();
+      await power.switchOff(lost);
+      await native.writesAgain();
+      expect(native.primary()?.name).toBe(left);
+      await power.switchOn(lost);
+    },
+    LONG_MS,
+  );
+
+  it(
+    "has one primary while the machines are cut apart",
+    async () => {
+      sinceMs = monotonicMs();
+      await native.lab.inject(...cutsBetween(TWO));
+      await pause(20_000);
+      await native.writesAgain();
+      const writable = native.lab.nodes.map((one) =>
+        native.sql(one, "select not pg_is_in_recovery()").catch(() => "f"),
+      );
+      expect((await Promise.all(writable)).toSorted()).toEqual(["f", "t"]);
+      await native.lab.inject({ kind: "mend" });
+    },
+    LONG_MS,
+  );
+});
