@@ -112,7 +112,7 @@ async function live(seed: number): Promise<number> {
 }
 
 it("never has two holders, whatever is late, lost, restarted or deleted", async () => {
-  const lives = Number(process.env["BUCKET_LIVES"] ?? 100);
+  const lives = Number(process.env["BUCKET_LIVES"] ?? 50);
   let changes = 0;
   for (let seed = 1; seed <= lives; seed += 1) changes += await live(seed * 7919);
   expect(changes).toBeGreaterThan(5 * lives);

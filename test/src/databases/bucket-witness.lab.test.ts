@@ -17,7 +17,7 @@ describeInLab("PostgreSQL on two machines and a bucket", () => {
   beforeAll(async () => {
     native = await NativeLab.open({ nodes: TWO });
     await startBucket(native.lab);
-    const add = ["witness", "add", "s3://votes/db", "--cluster", "shop", "--endpoint", ENDPOINT];
+    const add = ["witness", "add", "s3://votes/db", "--endpoint", ENDPOINT];
     expect(await resultOf(native.lab.node("alpha"), add, KEYS.write)).toMatchObject({ code: 0 });
     native.write();
     await native.writesAgain();

@@ -43,8 +43,9 @@ export async function startBucket(lab: Lab): Promise<LabBucket> {
   execFileSync("openssl", certificate.split(" "), { cwd: directory, stdio: "ignore" });
   const server = `-dir=. -ip=${GATEWAY} -master.volumeSizeLimitMB=16 -volume.max=100 -master.telemetry=false`;
   const s3 = "-s3 -s3.config=s3.json -s3.port.https=8443 -s3.cert.file=tls.pem -s3.key.file=tls.key";
-  const script = `cd ${directory}; exec ${program} server ${server} ${s3} -filer.localSocket=filer.sock -s3.localSocket=s3.sock > log 2>&1`;
-  lab.gateway.spawn(["bash", "-ec", script], "ignore");
+  // Its parts find each other by sockets with fixed names in /tmp, so it gets its own.
+  const script = `exec 3< ${program}; mount --bind ${directory} /tmp; cd /tmp; exec /proc/self/fd/3 server ${server} ${s3} > log 2>&1`;
+  lab.gateway.spawn(["unshare", "--mount", "bash", "-ec", script], "ignore");
   const request: LabBucket["request"] = (method, path, body) =>
     lab.gateway.must([
       ...["curl", "-sSf", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3", "-u", KEYS.admin],

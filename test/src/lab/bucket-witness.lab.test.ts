@@ -73,7 +73,7 @@ describeInLab("a bucket as the witness", () => {
     [KEYS.read, "s3://votes/prod", ENDPOINT, "may not write votes/prod/*"],
     [KEYS.admin, "s3://none/prod", ENDPOINT, "has no bucket none"],
     [KEYS.write, "s3://votes/prod", TLS_ENDPOINT, "authority"],
-    [KEYS.write, "s3://votes/prod", `http://${GATEWAY}:9`, "ECONNREFUSED"],
+    [KEYS.write, "s3://votes/prod", `http://${GATEWAY}:8999`, "ECONNREFUSED"],
   ])("is refused with %s for %s at %s", LONG, async (key, url, endpoint, cause) => {
     const before = lab.node("bravo").read(YAML_FILE);
     expect(await add(key, url, "--endpoint", endpoint)).toMatchObject({
@@ -134,6 +134,20 @@ describeInLab("a bucket as the witness", () => {
     expect(await confirmedFact(lab, owner)).toBe("alone");
     await expect.poll(() => lab.holdersOf(WEB), PATIENTLY).toEqual([owner]);
     await lab.inject({ kind: "start", node: other });
+    await untilQuiet();
+  });
+
+  it("gets another key with `apply`, and the status names a wrong one", LONG, async () => {
+    const apply = (key: string) =>
+      lab
+        .node("alpha")
+        .shell(`echo '${key}' > /etc/ha.d/witness.key`)
+        .then(() => lab.systole("alpha", "apply"));
+    await apply("NODE:wrong");
+    await expect
+      .poll(async () => JSON.stringify(await alertsOf("bravo")), PATIENTLY)
+      .toContain("the secret does not belong");
+    await apply(KEYS.write);
     await untilQuiet();
   });
 

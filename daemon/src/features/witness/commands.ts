@@ -10,7 +10,7 @@ Examples:
       on a third machine: start the witness, and print the command and the key for the cluster web
   systole witness add http://192.0.2.9:8470/ --cluster web --key-file web.key
       on any node: make all nodes use that witness, while the groups keep running
-  systole witness add s3://my-bucket/systole --cluster web --region eu-central-1 --key-file credentials
+  systole witness add s3://my-bucket/systole --key-file credentials
       the same with a bucket, which needs no third machine
   systole witness function workers my-witness
       write a folder from which the witness is deployed on Cloudflare Workers
