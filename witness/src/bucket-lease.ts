@@ -133,7 +133,7 @@ export class BucketLease {
         if (write === undefined) return { kind: "answered", answer, askedAtMs };
         const text = textOf(write);
         if (!(await store.write(cluster, text, stored.version, signal))) continue;
-        this.#epoch = Math.max(this.#epoch, write.epoch);
+        this.#look(text);
         if (answer.result === "granted" && write.state === "held")
           this.#own = { holder: write.holder, epoch: write.epoch, text, untilMs: askedAtMs + answer.ttlMs };
         return { kind: "answered", answer, askedAtMs };
@@ -154,7 +154,7 @@ export class BucketLease {
     await store.write(cluster, textOf({ state: "unknown", epoch: this.#epoch, ttlMs }), undefined, signal);
   }
 
-  /** Notes when the text was first read. Throws if it is no lease. */
+  /** Notes when the text was first read, or known to be written. Throws if it is no lease. */
   #look(text: string): Parameters<Rule> {
     const { cluster, clock } = this.#init;
     const lease = leaseOf(text);

@@ -39,20 +39,21 @@ const PASSING = new Set([408, 409, 429, 500, 502, 503, 504]);
 
 export class BucketObjects {
   readonly #init: BucketObjectsInit;
-  readonly #keyPair: { readonly accessKeyId: string; readonly secretAccessKey: string };
+  #keyPair: ReturnType<typeof keyPairOf>;
   #address: BucketAddress;
   /** The server's clock minus this node's monotonic clock. Only signatures use it. */
   #aheadMs: number;
 
   /** Throws TypeError if the key has another form. */
   constructor(init: BucketObjectsInit) {
-    const [, accessKeyId, secretAccessKey] = /^([!-9;-~]+):([ -~]+)$/.exec(init.key.trim()) ?? [];
-    if (accessKeyId === undefined || secretAccessKey === undefined)
-      throw new TypeError("write the key of a bucket as ID:SECRET, with the access key ID and its secret");
     this.#init = init;
-    this.#keyPair = { accessKeyId, secretAccessKey };
+    this.#keyPair = keyPairOf(init.key);
     this.#address = init.address;
     this.#aheadMs = init.clock.wallMs() - init.clock.nowMs();
+  }
+
+  useKey(key: string): void {
+    this.#keyPair = keyPairOf(key);
   }
 
   /** The objects `CLUSTER.ENDING`. A write whose answer was lost is repeated, so it may have been made although it returns false. */
@@ -155,9 +156,16 @@ export class BucketObjects {
   }
 }
 
+function keyPairOf(key: string): { readonly accessKeyId: string; readonly secretAccessKey: string } {
+  const [, accessKeyId, secretAccessKey] = /^([!-9;-~]+):([ -~]+)$/.exec(key.trim()) ?? [];
+  if (accessKeyId === undefined || secretAccessKey === undefined)
+    throw new TypeError("write the key of a bucket as ID:SECRET, with the access key ID and its secret");
+  return { accessKeyId, secretAccessKey };
+}
+
 /** The text of an element in the XML of an error, if it is fit for a log. */
 function elementOf(xml: string, name: string): string | undefined {
-  return new RegExp(`<${name}>([ -;=-~]{1,200})</${name}>`).exec(xml)?.[1];
+  return [...xml.matchAll(/<(\w{1,20})>([ -;=-~]{1,200})<\//g)].find(([, tag]) => tag === name)?.[2];
 }
 
 /** `fetch` hides what has failed in the cause of its error. */

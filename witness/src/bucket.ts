@@ -25,6 +25,7 @@ export class BucketClient extends BucketLease {
   readonly url: string;
   /** Rejects unless the server refuses a write for each of the two conditions. Writes only `CLUSTER.probe`. */
   readonly prove: (signal: AbortSignal) => Promise<void>;
+  readonly #objects: BucketObjects;
   readonly #cluster: string;
   readonly #registers: TextStore;
 
@@ -38,8 +39,14 @@ export class BucketClient extends BucketLease {
     super({ store: objects.store("lease", ATTEMPT_TIMEOUT_MS), cluster, clock: init.clock, ttlMs, prove });
     this.url = url;
     this.prove = prove;
+    this.#objects = objects;
     this.#cluster = cluster;
     this.#registers = objects.store("register", STORE_TIMEOUT_MS);
+  }
+
+  /** For all further requests. Throws TypeError if the key is invalid. */
+  useKey(key: string): void {
+    this.#objects.useKey(key);
   }
 
   readRegister(signal: AbortSignal): Promise<RegisterContent> {

@@ -30,8 +30,11 @@ it("frees a lease that a question has left behind, long before the next regular 
   expect(await nextGreeting()).toEqual([11_000, "free"]);
   const question = { self: "alpha", nodes: ["alpha", "bravo"], alive: ["alpha"] };
   expect(await quorum.ask(question, signal)).toEqual({ kind: "granted", forMs: 9000 });
-  expect(await nextGreeting()).toEqual([15_000, "held"]);
-  expect(await nextGreeting()).toEqual([15_000, "free"]);
+  expect(await nextGreeting()).toEqual([10_100, "free"]);
+  const foreign = { v: 1, state: "held", holder: "bravo", epoch: 2, ttlMs: 10_000 };
+  server.objects.set("/votes/prod/web.lease", JSON.stringify(foreign));
+  expect(await nextGreeting()).toEqual([600_000, "held"]);
+  expect(await nextGreeting()).toEqual([10_100, "free"]);
   expect(await nextGreeting()).toEqual([600_000, "free"]);
   await quorum.stop(signal);
   expect(clock.pending).toBe(0);

@@ -12,6 +12,8 @@ const MARGIN_MS = 1000;
 const CHECK_EVERY_MS = 600_000;
 /** Pause between greetings while the witness cannot be reached, or has not known the cluster for long enough to grant a lease. */
 export const GREET_AGAIN_MS = 15_000;
+/** A greeting looks this long after its end at a lease in a bucket, to free it. */
+export const AFTER_END_MS = 100;
 /** Time limits for one greeting, and for returning a lease. */
 export const GREETING_MS = 5000;
 export const RELEASE_MS = 1500;

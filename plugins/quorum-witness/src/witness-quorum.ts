@@ -19,9 +19,16 @@ import {
 import { fetchTrusting, readAuthority } from "@systole/sdk/functions/node";
 import type { Fetch } from "@systole/sdk/http";
 import { MAX_CALL_BYTES } from "@systole/witness";
-import { BucketClient, bucketName, isBucketUrl, parseBucketUrl } from "@systole/witness/bucket";
+import {
+  BucketClient,
+  type BucketClientInit,
+  bucketName,
+  isBucketUrl,
+  parseBucketUrl,
+} from "@systole/witness/bucket";
 import { type Asked, WitnessClient } from "@systole/witness/client";
 import {
+  AFTER_END_MS,
   GREET_AGAIN_MS,
   GREETING_MS,
   LONGEST_TIE_PAUSE_MS,
@@ -63,7 +70,8 @@ export class WitnessQuorum implements Quorum, Startable {
       config.witnesses.map(async ({ url, key, ca }) => {
         if (ca !== undefined) await readAuthority(ca);
         const fetch = fetchTrusting(ca, MAX_CALL_BYTES);
-        return new Voter({ url, cluster, ttlMs, key: await readSecret(key, places), clock, log, fetch });
+        const readKey = (): Promise<string> => readSecret(key, places);
+        return new Voter({ url, cluster, ttlMs, key: await readKey(), readKey, clock, log, fetch });
       }),
     );
     for (const voter of this.#voters) void this.#greet(voter);
@@ -96,7 +104,7 @@ export class WitnessQuorum implements Quorum, Startable {
     if (answer.kind === "granted") this.#grantedUntilMs = questionMs + (answer.forMs ?? 0);
     else this.#returnMinority(votes);
     // The question may have left a lease behind, which does not end in a bucket unless a node watches it.
-    for (const voter of this.#voters) if (voter.isBucket) this.#greetIn(voter, GREET_AGAIN_MS);
+    for (const voter of this.#voters) if (voter.isBucket) this.#greetIn(voter, config.ttlMs + AFTER_END_MS);
     return answer;
   }
 
@@ -186,7 +194,7 @@ function nameOf(url: string): string {
 }
 
 /** Throws `SECRET_UNREADABLE` if the key is not that of a bucket. */
-function bucketClient(init: Omit<VoterInit, "log">): BucketClient {
+function bucketClient(init: BucketClientInit): BucketClient {
   try {
     return new BucketClient(init);
   } catch (cause) {
@@ -198,6 +206,7 @@ interface VoterInit {
   readonly url: string;
   readonly cluster: string;
   readonly key: string;
+  readonly readKey: () => Promise<string>;
   readonly ttlMs: number;
   readonly clock: Clock;
   readonly log: Logger;
@@ -209,6 +218,7 @@ class Voter {
   readonly client: WitnessClient | BucketClient;
   readonly isBucket: boolean;
   readonly #url: string;
+  readonly #readKey: () => Promise<string>;
   readonly #clock: Clock;
   readonly #log: Logger;
   /** The sender's name in greetings. It differs from the node's name, so that a greeting never makes a request for a lease outdated. */
@@ -217,10 +227,11 @@ class Voter {
   #lease: { readonly holder: string; readonly epoch: number; readonly untilMs: number } | undefined;
   #lastLogged = "";
 
-  constructor({ log, ...init }: VoterInit) {
+  constructor({ log, readKey, ...init }: VoterInit) {
     this.isBucket = isBucketUrl(init.url);
     this.client = this.isBucket ? bucketClient(init) : new WitnessClient(init);
     this.#url = init.url;
+    this.#readKey = readKey;
     this.#clock = init.clock;
     this.#log = log.child({ witness: init.url });
   }
@@ -251,7 +262,7 @@ class Voter {
   /** Makes the cluster known to the witness. Resolves to the longest pause in ms until the next greeting. Never rejects. */
   async greet(ttlMs: number, signal: AbortSignal): Promise<number> {
     const bounded = timeLimit(GREETING_MS, signal);
-    const asked = await this.client.hello(this.#greeter, bounded);
+    const asked = await this.#hello(bounded);
     if (signal.aborted) return Infinity;
     if (asked.kind === "unreachable") {
       this.logVote(asked);
@@ -264,13 +275,13 @@ class Voter {
       this.#log.info("witness.reached", { epoch, readyInMs });
       if (longestTtlMs < ttlMs) this.#log.warn("witness.lease-cut", { longestTtlMs, ttlMs });
     });
-    if (this.isBucket && answer.holder !== undefined) return GREET_AGAIN_MS;
+    if (this.isBucket && answer.holder !== undefined) return ttlMs + AFTER_END_MS;
     return readyInMs === 0 ? Infinity : readyInMs + 1000;
   }
 
   /** Resolves to the reason why the witness could not grant a lease now, or to undefined if it could. Never rejects. */
   async check(signal: AbortSignal): Promise<string | undefined> {
-    const asked = await this.client.hello(this.#greeter, signal);
+    const asked = await this.#hello(signal);
     if (asked.kind === "unreachable") return `the witness ${this.#url}: ${asked.reason}`;
     const { answer } = asked;
     if (answer.result !== "known" || answer.readyInMs === 0) return undefined;
@@ -284,6 +295,16 @@ class Voter {
     else if (vote.kind === "held")
       this.#logOnce(`held ${vote.holder}`, () => this.#log.warn("witness.denied", { holder: vote.holder }));
     else this.#logOnce("unreachable", () => this.#log.warn("witness.unreachable", { reason: vote.reason }));
+  }
+
+  /** The key of a bucket is replaced now and then, so it is read again here, where no failover waits for the disk. */
+  async #hello(signal: AbortSignal): Promise<Asked> {
+    try {
+      if (this.client instanceof BucketClient) this.client.useKey(await this.#readKey());
+    } catch (error) {
+      return { kind: "unreachable", reason: errorText(error) };
+    }
+    return this.client.hello(this.#greeter, signal);
   }
 
   #leaseFields(): { readonly epoch?: number } {

@@ -6,6 +6,7 @@ import { describeInLab } from "../lab-kit/in-lab.js";
 import { ENDPOINT, KEYS, startBucket } from "../lab-kit/lab-bucket.js";
 import { TWO } from "../lab-kit/machine-files.js";
 import { monotonicMs, pause } from "../lab-kit/wait.js";
+import type { Machine } from "./database.js";
 import { NativeLab } from "./native-lab.js";
 
 const LONG_MS = 400_000;
@@ -32,14 +33,20 @@ describeInLab("PostgreSQL on two machines and a bucket", () => {
     expect(await native.lostRows()).toEqual([]);
   }, LONG_MS);
 
+  async function untilSafe(): Promise<Machine> {
+    const primary = await native.whole();
+    await native.until("a safe failover", async () => (await native.view(primary.name))?.isFailoverSafe);
+    sinceMs = monotonicMs();
+    return primary;
+  }
+
   it.each(["primary", "standby", "primary"])(
     "goes on without the %s",
     async (role) => {
       const { power, names } = native.lab;
-      const primary = await native.whole();
+      const primary = await untilSafe();
       const standby = names.find((name) => name !== primary.name) ?? "";
       const [lost, left] = role === "primary" ? [primary.name, standby] : [standby, primary.name];
-      sinceMs = monotonicMs();
       await power.switchOff(lost);
       await native.writesAgain();
       expect(native.primary()?.name).toBe(left);
@@ -51,7 +58,7 @@ describeInLab("PostgreSQL on two machines and a bucket", () => {
   it(
     "has one primary while the machines are cut apart",
     async () => {
-      sinceMs = monotonicMs();
+      await untilSafe();
       await native.lab.inject(...cutsBetween(TWO));
       await pause(20_000);
       await native.writesAgain();

@@ -7,6 +7,8 @@ import { GATEWAY } from "./cluster-files.js";
 import type { Lab } from "./lab.js";
 
 const CONDA = fileURLToPath(new URL("../../../scripts/conda-seaweedfs.mjs", import.meta.url));
+const CURL =
+  "curl -sSf --noproxy * --aws-sigv4 aws:amz:us-east-1:s3 -H x-amz-content-sha256:UNSIGNED-PAYLOAD";
 const START_MS = 120_000;
 
 export const ENDPOINT = `http://${GATEWAY}:8333`;
@@ -48,8 +50,7 @@ export async function startBucket(lab: Lab): Promise<LabBucket> {
   lab.gateway.spawn(["unshare", "--mount", "bash", "-ec", script], "ignore");
   const request: LabBucket["request"] = (method, path, body) =>
     lab.gateway.must([
-      ...["curl", "-sSf", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3", "-u", KEYS.admin],
-      ...["-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", "-X", method, `${ENDPOINT}/votes${path}`],
+      ...`${CURL} -u ${KEYS.admin} -X ${method} ${ENDPOINT}/votes${path}`.split(" "),
       ...(body === undefined ? [] : ["-H", "content-type: text/plain", "--data-binary", body]),
     ]);
   const succeeds = (path: string, body?: string) => (): Promise<boolean> =>

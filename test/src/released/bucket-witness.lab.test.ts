@@ -46,9 +46,7 @@ describeInLab("a bucket and an older release", () => {
       });
       await update("bravo");
       expect(await resultOf(lab.node("alpha"), args, KEYS.write)).toMatchObject({ code: 0 });
-      const refusal = await join("charlie").then(() => "joined", String);
-      process.stdout.write(`${refusal}\n`);
-      expect(refusal).toContain("exit");
+      await expect(join("charlie")).rejects.toThrow("charlie cannot run this configuration");
       await lab.settled("2", TWO, activeCount);
       await writeFact(lab, "alpha", "whole");
     },

@@ -6,6 +6,7 @@ import type { Terminal } from "../../kit/terminal.js";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
+const ASSIGNMENT = /^(?:export )?"?(\w+)"? *[=:] *["']?([^\s"']+)/;
 const TEMPORARY = "has a temporary key, which would expire; create a key for the cluster that does not";
 
 /** Resolves to `ID:SECRET`: from the file, else from the variables of AWS, else from standard input. */
@@ -49,14 +50,16 @@ export function keyPairIn(text: string, source: string, profile?: string): strin
     source,
     profile,
   );
-  const named = (name: string): string | undefined => {
-    const assignment = new RegExp(String.raw`^(?:export )?"?(?:aws_)?${name}"? *[=:] *["']?([^\s"']+)`, "i");
-    return lines.map((line) => assignment.exec(line)?.[1]).find((value) => value !== undefined);
-  };
-  if (named("session_?token") !== undefined) throw new Error(`${source} ${TEMPORARY}`);
-  const namedId = named("access_?key_?id");
+  const named = new Map(
+    lines.map((line) => {
+      const [, name = "", value] = ASSIGNMENT.exec(line) ?? [];
+      return [name.toLowerCase().replaceAll(/^aws|_/g, ""), value];
+    }),
+  );
+  if (named.get("sessiontoken") !== undefined) throw new Error(`${source} ${TEMPORARY}`);
+  const namedId = named.get("accesskeyid");
   const [id = "", secret = ""] =
-    namedId === undefined ? unnamedIn(lines) : [namedId, named("secret_?access_?key")];
+    namedId === undefined ? unnamedIn(lines) : [namedId, named.get("secretaccesskey")];
   if (/^[!-9;-~]{1,256}$/.test(id) && /^[ -~]{1,512}$/.test(secret)) return `${id}:${secret}`;
   throw new Error(
     `${source} has no key pair; give the access key ID and its secret as ID:SECRET, on two lines, or as a credentials file of AWS`,
