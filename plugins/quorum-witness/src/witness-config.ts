@@ -1,4 +1,5 @@
 // The schema of the plugin's configuration, its defaults and its limits.
+import { isBucketUrl, parseBucketUrl } from "@systole/witness/bucket";
 import * as v from "valibot";
 
 /** @limit Fencing and quorum: Witnesses. */
@@ -11,6 +12,8 @@ const MARGIN_MS = 1000;
 const CHECK_EVERY_MS = 600_000;
 /** Pause between greetings while the witness cannot be reached, or has not known the cluster for long enough to grant a lease. */
 export const GREET_AGAIN_MS = 15_000;
+/** A greeting looks this long after its end at a lease in a bucket, to free it. */
+export const AFTER_END_MS = 100;
 /** Time limits for one greeting, and for returning a lease. */
 export const GREETING_MS = 5000;
 export const RELEASE_MS = 1500;
@@ -25,20 +28,29 @@ const key = v.union(
   "must say where the key is: { file: /absolute/path } or { env: NAME }",
 );
 
+function usesPlainHttp(url: string): boolean {
+  const address = parseBucketUrl(url);
+  return typeof address === "string" ? url.startsWith("http://") : address.endpoint?.protocol === "http:";
+}
+
 const Witness = v.pipe(
   v.strictObject({
     url: v.pipe(
       v.string(),
       v.url("must be a URL"),
-      v.regex(/^https?:\/\//, "must begin with https:// or http://"),
+      v.regex(/^(https?|s3):\/\//, "must begin with https://, http:// or s3://"),
+      v.check(
+        (url) => !isBucketUrl(url) || typeof parseBucketUrl(url) !== "string",
+        ({ input }) => parseBucketUrl(input) as string,
+      ),
     ),
-    /** The key that `systole witness key CLUSTER` prints at the witness. */
+    /** The key that `systole witness key CLUSTER` prints at the witness. For a bucket: `ID:SECRET`. */
     key,
     /** PEM file with the authority that has signed the witness's certificate. Default: the authorities that Node.js trusts. */
     ca: v.optional(v.pipe(v.string(), v.startsWith("/", "must be an absolute path"))),
   }),
   v.check(
-    ({ ca, url }) => ca === undefined || url.startsWith("https://"),
+    ({ ca, url }) => ca === undefined || !usesPlainHttp(url),
     "ca needs a URL that begins with https://",
   ),
 );
