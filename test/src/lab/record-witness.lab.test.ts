@@ -72,6 +72,7 @@ describeInLab("the record of two nodes", () => {
       code: 0,
       reason: expect.stringContaining("breaks ties"),
     });
+    expect((await recordOn(lab, "alpha")).agreement.voters.toSorted()).toEqual(VOTERS);
     await untilConsensus(lab, "bravo", VOTERS);
   });
 

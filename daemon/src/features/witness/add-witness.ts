@@ -9,10 +9,12 @@ import { bucketName, isBucketUrl, parseBucketUrl } from "@systole/witness/bucket
 import * as v from "valibot";
 import { sanitize, type Terminal } from "../../kit/terminal.js";
 import type { Answer } from "../../node/control/cluster-handle.js";
+import { askReading } from "../../node/control/control-client.js";
 import { printResult, type OperateOptions } from "../../node/control/operate.js";
 import { askNode, fewAtOnce, unlessDaemonIsDown } from "../../node/peers/ask-nodes.js";
 import { askEveryNode, inSteps, StepFailure } from "../../node/peers/every-node.js";
 import { boxesFor } from "../../node/peers/secret-box.js";
+import type { StatusDocument } from "../../node/status/status-schema.js";
 import { loadRollingEdit, whyLocked } from "../jobs/index.js";
 import { type BucketOptions, completedUrl, prepareBucket } from "./add-bucket.js";
 import { readKeyPair } from "./key-pair.js";
@@ -27,6 +29,8 @@ export interface AddWitnessOptions extends OperateOptions, BucketOptions {
 }
 
 const KEY = /^[!-~]{32,1024}$/;
+const VOTING_MS = 15_000;
+const LOOK_EVERY_MS = 200;
 
 export async function addWitness(
   written: string,
@@ -136,9 +140,10 @@ async function add(
     if (!answer.ok) return answer;
     const changed = answer.changed === true || [...stored.values()].includes(true);
     const names = [...nodes.keys()].toSorted().join(", ");
+    const late = changed ? await untilVoting(runDir, nodes.size) : undefined;
     return {
       ok: true,
-      reason: `${nameOf(url)} breaks ties of ${names} ${changed ? "now" : "already"}`,
+      reason: `${nameOf(url)} breaks ties of ${names} ${changed ? "now" : "already"}${late === undefined ? "" : `; ${late}`}`,
       changed,
     };
   } finally {
@@ -148,6 +153,34 @@ async function add(
         unlessDaemonIsDown(askNode(runDir, node, "witness", { ask: "discard", files })),
       );
   }
+}
+
+/**
+ * Waits until the witness votes on the record and each replicated service relies on that, because the operator's next step may be to switch a machine off.
+ * Resolves to what is still missing after a time.
+ */
+async function untilVoting(runDir: string, nodeCount: number): Promise<string | undefined> {
+  const endMs = performance.now() + VOTING_MS;
+  for (;;) {
+    const answer = await unlessDaemonIsDown(
+      askReading(runDir, { command: "status" }, { timeoutMs: VOTING_MS }),
+    );
+    if (answer?.ok !== true || answer.status === undefined) return undefined;
+    const missing = whatIsMissing(answer.status, nodeCount);
+    if (missing === undefined || performance.now() > endMs) return missing;
+    await pause(LOOK_EVERY_MS);
+  }
+}
+
+function whatIsMissing(
+  { agreement, replication = [] }: StatusDocument,
+  nodeCount: number,
+): string | undefined {
+  if (agreement === undefined) return undefined;
+  if (agreement.by !== "consensus" || agreement.voters.length <= nodeCount)
+    return "it does not vote on the cluster record yet; `systole record` shows why";
+  const unsafe = replication.find(({ isFailoverSafe }) => !isFailoverSafe);
+  return unsafe && `${unsafe.group} cannot fail over yet: ${unsafe.why}`;
 }
 
 function nameOf(url: string): string {
